@@ -7,7 +7,7 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { CHART, helmTemplate, HELM_METADATA, toManifestNames } from '@etcd-kloset/testing';
+import { CHART, helmTemplate, HELM_METADATA, replaceHelmReleaseNames } from '@etcd-kloset/testing';
 import { format } from 'prettier';
 import { type Document, isMap, isScalar, parseAllDocuments, parseDocument, visit, type YAMLMap } from 'yaml';
 
@@ -142,7 +142,7 @@ async function renderPart({ files, values = {}, prefix }: Part): Promise<Map<str
   for (const part of text.split(/^---\n# Source: /m).slice(1)) {
     const end = part.indexOf('\n');
     const template = path.basename(part.slice(0, end), '.yaml');
-    const plain = toManifestNames(part.slice(end + 1), prefix);
+    const plain = replaceHelmReleaseNames(part.slice(end + 1), prefix);
     const objects = parseAllDocuments(plain).map((document) =>
       removeHelmMetadata(document as Document).toString({ lineWidth: 0 }),
     );

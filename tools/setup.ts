@@ -7,7 +7,7 @@
  */
 import { parseArgs } from 'node:util';
 import {
-  cacheFolder,
+  getToolCacheFolder,
   ETCD_VERSIONS,
   type EtcdVersion,
   provideTool,
@@ -24,7 +24,7 @@ const { values } = parseArgs({
 });
 const log = (line: string): void => console.log(`setup: ${line}`);
 
-log(`test programs are cached in ${cacheFolder()}`);
+log(`test programs are cached in ${getToolCacheFolder()}`);
 try {
   const minors: readonly EtcdVersion[] = values.all ? ETCD_VERSIONS : ['3.5'];
   for (const minor of minors) {

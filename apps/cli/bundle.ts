@@ -103,50 +103,53 @@ try {
 /** @returns the folder with the archive's content */
 function makeArchive(target: Target, programFolder: string): string {
   const name = `etcd-kloset-${packageJson.version}-${target.platform}`;
-  const folder = path.join(values.unpacked ? output : staging, name);
-  const lib = path.join(folder, 'lib');
-  cpSync(programFolder, lib, { recursive: true, filter: (file) => !/\.(map|txt)$/.test(file) });
-  writeFileSync(path.join(lib, 'package.json'), '{ "type": "module" }\n');
+  const archiveContentFolder = path.join(values.unpacked ? output : staging, name);
+  const libFolder = path.join(archiveContentFolder, 'lib');
+  cpSync(programFolder, libFolder, { recursive: true, filter: (file) => !/\.(map|txt)$/.test(file) });
+  writeFileSync(path.join(libFolder, 'package.json'), '{ "type": "module" }\n');
 
   const [, nodeVersion] = target.node;
   const nodePackageFolder = fetchPackage(...target.node);
-  cpSync(path.join(nodePackageFolder, 'bin/node'), path.join(lib, 'node'));
-  chmodSync(path.join(lib, 'node'), 0o755);
+  cpSync(path.join(nodePackageFolder, 'bin/node'), path.join(libFolder, 'node'));
+  chmodSync(path.join(libFolder, 'node'), 0o755);
 
-  const nativePackageFolder = path.join(root, 'node_modules', NATIVE_PACKAGE);
-  const binaryPackageFolder = fetchPackage(
+  const crc32LoaderFolder = path.join(root, 'node_modules', NATIVE_PACKAGE);
+  const crc32PlatformBinaryFolder = fetchPackage(
     `${NATIVE_PACKAGE}-${target.native}`,
-    readPackageVersion(nativePackageFolder),
+    readPackageVersion(crc32LoaderFolder),
   );
-  for (const [from, to] of [
-    [nativePackageFolder, NATIVE_PACKAGE],
-    [binaryPackageFolder, `${NATIVE_PACKAGE}-${target.native}`],
+  for (const [from, packageName] of [
+    [crc32LoaderFolder, NATIVE_PACKAGE],
+    [crc32PlatformBinaryFolder, `${NATIVE_PACKAGE}-${target.native}`],
   ] as const) {
-    cpSync(from, path.join(lib, 'node_modules', to), { recursive: true, filter: isRuntimeFile });
+    cpSync(from, path.join(libFolder, 'node_modules', packageName), {
+      recursive: true,
+      filter: isRuntimeFile,
+    });
   }
 
-  for (const each of ['etcd-kloset', 'README.md'])
-    cpSync(path.join(appFolder, 'archive', each), path.join(folder, each));
+  for (const fileName of ['etcd-kloset', 'README.md'])
+    cpSync(path.join(appFolder, 'archive', fileName), path.join(archiveContentFolder, fileName));
   if (target.packages !== undefined) {
-    const systemdFolder = path.join(folder, 'systemd');
+    const systemdFolder = path.join(archiveContentFolder, 'systemd');
     cpSync(path.join(appFolder, 'archive/systemd'), systemdFolder, { recursive: true });
     writeFollowUnit(systemdFolder);
     writeTemplateUnits(systemdFolder);
   }
-  chmodSync(path.join(folder, 'etcd-kloset'), 0o755);
-  cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
+  chmodSync(path.join(archiveContentFolder, 'etcd-kloset'), 0o755);
+  cpSync(path.join(root, 'LICENSE'), path.join(archiveContentFolder, 'LICENSE'));
   writeFileSync(
-    path.join(folder, LICENCES),
+    path.join(archiveContentFolder, LICENCES),
     [
       readNodeLicence(nodePackageFolder, nodeVersion),
-      formatLicences([nativePackageFolder]),
+      formatLicences([crc32LoaderFolder]),
       readFileSync(path.join(programFolder, LICENCES)),
     ].join('\n'),
   );
 
-  if (values.unpacked) return folder;
-  const archive = path.join(output, `${name}.tar.gz`);
-  rmSync(archive, { force: true });
+  if (values.unpacked) return archiveContentFolder;
+  const archivePath = path.join(output, `${name}.tar.gz`);
+  rmSync(archivePath, { force: true });
   runCommand('tar', [
     '-C',
     staging,
@@ -155,25 +158,28 @@ function makeArchive(target: Target, programFolder: string): string {
     '--numeric-owner',
     '--sort=name',
     '-czf',
-    archive,
+    archivePath,
     name,
   ]);
-  printCreated(archive);
-  const sbom = formatSbom(packageJson.version, readFileSync(path.join(folder, LICENCES), 'utf8'));
+  printCreated(archivePath);
+  const sbom = formatSbom(
+    packageJson.version,
+    readFileSync(path.join(archiveContentFolder, LICENCES), 'utf8'),
+  );
   writeFileSync(path.join(output, `${name}.cdx.json`), sbom);
-  return folder;
+  return archiveContentFolder;
 }
 
 /** Derives `etcd-follow.service` from the backup unit, so that both read the same configuration. */
 function writeFollowUnit(folder: string): void {
   const backupUnitText = readFileSync(path.join(folder, 'etcd-backup.service'), 'utf8');
-  const unit = backupUnitText
+  const followUnitText = backupUnitText
     .replace(/^# Backs up etcd\./, '# Backs up etcd continuously.')
     .replace(/^Description=.*/m, 'Description=Back up etcd continuously')
     .replace(/^Type=oneshot$/m, 'Restart=always\nRestartSec=30')
     .replace(/ backup --require-proof$/m, ' follow');
-  const file = path.join(folder, 'etcd-follow.service');
-  writeFileSync(file, `${unit}\n[Install]\nWantedBy=multi-user.target\n`);
+  const followUnitPath = path.join(folder, 'etcd-follow.service');
+  writeFileSync(followUnitPath, `${followUnitText}\n[Install]\nWantedBy=multi-user.target\n`);
 }
 
 /**
@@ -182,11 +188,11 @@ function writeFollowUnit(folder: string): void {
  */
 function writeTemplateUnits(folder: string): void {
   for (const name of ['etcd-backup.service', 'etcd-backup.timer', 'etcd-follow.service']) {
-    const unit = readFileSync(path.join(folder, name), 'utf8');
-    const template = unit
+    const unitText = readFileSync(path.join(folder, name), 'utf8');
+    const templateUnitText = unitText
       .replaceAll('/etc/etcd-kloset/', '/etc/etcd-kloset/%i/')
       .replace(/^Description=.*/m, '$& (%i)');
-    writeFileSync(path.join(folder, name.replace('.', '@.')), template);
+    writeFileSync(path.join(folder, name.replace('.', '@.')), templateUnitText);
   }
 }
 
@@ -198,22 +204,22 @@ function printCreated(file: string): void {
 
 /** Downloads and unpacks an npm package, unless it is cached. Returns its folder. */
 function fetchPackage(name: string, version: string): string {
-  const folder = path.join(cache, `${name.replace('/', '-')}-${version}`);
-  if (existsSync(folder)) return folder;
+  const cachedPackageFolder = path.join(cache, `${name.replace('/', '-')}-${version}`);
+  if (existsSync(cachedPackageFolder)) return cachedPackageFolder;
   mkdirSync(cache, { recursive: true });
   const downloadFolder = mkdtempSync(path.join(cache, 'fetching-'));
   try {
-    const file = runCommand('npm', [
+    const tarballName = runCommand('npm', [
       'pack',
       `${name}@${version}`,
       '--silent',
       '--pack-destination',
       downloadFolder,
     ]).trim();
-    runCommand('tar', ['-C', downloadFolder, '-xzf', path.join(downloadFolder, file)]);
+    runCommand('tar', ['-C', downloadFolder, '-xzf', path.join(downloadFolder, tarballName)]);
     // The rename is atomic, so the cache never has a partial package.
-    renameSync(path.join(downloadFolder, 'package'), folder);
-    return folder;
+    renameSync(path.join(downloadFolder, 'package'), cachedPackageFolder);
+    return cachedPackageFolder;
   } finally {
     rmSync(downloadFolder, { recursive: true, force: true });
   }

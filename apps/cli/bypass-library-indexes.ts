@@ -21,14 +21,16 @@ export const importByFile: Plugin = {
       { filter: /[\\/](apps[\\/]\w+|libs[\\/][\w-]+)[\\/]src[\\/].*\.ts$/ },
       async ({ path: file }) => {
         let text = await readFile(file, 'utf8');
-        for (const [statement, keyword, names, library] of text.matchAll(LIBRARY_IMPORT)) {
+        for (const [statement, importOrExportKeyword, specifierListText, library] of text.matchAll(
+          LIBRARY_IMPORT,
+        )) {
           if (!exportsByLibrary.has(library!)) exportsByLibrary.set(library!, readLibraryExports(library!));
-          const index = await exportsByLibrary.get(library!)!;
-          const rewrittenStatements = parseNonTypeNames(names!).map(({ name, as }) => {
-            const declaration = index.get(name);
+          const declarationsByExportName = await exportsByLibrary.get(library!)!;
+          const rewrittenStatements = parseNonTypeNames(specifierListText!).map(({ name, as: alias }) => {
+            const declaration = declarationsByExportName.get(name);
             return declaration === undefined
-              ? `${keyword!} { ${name} as ${as} } from '@etcd-kloset/${library!}';`
-              : `${keyword!} { ${declaration.name} as ${as} } from ${JSON.stringify(declaration.file)};`;
+              ? `${importOrExportKeyword!} { ${name} as ${alias} } from '@etcd-kloset/${library!}';`
+              : `${importOrExportKeyword!} { ${declaration.name} as ${alias} } from ${JSON.stringify(declaration.file)};`;
           });
           // Keep the number of lines, so that source maps stay correct.
           text = text.replace(
@@ -50,11 +52,11 @@ interface Declaration {
 
 async function readLibraryExports(library: string): Promise<ReadonlyMap<string, Declaration>> {
   const folder = path.join(libraries, library, 'src');
-  const text = await readFile(path.join(folder, 'index.ts'), 'utf8');
+  const indexSource = await readFile(path.join(folder, 'index.ts'), 'utf8');
   return new Map(
-    [...text.matchAll(INDEX_EXPORT)].flatMap(([, names, file]) =>
-      parseNonTypeNames(names!).map(({ name, as }): [string, Declaration] => [
-        as,
+    [...indexSource.matchAll(INDEX_EXPORT)].flatMap(([, specifierListText, file]) =>
+      parseNonTypeNames(specifierListText!).map(({ name, as: alias }): [string, Declaration] => [
+        alias,
         { name, file: path.join(folder, file!) },
       ]),
     ),
@@ -62,13 +64,13 @@ async function readLibraryExports(library: string): Promise<ReadonlyMap<string, 
 }
 
 /** Parses an import or export list, without its types. */
-function parseNonTypeNames(names: string): { readonly name: string; readonly as: string }[] {
-  return names
+function parseNonTypeNames(specifierListText: string): { readonly name: string; readonly as: string }[] {
+  return specifierListText
     .split(',')
     .map((each) => each.trim())
     .filter((each) => each !== '' && !each.startsWith('type '))
     .map((each) => {
-      const [name, as = name] = each.split(' as ');
-      return { name: name!, as: as! };
+      const [name, alias = name] = each.split(' as ');
+      return { name: name!, as: alias! };
     });
 }

@@ -22,8 +22,8 @@ export const inlinePackageFiles: Plugin = {
         .join('\n'),
     }));
     bundle.onLoad({ filter: /ssh2-sftp-client[\\/]src[\\/]index\.js$/ }, async ({ path: file }) => {
-      const manifest = await readFile(path.join(file, '../../package.json'), 'utf8');
-      const { version } = JSON.parse(manifest) as { version: string };
+      const packageJsonText = await readFile(path.join(file, '../../package.json'), 'utf8');
+      const { version } = JSON.parse(packageJsonText) as { version: string };
       return replaceInSource(
         file,
         "fs.readFileSync(fileURLToPath(new URL('../package.json', import.meta.url)), 'utf8')",
@@ -33,11 +33,13 @@ export const inlinePackageFiles: Plugin = {
     bundle.onLoad({ filter: /etcd3[\\/]lib[\\/]connection-pool\.js$/ }, ({ path: file }) => {
       const protoLoaderPath = createRequire(file).resolve('@grpc/proto-loader');
       const { Root } = createRequire(protoLoaderPath)('protobufjs') as Protobuf;
-      const definition = new Root().loadSync(path.join(file, '../../proto/rpc.proto'), { keepCase: true });
+      const etcdProtoDefinition = new Root().loadSync(path.join(file, '../../proto/rpc.proto'), {
+        keepCase: true,
+      });
       return replaceInSource(
         file,
         'proto_loader_1.loadSync)(`${__dirname}/../proto/rpc.proto`',
-        `proto_loader_1.fromJSON)(${JSON.stringify(definition)}`,
+        `proto_loader_1.fromJSON)(${JSON.stringify(etcdProtoDefinition)}`,
       );
     });
     // esbuild does not recognise this form of `require`. It would load a second copy of gRPC, whose classes the bundled one rejects.

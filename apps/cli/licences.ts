@@ -32,22 +32,23 @@ export function formatLicences(folders: readonly string[]): string {
 function formatLicence(folder: string): string {
   const packageJson = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8')) as PackageJson;
   const { name, version, license } = packageJson;
-  const file = readdirSync(folder).find((entry) => /^(licen[cs]e|copying)/i.test(entry));
-  if (license === undefined && file === undefined) throw new Error(`${name} ${version} names no licence`);
+  const licenceFileName = readdirSync(folder).find((entry) => /^(licen[cs]e|copying)/i.test(entry));
+  if (license === undefined && licenceFileName === undefined)
+    throw new Error(`${name} ${version} names no licence`);
   const text =
-    file === undefined
+    licenceFileName === undefined
       ? `Licence: ${license!} (the package does not include the text)\n`
-      : readFileSync(path.join(folder, file), 'utf8');
+      : readFileSync(path.join(folder, licenceFileName), 'utf8');
   const title = `${name} ${version}${license === undefined ? '' : ` (${license})`}`;
   return `${'='.repeat(78)}\n${title}\n${'='.repeat(78)}\n${text.trim()}\n`;
 }
 
 /** Reads the packages back from the titles of a licence file, each once. */
-export function listLicensedPackages(licenceFile: string): PackageJson[] {
-  const titles = licenceFile.matchAll(/^={78}\n(\S+) (\S+)(?: \((.*)\))?\n={78}$/gm);
+export function listLicensedPackages(licenceFileText: string): PackageJson[] {
+  const packageHeadingMatches = licenceFileText.matchAll(/^={78}\n(\S+) (\S+)(?: \((.*)\))?\n={78}$/gm);
   return [
     ...new Map(
-      Array.from(titles, ([title, name, version, license]) => [
+      Array.from(packageHeadingMatches, ([title, name, version, license]) => [
         title,
         { name: name!, version: version!, license },
       ]),

@@ -20,29 +20,35 @@ The third-party software in this program is listed with its licences in
  */
 export function makeDeb(contents: Contents, workFolder: string, file: string): void {
   const { version, architecture } = contents;
-  const [root, controlFolder] = [path.join(workFolder, 'root'), path.join(workFolder, 'control')];
-  writeSystemFiles(contents, root, 'vendor-completions');
-  writePackageFile(root, 'usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
+  const [packageRootFolder, controlFolder] = [
+    path.join(workFolder, 'root'),
+    path.join(workFolder, 'control'),
+  ];
+  writeSystemFiles(contents, packageRootFolder, 'vendor-completions');
+  writePackageFile(packageRootFolder, 'usr/share/doc/etcd-kloset/copyright', COPYRIGHT);
   writePackageFile(
-    root,
+    packageRootFolder,
     'usr/share/doc/etcd-kloset/changelog.gz',
     gzipSync(formatChangelog(version), { level: 9 }),
   );
 
   cpSync(path.join(import.meta.dirname, 'debian'), controlFolder, { recursive: true });
   for (const script of readdirSync(controlFolder)) chmodSync(path.join(controlFolder, script), 0o755);
-  const files = globSync('**', { cwd: root, withFileTypes: true })
+  const files = globSync('**', { cwd: packageRootFolder, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => path.join(entry.parentPath, entry.name));
-  const md5Lines = files.map((each) => `${md5(each)}  ${path.relative(root, each)}\n`);
+  const md5Lines = files.map((each) => `${md5(each)}  ${path.relative(packageRootFolder, each)}\n`);
   writeFileSync(path.join(controlFolder, 'md5sums'), md5Lines.sort().join(''));
-  const kilobytes = files.reduce((sum, each) => sum + Math.ceil(statSync(each).size / 1024), 0);
-  writeFileSync(path.join(controlFolder, 'control'), formatControlFile(version, architecture, kilobytes));
+  const installedSizeKiB = files.reduce((sum, each) => sum + Math.ceil(statSync(each).size / 1024), 0);
+  writeFileSync(
+    path.join(controlFolder, 'control'),
+    formatControlFile(version, architecture, installedSizeKiB),
+  );
 
   const arMembers = [
     ['debian-binary', Buffer.from('2.0\n')],
     ['control.tar.gz', packTarGz(controlFolder)],
-    ['data.tar.gz', packTarGz(root)],
+    ['data.tar.gz', packTarGz(packageRootFolder)],
   ] as const;
   writeFileSync(file, Buffer.concat([Buffer.from('!<arch>\n'), ...arMembers.flatMap(encodeArMember)]));
 }
@@ -88,7 +94,11 @@ function packTarGz(folder: string): Buffer {
 
 /** Encodes one file of an `ar` archive: a 60-byte header, and the content padded to an even length. */
 function encodeArMember([name, content]: readonly [string, Buffer]): Buffer[] {
-  const header = [name.padEnd(16), '0'.padEnd(12), '0'.padEnd(6), '0'.padEnd(6), '100644'.padEnd(8)];
-  const size = String(content.length).padEnd(10);
-  return [Buffer.from(`${header.join('')}${size}\`\n`), content, Buffer.alloc(content.length % 2, '\n')];
+  const headerFields = [name.padEnd(16), '0'.padEnd(12), '0'.padEnd(6), '0'.padEnd(6), '100644'.padEnd(8)];
+  const paddedSizeField = String(content.length).padEnd(10);
+  return [
+    Buffer.from(`${headerFields.join('')}${paddedSizeField}\`\n`),
+    content,
+    Buffer.alloc(content.length % 2, '\n'),
+  ];
 }

@@ -14,19 +14,22 @@ const FOLLOWERS = "etcd-follow.service 'etcd-follow@*.service'";
  * @param workFolder an empty folder for intermediate files
  */
 export function makeRpm(contents: Contents, workFolder: string, file: string): void {
-  const root = path.join(workFolder, 'root');
-  writeSystemFiles(contents, root, 'site-functions');
-  cpSync(path.join(contents.archive, 'LICENSE'), path.join(root, 'usr/share/licenses/etcd-kloset/LICENSE'));
+  const packageRootFolder = path.join(workFolder, 'root');
+  writeSystemFiles(contents, packageRootFolder, 'site-functions');
+  cpSync(
+    path.join(contents.archive, 'LICENSE'),
+    path.join(packageRootFolder, 'usr/share/licenses/etcd-kloset/LICENSE'),
+  );
   const spec = path.join(workFolder, 'etcd-kloset.spec');
-  writeFileSync(spec, formatSpec(contents.version, root));
+  writeFileSync(spec, formatSpec(contents.version, packageRootFolder));
   const macros = { _topdir: workFolder, _rpmdir: path.dirname(file), _build_name_fmt: path.basename(file) };
-  const defines = Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
+  const defineArguments = Object.entries(macros).flatMap(([name, value]) => ['--define', `${name} ${value}`]);
   execFileSync('rpmbuild', [
     '-bb',
     '--quiet',
     '--target',
     `${contents.architecture}-linux`,
-    ...defines,
+    ...defineArguments,
     spec,
   ]);
 }

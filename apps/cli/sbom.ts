@@ -4,8 +4,8 @@ import { listLicensedPackages, NODE } from './licences.ts';
  * Formats a CycloneDX software bill of materials. `npm sbom` cannot tell which packages the bundler included, so
  * this lists those of the archive's licence file.
  */
-export function formatSbom(version: string, licenceFile: string): string {
-  const components = listLicensedPackages(licenceFile).map((component) => ({
+export function formatSbom(version: string, licenceFileText: string): string {
+  const components = listLicensedPackages(licenceFileText).map((component) => ({
     type: component.name === NODE ? 'platform' : 'library',
     name: component.name,
     version: component.version,

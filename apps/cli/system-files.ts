@@ -28,23 +28,33 @@ back up the host's etcd every hour once they are configured and enabled.`;
  *
  * @param zshFolder the distribution's folder for completions, in /usr/share/zsh
  */
-export function writeSystemFiles({ archive, program }: Contents, root: string, zshFolder: string): void {
-  for (const each of ['etcd-kloset', 'lib', LICENCES])
-    cpSync(path.join(archive, each), path.join(root, 'usr/lib/etcd-kloset', each), { recursive: true });
+export function writeSystemFiles(
+  { archive: archiveContentFolder, program: programFolder }: Contents,
+  root: string,
+  zshFolder: string,
+): void {
+  for (const archiveEntryName of ['etcd-kloset', 'lib', LICENCES])
+    cpSync(
+      path.join(archiveContentFolder, archiveEntryName),
+      path.join(root, 'usr/lib/etcd-kloset', archiveEntryName),
+      { recursive: true },
+    );
   mkdirSync(path.join(root, 'usr/bin'));
   symlinkSync('../lib/etcd-kloset/etcd-kloset', path.join(root, 'usr/bin/etcd-kloset'));
-  for (const unit of readdirSync(path.join(archive, 'systemd'))) {
-    const text = readFileSync(path.join(archive, 'systemd', unit), 'utf8');
+  for (const unit of readdirSync(path.join(archiveContentFolder, 'systemd'))) {
+    const text = readFileSync(path.join(archiveContentFolder, 'systemd', unit), 'utf8');
     writePackageFile(root, `usr/lib/systemd/system/${unit}`, text.replace('/opt/etcd-kloset/', '/usr/bin/'));
   }
   const runProgram = (...words: string[]): string =>
-    execFileSync(process.execPath, [path.join(program, 'etcd-kloset.js'), ...words], { encoding: 'utf8' });
-  const completions = {
+    execFileSync(process.execPath, [path.join(programFolder, 'etcd-kloset.js'), ...words], {
+      encoding: 'utf8',
+    });
+  const completionPathByShell = {
     bash: 'usr/share/bash-completion/completions/etcd-kloset',
     zsh: `usr/share/zsh/${zshFolder}/_etcd-kloset`,
     fish: 'usr/share/fish/vendor_completions.d/etcd-kloset.fish',
   };
-  for (const [shell, name] of Object.entries(completions))
+  for (const [shell, name] of Object.entries(completionPathByShell))
     writePackageFile(root, name, runProgram('completion', shell));
   const manualPage = gzipSync(formatManualPage(runProgram('--help')), { level: 9 });
   writePackageFile(root, 'usr/share/man/man1/etcd-kloset.1.gz', manualPage);
@@ -57,7 +67,7 @@ export function writePackageFile(root: string, name: string, content: string | B
 
 /** Wraps the help text as a manual page, escaping what roff would interpret. */
 function formatManualPage(help: string): string {
-  const lines = help
+  const escapedHelpText = help
     .replaceAll('\\', '\\e')
     .replaceAll('-', '\\-')
     .replaceAll(/^(?=[.'])/gm, '\\&');
@@ -66,6 +76,6 @@ function formatManualPage(help: string): string {
 etcd\\-kloset \\- backup and disaster recovery for etcd
 .SH DESCRIPTION
 .nf
-${lines}.fi
+${escapedHelpText}.fi
 `;
 }

@@ -34,13 +34,14 @@ export async function buildConsole(folder: string): Promise<Metafile> {
     metafile: true,
     logLevel: 'warning',
   });
-  const files = new Map(outputFiles.map((file) => [path.basename(file.path), file.contents]));
+  const contentsByFileName = new Map(outputFiles.map((file) => [path.basename(file.path), file.contents]));
   // Compress at build time, so that the API does not compress the files for each request.
-  for (const [name, contents] of [...files]) files.set(`${name}.gz`, gzipSync(contents, { level: 9 }));
+  for (const [name, contents] of [...contentsByFileName])
+    contentsByFileName.set(`${name}.gz`, gzipSync(contents, { level: 9 }));
   /** The URL is relative, so that the console works behind a proxy below any path. */
   const findUrl = (pattern: RegExp): string =>
-    `console/${[...files.keys()].find((name) => pattern.test(name))!}`;
-  const page = (await readFile(path.join(import.meta.dirname, 'index.html'), 'utf8'))
+    `console/${[...contentsByFileName.keys()].find((name) => pattern.test(name))!}`;
+  const indexHtml = (await readFile(path.join(import.meta.dirname, 'index.html'), 'utf8'))
     .replace('{{icon}}', findUrl(/^icon-.*\.svg$/))
     .replace('{{styles}}', findUrl(/^console-.*\.css$/))
     .replace('{{script}}', findUrl(/^console-.*\.js$/))
@@ -50,10 +51,11 @@ export async function buildConsole(folder: string): Promise<Metafile> {
         .map((name) => `<link rel="modulepreload" href="console/${name}" />`)
         .join(''),
     );
-  files.set('index.html', Buffer.from(page));
+  contentsByFileName.set('index.html', Buffer.from(indexHtml));
   await mkdir(folder, { recursive: true });
-  for (const [name, contents] of files) await writeFile(path.join(folder, name), contents);
-  for (const name of await readdir(folder)) if (!files.has(name)) await rm(path.join(folder, name));
+  for (const [name, contents] of contentsByFileName) await writeFile(path.join(folder, name), contents);
+  for (const name of await readdir(folder))
+    if (!contentsByFileName.has(name)) await rm(path.join(folder, name));
   return metafile;
 }
 

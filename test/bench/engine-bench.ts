@@ -11,7 +11,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
-  churnKubeHour,
+  simulateHourOfKubeActivity,
   EtcdCluster,
   fillEtcdWithKubeObjects,
   requireEtcd,
@@ -48,7 +48,7 @@ try {
 async function bench(): Promise<void> {
   const client = await cluster.createClient();
   const state = await fillEtcdWithKubeObjects(client);
-  await churnKubeHour(client, state);
+  await simulateHourOfKubeActivity(client, state);
   const endpoints = cluster.endpoints.join(',');
   console.log(`etcd ${tools.version}, database ${formatMegabytes((await client.status()).dbSize)}`);
 
@@ -118,7 +118,7 @@ async function bench(): Promise<void> {
   console.log('\n## Hourly backups');
   const hours: { save: number; ours: number; added: number; peak: number; defragmented: boolean }[] = [];
   for (let hour = 1; hour <= HOURS; hour++) {
-    const { writes } = await churnKubeHour(client, state);
+    const { writes } = await simulateHourOfKubeActivity(client, state);
     const defragmented = hour === Math.ceil(HOURS / 2);
     if (defragmented) await client.defragment();
     const plain = await save();
@@ -196,7 +196,7 @@ async function bench(): Promise<void> {
   );
 
   await measureWithDirtyPageCache(async () => {
-    await churnKubeHour(client, state);
+    await simulateHourOfKubeActivity(client, state);
     const plain = await save();
     return { save: plain.ms, ours: (await backup(store)).ms };
   });

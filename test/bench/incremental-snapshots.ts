@@ -5,7 +5,7 @@ import { connectEtcd } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
-  churnKubeHour,
+  simulateHourOfKubeActivity,
   type ChurnReport,
   EtcdCluster,
   type EtcdVersion,
@@ -28,7 +28,7 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
   try {
     const client = await etcd.createClient();
     const state = await fillEtcdWithKubeObjects(client, { targetBytes: MEGABYTES * 1e6 });
-    await churnKubeHour(client, state);
+    await simulateHourOfKubeActivity(client, state);
     const { dbSize } = await client.status();
     console.log(
       `\n## Hourly incremental snapshots of a database of ${formatMegabytes(dbSize)} in etcd ${version}`,
@@ -96,7 +96,9 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
       followed: FollowerCost;
     }[] = [];
     for (let hour = 1; hour <= count; hour++) {
-      const followed = await followDuring(at, 'light', etcd.endpoints, () => churnKubeHour(client, state));
+      const followed = await followDuring(at, 'light', etcd.endpoints, () =>
+        simulateHourOfKubeActivity(client, state),
+      );
       const saved = save();
       const alone = await measureEtcdRequests(etcd.endpoints);
       const whole = await backUp('whole');
@@ -157,7 +159,7 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
     const costs: number[] = [];
     const simulateHour = async (): Promise<ChurnReport> => {
       const before = readEtcdCpuMs();
-      const report = await churnKubeHour(client, state);
+      const report = await simulateHourOfKubeActivity(client, state);
       costs.push(readEtcdCpuMs() - before);
       return report;
     };

@@ -1,11 +1,17 @@
 import path from 'node:path';
-import { buildOnce, churnKubeHour, EtcdCluster, fillEtcdWithKubeObjects, run } from '@etcd-kloset/testing';
+import {
+  buildIntoCacheIfMissing,
+  simulateHourOfKubeActivity,
+  EtcdCluster,
+  fillEtcdWithKubeObjects,
+  run,
+} from '@etcd-kloset/testing';
 
 const FLAGS = ['--quota-backend-bytes=8000000000', '--election-timeout=1000'];
 
 /** Starts a cluster on a Kubernetes-like database, which is generated once and then kept in the cache folder. */
 export async function startClusterOnKeptDatabase(megabytes: number, members: number): Promise<EtcdCluster> {
-  const folder = await buildOnce(`kube-${megabytes}mb`, (into) =>
+  const folder = await buildIntoCacheIfMissing(`kube-${megabytes}mb`, (into) =>
     generateSnapshot(megabytes, path.join(into, 'snapshot.db')),
   );
   const cluster = await EtcdCluster.start({ members, flags: FLAGS });
@@ -26,7 +32,10 @@ async function generateSnapshot(megabytes: number, file: string): Promise<void> 
   const cluster = await EtcdCluster.start({ flags: FLAGS });
   try {
     const client = await cluster.createClient();
-    await churnKubeHour(client, await fillEtcdWithKubeObjects(client, { targetBytes: megabytes * 1e6 }));
+    await simulateHourOfKubeActivity(
+      client,
+      await fillEtcdWithKubeObjects(client, { targetBytes: megabytes * 1e6 }),
+    );
     await cluster.etcdctl(['snapshot', 'save', file]);
   } finally {
     await cluster.stop();

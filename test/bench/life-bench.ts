@@ -25,7 +25,7 @@ import {
   tableName,
 } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
-import { countingStorage, openStorage } from '@etcd-kloset/storage';
+import { withRequestCounts, openStorage } from '@etcd-kloset/storage';
 import { runAndMeasure } from './measured-run.ts';
 import { numberOption, printMeasurement, formatSeconds } from './report.ts';
 
@@ -48,7 +48,7 @@ try {
 async function bench(): Promise<void> {
   const place = path.join(folder, 'store');
   mkdirSync(place);
-  const storage = countingStorage(await openStorage(place));
+  const storage = withRequestCounts(await openStorage(place));
   const passphrase = path.join(folder, 'passphrase');
   writeFileSync(passphrase, 'a passphrase of a bench\n', { mode: 0o600 });
   const { store, ring } = await newStore(storage, { passphrase: 'a passphrase of a bench', workFactor: 4 });

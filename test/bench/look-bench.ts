@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type KeyEntry, viewSnapshot } from '@etcd-kloset/inspect';
 import { openSnapshot } from '@etcd-kloset/restore';
-import { countingStorage, openStorage } from '@etcd-kloset/storage';
+import { withRequestCounts, openStorage } from '@etcd-kloset/storage';
 import { EtcdCluster, fillEtcdWithKubeObjects, requireEtcd } from '@etcd-kloset/testing';
 import { writeLargeFile } from '../e2e/support/large-file.ts';
 import { runAndMeasure } from './measured-run.ts';
@@ -73,7 +73,7 @@ async function measureRemoteRequests(): Promise<void> {
   } finally {
     await etcd.stop();
   }
-  const storage = countingStorage(await openStorage(store));
+  const storage = withRequestCounts(await openStorage(store));
   const opened = await openStore(storage);
   const cache = createDiskCache(opened.id, { folder: path.join(folder, 'cache'), warn: console.warn });
   const far = { ...opened, cache };

@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { newApiKey } from '@etcd-kloset/platform';
 import {
-  churnKubeHour,
+  simulateHourOfKubeActivity,
   EtcdCluster,
   fillEtcdWithKubeObjects,
   requireEtcd,
@@ -71,7 +71,9 @@ try {
     console.log(
       `\n## ${profile}: peak memory in MiB, database of ${formatMegabytes((await client.status()).dbSize)}`,
     );
-    await measureProfile(profile, async () => Number((await churnKubeHour(client, state)).revision));
+    await measureProfile(profile, async () =>
+      Number((await simulateHourOfKubeActivity(client, state)).revision),
+    );
   }
 } finally {
   await Promise.all([etcd.stop(), s3.stop()]);

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
-  churnKubeHour,
+  simulateHourOfKubeActivity,
   type EtcdClient,
   EtcdCluster,
   fillEtcdWithKubeObjects,
@@ -45,7 +45,7 @@ export async function recordHistory(
     const hourStarts = [(await backUp(recorded)).revision];
     const write = async () => {
       for (let hour = 1; ; hour++) {
-        const report = await churnKubeHour(paceByMinute(client, minuteMs), state);
+        const report = await simulateHourOfKubeActivity(paceByMinute(client, minuteMs), state);
         hourStarts.push(Number(report.revision));
         if (hour === hours.length) return report;
         if (hours[hour]!) await backUp(recorded);

@@ -10,7 +10,7 @@ import path from 'node:path';
 import { availableParallelism } from 'node:os';
 import { type BackupResult, readEvents } from '@etcd-kloset/jobs';
 import {
-  churnKubeHour,
+  simulateHourOfKubeActivity,
   EtcdCluster,
   fillEtcdWithKubeObjects,
   requireEtcd,
@@ -90,7 +90,7 @@ try {
   console.log(`\n## Hourly backups (${2 * ROUNDS} times)`);
   const further: number[] = [];
   for (let hour = 0; hour < 2 * ROUNDS; hour++) {
-    await churnKubeHour(client, state);
+    await simulateHourOfKubeActivity(client, state);
     const services = await timeApiBackup('first-0');
     const ours = await timeCliBackup('first-0-command');
     further.push(services.ms / ours);

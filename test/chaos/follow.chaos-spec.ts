@@ -104,11 +104,11 @@ await describeWith(
       'a follower is cut off from Redis'() {
         const { proxy } = random.pick(followers);
         proxy.interruptNetwork(random.pick(['drop', 'blackhole']));
-        return Promise.resolve(() => proxy.heal());
+        return Promise.resolve(() => proxy.endNetworkInterruption());
       },
       'all are cut off from etcd'() {
         toEtcd.interruptNetwork(random.pick(['drop', 'blackhole']));
-        return Promise.resolve(() => toEtcd.heal());
+        return Promise.resolve(() => toEtcd.endNetworkInterruption());
       },
       async 'the store is unavailable'() {
         const { folder } = system.stores['main']!;

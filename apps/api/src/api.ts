@@ -99,7 +99,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
     abortOnError: false,
   });
   const rateLimits = app.get(RateLimitService);
-  const fileNames = app.get<FileNames>(FILE_NAMES);
+  const secretPathRedactor = app.get<FileNames>(FILE_NAMES);
   const expressApp = app.getHttpAdapter().getInstance();
   expressApp.use(
     createRequestLogMiddleware(boot),
@@ -110,10 +110,10 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   );
   expressApp.use(createConsoleRouter());
   expressApp.use(createSwaggerRouter(rateLimits));
-  const guard = createAdminPageGuard(boot, app.get(AuthService), rateLimits);
-  expressApp.use(createBullBoardRouter(app.get(Queues), app.get(RedisMonitor), boot.log, guard));
+  const adminPageGuard = createAdminPageGuard(boot, app.get(AuthService), rateLimits);
+  expressApp.use(createBullBoardRouter(app.get(Queues), app.get(RedisMonitor), boot.log, adminPageGuard));
   expressApp.use(((error: unknown, request, response, _next) => {
-    sendProblem(error, request, response, boot.log, fileNames);
+    sendProblem(error, request, response, boot.log, secretPathRedactor);
   }) satisfies ErrorRequestHandler);
   applyConnectionLimits(app.getHttpServer(), boot.stop);
   return app;

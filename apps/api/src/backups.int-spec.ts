@@ -325,7 +325,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
       'backup.unproven',
     ]);
     await worker.stop();
-    const metrics = await api.boot.telemetry.metricsText();
+    const metrics = await api.boot.telemetry.renderPrometheusMetrics();
     expect(metrics).toMatch(/kloset_backups_total\{store="main",outcome="committed",proof="unproven"\} \d/);
     expect(metrics).toMatch(/kloset_backups_total\{store="main",outcome="cancelled",proof="none"\} 2/);
     expect(metrics).toMatch(/kloset_backup_failures_total\{code="staging.too-large"\} \d/);

@@ -170,7 +170,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     // Wait until everything is copied, so that no earlier round can still report a lag.
     const { items } = (await call(api, 'listSnapshots', 200, { query: { store: 'main' } })).body;
     await until(
-      () => api.boot.telemetry.metricsText(),
+      () => api.boot.telemetry.renderPrometheusMetrics(),
       (text) => text.includes(`kloset_copies{from="main",store="offsite",state="copied"} ${items.length}\n`),
     );
     await until(copyEvents, (events) => eventTypes(events).at(-1) !== 'copy.lagging');
@@ -187,7 +187,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
       lagAfterMs: 1000,
     });
     expect(await readCopy(id)).toMatchObject({ state: expect.not.stringMatching('copied') as string });
-    const metrics = await api.boot.telemetry.metricsText();
+    const metrics = await api.boot.telemetry.renderPrometheusMetrics();
     expect(metrics).toMatch(/kloset_copy_lag_seconds\{from="main",store="offsite"\} [1-9]/);
     expect(metrics).toContain('kloset_copy_lag_limit_seconds 1');
     expect(metrics).toMatch(/kloset_copies\{from="main",store="offsite",state="copied"\} [1-9]/);
@@ -197,7 +197,7 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     const all = await until(copyEvents, (events) => eventTypes(events).at(-1) === 'copy.recovered');
     expect(eventTypes(all).slice(before)).toEqual(['copy.lagging', 'copy.recovered']);
     await until(
-      () => api.boot.telemetry.metricsText(),
+      () => api.boot.telemetry.renderPrometheusMetrics(),
       (text) => text.includes('kloset_copy_lag_seconds{from="main",store="offsite"} 0'),
     );
   });

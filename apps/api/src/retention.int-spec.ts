@@ -153,7 +153,7 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       damaged: [{ cluster: 'prod', problems: 1, snapshots: 5 }],
     });
     const metricsText = await until(
-      () => api.boot.telemetry.metricsText(),
+      () => api.boot.telemetry.renderPrometheusMetrics(),
       (text) => text.includes('kloset_retention_stopped{'),
     );
     expect(metricsText).toContain('kloset_check_sound{cluster="prod",store="main"} 0');

@@ -116,7 +116,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     expect(late.status).toEqual({ objective: 'missed', ...missing({ summary: 'There is no backup.' }) });
     // The metrics use the cluster list from the last request.
     await call(api, 'listClusters', 200);
-    const metrics = await api.boot.telemetry.metricsText();
+    const metrics = await api.boot.telemetry.renderPrometheusMetrics();
     const ages = metrics.match(/^kloset_backup_age_seconds.*/gm)?.join('\n');
     expect(ages).toMatch(/\{cluster="prod",store="main"\} \d/);
     expect(ages).not.toContain('never');
@@ -413,7 +413,9 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
       health: expect.objectContaining({ status: 'unhealthy' }) as unknown,
     });
     // Otherwise the cluster would look as if it had never been backed up.
-    expect(await other.boot.telemetry.metricsText()).not.toContain('kloset_backup_objective_seconds{');
+    expect(await other.boot.telemetry.renderPrometheusMetrics()).not.toContain(
+      'kloset_backup_objective_seconds{',
+    );
 
     cpSync(store.url, late.url, { recursive: true });
     await untilScanned(other, 'main');

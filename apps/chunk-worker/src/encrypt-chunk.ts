@@ -59,22 +59,22 @@ export async function encryptChunkAndQueuePut(
   signal: AbortSignal,
 ): Promise<EncryptionResult> {
   const { redis, staging } = context;
-  const { chunk } = job.data;
-  const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
+  const { chunk: stagedChunkRef } = job.data;
+  const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, stagedChunkRef.backup);
   return await runWithCancellationCheck(requireNotCancelled, signal, async () => {
-    const state = await staging.stateOf(chunk);
-    switch (state.form) {
+    const stagedChunkState = await staging.stateOf(stagedChunkRef);
+    switch (stagedChunkState.form) {
       case 'stored':
       case 'superseded':
-        return { outcome: state.form };
+        return { outcome: stagedChunkState.form };
       case 'sealed':
-        await queuePutJob(context, job.data, state);
+        await queuePutJob(context, job.data, stagedChunkState);
         return { outcome: 'sealed' };
       case 'plain': {
-        const encryptedChunk = await encryptStagedChunk(context, job);
-        if (encryptedChunk === 'superseded') return { outcome: encryptedChunk };
-        if (encryptedChunk === 'lost') return await abandonAttempt(context, job.data);
-        await queuePutJob(context, job.data, encryptedChunk);
+        const encryptionOutcome = await encryptStagedChunk(context, job);
+        if (encryptionOutcome === 'superseded') return { outcome: encryptionOutcome };
+        if (encryptionOutcome === 'lost') return await abandonAttempt(context, job.data);
+        await queuePutJob(context, job.data, encryptionOutcome);
         return { outcome: 'sealed' };
       }
       case 'lost':
@@ -88,24 +88,27 @@ async function encryptStagedChunk(
   job: Pick<Job<SealJob>, 'data'>,
 ): Promise<StoredChunk | 'lost' | 'superseded'> {
   const { metrics, staging, threads } = context;
-  const { chunk, cluster, epoch, level } = job.data;
+  const { chunk: stagedChunkRef, cluster, epoch, level: compressionLevel } = job.data;
   const startedAt = performance.now();
   const ring = await openKeyRing(context, job.data);
-  const packedChunk = await staging.getPlain(chunk);
+  const packedChunk = await staging.getPlain(stagedChunkRef);
   if (packedChunk === undefined) return 'lost';
-  const { digest, bytes } = await threads.getOrRecreatePool().encryptPackedChunk({
+  const { digest, bytes: encryptedBytes } = await threads.getOrRecreatePool().encryptPackedChunk({
     bytes: packedChunk,
     key: deriveStagingKey(ring, cluster, epoch),
-    aad: buildStagingAad({ ...chunk, kind: 'chunk' }),
+    aad: buildStagingAad({ ...stagedChunkRef, kind: 'chunk' }),
     target: buildEncryptionTarget({ ring, id: cluster }, epoch),
-    level,
+    level: compressionLevel,
   });
   try {
-    const mac = computeChunkMac({ ring, id: cluster, epoch }, chunk, { digest, size: bytes.length });
-    const encryptedChunk = await staging.replaceBySealed(chunk, bytes, digest, mac);
-    releaseBuffer(bytes);
+    const mac = computeChunkMac({ ring, id: cluster, epoch }, stagedChunkRef, {
+      digest,
+      size: encryptedBytes.length,
+    });
+    const encryptedChunkInfo = await staging.replaceBySealed(stagedChunkRef, encryptedBytes, digest, mac);
+    releaseBuffer(encryptedBytes);
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'seal' });
-    return encryptedChunk;
+    return encryptedChunkInfo;
   } catch (error) {
     // The backup was abandoned or restarted in the meantime.
     if (isJobsError(error) && error.code === 'staging.superseded') return 'superseded';
@@ -126,21 +129,24 @@ async function openKeyRing({ stores }: EncryptionContext, { store }: SealJob): P
 
 /** Queues the put job. Its id is unique per attempt and chunk, so it is added only once. */
 async function queuePutJob(
-  { queues, redis, storeOutageMs }: EncryptionContext,
-  { chunk, store, cluster }: SealJob,
+  { queues, redis, storeOutageMs: toleratedStoreOutageMs }: EncryptionContext,
+  { chunk: stagedChunkRef, store, cluster }: SealJob,
   { digest, size }: StoredChunk,
 ): Promise<void> {
-  const parent = { id: chunk.backup, queue: qualifiedQueue(redis, backupsQueue(store)) };
-  const data = { version: 1 as const, chunk, store, cluster, digest, size };
-  await addChild(parent, queues.getQueue(store), data, {
-    jobId: `${chunk.attempt}-${chunk.sequence}`,
-    attempts: attemptsWithin(storeOutageMs, QUEUE_POLICIES.puts.backOff),
+  const parentBackupJobRef = { id: stagedChunkRef.backup, queue: qualifiedQueue(redis, backupsQueue(store)) };
+  const putJobData = { version: 1 as const, chunk: stagedChunkRef, store, cluster, digest, size };
+  await addChild(parentBackupJobRef, queues.getQueue(store), putJobData, {
+    jobId: `${stagedChunkRef.attempt}-${stagedChunkRef.sequence}`,
+    attempts: attemptsWithin(toleratedStoreOutageMs, QUEUE_POLICIES.puts.backOff),
   });
 }
 
 /** Ends the attempt, which makes the snapshot worker read the cluster again. */
-async function abandonAttempt({ staging }: EncryptionContext, { chunk }: SealJob): Promise<EncryptionResult> {
-  await staging.endAttempt(chunk.backup, chunk.attempt);
+async function abandonAttempt(
+  { staging }: EncryptionContext,
+  { chunk: stagedChunkRef }: SealJob,
+): Promise<EncryptionResult> {
+  await staging.endAttempt(stagedChunkRef.backup, stagedChunkRef.attempt);
   return { outcome: 'lost' };
 }
 

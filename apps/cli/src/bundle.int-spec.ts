@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { cacheFolder, describeWith, needs, requireEtcd, run } from '@etcd-kloset/testing';
+import { getToolCacheFolder, describeWith, needs, requireEtcd, run } from '@etcd-kloset/testing';
 import { runProcess } from './testing/program.ts';
 import { copySnapshotFixtures } from './testing/snapshot-files.ts';
 import { version } from './version.ts';
@@ -44,7 +44,7 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-archive-'));
     archives = path.join(folder, 'archives');
     const built = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
-    const words = ['--output', archives, '--cache', path.join(cacheFolder(), 'bundle')];
+    const words = ['--output', archives, '--cache', path.join(getToolCacheFolder(), 'bundle')];
     if (built !== undefined) words.push('--program', built);
     await run(process.execPath, [path.join(root, 'apps/cli/bundle.ts'), ...words, process.arch], {
       env: { ...process.env, PATH: `${looseGzip(folder)}:${process.env['PATH']}` },

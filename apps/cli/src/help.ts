@@ -24,12 +24,18 @@ export function describeCommand({ about, details }: Pick<CommandDefinition, 'abo
   return [`${about.slice(0, 1).toUpperCase()}${about.slice(1)}.`, ...paragraphs].join('\n\n');
 }
 
-export function describeOption({ about, kind, fallback, alsoEnv, required }: Option<unknown>): string {
+export function describeOption({
+  about,
+  kind,
+  fallback,
+  alsoEnv: extraEnvVariableNames,
+  required,
+}: Option<unknown>): string {
   const notes = [
     ...(kind === 'list' ? ['repeatable'] : []),
     ...(required ? ['required'] : []),
     ...describeDefault(fallback),
-    ...alsoEnv.slice(0, 1),
+    ...extraEnvVariableNames.slice(0, 1),
   ];
   if (notes.length === 0) return about;
   // If the description already ends with text in parentheses, the notes are appended inside those parentheses.
@@ -43,9 +49,9 @@ function describeDefault(value: unknown): string[] {
 
 /** Explains the environment variables of a command once, instead of repeating one on every line. */
 export function describeEnvironmentVariables(options: Options): string {
-  const entries = Object.entries(options);
-  if (entries.length === 0) return '';
-  const commandLineOnlyFlags = entries
+  const optionEntries = Object.entries(options);
+  if (optionEntries.length === 0) return '';
+  const commandLineOnlyFlags = optionEntries
     .filter(([, { commandLineOnly }]) => commandLineOnly)
     .map(([key]) => toFlagName(key));
   const variableNamingNote =

@@ -38,10 +38,10 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => {
     // A terminal that closes can send several hangups, and none of them may cut the cleanup short.
     if (signal === 'SIGHUP' && (ignoresHangups || controller.signal.aborted)) return;
-    const interruption = new Interrupted(signal);
+    const interruptedError = new Interrupted(signal);
     const exitNow = (): void => {
       if (!hasCommandFinished) reportInterrupt();
-      process.exit(interruption.exitCode);
+      process.exit(interruptedError.exitCode);
     };
     // A second signal exits immediately.
     if (controller.signal.aborted) {
@@ -49,7 +49,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       return;
     }
     interruptedAt = performance.now();
-    controller.abort(interruption);
+    controller.abort(interruptedError);
     setTimeout(exitNow, GRACE_MS).unref();
   });
 }

@@ -50,14 +50,20 @@ export function buildProgram(invoke: Invoke, output: ProgramOutput, words: reado
       new Help().visibleCommands(command).filter((each) => each.helpGroup() !== ''),
   });
   for (const definition of selectedCommand === undefined ? allCommands : [selectedCommand]) {
-    const words = definition.name.split(' ');
-    const command = buildCommand(definition, words.at(-1)!, invoke, output);
+    const commandNameWords = definition.name.split(' ');
+    const command = buildCommand(definition, commandNameWords.at(-1)!, invoke, output);
     const topLevelCommand =
-      words.length === 1 ? command : findOrBuildCommandGroup(program, words[0]!, output);
+      commandNameWords.length === 1
+        ? command
+        : findOrBuildCommandGroup(program, commandNameWords[0]!, output);
     if (topLevelCommand !== command) topLevelCommand.addCommand(command);
     if (topLevelCommand.parent !== null) continue;
-    const section = Object.keys(helpSections).find((each) => helpSections[each]!.includes(definition));
-    program.addCommand(section === undefined ? topLevelCommand : topLevelCommand.helpGroup(`${section}:`));
+    const helpSectionTitle = Object.keys(helpSections).find((each) =>
+      helpSections[each]!.includes(definition),
+    );
+    program.addCommand(
+      helpSectionTitle === undefined ? topLevelCommand : topLevelCommand.helpGroup(`${helpSectionTitle}:`),
+    );
   }
   return program;
 }
@@ -106,12 +112,12 @@ function buildCommand(
       command.addOption(builtOption.helpGroup(`${formatOptionGroupHeading(option.group)}:`));
   }
   return command.action(async (...actionArguments: unknown[]) => {
-    const positional = actionArguments
+    const positionalArguments = actionArguments
       .slice(0, definition.arguments.length)
       // A variadic argument arrives as an array.
       .flat()
       .filter((argument) => argument !== undefined) as string[];
-    await invoke(definition, command, positional);
+    await invoke(definition, command, positionalArguments);
   });
 }
 
@@ -120,9 +126,9 @@ function buildOptionSpellings(key: string, option: Option<unknown>): CommanderOp
   const { kind, letter, placeholder, hidden, aliases } = option;
   return [key, ...aliases].flatMap((name) => {
     const flag = toFlagName(name);
-    const flags = letter === undefined || name !== key ? flag : `-${letter}, ${flag}`;
+    const shortAndLongFlag = letter === undefined || name !== key ? flag : `-${letter}, ${flag}`;
     const commanderOption = new CommanderOption(
-      kind === 'flag' ? flags : `${flags} <${placeholder!}>`,
+      kind === 'flag' ? shortAndLongFlag : `${shortAndLongFlag} <${placeholder!}>`,
       describeOption(option),
     ).hideHelp(hidden || name !== key);
     if (kind === 'list')

@@ -42,10 +42,14 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   const { stdout, stderr, signal } = host;
   const [stdoutWriter, stderrWriter] = [createEscapingWriter(stdout), createEscapingWriter(stderr)];
   let exitCode = 0;
-  let json = wantsJson(words, host.environment);
-  let adviseOnFailure: (() => string) | undefined;
+  let isJsonOutput = wantsJson(words, host.environment);
+  let getFailureAdvice: (() => string) | undefined;
   host.beforeForcedExit?.(() => reportFailure(signal.reason));
-  const output = { writeOut: stdoutWriter.write, writeErr: stderrWriter.write, columns: stderr.columns };
+  const parserOutput = {
+    writeOut: stdoutWriter.write,
+    writeErr: stderrWriter.write,
+    columns: stderr.columns,
+  };
   const runAction = async (
     definition: CommandDefinition,
     parsedCommand: Command,
@@ -53,14 +57,14 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   ): Promise<void> => {
     const environment = await addHostVariablesIfNoStoreGiven(definition, parsedCommand, host.environment);
     const resolvedOptions = resolveOptions(definition.options, parsedCommand, environment);
-    json = resolvedOptions.values['json'] === true;
+    isJsonOutput = resolvedOptions.values['json'] === true;
     const { values, sourceOf } = await resolveKeyCommandAndRoles(resolvedOptions, environment, signal);
     const report = await createReporter({
       stdout,
       stderr,
-      json,
+      json: isJsonOutput,
       quiet: values['quiet'] === true,
-      adviseOnFailure: (advise) => (adviseOnFailure = advise),
+      adviseOnFailure: (advise) => (getFailureAdvice = advise),
     });
     try {
       const action = await definition.load();
@@ -81,7 +85,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       report.endProgress();
     }
   };
-  const program = buildProgram(runAction, output, words);
+  const program = buildProgram(runAction, parserOutput, words);
   try {
     await program.parseAsync(normalizeBooleanFlags(words, listBooleanFlags(allCommands)), { from: 'user' });
     return exitCode;
@@ -104,9 +108,9 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     // An interrupted operation may fail with an error of its own. The interruption is reported instead.
     const error: unknown = signal.reason instanceof Interrupted ? signal.reason : thrown;
     host.onFailure?.(error);
-    stderrWriter.write(formatFailure(error, json, adviseOnFailure?.()));
-    const code = exitCodeForError(error);
-    return code === 1 ? getFailureExitCode(words) : code;
+    stderrWriter.write(formatFailure(error, isJsonOutput, getFailureAdvice?.()));
+    const errorExitCode = exitCodeForError(error);
+    return errorExitCode === 1 ? getFailureExitCode(words) : errorExitCode;
   }
 }
 
@@ -125,10 +129,10 @@ async function addHostVariablesIfNoStoreGiven(
   const isStoreSpecified =
     parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toEnvVariableName('store')]);
   if (options['store']?.required !== true || isStoreSpecified) return environment;
-  const variables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
+  const hostVariables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
   // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
-  Object.assign(process.env, variables);
-  return { ...environment, ...variables };
+  Object.assign(process.env, hostVariables);
+  return { ...environment, ...hostVariables };
 }
 
 /** The key modules are loaded only if a key is given, to keep startup fast. */
@@ -152,15 +156,15 @@ async function resolveKeyCommandAndRoles(
 function createPrompt({ stdin, stderr, signal }: Host): ((question: string) => Promise<string>) | undefined {
   if (stdin?.isTTY !== true || stderr.isTTY !== true) return undefined;
   return async (question) => {
-    const terminal = createInterface({ input: stdin, output: stderr });
+    const lineReader = createInterface({ input: stdin, output: stderr });
     // End of input (^D) counts as an empty answer.
-    const endOfInput = new Promise<string>((resolve) => terminal.once('close', () => resolve('')));
+    const endOfInput = new Promise<string>((resolve) => lineReader.once('close', () => resolve('')));
     // readline intercepts ^C during a prompt, so the signal is raised again.
-    terminal.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
+    lineReader.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
     try {
-      return await Promise.race([terminal.question(escapeForTerminal(question), { signal }), endOfInput]);
+      return await Promise.race([lineReader.question(escapeForTerminal(question), { signal }), endOfInput]);
     } finally {
-      terminal.close();
+      lineReader.close();
     }
   };
 }

@@ -14,7 +14,7 @@ export class LegacySecrets {
   readonly #kube: Pick<KubeClient, 'find' | 'replace'>;
   readonly #api: Pick<KlosetApi, 'listClustersWithLabels'>;
   readonly #namespace: string;
-  readonly #names: readonly string[];
+  readonly #secretNames: readonly string[];
   #migratedClusters: ReadonlySet<string> = new Set();
 
   constructor(
@@ -26,22 +26,22 @@ export class LegacySecrets {
     this.#kube = kube;
     this.#api = api;
     this.#namespace = namespace;
-    this.#names = names;
+    this.#secretNames = names;
   }
 
   async removeMigratedEntries(): Promise<void> {
-    const previouslyMigrated = this.#migratedClusters;
+    const clustersMigratedLastRound = this.#migratedClusters;
     const registeredClusters = await this.#api.listClustersWithLabels(DECLARED);
     this.#migratedClusters = new Set(
       registeredClusters.flatMap(({ name, credentialsTag }) => (credentialsTag === undefined ? [] : name)),
     );
-    const isObsolete = (cluster: string): boolean =>
-      previouslyMigrated.has(cluster) && this.#migratedClusters.has(cluster);
-    for (const name of this.#names) {
+    const wasMigratedInBothRounds = (cluster: string): boolean =>
+      clustersMigratedLastRound.has(cluster) && this.#migratedClusters.has(cluster);
+    for (const name of this.#secretNames) {
       const secret = await readSecret(this.#kube, this.#namespace, name);
       const entries = Object.entries(secret?.data ?? {});
       const keptEntries = entries.filter(
-        ([file]) => !isObsolete(file.replace(/\.(secrets\.yaml|[^.]+)$/, '')),
+        ([secretDataKey]) => !wasMigratedInBothRounds(secretDataKey.replace(/\.(secrets\.yaml|[^.]+)$/, '')),
       );
       if (keptEntries.length < entries.length)
         await this.#kube.replace(buildSecretPath(this.#namespace, name), {

@@ -47,6 +47,8 @@ export function formatWithAdvice({
   readonly message: string;
   readonly advice?: string | undefined;
 }): string {
-  const line = message.replaceAll(/\s*\n\s*/g, ' ');
-  return advice === undefined ? line : `${line}${/[.!?]$/.test(line) ? '' : '.'} ${advice}`;
+  const singleLineMessage = message.replaceAll(/\s*\n\s*/g, ' ');
+  return advice === undefined
+    ? singleLineMessage
+    : `${singleLineMessage}${/[.!?]$/.test(singleLineMessage) ? '' : '.'} ${advice}`;
 }

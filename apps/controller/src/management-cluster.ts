@@ -39,10 +39,10 @@ export function watchManagementCluster(
   kube: KubeClient,
   { name, log, onTargetsChanged, onRunsChanged }: ManagementOptions,
 ): ManagementCluster {
-  let warnedAt = -Infinity;
-  const onError = (error: unknown): void => {
-    if (performance.now() - warnedAt < WARNING_INTERVAL_MS) return;
-    warnedAt = performance.now();
+  let lastWarnedAtMs = -Infinity;
+  const logWatchErrorThrottled = (error: unknown): void => {
+    if (performance.now() - lastWarnedAtMs < WARNING_INTERVAL_MS) return;
+    lastWarnedAtMs = performance.now();
     log.warn('Cannot watch BackupTargets or BackupRuns in a management cluster. Retrying.', {
       ...(name === undefined ? {} : { kubernetes: name }),
       error,
@@ -55,9 +55,10 @@ export function watchManagementCluster(
   const watchResource = <Item extends KubeObject>(
     plural: 'backuptargets' | 'backupruns',
     onChange: () => void,
-  ): WatchedObjects<Item> => watchObjects<Item>(kube, buildResourcePath(plural), { onChange, onError });
-  const targets = watchResource<BackupTarget>('backuptargets', onTargetsChanged);
-  const runs = watchResource<BackupRun>('backupruns', onRunsChanged);
+  ): WatchedObjects<Item> =>
+    watchObjects<Item>(kube, buildResourcePath(plural), { onChange, onError: logWatchErrorThrottled });
+  const watchedBackupTargets = watchResource<BackupTarget>('backuptargets', onTargetsChanged);
+  const watchedBackupRuns = watchResource<BackupRun>('backupruns', onRunsChanged);
   return {
     name,
     kube,
@@ -66,10 +67,10 @@ export function watchManagementCluster(
       return (firstClusterId ??= currentClusterId);
     },
     fetchCurrentId: fetchClusterId,
-    targets,
-    runs,
+    targets: watchedBackupTargets,
+    runs: watchedBackupRuns,
     async stop() {
-      await Promise.all([targets.stop(), runs.stop()]);
+      await Promise.all([watchedBackupTargets.stop(), watchedBackupRuns.stop()]);
       await kube.close();
     },
   };

@@ -19,8 +19,8 @@ export class NamespaceBudget {
   readonly #getTokensPerMinute: (namespace: string) => number;
   readonly #buckets = new Map<string, { readonly tokens: number; readonly at: number }>();
 
-  constructor(perMinute: (namespace: string) => number) {
-    this.#getTokensPerMinute = perMinute;
+  constructor(getTokensPerMinute: (namespace: string) => number) {
+    this.#getTokensPerMinute = getTokensPerMinute;
   }
 
   /** @returns false if the namespace must wait */

@@ -84,22 +84,22 @@ export function openController({
     );
   const apiKey = readSecretSync(config.apiKeyFile, 'controller.apiKeyFile');
   const api = createKlosetApi(config.apiUrl, apiKey);
-  const homeClient = createHomeClusterClient(config);
+  const homeClusterClient = createHomeClusterClient(config);
   const legacySecrets =
     config.secrets.length === 0
       ? undefined
-      : new LegacySecrets(homeClient, api, config.namespace ?? readPodNamespace(), config.secrets);
+      : new LegacySecrets(homeClusterClient, api, config.namespace ?? readPodNamespace(), config.secrets);
   const legacySecretsLoop =
     legacySecrets &&
     startBackgroundLoop({ name: 'legacy secrets', log, everyMs: LEGACY_SECRETS_INTERVAL_MS }, () =>
       legacySecrets.removeMigratedEntries(),
     );
-  const runningLoops = createManagementClients(config, homeClient).map(([name, kube]) =>
+  const loopsPerManagementCluster = createManagementClients(config, homeClusterClient).map(([name, kube]) =>
     startReconcileLoops({ name, kube, config, api, apiKey, log }),
   );
   const controller: Controller = {
     get managements() {
-      return runningLoops.map((each) => each.state());
+      return loopsPerManagementCluster.map((each) => each.getManagementState());
     },
     get counts() {
       const countTargetsInState = (state: keyof TargetReconciler['counts']): number =>
@@ -107,17 +107,20 @@ export function openController({
       return { ready: countTargetsInState('ready'), 'not-ready': countTargetsInState('not-ready') };
     },
     async close() {
-      await Promise.all([legacySecretsLoop?.stop(), ...runningLoops.map((each) => each.stop())]);
-      await homeClient.close();
+      await Promise.all([legacySecretsLoop?.stop(), ...loopsPerManagementCluster.map((each) => each.stop())]);
+      await homeClusterClient.close();
     },
   };
   // One working management cluster makes the controller ready. Metrics and logs report the others.
   health.registerReadinessCheck(
     'targets',
     () => {
-      const failures = controller.managements.flatMap(({ failure }) => failure ?? []);
-      const [failure] = failures.length === runningLoops.length ? failures : [];
-      return failure === undefined ? Promise.resolve(controller.counts) : Promise.reject(failure);
+      const reconcileErrors = controller.managements.flatMap(({ failure }) => failure ?? []);
+      const [errorIfAllClustersFail] =
+        reconcileErrors.length === loopsPerManagementCluster.length ? reconcileErrors : [];
+      return errorIfAllClustersFail === undefined
+        ? Promise.resolve(controller.counts)
+        : Promise.reject(errorIfAllClustersFail);
     },
     { critical: true, freshMs: 0 },
   );
@@ -141,26 +144,26 @@ function startReconcileLoops({
   api,
   apiKey,
   log,
-}: ManagementOptions): Background & { state(): ManagementState } {
-  const buildTaskOptions = (description: string, everyMs: number) => ({
+}: ManagementOptions): Background & { getManagementState(): ManagementState } {
+  const buildLoopOptions = (description: string, everyMs: number) => ({
     name: name === undefined ? description : `${description} of ${name}`,
     log,
     everyMs,
   });
   let areTargetsListed = false;
-  const onTargets = (): void => {
+  const wakeLoopsOnTargetChange = (): void => {
     targetLoop.wake();
     // Discovery cannot start before the existing targets are known.
-    if (!areTargetsListed && management.targets.all() !== undefined) {
+    if (!areTargetsListed && managementCluster.targets.all() !== undefined) {
       areTargetsListed = true;
       discoveryLoop.wake();
     }
   };
-  const management = watchManagementCluster(kube, {
+  const managementCluster = watchManagementCluster(kube, {
     name,
     log,
-    onTargetsChanged: onTargets,
-    onRunsChanged: () => runLoop.wake(),
+    onTargetsChanged: wakeLoopsOnTargetChange,
+    onRunsChanged: () => backupRunLoop.wake(),
   });
   const restoreReconciler = config.restores.enabled
     ? startRestoreReconciler({ config, api, kube, management: name }, log, () => targetLoop.wake())
@@ -168,53 +171,58 @@ function startReconcileLoops({
   const targetReconciler = new TargetReconciler({
     config,
     api,
-    management,
+    management: managementCluster,
     digestKey: apiKey,
     log,
-    wake: () => targetLoop.wake(),
+    requestReconcileRound: () => targetLoop.wake(),
     listPausedClusters: () => (restoreReconciler === undefined ? [] : restoreReconciler.listPausedClusters()),
   });
   const runReconciler = new RunReconciler(
     api,
-    management,
+    managementCluster,
     (cluster) => restoreReconciler?.listPausedClusters()?.includes(cluster) === true,
     config.rules,
   );
-  const discovery = new Discovery(management, config.discover, log);
+  const discovery = new Discovery(managementCluster, config.discover, log);
   const notReconciledError = new Error('The BackupTargets have not been reconciled yet.');
-  let failure: Error | undefined = notReconciledError;
-  const targetLoop = startBackgroundLoop(buildTaskOptions('targets', TARGETS_INTERVAL_MS), async (signal) => {
+  let lastTargetReconcileError: Error | undefined = notReconciledError;
+  const targetLoop = startBackgroundLoop(buildLoopOptions('targets', TARGETS_INTERVAL_MS), async (signal) => {
     try {
       await targetReconciler.reconcileAll();
-      failure = targetReconciler.isConnected ? undefined : notReconciledError;
+      lastTargetReconcileError = targetReconciler.isConnected ? undefined : notReconciledError;
     } catch (error) {
-      failure = error instanceof Error ? error : new Error(String(error));
+      lastTargetReconcileError = error instanceof Error ? error : new Error(String(error));
       throw error;
     } finally {
       const pauseMs = Math.min(
-        (management.targets.all()?.length ?? 0) * PAUSE_PER_TARGET_MS,
+        (managementCluster.targets.all()?.length ?? 0) * PAUSE_PER_TARGET_MS,
         TARGETS_INTERVAL_MS,
       );
       await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
     }
   });
-  const runLoop = startBackgroundLoop(buildTaskOptions('runs', RUNS_INTERVAL_MS), () =>
+  const backupRunLoop = startBackgroundLoop(buildLoopOptions('runs', RUNS_INTERVAL_MS), () =>
     runReconciler.reconcileAll(),
   );
-  const discoveryLoop = startBackgroundLoop(buildTaskOptions('discovery', DISCOVERY_INTERVAL_MS), () =>
+  const discoveryLoop = startBackgroundLoop(buildLoopOptions('discovery', DISCOVERY_INTERVAL_MS), () =>
     discovery.discoverAndApplyTargets(),
   );
   return {
-    state: () => ({
+    getManagementState: () => ({
       name,
-      failure,
+      failure: lastTargetReconcileError,
       isConnected: targetReconciler.isConnected,
       counts: targetReconciler.counts,
       skipped: discovery.skipped,
     }),
     async stop() {
-      await Promise.all([targetLoop.stop(), runLoop.stop(), discoveryLoop.stop(), restoreReconciler?.stop()]);
-      await management.stop();
+      await Promise.all([
+        targetLoop.stop(),
+        backupRunLoop.stop(),
+        discoveryLoop.stop(),
+        restoreReconciler?.stop(),
+      ]);
+      await managementCluster.stop();
     },
   };
 }
@@ -235,12 +243,12 @@ export function createHomeClusterClient({
 /** Returns the name of each management cluster with a client for it. */
 export function createManagementClients(
   { clusters }: Pick<ControllerConfig, 'clusters'>,
-  home: KubeClient,
+  homeClusterClient: KubeClient,
 ): [string | undefined, KubeClient][] {
-  if (clusters === undefined) return [[undefined, home]];
+  if (clusters === undefined) return [[undefined, homeClusterClient]];
   return Object.entries(clusters).map(([name, { kubeconfigFile }]) => [
     name,
-    kubeconfigFile === undefined ? home : new KubeClient(findKubeconfig(kubeconfigFile)),
+    kubeconfigFile === undefined ? homeClusterClient : new KubeClient(findKubeconfig(kubeconfigFile)),
   ]);
 }
 

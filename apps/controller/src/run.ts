@@ -27,14 +27,14 @@ const USAGE = `Usage: controller [--config FILE] [--dry-run]
 
 /** Runs the controller until the process receives a termination signal. */
 export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
-  const { config: file, help, 'dry-run': isDryRun } = parseArguments(argv);
+  const { config: configFilePath, help, 'dry-run': isDryRun } = parseArguments(argv);
   if (help === true) {
     process.stdout.write(USAGE);
     return;
   }
-  const config = loadConfiguration(file, env);
+  const config = loadConfiguration(configFilePath, env);
   if (isDryRun === true) {
-    process.stdout.write(await formatDiscoveredTargets(config.controller));
+    process.stdout.write(await discoverTargetsAsYaml(config.controller));
     return;
   }
   const log = createLogger({ service: SERVICE, level: config.log.level });
@@ -45,18 +45,21 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   const opsServer = await startOpsServer({ service: SERVICE, health, telemetry, log, listen: config.ops });
   const controller = openController({ config, log, health });
   telemetry.metrics.declaredClusters.observe(() =>
-    Object.entries(controller.counts).map(([state, value]) => ({ value, labels: { state } })),
+    Object.entries(controller.counts).map(([state, targetCount]) => ({
+      value: targetCount,
+      labels: { state },
+    })),
   );
-  const createManagementClusterGauge =
+  const createPerClusterGaugeCallback =
     (measure: (state: (typeof controller.managements)[number]) => number) => () =>
       controller.managements.map((state) => ({
         value: measure(state),
         labels: { kubernetes: state.name ?? 'local' },
       }));
   telemetry.metrics.managementClusterUp.observe(
-    createManagementClusterGauge(({ isConnected }) => Number(isConnected)),
+    createPerClusterGaugeCallback(({ isConnected }) => Number(isConnected)),
   );
-  telemetry.metrics.discoverySkipped.observe(createManagementClusterGauge(({ skipped }) => skipped.length));
+  telemetry.metrics.discoverySkipped.observe(createPerClusterGaugeCallback(({ skipped }) => skipped.length));
   log.info('Started.', { configuration: config.file ?? 'none', api: config.controller.apiUrl });
   await waitForAbort(shutdownController.asked);
   await controller.close();
@@ -69,18 +72,18 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
  * Formats the discovered BackupTargets as YAML for `kubectl apply`, with the skipped control planes as
  * comments.
  */
-async function formatDiscoveredTargets(config: ControllerConfig): Promise<string> {
-  const documents: string[] = [];
+async function discoverTargetsAsYaml(config: ControllerConfig): Promise<string> {
+  const yamlDocuments: string[] = [];
   for (const [name, kube] of createManagementClients(config, createHomeClusterClient(config))) {
     const { targets, skipped: skippedObjects } = await discoverTargets(kube, config.discover);
     const heading = `# ${targets.length} found${name === undefined ? '' : ` in ${name}`}\n`;
     const skippedLines = skippedObjects.map(
       ({ object, reason }) => `# skipped ${object}: ${reason.replaceAll('\n', ' ')}\n`,
     );
-    documents.push([heading, ...skippedLines].join(''), ...targets.map((target) => stringify(target)));
+    yamlDocuments.push([heading, ...skippedLines].join(''), ...targets.map((target) => stringify(target)));
     await kube.close();
   }
-  return documents.join('---\n');
+  return yamlDocuments.join('---\n');
 }
 
 interface Arguments {

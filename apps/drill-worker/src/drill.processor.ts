@@ -8,7 +8,7 @@ import {
   type Rounds,
   isStoreOutage,
   startBackgroundLoop,
-  resolveOutageDeadline,
+  recordOutageAndGetDeadline,
   makeOutageRetryableUntil,
   openPerStoreQueues,
   startQueueWorker,
@@ -30,18 +30,23 @@ export class DrillProcessor extends QueueProcessor {
   }
 
   async process(job: Job<DrillJob, unknown>, signal: AbortSignal): Promise<DrillRun | undefined> {
-    const { workers, limits } = this.boot.config;
-    const { etcd, etcdutl } = workers.drill;
+    const { workers: workersConfig, limits } = this.boot.config;
+    const { etcd: etcdPath, etcdutl: etcdutlPath } = workersConfig.drill;
     try {
-      return await drillCluster(this.boot, await findDrillTools({ etcd, etcdutl }, signal), job.data, signal);
+      return await drillCluster(
+        this.boot,
+        await findDrillTools({ etcd: etcdPath, etcdutl: etcdutlPath }, signal),
+        job.data,
+        signal,
+      );
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw makeOutageRetryableUntil(error, await resolveOutageDeadline(job, limits.storeOutage));
+      throw makeOutageRetryableUntil(error, await recordOutageAndGetDeadline(job, limits.storeOutage));
     }
   }
 
   protected startWorkers(): Worker[] {
-    const { config, log, stop, stores } = this.boot;
+    const { config, log, stop: shutdownController, stores } = this.boot;
     const storeNames = (config.workers.drill.stores ?? stores.names).filter((name) => {
       const { identityFile, passphraseFile } = stores.config(name);
       return (identityFile ?? passphraseFile) !== undefined;
@@ -51,21 +56,23 @@ export class DrillProcessor extends QueueProcessor {
         advice: 'Set stores.NAME.identityFile or stores.NAME.passphraseFile for this service.',
       });
     }
-    const scheduler = startBackgroundLoop({ name: 'drills', log, everyMs: SCHEDULE_INTERVAL_MS }, () =>
-      this.#queueDueDrills(storeNames),
+    const drillSchedulingLoop = startBackgroundLoop(
+      { name: 'drills', log, everyMs: SCHEDULE_INTERVAL_MS },
+      () => this.#queueDueDrills(storeNames),
     );
-    this.#scheduler = scheduler;
-    stop.asked.addEventListener('abort', () => void scheduler.stop());
+    this.#scheduler = drillSchedulingLoop;
+    shutdownController.asked.addEventListener('abort', () => void drillSchedulingLoop.stop());
     return storeNames.map((store) => {
-      const queue = drillsQueue(store);
-      log.info('Running drills for a store.', { store, queue });
-      const worker = startQueueWorker<typeof queue, unknown>(
+      const queueName = drillsQueue(store);
+      log.info('Running drills for a store.', { store, queue: queueName });
+      const worker = startQueueWorker<typeof queueName, unknown>(
         this.boot,
-        queue,
+        queueName,
         QUEUE_POLICIES.drills.concurrency,
         (job, _token, signal) => this.process(job, signal),
       );
-      for (const eventName of ['completed', 'failed'] as const) worker.on(eventName, () => scheduler.wake());
+      for (const eventName of ['completed', 'failed'] as const)
+        worker.on(eventName, () => drillSchedulingLoop.wake());
       return worker;
     });
   }
@@ -76,20 +83,20 @@ export class DrillProcessor extends QueueProcessor {
   }
 
   async #queueDueDrills(storeNames: readonly string[]): Promise<void> {
-    if (storeNames.length === 0 || !(await this.#hasTools())) return;
-    const activeStores = storeNames.filter((name) => !this.boot.stores.config(name).maintenance.paused);
+    if (storeNames.length === 0 || !(await this.#hasEtcdBinaries())) return;
+    const unpausedStoreNames = storeNames.filter((name) => !this.boot.stores.config(name).maintenance.paused);
     // One store that fails, or whose key file is missing, must not stop the drills of the others.
     const results = await Promise.allSettled(
-      activeStores.map((name) => queueNextDrill(this.boot, this.#queues.getQueue(name), name)),
+      unpausedStoreNames.map((name) => queueNextDrill(this.boot, this.#queues.getQueue(name), name)),
     );
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
   /** Whether etcd and etcdutl are available. This is checked in every round, because they can be installed later. */
-  async #hasTools(): Promise<boolean> {
-    const { etcd, etcdutl } = this.boot.config.workers.drill;
+  async #hasEtcdBinaries(): Promise<boolean> {
+    const { etcd: etcdPath, etcdutl: etcdutlPath } = this.boot.config.workers.drill;
     try {
-      await findDrillTools({ etcd, etcdutl });
+      await findDrillTools({ etcd: etcdPath, etcdutl: etcdutlPath });
       return true;
     } catch (error) {
       if (!isKlosetError(error)) throw error;

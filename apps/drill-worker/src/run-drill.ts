@@ -28,41 +28,41 @@ import type { Boot } from '@etcd-kloset/platform';
 export async function drillCluster(
   { config, log, redis, stores }: Pick<Boot, 'config' | 'log' | 'redis' | 'stores'>,
   tools: DrillTools,
-  { store: storeName, folder, cluster: clusterNameInJob, moment: restorePoint }: DrillJob,
+  { store: storeName, folder: clusterId, cluster: clusterNameInJob, moment: restorePoint }: DrillJob,
   signal: AbortSignal,
 ): Promise<DrillRun | undefined> {
   const { store, ring } = await stores.open(storeName, 'decrypt');
-  const cluster = clusterById(store, ring, folder);
-  const id =
+  const cluster = clusterById(store, ring, clusterId);
+  const snapshotId =
     restorePoint?.snapshot ??
     (await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, signal)))?.id;
-  if (id === undefined) return undefined;
-  const recordedName = await readClusterName(cluster, id);
+  if (snapshotId === undefined) return undefined;
+  const clusterNameInRecord = await readClusterName(cluster, snapshotId);
   const eventFields = {
     cluster:
-      recordedName !== undefined && ring.getClusterId(recordedName) === folder
-        ? recordedName
+      clusterNameInRecord !== undefined && ring.getClusterId(clusterNameInRecord) === clusterId
+        ? clusterNameInRecord
         : clusterNameInJob,
     store: storeName,
     ...restorePoint,
   };
-  const { probe } = config.workers.drill;
+  const { probe: probeCommand } = config.workers.drill;
   const { spoolFolder } = config.limits;
   if (spoolFolder !== undefined) await mkdir(spoolFolder, { recursive: true, mode: 0o700 });
-  const result = await drillSnapshot(cluster, id, {
+  const result = await drillSnapshot(cluster, snapshotId, {
     tools,
     revision: restorePoint?.revision,
     record: restorePoint === undefined,
     temporaryFolder: spoolFolder,
     temporaryBytes: config.limits.spoolBytes,
     signal,
-    ...(probe === undefined ? {} : { probe: { command: probe } }),
-    warn: (sentence) => log.warn(sentence, { ...eventFields, snapshot: id }),
-    note: (sentence) => log.debug(sentence, { ...eventFields, snapshot: id }),
+    ...(probeCommand === undefined ? {} : { probe: { command: probeCommand } }),
+    warn: (sentence) => log.warn(sentence, { ...eventFields, snapshot: snapshotId }),
+    note: (sentence) => log.debug(sentence, { ...eventFields, snapshot: snapshotId }),
   });
   const { snapshot, passed, recoveryMs } = result;
   const error = passed ? undefined : toJobFailure(result.failure);
-  const run: DrillRun = {
+  const drillRunSummary: DrillRun = {
     cluster: eventFields.cluster,
     snapshot,
     passed,
@@ -80,8 +80,8 @@ export async function drillCluster(
     });
     await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
   }
-  if (restorePoint === undefined) await recordDrill(redis, storeName, folder, run);
-  return run;
+  if (restorePoint === undefined) await recordDrill(redis, storeName, clusterId, drillRunSummary);
+  return drillRunSummary;
 }
 
 /** The cluster name in the snapshot's record. If the record is unreadable, the drill itself reports why. */

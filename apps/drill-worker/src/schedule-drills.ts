@@ -23,72 +23,78 @@ const RETRY_FAILED_AFTER_MS = 24 * 3_600_000;
 export async function queueNextDrill(
   { redis, registry, stores }: Pick<Boot, 'redis' | 'registry' | 'stores'>,
   queue: JobQueue<DrillsQueue>,
-  name: string,
+  storeName: string,
 ): Promise<void> {
   if ((await queue.getWaitingCount()) + (await queue.getActiveCount()) > 0) return;
-  const openedStore = await stores.open(name, 'decrypt');
-  const { drills } = await lastRuns(redis, name);
+  const openedStore = await stores.open(storeName, 'decrypt');
+  const { drills: lastDrillByClusterId } = await lastRuns(redis, storeName);
   const clusterNamesById = new Map(
     (await registry.list()).map((each) => [openedStore.ring.getClusterId(each.name), each.name]),
   );
   const dueDrills: { readonly folder: string; readonly at: number }[] = [];
   const now = Date.now();
-  for (const folder of await listClusterIds(openedStore.store)) {
+  for (const clusterId of await listClusterIds(openedStore.store)) {
     const lastDrill =
-      drills.get(folder) ??
-      (await readLastDrillReport(openedStore, folder, clusterNamesById.get(folder) ?? folder));
-    if (lastDrill !== undefined && !drills.has(folder)) await recordDrill(redis, name, folder, lastDrill);
+      lastDrillByClusterId.get(clusterId) ??
+      (await readLastDrillReport(openedStore, clusterId, clusterNamesById.get(clusterId) ?? clusterId));
+    if (lastDrill !== undefined && !lastDrillByClusterId.has(clusterId))
+      await recordDrill(redis, storeName, clusterId, lastDrill);
     const intervalMs = openedStore.config.maintenance.drillEvery;
     const nextDrillDelayMs =
       lastDrill?.passed === false ? Math.min(intervalMs, RETRY_FAILED_AFTER_MS) : intervalMs;
     const dueAtMs = lastDrill === undefined ? 0 : Date.parse(lastDrill.at) + nextDrillDelayMs;
-    if (dueAtMs <= now && !(await isRunningOrRecentlyTried(queue, folder, now)))
-      dueDrills.push({ folder, at: dueAtMs });
+    if (dueAtMs <= now && !(await isRunningOrRecentlyTried(queue, clusterId, now)))
+      dueDrills.push({ folder: clusterId, at: dueAtMs });
   }
   const [nextDrill] = dueDrills.sort((a, b) => a.at - b.at);
   if (nextDrill === undefined) return;
   const { folder } = nextDrill;
-  const job: DrillJob = { version: 1, store: name, cluster: clusterNamesById.get(folder) ?? folder, folder };
+  const job: DrillJob = {
+    version: 1,
+    store: storeName,
+    cluster: clusterNamesById.get(folder) ?? folder,
+    folder,
+  };
   await addUniqueJob(queue, folder, job);
 }
 
 /** Whether a drill is running, or recently ended without a report: it could not be done, or the cluster had no snapshot. */
 async function isRunningOrRecentlyTried(
   queue: JobQueue<DrillsQueue>,
-  folder: string,
+  clusterId: string,
   now: number,
 ): Promise<boolean> {
-  const foundJob = await jobWithState(queue, folder);
+  const foundJob = await jobWithState(queue, clusterId);
   if (foundJob === undefined) return false;
   const { job, state } = foundJob;
-  const pauseMs = state === 'failed' ? RETRY_FAILED_AFTER_MS : SCHEDULE_INTERVAL_MS / 2;
-  return !isFinished(state) || now - (job.finishedOn ?? 0) < pauseMs;
+  const retryDelayMs = state === 'failed' ? RETRY_FAILED_AFTER_MS : SCHEDULE_INTERVAL_MS / 2;
+  return !isFinished(state) || now - (job.finishedOn ?? 0) < retryDelayMs;
 }
 
 /** Reads the last drill from the store's reports, in case Redis has lost it. */
 async function readLastDrillReport(
   { store, ring }: OpenedStore,
-  folder: string,
+  clusterId: string,
   cluster: string,
 ): Promise<DrillRun | undefined> {
   const reportIds: string[] = [];
-  for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
+  for await (const { name } of store.storage.list(`${clusterPrefix(clusterId)}reports/`))
     reportIds.push(parseObjectName(name).id);
-  const { drill } = await readNewestReports(
-    clusterById(store, ring, folder),
+  const { drill: drillReport } = await readNewestReports(
+    clusterById(store, ring, clusterId),
     reportIds,
     ['drill'],
     isDrillReport,
   );
-  if (drill === undefined || !isDrillReport(drill)) return undefined;
-  const { snapshot, passed, time: drillTime, recoveryMs, code, message } = drill;
-  const error = code === undefined || message === undefined ? {} : { error: { code, message } };
+  if (drillReport === undefined || !isDrillReport(drillReport)) return undefined;
+  const { snapshot, passed, time: drillTime, recoveryMs, code, message } = drillReport;
+  const optionalErrorField = code === undefined || message === undefined ? {} : { error: { code, message } };
   return {
     cluster,
     snapshot,
     passed,
     at: drillTime,
     ...(recoveryMs === undefined ? {} : { recoveryMs }),
-    ...error,
+    ...optionalErrorField,
   };
 }

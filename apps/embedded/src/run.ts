@@ -19,11 +19,11 @@ import { createSnapshotWorkerModule } from '@etcd-kloset/snapshot-worker';
 import { createStorageWriterModule } from '@etcd-kloset/storage-writer';
 import { createMaintenanceModule } from '@etcd-kloset/store-keeper';
 import { type INestApplication } from '@nestjs/common';
-import { buildConfiguration, type Configured } from './configure/configure.ts';
+import { loadConfigAndCreateDefaults, type Configured } from './configure/configure.ts';
 import { type Demo } from './demo/demo.ts';
 import { parseOptions, USAGE } from './options.ts';
-import { findRedisServer, startEmbeddedRedis } from './redis/embedded-redis.ts';
-import { openStateFolder, type StateFolder } from './state/state-folder.ts';
+import { findRedisExecutable, startEmbeddedRedis } from './redis/embedded-redis.ts';
+import { createAndLockStateFolder, type StateFolder } from './state/state-folder.ts';
 
 const STATE_FOLDER = 'etcd-kloset-data';
 const DEMO_FOLDER = 'etcd-kloset-demo';
@@ -37,21 +37,21 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
   }
   const isDemo = options.demo === true;
   const defaultFolder = isDemo ? DEMO_FOLDER : (env['ETCD_KLOSET_STATE'] ?? STATE_FOLDER);
-  const stateFolder = await openStateFolder(path.resolve(options.state ?? defaultFolder));
+  const stateFolder = await createAndLockStateFolder(path.resolve(options.state ?? defaultFolder));
   let demo: Demo | undefined;
   try {
     if (isDemo) demo = await (await import('./demo/demo.ts')).startDemo(stateFolder, printToStderr);
     const loadConfiguration = (): Promise<Configured> =>
-      buildConfiguration({ config: demo?.config, ...options }, stateFolder, env);
-    const configuration = await loadConfiguration();
-    await withRedis(configuration, stateFolder, env, (redis) => {
-      const reload = async (): Promise<Configuration> => {
+      loadConfigAndCreateDefaults({ config: demo?.config, ...options }, stateFolder, env);
+    const configAndGeneratedDefaults = await loadConfiguration();
+    await withRedis(configAndGeneratedDefaults, stateFolder, env, (redis) => {
+      const reloadConfiguration = async (): Promise<Configuration> => {
         const { config } = await loadConfiguration();
         return config.redis.source === 'default' ? { ...config, redis } : config;
       };
       return runServicesUntilStopped(
-        { ...configuration, config: { ...configuration.config, redis } },
-        reload,
+        { ...configAndGeneratedDefaults, config: { ...configAndGeneratedDefaults.config, redis } },
+        reloadConfiguration,
         env,
         demo,
       );
@@ -74,8 +74,8 @@ async function withRedis(
     await work(config.redis);
     return;
   }
-  const program = await findRedisServer(env);
-  const embeddedRedis = await startEmbeddedRedis(state, program, printToStderr);
+  const redisExecutablePath = await findRedisExecutable(env);
+  const embeddedRedis = await startEmbeddedRedis(state, redisExecutablePath, printToStderr);
   try {
     await work({ ...config.redis, url: embeddedRedis.url });
   } finally {
@@ -94,8 +94,14 @@ async function runServicesUntilStopped(
   demo: Demo | undefined,
 ): Promise<void> {
   countBuffersAsHeap();
-  const boot = await createServiceInfrastructure({ service: 'embedded', config: configured.config, env });
-  installSignalAndCrashHandlers(boot, { reload: reloadOnChange(boot, reload) });
+  const serviceInfrastructure = await createServiceInfrastructure({
+    service: 'embedded',
+    config: configured.config,
+    env,
+  });
+  installSignalAndCrashHandlers(serviceInfrastructure, {
+    reload: reloadOnChange(serviceInfrastructure, reload),
+  });
   const combinedModule = combineModules(
     createApiModule,
     createSnapshotWorkerModule,
@@ -105,20 +111,21 @@ async function runServicesUntilStopped(
     createDrillWorkerModule,
     createFollowerModule,
   );
-  const runningService = await startService(boot, combinedModule, startApi);
+  const runningService = await startService(serviceInfrastructure, combinedModule, startApi);
   // There is no application if shutdown was requested while waiting for Redis.
   if (runningService.app !== undefined) {
-    logStartup(boot);
-    const address = await (runningService.app as INestApplication).getUrl();
-    process.stderr.write(formatStartupMessage(configured, address));
-    if (demo !== undefined) process.stderr.write(await demo.seedAndFormatWelcome(address, boot.redis));
+    logStartup(serviceInfrastructure);
+    const apiUrl = await (runningService.app as INestApplication).getUrl();
+    process.stderr.write(formatStartupMessage(configured, apiUrl));
+    if (demo !== undefined)
+      process.stderr.write(await demo.seedAndFormatWelcome(apiUrl, serviceInfrastructure.redis));
   }
-  await serveUntilStopped(boot, runningService);
+  await serveUntilStopped(serviceInfrastructure, runningService);
 }
 
 /** The startup message: URLs, generated keys and a first command to try. */
 export function formatStartupMessage(
-  { config, ownStore, firstKey, formerKey }: Configured,
+  { config, ownStore: defaultStore, firstKey: generatedAdminKey, formerKey: replacedAdminKey }: Configured,
   address: string,
 ): string {
   const lines = ['', 'etcd-kloset is running. Press Ctrl-C to stop it.', ''];
@@ -129,43 +136,43 @@ export function formatStartupMessage(
     `  docs     ${baseUrl}/docs`,
     `  queues   ${baseUrl}/queues`,
   );
-  if (ownStore !== undefined) {
+  if (defaultStore !== undefined) {
     lines.push(
       '',
-      `No store is configured, so backups go to ${ownStore.folder}.`,
-      ...(existsSync(ownStore.identityFile)
+      `No store is configured, so backups go to ${defaultStore.folder}.`,
+      ...(existsSync(defaultStore.identityFile)
         ? [
-            `Its owner's key is ${ownStore.identityFile}. KEEP A COPY OF IT SOMEWHERE ELSE:`,
+            `Its owner's key is ${defaultStore.identityFile}. KEEP A COPY OF IT SOMEWHERE ELSE:`,
             'without it no backup can ever be restored, and anyone who has it can read all backups.',
           ]
         : [
-            `Its owner key is missing. Backups continue, but downloads through the API need it at ${ownStore.identityFile}`,
+            `Its owner key is missing. Backups continue, but downloads through the API need it at ${defaultStore.identityFile}`,
           ]),
     );
   }
-  if (firstKey !== undefined) {
-    const { file, token } = firstKey;
+  if (generatedAdminKey !== undefined) {
+    const { file: adminKeyFile, token } = generatedAdminKey;
     lines.push(
       '',
-      `The API key of the administrator is in ${file}${token === undefined ? '.' : `:\n\n  ${token}`}`,
+      `The API key of the administrator is in ${adminKeyFile}${token === undefined ? '.' : `:\n\n  ${token}`}`,
     );
-    lines.push('', 'Try it:', '', `  ${formatCurlCommand(baseUrl, file, '/v1/clusters')}`);
+    lines.push('', 'Try it:', '', `  ${formatCurlCommand(baseUrl, adminKeyFile, '/v1/clusters')}`);
     const [cluster] = Object.keys(config.clusters);
     lines.push(
       ...(cluster === undefined
         ? ['', 'To add a cluster: npm start -- --cluster NAME --endpoints HOST:PORT']
         : [
-            `  ${formatCurlCommand(baseUrl, file, `/v1/clusters/${encodeURIComponent(cluster)}/backups`, ' -X POST')}`,
+            `  ${formatCurlCommand(baseUrl, adminKeyFile, `/v1/clusters/${encodeURIComponent(cluster)}/backups`, ' -X POST')}`,
           ]),
     );
   }
-  if (formerKey !== undefined) {
+  if (replacedAdminKey !== undefined) {
     lines.push(
       '',
-      `The API key in ${formerKey.file} is not valid any more, because the configuration now defines its own API keys.`,
+      `The API key in ${replacedAdminKey.file} is not valid any more, because the configuration now defines its own API keys.`,
       'To use it again, add it to api.keys:',
       '',
-      `  { name: first, role: [admin, reader], showSecrets: true, hash: '${formerKey.hash}' }`,
+      `  { name: first, role: [admin, reader], showSecrets: true, hash: '${replacedAdminKey.hash}' }`,
     );
   }
   return `${lines.join('\n')}\n\n`;

@@ -56,9 +56,14 @@ const REDIS_PAUSE_MS = 5_000;
 export function startContinuousBackup(
   boot: Boot,
   cluster: RegisteredCluster,
-  { memoryBudget, backupLimiter, extraBaseLimiter, resumeLimiters }: SharedLimits,
+  {
+    memoryBudget,
+    backupLimiter,
+    extraBaseLimiter: extraBaseSnapshotLimiter,
+    resumeLimiters: resumeLookupLimiterByStore,
+  }: SharedLimits,
 ): Background {
-  const { config, fastRedis, log, metrics, redis, registry, stores } = boot;
+  const { config, fastRedis: failFastRedis, log, metrics, redis, registry, stores } = boot;
   const { name, store } = cluster;
   const logFields = { cluster: name, store };
 
@@ -67,7 +72,7 @@ export function startContinuousBackup(
     return work(clusterByName(openedStore.store, openedStore.ring, name));
   };
 
-  const loadEtcdConnection = async () => {
+  const loadEtcdConnectionSettings = async () => {
     // Read the definition from the store, because a tampered Redis cache could redirect the password.
     const definition = await registry.getFromStore(name);
     if (definition?.store !== store)
@@ -78,48 +83,55 @@ export function startContinuousBackup(
     });
   };
 
-  let lastGapEventEmitted: Promise<unknown> = Promise.resolve();
-  const reportGap = ({ after, reason }: ChangeLogGap): void => {
-    log.warn('The change log has a gap. A full backup will be taken.', { ...logFields, after, reason });
+  let lastGapEmitPromise: Promise<unknown> = Promise.resolve();
+  const reportGap = ({ after: revisionBeforeGap, reason }: ChangeLogGap): void => {
+    log.warn('The change log has a gap. A full backup will be taken.', {
+      ...logFields,
+      after: revisionBeforeGap,
+      reason,
+    });
     metrics.changeLogGaps.add(1, logFields);
     // Emitting the event waits for as long as Redis is unavailable.
-    lastGapEventEmitted = emitOnce(redis, 'cluster.gap', { ...logFields, after, reason });
-    lastGapEventEmitted.catch(() => undefined);
+    lastGapEmitPromise = emitOnce(redis, 'cluster.gap', { ...logFields, after: revisionBeforeGap, reason });
+    lastGapEmitPromise.catch(() => undefined);
   };
 
-  const recordPosition = ({ time, revision }: StoredUntil): void => {
+  const recordStoredPositionInRedis = ({ time, revision }: StoredUntil): void => {
     // A failure to record the position is harmless, because the next position is recorded soon.
-    recordFollowerPosition(fastRedis, store, { cluster: name, revision, until: time.toISOString() }).catch(
-      () => undefined,
-    );
+    recordFollowerPosition(failFastRedis, store, {
+      cluster: name,
+      revision,
+      until: time.toISOString(),
+    }).catch(() => undefined);
   };
 
-  let lastFailure: { readonly at: number; readonly error: unknown } | undefined;
+  let lastBaseSnapshotFailure: { readonly at: number; readonly error: unknown } | undefined;
   const takeBaseSnapshot = async (revision: number, signal: AbortSignal): Promise<SnapshotSummary> => {
     signal.throwIfAborted();
-    if (lastFailure !== undefined && Date.now() - lastFailure.at < BACKUP_PAUSE_MS) throw lastFailure.error;
-    lastFailure = undefined;
+    if (lastBaseSnapshotFailure !== undefined && Date.now() - lastBaseSnapshotFailure.at < BACKUP_PAUSE_MS)
+      throw lastBaseSnapshotFailure.error;
+    lastBaseSnapshotFailure = undefined;
     try {
       // Emit the gap first, because it can no longer be detected once the backup exists.
-      await unlessAborted(lastGapEventEmitted, signal);
+      await unlessAborted(lastGapEmitPromise, signal);
       const summary = await requestBackupAndWait(boot, name, withClusterInStore, signal);
       // Check the snapshot's revision, because the request may have joined a backup that had already read the cluster.
       return summary.revision >= revision
         ? summary
         : await requestBackupAndWait(boot, name, withClusterInStore, signal);
     } catch (error) {
-      if (!signal.aborted) lastFailure = { at: Date.now(), error };
+      if (!signal.aborted) lastBaseSnapshotFailure = { at: Date.now(), error };
       throw error;
     }
   };
 
   const replicateSegment = createSegmentReplicator(boot, cluster);
-  const alerts = new MassDeletionAlerts(boot, cluster, withClusterInStore);
-  void resumeLimiters[store]!(() => alerts.detectAndEmit());
+  const massDeletionAlerter = new MassDeletionAlerts(boot, cluster, withClusterInStore);
+  void resumeLookupLimiterByStore[store]!(() => massDeletionAlerter.detectAndEmit());
 
   return startBackgroundLoop({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
     followCluster({
-      connection: loadEtcdConnection,
+      connection: loadEtcdConnectionSettings,
       withStoredCluster: withClusterInStore,
       memoryBudget,
       signal,
@@ -127,17 +139,17 @@ export function startContinuousBackup(
       extraBases: {
         takeSnapshot: (stopSignal) =>
           requestBackupAndWait(boot, name, withClusterInStore, stopSignal, EXTRA_BASE_LABELS),
-        limitConcurrency: extraBaseLimiter,
+        limitConcurrency: extraBaseSnapshotLimiter,
       },
       everyMs: cluster.followSeconds! * 1000,
-      limitConcurrency: resumeLimiters[store],
+      limitConcurrency: resumeLookupLimiterByStore[store],
       note: (sentence) => log.debug(sentence, logFields),
       warn: (sentence) => log.warn(sentence, logFields),
       onGap: reportGap,
-      onStored: recordPosition,
+      onStored: recordStoredPositionInRedis,
       onPut: (storedCluster, id, activity) => {
         replicateSegment(storedCluster, id);
-        alerts.onSegment(activity);
+        massDeletionAlerter.checkSegmentForMassDeletion(activity);
       },
     }),
   );

@@ -40,7 +40,7 @@ import {
   RedisServer,
   requireEtcd,
   requireRedis,
-  churnKubeHour,
+  simulateHourOfKubeActivity,
   fillEtcdWithKubeObjects,
 } from '@etcd-kloset/testing';
 import { FollowerService } from './follower.service.ts';
@@ -224,7 +224,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     start();
     await reached(await writer.put('a', 'before the load'));
     const kube = await fillEtcdWithKubeObjects(writer, { targetBytes: 3_000_000 });
-    const churn = await churnKubeHour(writer, kube);
+    const churn = await simulateHourOfKubeActivity(writer, kube);
     await reached(churn.revision);
     const cluster = clusterByName(made.store, made.ring, 'prod');
     const activity = (await readSegmentOutlines(cluster, new Date(0))).flatMap((each) => each.activity ?? []);

@@ -56,18 +56,18 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   readonly #boot: Boot;
   readonly #intervalMs: number;
   readonly #id = randomUUID();
-  readonly #sharing: SharedLimits;
+  readonly #sharedLimits: SharedLimits;
   readonly #runningClusters = new Map<string, RunningCluster>();
   /** Clusters that are still storing their buffered changes after being stopped. */
-  readonly #stopping = new Map<string, Promise<void>>();
-  #rounds: Rounds | undefined;
+  readonly #stopPromiseByCluster = new Map<string, Promise<void>>();
+  #rebalanceLoop: Rounds | undefined;
   #wasRedisUnavailable = false;
   #closed: Promise<void> | undefined;
 
   constructor(@Inject(BOOT) boot: Boot, @Inject(REBALANCE_INTERVAL) intervalMs: number) {
     this.#boot = boot;
     this.#intervalMs = intervalMs;
-    this.#sharing = {
+    this.#sharedLimits = {
       memoryBudget: new SharedMemoryBudget(SHARE_OF_MEMORY * getMemoryLimit()),
       backupLimiter: createLimiter(BACKUPS_AT_ONCE),
       extraBaseLimiter: createLimiter(EXTRA_BASES_AT_ONCE),
@@ -78,13 +78,13 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   }
 
   onApplicationBootstrap(): void {
-    const { log, stop } = this.#boot;
-    if (stop.asked.aborted) return;
-    this.#rounds = startBackgroundLoop(
+    const { log, stop: shutdownController } = this.#boot;
+    if (shutdownController.asked.aborted) return;
+    this.#rebalanceLoop = startBackgroundLoop(
       { name: 'followed clusters', log, everyMs: this.#intervalMs },
       (signal) => this.#rebalance(signal),
     );
-    stop.asked.addEventListener('abort', () => void this.beforeApplicationShutdown());
+    shutdownController.asked.addEventListener('abort', () => void this.beforeApplicationShutdown());
   }
 
   beforeApplicationShutdown(): Promise<void> {
@@ -95,49 +95,49 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   async #rebalance(signal: AbortSignal): Promise<void> {
     const { registry, stores } = this.#boot;
     const allClusters = await unlessAborted(registry.list(), signal);
-    const enabledClusters = allClusters.filter(
+    const continuousBackupClusters = allClusters.filter(
       ({ store, followSeconds }) => followSeconds !== undefined && stores.hasKeyFor(store, 'backup'),
     );
-    const enabledByName = new Map(enabledClusters.map((cluster) => [cluster.name, cluster]));
-    const assignedClusters = await this.#claimClusterShare([...enabledByName.keys()]);
+    const enabledByName = new Map(continuousBackupClusters.map((cluster) => [cluster.name, cluster]));
+    const assignedClusterNames = await this.#claimClusterShare([...enabledByName.keys()]);
     for (const [name, { cluster }] of this.#runningClusters) {
-      if (!assignedClusters.includes(name) || !isDeepStrictEqual(cluster, enabledByName.get(name)))
-        this.#stopCluster(name, enabledByName.get(name)?.store);
+      if (!assignedClusterNames.includes(name) || !isDeepStrictEqual(cluster, enabledByName.get(name)))
+        this.#stopContinuousBackup(name, enabledByName.get(name)?.store);
     }
-    for (const name of assignedClusters) {
-      if (this.#runningClusters.has(name) || this.#stopping.has(name)) continue;
+    for (const name of assignedClusterNames) {
+      if (this.#runningClusters.has(name) || this.#stopPromiseByCluster.has(name)) continue;
       const cluster = enabledByName.get(name)!;
       this.#runningClusters.set(name, {
         cluster,
-        following: startContinuousBackup(this.#boot, cluster, this.#sharing),
+        following: startContinuousBackup(this.#boot, cluster, this.#sharedLimits),
       });
     }
   }
 
   /** Stops a cluster in the background, because storing its buffered changes can take long. */
-  #stopCluster(name: string, currentStore: string | undefined): void {
-    const { fastRedis, log } = this.#boot;
+  #stopContinuousBackup(name: string, currentStore: string | undefined): void {
+    const { fastRedis: failFastRedis, log } = this.#boot;
     const { cluster, following: continuousBackup } = this.#runningClusters.get(name)!;
     this.#runningClusters.delete(name);
     const stopPromise = continuousBackup
       .stop()
       .then(async () => {
-        if (currentStore !== cluster.store) await deleteFollowerPosition(fastRedis, cluster.store, name);
+        if (currentStore !== cluster.store) await deleteFollowerPosition(failFastRedis, cluster.store, name);
       })
       .catch((error: unknown) =>
         log.debug('Could not delete the recorded position of a continuous backup.', { error }),
       )
       .finally(() => {
-        this.#stopping.delete(name);
-        this.#rounds?.wake();
+        this.#stopPromiseByCluster.delete(name);
+        this.#rebalanceLoop?.wake();
       });
-    this.#stopping.set(name, stopPromise);
+    this.#stopPromiseByCluster.set(name, stopPromise);
   }
 
   async #claimClusterShare(clusters: readonly string[]): Promise<readonly string[]> {
     const runningNames = [...this.#runningClusters.keys()];
     try {
-      const assignedClusters = await shareClusters(this.#boot.fastRedis, {
+      const assignedClusterNames = await shareClusters(this.#boot.fastRedis, {
         follower: this.#id,
         clusters,
         held: runningNames,
@@ -145,7 +145,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
         expiryMs: ROUNDS_UNTIL_EXPIRY * this.#intervalMs,
       });
       this.#wasRedisUnavailable = false;
-      return assignedClusters;
+      return assignedClusterNames;
     } catch (error) {
       if (toRedisError(error) === undefined) throw error;
       // Remember the Redis outage. Other replicas may reconnect later than this one, and their clusters must not be
@@ -156,10 +156,10 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   }
 
   async #close(): Promise<void> {
-    if (this.#rounds === undefined) return;
-    await this.#rounds.stop();
-    for (const [name, { cluster }] of this.#runningClusters) this.#stopCluster(name, cluster.store);
-    await Promise.all(this.#stopping.values());
+    if (this.#rebalanceLoop === undefined) return;
+    await this.#rebalanceLoop.stop();
+    for (const [name, { cluster }] of this.#runningClusters) this.#stopContinuousBackup(name, cluster.store);
+    await Promise.all(this.#stopPromiseByCluster.values());
     await leaveFollowers(this.#boot.fastRedis, this.#id).catch((error: unknown) => {
       this.#boot.log.debug(
         'Could not release the clusters. Other replicas take over when the claim expires.',

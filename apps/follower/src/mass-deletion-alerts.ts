@@ -36,19 +36,24 @@ export class MassDeletionAlerts {
   }
 
   /** Call this after a segment was stored. */
-  onSegment(activity: readonly SegmentActivity[] = []): void {
-    const deletions = activity.filter(({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind));
-    const oldestMinute = (Date.now() - MASS_DELETION_LOOKBACK_MS) / 60_000;
+  checkSegmentForMassDeletion(activity: readonly SegmentActivity[] = []): void {
+    const nonRoutineDeletionActivity = activity.filter(
+      ({ kind, deleted: deletedKeyCount }) => deletedKeyCount > 0 && !isRoutinelyDeletedKind(kind),
+    );
+    const lookbackStartEpochMinute = (Date.now() - MASS_DELETION_LOOKBACK_MS) / 60_000;
     this.#recentActivity = [
-      ...this.#recentActivity.filter(({ minute }) => minute >= oldestMinute),
-      ...deletions,
+      ...this.#recentActivity.filter(({ minute }) => minute >= lookbackStartEpochMinute),
+      ...nonRoutineDeletionActivity,
     ];
-    const recentDeletedKeyCount = this.#recentActivity.reduce((sum, { deleted }) => sum + deleted, 0);
+    const recentDeletedKeyCount = this.#recentActivity.reduce(
+      (sum, { deleted: deletedKeyCount }) => sum + deletedKeyCount,
+      0,
+    );
     // Look back further when a namespace is removed. If it has been terminating for hours, its removal is not a new
     // mass deletion.
     if (activity.some(hasNamespaceDeletion)) this.#extendNextCheckBackTo(Date.now() - MASS_DELETION_OPEN_MS);
     // After an outage of the store, the follower stores deletions that are older than the usual lookback period.
-    if (deletions.length > 0 && recentDeletedKeyCount >= this.#policy.minKeys)
+    if (nonRoutineDeletionActivity.length > 0 && recentDeletedKeyCount >= this.#policy.minKeys)
       this.#extendNextCheckBackTo(this.#recentActivity[0]!.minute * 60_000);
     if (this.#uncheckedSinceMs < Infinity) void this.detectAndEmit();
   }
@@ -88,15 +93,19 @@ export class MassDeletionAlerts {
     const massDeletions = await this.#inStore((storedCluster) =>
       readMassDeletions(storedCluster, this.#policy, since),
     );
-    const deletions = massDeletions.map((each) => toMassDeletionReport(cluster, each, this.#policy));
-    if (deletions.length === 0) return;
+    const deletionReports = massDeletions.map((each) => toMassDeletionReport(cluster, each, this.#policy));
+    if (deletionReports.length === 0) return;
     // The record in Redis is updated while a deletion is still in progress. The event is emitted only once.
-    const earlierDeletions = deletions.slice(-1 - MAX_EARLIER, -1);
-    await recordMassDeletion(redis, store, { ...deletions.at(-1)!, cluster, earlier: earlierDeletions });
-    for (const deletion of deletions) {
+    const earlierDeletions = deletionReports.slice(-1 - MAX_EARLIER, -1);
+    await recordMassDeletion(redis, store, {
+      ...deletionReports.at(-1)!,
+      cluster,
+      earlier: earlierDeletions,
+    });
+    for (const deletion of deletionReports) {
       const data = { ...deletion, cluster, store };
-      const wasEmitted = await emitOnce(redis, 'cluster.mass-deletion', data);
-      if (wasEmitted !== undefined) log.warn('An unusual number of keys was deleted.', data);
+      const emittedEvent = await emitOnce(redis, 'cluster.mass-deletion', data);
+      if (emittedEvent !== undefined) log.warn('An unusual number of keys was deleted.', data);
     }
   }
 }

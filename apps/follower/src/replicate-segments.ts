@@ -20,8 +20,8 @@ export function createSegmentReplicator(
   { config, log, stores }: Pick<Boot, 'config' | 'log' | 'stores'>,
   { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
 ): (cluster: Cluster, id: string) => void {
-  const runningCounts = new Map<string, number>();
-  const unavailableTargets = new Set<string>();
+  const runningCopyCountByStore = new Map<string, number>();
+  const storesWarnedAsUnavailable = new Set<string>();
   const copySegmentToTarget = async (to: string, cluster: Cluster, id: string): Promise<void> => {
     try {
       const target = await stores.openWithoutKey(to);
@@ -30,25 +30,25 @@ export function createSegmentReplicator(
         changeLogObjectName(cluster.id, id),
         await readEncryptedChangeLogObject(cluster, id),
       );
-      unavailableTargets.delete(to);
+      storesWarnedAsUnavailable.delete(to);
     } catch (error) {
-      if (!unavailableTargets.has(to))
+      if (!storesWarnedAsUnavailable.has(to))
         log.warn('Could not replicate a change-log segment. It will be copied with the next snapshot.', {
           cluster: name,
           store: to,
           from: store,
           error,
         });
-      unavailableTargets.add(to);
+      storesWarnedAsUnavailable.add(to);
     }
   };
   return (cluster, id) => {
-    for (const targetStore of config.stores[store]?.replicateTo ?? []) {
-      const count = runningCounts.get(targetStore) ?? 0;
-      if (count >= MAX_RUNNING_COPIES) continue;
-      runningCounts.set(targetStore, count + 1);
-      void copySegmentToTarget(targetStore, cluster, id).finally(() =>
-        runningCounts.set(targetStore, runningCounts.get(targetStore)! - 1),
+    for (const targetStoreName of config.stores[store]?.replicateTo ?? []) {
+      const runningCopyCount = runningCopyCountByStore.get(targetStoreName) ?? 0;
+      if (runningCopyCount >= MAX_RUNNING_COPIES) continue;
+      runningCopyCountByStore.set(targetStoreName, runningCopyCount + 1);
+      void copySegmentToTarget(targetStoreName, cluster, id).finally(() =>
+        runningCopyCountByStore.set(targetStoreName, runningCopyCountByStore.get(targetStoreName)! - 1),
       );
     }
   };

@@ -13,25 +13,30 @@ const INTERVAL_MS = 10_000;
 /** Keeps the files of this kubeadm node ready for the snapshot worker in the same pod, until the process ends. */
 export async function runHostFileCollectorLoop(args: string[], log: (line: string) => void): Promise<never> {
   const stringOption = { type: 'string' } as const;
-  const { values } = parseArgs({
+  const { values: parsedOptions } = parseArgs({
     args,
     options: { root: stringOption, cluster: stringOption, 'key-file': stringOption, output: stringOption },
   });
-  const { root, cluster, 'key-file': keyFile, output } = values;
-  if (root === undefined || cluster === undefined || keyFile === undefined || output === undefined)
+  const { root: hostRootFolder, cluster, 'key-file': keyFile, output: outputFile } = parsedOptions;
+  if (
+    hostRootFolder === undefined ||
+    cluster === undefined ||
+    keyFile === undefined ||
+    outputFile === undefined
+  )
     throw new InstallerError('installer.usage', '--root, --cluster, --key-file and --output are required.');
   const collector = new HostFileCollector({
     preset: 'kubeadm',
-    root,
+    root: hostRootFolder,
     cluster,
     openKeyRing: async () => createCredentialRing((await readCredentialFile(keyFile)).credential),
-    outputFile: output,
+    outputFile,
     log,
   });
   // Handle SIGTERM explicitly, because process 1 of a container ignores a signal that has no handler.
   process.once('SIGTERM', () => process.exit(0));
   for (;;) {
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     await sleep(INTERVAL_MS);
   }
 }

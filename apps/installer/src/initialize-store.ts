@@ -43,26 +43,34 @@ interface Journal {
 
 export async function initializeStore(storage: Storage, secrets: Secrets, setup: StoreSetup): Promise<void> {
   const { secretNames, log } = setup;
-  const savedJournal = await secrets.read(secretNames.journal);
-  if (savedJournal === undefined && (await isInitialized(storage, secrets, setup))) {
+  const keyJournalSecretData = await secrets.read(secretNames.journal);
+  if (keyJournalSecretData === undefined && (await isInitialized(storage, secrets, setup))) {
     log(`The store ${storage.url} and its keys exist already.`);
     return;
   }
-  if (savedJournal === undefined) {
+  if (keyJournalSecretData === undefined) {
     (await requireNoFatalLifecycleRules(storage)).forEach(log);
     await secrets.create(secretNames.journal, { journal: JSON.stringify(await generateKeys(setup)) });
     // The journal is read back, because a concurrent run may have created it first.
     return initializeStore(storage, secrets, setup);
   }
 
-  const { storeId, keyFiles, writerKey, keeperKey } = JSON.parse(savedJournal['journal']!) as Journal;
+  const {
+    storeId,
+    keyFiles,
+    writerKey,
+    keeperKey: maintenanceKey,
+  } = JSON.parse(keyJournalSecretData['journal']!) as Journal;
   if (!(await hasStore(storage))) {
-    const files = keyFiles.map(({ name, base64 }) => ({ name, bytes: Buffer.from(base64, 'base64') }));
-    await createStore(storage, storeId, files, undefined, log);
+    const decodedKeyFiles = keyFiles.map(({ name, base64 }) => ({
+      name,
+      bytes: Buffer.from(base64, 'base64'),
+    }));
+    await createStore(storage, storeId, decodedKeyFiles, undefined, log);
   } else if ((await openStore(storage)).id !== storeId) {
     throw keysMissingError(storage, [secretNames.writer, secretNames.maintenance], secretNames.journal);
   }
-  await secrets.create(secretNames.maintenance, { 'keeper.key': keeperKey });
+  await secrets.create(secretNames.maintenance, { 'keeper.key': maintenanceKey });
   await secrets.create(secretNames.writer, { 'writer.key': writerKey });
   await secrets.remove(secretNames.journal);
   log(`Created the store ${storage.url} with the id ${storeId}. Keep the id with the owner key.`);
@@ -74,19 +82,20 @@ async function isInitialized(
   secrets: Secrets,
   { secretNames }: StoreSetup,
 ): Promise<boolean> {
-  const names = [secretNames.writer, secretNames.maintenance];
+  const keySecretNames = [secretNames.writer, secretNames.maintenance];
   const missingSecretNames: string[] = [];
-  for (const name of names) if ((await secrets.read(name)) === undefined) missingSecretNames.push(name);
+  for (const name of keySecretNames)
+    if ((await secrets.read(name)) === undefined) missingSecretNames.push(name);
   if (await hasStore(storage)) {
     if (missingSecretNames.length > 0) throw keysMissingError(storage, missingSecretNames);
     return true;
   }
-  if (missingSecretNames.length === names.length) return false;
+  if (missingSecretNames.length === keySecretNames.length) return false;
   throw new InstallerError(
     'installer.store-missing',
     `There is no store in ${storage.url}, but this namespace has Secrets with the keys of an earlier store.`,
     {
-      advice: `Check the store's URL and its volume. To start over with an empty store, delete the Secrets ${names.join(' and ')}.`,
+      advice: `Check the store's URL and its volume. To start over with an empty store, delete the Secrets ${keySecretNames.join(' and ')}.`,
     },
   );
 }
@@ -99,19 +108,19 @@ async function hasStore(storage: Storage): Promise<boolean> {
 
 async function generateKeys({ recipients }: StoreSetup): Promise<Journal> {
   if (recipients.length === 0) throw new InstallerError('installer.usage', 'A new store needs a recipient.');
-  const bundle = createMasterBundle();
+  const masterKeyBundle = createMasterBundle();
   const keyFiles = [];
   for (const recipient of recipients) {
     await requireValidRecipient(recipient);
-    const bytes = await encryptMasterKeys(bundle, { recipient });
-    const name = KEY_FOLDER + keyFileName(`recipient-${recipient.slice(-6)}`, bytes);
-    keyFiles.push({ name, base64: Buffer.from(bytes).toString('base64') });
+    const encryptedMasterKeys = await encryptMasterKeys(masterKeyBundle, { recipient });
+    const name = KEY_FOLDER + keyFileName(`recipient-${recipient.slice(-6)}`, encryptedMasterKeys);
+    keyFiles.push({ name, base64: Buffer.from(encryptedMasterKeys).toString('base64') });
   }
   return {
-    storeId: bundle.store,
+    storeId: masterKeyBundle.store,
     keyFiles,
-    writerKey: encodeCredential(issueWriterCredential(bundle)),
-    keeperKey: encodeCredential(issueMaintenanceCredential(bundle)),
+    writerKey: encodeCredential(issueWriterCredential(masterKeyBundle)),
+    keeperKey: encodeCredential(issueMaintenanceCredential(masterKeyBundle)),
   };
 }
 

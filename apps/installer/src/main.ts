@@ -19,17 +19,17 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
   }
   if (command === 'host-files')
     return (await import('./collect-host-files.ts')).runHostFileCollectorLoop(args, log);
-  const { API_URL: url, API_KEY: key } = env;
-  if (command !== 'smoke-test' || url === undefined || key === undefined)
+  const { API_URL: url, API_KEY: apiKey } = env;
+  if (command !== 'smoke-test' || url === undefined || apiKey === undefined)
     throw new InstallerError(
       'installer.usage',
       'Run `installer setup`, `installer host-files`, or `installer smoke-test` with API_URL and API_KEY.',
     );
   const repeatableOption = { type: 'string', multiple: true } as const;
   const {
-    cluster = [],
-    webhook = [],
-    delay = '0',
+    cluster: clusterNames = [],
+    webhook: webhookNames = [],
+    delay: startDelaySeconds = '0',
     'kubeadm-cluster': kubeadmCluster,
   } = parseArgs({
     args,
@@ -40,11 +40,11 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
       'kubeadm-cluster': { type: 'string' },
     },
   }).values;
-  await sleep(Number(delay) * 1000);
-  return (await runSmokeTest(createClient({ url, key }), {
-    clusters: cluster,
+  await sleep(Number(startDelaySeconds) * 1000);
+  return (await runSmokeTest(createClient({ url, key: apiKey }), {
+    clusters: clusterNames,
     kubeadmCluster,
-    webhooks: webhook,
+    webhooks: webhookNames,
     log,
   }))
     ? 0

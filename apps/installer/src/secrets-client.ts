@@ -31,11 +31,11 @@ export async function createInClusterSecretsClient(env: NodeJS.ProcessEnv): Prom
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
   if (host === undefined)
     throw new InstallerError('installer.usage', 'The setup must run in a Kubernetes pod.');
-  const readAccountFile = (name: string): Promise<string> =>
+  const readServiceAccountFile = (name: string): Promise<string> =>
     readFile(path.join(SERVICE_ACCOUNT, name), 'utf8');
-  const namespace = await readAccountFile('namespace');
-  const ca = await readAccountFile('ca.crt');
-  const token = await readAccountFile('token');
+  const namespace = await readServiceAccountFile('namespace');
+  const ca = await readServiceAccountFile('ca.crt');
+  const token = await readServiceAccountFile('token');
 
   /** @returns the response body, or undefined if the response has the status `toleratedStatus` */
   async function callSecretsApi(

@@ -17,7 +17,7 @@ export function generateApiKeySecret(): SecretData {
   return { 'admin-key': key.token, 'admin-hash': key.hash };
 }
 
-export function generateDefinitionsSecret(): SecretData {
+export function generateDefinitionKeysSecret(): SecretData {
   const { signingKey, publicKey } = generateDefinitionKeyPair();
   return { 'signing.key': signingKey, 'signing.key.pub': publicKey };
 }

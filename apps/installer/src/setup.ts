@@ -4,7 +4,11 @@ import { openStorageWithRetry } from '@etcd-kloset/storage';
 import { InstallerError } from './errors.ts';
 import { initializeStore } from './initialize-store.ts';
 import { type SecretData, type Secrets } from './secrets-client.ts';
-import { generateApiKeySecret, generateDefinitionsSecret, generateRedisSecret } from './service-secrets.ts';
+import {
+  generateApiKeySecret,
+  generateDefinitionKeysSecret,
+  generateRedisSecret,
+} from './service-secrets.ts';
 
 const text = { type: 'string' } as const;
 const OPTIONS = {
@@ -29,9 +33,9 @@ export async function ensureSecretsAndStore(
   secrets: Secrets,
   log: (line: string) => void,
 ): Promise<void> {
-  const { values } = parseArgs({ args: [...argv], options: OPTIONS });
+  const { values: parsedOptions } = parseArgs({ args: [...argv], options: OPTIONS });
   const requireOption = (name: Exclude<keyof typeof OPTIONS, 'recipient'>): string => {
-    const value = values[name];
+    const value = parsedOptions[name];
     if (value === undefined) throw new InstallerError('installer.usage', `--${name} is required.`);
     return value;
   };
@@ -40,30 +44,32 @@ export async function ensureSecretsAndStore(
     log(isNew ? `Created the Secret ${name}.` : `The Secret ${name} exists already.`);
   };
 
-  const redisAddress = values['redis-address'];
+  const redisAddress = parsedOptions['redis-address'];
   if (redisAddress !== undefined)
     await ensureSecret(requireOption('redis-secret'), generateRedisSecret(redisAddress));
-  const apiKey = generateApiKeySecret();
-  await ensureSecret(requireOption('api-keys-secret'), apiKey);
-  await ensureSecret(requireOption('definitions-secret'), generateDefinitionsSecret());
+  const apiKeySecretData = generateApiKeySecret();
+  await ensureSecret(requireOption('api-keys-secret'), apiKeySecretData);
+  await ensureSecret(requireOption('definitions-secret'), generateDefinitionKeysSecret());
 
   // Use placeholders, because the configuration refers to Secrets that this pod cannot mount before they exist. The
   // setup uses neither value.
-  const placeholders = { REDIS_URL: 'rediss://unused', ADMIN_KEY_HASH: apiKey['admin-hash'] };
-  const store = loadConfiguration(undefined, { ...env, ...placeholders }).stores[requireOption('store')];
-  if (store === undefined)
+  const placeholderEnvVars = { REDIS_URL: 'rediss://unused', ADMIN_KEY_HASH: apiKeySecretData['admin-hash'] };
+  const storeConfig = loadConfiguration(undefined, { ...env, ...placeholderEnvVars }).stores[
+    requireOption('store')
+  ];
+  if (storeConfig === undefined)
     throw new InstallerError(
       'installer.usage',
       `The configuration has no store named ${requireOption('store')}.`,
     );
   const storage = await openStorageWithRetry(
-    store.url,
-    { ...buildConfiguredStorageOptions(store), create: true },
+    storeConfig.url,
+    { ...buildConfiguredStorageOptions(storeConfig), create: true },
     { giveUpAfterMs: RETRY_TIMEOUT_MS, onRetry: ({ error }) => log(`${error.message} Trying again.`) },
   );
   try {
     await initializeStore(storage, secrets, {
-      recipients: values.recipient ?? [],
+      recipients: parsedOptions.recipient ?? [],
       secretNames: {
         writer: requireOption('writer-secret'),
         maintenance: requireOption('keeper-secret'),

@@ -46,12 +46,17 @@ export async function runSmokeTest(
     const { snapshot, ...outcome } = await testClusterBackup(client, cluster, retryTimeoutMs);
     reportCheck(`Backup of ${cluster}`, outcome);
     if (snapshot === undefined) continue;
-    const params = { path: { snapshot }, query: { cluster } };
+    const snapshotRequestParams = { path: { snapshot }, query: { cluster } };
     if (cluster === kubeadmCluster) {
-      const { attachments } = await bodyOf(client.GET('/v1/snapshots/{snapshot}', { params }));
+      const { attachments } = await bodyOf(
+        client.GET('/v1/snapshots/{snapshot}', { params: snapshotRequestParams }),
+      );
       reportCheck(`Host files of ${cluster}`, checkBackupHasPkiFiles(attachments.map(({ name }) => name)));
     }
-    recoverySheets.push((await bodyOf(client.GET('/v1/snapshots/{snapshot}/recovery', { params }))).sheet);
+    recoverySheets.push(
+      (await bodyOf(client.GET('/v1/snapshots/{snapshot}/recovery', { params: snapshotRequestParams })))
+        .sheet,
+    );
   }
   for (const name of webhooks)
     reportCheck(`Notification to ${name}`, await testWebhookDelivery(client, name));
@@ -95,7 +100,7 @@ async function testClusterBackup(
   const { job } = await bodyOf(
     client.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } }),
   );
-  let deadline: number | undefined;
+  let retryDeadlineMs: number | undefined;
   const readOutcome = async (): Promise<BackupOutcome | undefined> => {
     const { state, result, error } = await bodyOf(
       client.GET('/v1/jobs/{job}', { params: { path: { job: job.id } } }),
@@ -108,9 +113,9 @@ async function testClusterBackup(
         detail: `snapshot ${snapshot}, revision ${revision}, proof: ${proof}`,
       };
     }
-    if (error !== undefined) deadline ??= Date.now() + retryTimeoutMs;
-    const keepsFailing = state === 'delayed' && Date.now() >= (deadline ?? Infinity);
-    if (state === 'failed' || state === 'cancelled' || keepsFailing)
+    if (error !== undefined) retryDeadlineMs ??= Date.now() + retryTimeoutMs;
+    const isRetryingPastDeadline = state === 'delayed' && Date.now() >= (retryDeadlineMs ?? Infinity);
+    if (state === 'failed' || state === 'cancelled' || isRetryingPastDeadline)
       return { passed: false, detail: describeFailure(error) ?? state };
     return undefined;
   };

@@ -54,22 +54,22 @@ export class BackupProcessor extends QueueProcessor {
 
   protected startWorkers(): Worker[] {
     const { config, log, stores } = this.boot;
-    const { concurrency, stores: names = stores.names } = config.workers.snapshot;
+    const { concurrency, stores: storeNames = stores.names } = config.workers.snapshot;
     const { spoolFolder } = config.limits;
     if (spoolFolder !== undefined) mkdirSync(spoolFolder, { recursive: true, mode: 0o700 });
-    return names.map((store) => {
-      const queue = backupsQueue(store);
-      log.info('Running backups for a store.', { store, queue });
-      const worker = startQueueWorker<typeof queue, BackupResult>(
+    return storeNames.map((store) => {
+      const queueName = backupsQueue(store);
+      log.info('Running backups for a store.', { store, queue: queueName });
+      const worker = startQueueWorker<typeof queueName, BackupResult>(
         this.boot,
-        queue,
+        queueName,
         concurrency,
         (job, token, signal) => this.process(job, token, signal),
       );
-      worker.on('completed', (job) => void this.#cleanUp(job));
+      worker.on('completed', (job) => void this.#freeStagedChunksAndJobs(job));
       worker.on('failed', (job) => {
         // A job without `finishedOn` will be retried.
-        if (job?.finishedOn !== undefined) void this.#cleanUp(job);
+        if (job?.finishedOn !== undefined) void this.#freeStagedChunksAndJobs(job);
       });
       return worker;
     });
@@ -81,13 +81,13 @@ export class BackupProcessor extends QueueProcessor {
   }
 
   /** Frees the staged chunks of a finished backup and removes their jobs. If this worker dies first, the API frees them. */
-  async #cleanUp(job: Job<BackupJob, BackupResult>): Promise<void> {
-    const { backup, attempt } = job.data;
+  async #freeStagedChunksAndJobs(job: Job<BackupJob, BackupResult>): Promise<void> {
+    const { backup: backupId, attempt: attemptId } = job.data;
     try {
-      if (attempt !== undefined) await this.#context.staging.endAttempt(backup, attempt);
+      if (attemptId !== undefined) await this.#context.staging.endAttempt(backupId, attemptId);
       await job.removeUnprocessedChildren();
     } catch (error) {
-      this.boot.log.warn('Could not clean up after a backup.', { backup, error });
+      this.boot.log.warn('Could not clean up after a backup.', { backup: backupId, error });
     }
   }
 }

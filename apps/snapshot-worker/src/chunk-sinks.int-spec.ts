@@ -15,7 +15,7 @@ import { type Cluster, createMasterBundle, createOwnerRing } from '@etcd-kloset/
 import { computeChunkMac, buildEncryptionTarget } from '@etcd-kloset/backup';
 import { type ChunkJob, crc32c, WorkerThreads } from '@etcd-kloset/snapshot-io';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { createRemoteSink, type RemoteSinkOptions } from './chunk-sinks.ts';
+import { createStagingChunkSink, type RemoteSinkOptions } from './chunk-sinks.ts';
 
 const CHUNK = 65_536;
 const content = randomBytes(CHUNK);
@@ -77,7 +77,7 @@ await describeWith(requireRedis(), 'the remote sink', (program) => {
     attempts.push(attempt);
     await staging.beginAttempt(attempt.backup, attempt.attempt, 'main');
     const jobs: SealJob[] = [];
-    const sink = createRemoteSink({
+    const sink = createStagingChunkSink({
       staging,
       attempt,
       store: 'main',

@@ -34,44 +34,50 @@ export interface RemoteSinkOptions {
  * A sink that hands chunks to other workers through the staging area, with one job each. It applies
  * backpressure when the staging area is full.
  */
-export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
+export function createStagingChunkSink(options: RemoteSinkOptions): ChunkSink {
   const { cluster, signal } = options;
-  const key = deriveStagingKey(cluster.ring, cluster.id);
-  const pendingChunks: PromiseWithResolvers<StoredChunk>[] = [];
-  const pendingPuts = new Set<Promise<void>>();
+  const stagingKey = deriveStagingKey(cluster.ring, cluster.id);
+  const chunkResolversBySequence: PromiseWithResolvers<StoredChunk>[] = [];
+  const pendingStagingWrites = new Set<Promise<void>>();
   let failure: { readonly error: unknown } | undefined;
 
   const failPendingChunks = (error: unknown): void => {
     failure ??= { error };
-    for (const { reject } of pendingChunks) reject(error);
+    for (const { reject } of chunkResolversBySequence) reject(error);
   };
   const listenForStoredChunks = async (): Promise<void> => {
-    const { backup, attempt } = options.attempt;
+    const { backup: backupId, attempt: attemptId } = options.attempt;
     const macContext = { ring: cluster.ring, id: cluster.id, epoch: cluster.ring.epoch };
-    for await (const reportedChunk of options.staging.waitForStored(backup, attempt, signal)) {
+    for await (const reportedChunk of options.staging.waitForStored(backupId, attemptId, signal)) {
       const { sequence } = reportedChunk;
-      const verifiedChunk = verifyChunkMac(macContext, { backup, attempt, sequence }, reportedChunk);
-      pendingChunks[sequence]?.resolve(verifiedChunk);
+      const verifiedChunk = verifyChunkMac(
+        macContext,
+        { backup: backupId, attempt: attemptId, sequence },
+        reportedChunk,
+      );
+      chunkResolversBySequence[sequence]?.resolve(verifiedChunk);
       options.onStored?.(verifiedChunk);
     }
   };
   return {
     async put(job) {
       if (failure !== undefined) throw failure.error;
-      const storedChunk = Promise.withResolvers<StoredChunk>();
+      const storedChunkResolvers = Promise.withResolvers<StoredChunk>();
       // Avoid an unhandled rejection if the caller no longer waits.
-      storedChunk.promise.catch(() => undefined);
-      const sequence = pendingChunks.push(storedChunk) - 1;
+      storedChunkResolvers.promise.catch(() => undefined);
+      const sequence = chunkResolversBySequence.push(storedChunkResolvers) - 1;
       if (sequence === 0) listenForStoredChunks().catch(failPendingChunks);
       options.onCut?.();
-      const pendingSend = stageAndQueueChunk(options, key, sequence, job).catch(failPendingChunks);
-      pendingPuts.add(pendingSend);
-      void pendingSend.then(() => pendingPuts.delete(pendingSend));
-      if (pendingPuts.size >= IN_FLIGHT) await Promise.race(pendingPuts);
-      return { sequence, stored: storedChunk.promise };
+      const pendingStagingWrite = stageAndQueueChunk(options, stagingKey, sequence, job).catch(
+        failPendingChunks,
+      );
+      pendingStagingWrites.add(pendingStagingWrite);
+      void pendingStagingWrite.then(() => pendingStagingWrites.delete(pendingStagingWrite));
+      if (pendingStagingWrites.size >= IN_FLIGHT) await Promise.race(pendingStagingWrites);
+      return { sequence, stored: storedChunkResolvers.promise };
     },
     async drain() {
-      await Promise.all(pendingPuts);
+      await Promise.all(pendingStagingWrites);
       if (failure !== undefined) throw failure.error;
     },
   };
@@ -79,21 +85,21 @@ export function createRemoteSink(options: RemoteSinkOptions): ChunkSink {
 
 /** Stages the chunk before adding its job, so that the chunk worker always finds the data. */
 async function stageAndQueueChunk(
-  { staging, attempt, store, threads, addEncryptionJob, signal }: RemoteSinkOptions,
-  key: Uint8Array,
+  { staging, attempt: backupAttemptRef, store, threads, addEncryptionJob, signal }: RemoteSinkOptions,
+  stagingKey: Uint8Array,
   sequence: number,
   chunk: ChunkJob,
 ): Promise<void> {
-  const ref: ChunkRef = { ...attempt, sequence };
-  const bytes = await threads.packChunkForStaging({
+  const ref: ChunkRef = { ...backupAttemptRef, sequence };
+  const packedChunk = await threads.packChunkForStaging({
     chunk,
-    key,
+    key: stagingKey,
     aad: buildStagingAad({ ...ref, kind: 'chunk' }),
   });
   signal.throwIfAborted();
-  const { length } = bytes;
-  await staging.reserveAndPut(ref, store, bytes, signal);
-  releaseBuffer(bytes);
+  const { length } = packedChunk;
+  await staging.reserveAndPut(ref, store, packedChunk, signal);
+  releaseBuffer(packedChunk);
   const { epoch, cluster } = chunk.target;
   await addEncryptionJob({
     version: 1,

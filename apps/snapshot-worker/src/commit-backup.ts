@@ -33,29 +33,29 @@ import { publishCommitProgress } from './progress.ts';
  */
 export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise<BackupResult> {
   const { copies: copyQueues, job, metrics, redis, registry, staging, stores, telemetry } = run;
-  const { backup, attempt, cluster: name, store: storeName } = job.data;
+  const { backup: backupId, attempt: attemptId, cluster: clusterName, store: storeName } = job.data;
   const startedAt = performance.now();
-  const attributes = { 'kloset.cluster': name, 'kloset.store': storeName };
-  return await runInSpan(telemetry.tracer, 'commit', attributes, async () => {
+  const spanAttributes = { 'kloset.cluster': clusterName, 'kloset.store': storeName };
+  return await runInSpan(telemetry.tracer, 'commit', spanAttributes, async () => {
     const { store, ring } = await stores.open(storeName, 'backup');
-    const cluster = clusterByName(store, ring, name);
+    const cluster = clusterByName(store, ring, clusterName);
     const draft = await loadDraft(run, cluster);
-    const storedChunks = await staging.results(backup, attempt!);
-    await publishCommitProgress(run, storedChunks);
+    const storedChunksBySequence = await staging.results(backupId, attemptId!);
+    await publishCommitProgress(run, storedChunksBySequence);
     const macContext = { ring, id: cluster.id, epoch: draft.epoch };
-    const findVerifiedChunk = (sequence: number): StoredChunk | undefined => {
-      const chunk = storedChunks.get(sequence);
-      return chunk && verifyChunkMac(macContext, { backup, attempt: attempt!, sequence }, chunk);
+    const findChunkAndVerifyMac = (sequence: number): StoredChunk | undefined => {
+      const chunk = storedChunksBySequence.get(sequence);
+      return chunk && verifyChunkMac(macContext, { backup: backupId, attempt: attemptId!, sequence }, chunk);
     };
-    const summary = await commitDraft(cluster, draft, findVerifiedChunk, {
+    const summary = await commitDraft(cluster, draft, findChunkAndVerifyMac, {
       signal,
       warn: (sentence) => run.log.warn(sentence),
     });
     const result = toBackupResult(summary, storeName);
-    const isProofRequired = (await registry.get(name))?.requireProof ?? false;
+    const isProofRequired = (await registry.get(clusterName))?.requireProof ?? false;
     const lacksRequiredProof = isProofRequired && result.proof !== 'proven';
     await recordArrival(redis, result);
-    const events = outcomeEvents(backup, result, {
+    const events = outcomeEvents(backupId, result, {
       source: redis.source,
       traceparent: getActiveTraceparent(),
     });
@@ -66,7 +66,7 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
     );
     await copyQueues.enqueueReplication({
       store: storeName,
-      cluster: name,
+      cluster: clusterName,
       folder: cluster.id,
       snapshot: result.snapshot,
     });
@@ -113,18 +113,19 @@ export async function stageDraft(
   draft: SnapshotDraft,
   signal: AbortSignal,
 ): Promise<void> {
-  const { backup, attempt, store } = job.data;
-  const bytes = encryptStaged(deriveStagingKey(cluster.ring, cluster.id), buildDraftAad(job.data), [
+  const { backup: backupId, attempt: attemptId, store } = job.data;
+  const encryptedDraft = encryptStaged(deriveStagingKey(cluster.ring, cluster.id), buildDraftAad(job.data), [
     encodeDraft(draft),
   ]);
-  await staging.putDraft({ backup, attempt: attempt! }, store, bytes, signal);
+  await staging.putDraft({ backup: backupId, attempt: attemptId! }, store, encryptedDraft, signal);
 }
 
 /** @throws JobsError `staging.lost`; SnapshotOperationError `staging.does-not-open`, `draft.unreadable` */
 async function loadDraft({ staging, job }: BackupRun, cluster: Cluster): Promise<SnapshotDraft> {
-  const { backup, attempt } = job.data;
-  const bytes = attempt === undefined ? undefined : await staging.getDraft({ backup, attempt });
-  if (bytes === undefined) {
+  const { backup: backupId, attempt: attemptId } = job.data;
+  const encryptedDraft =
+    attemptId === undefined ? undefined : await staging.getDraft({ backup: backupId, attempt: attemptId });
+  if (encryptedDraft === undefined) {
     throw new JobsError(
       'staging.lost',
       'The staged snapshot expired before it could be written to the store.',
@@ -136,10 +137,10 @@ async function loadDraft({ staging, job }: BackupRun, cluster: Cluster): Promise
     );
   }
   return decodeDraft(
-    decryptStaged(deriveStagingKey(cluster.ring, cluster.id), buildDraftAad(job.data), bytes),
+    decryptStaged(deriveStagingKey(cluster.ring, cluster.id), buildDraftAad(job.data), encryptedDraft),
   );
 }
 
-function buildDraftAad({ backup, attempt }: BackupRun['job']['data']): Uint8Array {
-  return buildStagingAad({ backup, attempt: attempt!, sequence: 0, kind: 'draft' });
+function buildDraftAad({ backup: backupId, attempt: attemptId }: BackupRun['job']['data']): Uint8Array {
+  return buildStagingAad({ backup: backupId, attempt: attemptId!, sequence: 0, kind: 'draft' });
 }

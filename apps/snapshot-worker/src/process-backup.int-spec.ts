@@ -13,7 +13,7 @@ import { StorageError } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { DelayedError, type Job, Worker } from 'bullmq';
 import { type BackupRun } from './context.ts';
-import { handleFailure } from './process-backup.ts';
+import { cleanUpFailureAndPrepareRetry } from './process-backup.ts';
 
 const QUEUE = backupsQueue('main');
 const TOKEN = 'token';
@@ -49,7 +49,10 @@ await describeWith(requireRedis(), 'a backup whose store is unavailable', (progr
     const config = { limits: { storeOutage: OUTAGE_MS } };
     const log = createLogger({ service: 'test', level: 'error' });
     const run = { config, job, log, redis, token: TOKEN } as unknown as BackupRun;
-    return handleFailure(run, new StorageError('storage.busy', 'Slow down.', { retryable: true }));
+    return cleanUpFailureAndPrepareRetry(
+      run,
+      new StorageError('storage.busy', 'Slow down.', { retryable: true }),
+    );
   };
 
   it('waits for the full outage timeout regardless of its time in the queue, and then fails', async () => {

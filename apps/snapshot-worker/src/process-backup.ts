@@ -15,7 +15,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import {
   isStoreOutage,
-  resolveOutageDeadline,
+  recordOutageAndGetDeadline,
   makeOutageRetryableUntil,
   runWithCancellationCheck,
 } from '@etcd-kloset/platform';
@@ -59,49 +59,53 @@ const UNREACHABLE = new Set([
 export async function processBackup(
   context: BackupContext,
   job: Job<BackupJob, BackupResult>,
-  token: string,
+  jobLockToken: string,
   signal: AbortSignal,
 ): Promise<BackupResult> {
-  const run: BackupRun = { ...context, job, token };
+  const backupJobContext: BackupRun = { ...context, job, token: jobLockToken };
   try {
-    if (job.data.step === 'read') await startAttempt(run);
+    if (job.data.step === 'read') await startAttempt(backupJobContext);
     return await runWithCancellationCheck(
-      () => requireAttemptStillActive(run),
+      () => requireAttemptStillActive(backupJobContext),
       signal,
       async (cancellationSignal) => {
         if (job.data.step === 'read') {
-          await requireWritableStore(run);
-          await readClusterAndStageChunks(run, cancellationSignal);
+          await requireWritableStore(backupJobContext);
+          await readClusterAndStageChunks(backupJobContext, cancellationSignal);
           // The store was reachable, so any earlier outage is over.
           await job.updateData({ ...job.data, step: 'commit', outageSince: undefined });
         }
-        await waitForChildren(run.redis, job, token);
-        return await commitBackup(run, cancellationSignal);
+        await waitForChildren(backupJobContext.redis, job, jobLockToken);
+        return await commitBackup(backupJobContext, cancellationSignal);
       },
     );
   } catch (error) {
-    throw await handleFailure(run, error);
+    throw await cleanUpFailureAndPrepareRetry(backupJobContext, error);
   }
 }
 
 /** Starts a new attempt. Other workers skip the chunks of earlier attempts from now on. */
 async function startAttempt({ staging, job }: BackupRun): Promise<void> {
-  const { backup, store } = job.data;
-  const attempt = randomUUID();
-  await staging.beginAttempt(backup, attempt, store);
+  const { backup: backupId, store } = job.data;
+  const attemptId = randomUUID();
+  await staging.beginAttempt(backupId, attemptId, store);
   const startedAt = job.data.startedAt ?? new Date(job.processedOn ?? Date.now()).toISOString();
-  await job.updateData({ ...job.data, attempt, startedAt });
+  await job.updateData({ ...job.data, attempt: attemptId, startedAt });
   if (job.attemptsStarted > 1) await job.removeUnprocessedChildren();
 }
 
 /** Throws if the backup was cancelled, a chunk job failed, or the attempt was superseded. */
 async function requireAttemptStillActive({ redis, staging, job }: BackupRun): Promise<void> {
-  const { backup, attempt, step } = job.data;
-  await assertNotCancelled(redis, backup);
-  const failure = await readChildFailure(redis, job);
-  if (failure !== undefined) throw failureToError(failure);
+  const { backup: backupId, attempt: attemptId, step } = job.data;
+  await assertNotCancelled(redis, backupId);
+  const chunkJobFailure = await readChildFailure(redis, job);
+  if (chunkJobFailure !== undefined) throw failureToError(chunkJobFailure);
   // Other workers end the attempt when one of its staged chunks is missing.
-  if (step === 'read' && attempt !== undefined && !(await staging.isCurrent({ backup, attempt }))) {
+  if (
+    step === 'read' &&
+    attemptId !== undefined &&
+    !(await staging.isCurrent({ backup: backupId, attempt: attemptId }))
+  ) {
     throw new JobsError(
       'staging.superseded',
       'Staged data of this backup was lost. The cluster will be read again.',
@@ -113,11 +117,11 @@ async function requireAttemptStillActive({ redis, staging, job }: BackupRun): Pr
 }
 
 /** Cleans up after a failure and decides how the job continues. @returns the error to throw to BullMQ */
-export async function handleFailure(run: BackupRun, error: unknown): Promise<unknown> {
+export async function cleanUpFailureAndPrepareRetry(run: BackupRun, error: unknown): Promise<unknown> {
   await discardStagedChunks(run);
   if (!isKlosetError(error)) return error;
-  if (UNREACHABLE.has(error.code)) await emitUnreachable(run, error);
-  if (isStoreOutage(error)) return await delayForOutage(run, error);
+  if (UNREACHABLE.has(error.code)) await emitClusterUnreachableEvent(run, error);
+  if (isStoreOutage(error)) return await delayJobForStoreOutage(run, error);
   const { job } = run;
   // A chunk had no valid MAC, so the next attempt encrypts and stores its chunks without other workers.
   const hasInvalidChunkMac = error.code === 'staging.not-authentic';
@@ -135,31 +139,31 @@ export async function handleFailure(run: BackupRun, error: unknown): Promise<unk
 
 /** Frees the staged chunks of a failed read, which would take space from other backups until the retry. */
 async function discardStagedChunks({ job, staging }: BackupRun): Promise<void> {
-  const { backup, attempt, step } = job.data;
-  if (step === 'read' && attempt !== undefined) await staging.endAttempt(backup, attempt);
+  const { backup: backupId, attempt: attemptId, step } = job.data;
+  if (step === 'read' && attemptId !== undefined) await staging.endAttempt(backupId, attemptId);
 }
 
-async function emitUnreachable({ redis, job }: BackupRun, error: KlosetError): Promise<void> {
-  const { backup, attempt, cluster, store } = job.data;
+async function emitClusterUnreachableEvent({ redis, job }: BackupRun, error: KlosetError): Promise<void> {
+  const { backup: backupId, attempt: attemptId, cluster, store } = job.data;
   const data = { cluster, store, error: toJobFailure(error) };
-  await emitOnce(redis, 'cluster.unreachable', data, { id: `${backup}/unreachable/${attempt ?? ''}` });
+  await emitOnce(redis, 'cluster.unreachable', data, { id: `${backupId}/unreachable/${attemptId ?? ''}` });
 }
 
 /**
  * Delays the job during a store outage, until `limits.storeOutage` has passed. The delay does not count against the
  * job's attempts, and does not occupy a worker.
  */
-async function delayForOutage(
-  { config, job, log, redis, token }: BackupRun,
+async function delayJobForStoreOutage(
+  { config, job, log, redis, token: jobLockToken }: BackupRun,
   error: KlosetError,
 ): Promise<unknown> {
-  const deadline = await resolveOutageDeadline(job, config.limits.storeOutage);
-  if (Date.now() >= deadline) return makeOutageRetryableUntil(error, deadline);
+  const outageDeadlineMs = await recordOutageAndGetDeadline(job, config.limits.storeOutage);
+  if (Date.now() >= outageDeadlineMs) return makeOutageRetryableUntil(error, outageDeadlineMs);
   const pauseMs = backOffMs(QUEUE_POLICIES.backups.backOff, job.attemptsStarted);
   log.warn('The store is unavailable. The backup will wait for it.', { pause_ms: pauseMs, error });
   // Record the error in the field where BullMQ keeps a failed attempt's error, so that the API shows it.
   const reason = formatFailure(toJobFailure(error));
   await redis.client.hset(`${job.queueQualifiedName}:${job.id!}`, 'failedReason', reason);
-  await job.moveToDelayed(Date.now() + pauseMs, token);
+  await job.moveToDelayed(Date.now() + pauseMs, jobLockToken);
   return new DelayedError();
 }

@@ -11,7 +11,7 @@ const REPORT_INTERVAL_MS = 1000;
 
 /** Publishes a backup's progress about once a second, in its job and as an event. */
 export interface ProgressReporter {
-  observe(progress: Progress): void;
+  recordProgress(progress: Progress): void;
   countCutChunk(): void;
   countStoredChunk(chunk: StoredChunk): void;
   setStage(stage: BackupProgress['stage']): void;
@@ -42,7 +42,7 @@ export function createProgressReporter(run: BackupRun): ProgressReporter {
     currentProgress = { ...currentProgress, ...change };
   };
   return {
-    observe: (progress) => {
+    recordProgress: (progress) => {
       if (progress.stage === 'stream') {
         updateProgress({ stage: 'stream', streamBytes: progress.bytes, expectedBytes: progress.expected });
       } else if (progress.stage === 'store') {
@@ -78,10 +78,10 @@ export async function publishCommitProgress(
 }
 
 async function publishProgress({ job, log, redis }: BackupRun, progress: BackupProgress): Promise<void> {
-  const { backup, cluster, store } = job.data;
+  const { backup: backupId, cluster, store } = job.data;
   try {
     await job.updateProgress(progress);
-    await emitEvent(redis, 'backup.progress', { backup, cluster, store, progress });
+    await emitEvent(redis, 'backup.progress', { backup: backupId, cluster, store, progress });
   } catch (error) {
     // Progress reports must not fail a backup.
     log.debug('Could not publish progress.', { error });

@@ -18,7 +18,7 @@ import {
 } from '@etcd-kloset/platform';
 import { stageDraft } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
-import { createInProcessSink, createRemoteSink } from './chunk-sinks.ts';
+import { createInProcessSink, createStagingChunkSink } from './chunk-sinks.ts';
 import { type ProgressReporter, createProgressReporter } from './progress.ts';
 
 /**
@@ -27,13 +27,13 @@ import { type ProgressReporter, createProgressReporter } from './progress.ts';
  */
 export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSignal): Promise<void> {
   const { job, metrics, redis, stores, telemetry } = run;
-  const { backup, attempt, cluster, store } = job.data;
+  const { backup: backupId, attempt: attemptId, cluster, store } = job.data;
   const startedAt = performance.now();
-  const eventData = { backup, attempt: attempt!, cluster, store };
+  const eventData = { backup: backupId, attempt: attemptId!, cluster, store };
   await emitOnce(redis, 'backup.started', eventData, { traceparent: getActiveTraceparent() });
   const definition = await readDefinitionFromStore(run);
   const openedStore = await stores.open(store, 'backup');
-  const progress = createProgressReporter(run);
+  const progressReporter = createProgressReporter(run);
   // Stops the listener for stored chunks when this step ends for any reason.
   const readStepController = new AbortController();
   const readStepSignal = AbortSignal.any([signal, readStepController.signal]);
@@ -43,8 +43,14 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
       'read',
       { 'kloset.cluster': cluster, 'kloset.store': store },
       async () => {
-        const draft = await buildDraft(run, definition, openedStore, progress, readStepSignal);
-        progress.setStage('wait');
+        const draft = await readClusterIntoDraft(
+          run,
+          definition,
+          openedStore,
+          progressReporter,
+          readStepSignal,
+        );
+        progressReporter.setStage('wait');
         await stageDraft(run, clusterByName(openedStore.store, openedStore.ring, cluster), draft, signal);
         metrics.streamBytes.add(draft.summary.bytes.stream);
         metrics.rows.add(draft.summary.rows.new, { kind: 'new' });
@@ -53,7 +59,7 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
     );
   } finally {
     readStepController.abort();
-    await progress.flushAndStop();
+    await progressReporter.flushAndStop();
   }
   metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'read' });
 }
@@ -66,10 +72,11 @@ async function readDefinitionFromStore({ job, registry }: BackupRun): Promise<Re
   const { cluster, store } = job.data;
   const definition = await registry.getFromStore(cluster);
   if (definition === undefined) {
-    const problem = registry
+    const unreadableDefinitionProblem = registry
       .listProblems()
       .find(({ kind, cluster: name }) => kind === 'unreadable' && name === cluster);
-    if (problem !== undefined) throw new PlatformError('cluster.unknown', problem.message);
+    if (unreadableDefinitionProblem !== undefined)
+      throw new PlatformError('cluster.unknown', unreadableDefinitionProblem.message);
     throw new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(cluster)} any more.`, {
       advice:
         'It was removed after the backup was requested, or this worker still runs with an older configuration because a rollout has not finished.',
@@ -86,16 +93,16 @@ async function readDefinitionFromStore({ job, registry }: BackupRun): Promise<Re
   );
 }
 
-async function buildDraft(
+async function readClusterIntoDraft(
   run: BackupRun,
   definition: RegisteredCluster,
   { store, ring }: OpenedStore,
-  progress: ProgressReporter,
+  progressReporter: ProgressReporter,
   signal: AbortSignal,
 ): Promise<SnapshotDraft> {
   const { config, job, log, metrics, redis, registry } = run;
   const logFields = { cluster: definition.name, store: definition.store };
-  const { limits, secrets } = config;
+  const { limits, secrets: secretsConfig } = config;
   const { credentials, attachments } = await registry.readSecrets(definition);
   const warn = (sentence: string): void => log.warn(sentence);
   const hostFiles =
@@ -106,7 +113,7 @@ async function buildDraft(
     store,
     ring,
     cluster: definition.name,
-    connection: await resolveConnection(definition, secrets.folder, {
+    connection: await resolveConnection(definition, secretsConfig.folder, {
       credentials,
       onWarning: warn,
     }),
@@ -120,39 +127,39 @@ async function buildDraft(
       (definition.fullEverySeconds && definition.fullEverySeconds * 1000) ??
       (isExtraBaseSnapshot(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
     labels: { ...definition.labels, ...job.data.labels },
-    attach: await resolveAttachments(definition, secrets.folder),
+    attach: await resolveAttachments(definition, secretsConfig.folder),
     encryptedAttachments: [...attachments, ...hostFiles],
     spoolFolder: limits.spoolFolder,
     spoolBytes: limits.spoolBytes,
     stallTimeoutMs: limits.stallTimeout,
     signal,
-    progress: (currentProgress) => progress.observe(currentProgress),
+    progress: (currentProgress) => progressReporter.recordProgress(currentProgress),
     note: (sentence) => log.debug(sentence),
     warn,
     makeSink:
       job.data.sealsItself === true
-        ? (threads, cluster) => createInProcessSink(cluster, threads, progress)
-        : createRemoteSinkFactory(run, progress, signal),
+        ? (threads, cluster) => createInProcessSink(cluster, threads, progressReporter)
+        : createStagingSinkFactory(run, progressReporter, signal),
   });
 }
 
-function createRemoteSinkFactory(
+function createStagingSinkFactory(
   { chunks: chunkQueue, job, staging }: BackupRun,
-  progress: ProgressReporter,
+  progressReporter: ProgressReporter,
   signal: AbortSignal,
 ): MakeSink {
-  const { backup, attempt, store } = job.data;
+  const { backup: backupId, attempt: attemptId, store } = job.data;
   const parentJob = { id: job.id!, queue: job.queueQualifiedName };
   return (threads, cluster) =>
-    createRemoteSink({
+    createStagingChunkSink({
       staging,
-      attempt: { backup, attempt: attempt! },
+      attempt: { backup: backupId, attempt: attemptId! },
       store,
       cluster,
       threads,
       signal,
-      onCut: () => progress.countCutChunk(),
-      onStored: (chunk) => progress.countStoredChunk(chunk),
+      onCut: () => progressReporter.countCutChunk(),
+      onStored: (chunk) => progressReporter.countStoredChunk(chunk),
       // The job id is unique per attempt and chunk. The first jobs join this trace, and the rest only link to
       // it.
       addEncryptionJob: (encryptionJob) =>

@@ -37,7 +37,7 @@ await describeWith(requireRedis(), 'an encrypted chunk', (program) => {
       (await bench.staging.getSealed(again.chunk, again.digest))!,
     );
     expect(await put(again)).toEqual({ outcome: 'stored' });
-    expect(await bench.telemetry.metricsText()).toMatch(
+    expect(await bench.telemetry.renderPrometheusMetrics()).toMatch(
       new RegExp(`kloset_stored_bytes_total ${2 * job.size}\\b`),
     );
   });

@@ -4,7 +4,7 @@ import { chunkName, KlosetStoreError, releaseBuffer } from '@etcd-kloset/kloset'
 import {
   isStoreOutage,
   type Metrics,
-  resolveOutageDeadline,
+  recordOutageAndGetDeadline,
   makeOutageRetryableUntil,
   type StorePool,
   runWithCancellationCheck,
@@ -36,15 +36,17 @@ export async function putChunk(
   signal: AbortSignal,
 ): Promise<PutResult> {
   const { metrics, redis, staging, stores } = context;
-  const { chunk, store, cluster, digest, size } = job.data;
-  const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, chunk.backup);
+  const { chunk: stagedChunkRef, store, cluster, digest, size } = job.data;
+  const requireNotCancelled = (): Promise<void> => assertNotCancelled(redis, stagedChunkRef.backup);
   return await runWithCancellationCheck(requireNotCancelled, signal, async (cancellationSignal) => {
-    const state = await staging.stateOf(chunk);
-    if (state.form === 'stored' || state.form === 'superseded') return { outcome: state.form };
-    const bytes = state.form === 'sealed' ? await staging.getSealed(chunk, digest) : undefined;
+    const chunkStagingState = await staging.stateOf(stagedChunkRef);
+    if (chunkStagingState.form === 'stored' || chunkStagingState.form === 'superseded')
+      return { outcome: chunkStagingState.form };
+    const bytes =
+      chunkStagingState.form === 'sealed' ? await staging.getSealed(stagedChunkRef, digest) : undefined;
     if (bytes === undefined || !matchesDigest(bytes, job.data)) {
       // Ending the attempt makes the snapshot worker read the cluster again.
-      await staging.endAttempt(chunk.backup, chunk.attempt);
+      await staging.endAttempt(stagedChunkRef.backup, stagedChunkRef.attempt);
       return { outcome: 'lost' };
     }
     const startedAt = performance.now();
@@ -57,10 +59,10 @@ export async function putChunk(
       }
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
-      throw makeOutageRetryableUntil(error, await resolveOutageDeadline(job, context.storeOutageMs));
+      throw makeOutageRetryableUntil(error, await recordOutageAndGetDeadline(job, context.storeOutageMs));
     }
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'put' });
-    return { outcome: (await staging.stored(chunk, { digest, size })) ? 'stored' : 'superseded' };
+    return { outcome: (await staging.stored(stagedChunkRef, { digest, size })) ? 'stored' : 'superseded' };
   });
 }
 

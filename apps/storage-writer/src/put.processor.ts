@@ -41,12 +41,15 @@ export class PutProcessor extends QueueProcessor {
       log.warn(
         'This worker writes to no store, because no store matches workers.storage.kinds and workers.storage.stores.',
       );
-    this.#probes = storesToServe.map(({ name }) => this.#probeWhileFull(name));
-    return storesToServe.map(({ name: store, kind }) => {
-      const queue = putsQueue({ kind, store });
-      log.info('Serving a store.', { store, queue });
-      return startQueueWorker(this.boot, queue, config.workers.storage.concurrency, (job, _token, signal) =>
-        this.process(job, signal),
+    this.#probes = storesToServe.map(({ name }) => this.#startFullStoreProbeLoop(name));
+    return storesToServe.map(({ name: store, kind: storageKind }) => {
+      const queueName = putsQueue({ kind: storageKind, store });
+      log.info('Serving a store.', { store, queue: queueName });
+      return startQueueWorker(
+        this.boot,
+        queueName,
+        config.workers.storage.concurrency,
+        (job, _token, signal) => this.process(job, signal),
       );
     });
   }
@@ -57,13 +60,13 @@ export class PutProcessor extends QueueProcessor {
   }
 
   /** While a store is marked as full, tests periodically whether it accepts writes again. */
-  #probeWhileFull(name: string): Background {
+  #startFullStoreProbeLoop(name: string): Background {
     const { log, redis, stores } = this.boot;
-    const fullStores = new FullStores(redis);
+    const fullStoreTracker = new FullStores(redis);
     const openStorage = async () => (await stores.openWithoutKey(name)).storage;
     return startBackgroundLoop(
       { name: `free space in store ${name}`, log, everyMs: PROBE_EVERY_MS },
-      (signal) => unlessAborted(fullStores.clearIfWritableAgain(name, openStorage), signal),
+      (signal) => unlessAborted(fullStoreTracker.clearIfWritableAgain(name, openStorage), signal),
     );
   }
 }

@@ -6,12 +6,13 @@ import type { Configuration, StoreConfig } from '@etcd-kloset/platform';
  */
 export function listServedStores({
   stores,
-  workers,
+  workers: workersConfig,
 }: Pick<Configuration, 'stores' | 'workers'>): StoreConfig[] {
-  const { kinds, stores: names } = workers.storage;
+  const { kinds: servedStorageKinds, stores: servedStoreNames } = workersConfig.storage;
   return Object.values(stores).filter(
     ({ name, kind }) =>
-      (kinds === undefined || kinds.includes(kind)) && (names === undefined || names.includes(name)),
+      (servedStorageKinds === undefined || servedStorageKinds.includes(kind)) &&
+      (servedStoreNames === undefined || servedStoreNames.includes(name)),
   );
 }
 
@@ -19,6 +20,6 @@ export function listServedStores({
 export function listServedReplicationTargets(
   config: Pick<Configuration, 'stores' | 'workers'>,
 ): StoreConfig[] {
-  const targets = new Set(Object.values(config.stores).flatMap(({ replicateTo }) => replicateTo));
-  return listServedStores(config).filter(({ name }) => targets.has(name));
+  const targetStoreNames = new Set(Object.values(config.stores).flatMap(({ replicateTo }) => replicateTo));
+  return listServedStores(config).filter(({ name }) => targetStoreNames.has(name));
 }

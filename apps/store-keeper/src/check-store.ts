@@ -34,57 +34,61 @@ export async function runScheduledCheck(
   const clusterNamesById = new Map(
     (await listClusters(openedStore.store, openedStore.ring)).map((each) => [each.cluster.id, each.name]),
   );
-  const clusters: CheckRun['clusters'][number][] = [];
+  const clusterCheckResults: CheckRun['clusters'][number][] = [];
   const [readTotals, frozenTotals] = [
     { objects: 0, bytes: 0 },
     { objects: 0, bytes: 0 },
   ];
-  let reportFailure: Error | undefined;
-  for (const folder of clusterIds) {
-    if (job.attemptsStarted > 1 && (await hasCheckReportSince(openedStore, folder, job.timestamp))) continue;
+  let firstReportWriteError: Error | undefined;
+  for (const clusterId of clusterIds) {
+    if (job.attemptsStarted > 1 && (await hasCheckReportSince(openedStore, clusterId, job.timestamp)))
+      continue;
     const result = await checkStore(openedStore.store, {
       ring: openedStore.ring,
-      cluster: folder,
+      cluster: clusterId,
       reads: { allWithinMs: config.stores[store]!.maintenance.checkWithin },
       report: true,
-      onReportFailure: (error) => (reportFailure ??= error),
+      onReportFailure: (error) => (firstReportWriteError ??= error),
       signal,
       temporaryFolder: config.limits.spoolFolder,
     });
-    for (const key of ['objects', 'bytes'] as const) {
-      readTotals[key] += result[key];
-      frozenTotals[key] += result.frozen[key];
+    for (const counterName of ['objects', 'bytes'] as const) {
+      readTotals[counterName] += result[counterName];
+      frozenTotals[counterName] += result.frozen[counterName];
     }
-    const cluster = clusterNamesById.get(folder) ?? folder;
-    for (const reason of result.warnings) log.warn('A check reported a warning.', { store, cluster, reason });
-    const affectedSnapshotCount = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
+    const cluster = clusterNamesById.get(clusterId) ?? clusterId;
+    for (const warningText of result.warnings)
+      log.warn('A check reported a warning.', { store, cluster, reason: warningText });
+    const affectedSnapshotCount = new Set(
+      result.problems.flatMap(({ neededBy: affectedSnapshotIds }) => affectedSnapshotIds),
+    ).size;
     const clusterResult = { cluster, problems: result.problems.length, snapshots: affectedSnapshotCount };
-    clusters.push({ ...clusterResult, at: new Date().toISOString() });
+    clusterCheckResults.push({ ...clusterResult, at: new Date().toISOString() });
     if (result.sound) continue;
     logProblems(log, store, cluster, result);
     await emitEvent(redis, 'store.damaged', { ...clusterResult, store });
   }
-  const problemCount = clusters.reduce((sum, each) => sum + each.problems, 0);
+  const problemCount = clusterCheckResults.reduce((sum, each) => sum + each.problems, 0);
   await emitEvent(redis, 'store.checked', {
     store,
     clusters: clusterIds.length,
     problems: problemCount,
     ...readTotals,
   });
-  const run = {
+  const checkRunSummary = {
     startedAt,
     finishedAt: new Date().toISOString(),
     read: readTotals,
     frozen: frozenTotals,
-    clusters,
+    clusters: clusterCheckResults,
   };
-  await recordRun(redis, store, 'check', run);
-  if (reportFailure === undefined) return run;
+  await recordRun(redis, store, 'check', checkRunSummary);
+  if (firstReportWriteError === undefined) return checkRunSummary;
   // The storage error is wrapped, because it would otherwise count as an outage, and the job would read the data again
   // at every retry.
   throw new KlosetStoreError(
     'check.report-not-stored',
-    `The check's report was not stored: ${reportFailure.message}`,
+    `The check's report was not stored: ${firstReportWriteError.message}`,
     {
       advice: 'Make the store writable. Until then, checks do not advance through the data.',
     },
@@ -93,13 +97,13 @@ export async function runScheduledCheck(
 
 async function hasCheckReportSince(
   { store, ring }: OpenedStore,
-  folder: string,
+  clusterId: string,
   since: number,
 ): Promise<boolean> {
   const reportIds: string[] = [];
-  for await (const { name } of store.storage.list(`${clusterPrefix(folder)}reports/`))
+  for await (const { name } of store.storage.list(`${clusterPrefix(clusterId)}reports/`))
     reportIds.push(parseObjectName(name).id);
-  const lastReport = await readLastCheckReport(clusterById(store, ring, folder), reportIds);
+  const lastReport = await readLastCheckReport(clusterById(store, ring, clusterId), reportIds);
   return lastReport !== undefined && Date.parse(lastReport.time) >= since;
 }
 
@@ -107,13 +111,16 @@ async function hasCheckReportSince(
 const MAX_LOGGED_PROBLEMS = 20;
 
 function logProblems(log: Context['log'], store: string, cluster: string, { problems }: CheckResult): void {
-  for (const { object, problem, message, neededBy } of problems.slice(0, MAX_LOGGED_PROBLEMS)) {
+  for (const { object, problem, message, neededBy: affectedSnapshotIds } of problems.slice(
+    0,
+    MAX_LOGGED_PROBLEMS,
+  )) {
     log.error('An object in a store is corrupt or missing.', {
       store,
       cluster,
       object,
       problem,
-      snapshots: neededBy.length,
+      snapshots: affectedSnapshotIds.length,
       reason: message,
       advice: 'Run `etcd-kloset repair` to see the options. The next backup stores the affected data again.',
     });

@@ -29,20 +29,20 @@ export async function executePinOrAcceptOrder(
     throw unsignedOrderError(task);
   // Warnings about the key are ignored here, because every prune logs them.
   await requireCurrentMaintenanceKey(store, ring, () => undefined);
-  const { folder, snapshot, until } = order;
-  const cluster = clusterById(store, ring, folder);
+  const { folder: clusterId, snapshot, until: pinExpiresAt } = order;
+  const cluster = clusterById(store, ring, clusterId);
   const now = new Date();
   if (task === 'pin') {
     await readSummary(cluster, snapshot);
     return pinSnapshot(
       cluster,
       snapshot,
-      { until: until === undefined ? undefined : new Date(until), signal },
+      { until: pinExpiresAt === undefined ? undefined : new Date(pinExpiresAt), signal },
       now,
     );
   }
-  const arrivedAt = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
-  if (arrivedAt === undefined) {
+  const snapshotStoredAt = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
+  if (snapshotStoredAt === undefined) {
     throw new KlosetStoreError('snapshot.not-found', `There is no snapshot ${snapshot} any more.`, {
       advice:
         task === 'unpin'
@@ -53,10 +53,10 @@ export async function executePinOrAcceptOrder(
   if (task === 'unpin') return unpinSnapshot(cluster, snapshot);
   // Anomalies, such as a burst of backups, block retention until a user accepts them. Only those up to the snapshot
   // that the user reviewed are accepted, but the normal backup interval is computed from all snapshots.
-  const { current: currentBaseline } = await planForget(cluster, { rules: { last: -1 }, signal });
+  const { current: anomalyDetectionBaseline } = await planForget(cluster, { rules: { last: -1 }, signal });
   await acceptSnapshotAnomalies(
     cluster,
-    { upTo: snapshot, arrived: arrivedAt, every: currentBaseline?.every },
+    { upTo: snapshot, arrived: snapshotStoredAt, every: anomalyDetectionBaseline?.every },
     now,
   );
 }

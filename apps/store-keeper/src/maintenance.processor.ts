@@ -21,7 +21,7 @@ import {
   type StoreConfig,
   isStoreOutage,
   startBackgroundLoop,
-  resolveOutageDeadline,
+  recordOutageAndGetDeadline,
   makeOutageRetryableUntil,
   openPerStoreQueues,
   startQueueWorker,
@@ -44,7 +44,7 @@ const FULL_STORE_PRUNE_MS = 15 * 60_000;
 export class MaintenanceProcessor extends QueueProcessor {
   readonly #queues = openPerStoreQueues(this.boot, ({ store }) => maintenanceQueue(store));
   /** The stores whose missing key file has been logged. */
-  readonly #withoutKey = new Set<string>();
+  readonly #storesWarnedOfMissingKey = new Set<string>();
   #scheduler: Background | undefined;
 
   constructor(@Inject(BOOT) boot: Boot) {
@@ -52,16 +52,16 @@ export class MaintenanceProcessor extends QueueProcessor {
   }
 
   async process(job: Job<MaintenanceJob, unknown>, signal: AbortSignal): Promise<unknown> {
-    const { store, task, order } = job.data;
+    const { store, task, order: signedPinOrAcceptOrder } = job.data;
     try {
       if (task === 'prune') return await applyRetentionAndPrune(this.boot, store, signal);
       if (task === 'check') return await runScheduledCheck(this.boot, job, signal);
-      await executePinOrAcceptOrder(this.boot, store, task, order!, signal);
+      await executePinOrAcceptOrder(this.boot, store, task, signedPinOrAcceptOrder!, signal);
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
       throw makeOutageRetryableUntil(
         error,
-        await resolveOutageDeadline(job, this.boot.config.limits.storeOutage),
+        await recordOutageAndGetDeadline(job, this.boot.config.limits.storeOutage),
       );
     }
     // Accepting a cluster's snapshots resumes retention, so prune now instead of at the next scheduled time.
@@ -71,7 +71,7 @@ export class MaintenanceProcessor extends QueueProcessor {
   }
 
   protected startWorkers(): Worker[] {
-    const { config, log, stop, stores } = this.boot;
+    const { config, log, stop: shutdownController, stores } = this.boot;
     const storesToServe = (config.workers.maintenance.stores ?? stores.names)
       .map((name) => stores.config(name))
       .filter(
@@ -90,17 +90,17 @@ export class MaintenanceProcessor extends QueueProcessor {
       },
     );
     this.#scheduler = scheduler;
-    stop.asked.addEventListener('abort', () => void scheduler.stop());
+    shutdownController.asked.addEventListener('abort', () => void scheduler.stop());
     return storesToServe.map(({ name: store }) => {
-      const queue = maintenanceQueue(store);
-      log.info('Maintaining a store.', { store, queue });
-      const worker = startQueueWorker<typeof queue, unknown>(
+      const queueName = maintenanceQueue(store);
+      log.info('Maintaining a store.', { store, queue: queueName });
+      const worker = startQueueWorker<typeof queueName, unknown>(
         this.boot,
-        queue,
+        queueName,
         QUEUE_POLICIES.keeping.concurrency,
         (job, _token, signal) => this.process(job, signal),
       );
-      worker.on('failed', (job) => void recordFailure(this.boot, job));
+      worker.on('failed', (job) => void logAndRecordFinalTaskFailure(this.boot, job));
       return worker;
     });
   }
@@ -113,16 +113,16 @@ export class MaintenanceProcessor extends QueueProcessor {
   async #scheduleStoreMaintenance(store: StoreConfig): Promise<void> {
     const { log, redis, stores } = this.boot;
     if (stores.hasKeyFor(store.name, 'keep')) {
-      this.#withoutKey.delete(store.name);
-      const isFull = (await new FullStores(redis).get(store.name)) !== undefined;
+      this.#storesWarnedOfMissingKey.delete(store.name);
+      const isStoreFull = (await new FullStores(redis).get(store.name)) !== undefined;
       await queueDueTasks(
         this.#queues.getQueue(store.name),
         store,
         await lastRuns(redis, store.name),
-        isFull,
+        isStoreFull,
       );
-    } else if (!this.#withoutKey.has(store.name)) {
-      this.#withoutKey.add(store.name);
+    } else if (!this.#storesWarnedOfMissingKey.has(store.name)) {
+      this.#storesWarnedOfMissingKey.add(store.name);
       log.warn('A store is neither pruned nor checked, because its key file is missing.', {
         store: store.name,
         advice: `Mount the file that stores.${store.name}.maintenanceKeyFile names.`,
@@ -135,9 +135,9 @@ async function queueDueTasks(
   queue: JobQueue<MaintenanceQueue>,
   { name: store, maintenance }: StoreConfig,
   lastTaskRuns: LastRuns,
-  isFull: boolean,
+  isStoreFull: boolean,
 ): Promise<void> {
-  const pruneIntervalMs = Math.min(maintenance.pruneEvery, isFull ? FULL_STORE_PRUNE_MS : Infinity);
+  const pruneIntervalMs = Math.min(maintenance.pruneEvery, isStoreFull ? FULL_STORE_PRUNE_MS : Infinity);
   const intervalByTask: Record<StoreTask, number> = { prune: pruneIntervalMs, check: DAY_MS };
   const now = Date.now();
   for (const task of STORE_TASKS) {
@@ -150,7 +150,7 @@ async function queueDueTasks(
 }
 
 /** Logs a job's final failure, and records it if the job was a prune or a check. */
-async function recordFailure(
+async function logAndRecordFinalTaskFailure(
   { log, redis }: Pick<Boot, 'log' | 'redis'>,
   job: Job<MaintenanceJob, unknown> | undefined,
 ): Promise<void> {

@@ -64,75 +64,75 @@ export async function applyRetentionAndPrune(
     context.log.warn('There is a problem with the maintenance key of a store.', { store, reason });
   });
   const markerBufferingStore = withMarkersBufferedIfFull(openedStore.store);
-  const definitions = new Map(
+  const definitionsByClusterId = new Map(
     (await registry.list()).map((cluster) => [openedStore.ring.getClusterId(cluster.name), cluster]),
   );
-  const { retention, retentionFor, maintenance } = config.stores[store]!;
+  const { retention, retentionFor: labelRetentionPolicies, maintenance } = config.stores[store]!;
   const hasRetentionPolicy =
     retention !== undefined ||
-    retentionFor.length > 0 ||
+    labelRetentionPolicies.length > 0 ||
     Object.values(config.clusters).some((each) => each.store === store && each.retention !== undefined);
   const forgetResults = await mapConcurrently(
     hasRetentionPolicy ? await listClusterIds(openedStore.store) : [],
     CLUSTERS_AT_ONCE,
-    async (folder) => {
+    async (clusterId) => {
       signal.throwIfAborted();
-      const cluster = clusterById(markerBufferingStore, openedStore.ring, folder);
+      const cluster = clusterById(markerBufferingStore, openedStore.ring, clusterId);
       return [
-        folder,
-        await applyRetention(context, store, cluster, definitions.get(folder), signal),
+        clusterId,
+        await applyRetention(context, store, cluster, definitionsByClusterId.get(clusterId), signal),
       ] as const;
     },
   );
   const clusterNamesById = new Map([
-    ...[...definitions].map(([folder, { name }]) => [folder, name] as const),
-    ...forgetResults.flatMap(([folder, clusterResult]) =>
-      clusterResult === undefined ? [] : [[folder, clusterResult.name] as const],
+    ...[...definitionsByClusterId].map(([clusterId, { name }]) => [clusterId, name] as const),
+    ...forgetResults.flatMap(([clusterId, clusterForgetResult]) =>
+      clusterForgetResult === undefined ? [] : [[clusterId, clusterForgetResult.name] as const],
     ),
   ]);
-  const { clusters } = await prune(markerBufferingStore, openedStore.ring, {
+  const { clusters: clusterPruneResults } = await prune(markerBufferingStore, openedStore.ring, {
     keepChangeLogMs: maintenance.keepFollowed,
     massDeletion: config.stores[store]!.massDeletion,
     signal,
   });
-  const run = {
+  const pruneRunSummary = {
     startedAt,
     finishedAt: new Date().toISOString(),
-    ...summarizePrune(clusters),
+    ...summarizePrune(clusterPruneResults),
     forgotten: forgetResults.reduce(
-      (sum, [, clusterResult]) => sum + (clusterResult?.snapshots.length ?? 0),
+      (sum, [, clusterForgetResult]) => sum + (clusterForgetResult?.snapshots.length ?? 0),
       0,
     ),
     stopped: [
-      ...forgetResults.flatMap(([, clusterResult]) => clusterResult?.stopped ?? []),
-      ...clusters.flatMap(({ cluster, stopped }): StoppedCluster[] =>
-        stopped === undefined
+      ...forgetResults.flatMap(([, clusterForgetResult]) => clusterForgetResult?.stopped ?? []),
+      ...clusterPruneResults.flatMap(({ cluster, stopped: pruneStopError }): StoppedCluster[] =>
+        pruneStopError === undefined
           ? []
           : [
               {
                 cluster: clusterNamesById.get(cluster) ?? cluster,
                 what: 'prune',
-                error: toJobFailure(stopped),
+                error: toJobFailure(pruneStopError),
               },
             ],
       ),
     ],
   };
-  for (const { cluster, warnings } of clusters)
-    for (const reason of warnings)
+  for (const { cluster, warnings } of clusterPruneResults)
+    for (const warningText of warnings)
       context.log.warn('Pruning reported a warning for a cluster.', {
         store,
         cluster: clusterNamesById.get(cluster) ?? cluster,
-        reason,
+        reason: warningText,
       });
   await emitPruneEvents(
     context,
     store,
-    run,
-    forgetResults.flatMap(([, clusterResult]) => clusterResult ?? []),
+    pruneRunSummary,
+    forgetResults.flatMap(([, clusterForgetResult]) => clusterForgetResult ?? []),
   );
-  await recordRun(redis, store, 'prune', run);
-  return run;
+  await recordRun(redis, store, 'prune', pruneRunSummary);
+  return pruneRunSummary;
 }
 
 /** Applies retention to one cluster. @returns undefined if it has no retention policy */
@@ -145,19 +145,19 @@ async function applyRetention(
 ): Promise<Forgotten | undefined> {
   const { config, log, redis, registry } = context;
   let name = knownDefinition?.name ?? cluster.id;
-  let plan: ForgetPlan;
+  let confirmedForgetPlan: ForgetPlan;
   try {
-    let retentionPlan = await planRetention(context, store, cluster, knownDefinition, signal);
-    if (retentionPlan === undefined) return undefined;
-    name = knownDefinition?.name ?? findClusterNameInPlan(cluster, retentionPlan.plan);
-    if (retentionPlan.plan.decisions.some(({ keep }) => !keep)) {
+    let rulesAndForgetPlan = await planRetention(context, store, cluster, knownDefinition, signal);
+    if (rulesAndForgetPlan === undefined) return undefined;
+    name = knownDefinition?.name ?? findClusterNameInPlan(cluster, rulesAndForgetPlan.plan);
+    if (rulesAndForgetPlan.plan.decisions.some(({ keep }) => !keep)) {
       // Redis may have an outdated definition, whose labels select another policy.
       const storedDefinition = await registry.getFromStore(name);
-      if (!isDeepStrictEqual(selectRetentionRules(config, store, storedDefinition), retentionPlan.rules))
-        retentionPlan = await planRetention(context, store, cluster, storedDefinition, signal);
-      if (retentionPlan === undefined) return undefined;
+      if (!isDeepStrictEqual(selectRetentionRules(config, store, storedDefinition), rulesAndForgetPlan.rules))
+        rulesAndForgetPlan = await planRetention(context, store, cluster, storedDefinition, signal);
+      if (rulesAndForgetPlan === undefined) return undefined;
     }
-    plan = retentionPlan.plan;
+    confirmedForgetPlan = rulesAndForgetPlan.plan;
   } catch (error) {
     if (!isStoreOutage(error)) throw error;
     log.warn('Retention is skipped for a cluster while a store is unavailable.', {
@@ -167,11 +167,11 @@ async function applyRetention(
     });
     return { name, snapshots: [], stopped: undefined };
   }
-  if (plan.stopped !== undefined)
-    return { name, snapshots: [], stopped: describeRetentionStop(name, plan.stopped) };
-  const snapshots = await applyForgetPlan(plan, new Date(), signal);
-  await recordForgottenSnapshots(redis, store, cluster.id, snapshots);
-  return { name, snapshots, stopped: undefined };
+  if (confirmedForgetPlan.stopped !== undefined)
+    return { name, snapshots: [], stopped: describeRetentionStop(name, confirmedForgetPlan.stopped) };
+  const forgottenSnapshotIds = await applyForgetPlan(confirmedForgetPlan, new Date(), signal);
+  await recordForgottenSnapshots(redis, store, cluster.id, forgottenSnapshotIds);
+  return { name, snapshots: forgottenSnapshotIds, stopped: undefined };
 }
 
 function describeRetentionStop(cluster: string, { code, message }: RetentionAnomaly): StoppedCluster {
@@ -195,26 +195,26 @@ function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'rem
   for (const cluster of clusters) {
     freedTotals.objects += cluster.freed.objects;
     freedTotals.bytes += cluster.freed.bytes;
-    for (const { why: waitReason, objects, bytes, from } of cluster.waiting) {
+    for (const { why: waitReason, objects, bytes, from: deletableAt } of cluster.waiting) {
       const previousTotals = waitingTotalsByReason.get(waitReason) ?? {
         why: waitReason,
         objects: 0,
         bytes: 0,
         from: undefined,
       };
-      const [earliestTime] = [previousTotals.from, from?.toISOString()]
+      const [earliestDeletableAt] = [previousTotals.from, deletableAt?.toISOString()]
         .filter((time) => time !== undefined)
         .sort();
       waitingTotalsByReason.set(waitReason, {
         why: waitReason,
         objects: previousTotals.objects + objects,
         bytes: previousTotals.bytes + bytes,
-        ...(earliestTime === undefined ? {} : { from: earliestTime }),
+        ...(earliestDeletableAt === undefined ? {} : { from: earliestDeletableAt }),
       });
     }
   }
-  const removedCount = clusters.reduce((sum, cluster) => sum + cluster.removed.length, 0);
-  return { removed: removedCount, freed: freedTotals, waiting: [...waitingTotalsByReason.values()] };
+  const removedSnapshotCount = clusters.reduce((sum, cluster) => sum + cluster.removed.length, 0);
+  return { removed: removedSnapshotCount, freed: freedTotals, waiting: [...waitingTotalsByReason.values()] };
 }
 
 /**
@@ -223,30 +223,31 @@ function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'rem
 async function emitPruneEvents(
   { metrics, redis }: Pick<Context, 'metrics' | 'redis'>,
   store: string,
-  { removed, freed, stopped }: PruneRun,
+  { removed: removedSnapshotCount, freed, stopped: retentionStops }: PruneRun,
   forgotten: readonly Forgotten[],
 ): Promise<void> {
   for (const { name: cluster, snapshots } of forgotten) {
     if (snapshots.length === 0) continue;
-    const listedSnapshots = snapshots.slice(0, MAX_EVENT_SNAPSHOTS);
+    const snapshotIdsForEvent = snapshots.slice(0, MAX_EVENT_SNAPSHOTS);
     await emitEvent(redis, 'snapshots.forgotten', {
       cluster,
       store,
       count: snapshots.length,
-      snapshots: listedSnapshots,
+      snapshots: snapshotIdsForEvent,
     });
   }
   if (freed.objects > 0) metrics.freedBytes.add(freed.bytes, { store });
-  if (freed.objects > 0) await emitEvent(redis, 'store.pruned', { store, snapshots: removed, ...freed });
+  if (freed.objects > 0)
+    await emitEvent(redis, 'store.pruned', { store, snapshots: removedSnapshotCount, ...freed });
   const stopReasonKey = ({ cluster, error }: StoppedCluster): string => `${cluster} ${error.code}`;
-  const previouslyStopped = (await lastRuns(redis, store)).prune?.stopped ?? [];
-  const knownReasons = new Set(previouslyStopped.map(stopReasonKey));
-  for (const stoppedCluster of stopped) {
+  const previousRetentionStops = (await lastRuns(redis, store)).prune?.stopped ?? [];
+  const previousStopReasonKeys = new Set(previousRetentionStops.map(stopReasonKey));
+  for (const stoppedCluster of retentionStops) {
     const { cluster, error } = stoppedCluster;
-    if (!knownReasons.has(stopReasonKey(stoppedCluster)))
+    if (!previousStopReasonKeys.has(stopReasonKey(stoppedCluster)))
       await emitEvent(redis, 'retention.stopped', { cluster, store, error });
   }
-  const stoppedClusterNames = new Set(stopped.map(({ cluster }) => cluster));
-  for (const cluster of new Set(previouslyStopped.map((each) => each.cluster)))
+  const stoppedClusterNames = new Set(retentionStops.map(({ cluster }) => cluster));
+  for (const cluster of new Set(previousRetentionStops.map((each) => each.cluster)))
     if (!stoppedClusterNames.has(cluster)) await emitEvent(redis, 'retention.resumed', { cluster, store });
 }

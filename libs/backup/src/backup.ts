@@ -2,7 +2,7 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { createLocalSink } from './4-store/chunk-sink.ts';
 import { commitDraft } from './5-commit/commit-draft.ts';
-import { withDraft, type BackupOptions } from './draft-snapshot.ts';
+import { draftSnapshotAndRun, type BackupOptions } from './draft-snapshot.ts';
 
 /**
  * Backs up a live cluster. It reads one member's snapshot stream, encrypts and stores the new rows, verifies
@@ -12,7 +12,7 @@ import { withDraft, type BackupOptions } from './draft-snapshot.ts';
  * @throws EtcdError, SnapshotOperationError, KlosetStoreError, StorageError; the signal's reason
  */
 export async function backupCluster(options: BackupOptions): Promise<SnapshotSummary> {
-  return withDraft(
+  return draftSnapshotAndRun(
     options,
     (threads, cluster) => createLocalSink(cluster, threads),
     ({ cluster, draft, sink, loadTable }) =>

@@ -5,7 +5,7 @@ import {
   type EtcdClient,
   type EtcdConnection,
   type RankedMember,
-  readCertificateExpiry,
+  readClientCertificateExpiry,
 } from '@etcd-kloset/etcd';
 import {
   type Cluster,
@@ -26,7 +26,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { type AttachOptions, readAttachedFiles } from './attachments/read-attachments.ts';
 import { storeChangesAndDraftRecord } from './incremental/draft-incremental-snapshot.ts';
-import { readChanges } from './incremental/read-changes.ts';
+import { readVerifiedChangesSinceParent } from './incremental/read-changes.ts';
 import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts';
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
 import { compareHashes, buildUnverifiedVerdict, type Verdict } from './3-prove/compare-hashes.ts';
@@ -90,17 +90,17 @@ export interface DraftOptions extends BackupOptions {
  * @throws EtcdError, SnapshotOperationError, KlosetStoreError, StorageError; errors of the sink; the signal's reason
  */
 export async function draftSnapshot(options: DraftOptions): Promise<SnapshotDraft> {
-  return withDraft(options, options.makeSink, ({ draft }) => Promise.resolve(draft));
+  return draftSnapshotAndRun(options, options.makeSink, ({ draft }) => Promise.resolve(draft));
 }
 
-/** What {@link withDraft} passes to its callback. */
+/** What {@link draftSnapshotAndRun} passes to its callback. */
 interface Drafted<Sink extends ChunkSink> extends MadeDraft {
   readonly cluster: Cluster;
   readonly sink: Sink;
 }
 
 /** Drafts a snapshot and runs `useDraft` while the etcd client, the threads and the spool file are still open. */
-export async function withDraft<Sink extends ChunkSink, Result>(
+export async function draftSnapshotAndRun<Sink extends ChunkSink, Result>(
   options: BackupOptions,
   makeSink: MakeSink<Sink>,
   useDraft: (drafted: Drafted<Sink>) => Promise<Result>,
@@ -112,16 +112,17 @@ export async function withDraft<Sink extends ChunkSink, Result>(
       : AbortSignal.any([options.signal, earlyAbortController.signal]);
   const cleanups: (() => unknown)[] = [];
   try {
-    const backup = await beginBackup(options, earlyAbortController, signal, cleanups);
+    const backupContext = await beginBackup(options, earlyAbortController, signal, cleanups);
     const draftResult =
-      (await draftIncrementalSnapshot(backup, makeSink)) ?? (await draftFullSnapshot(backup, makeSink));
+      (await draftIncrementalSnapshot(backupContext, makeSink)) ??
+      (await draftFullSnapshot(backupContext, makeSink));
     const result = await useDraft(draftResult);
-    await backup.keyFileRenewal;
+    await backupContext.keyFileRenewal;
     return result;
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {
-    for (const close of cleanups) await close();
+    for (const runCleanup of cleanups) await runCleanup();
   }
 }
 
@@ -174,20 +175,22 @@ async function beginBackup(
   const startedAt = now();
   const { ring } = options;
   // Throws for a key that cannot back up, before any request to the cluster.
-  const idKey = ring.rowHashKey(ring.getClusterId(options.cluster), ring.epoch);
+  const rowHashKey = ring.rowHashKey(ring.getClusterId(options.cluster), ring.epoch);
   const attachments = await readAttachedFiles(options, { note, warn });
   // Nothing may throw until this promise has a handler, because an unhandled rejection would end the process.
-  const clusterPromise = openCluster(options);
+  const clusterPromise = openClusterInStore(options);
   // A wrong clock or a read-only store aborts the stream early.
-  const clockCheck = clusterPromise.then(({ store }) => requireClockInSyncWithStore(store.storage, now));
-  clockCheck.catch((error: unknown) => earlyAbortController.abort(error));
+  const checkedClockOffsetPromise = clusterPromise.then(({ store }) =>
+    requireClockInSyncWithStore(store.storage, now),
+  );
+  checkedClockOffsetPromise.catch((error: unknown) => earlyAbortController.abort(error));
   // Read the parent while the stream is being received.
   const parentPromise = clusterPromise.then((opened) => readParent(opened, warn));
   parentPromise.catch((error: unknown) => {
     // With a revoked key, the snapshot would not be trusted, so stop reading.
     if (error instanceof KlosetStoreError && error.code === 'key.ended') earlyAbortController.abort(error);
   });
-  const keyFileRenewal = renewKeyFileCopies(clusterPromise, parentPromise);
+  const keyCopyRenewalPromise = renewKeyFileCopies(clusterPromise, parentPromise);
   const client = await timeStage(options, 'connect', connectEtcd({ ...options.connection, signal }));
   cleanups.push(() => client.close());
   const recordOptions = {
@@ -200,18 +203,18 @@ async function beginBackup(
     startedAt,
     verifyChangeLog,
     onGap,
-    clockOffset: clockCheck,
+    clockOffset: checkedClockOffsetPromise,
     readClusterRevision: () => client.linearizableRevision().then(Number, () => undefined),
     signal: options.signal,
   };
   return {
     options,
-    idKey,
+    idKey: rowHashKey,
     client,
     cluster: clusterPromise,
     parent: parentPromise,
-    clockCheck,
-    keyFileRenewal,
+    clockCheck: checkedClockOffsetPromise,
+    keyFileRenewal: keyCopyRenewalPromise,
     recordOptions,
     now,
     signal,
@@ -224,14 +227,14 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   { options, client, recordOptions, now, signal, cleanups, ...startupTasks }: Backup,
   makeSink: MakeSink<Sink>,
 ): Promise<Drafted<Sink> | undefined> {
-  const { fullEveryMs, isNewCluster, proof = 'all', spoolFolder } = options;
-  if (fullEveryMs === undefined || isNewCluster === true || proof !== 'all') return undefined;
+  const { fullEveryMs, isNewCluster, proof: proofScope = 'all', spoolFolder } = options;
+  if (fullEveryMs === undefined || isNewCluster === true || proofScope !== 'all') return undefined;
   const [cluster, parent] = await Promise.all([
     startupTasks.cluster,
     startupTasks.parent,
     startupTasks.clockCheck,
   ]);
-  const changes = await readChanges({
+  const changes = await readVerifiedChangesSinceParent({
     ...recordOptions,
     client,
     cluster,
@@ -245,11 +248,16 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   if (changes === undefined) return undefined;
   cleanups.push(() => changes.close());
   warnAboutUnansweredVoters(changes.verdict, changes.ranked, recordOptions.warn);
-  const etcd = await withCertificateExpiry(changes.facts.etcd, options);
-  const facts = { ...buildSourceFacts(options), ...changes.facts, etcd, revisionAtLeast: 0 };
+  const sourceEtcdInfo = await withCertificateExpiry(changes.facts.etcd, options);
+  const snapshotMetadata = {
+    ...buildLiveBackupMetadata(options),
+    ...changes.facts,
+    etcd: sourceEtcdInfo,
+    revisionAtLeast: 0,
+  };
   const sink = makeSink(changes.threads, cluster);
   const draftResult = await storeChangesAndDraftRecord(
-    { ...recordOptions, cluster, read: parent, sink, facts },
+    { ...recordOptions, cluster, read: parent, sink, facts: snapshotMetadata },
     changes,
   );
   return { ...draftResult, cluster, sink };
@@ -257,38 +265,48 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
 
 /** Drafts a full snapshot from a member's snapshot stream. */
 async function draftFullSnapshot<Sink extends ChunkSink>(
-  { options, idKey, client, recordOptions, now, signal, cleanups, parent, ...startupTasks }: Backup,
+  {
+    options,
+    idKey: rowHashKey,
+    client,
+    recordOptions,
+    now,
+    signal,
+    cleanups,
+    parent: parentPromise,
+    ...startupTasks
+  }: Backup,
   makeSink: MakeSink<Sink>,
 ): Promise<Drafted<Sink>> {
-  const { spoolFolder, proof: scope = 'all' } = options;
-  let pendingHashes: PendingHashes | undefined;
+  const { spoolFolder, proof: proofScope = 'all' } = options;
+  let memberHashRequests: PendingHashes | undefined;
   const spooledStream = await spoolSnapshotStream({
     ...recordOptions,
     client,
     now,
     signal,
-    idKey,
+    idKey: rowHashKey,
     folder: spoolFolder,
     maxBytes: options.spoolBytes,
     makeThreads: createBackupThreads,
     stallTimeoutMs: options.stallTimeoutMs,
-    onRevision: (source, revision, ranked, startedAt) => {
+    onSnapshotRevisionKnown: (source, revision, ranked, startedAt) => {
       // A second call means that the previous stream failed and another member is being read.
-      pendingHashes?.stopRequesting();
-      pendingHashes = new PendingHashes({
+      memberHashRequests?.stopRequesting();
+      memberHashRequests = new PendingHashes({
         client,
         source,
         ranked,
         revision,
         snapshotStartMs: startedAt,
-        scope,
+        scope: proofScope,
       });
     },
   });
-  const { intake, threads, source, ranked: rankedMembers, quorumRevision } = spooledStream;
+  const { intake: scannedSpool, threads, source, ranked: rankedMembers, quorumRevision } = spooledStream;
   cleanups.push(
     () => threads.close(),
-    () => intake.close(),
+    () => scannedSpool.close(),
   );
   await startupTasks.clockCheck;
   const cluster = await startupTasks.cluster;
@@ -296,26 +314,26 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   const draftResult = await storeChunksAndDraftRecord({
     ...recordOptions,
     cluster,
-    intake,
+    intake: scannedSpool,
     sink,
-    parent,
+    parent: parentPromise,
     spoolFolder,
     // A cluster with a change log also needs the basis for incremental snapshots, because the follower's extra base
     // snapshots are incremental.
     isBasis: options.fullEveryMs !== undefined || options.verifyChangeLog === true,
     isNewCluster: options.isNewCluster,
     facts: {
-      ...buildSourceFacts(options),
+      ...buildLiveBackupMetadata(options),
       time: spooledStream.time,
       etcd: await withCertificateExpiry(await describeSourceCluster(client, source, rankedMembers), options),
       revisionAtLeast: Number(quorumRevision ?? 0n),
     },
     verifyRows: async (rows, { revision, compactRevision }) => {
-      const answers = (await pendingHashes?.waitForAnswers(compactRevision)) ?? [];
+      const memberHashAnswers = (await memberHashRequests?.waitForAnswers(compactRevision)) ?? [];
       const voterCount = rankedMembers.filter(({ member }) => !member.isLearner).length;
       const verdict = await compareHashes(
-        answers,
-        { rows, revision, compactRevision, voters: voterCount, scope },
+        memberHashAnswers,
+        { rows, revision, compactRevision, voters: voterCount, scope: proofScope },
         options.signal,
       );
       warnAboutUnansweredVoters(verdict, rankedMembers, recordOptions.warn);
@@ -327,7 +345,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   return { ...draftResult, cluster, sink };
 }
 
-function buildSourceFacts({ cluster, labels = {} }: BackupOptions) {
+function buildLiveBackupMetadata({ cluster, labels = {} }: BackupOptions) {
   return { clusterName: cluster, source: 'cluster', labels } as const;
 }
 
@@ -335,7 +353,10 @@ async function withCertificateExpiry(
   etcd: SnapshotSummary['etcd'],
   { connection }: BackupOptions,
 ): Promise<SnapshotSummary['etcd']> {
-  return { ...etcd, certificateExpiresAt: (await readCertificateExpiry(connection.tls))?.toISOString() };
+  return {
+    ...etcd,
+    certificateExpiresAt: (await readClientCertificateExpiry(connection.tls))?.toISOString(),
+  };
 }
 
 function warnAboutUnansweredVoters(
@@ -353,7 +374,7 @@ function warnAboutUnansweredVoters(
   }
 }
 
-async function openCluster({ store, ring, cluster, signal }: BackupOptions): Promise<Cluster> {
+async function openClusterInStore({ store, ring, cluster, signal }: BackupOptions): Promise<Cluster> {
   return abortableCluster(
     clusterByName(await unlessAborted(Promise.resolve(store), signal), ring, cluster),
     signal,

@@ -18,7 +18,7 @@ import {
   buildEncryptionTarget,
   type StoredChunk,
 } from './4-store/chunk-sink.ts';
-import { buildIncrementalBasis, isRebuiltBucket } from './4-store/rebuild-incremental-buckets.ts';
+import { buildIncrementalBasis, isLeaseOrMetaBucket } from './4-store/rebuild-incremental-buckets.ts';
 import { chooseParentFromSameCluster, type OwnParent } from './4-store/ambiguous-cluster-name.ts';
 import {
   selectReusableParentChunks,
@@ -54,16 +54,16 @@ export interface MakeDraftOptions extends RecordOptions {
 
 /** Splits a scanned stream into chunks, passes them to the sink, and drafts the record. */
 export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Promise<MadeDraft> {
-  const { cluster, intake, signal } = options;
-  const { analysis } = intake;
-  if (!analysis.decoded) return storeAndDraftOpaqueSnapshot(options, analysis.reason);
+  const { cluster, intake: scannedSpool, signal } = options;
+  const { analysis: databaseScanResult } = scannedSpool;
+  if (!databaseScanResult.decoded) return storeAndDraftOpaqueSnapshot(options, databaseScanResult.reason);
 
-  const rows = RowRuns.fromShared(RowLog.fromShared(analysis.log), analysis.runs);
-  const pendingVerdict = timeStage(options, 'prove', options.verifyRows(rows, analysis));
+  const rows = RowRuns.fromShared(RowLog.fromShared(databaseScanResult.log), databaseScanResult.runs);
+  const pendingVerdict = timeStage(options, 'prove', options.verifyRows(rows, databaseScanResult));
   // The verdict is awaited below. If storing fails first, a failure of the verification is irrelevant.
   pendingVerdict.catch(() => undefined);
   const parent = await timeStage(options, 'parent', chooseParent(options, 'rows'));
-  const bucketChunksPromise = storeNonKeyBuckets(cluster, analysis.others, options.isBasis);
+  const bucketChunksPromise = storeNonKeyBuckets(cluster, databaseScanResult.others, options.isBasis);
   // A failure to store the rows is reported first.
   bucketChunksPromise.catch(() => undefined);
   const storedRows = await timeStage(options, 'store', storeDecodedRows(options, rows, parent));
@@ -73,38 +73,51 @@ export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Prom
     return storeAndDraftOpaqueSnapshot(
       options,
       verdict.reason ?? "the decoded rows do not match the source member's hash",
-      analysis,
+      databaseScanResult,
       verdict,
     );
   }
-  const draft = await buildSnapshotDraft(withLargestPrefixes(options, rows, analysis), parent, storedRows, {
-    encoding: 'rows',
-    revision: analysis.revision,
-    compactRevision: analysis.compactRevision,
-    pageSize: analysis.pageSize,
-    total: rows.count,
-    buckets: analysis.buckets.map(({ sequence, ...bucket }) => ({ ...bucket, sequence: String(sequence) })),
-    statusHash: analysis.statusHash,
-    kubernetes: analysis.kubernetes,
-    bucketChunks,
-    basis: options.isBasis === true ? buildIncrementalBasis(analysis.others) : undefined,
-    verdict,
-    opaqueReason: undefined,
-    sequence: rows,
-  });
+  const draft = await buildSnapshotDraft(
+    withLargestPrefixes(options, rows, databaseScanResult),
+    parent,
+    storedRows,
+    {
+      encoding: 'rows',
+      revision: databaseScanResult.revision,
+      compactRevision: databaseScanResult.compactRevision,
+      pageSize: databaseScanResult.pageSize,
+      total: rows.count,
+      buckets: databaseScanResult.buckets.map(({ sequence, ...bucket }) => ({
+        ...bucket,
+        sequence: String(sequence),
+      })),
+      statusHash: databaseScanResult.statusHash,
+      kubernetes: databaseScanResult.kubernetes,
+      bucketChunks,
+      basis: options.isBasis === true ? buildIncrementalBasis(databaseScanResult.others) : undefined,
+      verdict,
+      opaqueReason: undefined,
+      sequence: rows,
+    },
+  );
   return { draft, loadTable: storedRows.loadTable };
 }
 
 /** If the database is near its quota, adds the key prefixes that use the most space to the record options. */
 function withLargestPrefixes(options: MakeDraftOptions, rows: RowSequence, file: DecodedFile): RecordOptions {
-  const { facts, intake } = options;
-  const { database } = facts.etcd;
-  if (!isNearQuota(database)) return options;
-  const prefixes = (file.kubernetes?.prefixes ?? []).map((prefix) => prefix.replace(/\/?$/, '/')).sort();
-  const largestPrefixes = estimateLargestPrefixes(rows, intake.spool, prefixes);
+  const { facts: snapshotMetadata, intake: scannedSpool } = options;
+  const { database: databaseUsage } = snapshotMetadata.etcd;
+  if (!isNearQuota(databaseUsage)) return options;
+  const kubernetesKeyPrefixes = (file.kubernetes?.prefixes ?? [])
+    .map((prefix) => prefix.replace(/\/?$/, '/'))
+    .sort();
+  const largestPrefixes = estimateLargestPrefixes(rows, scannedSpool.spool, kubernetesKeyPrefixes);
   return {
     ...options,
-    facts: { ...facts, etcd: { ...facts.etcd, database: { ...database, largestPrefixes } } },
+    facts: {
+      ...snapshotMetadata,
+      etcd: { ...snapshotMetadata.etcd, database: { ...databaseUsage, largestPrefixes } },
+    },
   };
 }
 
@@ -119,8 +132,8 @@ async function storeNonKeyBuckets(
 ): Promise<StoredChunk[]> {
   const bucketGroups = isBasis
     ? [
-        nonKeyBuckets.filter((each) => !isRebuiltBucket(each)),
-        nonKeyBuckets.filter((each) => isRebuiltBucket(each)),
+        nonKeyBuckets.filter((each) => !isLeaseOrMetaBucket(each)),
+        nonKeyBuckets.filter((each) => isLeaseOrMetaBucket(each)),
       ]
     : [nonKeyBuckets];
   return Promise.all(bucketGroups.map((buckets) => storeBuckets(cluster, buckets)));
@@ -136,13 +149,13 @@ async function storeAndDraftOpaqueSnapshot(
   decoded?: DecodedFile,
   verdict?: Verdict,
 ): Promise<MadeDraft> {
-  const { cluster, intake, facts, spoolFolder, signal } = options;
+  const { cluster, intake: scannedSpool, facts: snapshotMetadata, spoolFolder, signal } = options;
   options.warn?.(
     `the database is stored as an opaque snapshot, because it cannot be decoded without loss: ${reason}`,
   );
   const parent = await chooseParent(options, 'opaque');
-  const blocks = await convertBlocksToRows(
-    intake,
+  const fileBlocksAsRows = await convertBlocksToRows(
+    scannedSpool,
     cluster.ring.rowHashKey(cluster.id, cluster.ring.epoch),
     spoolFolder ?? tmpdir(),
     signal,
@@ -151,13 +164,13 @@ async function storeAndDraftOpaqueSnapshot(
   try {
     const storedRows = await storeRows({
       ...options,
-      rows: blocks.rows,
+      rows: fileBlocksAsRows.rows,
       parent: parent.chunks,
       parentTables: parent.map?.tables ?? [],
       young: findChunksUnderMinStorageDuration(parent.listing),
       buildChunkJob: ({ rows, locations: _ }) => ({
         kind: 'blocks',
-        spool: intake.spool,
+        spool: scannedSpool.spool,
         numbers: rows.main.slice(0, rows.count),
         lengths: rows.length.slice(0, rows.count),
         crcs: rows.crc.slice(0, rows.count),
@@ -167,10 +180,10 @@ async function storeAndDraftOpaqueSnapshot(
     });
     const draft = await buildSnapshotDraft(options, parent, storedRows, {
       encoding: 'opaque',
-      revision: decoded?.revision ?? facts.revisionAtLeast,
+      revision: decoded?.revision ?? snapshotMetadata.revisionAtLeast,
       compactRevision: decoded?.compactRevision ?? 0,
-      pageSize: intake.analysis.pageSize,
-      total: blocks.rows.count,
+      pageSize: scannedSpool.analysis.pageSize,
+      total: fileBlocksAsRows.rows.count,
       buckets: [],
       statusHash: 0,
       kubernetes: decoded?.kubernetes,
@@ -180,7 +193,7 @@ async function storeAndDraftOpaqueSnapshot(
     });
     return { draft, loadTable: storedRows.loadTable };
   } finally {
-    blocks.close();
+    fileBlocksAsRows.close();
   }
 }
 
@@ -188,12 +201,12 @@ async function chooseParent(
   options: MakeDraftOptions,
   encoding: SnapshotSummary['encoding'],
 ): Promise<ChosenParent> {
-  const { cluster, facts, isAlreadyCompared } = options;
+  const { cluster, facts: snapshotMetadata, isAlreadyCompared } = options;
   const warn = createWarnCallback(options);
   const latestParent = await (options.parent ?? readParent(cluster, warn));
   const sameClusterParent: OwnParent =
     isAlreadyCompared === true
       ? latestParent
-      : await chooseParentFromSameCluster(cluster, latestParent, facts.etcd.clusterId, warn);
+      : await chooseParentFromSameCluster(cluster, latestParent, snapshotMetadata.etcd.clusterId, warn);
   return { ...selectReusableParentChunks(sameClusterParent, encoding, warn), read: sameClusterParent };
 }

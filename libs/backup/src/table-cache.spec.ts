@@ -1,5 +1,5 @@
 import { openStore } from '@etcd-kloset/kloset';
-import { countingStorage } from '@etcd-kloset/storage';
+import { withRequestCounts } from '@etcd-kloset/storage';
 import {
   buildBboltFile,
   makeTestStore,
@@ -14,7 +14,7 @@ describe('the backup after a large first one', () => {
   it('reads no table from the store, because the first backup cached them', async () => {
     const scratch = new ScratchFolder();
     const test = await makeTestStore();
-    const counted = countingStorage(test.storage);
+    const counted = withRequestCounts(test.storage);
     const warn = (sentence: string): void => {
       throw new Error(sentence);
     };

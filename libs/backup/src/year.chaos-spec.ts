@@ -15,7 +15,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { withTestClock, newStore, type TestClock } from '@etcd-kloset/kloset/testing';
 import { StatusHash } from '@etcd-kloset/mvcc';
-import { countingStorage, openStorage, type CountingStorage } from '@etcd-kloset/storage';
+import { withRequestCounts, openStorage, type CountingStorage } from '@etcd-kloset/storage';
 import { restoreToFile } from '@etcd-kloset/restore';
 import {
   encodeRow,
@@ -62,7 +62,7 @@ beforeAll(async () => {
   threads = new WorkerThreads(1);
   const folder = path.join(scratch.folder, 'store');
   mkdirSync(folder);
-  storage = countingStorage(withTestClock(await openStorage(folder), clock));
+  storage = withRequestCounts(withTestClock(await openStorage(folder), clock));
   const { store, bundle, ring } = await newStore(storage);
   const cluster = clusterByName(store, ring, 'prod');
   test = {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 
 import { toDataView } from './format/bytes.ts';
-import { readMeta, writeMeta } from './format/meta.ts';
+import { readNewestValidMeta, writeMeta } from './format/meta.ts';
 import { BoltFile } from './read/bolt-file.ts';
 import { memorySource, type ByteSource } from './read/byte-source.ts';
 import { codeThrownBy } from './spec-support/thrown-by.ts';
@@ -130,7 +130,7 @@ function readToTheEnd(file: Uint8Array): void {
 
 /** Walks all branches, and treats every page whose header has the leaf flag as a known leaf. */
 function walkBranches(file: Uint8Array): void {
-  const { highWater } = readMeta(file);
+  const { highWater } = readNewestValidMeta(file);
   const view = toDataView(file);
   const known = (id: number): number | undefined => {
     const at = id * PAGE;

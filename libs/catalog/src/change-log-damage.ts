@@ -35,19 +35,23 @@ const VERDICTS = {
  * @param corruptSegmentIds ids of the segments whose rows are known to be corrupt
  */
 export function listChangeLogDamage(
-  { skipped }: StoredHistory,
+  { skipped: skippedChangeLogObjects }: StoredHistory,
   timeline: Timeline,
   isCurrentTimeline: boolean,
   corruptSegmentIds: ReadonlySet<string>,
 ): ChangeLogDamage[] {
   const { segments, snapshots } = timeline;
   const damagedRanges = findHoles(segments, snapshots.map(getSnapshotRevisionSpan), isCurrentTimeline).map(
-    ({ after, to, next }) => {
+    ({ after: revisionBeforeHole, to: holeEndRevision, next: segmentAfterHole }) => {
       const mayContainPreviousSegment = ({ id }: SkippedObject): boolean =>
-        id === next.previous ||
-        ((isMergedObjectId(id) || next.previous === undefined) &&
-          getIdHourPrefix(id) === getIdHourPrefix(next.previous ?? next.id));
-      return buildChangeLogDamage(skipped.find(mayContainPreviousSegment)?.reason ?? 'missing', after, to);
+        id === segmentAfterHole.previous ||
+        ((isMergedObjectId(id) || segmentAfterHole.previous === undefined) &&
+          getIdHourPrefix(id) === getIdHourPrefix(segmentAfterHole.previous ?? segmentAfterHole.id));
+      return buildChangeLogDamage(
+        skippedChangeLogObjects.find(mayContainPreviousSegment)?.reason ?? 'missing',
+        revisionBeforeHole,
+        holeEndRevision,
+      );
     },
   );
   const corruptSegments = segments.filter(
@@ -57,13 +61,15 @@ export function listChangeLogDamage(
     corruptSegments.length === 0
       ? []
       : listIntactRanges(timeline, new Set(corruptSegments.map(({ id }) => id)));
-  for (const { to: rangeEnd } of intactRanges) {
-    const nextSegment = corruptSegments.find((each) => each.after <= rangeEnd && rangeEnd < each.to);
-    if (nextSegment !== undefined)
-      damagedRanges.push(buildChangeLogDamage('corrupt', rangeEnd, nextSegment.to));
+  for (const { to: lastIntactRevision } of intactRanges) {
+    const corruptSegmentAtRangeEnd = corruptSegments.find(
+      (each) => each.after <= lastIntactRevision && lastIntactRevision < each.to,
+    );
+    if (corruptSegmentAtRangeEnd !== undefined)
+      damagedRanges.push(buildChangeLogDamage('corrupt', lastIntactRevision, corruptSegmentAtRangeEnd.to));
   }
   const lastObservedAtMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
-  const lastSkippedObject = skipped.findLast(
+  const lastSkippedObject = skippedChangeLogObjects.findLast(
     ({ id, modified }) => Math.min(+parseIdTime(id), +modified) > lastObservedAtMs,
   );
   if (isCurrentTimeline && lastSkippedObject !== undefined)

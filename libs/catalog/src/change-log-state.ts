@@ -93,24 +93,31 @@ export async function readChangeLogState(
       disagreement: undefined,
       follower: undefined,
     };
-  const damagedIds =
+  const damagedSegmentIds =
     timeline.segments.length === 0
       ? new Set<string>()
       : await findKnownDamagedIds(cluster, [timeline], signal);
-  const { revision, time, unusable, damage, disagreement } = findRestorableTimelineEnd(
-    history,
-    timeline,
-    timeline.snapshots.at(-1)!,
-    damagedIds,
-    true,
-  );
+  const {
+    revision,
+    time: lastRestorableWriteTime,
+    unusable: unrestorableReason,
+    damage,
+    disagreement: memberHashMismatchMessage,
+  } = findRestorableTimelineEnd(history, timeline, timeline.snapshots.at(-1)!, damagedSegmentIds, true);
   // If there are no recent segments, read older ones, so that a follower that died before the latest snapshot is still reported.
   const followerLiveness = findFollowerLiveness(
     history.segments.length > 0
       ? history.segments
       : await readNewestSegments(cluster, new Date(Date.now() - KEEP_CHANGE_LOG_MS), signal),
   );
-  return { revision, time, unusable, damage, disagreement, follower: followerLiveness };
+  return {
+    revision,
+    time: lastRestorableWriteTime,
+    unusable: unrestorableReason,
+    damage,
+    disagreement: memberHashMismatchMessage,
+    follower: followerLiveness,
+  };
 }
 
 export function readHistorySinceLatestSnapshot(
@@ -127,48 +134,52 @@ export function readHistorySinceLatestSnapshot(
 }
 
 /**
- * @param damagedIds ids of the segments whose rows are known to be corrupt
- * @param isCurrent whether everything newer in the store is expected to belong to this timeline
+ * @param damagedSegmentIds ids of the segments whose rows are known to be corrupt
+ * @param isCurrentTimeline whether everything newer in the store is expected to belong to this timeline
  */
 function findRestorableTimelineEnd(
   history: StoredHistory,
   timeline: Timeline,
   base: SnapshotSummary,
-  damagedIds: ReadonlySet<string>,
-  isCurrent: boolean,
+  damagedSegmentIds: ReadonlySet<string>,
+  isCurrentTimeline: boolean,
 ): TimelineEnd {
   const timelineSegments = timeline.segments;
   const {
-    segments,
-    reached: reachedRevision,
-    retractedBy,
-  } = planReplay(base, Infinity, timelineSegments, damagedIds);
+    segments: segmentsToReplay,
+    reached: lastRestorableRevision,
+    retractedBy: blockingRetractionId,
+  } = planReplay(base, Infinity, timelineSegments, damagedSegmentIds);
   const lastSegment =
-    segments.at(-1) ??
+    segmentsToReplay.at(-1) ??
     timelineSegments.find(
-      (each) => each.to === reachedRevision && each.after < reachedRevision && recordsEtcdHistory(each),
+      (each) =>
+        each.to === lastRestorableRevision && each.after < lastRestorableRevision && recordsEtcdHistory(each),
     );
-  const damage = listChangeLogDamage(history, timeline, isCurrent, damagedIds).filter(
-    ({ after }) => after >= reachedRevision,
-  );
-  const findUnusableReason = (): string | undefined => {
-    if (retractedBy !== undefined)
-      return `the change log after revision ${reachedRevision} differs from etcd's data`;
-    if (damage.length > 0) return damage[0]!.message;
-    if (timelineSegments.some((each) => recordsEtcdHistory(each) && each.to > reachedRevision))
-      return `the change log has a gap after revision ${reachedRevision}`;
-    if (!isCurrent) return undefined;
+  const damageAfterRestorableEnd = listChangeLogDamage(
+    history,
+    timeline,
+    isCurrentTimeline,
+    damagedSegmentIds,
+  ).filter(({ after }) => after >= lastRestorableRevision);
+  const explainUnrestorableChanges = (): string | undefined => {
+    if (blockingRetractionId !== undefined)
+      return `the change log after revision ${lastRestorableRevision} differs from etcd's data`;
+    if (damageAfterRestorableEnd.length > 0) return damageAfterRestorableEnd[0]!.message;
+    if (timelineSegments.some((each) => recordsEtcdHistory(each) && each.to > lastRestorableRevision))
+      return `the change log has a gap after revision ${lastRestorableRevision}`;
+    if (!isCurrentTimeline) return undefined;
     return findNewerSegmentsWithoutBase(history, timeline).length > 0
       ? 'the newest changes belong to a timeline that has no snapshot'
       : describeUncertainTimelineOrder(history, timeline);
   };
   return {
     base,
-    segments,
-    revision: reachedRevision,
+    segments: segmentsToReplay,
+    revision: lastRestorableRevision,
     time: lastSegment === undefined ? new Date(base.time) : getLastWriteTime(lastSegment),
-    unusable: findUnusableReason(),
-    damage,
+    unusable: explainUnrestorableChanges(),
+    damage: damageAfterRestorableEnd,
     disagreement: describeMemberHashMismatch(
       timelineSegments
         .flatMap(({ hashes = [] }) => hashes)
@@ -183,41 +194,47 @@ function findRestorableTimelineEnd(
  */
 export async function findIntactTimelineEnd(
   cluster: Cluster,
-  [history, timeline, base, isCurrent]: readonly [StoredHistory, Timeline, SnapshotSummary, boolean],
+  [history, timeline, base, isCurrentTimeline]: readonly [StoredHistory, Timeline, SnapshotSummary, boolean],
   signal: AbortSignal | undefined,
 ): Promise<TimelineEnd> {
-  const [readIds, damagedIds] = [new Set<string>(), new Set<string>()];
+  const [checkedSegmentIds, damagedSegmentIds] = [new Set<string>(), new Set<string>()];
   for (;;) {
-    const unreadSegments = planReplay(base, Infinity, timeline.segments, damagedIds).segments.filter(
-      ({ id }) => !readIds.has(id),
+    const unreadSegments = planReplay(base, Infinity, timeline.segments, damagedSegmentIds).segments.filter(
+      ({ id }) => !checkedSegmentIds.has(id),
     );
     if (unreadSegments.length === 0)
-      return findRestorableTimelineEnd(history, timeline, base, damagedIds, isCurrent);
-    for await (const { head, chunk } of readChunksOfSegments(cluster, unreadSegments, signal)) {
-      readIds.add(head.id);
-      if (chunk === undefined) damagedIds.add(head.id);
+      return findRestorableTimelineEnd(history, timeline, base, damagedSegmentIds, isCurrentTimeline);
+    for await (const { head: segmentHeader, chunk } of readChunksOfSegments(
+      cluster,
+      unreadSegments,
+      signal,
+    )) {
+      checkedSegmentIds.add(segmentHeader.id);
+      if (chunk === undefined) damagedSegmentIds.add(segmentHeader.id);
     }
   }
 }
 
 export function findFollowerLiveness(segments: readonly SegmentOutline[]): FollowerLiveness | undefined {
-  const observedSegments = segments
+  const segmentsWithObservationTime = segments
     .filter(({ seenAt }) => seenAt !== undefined)
     .sort(compareByObservationTime);
-  const newestSegment = observedSegments.at(-1);
+  const newestSegment = segmentsWithObservationTime.at(-1);
   if (newestSegment === undefined) return undefined;
   const findLatestTime = (times: readonly (number | undefined)[]): Date =>
     new Date(times.reduce((latestMs: number, each = 0) => Math.max(latestMs, each), 0));
   return {
     upToDateAt: findLatestTime([
-      observedSegments[0]!.connectedAt,
-      ...observedSegments.map(({ upToDateAt }) => upToDateAt),
+      segmentsWithObservationTime[0]!.connectedAt,
+      ...segmentsWithObservationTime.map(({ upToDateAt }) => upToDateAt),
     ]),
     isIdle: newestSegment.after === newestSegment.to,
     nextRecordBy:
       newestSegment.nextRecordBy === undefined
         ? undefined
-        : findLatestTime(observedSegments.map(({ nextRecordBy }) => nextRecordBy)),
+        : findLatestTime(
+            segmentsWithObservationTime.map(({ nextRecordBy: nextSegmentDueAtMs }) => nextSegmentDueAtMs),
+          ),
   };
 }
 
@@ -238,8 +255,13 @@ export async function findNewestWriteAfterSnapshot(
   const timelineEnd =
     recentHistory &&
     findRestorableTimelineEnd(recentHistory, recentHistory.timelines[0]!, summary, new Set(), true);
-  const toNewestWrite = ({ segments, reached }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
-    segments.length === 0 ? undefined : { revision: reached, time: getLastWriteTime(segments.at(-1)!) };
+  const toNewestWrite = ({
+    segments,
+    reached: lastReplayedRevision,
+  }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
+    segments.length === 0
+      ? undefined
+      : { revision: lastReplayedRevision, time: getLastWriteTime(segments.at(-1)!) };
   if (timelineEnd !== undefined && timelineEnd.unusable === undefined)
     return toNewestWrite(planReplay(summary, Infinity, timelineEnd.segments));
   const latestSnapshot = await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, signal));

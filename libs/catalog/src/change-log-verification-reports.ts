@@ -24,21 +24,21 @@ export interface ChangeLogReport extends Verification {
  */
 export async function verifyAllChangeLogs(
   cluster: Cluster,
-  { intact }: Pick<SnapshotCatalog, 'intact'>,
+  { intact: intactSnapshots }: Pick<SnapshotCatalog, 'intact'>,
   signal?: AbortSignal,
 ): Promise<readonly ChangeLogReport[]> {
   const { markers } = await listClusterObjects(cluster, signal);
   const reports: ChangeLogReport[] = [];
-  for (const { snapshots, segments } of await readTimelines(cluster, intact, signal)) {
+  for (const { snapshots, segments } of await readTimelines(cluster, intactSnapshots, signal)) {
     if (!segments.some(({ hashes }) => hashes !== undefined)) continue;
     for (const [index, { id }] of snapshots.entries()) {
-      const runVerification = async (): Promise<Verification> =>
+      const verifyChangeLogAfterSnapshot = async (): Promise<Verification> =>
         verifyChangeLog({ cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers })) }, segments, {
           upTo: snapshots[index + 1]?.revision,
           signal,
         });
       // Corrupt objects are ignored here, because the store check reports them separately.
-      const result = await ignoreObjectError(runVerification(), signal);
+      const result = await ignoreObjectError(verifyChangeLogAfterSnapshot(), signal);
       if (result !== undefined && result.status !== 'unverified') reports.push({ snapshot: id, ...result });
     }
   }
@@ -50,8 +50,11 @@ export async function readChangeLogReports(
   cluster: Cluster,
   reportIds: readonly string[],
 ): Promise<readonly ChangeLogReport[]> {
-  const { check, drill } = await readNewestReports(cluster, reportIds, ['check', 'drill']);
-  return extractChangeLogReports([check, drill]);
+  const { check: checkReport, drill: drillReport } = await readNewestReports(cluster, reportIds, [
+    'check',
+    'drill',
+  ]);
+  return extractChangeLogReports([checkReport, drillReport]);
 }
 
 export function extractChangeLogReports(

@@ -81,30 +81,30 @@ export async function readStoreStatus(
   ring: KeyRing,
   options: StatusOptions,
 ): Promise<StoreStatus> {
-  const { now, previous } = options;
-  const selectedName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
+  const { now, previous: previousProblemList } = options;
+  const selectedClusterName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
   // This throws for a cluster that the key does not cover, before anything is read.
-  if (selectedName !== undefined) ring.getClusterId(selectedName);
+  if (selectedClusterName !== undefined) ring.getClusterId(selectedClusterName);
   const selectedClusters = (await listClusters(store, ring)).filter(
-    ({ name }) => selectedName === undefined || name === selectedName,
+    ({ name }) => selectedClusterName === undefined || name === selectedClusterName,
   );
-  const clustersWithChangeLog =
+  const clusterIdsWithChangeLog =
     selectedClusters.length === 0 ? undefined : await listClustersWithChangeLog(store);
   const evidenceByCluster = new Map<string, StoredEvidence>(
-    selectedName === undefined ? [] : [[selectedName, NOTHING_STORED]],
+    selectedClusterName === undefined ? [] : [[selectedClusterName, NOTHING_STORED]],
   );
   for (const { name, cluster } of selectedClusters)
     evidenceByCluster.set(
       name,
-      await readStoredEvidence(cluster, clustersWithChangeLog?.has(cluster.id) === true, options),
+      await readStoredEvidence(cluster, clusterIdsWithChangeLog?.has(cluster.id) === true, options),
     );
   const { url } = store.storage;
-  const clusters = Array.from(evidenceByCluster, ([name, each]) =>
-    toClusterEvidence(name, url, each, options),
+  const clusterEvidenceList = Array.from(evidenceByCluster, ([name, storedEvidence]) =>
+    toClusterEvidence(name, url, storedEvidence, options),
   );
   const storeEvidence = {
     name: url,
-    isEmpty: clusters.length === 0,
+    isEmpty: clusterEvidenceList.length === 0,
     harmfulRules: (await findHarmfulRules(store.storage))?.flatMap((rule) =>
       rule.isFatal ? rule.message : [],
     ),
@@ -112,15 +112,18 @@ export async function readStoreStatus(
       expiringLock ? { cluster, ...expiringLock } : [],
     ),
   };
-  const problemList = listProblems({ clusters, stores: [storeEvidence] }, { now, previous });
+  const problemList = listProblems(
+    { clusters: clusterEvidenceList, stores: [storeEvidence] },
+    { now, previous: previousProblemList },
+  );
   return {
     list: problemList,
-    clusters: clusters.map((evidence): ClusterState => {
-      const cluster = evidenceByCluster.get(evidence.name)!;
+    clusters: clusterEvidenceList.map((evidence): ClusterState => {
+      const storedEvidence = evidenceByCluster.get(evidence.name)!;
       return {
-        ...cluster,
+        ...storedEvidence,
         cluster: evidence.name,
-        ageMs: cluster.restorable && +now - Date.parse(cluster.restorable.time),
+        ageMs: storedEvidence.restorable && +now - Date.parse(storedEvidence.restorable.time),
         state: getRpoState(problemList, evidence.name),
         drillState: getDrillState(problemList, evidence),
         follower: evidence.follower,
@@ -141,17 +144,22 @@ export async function readClusterStates(
 export function listProblemsOfUnavailableStore(
   url: string,
   error: Failure,
-  { cluster, now, previous }: StatusOptions,
+  { cluster, now, previous: previousProblemList }: StatusOptions,
 ): ProblemList {
   const clusters =
     cluster === undefined ? [] : [{ name: cluster, store: url, policy: {}, backups: undefined }];
-  const store = { name: url, error, hasUnknownClusters: cluster === undefined, undecided: PROBLEM_CODES };
-  return listProblems({ clusters, stores: [store] }, { now, previous });
+  const storeEvidence = {
+    name: url,
+    error,
+    hasUnknownClusters: cluster === undefined,
+    undecided: PROBLEM_CODES,
+  };
+  return listProblems({ clusters, stores: [storeEvidence] }, { now, previous: previousProblemList });
 }
 
 function toClusterEvidence(
   name: string,
-  store: string,
+  storeUrl: string,
   stored: StoredEvidence,
   options: StatusOptions,
 ): ClusterEvidence {
@@ -159,7 +167,7 @@ function toClusterEvidence(
   return {
     ...stored.operations,
     name,
-    store,
+    store: storeUrl,
     policy: options,
     backups: {
       latest: newestSnapshot && toSnapshotEvidence(newestSnapshot),

@@ -41,16 +41,16 @@ export function getHighestRevision(timeline: Timeline): number {
 
 /** @returns the last import if no snapshot was taken from a running cluster */
 export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | undefined {
-  const liveTimelines = timelines
+  const nonImportedTimelines = timelines
     .filter((each) => !isImportedFileTimeline(each))
     .map((timeline) => ({ timeline, newest: findNewestSnapshotOrSegment(timeline) }));
   // Version 0.1 recorded nothing that could reveal a wrong clock, so its timelines keep the order of their snapshots
   // and are not sorted by time.
-  const isOrderedByTime = liveTimelines.some(
+  const shouldSortByTime = nonImportedTimelines.some(
     ({ timeline }) => timeline.snapshots.at(-1)!.etcd.timeline !== undefined,
   );
-  if (isOrderedByTime) liveTimelines.sort((a, b) => compareByObservationTime(a.newest, b.newest));
-  return liveTimelines.at(-1)?.timeline ?? timelines.at(-1);
+  if (shouldSortByTime) nonImportedTimelines.sort((a, b) => compareByObservationTime(a.newest, b.newest));
+  return nonImportedTimelines.at(-1)?.timeline ?? timelines.at(-1);
 }
 
 /** Returns the imported file that is newer than everything else, both by its time and by its revision. */
@@ -65,9 +65,9 @@ export function findNewerImport(
     importedSnapshot.insteadOf !== undefined
   )
     return undefined;
-  const isLater =
+  const isImportNewerByTime =
     getObservationTimeMs(importedSnapshot) > getObservationTimeMs(findNewestSnapshotOrSegment(current));
-  return isLater &&
+  return isImportNewerByTime &&
     timelines.every(
       (each) => isImportedFileTimeline(each) || getHighestRevision(each) < importedSnapshot.revision,
     )
@@ -80,9 +80,10 @@ export function findSegmentsWithoutBase(
   { timelines, segments }: StoredHistory,
   afterMs: number,
 ): StoredHistory['segments'] {
-  const assignedSegments = new Set(timelines.flatMap((timeline) => timeline.segments));
+  const segmentsOnTimelines = new Set(timelines.flatMap((timeline) => timeline.segments));
   return segments.filter(
-    (each) => !assignedSegments.has(each) && recordsEtcdHistory(each) && getObservationTimeMs(each) > afterMs,
+    (each) =>
+      !segmentsOnTimelines.has(each) && recordsEtcdHistory(each) && getObservationTimeMs(each) > afterMs,
   );
 }
 

@@ -64,27 +64,27 @@ export async function listDeletedKeys(
     until,
     routine: includesRoutineDeletions,
     recreated: includesRecreatedKeys = false,
-    matches,
+    matches: matchesKey,
     limit,
   } = query;
   const findWriteTime = createWriteTimeLookup(currentRange.timeline);
   const latestSnapshot = currentRange.snapshots.at(-1)!;
   const candidateViews = chooseViewsWithDeletions(currentRange.timeline, query).reverse();
-  const deletedObjects = new Map<string, DeletedObject>();
+  const deletedObjectsByKey = new Map<string, DeletedObject>();
   const deletedNamespaces = new Set<string | undefined>();
   let searchedViewCount = 0;
   for (const { snapshot, revision } of candidateViews.slice(0, MAX_VIEWS)) {
-    if (deletedObjects.size > limit) break;
+    if (deletedObjectsByKey.size > limit) break;
     searchedViewCount++;
     await withView(snapshot, revision, async (view) => {
       const classifyViewKey = (key: string) => classifyKey(key, view.kubernetes);
-      const isCandidate = (key: string): boolean =>
-        !deletedObjects.has(key) &&
+      const isNewMatchingKey = (key: string): boolean =>
+        !deletedObjectsByKey.has(key) &&
         (includesRoutineDeletions || classifyViewKey(key) !== 'routine') &&
-        matches(key, view.kubernetes);
+        matchesKey(key, view.kubernetes);
       const deletedKeys =
         (await view.listDeletedKeys?.(
-          (key) => isCandidate(key) || classifyViewKey(key) === 'namespace',
+          (key) => isNewMatchingKey(key) || classifyViewKey(key) === 'namespace',
           true,
         )) ?? [];
       // The newest deletion comes first, so a namespace precedes the objects that were deleted with it.
@@ -94,12 +94,12 @@ export async function listDeletedKeys(
         const { name, namespace } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
         const category = classifyViewKey(entry.latin1);
         if (category === 'namespace') deletedNamespaces.add(name);
-        if (!isCandidate(entry.latin1)) continue;
+        if (!isNewMatchingKey(entry.latin1)) continue;
         if (!includesRoutineDeletions && category === 'workload' && !deletedNamespaces.has(namespace))
           continue;
         const deletedAt = findWriteTime(deletionRevision)!;
         if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
-        deletedObjects.set(entry.latin1, {
+        deletedObjectsByKey.set(entry.latin1, {
           entry,
           snapshot,
           deletedRevision: deletionRevision,
@@ -110,28 +110,29 @@ export async function listDeletedKeys(
       }
     });
   }
-  if (deletedObjects.size > 0) {
+  if (deletedObjectsByKey.size > 0) {
     await withView(
       latestSnapshot.id,
       currentRange.to > latestSnapshot.revision ? currentRange.to : undefined,
       async (view) => {
-        for await (const block of view.entries()) {
-          for (const { latin1 } of block) {
-            const object = deletedObjects.get(latin1);
-            if (object !== undefined) deletedObjects.set(latin1, { ...object, isRecreated: true });
+        for await (const entryBatch of view.entries()) {
+          for (const { latin1 } of entryBatch) {
+            const recreatedObject = deletedObjectsByKey.get(latin1);
+            if (recreatedObject !== undefined)
+              deletedObjectsByKey.set(latin1, { ...recreatedObject, isRecreated: true });
           }
         }
       },
     );
   }
-  const objects = [...deletedObjects.values()];
-  const items = objects
+  const allDeletedObjects = [...deletedObjectsByKey.values()];
+  const listedDeletions = allDeletedObjects
     .filter(({ isRecreated }) => includesRecreatedKeys || !isRecreated)
     .sort((a, b) => b.deletedRevision - a.deletedRevision);
   return {
-    items: items.slice(0, limit),
-    truncated: items.length > limit || searchedViewCount < candidateViews.length,
-    recreatedCount: objects.filter(({ isRecreated }) => isRecreated).length,
+    items: listedDeletions.slice(0, limit),
+    truncated: listedDeletions.length > limit || searchedViewCount < candidateViews.length,
+    recreatedCount: allDeletedObjects.filter(({ isRecreated }) => isRecreated).length,
     newestWriteAt: new Date(
       Math.max(Date.parse(latestSnapshot.time), currentRange.changeLogUntil?.getTime() ?? 0),
     ),
@@ -159,18 +160,28 @@ function chooseViewsWithDeletions(
   let coveredRevision = -Infinity;
   return snapshots.flatMap((snapshot, index) => {
     const nextSnapshotRevision = snapshots[index + 1]?.revision ?? Infinity;
-    const plan = planReplay(snapshot, nextSnapshotRevision, segments);
-    const lastSegment = plan.segments.findLast((segment) => mayHaveDeletions(segment, query));
+    const replayPlan = planReplay(snapshot, nextSnapshotRevision, segments);
+    const lastSegmentWithDeletions = replayPlan.segments.findLast((segment) =>
+      mayHaveDeletions(segment, query),
+    );
     // If no change log leads to a snapshot, only the snapshot knows the deletions that etcd had not yet compacted.
-    const takenAt = Date.parse(snapshot.time);
-    const isOnlySource =
-      coveredRevision < snapshot.revision && takenAt >= +query.since && takenAt <= +(query.until ?? Infinity);
-    coveredRevision = plan.reached;
-    if (snapshot.encoding !== 'rows' || (lastSegment === undefined && !isOnlySource)) return [];
+    const takenAtMs = Date.parse(snapshot.time);
+    const onlySnapshotShowsDeletions =
+      coveredRevision < snapshot.revision &&
+      takenAtMs >= +query.since &&
+      takenAtMs <= +(query.until ?? Infinity);
+    coveredRevision = replayPlan.reached;
+    if (
+      snapshot.encoding !== 'rows' ||
+      (lastSegmentWithDeletions === undefined && !onlySnapshotShowsDeletions)
+    )
+      return [];
     return [
       {
         snapshot: snapshot.id,
-        revision: lastSegment && Math.min(lastSegment.to, plan.reached, nextSnapshotRevision),
+        revision:
+          lastSegmentWithDeletions &&
+          Math.min(lastSegmentWithDeletions.to, replayPlan.reached, nextSnapshotRevision),
       },
     ];
   });
@@ -178,14 +189,16 @@ function chooseViewsWithDeletions(
 
 function mayHaveDeletions(
   { activity, receivedMs }: SegmentOutline,
-  { since, until, routine }: DeletedKeyQuery,
+  { since, until, routine: includesRoutineDeletions }: DeletedKeyQuery,
 ): boolean {
   if (receivedMs < +since) return false;
   // Segments from version 0.1 have no activity counts, so they are assumed to contain deletions.
   return (
     activity?.some(
-      ({ minute, kind, deleted }) =>
-        deleted > 0 && (routine || !isRoutinelyDeletedKind(kind)) && minute * 60_000 <= +(until ?? Infinity),
+      ({ minute, kind, deleted: deletedCount }) =>
+        deletedCount > 0 &&
+        (includesRoutineDeletions || !isRoutinelyDeletedKind(kind)) &&
+        minute * 60_000 <= +(until ?? Infinity),
     ) ?? true
   );
 }

@@ -25,8 +25,8 @@ const SAMPLED_OBJECTS = 4;
  */
 export async function findExpiringLock(
   cluster: Cluster,
-  { configs }: Pick<ClusterListing, 'configs'>,
-  snapshot: string,
+  { configs: configNumbers }: Pick<ClusterListing, 'configs'>,
+  snapshotId: string,
   now: Date,
 ): Promise<Pick<ExpiringLock, 'until'> | undefined> {
   const { storage, created: storeCreatedAt } = cluster.store;
@@ -35,24 +35,24 @@ export async function findExpiringLock(
   const lockPeriodMs = objectLockApi.requestedTerms && objectLockApi.requestedTerms.days * DAY_MS;
   try {
     const { needs: neededObjects = [] } =
-      (await ignoreObjectError(readRecordWithoutDecrypting(cluster, snapshot))) ?? {};
+      (await ignoreObjectError(readRecordWithoutDecrypting(cluster, snapshotId))) ?? {};
     const sampledObjectNames = [
       STORE_FILE,
-      ...configs.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
+      ...configNumbers.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
       ...neededObjects
         .slice(0, SAMPLED_OBJECTS)
         .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest)),
     ];
     const locks = await Promise.all(sampledObjectNames.map((name) => objectLockApi.getLock(name)));
-    const earliestExpiry = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
+    const earliestExpiryMs = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
     // Writers cannot read a bucket's default lock period, so its upper bound is used instead: the time from the store's
     // creation to the earliest lock expiry.
     const warnBeforeExpiryMs =
       lockPeriodMs === undefined
-        ? Math.min(2 * DAY_MS, (earliestExpiry - Date.parse(storeCreatedAt)) / 4)
+        ? Math.min(2 * DAY_MS, (earliestExpiryMs - Date.parse(storeCreatedAt)) / 4)
         : Math.min(7 * DAY_MS, lockPeriodMs / 4);
-    return earliestExpiry - +now < warnBeforeExpiryMs
-      ? { until: new Date(earliestExpiry).toISOString() }
+    return earliestExpiryMs - +now < warnBeforeExpiryMs
+      ? { until: new Date(earliestExpiryMs).toISOString() }
       : undefined;
   } catch (error) {
     if (!isStorageError(error) || error.retryable) throw error;

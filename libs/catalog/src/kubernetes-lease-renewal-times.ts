@@ -48,21 +48,24 @@ async function readLeaseRenewals(
   const leases: KeyEntry[] = [];
   for (const prefix of view.kubernetes) {
     const range = { prefix: Buffer.from(`${prefix}leases/`, 'latin1'), signal };
-    for await (const block of view.entries(range)) leases.push(...block);
+    for await (const entryBatch of view.entries(range)) leases.push(...entryBatch);
   }
   const busiestLeases = leases.sort((a, b) => b.version - a.version).slice(0, MAX_LEASES);
   const versions: KeyVersion[] = [];
   for (const { key } of busiestLeases) versions.push(...(await view.listKeyVersions(key)));
-  const leaseVersions = versions.filter(
+  const restorableLeaseVersions = versions.filter(
     ({ isDeleted, modRevision }) => !isDeleted && modRevision >= oldestRevision,
   );
   const renewals: Renewal[] = [];
   await view.readValues(
-    leaseVersions,
-    (at, value) => {
-      const time = Date.parse(readRenewTime(value) ?? '');
-      if (!Number.isNaN(time))
-        renewals.push({ revision: leaseVersions[at]!.modRevision, at: new Date(time) });
+    restorableLeaseVersions,
+    (versionIndex, value) => {
+      const renewedAtMs = Date.parse(readRenewTime(value) ?? '');
+      if (!Number.isNaN(renewedAtMs))
+        renewals.push({
+          revision: restorableLeaseVersions[versionIndex]!.modRevision,
+          at: new Date(renewedAtMs),
+        });
     },
     signal,
   );

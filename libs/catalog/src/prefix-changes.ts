@@ -46,13 +46,13 @@ export async function* listPrefixChanges(
   /** Yields the changes in the segments after a snapshot, and returns where they end. */
   async function* listChangeLogChanges(
     base: SnapshotSummary,
-    upTo: number,
+    upToRevision: number,
   ): AsyncGenerator<PrefixChanges, [number, string]> {
     let [reachedRevision, afterTime] = [base.revision, base.time];
-    for await (const segment of changeLog.iterateSegmentKeysSince(base, upTo, signal)) {
+    for await (const segment of changeLog.iterateSegmentKeysSince(base, upToRevision, signal)) {
       const counter = new ChangeCounter(prefix, segment.after, segment.to);
       const rows = decodeRowsPayload(segment.index, undefined);
-      for (let row = 0; row < rows.count; row++) counter.countRowIfMatching(rows, row);
+      for (let rowIndex = 0; rowIndex < rows.count; rowIndex++) counter.countRowIfMatching(rows, rowIndex);
       const untilTime = getLastWriteTime(segment.head).toISOString();
       yield* counter.toPrefixChanges({ summary: base, after: afterTime, until: untilTime });
       [reachedRevision, afterTime] = [segment.to, untilTime];
@@ -62,7 +62,7 @@ export async function* listPrefixChanges(
 
   let previousSnapshot: SnapshotSummary | undefined;
   let previousChunkDigests = new Set<string>();
-  for await (const { summary, map } of readSnapshotRecords({ cluster, summaries, signal })) {
+  for await (const { summary, map: snapshotMap } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') continue;
     const continuesPreviousTimeline =
       previousSnapshot !== undefined && changeLog.isSameTimeline(previousSnapshot, summary);
@@ -76,20 +76,20 @@ export async function* listPrefixChanges(
       ? changeLogEnd!
       : [summary.compactRevision, undefined];
     if (sinceRevision < summary.revision) {
-      const rowChunks = map.rowChunks.filter(
+      const newRowChunks = snapshotMap.rowChunks.filter(
         ({ digest }) => !continuesPreviousTimeline || !previousChunkDigests.has(digest),
       );
       const counter = new ChangeCounter(prefix, sinceRevision, summary.revision);
       await forEachKeyRow(
-        { cluster: clusterWithSignal, map: { ...map, rowChunks } },
-        createTableLoader(clusterWithSignal, map.tables),
+        { cluster: clusterWithSignal, map: { ...snapshotMap, rowChunks: newRowChunks } },
+        createTableLoader(clusterWithSignal, snapshotMap.tables),
         (rows, row) => counter.countRowIfMatching(rows, row),
         signal,
       );
       yield* counter.toPrefixChanges({ summary, after: afterTime, until: summary.time });
     }
     previousSnapshot = summary;
-    previousChunkDigests = new Set(map.rowChunks.map(({ digest }) => digest));
+    previousChunkDigests = new Set(snapshotMap.rowChunks.map(({ digest }) => digest));
   }
   if (previousSnapshot !== undefined) yield* listChangeLogChanges(previousSnapshot, Infinity);
 }
@@ -97,29 +97,30 @@ export async function* listPrefixChanges(
 /** Counts the changes to keys with a prefix, in the revisions greater than `after` and up to `to`. Rows must come in revision order. */
 class ChangeCounter {
   readonly #prefix: Uint8Array;
-  readonly #after: number;
-  readonly #to: number;
+  readonly #afterRevision: number;
+  readonly #toRevision: number;
   readonly #counts = { from: 0, to: 0, written: 0, deleted: 0 };
-  #deletion = { revision: 0, keys: 0 };
+  #currentDeletion = { revision: 0, keys: 0 };
   #largestDeletion: PrefixChanges['largestDeletion'];
 
   constructor(prefix: Uint8Array, after: number, to: number) {
     this.#prefix = prefix;
-    this.#after = after;
-    this.#to = to;
+    this.#afterRevision = after;
+    this.#toRevision = to;
   }
 
   countRowIfMatching(rows: DecodedRows, row: number): void {
     const revision = rows.mainRevision(row);
-    if (revision <= this.#after || revision > this.#to) return;
+    if (revision <= this.#afterRevision || revision > this.#toRevision) return;
     const key = rows.userKey(row);
     if (key === undefined || !startsWith(key, 0, key.length, this.#prefix)) return;
     this.#counts.from ||= revision;
     this.#counts.to = revision;
     this.#counts[rows.isTombstone(row) ? 'deleted' : 'written']++;
     if (!rows.isTombstone(row)) return;
-    if (this.#deletion.revision !== revision) this.#deletion = { revision, keys: 0 };
-    if (++this.#deletion.keys > (this.#largestDeletion?.keys ?? 0)) this.#largestDeletion = this.#deletion;
+    if (this.#currentDeletion.revision !== revision) this.#currentDeletion = { revision, keys: 0 };
+    if (++this.#currentDeletion.keys > (this.#largestDeletion?.keys ?? 0))
+      this.#largestDeletion = this.#currentDeletion;
   }
 
   /** @returns an empty list if nothing changed */

@@ -56,16 +56,21 @@ export async function resolveNewestRestorePoint(
     await requireUnambiguousLatest({ cluster, summary: latestSnapshot });
   const importedSnapshot = findNewerImport(history.timelines, timeline);
   if (importedSnapshot !== undefined) {
-    const restorePoint = {
+    const importRevisionAtTime = {
       revision: importedSnapshot.revision,
       written: new Date(importedSnapshot.time),
       next: undefined,
     };
     const warning = `the newest stored write is in the imported file ${importedSnapshot.id}. The last backup of the running cluster is ${latestSnapshot.id}`;
-    return { snapshot: importedSnapshot.id, revision: undefined, at: restorePoint, warnings: [warning] };
+    return {
+      snapshot: importedSnapshot.id,
+      revision: undefined,
+      at: importRevisionAtTime,
+      warnings: [warning],
+    };
   }
 
-  let base = latestSnapshot;
+  let baseSnapshot = latestSnapshot;
   if (
     (await findKnownDamagedIds(cluster, [{ ...timeline, snapshots: [latestSnapshot] }], signal)).has(
       latestSnapshot.id,
@@ -74,9 +79,9 @@ export async function resolveNewestRestorePoint(
     history = await readTimelinesAndAllSegments(cluster, (await readSnapshotCatalog(cluster)).intact, signal);
     timeline = findCurrentTimeline(history.timelines)!;
     const damagedIds = await findKnownDamagedIds(cluster, [timeline], signal);
-    base = timeline.snapshots.findLast(({ id }) => !damagedIds.has(id)) ?? latestSnapshot;
+    baseSnapshot = timeline.snapshots.findLast(({ id }) => !damagedIds.has(id)) ?? latestSnapshot;
   }
-  const timelineEnd = await findIntactTimelineEnd(cluster, [history, timeline, base, true], signal);
+  const timelineEnd = await findIntactTimelineEnd(cluster, [history, timeline, baseSnapshot, true], signal);
   return toRestorePoint(timelineEnd, [
     ...listNewestWriteWarnings(history, timeline, latestSnapshot, timelineEnd),
   ]);
@@ -115,13 +120,15 @@ function* listNewestWriteWarnings(
 }
 
 function toRestorePoint(
-  { base, revision, time, unusable }: TimelineEnd,
+  { base, revision, time, unusable: unusableChangesReason }: TimelineEnd,
   otherWarnings: readonly string[],
 ): Resolved {
   const unusableChangeWarnings =
-    unusable === undefined
+    unusableChangesReason === undefined
       ? []
-      : [`newer changes are stored, but cannot be restored from snapshot ${base.id}: ${unusable}`];
+      : [
+          `newer changes are stored, but cannot be restored from snapshot ${base.id}: ${unusableChangesReason}`,
+        ];
   return {
     snapshot: base.id,
     revision: revision > getLastRevision(base) ? revision : undefined,

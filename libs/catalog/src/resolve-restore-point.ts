@@ -102,14 +102,14 @@ async function resolveUnconfirmedRestorePoint(
     cluster,
     id,
     doubt: lookupWarning,
-    content,
+    content: recordContent,
   } = await findNamedSnapshot(opened.store, opened.ring, reference, request.cluster);
   const isLatest = reference === 'latest';
   const isPointInTime = (time ?? revision) !== undefined;
-  const { summary, warnings } =
-    content === undefined
+  const { summary, warnings: fallbackWarnings } =
+    recordContent === undefined
       ? await readSummaryOrFallBackToOlder(cluster, id, isLatest && isPointInTime)
-      : { ...content, warnings: [] };
+      : { ...recordContent, warnings: [] };
   const namedSnapshot = { cluster, summary, isLatest };
   if (isLatest && !isPointInTime) await requireUnambiguousLatest(namedSnapshot);
   const resolvedPoint: Resolved =
@@ -130,7 +130,7 @@ async function resolveUnconfirmedRestorePoint(
     warnings: [
       ...new Set([
         ...(lookupWarning === undefined ? [] : [lookupWarning]),
-        ...warnings,
+        ...fallbackWarnings,
         ...snapshotWarnings,
         ...resolvedPoint.warnings,
       ]),
@@ -163,16 +163,17 @@ async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise
   if (summary.source === 'cluster' && summary.insteadOf === undefined)
     return listSharedClusterNameWarnings(summary);
   const { intact: intactSnapshots, unreadable: unreadableSnapshots } = await readSnapshotCatalog(cluster);
-  const backups = intactSnapshots.filter(({ source }) => source === 'cluster');
-  const unambiguousBackup = backups.findLast(({ insteadOf }) => insteadOf === undefined);
-  const warnings = unreadableSnapshots
+  const liveClusterBackups = intactSnapshots.filter(({ source }) => source === 'cluster');
+  const unambiguousBackup = liveClusterBackups.findLast(({ insteadOf }) => insteadOf === undefined);
+  const unreadableRecordWarnings = unreadableSnapshots
     .filter(({ id }) => (unambiguousBackup?.id ?? '') < id && id < summary.id)
     .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
-  const lastBackup = backups.at(-1);
-  if (lastBackup === undefined || (await findDataLoss(cluster, lastBackup)) !== undefined) return warnings;
+  const lastBackup = liveClusterBackups.at(-1);
+  if (lastBackup === undefined || (await findDataLoss(cluster, lastBackup)) !== undefined)
+    return unreadableRecordWarnings;
   const ambiguousLatestWarning = await findAmbiguousLatestWarning({ cluster, summary: lastBackup });
   return [
-    ...warnings,
+    ...unreadableRecordWarnings,
     ...(ambiguousLatestWarning === undefined
       ? listSharedClusterNameWarnings(lastBackup)
       : [ambiguousLatestWarning]),
@@ -180,11 +181,11 @@ async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise
 }
 
 function listSharedClusterNameWarnings(summary: SnapshotSummary): string[] {
-  const { cluster: name, contestedBy } = summary;
-  return contestedBy === undefined
+  const { cluster: name, contestedBy: otherClusterSnapshotId } = summary;
+  return otherClusterSnapshotId === undefined
     ? []
     : [
-        `another cluster was also backed up as ${name}, last in snapshot ${contestedBy}. Make sure that you mean the cluster of snapshot ${describeSnapshotOrigin(summary)}`,
+        `another cluster was also backed up as ${name}, last in snapshot ${otherClusterSnapshotId}. Make sure that you mean the cluster of snapshot ${describeSnapshotOrigin(summary)}`,
       ];
 }
 
@@ -198,12 +199,12 @@ export async function listSnapshotWarnings({ cluster, summary, isLatest }: Named
   if (ambiguousLatestWarning !== undefined) return [ambiguousLatestWarning];
   if (!isLatest) return [];
   if (summary.source !== 'file') return listSharedClusterNameWarnings(summary);
-  const liveBackup = (await readSnapshotCatalog(cluster)).intact.findLast(
+  const lastNonImportedSnapshot = (await readSnapshotCatalog(cluster)).intact.findLast(
     ({ source }) => source === 'cluster',
   );
-  return liveBackup === undefined
+  return lastNonImportedSnapshot === undefined
     ? []
     : [
-        `the latest snapshot, ${summary.id}, is an imported file. The last backup of the running cluster is ${liveBackup.id}`,
+        `the latest snapshot, ${summary.id}, is an imported file. The last backup of the running cluster is ${lastNonImportedSnapshot.id}`,
       ];
 }

@@ -33,12 +33,12 @@ export async function resolveRestorePointAtRevision(
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
   const { ranges, history } = await readRestorePoints(cluster, signal);
-  const timeline = findCurrentTimeline(history.timelines)!;
-  const latestSnapshot = timeline.snapshots.at(-1)!;
+  const currentTimeline = findCurrentTimeline(history.timelines)!;
+  const latestSnapshot = currentTimeline.snapshots.at(-1)!;
   const revisionLocations = findRevisionInTimelines(ranges, revision);
-  const currentMatch = revisionLocations.find(({ range }) => range.isCurrentTimeline);
-  const earlierMatches = revisionLocations.filter(
-    (each) => each !== currentMatch && !isImportedFileTimeline(each.range.timeline),
+  const currentTimelineMatch = revisionLocations.find(({ range }) => range.isCurrentTimeline);
+  const earlierTimelineMatches = revisionLocations.filter(
+    (each) => each !== currentTimelineMatch && !isImportedFileTimeline(each.range.timeline),
   );
   const toResolvedPoint = (base: SnapshotSummary, warnings: readonly string[]): Resolved => ({
     snapshot: base.id,
@@ -52,18 +52,18 @@ export async function resolveRestorePointAtRevision(
   );
   if (ambiguousSnapshot !== undefined) {
     // A revision that only the history before a data loss has reached is not ambiguous.
-    const unambiguousMatch = revisionLocations.find(({ range }) =>
+    const matchBeforeDataLoss = revisionLocations.find(({ range }) =>
       range.timeline.snapshots.some(({ id }) => id === ambiguousSnapshot.insteadOf),
     );
     const competingTimelines = history.timelines.filter(({ snapshots }) =>
       snapshots.some(({ insteadOf }) => insteadOf === ambiguousSnapshot.insteadOf),
     );
     if (
-      unambiguousMatch === undefined ||
+      matchBeforeDataLoss === undefined ||
       competingTimelines.some((each) => getHighestRevision(each) >= revision)
     )
       await requireUnambiguousLatest({ cluster, summary: ambiguousSnapshot });
-    return toResolvedPoint(unambiguousMatch!.base, [
+    return toResolvedPoint(matchBeforeDataLoss!.base, [
       (await findAmbiguousLatestWarning({ cluster, summary: ambiguousSnapshot }))!,
     ]);
   }
@@ -71,39 +71,44 @@ export async function resolveRestorePointAtRevision(
   // The current timeline may share its beginning with an earlier one. Its first snapshot records in `linkedRevision` up to which
   // revision its rows matched the stored history, so its parent snapshot can serve those revisions.
   const {
-    parent,
+    parent: parentSnapshotId,
     etcd: { linkedRevision = 0 },
-  } = timeline.snapshots[0]!;
-  const sharedHistoryMatch = earlierMatches.find(({ range }) =>
-    range.snapshots.some((each) => each.id === parent && revision <= Math.min(each.revision, linkedRevision)),
+  } = currentTimeline.snapshots[0]!;
+  const sharedHistoryMatch = earlierTimelineMatches.find(({ range }) =>
+    range.snapshots.some(
+      (each) => each.id === parentSnapshotId && revision <= Math.min(each.revision, linkedRevision),
+    ),
   );
-  if (currentMatch === undefined && sharedHistoryMatch !== undefined)
+  if (currentTimelineMatch === undefined && sharedHistoryMatch !== undefined)
     return toResolvedPoint(sharedHistoryMatch.base, [
       `revision ${revision} is taken from snapshot ${sharedHistoryMatch.base.id} of an earlier timeline, which the current timeline continues`,
     ]);
 
   // A backup of another cluster under the same name also starts a timeline, and this store may not hold that backup.
-  const firstSnapshots = history.timelines
+  const timelineStartSnapshots = history.timelines
     .filter((each) => !isImportedFileTimeline(each))
     .map(({ snapshots }) => snapshots[0]!);
-  const timelineNumbers = new Set(firstSnapshots.map(({ etcd }) => etcd.timeline ?? 1));
-  const isRolledBack =
+  const timelineNumbers = new Set(timelineStartSnapshots.map(({ etcd }) => etcd.timeline ?? 1));
+  const areTimelinesFromRollbacks =
     timelineNumbers.size > Math.max(...timelineNumbers) - Math.min(...timelineNumbers) &&
-    firstSnapshots.every((each) => sharesClusterIdOrPeerUrl(each, latestSnapshot));
+    timelineStartSnapshots.every((each) => sharesClusterIdOrPeerUrl(each, latestSnapshot));
   // In version 0.2, a higher timeline number on an older snapshot means that the snapshot times contradict the order of
   // the rollbacks.
   const isCurrentTimelineCertain =
     latestSnapshot.etcd.linkedRevision !== undefined ||
-    !earlierMatches.some(
+    !earlierTimelineMatches.some(
       ({ base: { etcd } }) =>
         etcd.clusterId === latestSnapshot.etcd.clusterId &&
         (etcd.timeline ?? 0) > (latestSnapshot.etcd.timeline ?? Infinity),
     );
-  if (earlierMatches.length > 0 && (currentMatch === undefined || !isCurrentTimelineCertain)) {
+  if (
+    earlierTimelineMatches.length > 0 &&
+    (currentTimelineMatch === undefined || !isCurrentTimelineCertain)
+  ) {
     throw new SnapshotOperationError(
       'moment.ambiguous',
-      currentMatch === undefined
-        ? `revision ${revision} cannot be restored in the current timeline; it exists only in ${isRolledBack ? 'the history before a rollback' : 'another timeline'}`
+      currentTimelineMatch === undefined
+        ? `revision ${revision} cannot be restored in the current timeline; it exists only in ${areTimelinesFromRollbacks ? 'the history before a rollback' : 'another timeline'}`
         : `revision ${revision} exists in several timelines, and it is not certain which one is current`,
       {
         advice: `Name the snapshot instead of latest: ${formatTimelineChoices(revisionLocations)}.`,
@@ -112,7 +117,7 @@ export async function resolveRestorePointAtRevision(
     );
   }
   const importedFileMatch =
-    currentMatch === undefined
+    currentTimelineMatch === undefined
       ? revisionLocations.findLast(({ base }) => base.insteadOf === undefined)
       : undefined;
   if (importedFileMatch !== undefined)
@@ -121,31 +126,32 @@ export async function resolveRestorePointAtRevision(
     ]);
 
   const warnings: string[] = [];
-  if (earlierMatches.length > 0)
+  if (earlierTimelineMatches.length > 0)
     warnings.push(
-      `revision ${revision} is taken from the current timeline. For the data from ${isRolledBack ? 'before the rollback' : 'another timeline'}, name snapshot ${formatTimelineChoices(earlierMatches)}`,
+      `revision ${revision} is taken from the current timeline. For the data from ${areTimelinesFromRollbacks ? 'before the rollback' : 'another timeline'}, name snapshot ${formatTimelineChoices(earlierTimelineMatches)}`,
     );
-  const unlinkedSnapshot = currentMatch && findSnapshotAfterHistoryGap(timeline, revision);
-  if (unlinkedSnapshot !== undefined)
+  const snapshotAfterHistoryGap =
+    currentTimelineMatch && findSnapshotAfterHistoryGap(currentTimeline, revision);
+  if (snapshotAfterHistoryGap !== undefined)
     warnings.push(
-      `the store has a gap between revision ${revision} and snapshot ${unlinkedSnapshot.id}, so it cannot show that no restore has undone that revision since`,
+      `the store has a gap between revision ${revision} and snapshot ${snapshotAfterHistoryGap.id}, so it cannot show that no restore has undone that revision since`,
     );
-  const timelineOrderWarning = describeUncertainTimelineOrder(history, timeline);
+  const timelineOrderWarning = describeUncertainTimelineOrder(history, currentTimeline);
   if (timelineOrderWarning !== undefined) warnings.push(timelineOrderWarning);
-  const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
-  if (findNewerSegmentsWithoutBase(history, timeline).length > 0)
+  const newestSnapshotOrSegment = findNewestSnapshotOrSegment(currentTimeline);
+  if (findNewerSegmentsWithoutBase(history, currentTimeline).length > 0)
     warnings.push(
       'the newest changes belong to a timeline that has no snapshot, so this revision is taken from an earlier one',
     );
-  else if (currentMatch !== undefined && revision > getLastRevision(newestSnapshotOrSegment))
+  else if (currentTimelineMatch !== undefined && revision > getLastRevision(newestSnapshotOrSegment))
     warnings.push(
       `etcd was last seen at revision ${getLastRevision(newestSnapshotOrSegment)}. Revision ${revision} may have been undone since`,
     );
   // If no range has the revision, opening the nearest snapshot explains which revisions are missing.
-  const nearestSnapshot = timeline.snapshots.findLast(
+  const nearestSnapshot = currentTimeline.snapshots.findLast(
     (each) => Math.max(1, each.compactRevision) <= revision,
   );
-  return toResolvedPoint(currentMatch?.base ?? nearestSnapshot ?? latestSnapshot, warnings);
+  return toResolvedPoint(currentTimelineMatch?.base ?? nearestSnapshot ?? latestSnapshot, warnings);
 }
 
 function formatTimelineChoices(locations: readonly RevisionLocation[]): string {
@@ -166,11 +172,11 @@ function findSnapshotAfterHistoryGap(
   let reachedRevision = 0;
   for (const [index, snapshot] of snapshots.entries()) {
     const { compactRevision, etcd } = snapshot;
-    const isLinked =
+    const continuesStoredHistory =
       reachedRevision > compactRevision ||
       reachedRevision >= getLastRevision(snapshot) ||
       (etcd.linkedRevision ?? 0) >= reachedRevision;
-    if (revision < compactRevision && revision <= reachedRevision && !isLinked) return snapshot;
+    if (revision < compactRevision && revision <= reachedRevision && !continuesStoredHistory) return snapshot;
     reachedRevision = Math.max(
       reachedRevision,
       planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity).reached,

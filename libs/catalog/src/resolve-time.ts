@@ -53,7 +53,7 @@ export async function resolveRestorePointAtTime(
     each.insteadOf === undefined &&
     wasTakenAtOrBefore(each, time) &&
     Date.parse(each.time) <= +time;
-  const firstIndex = Math.max(
+  const historyStartSnapshotIndex = Math.max(
     0,
     Math.min(
       allSnapshots.findLastIndex(isBackupCertainlyBeforeTime),
@@ -64,24 +64,24 @@ export async function resolveRestorePointAtTime(
   let history = allSnapshots.some(isBackupCertainlyBeforeTime)
     ? await readRecentHistory(
         cluster,
-        allSnapshots.slice(firstIndex),
+        allSnapshots.slice(historyStartSnapshotIndex),
         () => Promise.resolve(allSnapshots),
         signal,
       )
     : await readTimelinesAndAllSegments(cluster, allSnapshots, signal, 0);
   let damagedIds = await findKnownDamagedIds(cluster, history.timelines, signal);
-  if (damagedIds.size > 0 && firstIndex > 0) {
+  if (damagedIds.size > 0 && historyStartSnapshotIndex > 0) {
     history = await readTimelinesAndAllSegments(cluster, allSnapshots, signal);
     damagedIds = await findKnownDamagedIds(cluster, history.timelines, signal);
   }
-  const lastState = findLastKnownState(namedSnapshot, history, time, damagedIds);
-  if (isLatest && lastState !== undefined)
-    await requireUnambiguousLatest({ cluster, summary: lastState.timeline.snapshots.at(-1)! });
-  if (lastState?.base !== undefined && lastState.state.isContinued)
+  const lastStateBeforeTime = findLastKnownState(namedSnapshot, history, time, damagedIds);
+  if (isLatest && lastStateBeforeTime !== undefined)
+    await requireUnambiguousLatest({ cluster, summary: lastStateBeforeTime.timeline.snapshots.at(-1)! });
+  if (lastStateBeforeTime?.base !== undefined && lastStateBeforeTime.state.isContinued)
     return toRestorePoint(
-      lastState.base,
-      lastState.state,
-      findUncertainRevisionWarning(history, lastState, time),
+      lastStateBeforeTime.base,
+      lastStateBeforeTime.state,
+      findUncertainRevisionWarning(history, lastStateBeforeTime, time),
     );
 
   const snapshotsAfterTime = isLatest
@@ -95,36 +95,42 @@ export async function resolveRestorePointAtTime(
   const snapshotAfterTime = snapshotsAfterTime.find(
     ({ source }, index) => source === 'cluster' || index === 0,
   );
-  if (isLatest && lastState === undefined && snapshotAfterTime !== undefined)
+  if (isLatest && lastStateBeforeTime === undefined && snapshotAfterTime !== undefined)
     await requireUnambiguousLatest({ cluster, summary: snapshotAfterTime });
   const canUseLeaseRenewals =
     snapshotAfterTime !== undefined && (snapshotAfterTime.insteadOf === undefined || !isLatest);
-  const timelineEndWarning = lastState?.base && findTimelineEndWarning(history, lastState, time);
-  const renewalLookup = canUseLeaseRenewals
+  const timelineEndWarning =
+    lastStateBeforeTime?.base && findTimelineEndWarning(history, lastStateBeforeTime, time);
+  const renewalLookupPromise = canUseLeaseRenewals
     ? findRevisionByLeaseRenewals(cluster, snapshotAfterTime, time, signal)
     : Promise.resolve(undefined);
   const estimateOrOldestRenewal = await (timelineEndWarning === undefined
-    ? renewalLookup
-    : ignoreObjectError(renewalLookup, signal));
-  const leaseEstimate = estimateOrOldestRenewal instanceof Date ? undefined : estimateOrOldestRenewal;
-  if (leaseEstimate !== undefined && +time - +leaseEstimate.written <= CLOCK_MARGIN_MS)
+    ? renewalLookupPromise
+    : ignoreObjectError(renewalLookupPromise, signal));
+  const revisionEstimateFromLeases =
+    estimateOrOldestRenewal instanceof Date ? undefined : estimateOrOldestRenewal;
+  if (
+    revisionEstimateFromLeases !== undefined &&
+    +time - +revisionEstimateFromLeases.written <= CLOCK_MARGIN_MS
+  )
     return {
       snapshot: snapshotAfterTime!.id,
-      revision: leaseEstimate.revision,
-      at: leaseEstimate,
+      revision: revisionEstimateFromLeases.revision,
+      at: revisionEstimateFromLeases,
       warnings: [],
     };
   if (timelineEndWarning !== undefined)
-    return toRestorePoint(lastState!.base!, lastState!.state, timelineEndWarning);
+    return toRestorePoint(lastStateBeforeTime!.base!, lastStateBeforeTime!.state, timelineEndWarning);
   if (
-    leaseEstimate !== undefined &&
-    +leaseEstimate.written >= +(lastState?.base === undefined ? 0 : lastState.state.written)
+    revisionEstimateFromLeases !== undefined &&
+    +revisionEstimateFromLeases.written >=
+      +(lastStateBeforeTime?.base === undefined ? 0 : lastStateBeforeTime.state.written)
   ) {
-    const warning = `the last write with a known time before ${time.toISOString()} was at ${leaseEstimate.written.toISOString()}. Later writes up to the requested time are left out`;
+    const warning = `the last write with a known time before ${time.toISOString()} was at ${revisionEstimateFromLeases.written.toISOString()}. Later writes up to the requested time are left out`;
     return {
       snapshot: snapshotAfterTime!.id,
-      revision: leaseEstimate.revision,
-      at: leaseEstimate,
+      revision: revisionEstimateFromLeases.revision,
+      at: revisionEstimateFromLeases,
       warnings: [warning],
     };
   }
@@ -133,7 +139,7 @@ export async function resolveRestorePointAtTime(
     time,
     history,
     damagedIds,
-    lastKnownState: lastState,
+    lastKnownState: lastStateBeforeTime,
     snapshotAfterTime,
     oldestRenewal: estimateOrOldestRenewal instanceof Date ? estimateOrOldestRenewal : undefined,
   });
@@ -148,9 +154,9 @@ function findLastKnownState(
   { summary, isLatest }: Pick<NamedSnapshot, 'summary' | 'isLatest'>,
   { timelines }: StoredHistory,
   time: Date,
-  damaged: ReadonlySet<string>,
+  damagedIds: ReadonlySet<string>,
 ): LastKnownState | undefined {
-  const candidates = timelines
+  const timelineStatesAtTime = timelines
     .filter(({ snapshots }) => isLatest || snapshots.some(({ id }) => id === summary.id))
     .flatMap((timeline) => {
       const state = findStateAtTime(timeline, time);
@@ -158,35 +164,37 @@ function findLastKnownState(
     })
     .sort((a, b) => a.state.seenAtMs - b.state.seenAtMs);
   const bestCandidate =
-    candidates.findLast(({ timeline }) => !isImportedFileTimeline(timeline)) ??
-    candidates.findLast(({ timeline }) => !isLatest || timeline.snapshots[0]!.insteadOf === undefined);
+    timelineStatesAtTime.findLast(({ timeline }) => !isImportedFileTimeline(timeline)) ??
+    timelineStatesAtTime.findLast(
+      ({ timeline }) => !isLatest || timeline.snapshots[0]!.insteadOf === undefined,
+    );
   if (bestCandidate === undefined) return undefined;
   const { timeline, state } = bestCandidate;
   // If only damaged objects have the revision, choose a base snapshot anyway, so that the restore reports which objects
   // are damaged.
   const base =
-    chooseBaseSnapshot(listIntactRanges(timeline, damaged), state.revision) ??
+    chooseBaseSnapshot(listIntactRanges(timeline, damagedIds), state.revision) ??
     chooseBaseSnapshot(listRestoreRanges(timeline), state.revision);
   return { timeline, state, base: isLatest ? base : summary };
 }
 
 function findUncertainRevisionWarning(
   { timelines }: StoredHistory,
-  { timeline, state: { revision, uncertainUpTo, seenAtMs } }: LastKnownState,
+  { timeline, state: { revision, uncertainUpTo: lastPossibleRevision, seenAtMs } }: LastKnownState,
   time: Date,
 ): string | undefined {
-  if (uncertainUpTo !== undefined) {
+  if (lastPossibleRevision !== undefined) {
     // A paused follower receives some of the last writes of a timeline long after its end, and misses the others.
     const nextTimeline = timelines
       .slice(timelines.indexOf(timeline) + 1)
       .find((each) => !isImportedFileTimeline(each));
-    const isAtEnd =
+    const isTimeAfterTimelineEnd =
       nextTimeline !== undefined && getObservationTimeMs(findNewestSnapshotOrSegment(timeline)) < +time;
-    const possibleStates = isAtEnd
+    const possibleStatesText = isTimeAfterTimelineEnd
       ? `at revision ${revision} or a later one then, or already on timeline ${nextTimeline.number}`
-      : `between revisions ${revision} and ${uncertainUpTo} then`;
+      : `between revisions ${revision} and ${lastPossibleRevision} then`;
     return (
-      `the write times around ${time.toISOString()} are uncertain: the cluster was ${possibleStates}. ` +
+      `the write times around ${time.toISOString()} are uncertain: the cluster was ${possibleStatesText}. ` +
       `Revision ${revision} is used, because it includes no later write`
     );
   }

@@ -55,9 +55,9 @@ export interface RestorePointCatalog extends SnapshotCatalog {
 /** @throws StorageError */
 export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCatalog> {
   const listing = await listClusterObjects(cluster);
-  const { snapshots, unreadable } = await listSnapshots([cluster], 'kept', listing);
+  const { snapshots, unreadable: unreadableSnapshots } = await listSnapshots([cluster], 'kept', listing);
   const eligibleSnapshots = snapshots.filter(
-    ({ summary, late }) => late !== 'after' && !isBackdatedId(summary.id),
+    ({ summary, late: keyRevocationTiming }) => keyRevocationTiming !== 'after' && !isBackdatedId(summary.id),
   );
   const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
   const intactSnapshots = sortByCreation(
@@ -71,8 +71,10 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
     counting:
       incompleteSnapshots.length === 0 ? intactSnapshots : eligibleSnapshots.map(({ summary }) => summary),
     intact: intactSnapshots,
-    revoked: snapshots.filter(({ late }) => late === 'after').map(({ summary }) => summary.id),
-    unreadable,
+    revoked: snapshots
+      .filter(({ late: keyRevocationTiming }) => keyRevocationTiming === 'after')
+      .map(({ summary }) => summary.id),
+    unreadable: unreadableSnapshots,
   };
 }
 
@@ -81,8 +83,11 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
  *
  * @throws StorageError; the signal's reason
  */
-export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): Promise<RestorePointCatalog> {
-  const cluster = { ...opened, store: withReadMemo(opened.store) };
+export async function readRestorePoints(
+  uncachedCluster: Cluster,
+  signal?: AbortSignal,
+): Promise<RestorePointCatalog> {
+  const cluster = { ...uncachedCluster, store: withReadMemo(uncachedCluster.store) };
   const catalog = await readSnapshotCatalog(cluster);
   const latestSnapshot = catalog.intact.at(-1);
   const history = await readTimelinesAndAllSegments(cluster, catalog.intact, signal);
@@ -90,7 +95,7 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
   const currentTimeline = findCurrentTimeline(timelines);
   const damagedIds = await findKnownDamagedIds(cluster, timelines, signal);
   const hasChangeLog = timelines.some(({ segments }) => segments.length > 0);
-  const reports = hasChangeLog
+  const changeLogReports = hasChangeLog
     ? await readChangeLogReports(cluster, (await listClusterObjects(cluster, signal)).markers.report)
     : [];
   const ranges = timelines
@@ -104,9 +109,9 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
         ...range.snapshots
           .filter(({ proof }) => proof === 'proven')
           .map(({ revision }) => Math.max(1, revision)),
-        ...reports
+        ...changeLogReports
           .filter(({ snapshot }) => range.snapshots.some(({ id }) => id === snapshot))
-          .flatMap(({ verifiedUpTo }) => verifiedUpTo ?? [])
+          .flatMap(({ verifiedUpTo: verifiedUpToRevision }) => verifiedUpToRevision ?? [])
           .filter(isHashedRevisionInRange),
       ];
       return {
@@ -123,7 +128,7 @@ export async function readRestorePoints(opened: Cluster, signal?: AbortSignal): 
     });
   const ambiguousLatestWarning =
     latestSnapshot && (await findAmbiguousLatestWarning({ cluster, summary: latestSnapshot }));
-  const mismatchReasons = reports.flatMap(({ status, reason }) =>
+  const mismatchReasons = changeLogReports.flatMap(({ status, reason }) =>
     status === 'mismatch' ? (reason ?? []) : [],
   );
   return {

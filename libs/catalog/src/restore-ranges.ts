@@ -22,16 +22,19 @@ export function listRestoreRanges(timeline: Timeline): readonly RestoreRange[] {
   return listIntactRanges(timeline, new Set());
 }
 
-/** @param damaged ids of the snapshots and segments that cannot be restored */
-export function listIntactRanges(timeline: Timeline, damaged: ReadonlySet<string>): readonly RestoreRange[] {
+/** @param damagedIds ids of the snapshots and segments that cannot be restored */
+export function listIntactRanges(
+  timeline: Timeline,
+  damagedIds: ReadonlySet<string>,
+): readonly RestoreRange[] {
   const ranges: RestoreRange[] = [];
-  const snapshots = timeline.snapshots.filter(({ id }) => !damaged.has(id));
-  const planReplay = createReplayPlanner(timeline.segments, damaged);
-  for (const [index, snapshot] of snapshots.entries()) {
+  const intactSnapshots = timeline.snapshots.filter(({ id }) => !damagedIds.has(id));
+  const planReplay = createReplayPlanner(timeline.segments, damagedIds);
+  for (const [index, snapshot] of intactSnapshots.entries()) {
     const snapshotRange = getRevisionRange(snapshot);
     const { segments, reached: reachedRevision } = planReplay(
       snapshot,
-      snapshots[index + 1]?.revision ?? Infinity,
+      intactSnapshots[index + 1]?.revision ?? Infinity,
     );
     let range: RestoreRange = {
       from: snapshotRange.from,

@@ -38,8 +38,8 @@ const COARSEST_STEP_MS = 1000;
 export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTime | undefined {
   const state = findStateAtTime(timeline, time);
   if (state?.isContinued !== true) return undefined;
-  const { revision, written, next, uncertainUpTo } = state;
-  return { revision, written, next, uncertainUpTo };
+  const { revision, written: writtenAt, next: nextWriteAt, uncertainUpTo } = state;
+  return { revision, written: writtenAt, next: nextWriteAt, uncertainUpTo };
 }
 
 /** @returns undefined if the timeline has no revision that was certainly written by that time */
@@ -48,10 +48,11 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
   const segments = timeline.segments.filter(recordsEtcdHistory);
   const lastCertainWrite = findLastCertainRevisionAt(timeline, segments, timeMs);
   if (lastCertainWrite === undefined) return undefined;
-  const [revision, writtenMs] = lastCertainWrite;
+  const [revision, writtenAtMs] = lastCertainWrite;
   const nextSegment = findSegmentWithRevision(segments, revision + 1);
-  const laterSegments = segments.filter(({ after, to, upToDateAt = 0, clockError = 0 }) =>
-    to === revision ? upToDateAt - clockError >= timeMs : after <= revision && revision < to,
+  const segmentsContinuingState = segments.filter(
+    ({ after, to, upToDateAt = 0, clockError: clockErrorMs = 0 }) =>
+      to === revision ? upToDateAt - clockErrorMs >= timeMs : after <= revision && revision < to,
   );
   const hasLaterSnapshotAtRevision = timeline.snapshots.some(
     (each) =>
@@ -59,8 +60,8 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
       Date.parse(each.time) + Math.min(0, each.clockOffsetMs ?? 0) >= timeMs,
   );
   // Version 0.2 did not record when the follower was connected.
-  const wasWatched =
-    laterSegments.some(
+  const wasFollowerWatching =
+    segmentsContinuingState.some(
       ({ connectedAt = 0, seenAt = Infinity }) => connectedAt <= timeMs && timeMs <= seenAt,
     ) && timeline.undone?.some(({ after, to }) => after <= revision && revision < to) !== true;
   const seenAtMs = [...timeline.snapshots, ...segments]
@@ -73,11 +74,11 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
       nextSegment.receivedMs);
   return {
     revision,
-    written: new Date(writtenMs),
+    written: new Date(writtenAtMs),
     next: nextWriteTimeMs === undefined ? undefined : new Date(nextWriteTimeMs),
     uncertainUpTo: lastPossibleRevision > revision ? lastPossibleRevision : undefined,
-    seenAtMs: wasWatched ? timeMs : seenAtMs,
-    isContinued: laterSegments.length > 0 || hasLaterSnapshotAtRevision || writtenMs === timeMs,
+    seenAtMs: wasFollowerWatching ? timeMs : seenAtMs,
+    isContinued: segmentsContinuingState.length > 0 || hasLaterSnapshotAtRevision || writtenAtMs === timeMs,
   };
 }
 
@@ -93,14 +94,19 @@ function findLastPossibleRevisionAt(
     segment !== undefined;
     segment = findSegmentWithRevision(segments, possibleRevision + 1)
   ) {
-    const { writeTimes, notBefore = -Infinity, clockError = 0, timeline } = segment;
+    const {
+      writeTimes,
+      notBefore = -Infinity,
+      clockError: clockErrorMs = 0,
+      timeline: timelineNumber,
+    } = segment;
     // Revisions that the follower received late have no write times. At most, the time at which the follower lost
     // contact with etcd is known.
-    if (writeTimes === '' && notBefore - clockError >= timeMs) return possibleRevision;
+    if (writeTimes === '' && notBefore - clockErrorMs >= timeMs) return possibleRevision;
     for (const [revision, atMs] of decodeWriteTimes(writeTimes)) {
       if (revision <= possibleRevision) continue;
-      const isWriteTimeCoarse = revision > possibleRevision + 1 || timeline === undefined;
-      if (atMs - clockError - (isWriteTimeCoarse ? COARSEST_STEP_MS - 1 : 0) > timeMs)
+      const isWriteTimeCoarse = revision > possibleRevision + 1 || timelineNumber === undefined;
+      if (atMs - clockErrorMs - (isWriteTimeCoarse ? COARSEST_STEP_MS - 1 : 0) > timeMs)
         return possibleRevision;
       possibleRevision = revision;
     }
@@ -115,32 +121,36 @@ function findLastCertainRevisionAt(
   segments: readonly SegmentOutline[],
   timeMs: number,
 ): WriteTime | undefined {
-  let bestMatch: WriteTime | undefined;
-  const keepIfBetter = (candidate: WriteTime): void => {
-    const [revision, atMs] = bestMatch ?? [0, 0];
+  let lastCertainWrite: WriteTime | undefined;
+  const updateLastCertainWrite = (candidate: WriteTime): void => {
+    const [bestRevision, bestWriteTimeMs] = lastCertainWrite ?? [0, 0];
     if (
       candidate[1] <= timeMs &&
-      (candidate[0] > revision || (candidate[0] === revision && candidate[1] < atMs))
+      (candidate[0] > bestRevision || (candidate[0] === bestRevision && candidate[1] < bestWriteTimeMs))
     )
-      bestMatch = candidate;
+      lastCertainWrite = candidate;
   };
-  for (const { to, receivedMs } of segments) keepIfBetter([to, receivedMs]);
+  for (const { to, receivedMs } of segments) updateLastCertainWrite([to, receivedMs]);
   for (const { to, writeTimes } of segments)
-    if (to > (bestMatch?.[0] ?? 0)) decodeWriteTimes(writeTimes, timeMs).forEach(keepIfBetter);
+    if (to > (lastCertainWrite?.[0] ?? 0))
+      decodeWriteTimes(writeTimes, timeMs).forEach(updateLastCertainWrite);
   for (const { revision, time, clockOffsetMs = 0 } of snapshots) {
-    const takenMs = Date.parse(time) + Math.max(0, clockOffsetMs);
-    if (takenMs > timeMs) continue;
+    const takenAtMs = Date.parse(time) + Math.max(0, clockOffsetMs);
+    if (takenAtMs > timeMs) continue;
     // A snapshot can include writes that were made just after its time was read. The follower's time for them is more exact.
     const recordedWrite = decodeWriteTimes(
       findSegmentWithRevision(segments, revision)?.writeTimes ?? '',
     ).find(([writtenRevision]) => writtenRevision === revision);
     const wasWrittenJustAfterSnapshot =
       recordedWrite !== undefined &&
-      recordedWrite[1] > takenMs &&
-      recordedWrite[1] - takenMs <= COARSEST_STEP_MS;
-    keepIfBetter([Math.max(1, revision), wasWrittenJustAfterSnapshot ? recordedWrite[1] : takenMs]);
+      recordedWrite[1] > takenAtMs &&
+      recordedWrite[1] - takenAtMs <= COARSEST_STEP_MS;
+    updateLastCertainWrite([
+      Math.max(1, revision),
+      wasWrittenJustAfterSnapshot ? recordedWrite[1] : takenAtMs,
+    ]);
   }
-  return bestMatch;
+  return lastCertainWrite;
 }
 
 /** Finds a segment that contains the revision, preferring one that has write times. */

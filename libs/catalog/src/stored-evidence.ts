@@ -80,47 +80,51 @@ export interface StoredEvidence {
  * @throws StorageError
  */
 export async function readStoredEvidence(
-  opened: Cluster,
+  uncachedCluster: Cluster,
   hasChangeLog: boolean,
   {
     now,
     ignoreNamespaces,
   }: { readonly now: Date; readonly ignoreNamespaces?: readonly string[] | undefined },
 ): Promise<StoredEvidence> {
-  const cluster = { ...opened, store: withReadMemo(opened.store) };
+  const cluster = { ...uncachedCluster, store: withReadMemo(uncachedCluster.store) };
   const {
     counting: eligibleSnapshots,
     intact: intactSnapshots,
-    revoked,
-    unreadable,
+    revoked: revokedKeySnapshotIds,
+    unreadable: unreadableSnapshots,
   } = await readSnapshotCatalog(cluster);
   // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listClusterObjects(cluster);
-  const newestRestorable = await findNewestRestorable(cluster, listing, eligibleSnapshots);
+  const restorableEvidence = await findNewestRestorable(cluster, listing, eligibleSnapshots);
   // The follower's snapshots must not hide that the scheduled backups have stopped.
-  const newestScheduled =
-    newestRestorable.restorable && isExtraBaseSnapshot(newestRestorable.restorable)
+  const scheduledBackupEvidence =
+    restorableEvidence.restorable && isExtraBaseSnapshot(restorableEvidence.restorable)
       ? await findNewestRestorable(
           cluster,
           listing,
           eligibleSnapshots.filter((each) => !isExtraBaseSnapshot(each)),
         )
-      : newestRestorable;
-  const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
+      : restorableEvidence;
+  const { drill: drillReport, check: checkReport } = await readNewestReports(
+    cluster,
+    listing.markers.report,
+    ['drill', 'check'],
+  );
   const newestSnapshot = intactSnapshots.at(-1);
   return {
-    ...newestRestorable,
-    restorable: newestScheduled.restorable ?? newestRestorable.restorable,
+    ...restorableEvidence,
+    restorable: scheduledBackupEvidence.restorable ?? restorableEvidence.restorable,
     newest: newestSnapshot,
-    endedKeys: revoked,
-    unreadable,
-    lastDrill: drill !== undefined && isDrillReport(drill) ? drill : undefined,
-    lastCheck: check && { time: check.time, sound: check['sound'] === true },
+    endedKeys: revokedKeySnapshotIds,
+    unreadable: unreadableSnapshots,
+    lastDrill: drillReport !== undefined && isDrillReport(drillReport) ? drillReport : undefined,
+    lastCheck: checkReport && { time: checkReport.time, sound: checkReport['sound'] === true },
     ...(await readChangeLogEvidence(
       cluster,
       hasChangeLog ? newestSnapshot : undefined,
-      newestRestorable.newestVerified,
-      [check, drill],
+      restorableEvidence.newestVerified,
+      [checkReport, drillReport],
     )),
     bytes: listing.bytes,
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
@@ -147,8 +151,10 @@ export async function readStoredEvidence(
  * the usual backup interval is unknown.
  */
 async function findAnomalyBlockingRetention(cluster: Cluster): Promise<Failure | undefined> {
-  const { stopped: anomaly, history } = await planForget(cluster, { rules: { last: -1 } });
-  return history.accepted !== undefined || anomaly?.code === 'retention.collapse' ? anomaly : undefined;
+  const { stopped: anomaly, history: retentionHistory } = await planForget(cluster, { rules: { last: -1 } });
+  return retentionHistory.accepted !== undefined || anomaly?.code === 'retention.collapse'
+    ? anomaly
+    : undefined;
 }
 
 /** The facts about a cluster that cannot be derived from a cached snapshot listing. */
@@ -168,7 +174,7 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
   const now = new Date();
   const listing = await listClusterObjects(cluster);
   const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
-  const commonFacts = {
+  const findingsWithoutChangeLog = {
     latest: latestSnapshot?.id,
     forgotten: [...(await readForgottenIds(cluster, listing))],
     expiringLock: latestSnapshot && (await findExpiringLock(cluster, listing, latestSnapshot.id, now)),
@@ -177,35 +183,39 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
     latestSnapshot && hasChangeLog
       ? await ignoreObjectError(readSummary(cluster, latestSnapshot.id))
       : undefined;
-  if (summary === undefined) return commonFacts;
-  const { drill, check } = await readNewestReports(cluster, listing.markers.report, ['drill', 'check']);
-  const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
+  if (summary === undefined) return findingsWithoutChangeLog;
+  const { drill: drillReport, check: checkReport } = await readNewestReports(
+    cluster,
+    listing.markers.report,
+    ['drill', 'check'],
+  );
+  const { changeLog, verifiedUpTo: verifiedUpToRevision } = await readChangeLogEvidence(
     cluster,
     summary,
     summary.proof === 'proven' ? summary : undefined,
-    [check, drill],
+    [checkReport, drillReport],
   );
-  const { follower } = changeLog ?? {};
+  const { follower: followerLiveness } = changeLog ?? {};
   return {
-    ...commonFacts,
+    ...findingsWithoutChangeLog,
     silentFollower:
-      follower?.nextRecordBy !== undefined && follower.nextRecordBy < now
-        ? toOptionalFollowerEvidence(follower)
+      followerLiveness?.nextRecordBy !== undefined && followerLiveness.nextRecordBy < now
+        ? toOptionalFollowerEvidence(followerLiveness)
         : undefined,
     changeLog: { unusable: changeLog?.unusable, mismatch: changeLog?.mismatch },
-    verifiedUpTo,
+    verifiedUpTo: verifiedUpToRevision,
   };
 }
 
 /** If no maximum lag is configured, a follower is late once it has missed the deadline that it recorded for its next segment. */
 export function toOptionalFollowerEvidence({
   upToDateAt,
-  nextRecordBy,
+  nextRecordBy: nextSegmentDeadline,
 }: FollowerLiveness): { storedUntil: string; maxLagMs: number; isOptional: boolean } | undefined {
   return (
-    nextRecordBy && {
+    nextSegmentDeadline && {
       storedUntil: upToDateAt.toISOString(),
-      maxLagMs: +nextRecordBy - +upToDateAt,
+      maxLagMs: +nextSegmentDeadline - +upToDateAt,
       isOptional: true,
     }
   );
@@ -218,32 +228,33 @@ export function toDataLossEvidence({ detectedAt, message, lastWrite }: DataLoss)
 /** Whether etcd lost its data before a snapshot, for a caller that has only its id. @throws StorageError */
 export async function findDataLossBySnapshotId(
   cluster: Cluster,
-  latest: string,
+  latestSnapshotId: string,
 ): Promise<{ readonly latest: string; readonly dataLoss: DataLossEvidence | undefined }> {
-  const summary = await ignoreObjectError(readSummary(cluster, latest));
+  const summary = await ignoreObjectError(readSummary(cluster, latestSnapshotId));
   const dataLoss = summary && (await findDataLoss(cluster, summary));
-  return { latest, dataLoss: dataLoss && toDataLossEvidence(dataLoss) };
+  return { latest: latestSnapshotId, dataLoss: dataLoss && toDataLossEvidence(dataLoss) };
 }
 
 async function readChangeLogEvidence(
   cluster: Cluster,
   latest: SnapshotSummary | undefined,
-  verified: SnapshotSummary | undefined,
+  newestVerifiedSnapshot: SnapshotSummary | undefined,
   reports: readonly (Marker | undefined)[],
 ): Promise<Pick<StoredEvidence, 'changeLog' | 'verifiedUpTo'>> {
-  if (latest === undefined) return { changeLog: undefined, verifiedUpTo: verified?.revision };
-  const state = await readChangeLogState(cluster, latest);
+  if (latest === undefined) return { changeLog: undefined, verifiedUpTo: newestVerifiedSnapshot?.revision };
+  const changeLogState = await readChangeLogState(cluster, latest);
   const changeLogReports = extractChangeLogReports(reports).filter(({ snapshot }) => snapshot === latest.id);
   const isVerifiedOnLatestTimeline =
-    verified !== undefined && verified.etcd.timeline === latest.etcd.timeline;
+    newestVerifiedSnapshot !== undefined && newestVerifiedSnapshot.etcd.timeline === latest.etcd.timeline;
   const verifiedRevisions = [
-    ...(isVerifiedOnLatestTimeline ? [verified.revision] : []),
-    ...changeLogReports.flatMap(({ verifiedUpTo }) => verifiedUpTo ?? []),
+    ...(isVerifiedOnLatestTimeline ? [newestVerifiedSnapshot.revision] : []),
+    ...changeLogReports.flatMap(({ verifiedUpTo: verifiedUpToRevision }) => verifiedUpToRevision ?? []),
   ];
   return {
     changeLog: {
-      ...state,
-      mismatch: state.disagreement ?? changeLogReports.find(({ status }) => status === 'mismatch')?.reason,
+      ...changeLogState,
+      mismatch:
+        changeLogState.disagreement ?? changeLogReports.find(({ status }) => status === 'mismatch')?.reason,
     },
     verifiedUpTo: verifiedRevisions.length === 0 ? undefined : Math.max(...verifiedRevisions),
   };
@@ -252,11 +263,11 @@ async function readChangeLogEvidence(
 async function findNewestRestorable(
   cluster: Cluster,
   listing: ClusterListing,
-  oldestFirst: readonly SnapshotSummary[],
+  snapshotsOldestFirst: readonly SnapshotSummary[],
 ): Promise<Pick<StoredEvidence, 'newestVerified' | 'restorable' | 'incomplete'>> {
   const incompleteSnapshots: IncompleteSnapshot[] = [];
   let restorableSnapshot: SnapshotSummary | undefined;
-  for (const summary of oldestFirst.toReversed()) {
+  for (const summary of snapshotsOldestFirst.toReversed()) {
     const isVerified = summary.proof === 'proven';
     if (restorableSnapshot === undefined ? !countsTowardsRpo(toSnapshotEvidence(summary)) : !isVerified)
       continue;

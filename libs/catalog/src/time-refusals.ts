@@ -32,9 +32,9 @@ export async function buildUnrestorableTimeError(
   const { namedSnapshot, time, history, snapshotAfterTime, oldestRenewal } = unresolved;
   const { cluster, summary, isLatest } = namedSnapshot;
   const requestedTime = time.toISOString();
-  const context = { snapshot: (snapshotAfterTime ?? summary).id, time: requestedTime };
+  const errorContext = { snapshot: (snapshotAfterTime ?? summary).id, time: requestedTime };
   const nearestPointAdvice = describeNearestRestorePoint(unresolved);
-  const refusalError = (
+  const buildRefusalError = (
     code: SnapshotOperationError['code'],
     message: string,
     advice: string,
@@ -42,12 +42,12 @@ export async function buildUnrestorableTimeError(
   ): SnapshotOperationError =>
     new SnapshotOperationError(code, message, {
       advice: `${nearestPointAdvice} ${advice}`.trim(),
-      context: { ...context, ...extraContext },
+      context: { ...errorContext, ...extraContext },
     });
 
   const damageMessage = describeChangeLogDamageAtTime(unresolved);
   if (damageMessage !== undefined)
-    return refusalError(
+    return buildRefusalError(
       'moment.ahead',
       `${requestedTime} cannot be restored: ${damageMessage}`,
       '`etcd-kloset check` shows how to repair the change log.',
@@ -56,22 +56,22 @@ export async function buildUnrestorableTimeError(
     .flatMap(({ snapshots }) => snapshots)
     .findLast((each) => getObservationTimeMs(each) <= +time && +time < Date.parse(each.time));
   if (misdatedSnapshot !== undefined)
-    return refusalError(
+    return buildRefusalError(
       'moment.no-times',
       `${requestedTime} cannot be restored, because the clocks disagreed: snapshot ${misdatedSnapshot.id} was taken at ${new Date(getObservationTimeMs(misdatedSnapshot)).toISOString()} by the store's clock, but at ${misdatedSnapshot.time} by its host's clock`,
       `If the store's clock was right, name snapshot ${misdatedSnapshot.id} without a time.`,
     );
   if (oldestRenewal !== undefined) {
-    const oldestRenewalTime = oldestRenewal.toISOString();
+    const oldestRenewalTimeText = oldestRenewal.toISOString();
     const advice =
       nearestPointAdvice === ''
         ? `Run \`etcd-kloset restore-points --at ${requestedTime}\` to see what exists for ${summary.cluster}.`
         : '';
-    return refusalError(
+    return buildRefusalError(
       'moment.compacted',
-      `snapshot ${snapshotAfterTime!.id} holds nothing that old: etcd had compacted everything before ${oldestRenewalTime}`,
+      `snapshot ${snapshotAfterTime!.id} holds nothing that old: etcd had compacted everything before ${oldestRenewalTimeText}`,
       advice,
-      { from: oldestRenewalTime },
+      { from: oldestRenewalTimeText },
     );
   }
   if (snapshotAfterTime !== undefined) {
@@ -82,7 +82,7 @@ export async function buildUnrestorableTimeError(
       ? 'The follower was not running then, or that part of the change log has expired.'
       : 'The store has no change log: continuous backup was off, or its change log has expired. Other times come only from the Lease objects of Kubernetes.';
     const message = `the change log does not cover that time, and snapshot ${snapshotAfterTime.id} holds no write times`;
-    return refusalError(
+    return buildRefusalError(
       'moment.no-times',
       message,
       `${cause} Use --revision N: \`etcd-kloset get KEY --all-versions\` lists the revisions of a key.`,
@@ -91,7 +91,7 @@ export async function buildUnrestorableTimeError(
   const advice =
     'If the cluster still runs, `etcd-kloset backup` stores every revision that etcd has not compacted yet.';
   if (!isLatest)
-    return refusalError(
+    return buildRefusalError(
       'moment.ahead',
       `snapshot ${summary.id} was taken before that time, at ${summary.time}, and the change log does not cover the time`,
       advice,
@@ -100,12 +100,12 @@ export async function buildUnrestorableTimeError(
     (each) => recordsEtcdHistory(each) && each.receivedMs > +time,
   );
   return hasLaterChanges
-    ? refusalError(
+    ? buildRefusalError(
         'moment.ahead',
         `${requestedTime} cannot be restored: later changes are stored, but no snapshot leads to them`,
         advice,
       )
-    : refusalError('moment.none', `no snapshot or change was stored since ${requestedTime}`, advice);
+    : buildRefusalError('moment.none', `no snapshot or change was stored since ${requestedTime}`, advice);
 }
 
 function describeChangeLogDamageAtTime({
@@ -124,8 +124,8 @@ function describeChangeLogDamageAtTime({
   ).find(({ after }) => reachedRevision <= after && after <= state.revision)?.message;
 }
 
-function findLastRestorableRevision({ timeline, state }: LastKnownState, damaged: ReadonlySet<string>) {
-  const range = listIntactRanges(timeline, damaged).findLast(({ from }) => from <= state.revision);
+function findLastRestorableRevision({ timeline, state }: LastKnownState, damagedIds: ReadonlySet<string>) {
+  const range = listIntactRanges(timeline, damagedIds).findLast(({ from }) => from <= state.revision);
   const revision = Math.min(state.revision, range?.to ?? 0);
   const base = range && chooseBaseSnapshot([range], revision);
   return base && { base, revision };

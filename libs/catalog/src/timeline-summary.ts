@@ -40,7 +40,7 @@ const MAX_BUCKETS = 400;
 
 /** Summarises a cluster's restore points and write activity since a time, for a chart. It reads no rows. */
 export function summarizeTimeline(
-  { ranges, intact }: RestorePointCatalog,
+  { ranges, intact: intactSnapshots }: RestorePointCatalog,
   since: Date,
   now: Date,
   policy: MassDeletionPolicy,
@@ -55,34 +55,43 @@ export function summarizeTimeline(
   const activityByTimeBucket = [
     ...Map.groupBy(recentActivity, ({ minute }) => minute - (minute % bucketMinutes)),
   ].sort(([a], [b]) => a - b);
-  const isInPeriod = ({ ends }: Pick<Period, 'ends'>): boolean => Date.parse(ends) >= +since;
+  const endsInChartedPeriod = ({ ends }: Pick<Period, 'ends'>): boolean => Date.parse(ends) >= +since;
   return {
     bucketSeconds: bucketMinutes * 60,
-    activity: activityByTimeBucket.map(([minute, entries]) => ({
+    activity: activityByTimeBucket.map(([minute, activityCounts]) => ({
       time: new Date(minute * 60_000).toISOString(),
-      writes: entries.reduce((sum, { written }) => sum + written, 0),
-      deletions: entries.reduce((sum, { deleted }) => sum + deleted, 0),
-      routineDeletions: entries.reduce(
+      writes: activityCounts.reduce((sum, { written }) => sum + written, 0),
+      deletions: activityCounts.reduce((sum, { deleted }) => sum + deleted, 0),
+      routineDeletions: activityCounts.reduce(
         (sum, { kind, deleted }) => sum + (isRoutinelyDeletedKind(kind) ? deleted : 0),
         0,
       ),
     })),
-    ranges: ranges.filter((range) => isInPeriod({ ends: getRangeEndTime(range) })).map(toRangeSummary),
-    gaps: ranges.flatMap((range, index) => findGapBefore(range, ranges[index - 1])).filter(isInPeriod),
+    ranges: ranges
+      .filter((range) => endsInChartedPeriod({ ends: getRangeEndTime(range) }))
+      .map(toRangeSummary),
+    gaps: ranges
+      .flatMap((range, index) => findGapBefore(range, ranges[index - 1]))
+      .filter(endsInChartedPeriod),
     rollbacks: timelines
       .filter((timeline) => !isImportedFileTimeline(timeline))
       .slice(1)
-      .map(({ number, snapshots }) => ({ time: snapshots[0]!.time, timeline: number }))
-      .filter(({ time }) => isInPeriod({ ends: time })),
-    massDeletions: findMassDeletions(segments, intact, policy).filter(({ until }) => until > since),
+      .map(({ number: timelineNumber, snapshots }) => ({
+        time: snapshots[0]!.time,
+        timeline: timelineNumber,
+      }))
+      .filter(({ time }) => endsInChartedPeriod({ ends: time })),
+    massDeletions: findMassDeletions(segments, intactSnapshots, policy).filter(({ until }) => until > since),
   };
 }
 
 function toRangeSummary(range: RestorePoints): TimelineSummary['ranges'][number] {
-  const { timeline, from, to, verifiedUpTo, snapshots } = range;
-  const verifiedSnapshot = snapshots.findLast(({ revision }) => Math.max(1, revision) === verifiedUpTo);
-  const verifiedWrite =
-    verifiedUpTo === undefined ? undefined : createWriteTimeLookup(timeline)(verifiedUpTo);
+  const { timeline, from, to, verifiedUpTo: verifiedUpToRevision, snapshots } = range;
+  const verifiedSnapshot = snapshots.findLast(
+    ({ revision }) => Math.max(1, revision) === verifiedUpToRevision,
+  );
+  const verifiedRevisionWriteTime =
+    verifiedUpToRevision === undefined ? undefined : createWriteTimeLookup(timeline)(verifiedUpToRevision);
   // A snapshot of an idle cluster is later than the last write.
   const endTime = [getRangeEndTime(range), snapshots.at(-1)!.time].sort().at(-1)!;
   return {
@@ -91,7 +100,7 @@ function toRangeSummary(range: RestorePoints): TimelineSummary['ranges'][number]
     to,
     begins: snapshots[0]!.time,
     ends: endTime,
-    verifiedUntil: verifiedSnapshot?.time ?? verifiedWrite?.time.toISOString(),
+    verifiedUntil: verifiedSnapshot?.time ?? verifiedRevisionWriteTime?.time.toISOString(),
   };
 }
 
@@ -106,14 +115,14 @@ function findGapBefore(range: RestorePoints, previous: RestorePoints | undefined
 export function toMassDeletionReport(
   cluster: string,
   { since, until, ...deletion }: MassDeletion,
-  { hold }: MassDeletionPolicy,
+  { hold: retentionHoldMs }: MassDeletionPolicy,
 ) {
   const revision = String(deletion.revisionBefore);
   return {
     ...deletion,
     since: since.toISOString(),
     until: until.toISOString(),
-    heldUntil: new Date(+since + hold).toISOString(),
+    heldUntil: new Date(+since + retentionHoldMs).toISOString(),
     command: formatShellCommand([
       'etcd-kloset',
       'recover',

@@ -12,7 +12,7 @@ export function createWriteTimeLookup({
   segments,
   snapshots,
 }: Pick<Timeline, 'segments' | 'snapshots'>): (revision: number) => WriteTimeBound | undefined {
-  const writeTimesCache = new Map<string, ReturnType<typeof decodeWriteTimes>>();
+  const writeTimesBySegmentId = new Map<string, ReturnType<typeof decodeWriteTimes>>();
   let segment: Timeline['segments'][number] | undefined;
   return (revision) => {
     const containsRevision = ({ after, to }: NonNullable<typeof segment>): boolean =>
@@ -23,9 +23,11 @@ export function createWriteTimeLookup({
       const snapshot = snapshots.find((each) => Math.max(1, each.revision) >= revision);
       return snapshot && { time: new Date(snapshot.time), isExact: false };
     }
-    if (!writeTimesCache.has(segment.id))
-      writeTimesCache.set(segment.id, decodeWriteTimes(segment.writeTimes));
-    const atMs = writeTimesCache.get(segment.id)!.find(([each]) => each >= revision)?.[1];
+    if (!writeTimesBySegmentId.has(segment.id))
+      writeTimesBySegmentId.set(segment.id, decodeWriteTimes(segment.writeTimes));
+    const atMs = writeTimesBySegmentId
+      .get(segment.id)!
+      .find(([writtenRevision]) => writtenRevision >= revision)?.[1];
     return { time: new Date(atMs ?? segment.receivedMs), isExact: atMs !== undefined };
   };
 }

@@ -49,7 +49,7 @@ export interface Chain {
 export class ChainManager {
   readonly #options: FollowOptions;
   readonly #state: FollowerState;
-  readonly #fail: (error: unknown) => void;
+  readonly #abortFollower: (error: unknown) => void;
   chain: Chain | undefined;
   /** Set when the chain cannot be continued. */
   break: HistoryBreak | undefined;
@@ -57,26 +57,27 @@ export class ChainManager {
   constructor(options: FollowOptions, state: FollowerState, fail: (error: unknown) => void) {
     this.#options = options;
     this.#state = state;
-    this.#fail = fail;
+    this.#abortFollower = fail;
   }
 
   /** Continues the current chain, resumes the one in the store, or starts a new one with a full snapshot. */
   async continueOrStartChain(client: EtcdClient): Promise<Chain> {
-    const { note, onGap, signal } = this.#options;
+    const { note: logNote, onGap, signal } = this.#options;
     if (this.chain !== undefined && this.break === undefined && (await this.checkChainCanContinue(client)))
       return this.chain;
     await this.#state.pendingSegments.flush(signal);
-    const { clusterId: etcdCluster } = client;
+    const { clusterId: etcdClusterId } = client;
     // Do not resume if the watch has omitted changes, because a resumed watch would omit them again.
     const resumePoint =
-      this.break?.cause === 'omission' ? undefined : await this.#syncClockAndReadResumePoint(etcdCluster);
-    const storeComparison = resumePoint && (await this.#compareResumePointWithEtcd(client, resumePoint));
-    if (storeComparison instanceof RecentRevisions) {
+      this.break?.cause === 'omission' ? undefined : await this.#syncClockAndReadResumePoint(etcdClusterId);
+    const resumedRevisionsOrBreak =
+      resumePoint && (await this.#compareResumePointWithEtcd(client, resumePoint));
+    if (resumedRevisionsOrBreak instanceof RecentRevisions) {
       if (this.break?.cause === 'rollback') onGap?.({ after: this.break.after, reason: this.break.reason });
-      note?.(`resuming continuous backup after revision ${storeComparison.revision}`);
+      logNote?.(`resuming continuous backup after revision ${resumedRevisionsOrBreak.revision}`);
       return this.#startChain(
-        etcdCluster,
-        storeComparison,
+        etcdClusterId,
+        resumedRevisionsOrBreak,
         Promise.resolve(resumePoint!.timeline),
         resumePoint!.previous,
       );
@@ -86,17 +87,19 @@ export class ChainManager {
     // is empty or has been compacted.
     const recentRevisions = await readRecentRevisions(client, revision, signal);
     const {
-      after = 0,
+      after: revisionBeforeBreak = 0,
       reason,
       cause,
-    } = this.break ?? storeComparison ?? { reason: 'The store has no usable base snapshot of this cluster.' };
-    if (cause === 'rollback' || cause === 'compaction' || cause === 'omission') onGap?.({ after, reason });
-    note?.(`${reason} Taking a full snapshot, and storing all changes after revision ${revision}`);
+    } = this.break ??
+      resumedRevisionsOrBreak ?? { reason: 'The store has no usable base snapshot of this cluster.' };
+    if (cause === 'rollback' || cause === 'compaction' || cause === 'omission')
+      onGap?.({ after: revisionBeforeBreak, reason });
+    logNote?.(`${reason} Taking a full snapshot, and storing all changes after revision ${revision}`);
     // The watch starts at once, because etcd may compact new writes before the backup is finished.
     return this.#startChain(
-      etcdCluster,
+      etcdClusterId,
       recentRevisions,
-      this.#takeBaseSnapshot({ etcdCluster, revision }),
+      this.#takeBaseSnapshot({ etcdCluster: etcdClusterId, revision }),
       undefined,
     );
   }
@@ -109,11 +112,11 @@ export class ChainManager {
 
   async #findHistoryBreak(
     client: EtcdClient,
-    { etcdCluster, timelineNumber, receivedRevisions }: Chain,
+    { etcdCluster: etcdClusterId, timelineNumber, receivedRevisions }: Chain,
   ): Promise<HistoryBreak | undefined> {
     const { signal } = this.#options;
     const { revision: afterRevision } = receivedRevisions;
-    if (client.clusterId !== etcdCluster)
+    if (client.clusterId !== etcdClusterId)
       return {
         after: afterRevision,
         cause: 'rollback',
@@ -122,7 +125,7 @@ export class ChainManager {
       };
     // The backup of a base snapshot makes its own comparison with the store.
     const storedHistoryEnd =
-      timelineNumber === undefined ? undefined : await this.#readHistoryEndIfAvailable(etcdCluster);
+      timelineNumber === undefined ? undefined : await this.#readHistoryEndIfAvailable(etcdClusterId);
     if (
       storedHistoryEnd !== undefined &&
       compareCheckpoints(storedHistoryEnd.checkpoints, receivedRevisions.checkpoints).sharedRevision <
@@ -156,21 +159,21 @@ export class ChainManager {
   }
 
   /** @returns undefined if the store is unavailable */
-  #readHistoryEndIfAvailable(etcdCluster: string): Promise<HistoryEnd | undefined> {
-    const readPromise = this.#withStoredClusterLimited((cluster) =>
-      readLatestHistoryEnd(cluster, etcdCluster),
+  #readHistoryEndIfAvailable(etcdClusterId: string): Promise<HistoryEnd | undefined> {
+    const historyEndPromise = this.#withStoredClusterLimited((cluster) =>
+      readLatestHistoryEnd(cluster, etcdClusterId),
     ).catch((error: unknown) => {
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
       return undefined;
     });
-    return withTimeoutOr(readPromise, STORE_WAIT_MS, () => undefined);
+    return withTimeoutOr(historyEndPromise, STORE_WAIT_MS, () => undefined);
   }
 
-  #syncClockAndReadResumePoint(etcdCluster: string): Promise<ResumePoint | undefined> {
+  #syncClockAndReadResumePoint(etcdClusterId: string): Promise<ResumePoint | undefined> {
     return this.#withStoredClusterLimited(async (cluster) => {
-      await this.#state.clock.synchronize(cluster.store.storage);
+      await this.#state.clock.synchronizeWithStore(cluster.store.storage);
       await requireClockInSyncWithStore(cluster.store.storage, () => new Date());
-      return findResumePoint(cluster, etcdCluster, (sentence) => this.#options.warn?.(sentence));
+      return findResumePoint(cluster, etcdClusterId, (sentence) => this.#options.warn?.(sentence));
     });
   }
 
@@ -189,19 +192,19 @@ export class ChainManager {
   }
 
   #startChain(
-    etcdCluster: string,
+    etcdClusterId: string,
     received: RecentRevisions,
     timeline: BaseTimeline,
-    previous: string | undefined,
+    previousSegmentId: string | undefined,
   ): Chain {
     const { revision, checkpoints } = received;
-    const chain: Chain = { etcdCluster, timeline, receivedRevisions: received };
+    const chain: Chain = { etcdCluster: etcdClusterId, timeline, receivedRevisions: received };
     this.break = undefined;
     this.#state.pendingSegments.startChain(
-      { etcdCluster, revision },
+      { etcdCluster: etcdClusterId, revision },
       timeline,
       checkpoints.get(revision),
-      previous,
+      previousSegmentId,
     );
     this.#state.storedUntilTracker.restartAt(
       revision,
@@ -210,19 +213,19 @@ export class ChainManager {
     return (this.chain = chain);
   }
 
-  async #takeBaseSnapshot({ etcdCluster, revision }: Position): BaseTimeline {
+  async #takeBaseSnapshot({ etcdCluster: etcdClusterId, revision }: Position): BaseTimeline {
     try {
-      const { etcd, revision: reachedRevision } = await this.#options.takeFullSnapshot(revision);
+      const { etcd, revision: snapshotRevision } = await this.#options.takeFullSnapshot(revision);
       // The snapshot of an empty cluster has revision 0.
-      if (etcd.clusterId === etcdCluster && Math.max(1, reachedRevision) >= revision)
+      if (etcd.clusterId === etcdClusterId && Math.max(1, snapshotRevision) >= revision)
         return etcd.timeline ?? 1;
       throw new SnapshotOperationError(
         'backup.behind',
-        `the full snapshot has revision ${reachedRevision}, but the cluster was already at revision ${revision}`,
+        `the full snapshot has revision ${snapshotRevision}, but the cluster was already at revision ${revision}`,
         { retryable: true },
       );
     } catch (error) {
-      this.#fail(error);
+      this.#abortFollower(error);
       return undefined;
     }
   }

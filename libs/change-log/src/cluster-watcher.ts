@@ -23,7 +23,7 @@ export class ClusterWatcher {
   readonly #options: FollowOptions;
   readonly #state: FollowerState;
   readonly #chainManager: ChainManager;
-  #hashes: { readonly chain: Chain; readonly recorder: HashRecorder } | undefined;
+  #chainHashRecorder: { readonly chain: Chain; readonly recorder: HashRecorder } | undefined;
   #connectionAbortController = new AbortController();
   #isDisconnected = false;
   /** The last time at which the follower had received every write, in milliseconds since 1970. */
@@ -92,11 +92,11 @@ export class ClusterWatcher {
     const { pendingSegments, storedUntilTracker, clock } = this.#state;
     const signal = AbortSignal.any([this.#options.signal, this.#connectionAbortController.signal]);
     const { receivedRevisions } = chain;
-    if (this.#hashes?.chain !== chain) {
-      this.#hashes = { chain, recorder: new HashRecorder(this.#options, pendingSegments) };
+    if (this.#chainHashRecorder?.chain !== chain) {
+      this.#chainHashRecorder = { chain, recorder: new HashRecorder(this.#options, pendingSegments) };
       this.#upToDateAt = undefined;
     }
-    const { recorder: hashRecorder } = this.#hashes;
+    const { recorder: hashRecorder } = this.#chainHashRecorder;
     // Revisions up to this one were written while the follower was not watching.
     let lastBacklogRevision = 0;
     const recordWatchStart = async (): Promise<void> => {
@@ -116,13 +116,13 @@ export class ClusterWatcher {
       before: receivedRevisions.lastRows?.map(({ value }) => value),
       signal,
       onClusterRevision: (revision, time) => {
-        contactMonitor.recordAnswer();
+        contactMonitor.recordEtcdResponse();
         storedUntilTracker.recordClusterRevision(Number(revision), time);
-        const ageMs = Date.now() - time.getTime();
-        if (ageMs < 0 || ageMs > MAX_REPORT_AGE_MS) return;
-        pendingSegments.recordClusterRevision(Number(revision), clock.getStoreTimeMs() - ageMs);
+        const revisionReportAgeMs = Date.now() - time.getTime();
+        if (revisionReportAgeMs < 0 || revisionReportAgeMs > MAX_REPORT_AGE_MS) return;
+        pendingSegments.recordClusterRevision(Number(revision), clock.getStoreTimeMs() - revisionReportAgeMs);
         if (Number(revision) === receivedRevisions.revision)
-          this.#upToDateAt = clock.getLaterOfHostAndStoreMs() - ageMs;
+          this.#upToDateAt = clock.getLaterOfHostAndStoreMs() - revisionReportAgeMs;
       },
       onMemberChange: ({ name, id }, cause) =>
         this.#options.warn?.(`continuous backup has moved to the member ${name || id}: ${cause.message}`),
@@ -133,13 +133,13 @@ export class ClusterWatcher {
         await recordWatchStart();
       },
     });
-    const leaseTtlRequests = new LeaseRequests(client);
+    const leaseTtlRequester = new LeaseRequests(client);
     const leaseEndDetector = new EndedLeases(client);
-    for await (const watchedRevision of convertWatchEventsToRows(watchStream, startRevision)) {
-      const { rows, gap } = watchedRevision;
+    for await (const revisionWithRows of convertWatchEventsToRows(watchStream, startRevision)) {
+      const { rows, gap } = revisionWithRows;
       if (gap !== undefined) return this.#endChainAtGap(chain, Number(gap.after), Number(gap.before));
       if (rows.length === 0) continue;
-      receivedRevisions.add(watchedRevision);
+      receivedRevisions.add(revisionWithRows);
       const contactLostAt = contactMonitor.takeContactLossTime();
       const receivedAtMs = clock.getLaterOfHostAndStoreMs();
       const mayBeDelayedByContactLoss = contactLostAt !== undefined || contactMonitor.isDraining;
@@ -148,20 +148,20 @@ export class ClusterWatcher {
       else if (contactLostAt !== undefined && receivedRevisions.revision > lastBacklogRevision)
         this.#upToDateAt = contactLostAt;
       pendingSegments.addRevision(
-        watchedRevision,
+        revisionWithRows,
         {
           atMs: receivedAtMs,
           isLate: wasReceivedLate,
           clockErrorMs: clock.getClockSkewMs(),
           notBeforeMs: wasReceivedLate ? this.#upToDateAt : undefined,
         },
-        leaseTtlRequests.requestTtlsOfNewLeases(rows),
-        leaseEndDetector.detectLeaseEndDeletion(watchedRevision),
+        leaseTtlRequester.requestTtlsOfNewLeases(rows),
+        leaseEndDetector.detectLeaseEndDeletion(revisionWithRows),
       );
       if (!wasReceivedLate)
         pendingSegments.recordClusterRevision(receivedRevisions.revision, clock.getStoreTimeMs());
       if (!mayBeDelayedByContactLoss)
-        hashRecorder.collectIfDue(
+        hashRecorder.collectHashesIfDue(
           client,
           receivedRevisions.revision,
           contactMonitor.createUninterruptedCheck(),
@@ -169,13 +169,13 @@ export class ClusterWatcher {
       if (contactLostAt === undefined && !pendingSegments.isFull) continue;
       await pendingSegments.waitForSpace(signal);
       lastBacklogRevision = Number(await client.linearizableRevision());
-      contactMonitor.beginDraining();
+      contactMonitor.beginBacklogDrainPeriod();
     }
   }
 
   /** Segments that are already stored cannot be changed, so a retraction marks their revisions as unusable. */
   async #endChainAtGap(chain: Chain, after: number, before: number): Promise<void> {
-    const { withStoredCluster, onPut, warn, signal } = this.#options;
+    const { withStoredCluster, onPut: onSegmentStored, warn, signal } = this.#options;
     const reason = `etcd's watch omitted changes between revisions ${after} and ${before}.`;
     this.#state.pendingSegments.discardAfter(after);
     this.#chainManager.break = { after, cause: 'omission', reason };
@@ -184,8 +184,8 @@ export class ClusterWatcher {
     for (let attempt = 0; ; attempt++) {
       try {
         await withStoredCluster(async (cluster) => {
-          const id = await putRetraction(cluster, clusterAndTimeline, [after, before]);
-          onPut?.(cluster, id);
+          const retractionId = await putRetraction(cluster, clusterAndTimeline, [after, before]);
+          onSegmentStored?.(cluster, retractionId);
         });
         return;
       } catch (error) {

@@ -21,30 +21,41 @@ export async function collectDistinctVoterHashes(
   revision: number,
   onlyFromMemory: boolean,
 ): Promise<readonly RecordedHash[]> {
-  const answers = new Map<string, RecordedHash>();
+  const distinctHashesByKey = new Map<string, RecordedHash>();
   for (const member of await client.members()) {
     if (member.isLearner) continue;
     try {
       if (onlyFromMemory && !keepsCompactionHashes((await client.status(member)).version)) continue;
-      const { hash, compactRevision: compactedRevision } = await client.hashKV(member, BigInt(revision));
-      const compactRevision = Math.max(0, Number(compactedRevision));
-      const key = `${compactRevision} ${hash}`;
-      const members = [...(answers.get(key)?.members ?? []), member.name || member.id];
-      answers.set(key, { revision, compactRevision, hash, members });
+      const { hash, compactRevision: rawCompactRevision } = await client.hashKV(member, BigInt(revision));
+      const compactRevision = Math.max(0, Number(rawCompactRevision));
+      const compactionAndHashKey = `${compactRevision} ${hash}`;
+      const agreeingMemberNames = [
+        ...(distinctHashesByKey.get(compactionAndHashKey)?.members ?? []),
+        member.name || member.id,
+      ];
+      distinctHashesByKey.set(compactionAndHashKey, {
+        revision,
+        compactRevision,
+        hash,
+        members: agreeingMemberNames,
+      });
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
     }
   }
-  return [...answers.values()];
+  return [...distinctHashesByKey.values()];
 }
 
 /** Describes the first revision for which members returned different hashes of the same rows. */
 export function describeMemberHashMismatch(hashes: readonly RecordedHash[]): string | undefined {
-  for (const answers of Map.groupBy(hashes, (each) => `${each.revision} ${each.compactRevision}`).values()) {
-    const distinctAnswers = [...new Map(answers.map((each) => [each.hash, each])).values()];
-    if (distinctAnswers.length === 1) continue;
-    const memberGroupsText = distinctAnswers.map(({ members }) => members.join(', ')).join(' versus ');
-    return `the etcd members hold different data at revision ${distinctAnswers[0]!.revision} (${memberGroupsText})`;
+  for (const hashesOfSameRows of Map.groupBy(
+    hashes,
+    (each) => `${each.revision} ${each.compactRevision}`,
+  ).values()) {
+    const distinctHashes = [...new Map(hashesOfSameRows.map((each) => [each.hash, each])).values()];
+    if (distinctHashes.length === 1) continue;
+    const memberGroupsText = distinctHashes.map(({ members }) => members.join(', ')).join(' versus ');
+    return `the etcd members hold different data at revision ${distinctHashes[0]!.revision} (${memberGroupsText})`;
   }
   return undefined;
 }

@@ -51,7 +51,14 @@ interface ObservedRows {
  */
 export async function findDifferingSegments(
   cluster: Cluster,
-  { etcdCluster, timeline, time, revision, compactRevision, rows }: ObservedRows,
+  {
+    etcdCluster: etcdClusterId,
+    timeline: timelineNumber,
+    time,
+    revision,
+    compactRevision,
+    rows,
+  }: ObservedRows,
   signal: AbortSignal | undefined,
 ): Promise<readonly DifferingSegment[]> {
   const comparisons: (Pick<StoredSegment, 'after' | 'to' | 'crc' | 'last'> & {
@@ -65,19 +72,19 @@ export async function findDifferingSegments(
   )) {
     const { after, to, crc, last: lastRowHash } = segmentHeader;
     const isComparable =
-      segmentHeader.etcdCluster === etcdCluster &&
-      (segmentHeader.timeline ?? timeline) === timeline &&
+      segmentHeader.etcdCluster === etcdClusterId &&
+      (segmentHeader.timeline ?? timelineNumber) === timelineNumber &&
       after >= compactRevision &&
       to <= revision;
     if (isComparable && crc !== undefined)
       comparisons.push({ after, to, crc, last: lastRowHash, observedCrc: 0, hasSameLastRow: false });
   }
   const startRevision = Math.min(...comparisons.map(({ after }) => after));
-  for (const { f64, u32, bytes, count } of comparisons.length === 0 ? [] : rows.batches()) {
-    for (let row = 0; row < count; row++) {
-      const mainRevision = f64[row * ROW_F64 + MAIN]!;
+  for (const { f64, u32, bytes, count: rowCount } of comparisons.length === 0 ? [] : rows.batches()) {
+    for (let rowIndex = 0; rowIndex < rowCount; rowIndex++) {
+      const mainRevision = f64[rowIndex * ROW_F64 + MAIN]!;
       if (mainRevision <= startRevision) continue;
-      const u32Offset = row * ROW_U32;
+      const u32Offset = rowIndex * ROW_U32;
       for (const comparison of comparisons) {
         if (mainRevision <= comparison.after || mainRevision > comparison.to) continue;
         comparison.observedCrc = combineCrc32c(

@@ -15,7 +15,7 @@ import {
   type SegmentOutline,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { findFirstSummary, findLastUnambiguousBackup } from './find-backup.ts';
+import { findFirstMatchingSummary, findLastUnambiguousBackup } from './find-backup.ts';
 
 export interface DataLoss {
   /** The first snapshot after the loss, and when it was taken. */
@@ -38,33 +38,38 @@ export async function findDataLoss(
   summary: SnapshotSummary,
   signal?: AbortSignal,
 ): Promise<DataLoss | undefined> {
-  const { insteadOf, cluster: name } = summary;
-  if (insteadOf === undefined) return undefined;
-  const { snapshots } = await listClusterObjects(cluster, signal);
+  const { insteadOf: snapshotIdBeforeLoss, cluster: name } = summary;
+  if (snapshotIdBeforeLoss === undefined) return undefined;
+  const { snapshots: snapshotIds } = await listClusterObjects(cluster, signal);
   const findFirstMatchingSnapshot = (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) =>
-    findFirstSummary(cluster, ids, matches, signal);
-  const backupBeforeLoss = await findLastUnambiguousBackup(cluster, snapshots, insteadOf, signal);
+    findFirstMatchingSummary(cluster, ids, matches, signal);
+  const backupBeforeLoss = await findLastUnambiguousBackup(
+    cluster,
+    snapshotIds,
+    snapshotIdBeforeLoss,
+    signal,
+  );
   // An imported file does not say which etcd wrote it, so the last live backup before the file is compared instead.
-  const liveBackup =
+  const lastNonImportedSnapshot =
     summary.source === 'cluster'
       ? summary
       : await findFirstMatchingSnapshot(
-          snapshots.filter((id) => id > insteadOf && id < summary.id).reverse(),
+          snapshotIds.filter((id) => id > snapshotIdBeforeLoss && id < summary.id).reverse(),
           (each) => each.source === 'cluster',
         );
   if (
     backupBeforeLoss === undefined ||
-    liveBackup?.insteadOf !== insteadOf ||
-    !sharesClusterIdOrPeerUrl(backupBeforeLoss, liveBackup)
+    lastNonImportedSnapshot?.insteadOf !== snapshotIdBeforeLoss ||
+    !sharesClusterIdOrPeerUrl(backupBeforeLoss, lastNonImportedSnapshot)
   )
     return undefined;
   const isAfterLoss = (each: SnapshotSummary): boolean =>
-    each.insteadOf === insteadOf && sharesClusterIdOrPeerUrl(backupBeforeLoss, each);
+    each.insteadOf === snapshotIdBeforeLoss && sharesClusterIdOrPeerUrl(backupBeforeLoss, each);
   const firstBackupAfterLoss =
     (await findFirstMatchingSnapshot(
-      snapshots.filter((id) => id > insteadOf),
+      snapshotIds.filter((id) => id > snapshotIdBeforeLoss),
       isAfterLoss,
-    )) ?? liveBackup;
+    )) ?? lastNonImportedSnapshot;
 
   const { segments, reached: revision } = planReplay(
     backupBeforeLoss,
@@ -73,7 +78,7 @@ export async function findDataLoss(
   );
   const lastWriteTime =
     segments.length === 0 ? new Date(backupBeforeLoss.time) : estimateLastWriteTime(segments.at(-1)!);
-  const command = suggestCommand('recover', [backupBeforeLoss.id], { cluster: name, time: 'now' });
+  const recoverCommand = suggestCommand('recover', [backupBeforeLoss.id], { cluster: name, time: 'now' });
   return {
     snapshot: firstBackupAfterLoss.id,
     detectedAt: new Date(firstBackupAfterLoss.time),
@@ -82,7 +87,7 @@ export async function findDataLoss(
       `etcd lost its data: ${name} was at revision ${revision} at ${lastWriteTime.toISOString()}, ` +
       `and had started again without that data by ${firstBackupAfterLoss.time}`,
     advice:
-      `To recover the last write before the loss, run \`${command}\` with your other options. The same snapshot and --time now also work ` +
+      `To recover the last write before the loss, run \`${recoverCommand}\` with your other options. The same snapshot and --time now also work ` +
       `with the other commands. If ${name} was rebuilt on purpose, confirm that with \`etcd-kloset backup --new-cluster\`.`,
   };
 }

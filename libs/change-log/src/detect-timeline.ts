@@ -74,10 +74,10 @@ export async function detectTimeline(
   historyEnd: HistoryEnd | undefined,
   observed: ObservedState,
 ): Promise<TimelineLink> {
-  const linkedRevision = historyEnd && (await findLastRevisionMatchingStore(historyEnd, observed));
-  return linkedRevision === undefined
+  const lastMatchingRevision = historyEnd && (await findLastRevisionMatchingStore(historyEnd, observed));
+  return lastMatchingRevision === undefined
     ? { timeline: (historyEnd?.highestTimeline ?? 0) + 1, linkedRevision: 0 }
-    : { timeline: historyEnd!.timeline, linkedRevision };
+    : { timeline: historyEnd!.timeline, linkedRevision: lastMatchingRevision };
 }
 
 /** @returns undefined after a rollback */
@@ -97,30 +97,32 @@ async function findLastRevisionMatchingStore(
     historyEnd.lastRow?.epoch === observed.epoch
       ? observedCheckpoints.get(historyEnd.revision)?.hash
       : undefined;
-  const isSameTimeline = (historyEnd.snapshot.etcd.timeline ?? historyEnd.timeline) === historyEnd.timeline;
-  const overlap =
-    observed.rows && isSameTimeline ? await observed.compareRows(historyEnd.snapshot) : undefined;
+  const isSnapshotOnNewestTimeline =
+    (historyEnd.snapshot.etcd.timeline ?? historyEnd.timeline) === historyEnd.timeline;
+  const rowOverlap =
+    observed.rows && isSnapshotOnNewestTimeline ? await observed.compareRows(historyEnd.snapshot) : undefined;
   if (
     checkpointComparison.hasDiverged ||
-    overlap?.hasDiverged === true ||
+    rowOverlap?.hasDiverged === true ||
     (observedLastRowHash !== undefined && observedLastRowHash !== historyEnd.lastRow?.hash)
   )
     return undefined;
 
-  const linkedRevision = Math.max(
+  const lastMatchingRevision = Math.max(
     1,
     observedLastRowHash === undefined ? checkpointComparison.sharedRevision : historyEnd.revision,
-    overlap?.sharedRevision ?? 0,
+    rowOverlap?.sharedRevision ?? 0,
   );
-  if (linkedRevision >= historyEnd.revision) return linkedRevision;
+  if (lastMatchingRevision >= historyEnd.revision) return lastMatchingRevision;
   // etcd has compacted the end of the stored history, or has not reached it yet. Only the older rows can link the new
   // snapshot to the stored history.
-  const hasOnlyUnrelatedOldRows = overlap !== undefined && overlap.olderRows > 0 && linkedRevision === 1;
+  const hasOnlyUnrelatedOldRows =
+    rowOverlap !== undefined && rowOverlap.olderRows > 0 && lastMatchingRevision === 1;
   return hasOnlyUnrelatedOldRows ||
     hasRaftIndexFallen(historyEnd, observed) ||
     hasRevisionBumpAfter(observed.rows, historyEnd.revision)
     ? undefined
-    : linkedRevision;
+    : lastMatchingRevision;
 }
 
 async function hasRevisionFallen(historyEnd: HistoryEnd, observed: ObservedState): Promise<boolean> {
@@ -139,9 +141,10 @@ async function hasRevisionFallen(historyEnd: HistoryEnd, observed: ObservedState
 /** `etcdutl snapshot restore` resets the Raft index, which otherwise never decreases. */
 function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: ObservedState): boolean {
   const [earlierRaftIndex, currentRaftIndex] = [snapshot.etcd.raftIndex, observed.etcd.raftIndex];
-  const isComparable = observed.revision > revision && getObservationTimeMs(snapshot) < observed.startedAtMs;
+  const isLaterThanStoredHistory =
+    observed.revision > revision && getObservationTimeMs(snapshot) < observed.startedAtMs;
   return (
-    isComparable &&
+    isLaterThanStoredHistory &&
     earlierRaftIndex !== undefined &&
     currentRaftIndex !== undefined &&
     currentRaftIndex < earlierRaftIndex
@@ -150,9 +153,12 @@ function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: Observ
 
 /** A restore with a revision bump leaves a row without a value. */
 function hasRevisionBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
-  for (const { f64, u32, count } of rows?.batches() ?? [])
-    for (let row = 0; row < count; row++)
-      if (u32[row * ROW_U32 + LENGTH] === REVISION_KEY_SIZE && f64[row * ROW_F64 + MAIN]! > revision)
+  for (const { f64, u32, count: rowCount } of rows?.batches() ?? [])
+    for (let rowIndex = 0; rowIndex < rowCount; rowIndex++)
+      if (
+        u32[rowIndex * ROW_U32 + LENGTH] === REVISION_KEY_SIZE &&
+        f64[rowIndex * ROW_F64 + MAIN]! > revision
+      )
         return true;
   return false;
 }
@@ -165,10 +171,10 @@ export function findCheckpoints(
 ): ReadonlyMap<number, Checkpoint & { readonly hash: string }> {
   const checksumsByRevision = new Map<number, { crcs: number[]; hash: string }>();
   const lowestRevision = [...revisions].reduce((least, each) => Math.min(least, each), Infinity);
-  for (const { f64, u32, bytes, count } of rows?.batches() ?? []) {
-    if (count === 0 || f64[(count - 1) * ROW_F64 + MAIN]! < lowestRevision) continue;
-    for (let row = 0; row < count; row++) {
-      const [revision, u32Offset] = [f64[row * ROW_F64 + MAIN]!, row * ROW_U32];
+  for (const { f64, u32, bytes, count: rowCount } of rows?.batches() ?? []) {
+    if (rowCount === 0 || f64[(rowCount - 1) * ROW_F64 + MAIN]! < lowestRevision) continue;
+    for (let rowIndex = 0; rowIndex < rowCount; rowIndex++) {
+      const [revision, u32Offset] = [f64[rowIndex * ROW_F64 + MAIN]!, rowIndex * ROW_U32];
       if (revision < lowestRevision || !revisions.has(revision)) continue;
       if (u32[u32Offset + SUB] === 0)
         checksumsByRevision.set(revision, {

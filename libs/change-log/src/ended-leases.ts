@@ -14,10 +14,10 @@ const REQUESTS_AT_ONCE = 4;
 /** Recognises the deletions that the end of a lease causes. A watch reports them like any other, so etcd is asked for the deleted key. */
 export class EndedLeases {
   readonly #client: Pick<EtcdClient, 'readKeys'>;
-  readonly #limit = createLimiter(REQUESTS_AT_ONCE);
+  readonly #limitConcurrency = createLimiter(REQUESTS_AT_ONCE);
   #pendingLookupCount = 0;
   /** Counts failed lease lookups, so that the requests that were already waiting can be dropped after a failure. */
-  #failures = 0;
+  #failedLookupCount = 0;
 
   constructor(client: Pick<EtcdClient, 'readKeys'>) {
     this.#client = client;
@@ -32,25 +32,26 @@ export class EndedLeases {
       return undefined;
     const firstAndLastKeys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
     if (firstAndLastKeys.some((key) => key.length === 0 || getResourceKind(key) !== '')) return undefined;
-    const failureCountAtEnqueue = this.#failures;
+    const failureCountAtEnqueue = this.#failedLookupCount;
     this.#pendingLookupCount++;
-    return this.#limit(
+    return this.#limitConcurrency(
       async () =>
-        failureCountAtEnqueue === this.#failures && this.#keysHaveSameLease(firstAndLastKeys, revision - 1n),
+        failureCountAtEnqueue === this.#failedLookupCount &&
+        this.#keysHaveSameLease(firstAndLastKeys, revision - 1n),
     ).finally(() => this.#pendingLookupCount--);
   }
 
   async #keysHaveSameLease(keys: readonly Uint8Array[], revision: bigint): Promise<boolean> {
-    const leases = new Set<bigint>();
+    const leaseIds = new Set<bigint>();
     try {
       for (const key of keys)
-        leases.add((await this.#client.readKeys({ key, revision })).keys[0]?.lease ?? 0n);
+        leaseIds.add((await this.#client.readKeys({ key, revision })).keys[0]?.lease ?? 0n);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      if (error.code !== 'etcd.compacted') this.#failures++;
+      if (error.code !== 'etcd.compacted') this.#failedLookupCount++;
       return false;
     }
-    return leases.size === 1 && !leases.has(0n);
+    return leaseIds.size === 1 && !leaseIds.has(0n);
   }
 }
 

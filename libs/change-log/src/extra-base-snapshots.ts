@@ -43,8 +43,8 @@ export class ExtraBaseSnapshots {
   #storedBytes = 0;
   #nextCheckAtBytes: number;
   /** The earliest time for the next extra base snapshot, as a `performance.now()` value in milliseconds. */
-  #notBefore = -Infinity;
-  #running: Promise<void> | undefined;
+  #nextSnapshotAllowedAtMs = -Infinity;
+  #snapshotPromise: Promise<void> | undefined;
   readonly #fail: (error: unknown) => void;
 
   /** @param fail receives the errors that must end the follower */
@@ -57,26 +57,34 @@ export class ExtraBaseSnapshots {
 
   /** Counts a stored segment. A snapshot runs in the background, so that it never delays the next segment. */
   recordSegmentAndSnapshotIfDue(
-    { etcdCluster, timeline, after, to }: SegmentDescription,
+    { etcdCluster: etcdClusterId, timeline, after, to }: SegmentDescription,
     rowBytes: number,
   ): void {
     this.#storedBytes += estimateReplayCost([{ after, to, rowBytes }]);
-    if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#notBefore) return;
-    this.#running ??= this.#takeSnapshotIfNeeded({ etcdCluster, timeline })
+    if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#nextSnapshotAllowedAtMs)
+      return;
+    this.#snapshotPromise ??= this.#takeSnapshotIfNeeded({ etcdCluster: etcdClusterId, timeline })
       .catch(this.#fail)
-      .finally(() => (this.#running = undefined));
+      .finally(() => (this.#snapshotPromise = undefined));
   }
 
   /** Waits for a running snapshot, which the follower's signal aborts. */
   async waitUntilIdle(): Promise<void> {
-    await this.#running;
+    await this.#snapshotPromise;
   }
 
   async #takeSnapshotIfNeeded(origin: Origin): Promise<void> {
-    const { extraBases, withStoredCluster, limitConcurrency, note, warn, signal } = this.#options;
-    if (extraBases === undefined || signal.aborted) return;
-    const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshots } = extraBases;
-    const storedBytes = this.#storedBytes;
+    const {
+      extraBases: extraBaseOptions,
+      withStoredCluster,
+      limitConcurrency,
+      note,
+      warn,
+      signal,
+    } = this.#options;
+    if (extraBaseOptions === undefined || signal.aborted) return;
+    const { minIntervalMs = MIN_INTERVAL_MS, limitConcurrency: limitSnapshotConcurrency } = extraBaseOptions;
+    const replayCostBytesAtStart = this.#storedBytes;
     const measureReplaySize = (): Promise<ReplaySize> =>
       withStoredCluster((cluster) => this.#measureReplaySinceLastBase(cluster, origin));
     const measureWithConcurrencyLimit = (): Promise<ReplaySize> =>
@@ -84,26 +92,29 @@ export class ExtraBaseSnapshots {
     const takeSnapshotIfReplayTooLong = async (size: ReplaySize): Promise<ReplaySize> => {
       if (size.bytes <= size.limit) return size;
       note?.('taking an extra base snapshot, so that restores replay less of the change log');
-      await extraBases.takeSnapshot(signal);
-      this.#notBefore = performance.now() + minIntervalMs;
+      await extraBaseOptions.takeSnapshot(signal);
+      this.#nextSnapshotAllowedAtMs = performance.now() + minIntervalMs;
       return { ...size, bytes: 0 };
     };
     try {
       const replaySize = await measureWithConcurrencyLimit();
       // Another snapshot may have been stored while this cluster waited for the concurrency limit, so the size is measured again.
-      const { bytes, limit } = await (limitSnapshots === undefined || replaySize.bytes <= replaySize.limit
+      const { bytes: replayCostBytes, limit: maxReplayCostBytes } = await (limitSnapshotConcurrency ===
+        undefined || replaySize.bytes <= replaySize.limit
         ? takeSnapshotIfReplayTooLong(replaySize)
         : unlessAborted(
-            limitSnapshots(() => measureWithConcurrencyLimit().then(takeSnapshotIfReplayTooLong)),
+            limitSnapshotConcurrency(() => measureWithConcurrencyLimit().then(takeSnapshotIfReplayTooLong)),
             signal,
           ));
-      const checkIntervalBytes = limit * STEP_SHARE;
+      const checkIntervalBytes = maxReplayCostBytes * STEP_SHARE;
       this.#nextCheckAtBytes =
-        storedBytes + Math.max(checkIntervalBytes, limit - bytes) + Math.random() * checkIntervalBytes;
+        replayCostBytesAtStart +
+        Math.max(checkIntervalBytes, maxReplayCostBytes - replayCostBytes) +
+        Math.random() * checkIntervalBytes;
     } catch (error) {
       if (this.#options.signal.aborted) return;
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
-      this.#notBefore = performance.now() + minIntervalMs;
+      this.#nextSnapshotAllowedAtMs = performance.now() + minIntervalMs;
       warn?.(
         `no extra base snapshot was taken, so point-in-time restores may be slower: ${describeError(error)}`,
       );
@@ -112,14 +123,14 @@ export class ExtraBaseSnapshots {
 
   async #measureReplaySinceLastBase(
     cluster: Cluster,
-    { etcdCluster, timeline }: Origin,
+    { etcdCluster: etcdClusterId, timeline }: Origin,
   ): Promise<ReplaySize> {
     const { signal } = this.#options;
     signal.throwIfAborted();
     // A backup that found no link to the change log has started another timeline, and is no base for these segments.
     const base = await findNewestSnapshot(
       cluster,
-      ({ etcd }) => etcd.clusterId === etcdCluster && (etcd.timeline ?? timeline) === timeline,
+      ({ etcd }) => etcd.clusterId === etcdClusterId && (etcd.timeline ?? timeline) === timeline,
     );
     if (base === undefined) return { bytes: 0, limit: this.#minLimitBytes };
     const { segments } = planReplay(base, Infinity, await readSegmentsAfterSnapshot(cluster, base, signal));

@@ -19,12 +19,12 @@ const MAX_SNAPSHOTS_READ = 16;
 export function findLastUnambiguousBackup(
   cluster: Cluster,
   snapshotIds: readonly string[],
-  insteadOf: string,
+  upToSnapshotId: string,
   signal?: AbortSignal,
 ): Promise<SnapshotSummary | undefined> {
-  return findFirstSummary(
+  return findFirstMatchingSummary(
     cluster,
-    snapshotIds.filter((id) => id <= insteadOf).reverse(),
+    snapshotIds.filter((id) => id <= upToSnapshotId).reverse(),
     (each) => each.insteadOf === undefined && each.source === 'cluster',
     signal,
   );
@@ -34,24 +34,24 @@ export function findLastUnambiguousBackup(
  * Returns the last readable snapshot that was taken from a running cluster. Only the most recent snapshots are searched.
  *
  * @param snapshotIds in order
- * @param etcdCluster the cluster id that the snapshot must have. Default: any
+ * @param etcdClusterId the cluster id that the snapshot must have. Default: any
  * @throws StorageError
  */
-export function findLastBackup(
+export function findLastNonImportedSnapshot(
   cluster: Cluster,
   snapshotIds: readonly string[],
-  etcdCluster?: string,
+  etcdClusterId?: string,
 ): Promise<SnapshotSummary | undefined> {
-  return findFirstSummary(
+  return findFirstMatchingSummary(
     cluster,
     snapshotIds.filter((id) => !isBackdatedId(id)).reverse(),
-    ({ etcd }) => etcd.clusterId !== undefined && etcd.clusterId === (etcdCluster ?? etcd.clusterId),
+    ({ etcd }) => etcd.clusterId !== undefined && etcd.clusterId === (etcdClusterId ?? etcd.clusterId),
     undefined,
   );
 }
 
 /** Returns the first readable summary that matches. At most `MAX_SNAPSHOTS_READ` summaries are read. */
-export async function findFirstSummary(
+export async function findFirstMatchingSummary(
   cluster: Cluster,
   ids: readonly string[],
   matches: (each: SnapshotSummary) => boolean,

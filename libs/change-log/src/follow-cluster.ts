@@ -43,16 +43,16 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   const clock = new FollowerClock();
   const pendingSegments = new PendingSegments(options.memoryBudget, clock, options.everyMs);
   const storedUntilTracker = new StoredTimes(options.onStored);
-  const [failureController, endController] = [new AbortController(), new AbortController()];
+  const [failureController, watcherEndedController] = [new AbortController(), new AbortController()];
   const abortWithError = (error: unknown): void => {
     if (!signal.aborted) failureController.abort(error);
   };
   const watchOptions = { ...options, signal: AbortSignal.any([signal, failureController.signal]) };
-  const extraBases = new ExtraBaseSnapshots(watchOptions, abortWithError);
+  const extraSnapshotScheduler = new ExtraBaseSnapshots(watchOptions, abortWithError);
   const storeSegmentsPromise = storeSegments(
     { pendingSegments, storedUntilTracker, clock },
-    extraBases,
-    endController.signal,
+    extraSnapshotScheduler,
+    watcherEndedController.signal,
     options,
   ).catch((error: unknown) => failureController.abort(error));
   const watcher = new ClusterWatcher(
@@ -67,48 +67,49 @@ export async function followCluster(options: FollowOptions): Promise<void> {
     watcher.reconnect();
   };
   await watcher.run().catch(abortWithError);
-  if (signal.aborted) pendingSegments.closeLastSegment();
-  endController.abort();
+  if (signal.aborted) pendingSegments.closeSegmentAtShutdown();
+  watcherEndedController.abort();
   await storeSegmentsPromise;
   pendingSegments.releaseBudget();
-  await extraBases.waitUntilIdle();
+  await extraSnapshotScheduler.waitUntilIdle();
   failureController.signal.throwIfAborted();
 }
 
 /** Stores queued segments until the watcher has ended. While the store is unavailable, they stay in the queue. */
 async function storeSegments(
   { pendingSegments, storedUntilTracker, clock }: FollowerState,
-  extraBases: ExtraBaseSnapshots,
-  ended: AbortSignal,
+  extraSnapshotScheduler: ExtraBaseSnapshots,
+  watcherEndedSignal: AbortSignal,
   {
     withStoredCluster,
-    everyMs,
-    firstIntervalMs = everyMs,
-    note,
+    everyMs: uploadIntervalMs,
+    firstIntervalMs = uploadIntervalMs,
+    note: logNote,
     warn,
-    onPut,
+    onPut: onSegmentStored,
     memoryBudget,
     limitConcurrency,
   }: FollowOptions,
 ): Promise<void> {
   const startTime = new Date();
-  let [keyCheckedAt, progressLoggedAt] = [Date.now(), Date.now()];
+  let [keyEpochCheckedAtMs, progressLoggedAt] = [Date.now(), Date.now()];
   let isStoreUnavailable = false;
   let storedRevision: number | undefined;
   let kubernetesPrefixes: string[] | undefined;
   const budgetParticipant = { wake: () => undefined };
   const writer = new SegmentWriter({
-    rollsUp: everyMs >= ROLLED_UP_INTERVALS_MS.from && everyMs < ROLLED_UP_INTERVALS_MS.below,
+    rollsUp:
+      uploadIntervalMs >= ROLLED_UP_INTERVALS_MS.from && uploadIntervalMs < ROLLED_UP_INTERVALS_MS.below,
     holdMemory: (bytes) => {
-      if (!ended.aborted) memoryBudget?.setUsage(budgetParticipant, bytes);
+      if (!watcherEndedSignal.aborted) memoryBudget?.setUsage(budgetParticipant, bytes);
       return memoryBudget?.isFullForParticipant(bytes) === true;
     },
-    onPut: (cluster, id, description) => onPut?.(cluster, id, description?.activity),
+    onPut: (cluster, id, description) => onSegmentStored?.(cluster, id, description?.activity),
     limitConcurrency,
-    signal: ended,
+    signal: watcherEndedSignal,
     warn,
   });
-  ended.addEventListener('abort', () => memoryBudget?.removeParticipant(budgetParticipant));
+  watcherEndedSignal.addEventListener('abort', () => memoryBudget?.removeParticipant(budgetParticipant));
   const storeReadySegments = async (cluster: Cluster): Promise<void> => {
     for (
       let nextSegment = pendingSegments.oldestReadySegment();
@@ -118,7 +119,7 @@ async function storeSegments(
       if ((await nextSegment.timeline) !== undefined)
         kubernetesPrefixes ??= await readKubernetesPrefixes(cluster);
       // The wait for a base snapshot can be long, so synchronize with the store's clock just before the upload.
-      if ((await nextSegment.timeline) !== undefined) await clock.synchronize(cluster.store.storage);
+      if ((await nextSegment.timeline) !== undefined) await clock.synchronizeWithStore(cluster.store.storage);
       const segmentHeader = await nextSegment.buildHeader(kubernetesPrefixes);
       // The watcher may have discarded revisions while the description was awaited.
       if (
@@ -128,24 +129,24 @@ async function storeSegments(
         continue;
       if (segmentHeader.timeline !== undefined) {
         const { rows, receivedAt } = nextSegment;
-        if (Date.now() - keyCheckedAt > STORE_CHECK_MS) {
+        if (Date.now() - keyEpochCheckedAtMs > STORE_CHECK_MS) {
           await recheckEpochBeforeCommit(cluster, {
             begun: startTime,
             now: new Date(),
             warn: (each) => warn?.(each),
           });
-          keyCheckedAt = Date.now();
+          keyEpochCheckedAtMs = Date.now();
         }
         nextSegment.chain.previous = await writer.put(
           cluster,
           { description: segmentHeader, rows },
           receivedAt,
         );
-        extraBases.recordSegmentAndSnapshotIfDue(segmentHeader, rows.bytes.length);
+        extraSnapshotScheduler.recordSegmentAndSnapshotIfDue(segmentHeader, rows.bytes.length);
         storedRevision = segmentHeader.to;
         storedUntilTracker.recordStoredRevision(storedRevision);
         if (isStoreUnavailable || Date.now() - progressLoggedAt > PROGRESS_NOTE_MS) {
-          note?.(
+          logNote?.(
             `${isStoreUnavailable ? 'the store is available again; ' : ''}all changes up to revision ${storedRevision} are stored`,
           );
           progressLoggedAt = Date.now();
@@ -155,35 +156,37 @@ async function storeSegments(
       pendingSegments.remove(nextSegment);
     }
   };
-  for (let intervalMs = Math.min(firstIntervalMs, everyMs); ; intervalMs = everyMs) {
-    await pendingSegments.waitUntilDueAndCloseSegment(intervalMs, ended);
+  for (let intervalMs = Math.min(firstIntervalMs, uploadIntervalMs); ; intervalMs = uploadIntervalMs) {
+    await pendingSegments.waitUntilDueAndCloseSegment(intervalMs, watcherEndedSignal);
     if (pendingSegments.oldestReadySegment() === undefined) break;
     try {
       await withStoredCluster(async (cluster) => {
         while (pendingSegments.oldestReadySegment() !== undefined) {
           await storeReadySegments(cluster);
-          await pendingSegments.waitUntilDueAndCloseSegment(everyMs, ended);
+          await pendingSegments.waitUntilDueAndCloseSegment(uploadIntervalMs, watcherEndedSignal);
         }
         await writer.close(cluster);
       });
     } catch (error) {
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
       // The follower does not fail at shutdown if only its last heartbeat cannot be stored.
-      if (ended.aborted && pendingSegments.isEmpty) break;
+      if (watcherEndedSignal.aborted && pendingSegments.isEmpty) break;
       if (!isStoreUnavailable)
         warn?.(`the store is unavailable, so changes are buffered in memory: ${error.message}`);
-      if (ended.aborted) {
+      if (watcherEndedSignal.aborted) {
         warn?.(
           `stopped, but the changes after revision ${pendingSegments.oldestReadySegment()?.from.revision ?? storedRevision} are not stored. The next start reads them from etcd again, unless it has compacted them`,
         );
         throw error;
       }
       isStoreUnavailable = true;
-      await sleep(Math.min(everyMs, RETRY_MS), undefined, { signal: ended }).catch(() => undefined);
+      await sleep(Math.min(uploadIntervalMs, RETRY_MS), undefined, { signal: watcherEndedSignal }).catch(
+        () => undefined,
+      );
     }
   }
   if (storedRevision !== undefined)
-    note?.(`stopped; all changes up to revision ${storedRevision} are stored`);
+    logNote?.(`stopped; all changes up to revision ${storedRevision} are stored`);
 }
 
 /** A deletion has no value that would reveal the prefix of its API server, so the prefixes come from a snapshot. */

@@ -45,24 +45,32 @@ export class FollowerClock {
   /** The store's clock is extrapolated with the monotonic clock, so a jump of the host's clock shows at once. */
   #getStoreMinusHostTimeMs(): number {
     if (this.#storeOffsetMs === undefined) return 0;
-    const hostTime = Date.now();
+    const hostTimeMs = Date.now();
     return estimateStoreClockOffsetMs(
       new Date(this.#storeOffsetMs + performance.now()),
-      hostTime - this.#requestMs,
-      hostTime,
+      hostTimeMs - this.#requestMs,
+      hostTimeMs,
     );
   }
 
   /** @throws StorageError */
-  async synchronize(storage: Pick<Storage, 'now' | 'stat'>): Promise<void> {
+  async synchronizeWithStore(storage: Pick<Storage, 'now' | 'stat'>): Promise<void> {
     const sentAt = performance.now();
     // Make a request first, because a storage backend may derive the time from its last response.
     await storage.stat(STORE_FILE);
-    const storeTime = (await storage.now()).getTime();
-    const [offsetMs, requestMs] = [storeTime - performance.now(), performance.now() - sentAt];
-    const hasJumped = offsetMs - (this.#storeOffsetMs ?? offsetMs) > JUMP_MS + this.#requestMs;
-    const lastCertainMs = this.#synchronizedAt;
-    [this.#storeOffsetMs, this.#requestMs, this.#synchronizedAt] = [offsetMs, requestMs, storeTime];
-    if (hasJumped) this.onJump(lastCertainMs);
+    const storeTimeMs = (await storage.now()).getTime();
+    const [storeMinusMonotonicMs, requestDurationMs] = [
+      storeTimeMs - performance.now(),
+      performance.now() - sentAt,
+    ];
+    const hasJumped =
+      storeMinusMonotonicMs - (this.#storeOffsetMs ?? storeMinusMonotonicMs) > JUMP_MS + this.#requestMs;
+    const previousSyncTimeMs = this.#synchronizedAt;
+    [this.#storeOffsetMs, this.#requestMs, this.#synchronizedAt] = [
+      storeMinusMonotonicMs,
+      requestDurationMs,
+      storeTimeMs,
+    ];
+    if (hasJumped) this.onJump(previousSyncTimeMs);
   }
 }

@@ -13,7 +13,7 @@ const MIN_CHECK_MS = 10_000;
 /** Records etcd's compactions and hashes for one chain. A restore leaves out the compacted rows, and is verified against the hashes. */
 export class HashRecorder {
   readonly #options: FollowOptions;
-  readonly #pending: PendingSegments;
+  readonly #pendingSegments: PendingSegments;
   /** The compaction revision that was recorded last. */
   #compactRevision = 1;
   /** The revision of the last compaction, until its hash is recorded. */
@@ -25,21 +25,22 @@ export class HashRecorder {
 
   constructor(options: FollowOptions, pending: PendingSegments) {
     this.#options = options;
-    this.#pending = pending;
+    this.#pendingSegments = pending;
   }
 
   /**
    * @param revision the last revision that was received
    * @param isUninterrupted whether the watch has continued since this call. Otherwise etcd may have answered about another history.
    */
-  collectIfDue(client: EtcdClient, revision: number, isUninterrupted: () => boolean): void {
-    const { everyMs } = this.#options;
+  collectHashesIfDue(client: EtcdClient, revision: number, isUninterrupted: () => boolean): void {
+    const { everyMs: uploadIntervalMs } = this.#options;
     // Only programs that compress time, such as benchmarks, can set an interval under a second.
-    const checkIntervalMs = everyMs < 1000 ? everyMs : Math.max(everyMs, MIN_CHECK_MS);
-    if (this.#isCollecting || performance.now() - this.#checkedAt < checkIntervalMs) return;
+    const compactionCheckIntervalMs =
+      uploadIntervalMs < 1000 ? uploadIntervalMs : Math.max(uploadIntervalMs, MIN_CHECK_MS);
+    if (this.#isCollecting || performance.now() - this.#checkedAt < compactionCheckIntervalMs) return;
     this.#checkedAt = performance.now();
     this.#isCollecting = true;
-    this.#pending.keepSegmentOpenForHashes(
+    this.#pendingSegments.keepSegmentOpenForHashes(
       this.#recordCompactionAndHashes(client, revision, isUninterrupted)
         // A failure here needs no report, because the watch fails for the same reason.
         .catch(() => undefined)
@@ -53,11 +54,11 @@ export class HashRecorder {
     isUninterrupted: () => boolean,
   ): Promise<void> {
     const { hashIntervalMs = DEFAULT_HASH_INTERVAL_MS, warn } = this.#options;
-    const recordHashes = async (revision: number, onlyFromMemory: boolean): Promise<boolean> => {
+    const fetchAndRecordVoterHashes = async (revision: number, onlyFromMemory: boolean): Promise<boolean> => {
       const hashes = await collectDistinctVoterHashes(client, revision, onlyFromMemory);
       if (!isUninterrupted() || hashes.length === 0) return false;
       this.#hashedAt = performance.now();
-      this.#pending.recordHashes(hashes);
+      this.#pendingSegments.recordHashes(hashes);
       const hashMismatchMessage = describeMemberHashMismatch(hashes);
       if (hashMismatchMessage !== undefined) warn?.(`${hashMismatchMessage}: one of them is corrupt`);
       return true;
@@ -70,11 +71,15 @@ export class HashRecorder {
       const currentRevision = Number(await client.linearizableRevision());
       if (!isUninterrupted()) return;
       this.#compactRevision = this.#unhashedCompaction = oldestRevision;
-      this.#pending.recordCompaction([currentRevision, oldestRevision]);
+      this.#pendingSegments.recordCompaction([currentRevision, oldestRevision]);
     }
     // etcd has the hash only once the compaction has finished, so the next check asks again.
-    if (this.#unhashedCompaction !== undefined && (await recordHashes(this.#unhashedCompaction, true)))
+    if (
+      this.#unhashedCompaction !== undefined &&
+      (await fetchAndRecordVoterHashes(this.#unhashedCompaction, true))
+    )
       this.#unhashedCompaction = undefined;
-    if (performance.now() - this.#hashedAt >= hashIntervalMs) await recordHashes(lastReceivedRevision, false);
+    if (performance.now() - this.#hashedAt >= hashIntervalMs)
+      await fetchAndRecordVoterHashes(lastReceivedRevision, false);
   }
 }

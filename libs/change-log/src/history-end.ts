@@ -52,18 +52,18 @@ export async function readHistoryEnd(
   signal: AbortSignal | undefined,
 ): Promise<HistoryEnd | undefined> {
   let snapshot = latest?.etcd.clusterId === undefined ? undefined : latest;
-  let recordedTimeline = snapshot?.etcd.timeline;
+  let recordedTimelineNumber = snapshot?.etcd.timeline;
   for (const id of snapshotIds.slice(-MAX_SNAPSHOTS_READ).reverse()) {
-    if (recordedTimeline !== undefined) break;
+    if (recordedTimelineNumber !== undefined) break;
     const olderSnapshot =
       id === latest?.id || isBackdatedId(id)
         ? undefined
         : await ignoreObjectError(readSummary(cluster, id), signal);
     if (olderSnapshot?.etcd.clusterId !== undefined) snapshot ??= olderSnapshot;
-    recordedTimeline = olderSnapshot?.etcd.timeline;
+    recordedTimelineNumber = olderSnapshot?.etcd.timeline;
   }
   if (snapshot === undefined) return undefined;
-  const etcdCluster = snapshot.etcd.clusterId!;
+  const etcdClusterId = snapshot.etcd.clusterId!;
   const segments =
     snapshot.etcd.timeline === undefined
       ? planReplay(
@@ -72,10 +72,10 @@ export async function readHistoryEnd(
           await readSegmentsAfterSnapshot(cluster, snapshot, signal),
         ).segments.slice(-1)
       : (await readNewestSegments(cluster, new Date(snapshot.time), signal)).filter(
-          (each) => each.etcdCluster === etcdCluster && each.timeline !== undefined,
+          (each) => each.etcdCluster === etcdClusterId && each.timeline !== undefined,
         );
   const getTimelineNumber = (piece: HistoryPiece): number =>
-    (isSegment(piece) ? piece.timeline : undefined) ?? recordedTimeline ?? 1;
+    (isSegment(piece) ? piece.timeline : undefined) ?? recordedTimelineNumber ?? 1;
   const snapshotAndSegments = [snapshot, ...segments].sort(compareByObservationTime);
   const newestSnapshotOrSegment = snapshotAndSegments.at(-1)!;
   const timelineNumber = getTimelineNumber(newestSnapshotOrSegment);
@@ -84,7 +84,7 @@ export async function readHistoryEnd(
       newestSnapshotOrSegment,
       snapshotAndSegments.filter((each) => getTimelineNumber(each) === timelineNumber),
     ),
-    etcdCluster,
+    etcdCluster: etcdClusterId,
     timeline: timelineNumber,
     highestTimeline: Math.max(...snapshotAndSegments.map(getTimelineNumber)),
     newest: newestSnapshotOrSegment,
@@ -98,7 +98,7 @@ export function buildHistoryTail(last: HistoryPiece, earlier: readonly HistoryPi
   const checkpoints = [...mergeCheckpoints([...earlier, last].map(listCheckpoints))];
   return {
     revision,
-    checkpoints: new Map(checkpoints.filter(([each]) => each <= revision)),
+    checkpoints: new Map(checkpoints.filter(([checkpointRevision]) => checkpointRevision <= revision)),
     lastRow:
       isSegment(last) && last.last !== undefined && last.lastCrc === undefined
         ? { hash: last.last, epoch: last.epoch }

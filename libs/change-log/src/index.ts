@@ -9,7 +9,11 @@ export {
   type RowOverlap,
   type TimelineLink,
 } from './detect-timeline.ts';
-export { findFirstSummary, findLastBackup, findLastUnambiguousBackup } from './find-backup.ts';
+export {
+  findFirstMatchingSummary,
+  findLastNonImportedSnapshot,
+  findLastUnambiguousBackup,
+} from './find-backup.ts';
 export { type HistoryEnd, readHistoryEnd } from './history-end.ts';
 export { followCluster } from './follow-cluster.ts';
 export { type FollowOptions } from './follow-options.ts';

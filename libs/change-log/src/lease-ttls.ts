@@ -15,8 +15,8 @@ export type LeaseAnswer = Promise<readonly [id: string, seconds: number] | undef
 export class LeaseRequests {
   readonly #client: EtcdClient;
   readonly #fields = createEmptyFields();
-  readonly #requested = new Set<bigint>();
-  #outstanding = 0;
+  readonly #requestedLeaseIds = new Set<bigint>();
+  #pendingRequestCount = 0;
 
   constructor(client: EtcdClient) {
     this.#client = client;
@@ -26,26 +26,31 @@ export class LeaseRequests {
   requestTtlsOfNewLeases(rows: readonly WatchedRow[]): readonly LeaseAnswer[] {
     const ttlPromises: LeaseAnswer[] = [];
     for (const { value } of rows) {
-      const lease = parseCanonicalKeyValue(value, 0, value.length, this.#fields) ? this.#fields.lease : 0n;
-      if (lease === 0n || this.#requested.has(lease) || this.#outstanding >= MAX_OUTSTANDING) continue;
-      if (this.#requested.size >= MAX_REMEMBERED) this.#requested.clear();
-      this.#requested.add(lease);
-      ttlPromises.push(this.#fetchGrantedTtl(lease));
+      const leaseId = parseCanonicalKeyValue(value, 0, value.length, this.#fields) ? this.#fields.lease : 0n;
+      if (
+        leaseId === 0n ||
+        this.#requestedLeaseIds.has(leaseId) ||
+        this.#pendingRequestCount >= MAX_OUTSTANDING
+      )
+        continue;
+      if (this.#requestedLeaseIds.size >= MAX_REMEMBERED) this.#requestedLeaseIds.clear();
+      this.#requestedLeaseIds.add(leaseId);
+      ttlPromises.push(this.#fetchGrantedTtl(leaseId));
     }
     return ttlPromises;
   }
 
-  async #fetchGrantedTtl(lease: bigint): LeaseAnswer {
-    this.#outstanding++;
+  async #fetchGrantedTtl(leaseId: bigint): LeaseAnswer {
+    this.#pendingRequestCount++;
     try {
-      const seconds = await this.#client.leaseGrantedTtl(lease);
-      return seconds === undefined ? undefined : [lease.toString(16), seconds];
+      const ttlSeconds = await this.#client.leaseGrantedTtl(leaseId);
+      return ttlSeconds === undefined ? undefined : [leaseId.toString(16), ttlSeconds];
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      this.#requested.delete(lease);
+      this.#requestedLeaseIds.delete(leaseId);
       return undefined;
     } finally {
-      this.#outstanding--;
+      this.#pendingRequestCount--;
     }
   }
 }
@@ -55,9 +60,10 @@ export function collectLeaseTtls(
   segments: readonly Pick<SegmentOutline, 'after' | 'leases'>[],
   revision: number,
 ): ReadonlyMap<bigint, number> {
-  const ttls = new Map<bigint, number>();
-  for (const { after, leases = {} } of segments)
+  const ttlSecondsByLeaseId = new Map<bigint, number>();
+  for (const { after, leases: ttlSecondsByHexId = {} } of segments)
     if (after < revision)
-      for (const [id, seconds] of Object.entries(leases)) ttls.set(BigInt(`0x${id}`), seconds);
-  return ttls;
+      for (const [id, ttlSeconds] of Object.entries(ttlSecondsByHexId))
+        ttlSecondsByLeaseId.set(BigInt(`0x${id}`), ttlSeconds);
+  return ttlSecondsByLeaseId;
 }

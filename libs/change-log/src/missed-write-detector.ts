@@ -24,20 +24,21 @@ export class KeyVersions {
    * was last seen.
    */
   recordChangeAndDetectGap(keyValue: Uint8Array, revision: number): number | undefined {
-    const fields = this.#fields;
+    const keyValueFields = this.#fields;
     // A row with unknown fields, from a newer etcd, is not checked.
-    if (!parseCanonicalKeyValue(keyValue, 0, keyValue.length, fields)) return undefined;
-    this.#hasher.hash(keyValue, fields.keyStart, fields.keyEnd);
+    if (!parseCanonicalKeyValue(keyValue, 0, keyValue.length, keyValueFields)) return undefined;
+    this.#hasher.hash(keyValue, keyValueFields.keyStart, keyValueFields.keyEnd);
     const { low: keyHashLow, high: keyHashHigh } = this.#hasher;
     const slot = this.#slots.slotIndex(keyHashLow);
     const { hashes, versions, revisions } = this.#slots;
-    const isKnown = hashes[2 * slot] === keyHashLow && hashes[2 * slot + 1] === keyHashHigh;
+    const slotHoldsThisKey = hashes[2 * slot] === keyHashLow && hashes[2 * slot + 1] === keyHashHigh;
     const [lastSeenRevision, seenVersion] = [revisions[slot]!, versions[slot]!];
     // A deletion has no version.
-    this.#slots.put(keyHashLow, keyHashHigh, fields.version, revision);
+    this.#slots.put(keyHashLow, keyHashHigh, keyValueFields.version, revision);
     if (this.#slots.isFull && this.#slots.count < MAX_SLOTS) this.#slots = this.#slots.withDoubledSize();
-    if (!isKnown || lastSeenRevision === 0) return undefined;
-    const isNextVersion = fields.version === 0 ? seenVersion > 0 : fields.version === seenVersion + 1;
+    if (!slotHoldsThisKey || lastSeenRevision === 0) return undefined;
+    const isNextVersion =
+      keyValueFields.version === 0 ? seenVersion > 0 : keyValueFields.version === seenVersion + 1;
     return isNextVersion ? undefined : lastSeenRevision;
   }
 }
@@ -49,7 +50,7 @@ class VersionHashTable {
   readonly versions: Uint32Array;
   /** Revision 0 marks a free slot. */
   readonly revisions: Float64Array;
-  #taken = 0;
+  #usedSlotCount = 0;
 
   constructor(count: number) {
     this.count = count;
@@ -64,12 +65,12 @@ class VersionHashTable {
 
   /** Whether collisions between keys have become frequent. */
   get isFull(): boolean {
-    return this.#taken > this.count / 4;
+    return this.#usedSlotCount > this.count / 4;
   }
 
   put(low: number, high: number, version: number, revision: number): void {
     const slot = this.slotIndex(low);
-    if (this.revisions[slot] === 0) this.#taken++;
+    if (this.revisions[slot] === 0) this.#usedSlotCount++;
     this.hashes[2 * slot] = low;
     this.hashes[2 * slot + 1] = high;
     this.versions[slot] = version;

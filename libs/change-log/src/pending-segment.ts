@@ -107,8 +107,9 @@ export class PendingSegment {
 
   /** Returns the empty segment that continues this one. */
   createNextSegment(): PendingSegment {
-    const lastRevision = this.revisions.at(-1);
-    const previousCheckpoint = lastRevision === undefined ? this.before : toCheckpoint(lastRevision);
+    const lastBufferedRevision = this.revisions.at(-1);
+    const previousCheckpoint =
+      lastBufferedRevision === undefined ? this.before : toCheckpoint(lastBufferedRevision);
     return new PendingSegment(this.endPosition, this.timeline, previousCheckpoint, this.chain);
   }
 
@@ -124,8 +125,8 @@ export class PendingSegment {
   get rows(): Parameters<typeof putSegment>[2] {
     return {
       bytes: concatUnpooled(this.revisions.map(({ bytes }) => bytes)),
-      lengths: Uint32Array.from(this.revisions.flatMap(({ lengths }) => lengths)),
-      tombstones: Uint8Array.from(this.revisions.flatMap(({ tombstones }) => tombstones)),
+      lengths: Uint32Array.from(this.revisions.flatMap(({ lengths: rowLengths }) => rowLengths)),
+      tombstones: Uint8Array.from(this.revisions.flatMap(({ tombstones: tombstoneFlags }) => tombstoneFlags)),
     };
   }
 
@@ -135,7 +136,7 @@ export class PendingSegment {
    * @param prefixes the key prefixes of the API servers. Prefixes that are discovered in this segment are appended to the array.
    */
   async buildHeader(prefixes = [...KNOWN_PREFIXES]): Promise<SegmentDescription> {
-    const timelyArrivals = this.revisions
+    const reliableWriteTimes = this.revisions
       .filter(({ isLate }) => !isLate)
       .map(({ revision, atMs }): WriteTime => [revision, atMs]);
     const maxClockErrorMs = this.revisions.reduce(
@@ -151,11 +152,11 @@ export class PendingSegment {
       timeline: await this.timeline,
       after: this.from.revision,
       to: this.endPosition.revision,
-      times: keepLastPerInterval(timelyArrivals, 1000).map(([revision, atMs]) => [
+      times: keepLastPerInterval(reliableWriteTimes, 1000).map(([revision, atMs]) => [
         revision,
         Math.floor(atMs / 1000),
       ]),
-      writeTimes: encodeWriteTimes(timelyArrivals),
+      writeTimes: encodeWriteTimes(reliableWriteTimes),
       notBefore: this.revisions[0]?.notBeforeMs,
       clockError: maxClockErrorMs === 0 ? undefined : Math.ceil(maxClockErrorMs),
       before: this.before?.firstRow,
@@ -171,22 +172,22 @@ export class PendingSegment {
 
   #countActivity(prefixes: string[], leaseEnds: ReadonlySet<number>): SegmentDescription['activity'] {
     const counter = new ActivityCounter();
-    const fields = createEmptyFields();
-    for (const { revision, atMs, bytes, lengths, tombstones } of this.revisions) {
-      let start = 0;
-      for (const [row, length] of lengths.entries()) {
-        const isDeletion = tombstones[row] === 1;
+    const keyValueFields = createEmptyFields();
+    for (const { revision, atMs, bytes, lengths: rowLengths, tombstones: tombstoneFlags } of this.revisions) {
+      let rowStart = 0;
+      for (const [rowIndex, length] of rowLengths.entries()) {
+        const isDeletion = tombstoneFlags[rowIndex] === 1;
         const keyBounds = { keyStart: 0, keyEnd: 0 };
-        const valueStart = start + (isDeletion ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
-        const end = (start += length);
-        findUserKey(bytes, valueStart, end, keyBounds);
+        const valueStart = rowStart + (isDeletion ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
+        const rowEnd = (rowStart += length);
+        findUserKey(bytes, valueStart, rowEnd, keyBounds);
         const change = { key: bytes.subarray(keyBounds.keyStart, keyBounds.keyEnd), revision, atMs };
         if (isDeletion) {
           counter.addDeletion(change, prefixes, leaseEnds.has(revision));
           continue;
         }
-        const isParsed = parseCanonicalKeyValue(bytes, valueStart, end, fields);
-        const valueBounds = { start: fields.valueStart, end: fields.valueEnd };
+        const isParsed = parseCanonicalKeyValue(bytes, valueStart, rowEnd, keyValueFields);
+        const valueBounds = { start: keyValueFields.valueStart, end: keyValueFields.valueEnd };
         const key = bytes.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd);
         if (
           isParsed &&
@@ -194,14 +195,14 @@ export class PendingSegment {
           prefixes.length < MAX_PREFIXES &&
           !prefixes.some((prefix) => key.startsWith(prefix))
         ) {
-          const prefix = inferApiServerPrefix(
+          const apiServerPrefix = inferApiServerPrefix(
             bytes,
             { start: keyBounds.keyStart, end: keyBounds.keyEnd },
             valueBounds,
           );
-          if (prefix !== undefined) prefixes.push(prefix);
+          if (apiServerPrefix !== undefined) prefixes.push(apiServerPrefix);
         }
-        const isUpdate = isParsed && fields.version > 1;
+        const isUpdate = isParsed && keyValueFields.version > 1;
         counter.addWrite(
           change,
           prefixes,
@@ -227,7 +228,7 @@ function concatUnpooled(parts: readonly Uint8Array[]): Buffer {
   return result;
 }
 
-function toCheckpoint({ bytes, lengths }: BufferedRevision): Checkpoint {
-  let end = 0;
-  return createCheckpoint(lengths.map((length) => crc32c(bytes.subarray(end, (end += length)))));
+function toCheckpoint({ bytes, lengths: rowLengths }: BufferedRevision): Checkpoint {
+  let rowEnd = 0;
+  return createCheckpoint(rowLengths.map((length) => crc32c(bytes.subarray(rowEnd, (rowEnd += length)))));
 }

@@ -27,17 +27,17 @@ const HASH_WAIT_SHARE = 0.2;
 
 /** The queue of received changes that are not stored yet. The last segment is open; the others are ready to be stored. */
 export class PendingSegments {
-  readonly #changes = new EventEmitter();
+  readonly #wakeEmitter = new EventEmitter();
   readonly #budget: SharedMemoryBudget | undefined;
-  #closed: PendingSegment[] = [];
-  #open: PendingSegment | undefined;
+  #closedSegments: PendingSegment[] = [];
+  #openSegment: PendingSegment | undefined;
   #expectedHashes: Promise<void> = Promise.resolve();
   readonly #clock: FollowerClock;
   readonly #heartbeats: HeartbeatSchedule;
   /** When the watch began, and when it last confirmed that the open segment is part of etcd's history. Both use the store's clock. */
   #contact: Pick<Liveness, 'connectedAt' | 'seenAt'> = {};
   /** The newest revision that etcd is known to have had, and when. */
-  #head: { readonly revision: number; readonly atMs: number } | undefined;
+  #newestClusterRevision: { readonly revision: number; readonly atMs: number } | undefined;
   /** The last time at which a closed segment says that the follower was up to date. */
   #recordedUpToDateAt = 0;
   /** The `performance.now()` at which the last segment was closed. The next interval begins then, so it includes the upload. */
@@ -58,19 +58,19 @@ export class PendingSegments {
 
   /** Makes all waiting calls check their condition again. */
   wake(): void {
-    this.#changes.emit('change');
+    this.#wakeEmitter.emit('change');
   }
 
   /**
    * Starts a new chain of segments after a position.
    *
    * @param before identifies the revision at `from`
-   * @param previous the id of the stored segment that ends there
+   * @param previousSegmentId the id of the stored segment that ends there
    */
-  startChain(from: Position, timeline: BaseTimeline, before?: Checkpoint, previous?: string): void {
+  startChain(from: Position, timeline: BaseTimeline, before?: Checkpoint, previousSegmentId?: string): void {
     this.closeOpenSegment();
-    this.#open = new PendingSegment(from, timeline, before, { previous });
-    this.#head = undefined;
+    this.#openSegment = new PendingSegment(from, timeline, before, { previous: previousSegmentId });
+    this.#newestClusterRevision = undefined;
     this.#heartbeats.restart();
   }
 
@@ -81,26 +81,26 @@ export class PendingSegments {
   recordWatchStart(connectedAt: number, revision: number, askedAt: number): void {
     this.#closeSegmentAtWatchEnd();
     this.#contact = { connectedAt, seenAt: askedAt };
-    this.#head = undefined;
+    this.#newestClusterRevision = undefined;
     this.recordClusterRevision(revision, askedAt);
   }
 
   /** Records that etcd had no later revision at a time. On an idle cluster, that leads to a heartbeat. */
   recordClusterRevision(revision: number, atMs: number): void {
-    this.#head = { revision, atMs };
-    const openSegment = this.#open!;
+    this.#newestClusterRevision = { revision, atMs };
+    const openSegment = this.#openSegment!;
     if (revision !== openSegment.endPosition.revision) return;
     this.#contact = { ...this.#contact, seenAt: atMs };
     openSegment.liveness.upToDateAt = atMs;
-    if (this.#bytes === 0 && this.#closed.length === 0 && this.#heartbeats.isDue)
+    if (this.#bytes === 0 && this.#closedSegments.length === 0 && this.#heartbeats.isDue)
       this.#closeSegment(openSegment);
   }
 
   /** Closes the last segment of a follower that was asked to stop. */
-  closeLastSegment(): void {
-    if (this.#open === undefined || this.#contact.connectedAt === undefined) return;
-    this.#closeSegment(this.#open);
-    this.#closed.at(-1)!.liveness.nextRecordBy = undefined;
+  closeSegmentAtShutdown(): void {
+    if (this.#openSegment === undefined || this.#contact.connectedAt === undefined) return;
+    this.#closeSegment(this.#openSegment);
+    this.#closedSegments.at(-1)!.liveness.nextRecordBy = undefined;
   }
 
   /**
@@ -109,15 +109,18 @@ export class PendingSegments {
    */
   invalidateBufferedWriteTimes(lastCertainMs: number): void {
     this.closeOpenSegment();
-    const [atMs, connectedAt] = [this.#clock.getLaterOfHostAndStoreMs(), this.#clock.getStoreTimeMs()];
+    const [writeTimeUpperBoundMs, connectedAt] = [
+      this.#clock.getLaterOfHostAndStoreMs(),
+      this.#clock.getStoreTimeMs(),
+    ];
     this.#contact = { connectedAt, seenAt: lastCertainMs };
-    this.#head = undefined;
-    if (this.#open !== undefined) this.#open.liveness = {};
-    this.#closed = this.#closed.filter(({ revisions }) => revisions.length > 0);
-    for (const closedSegment of this.#closed) {
+    this.#newestClusterRevision = undefined;
+    if (this.#openSegment !== undefined) this.#openSegment.liveness = {};
+    this.#closedSegments = this.#closedSegments.filter(({ revisions }) => revisions.length > 0);
+    for (const closedSegment of this.#closedSegments) {
       closedSegment.revisions = closedSegment.revisions.map((revision) => ({
         ...revision,
-        atMs,
+        atMs: writeTimeUpperBoundMs,
         isLate: true,
         notBeforeMs: undefined,
         clockErrorMs: 0,
@@ -130,7 +133,7 @@ export class PendingSegments {
   }
 
   recordCompaction(compacted: SegmentDescription['compacted']): void {
-    this.#open!.compacted = compacted;
+    this.#openSegment!.compacted = compacted;
   }
 
   /** Keeps the open segment open briefly for requested hashes. On a quiet cluster, the next segment may be stored much later. */
@@ -139,7 +142,7 @@ export class PendingSegments {
   }
 
   recordHashes(hashes: readonly RecordedHash[]): void {
-    this.#open!.hashes.push(...hashes);
+    this.#openSegment!.hashes.push(...hashes);
   }
 
   addRevision(
@@ -149,12 +152,14 @@ export class PendingSegments {
     isLeaseEnd?: Promise<boolean>,
   ): void {
     // Late revisions get segments of their own. Readers recognise them by the missing write times.
-    if (this.#open!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
-    const openSegment = this.#open!;
+    if (this.#openSegment!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
+    const openSegment = this.#openSegment!;
     openSegment.addRevision(revision, arrival, isLeaseEnd);
     openSegment.leases.push(...leases);
     openSegment.liveness.upToDateAt =
-      this.#head?.revision === openSegment.endPosition.revision ? this.#head.atMs : undefined;
+      this.#newestClusterRevision?.revision === openSegment.endPosition.revision
+        ? this.#newestClusterRevision.atMs
+        : undefined;
     if (openSegment.bytes >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
     this.#updateBudgetAndWake();
   }
@@ -162,19 +167,23 @@ export class PendingSegments {
   /** Drops the buffered revisions that are greater than the given one. */
   discardAfter(revision: number): void {
     this.closeOpenSegment();
-    for (const closedSegment of this.#closed.filter(({ endPosition }) => endPosition.revision > revision)) {
-      closedSegment.revisions = closedSegment.revisions.filter((row) => row.revision <= revision);
+    for (const closedSegment of this.#closedSegments.filter(
+      ({ endPosition }) => endPosition.revision > revision,
+    )) {
+      closedSegment.revisions = closedSegment.revisions.filter(
+        (bufferedRevision) => bufferedRevision.revision <= revision,
+      );
       closedSegment.liveness.upToDateAt = undefined;
     }
-    this.#open!.liveness = {};
+    this.#openSegment!.liveness = {};
     this.#contact = {};
-    this.#closed = this.#closed.filter(({ revisions }) => revisions.length > 0);
+    this.#closedSegments = this.#closedSegments.filter(({ revisions }) => revisions.length > 0);
     this.#updateBudgetAndWake();
   }
 
   /** Makes the open segment ready to be stored. */
   closeOpenSegment(): void {
-    const openSegment = this.#open;
+    const openSegment = this.#openSegment;
     if (openSegment !== undefined && openSegment.revisions.length > 0) this.#closeSegment(openSegment);
   }
 
@@ -183,34 +192,34 @@ export class PendingSegments {
    * watch was last up to date.
    */
   #closeSegmentAtWatchEnd(): void {
-    const openSegment = this.#open;
-    const hasUnrecordedContact =
-      (openSegment?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closed.length === 0;
-    if (hasUnrecordedContact) this.#closeSegment(openSegment!);
+    const openSegment = this.#openSegment;
+    const hasUnrecordedUpToDateTime =
+      (openSegment?.liveness.upToDateAt ?? 0) > this.#recordedUpToDateAt && this.#closedSegments.length === 0;
+    if (hasUnrecordedUpToDateTime) this.#closeSegment(openSegment!);
     else this.closeOpenSegment();
-    if (this.#open !== undefined) this.#open.liveness = {};
+    if (this.#openSegment !== undefined) this.#openSegment.liveness = {};
   }
 
   #closeSegment(open: PendingSegment): void {
-    const nextRecordBy =
+    const nextSegmentDeadlineMs =
       this.#clock.getStoreTimeMs() +
       this.#heartbeats.recordSegmentAndGetMaxDelayMs(open.revisions.length > 0);
-    open.liveness = { ...open.liveness, ...this.#contact, nextRecordBy };
+    open.liveness = { ...open.liveness, ...this.#contact, nextRecordBy: nextSegmentDeadlineMs };
     open.closedAtMs = this.#clock.getLaterOfHostAndStoreMs();
     this.#closedAt = performance.now();
     this.#recordedUpToDateAt = open.liveness.upToDateAt ?? this.#recordedUpToDateAt;
-    this.#closed.push(open);
-    this.#open = open.createNextSegment();
+    this.#closedSegments.push(open);
+    this.#openSegment = open.createNextSegment();
     this.wake();
   }
 
   /** The oldest segment that is ready. It stays in the queue until `remove` is called. */
   oldestReadySegment(): PendingSegment | undefined {
-    return this.#closed[0];
+    return this.#closedSegments[0];
   }
 
   remove(segment: PendingSegment): void {
-    this.#closed = this.#closed.filter((each) => each !== segment);
+    this.#closedSegments = this.#closedSegments.filter((each) => each !== segment);
     this.#updateBudgetAndWake();
   }
 
@@ -221,17 +230,20 @@ export class PendingSegments {
       () => timeoutController.abort(),
       Math.max(0, this.#closedAt + intervalMs - performance.now()),
     );
-    await this.#waitUntil(() => this.#closed.length > 0, AbortSignal.any([signal, timeoutController.signal]));
+    await this.#waitUntil(
+      () => this.#closedSegments.length > 0,
+      AbortSignal.any([signal, timeoutController.signal]),
+    );
     clearTimeout(timer);
-    await this.#waitUntil(() => this.#bytes > 0 || this.#closed.length > 0, signal);
-    if (this.#closed.length === 0 && !signal.aborted)
+    await this.#waitUntil(() => this.#bytes > 0 || this.#closedSegments.length > 0, signal);
+    if (this.#closedSegments.length === 0 && !signal.aborted)
       await withTimeoutOr(
         this.#expectedHashes,
         Math.min(HASH_WAIT_MS, HASH_WAIT_SHARE * intervalMs),
         () => undefined,
       );
     // While the store is unavailable the open segment keeps growing, which avoids many small objects.
-    if (this.#closed.length === 0) this.closeOpenSegment();
+    if (this.#closedSegments.length === 0) this.closeOpenSegment();
   }
 
   /** Whether no change is waiting to be stored. */
@@ -260,11 +272,11 @@ export class PendingSegments {
   }
 
   get #bytes(): number {
-    return this.#closed.reduce((sum, { bytes }) => sum + bytes, this.#open?.bytes ?? 0);
+    return this.#closedSegments.reduce((sum, { bytes }) => sum + bytes, this.#openSegment?.bytes ?? 0);
   }
 
   async #waitUntil(condition: () => boolean, signal: AbortSignal): Promise<void> {
     while (!signal.aborted && !condition())
-      await once(this.#changes, 'change', { signal }).catch(() => undefined);
+      await once(this.#wakeEmitter, 'change', { signal }).catch(() => undefined);
   }
 }

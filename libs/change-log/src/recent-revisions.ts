@@ -79,28 +79,32 @@ export async function compareHistoryTailWithEtcd(
   signal: AbortSignal,
   matchesHash?: (row: WatchedRow) => boolean,
 ): Promise<RecentRevisions | HistoryBreak> {
-  const { revision: afterRevision } = tail;
+  const { revision: tailEndRevision } = tail;
   const currentRevision = Number(await client.linearizableRevision());
-  if (currentRevision < afterRevision)
+  if (currentRevision < tailEndRevision)
     return {
-      after: afterRevision,
+      after: tailEndRevision,
       cause: 'rollback',
-      reason: `The cluster is at revision ${currentRevision}, but was already at revision ${afterRevision}: it has been restored, or has lost its data.`,
+      reason: `The cluster is at revision ${currentRevision}, but was already at revision ${tailEndRevision}: it has been restored, or has lost its data.`,
     };
-  const recentRevisions = await readRecentRevisions(client, afterRevision, signal);
-  const { hasDiverged, sharedRevision } = compareCheckpoints(tail.checkpoints, recentRevisions.checkpoints);
-  const isHashEqual = recentRevisions.lastRows && matchesHash?.(recentRevisions.lastRows[0]!);
-  if (hasDiverged || isHashEqual === false)
+  const recentRevisions = await readRecentRevisions(client, tailEndRevision, signal);
+  const { hasDiverged, sharedRevision: lastMatchingRevision } = compareCheckpoints(
+    tail.checkpoints,
+    recentRevisions.checkpoints,
+  );
+  const lastRowHashMatches = recentRevisions.lastRows && matchesHash?.(recentRevisions.lastRows[0]!);
+  if (hasDiverged || lastRowHashMatches === false)
     return {
-      after: afterRevision,
+      after: tailEndRevision,
       cause: 'rollback',
-      reason: `The cluster's data up to revision ${afterRevision} differs from the stored data: it has been restored, or has lost its data.`,
+      reason: `The cluster's data up to revision ${tailEndRevision} differs from the stored data: it has been restored, or has lost its data.`,
     };
   // Every history begins with the empty revision 1.
-  if (sharedRevision === afterRevision || isHashEqual === true || afterRevision === 1) return recentRevisions;
+  if (lastMatchingRevision === tailEndRevision || lastRowHashMatches === true || tailEndRevision === 1)
+    return recentRevisions;
   return {
-    after: afterRevision,
-    cause: currentRevision === afterRevision ? 'unconfirmed' : 'compaction',
-    reason: `etcd has compacted the changes after revision ${afterRevision}.`,
+    after: tailEndRevision,
+    cause: currentRevision === tailEndRevision ? 'unconfirmed' : 'compaction',
+    reason: `etcd has compacted the changes after revision ${tailEndRevision}.`,
   };
 }

@@ -6,7 +6,7 @@ import {
   type DecodedRows,
   decodeRowsPayload,
   changeLogObjectName,
-  markLive,
+  markRowLive,
   openChunk,
   readChunksOfSegments,
   type RowChunk,
@@ -56,42 +56,43 @@ interface ReplayOptions {
 export async function replayChangeLog(
   snapshot: OpenedSnapshot,
   revision: number,
-  { segments, maxHeldBytes = 0, signal }: ReplayOptions = {},
+  { segments, maxHeldBytes: maxCachedRowBytes = 0, signal }: ReplayOptions = {},
 ): Promise<ReplayedState> {
-  const { summary, map } = snapshot;
+  const { summary, map: snapshotMap } = snapshot;
   const cluster =
-    maxHeldBytes > 0 && snapshot.original === undefined
+    maxCachedRowBytes > 0 && snapshot.original === undefined
       ? withInMemoryMetadataCache(snapshot)
       : snapshot.cluster;
   const candidateSegments = segments ?? (await readSegmentsAfterSnapshot(cluster, summary, signal));
   const lastRowChecksums = await ignoreObjectError(
-    readFirstRowChecksums(cluster, map, summary.revision),
+    readFirstRowChecksums(cluster, snapshotMap, summary.revision),
     signal,
   );
-  const unusableIds = new Set<string>();
+  const unusableSegmentIds = new Set<string>();
   const corruptSegments: SegmentOutline[] = [];
   for (;;) {
-    const plan = planReplay(summary, revision, candidateSegments, unusableIds);
-    if (plan.reached < revision) throw missingRevisionsError(snapshot, revision, plan, corruptSegments);
+    const replayPlan = planReplay(summary, revision, candidateSegments, unusableSegmentIds);
+    if (replayPlan.reached < revision)
+      throw missingRevisionsError(snapshot, revision, replayPlan, corruptSegments);
     const startPosition = { revision: Math.max(1, summary.revision), crc: lastRowChecksums?.crc };
-    const replayedChunks = new ReplayedChunks(cluster, startPosition, revision, maxHeldBytes);
-    const previousUnusableCount = unusableIds.size;
-    for await (const { head, rows, chunk } of decryptSegments(
+    const replayedChunks = new ReplayedChunks(cluster, startPosition, revision, maxCachedRowBytes);
+    const previousUnusableCount = unusableSegmentIds.size;
+    for await (const { head: segmentOutline, rows, chunk: encryptedChunk } of decryptSegments(
       cluster,
-      plan.segments,
+      replayPlan.segments,
       snapshot.decodedChunks,
       signal,
     )) {
-      if (rows === undefined) corruptSegments.push(head);
-      const areEarlierSegmentsUsable = unusableIds.size === previousUnusableCount;
+      if (rows === undefined) corruptSegments.push(segmentOutline);
+      const areEarlierSegmentsUsable = unusableSegmentIds.size === previousUnusableCount;
       if (
         rows === undefined ||
-        (areEarlierSegmentsUsable && !replayedChunks.tryAddSegment(head, rows, chunk))
+        (areEarlierSegmentsUsable && !replayedChunks.tryAddSegment(segmentOutline, rows, encryptedChunk))
       )
-        unusableIds.add(head.id);
+        unusableSegmentIds.add(segmentOutline.id);
     }
-    if (unusableIds.size > previousUnusableCount) continue;
-    replayedChunks.buildTable();
+    if (unusableSegmentIds.size > previousUnusableCount) continue;
+    replayedChunks.flushSectionsToTable();
     const replayedSnapshot = {
       ...snapshot,
       cluster: { ...cluster, store: { ...cluster.store, storage: replayedChunks.createOverlayStorage() } },
@@ -104,14 +105,14 @@ export async function replayChangeLog(
         rows: { ...summary.rows, total: summary.rows.total + replayedChunks.rows },
       },
       map: {
-        ...map,
-        tables: [...map.tables, ...replayedChunks.tables],
-        rowChunks: [...map.rowChunks, ...replayedChunks.chunks],
+        ...snapshotMap,
+        tables: [...snapshotMap.tables, ...replayedChunks.tables],
+        rowChunks: [...snapshotMap.rowChunks, ...replayedChunks.chunks],
       },
-      original: { summary, map },
+      original: { summary, map: snapshotMap },
       decodedChunks: new Map([...(snapshot.decodedChunks ?? []), ...replayedChunks.decodedChunks]),
     };
-    return { state: replayedSnapshot, replayed: plan.segments };
+    return { state: replayedSnapshot, replayed: replayPlan.segments };
   }
 }
 
@@ -132,33 +133,33 @@ async function* decryptSegments(
 ): AsyncGenerator<DecryptedSegment> {
   const { ring, id } = cluster;
   const decryptSegment = async (
-    head: SegmentOutline,
+    segmentOutline: SegmentOutline,
     chunk: Uint8Array | undefined,
   ): Promise<DecryptedSegment> => {
-    if (chunk === undefined) return { head, rows: undefined };
+    if (chunk === undefined) return { head: segmentOutline, rows: undefined };
     const chunkContext = { store: ring.store, cluster: id };
     const openedChunk = openChunk(
       chunk,
       (epoch) => ring.dataPrivateKey(epoch),
       chunkContext,
-      chunkName(id, head.digest),
+      chunkName(id, segmentOutline.digest),
     );
-    const { index, values } = await openedChunk.decryptSections();
-    return { head, rows: decodeRowsPayload(index, values), chunk };
+    const { index: indexSection, values: valuesSection } = await openedChunk.decryptSections();
+    return { head: segmentOutline, rows: decodeRowsPayload(indexSection, valuesSection), chunk };
   };
   // A replay that continues an earlier replay starts in the earlier replay's last segment.
-  const firstChunk = plannedSegments[0] && decodedChunks?.get(plannedSegments[0].digest);
-  if (firstChunk !== undefined) yield { head: plannedSegments[0]!, rows: firstChunk };
+  const cachedFirstSegmentRows = plannedSegments[0] && decodedChunks?.get(plannedSegments[0].digest);
+  if (cachedFirstSegmentRows !== undefined) yield { head: plannedSegments[0]!, rows: cachedFirstSegmentRows };
   const pendingDecryptions: Promise<DecryptedSegment>[] = [];
-  for await (const { head, chunk } of readChunksOfSegments(
+  for await (const { head: segmentOutline, chunk: encryptedChunk } of readChunksOfSegments(
     cluster,
-    plannedSegments.slice(firstChunk === undefined ? 0 : 1),
+    plannedSegments.slice(cachedFirstSegmentRows === undefined ? 0 : 1),
     signal,
   )) {
-    const nextSegment = decryptSegment(head, chunk);
+    const decryptionPromise = decryptSegment(segmentOutline, encryptedChunk);
     // The promise is awaited later. This only prevents an unhandled rejection until then.
-    nextSegment.catch(() => undefined);
-    if (pendingDecryptions.push(nextSegment) > OPENED_AHEAD) yield await pendingDecryptions.shift()!;
+    decryptionPromise.catch(() => undefined);
+    if (pendingDecryptions.push(decryptionPromise) > OPENED_AHEAD) yield await pendingDecryptions.shift()!;
   }
   for (const decryption of pendingDecryptions) yield await decryption;
 }
@@ -181,7 +182,7 @@ class ReplayedChunks {
   readonly #objects = new Map<string, Uint8Array>();
   /** The segment that contains each chunk, by the chunk's object name. */
   readonly #segments = new Map<string, SegmentOutline>();
-  readonly #untabled: { readonly section: TableSection; readonly chunk: RowChunk }[] = [];
+  readonly #sectionsWithoutTable: { readonly section: TableSection; readonly chunk: RowChunk }[] = [];
   readonly chunks: RowChunk[] = [];
   readonly tables: { readonly digest: string; readonly size: number }[] = [];
   readonly decodedChunks = new Map<string, DecodedRows>();
@@ -208,7 +209,7 @@ class ReplayedChunks {
    * cluster was rolled back
    */
   tryAddSegment(segment: SegmentOutline, rows: DecodedRows, encrypted: Uint8Array | undefined): boolean {
-    const { digest, to } = segment;
+    const { digest, to: segmentEndRevision } = segment;
     const reachedPosition = this.#reached;
     // Row hashes are left out, because only backups need them.
     const columns = computeRowColumns(rows);
@@ -224,26 +225,27 @@ class ReplayedChunks {
       crcAtJoinRevision !== reachedPosition.crc
     )
       return false;
-    this.#reached = { revision: to, crc: getCrcAtRevision(to) };
-    const section = buildTableSection({ digest, size: segment.rows.size }, columns);
-    const { columns: _columns, ...sectionFields } = section;
+    this.#reached = { revision: segmentEndRevision, crc: getCrcAtRevision(segmentEndRevision) };
+    const tableSection = buildTableSection({ digest, size: segment.rows.size }, columns);
+    const { columns: _columns, ...sectionFields } = tableSection;
     const [liveRowTracker] = createEmptyLiveRowTrackers([
-      { ...sectionFields, table: '', section: this.#untabled.length, live: undefined },
+      { ...sectionFields, table: '', section: this.#sectionsWithoutTable.length, live: undefined },
     ]);
-    for (let row = 0; row < columns.count; row++) {
-      const revision = columns.main[row]!;
+    for (let rowIndex = 0; rowIndex < columns.count; rowIndex++) {
+      const revision = columns.main[rowIndex]!;
       // Segments can overlap, so rows that an earlier segment supplied are skipped.
-      if (revision <= reachedPosition.revision || revision > Math.min(to, this.#until)) continue;
-      markLive(liveRowTracker!, row, 0);
+      if (revision <= reachedPosition.revision || revision > Math.min(segmentEndRevision, this.#until))
+        continue;
+      markRowLive(liveRowTracker!, rowIndex, 0);
       this.last = revision;
     }
     if (liveRowTracker!.rows === 0) return true;
     this.rows += liveRowTracker!.rows;
-    this.#untabled.push({ section, chunk: withLiveMap(liveRowTracker!) });
-    if (this.#untabled.length === SEGMENTS_PER_TABLE) this.buildTable();
+    this.#sectionsWithoutTable.push({ section: tableSection, chunk: withLiveMap(liveRowTracker!) });
+    if (this.#sectionsWithoutTable.length === SEGMENTS_PER_TABLE) this.flushSectionsToTable();
     const name = chunkName(this.#cluster.id, digest);
     this.#segments.set(name, segment);
-    this.#bytesLeft -= section.plainBytes;
+    this.#bytesLeft -= tableSection.plainBytes;
     if (this.#bytesLeft >= 0) this.decodedChunks.set(digest, rows);
     else if (encrypted !== undefined && (this.#encryptedBytesLeft -= encrypted.length) >= 0)
       this.#objects.set(name, encrypted);
@@ -251,15 +253,19 @@ class ReplayedChunks {
   }
 
   /** Builds a table for the segments that have none yet. It must be called after the last segment. */
-  buildTable(): void {
-    const sectionsWithoutTable = this.#untabled.splice(0);
+  flushSectionsToTable(): void {
+    const sectionsWithoutTable = this.#sectionsWithoutTable.splice(0);
     if (sectionsWithoutTable.length === 0) return;
-    const { digest, size, parts } = encryptTable(
+    const {
+      digest,
+      size,
+      parts: encryptedTableParts,
+    } = encryptTable(
       this.#cluster,
       sectionsWithoutTable.map(({ section }) => section),
     );
     this.tables.push({ digest, size });
-    this.#objects.set(tableName(this.#cluster.id, digest), Buffer.concat(parts));
+    this.#objects.set(tableName(this.#cluster.id, digest), Buffer.concat(encryptedTableParts));
     for (const { chunk } of sectionsWithoutTable) this.chunks.push({ ...chunk, table: digest });
   }
 
@@ -275,15 +281,18 @@ function missingRevisionsError(
     summary: { id, cluster, compactRevision, revision: snapshotRevision },
   }: OpenedSnapshot,
   revision: number,
-  { reached, gapEnd, retractedBy }: ReplayPlan,
+  { reached: reachedRevision, gapEnd: gapEndRevision, retractedBy: retractionId }: ReplayPlan,
   corrupt: readonly SegmentOutline[],
 ): SnapshotOperationError {
-  const [firstRevision, lastRevision] = [reached + 1, Math.min(revision, gapEnd)];
+  const [firstMissingRevision, lastMissingRevision] = [
+    reachedRevision + 1,
+    Math.min(revision, gapEndRevision),
+  ];
   const missingText =
-    firstRevision === lastRevision
-      ? `revision ${firstRevision} is missing`
-      : `revisions ${firstRevision} to ${lastRevision} are missing`;
-  const damagedSegment = corrupt.find((each) => each.after <= reached && reached < each.to);
+    firstMissingRevision === lastMissingRevision
+      ? `revision ${firstMissingRevision} is missing`
+      : `revisions ${firstMissingRevision} to ${lastMissingRevision} are missing`;
+  const damagedSegment = corrupt.find((each) => each.after <= reachedRevision && reachedRevision < each.to);
   const cause =
     damagedSegment === undefined
       ? ''
@@ -294,13 +303,13 @@ function missingRevisionsError(
     {
       advice:
         `The snapshot holds revisions ${Math.max(1, compactRevision)} to ${Math.max(1, snapshotRevision)}` +
-        `${reached > snapshotRevision ? `, and the change log continues to ${reached}` : ''}. ` +
+        `${reachedRevision > snapshotRevision ? `, and the change log continues to ${reachedRevision}` : ''}. ` +
         cause +
-        (retractedBy === undefined
+        (retractionId === undefined
           ? ''
-          : `The object ${changeLogObjectName(storeCluster.id, retractedBy)} records that the change log differs from etcd's data after that. `) +
+          : `The object ${changeLogObjectName(storeCluster.id, retractionId)} records that the change log differs from etcd's data after that. `) +
         `\`etcd-kloset restore-points --revision ${revision}\` searches the other snapshots of ${cluster}.`,
-      context: { snapshot: id, revision, from: firstRevision, to: lastRevision },
+      context: { snapshot: id, revision, from: firstMissingRevision, to: lastMissingRevision },
     },
   );
 }

@@ -12,7 +12,7 @@ import {
   requireCurrentEpoch,
   readSnapshotWithRepairs,
 } from '@etcd-kloset/kloset';
-import { findLastBackup } from './find-backup.ts';
+import { findLastNonImportedSnapshot } from './find-backup.ts';
 import { buildHistoryTail, type HistoryEnd, type HistoryTail, readHistoryEnd } from './history-end.ts';
 import { COMPARED_REVISIONS } from './recent-revisions.ts';
 import { type WatchedRow } from './watch-events-to-rows.ts';
@@ -36,7 +36,7 @@ export interface ResumePoint extends HistoryTail {
  */
 export async function findResumePoint(
   cluster: Cluster,
-  etcdCluster: string,
+  etcdClusterId: string,
   warn: (sentence: string) => void,
 ): Promise<ResumePoint | undefined> {
   const startTime = new Date();
@@ -53,38 +53,42 @@ export async function findResumePoint(
     (await ignoreObjectError(
       readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers: listing.markers }),
     ));
-  if (snapshot?.summary.etcd.clusterId !== etcdCluster) return undefined;
-  const { summary, map } = snapshot;
-  const { segments, retractedBy } = planReplay(
+  if (snapshot?.summary.etcd.clusterId !== etcdClusterId) return undefined;
+  const { summary, map: snapshotMap } = snapshot;
+  const { segments, retractedBy: retractionId } = planReplay(
     summary,
     Infinity,
     await readSegmentsAfterSnapshot(cluster, summary),
   );
-  const timeline = summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1;
+  const timelineNumber = summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1;
   const historyEnd = await readHistoryEnd(cluster, summary, [], undefined);
-  if (retractedBy !== undefined || historyEnd?.timeline !== timeline) return undefined;
+  if (retractionId !== undefined || historyEnd?.timeline !== timelineNumber) return undefined;
 
-  const tail = buildHistoryTail(segments.at(-1) ?? summary, segments.slice(-COMPARED_REVISIONS));
+  const historyTail = buildHistoryTail(segments.at(-1) ?? summary, segments.slice(-COMPARED_REVISIONS));
   const revisionsToCompare = new Set(
-    Array.from({ length: COMPARED_REVISIONS }, (_, index) => tail.revision - index),
+    Array.from({ length: COMPARED_REVISIONS }, (_, index) => historyTail.revision - index),
   );
   const tailOverlapsSnapshot =
-    summary.encoding === 'rows' && tail.revision - COMPARED_REVISIONS < summary.revision;
+    summary.encoding === 'rows' && historyTail.revision - COMPARED_REVISIONS < summary.revision;
   const snapshotCheckpoints = tailOverlapsSnapshot
-    ? await ignoreObjectError(readCheckpoints(cluster, map, summary.compactRevision, revisionsToCompare))
+    ? await ignoreObjectError(
+        readCheckpoints(cluster, snapshotMap, summary.compactRevision, revisionsToCompare),
+      )
     : undefined;
-  const { lastRow } = tail;
+  const { lastRow: lastRowHashAndEpoch } = historyTail;
   return {
-    ...tail,
-    checkpoints: mergeCheckpoints([snapshotCheckpoints ?? new Map(), tail.checkpoints]),
-    timeline,
+    ...historyTail,
+    checkpoints: mergeCheckpoints([snapshotCheckpoints ?? new Map(), historyTail.checkpoints]),
+    timeline: timelineNumber,
     previous: segments.at(-1)?.id,
     matchesHash:
-      lastRow &&
+      lastRowHashAndEpoch &&
       (({ key, value }) =>
-        hashOfRow(cluster.ring.rowHashKey(cluster.id, lastRow.epoch), Buffer.concat([key, value])) ===
-        lastRow.hash),
-    beyond: historyEnd.revision > tail.revision ? historyEnd : undefined,
+        hashOfRow(
+          cluster.ring.rowHashKey(cluster.id, lastRowHashAndEpoch.epoch),
+          Buffer.concat([key, value]),
+        ) === lastRowHashAndEpoch.hash),
+    beyond: historyEnd.revision > historyTail.revision ? historyEnd : undefined,
   };
 }
 
@@ -95,7 +99,7 @@ export async function findResumePoint(
  */
 export async function readLatestHistoryEnd(
   cluster: Cluster,
-  etcdCluster: string,
+  etcdClusterId: string,
 ): Promise<HistoryEnd | undefined> {
   const startTime = new Date();
   const listing = await listClusterObjects(cluster);
@@ -110,8 +114,8 @@ export async function readLatestHistoryEnd(
     latestSnapshot &&
     (latestSnapshot.content?.summary ?? (await ignoreObjectError(readSummary(cluster, latestSnapshot.id))));
   const sameClusterBackup =
-    summary?.etcd.clusterId === etcdCluster
+    summary?.etcd.clusterId === etcdClusterId
       ? summary
-      : await findLastBackup(cluster, listing.snapshots, etcdCluster);
+      : await findLastNonImportedSnapshot(cluster, listing.snapshots, etcdClusterId);
   return sameClusterBackup && readHistoryEnd(cluster, sameClusterBackup, listing.snapshots, undefined);
 }

@@ -5,31 +5,31 @@ import { type Storage, wrapStorage } from '@etcd-kloset/storage';
  * Wraps a cluster's storage so that it also serves the chunks inside segments. Code that reads a snapshot
  * then needs no special case for them.
  *
- * @param segments by the object name of their chunk
+ * @param segmentsByChunkName by the object name of their chunk
  * @param inMemory objects that are served without a request, by name
  */
 export function withSegmentChunks(
   originalCluster: Cluster,
-  segments: ReadonlyMap<string, SegmentOutline>,
+  segmentsByChunkName: ReadonlyMap<string, SegmentOutline>,
   inMemory: ReadonlyMap<string, Uint8Array> = new Map(),
 ): Storage {
   const { storage } = originalCluster.store;
-  const { url, capabilities, versions } = storage;
+  const { url, capabilities, versions: objectVersionsApi } = storage;
   const close = (): Promise<void> => storage.close();
   // The reader of a chunk has already reserved memory under the store's URL. Reading the segment uses another
   // URL, so that it does not wait for that same reservation.
-  const overlayStorage = wrapStorage(
-    () => ({ url: `${url}#followed`, capabilities, versions }),
+  const segmentReadStorage = wrapStorage(
+    () => ({ url: `${url}#followed`, capabilities, versions: objectVersionsApi }),
     (_operation, options, send) => send(storage, options),
     { list: (...args) => storage.list(...args), close },
   );
-  const cluster = { ...originalCluster, store: { ...originalCluster.store, storage: overlayStorage } };
+  const cluster = { ...originalCluster, store: { ...originalCluster.store, storage: segmentReadStorage } };
   return wrapStorage(
     () => storage,
     (_operation, options, send) => send(storage, options),
     {
       async get(name, range, options) {
-        const segment = segments.get(name);
+        const segment = segmentsByChunkName.get(name);
         const objectBytes =
           inMemory.get(name) ?? (segment && (await readSegmentChunk(cluster, segment, options?.signal)));
         if (objectBytes === undefined) return storage.get(name, range, options);
@@ -38,8 +38,8 @@ export function withSegmentChunks(
       },
       async *list(prefix, options) {
         yield* storage.list(prefix, options);
-        for (const [name, { rows }] of segments)
-          if (name.startsWith(prefix)) yield { name, size: rows.size, modified: new Date(0) };
+        for (const [name, { rows: rowsLocation }] of segmentsByChunkName)
+          if (name.startsWith(prefix)) yield { name, size: rowsLocation.size, modified: new Date(0) };
       },
       close,
     },

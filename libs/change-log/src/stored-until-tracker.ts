@@ -27,11 +27,11 @@ export class StoredTimes {
 
   /** Starts again at a revision, which counts as stored once its base snapshot is. */
   restartAt(revision: number, hasBase: Promise<boolean>): void {
-    const generation = ++this.#restartCount;
+    const restartNumber = ++this.#restartCount;
     this.#storedRevision = undefined;
     this.#observed = [];
     void hasBase.then((baseExists) => {
-      if (baseExists && generation === this.#restartCount) this.recordStoredRevision(revision);
+      if (baseExists && restartNumber === this.#restartCount) this.recordStoredRevision(revision);
     });
   }
 

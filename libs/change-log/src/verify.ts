@@ -49,52 +49,57 @@ const MAX_HELD_BYTES = 8 * 1024 * 1024;
 /**
  * Verifies a replayed state against the recorded HashKV values just before and just after its revision.
  *
- * @param state as `replayChangeLog` returned it
+ * @param replayedSnapshot as `replayChangeLog` returned it
  * @param segments of its timeline
  * @param visit receives each row of the state, in the pass that reads the keys for the hashes
  * @throws KlosetStoreError; the signal's reason
  */
 export async function verifyReplayAgainstRecordedHashes(
-  state: OpenedSnapshot,
+  replayedSnapshot: OpenedSnapshot,
   segments: readonly SegmentOutline[],
   signal?: AbortSignal,
   visit?: KeyRowVisitor,
 ): Promise<Verification> {
-  const base = (state.original ?? state).summary;
-  const { revision } = state.summary;
-  const hashes = selectRecomputableHashes(base, segments);
+  const baseSummary = (replayedSnapshot.original ?? replayedSnapshot).summary;
+  const { revision } = replayedSnapshot.summary;
+  const hashes = selectRecomputableHashes(baseSummary, segments);
   const previousHashRevision = hashes.findLast((each) => each.revision <= revision)?.revision;
-  const verifiedRevision = previousHashRevision ?? (base.proof === 'proven' ? base.revision : undefined);
+  const previousVerifiableRevision =
+    previousHashRevision ?? (baseSummary.proof === 'proven' ? baseSummary.revision : undefined);
   const nextHashRevision =
-    verifiedRevision === undefined || verifiedRevision === revision
+    previousVerifiableRevision === undefined || previousVerifiableRevision === revision
       ? undefined
-      : hashes.find((each) => each.revision > revision && each.compactRevision <= verifiedRevision)?.revision;
-  const extendedReplay =
+      : hashes.find((each) => each.revision > revision && each.compactRevision <= previousVerifiableRevision)
+          ?.revision;
+  const snapshotAtNextHash =
     nextHashRevision === undefined
       ? undefined
-      : await replayIfPossible(state, nextHashRevision, segments, signal);
+      : await replayIfPossible(replayedSnapshot, nextHashRevision, segments, signal);
   const surroundingHashes = hashes.filter(
     (each) =>
       each.revision === previousHashRevision ||
-      (extendedReplay !== undefined && each.revision === nextHashRevision),
+      (snapshotAtNextHash !== undefined && each.revision === nextHashRevision),
   );
   // A replay appends its chunks to those of its base.
-  const stateChunkCount = state.map.rowChunks.length;
-  const visitOwnRows: KeyRowVisitor | undefined =
+  const replayedSnapshotChunkCount = replayedSnapshot.map.rowChunks.length;
+  const visitRowsUpToRestorePoint: KeyRowVisitor | undefined =
     visit &&
     ((rows, row, chunk, columns, entry) => {
-      if (chunk < stateChunkCount) visit(rows, row, chunk, columns, entry);
+      if (chunk < replayedSnapshotChunkCount) visit(rows, row, chunk, columns, entry);
     });
   const result = await recomputeAndCompareHashes(
-    extendedReplay ?? state,
-    base,
+    snapshotAtNextHash ?? replayedSnapshot,
+    baseSummary,
     surroundingHashes,
     signal,
-    visitOwnRows,
+    visitRowsUpToRestorePoint,
   );
   if (result.status === 'mismatch') return result;
-  const verifiedUpTo = extendedReplay === undefined ? verifiedRevision : revision;
-  return { status: verifiedUpTo === revision ? 'verified' : 'unverified', verifiedUpTo };
+  const verifiedUpToRevision = snapshotAtNextHash === undefined ? previousVerifiableRevision : revision;
+  return {
+    status: verifiedUpToRevision === revision ? 'verified' : 'unverified',
+    verifiedUpTo: verifiedUpToRevision,
+  };
 }
 
 /**
@@ -109,8 +114,8 @@ export async function verifyChangeLog(
   snapshot: OpenedSnapshot,
   segments: readonly SegmentOutline[],
   {
-    upTo = Infinity,
-    onlyNewest = false,
+    upTo: upToRevision = Infinity,
+    onlyNewest: comparesOnlyNewestHash = false,
     signal,
   }: {
     readonly upTo?: number | undefined;
@@ -119,16 +124,18 @@ export async function verifyChangeLog(
   },
 ): Promise<Verification> {
   const hashes = selectRecomputableHashes(snapshot.summary, segments).filter(
-    ({ revision }) => revision <= upTo,
+    ({ revision }) => revision <= upToRevision,
   );
-  const lastRevision = hashes.at(-1)?.revision;
+  const lastHashRevision = hashes.at(-1)?.revision;
   const replayedSnapshot =
-    lastRevision === undefined ? undefined : await replayIfPossible(snapshot, lastRevision, segments, signal);
+    lastHashRevision === undefined
+      ? undefined
+      : await replayIfPossible(snapshot, lastHashRevision, segments, signal);
   if (replayedSnapshot === undefined) return { status: 'unverified', verifiedUpTo: undefined };
   return recomputeAndCompareHashes(
     replayedSnapshot,
     snapshot.summary,
-    hashes.filter(({ revision }) => !onlyNewest || revision === lastRevision),
+    hashes.filter(({ revision }) => !comparesOnlyNewestHash || revision === lastHashRevision),
     signal,
   );
 }
@@ -173,12 +180,12 @@ async function recomputeAndCompareHashes(
   signal: AbortSignal | undefined,
   visit?: KeyRowVisitor,
 ): Promise<Verification> {
-  let verifiedUpTo = base.proof === 'proven' ? base.revision : undefined;
+  let verifiedUpToRevision = base.proof === 'proven' ? base.revision : undefined;
   const visitKeyRows = (take: KeyRowVisitor): Promise<void> =>
     forEachKeyRow(state, createTableLoader(state.cluster, state.map.tables), take, signal);
   if (hashes.length === 0) {
     if (visit !== undefined) await visitKeyRows(visit);
-    return { status: 'unverified', verifiedUpTo };
+    return { status: 'unverified', verifiedUpTo: verifiedUpToRevision };
   }
   const rowLog = new RowLog({ openSpillFile: () => openAnonymousTempFile(tmpdir()) });
   try {
@@ -199,11 +206,11 @@ async function recomputeAndCompareHashes(
         .flatMap(({ members }) => members);
       if (differingMembers.length > 0) {
         const reason = `the change log does not match the hash of etcd member ${differingMembers.join(', ')} at revision ${revision}`;
-        return { status: 'mismatch', verifiedUpTo, reason };
+        return { status: 'mismatch', verifiedUpTo: verifiedUpToRevision, reason };
       }
-      verifiedUpTo = revision;
+      verifiedUpToRevision = revision;
     }
-    return { status: 'verified', verifiedUpTo };
+    return { status: 'verified', verifiedUpTo: verifiedUpToRevision };
   } finally {
     rowLog.close();
   }
@@ -215,9 +222,9 @@ function createHashKVRowCollector(rowLog: RowLog, visit: KeyRowVisitor | undefin
   return (rows, row, chunk, columns, entry) => {
     const key = rows.userKey(row) ?? NO_KEY;
     hasher.hash(key, 0, key.length);
-    const { batch, index } = rowLog.append();
-    const u32Offset = index * ROW_U32;
-    batch.f64[index * ROW_F64 + MAIN] = columns.main[entry]!;
+    const { batch, index: indexInBatch } = rowLog.appendEmptyRow();
+    const u32Offset = indexInBatch * ROW_U32;
+    batch.f64[indexInBatch * ROW_F64 + MAIN] = columns.main[entry]!;
     batch.u32[u32Offset + SUB] = columns.sub[entry]!;
     batch.u32[u32Offset + LENGTH] = columns.length[entry]!;
     batch.u32[u32Offset + CRC] = columns.crc[entry]!;

@@ -24,7 +24,7 @@ export class ContactMonitor {
   }
 
   /** Records that etcd has just answered a request. */
-  recordAnswer(): void {
+  recordEtcdResponse(): void {
     this.#detectContactLoss();
     this.#lastAnswer = performance.now();
   }
@@ -48,10 +48,10 @@ export class ContactMonitor {
 
   /** Returns a function that tells whether the watch has continued without a pause or a reconnection since this call. */
   createUninterruptedCheck(): () => boolean {
-    const initialInterruptions = this.#interruptions;
+    const initialInterruptionCount = this.#interruptions;
     return () => {
       this.#detectContactLoss();
-      return this.#interruptions === initialInterruptions;
+      return this.#interruptions === initialInterruptionCount;
     };
   }
 
@@ -59,7 +59,7 @@ export class ContactMonitor {
    * Starts a short period in which messages count as buffered. After a pause, they may come from an etcd server that
    * has since been replaced, regardless of etcd's current revision.
    */
-  beginDraining(): void {
+  beginBacklogDrainPeriod(): void {
     this.#drainedAt = performance.now() + DRAIN_MS;
   }
 

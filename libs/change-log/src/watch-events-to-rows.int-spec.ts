@@ -8,7 +8,7 @@ import {
   type EtcdClient as Writer,
 } from '@etcd-kloset/testing';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Row, walkBuckets } from '@etcd-kloset/snapshot-io/testing';
+import { type Row, readAllBucketsAndRows } from '@etcd-kloset/snapshot-io/testing';
 import { convertWatchEventsToRows } from './watch-events-to-rows.ts';
 
 /** The shortest lease TTL that these members grant, in seconds. */
@@ -85,7 +85,8 @@ for (const version of ETCD_VERSIONS) {
       const blobs: Uint8Array[] = [];
       const [member] = await client.members();
       await client.streamSnapshot(member!, (blob) => void blobs.push(blob));
-      return walkBuckets(Buffer.concat(blobs).subarray(0, -32)).find(({ name }) => name === 'key')!.rows;
+      return readAllBucketsAndRows(Buffer.concat(blobs).subarray(0, -32)).find(({ name }) => name === 'key')!
+        .rows;
     }
 
     it('equal the rows in its database, byte for byte', async () => {

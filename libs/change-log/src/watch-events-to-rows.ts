@@ -46,23 +46,23 @@ export async function* convertWatchEventsToRows(
   from: bigint,
   hasher: KeyHasher = createKeyHasher(),
 ): AsyncGenerator<WatchedRows, void, undefined> {
-  const versions = new KeyVersions(hasher);
+  const keyVersionTracker = new KeyVersions(hasher);
   let nextRevision = from;
   for await (const { revision, events } of watched) {
     const mainRevision = Number(revision);
-    let [afterRevision, beforeRevision] = [revision - 1n, revision];
+    let [revisionBeforeGap, revisionAfterGap] = [revision - 1n, revision];
     if (events.length > 0) {
       // A revision that arrives twice was incomplete the first time.
-      if (revision < nextRevision) beforeRevision = nextRevision;
-      else afterRevision = nextRevision - 1n;
+      if (revision < nextRevision) revisionAfterGap = nextRevision;
+      else revisionBeforeGap = nextRevision - 1n;
       nextRevision = revision + 1n;
     }
     const rows = events.map(({ keyValue, isDelete }, sub) => {
-      const revisionBeforeMissedChange = versions.recordChangeAndDetectGap(keyValue, mainRevision);
+      const revisionBeforeMissedChange = keyVersionTracker.recordChangeAndDetectGap(keyValue, mainRevision);
       // If no revision lies between the two changes, the earlier one must be from another timeline, so the
       // gap includes it.
-      if (revisionBeforeMissedChange !== undefined && revisionBeforeMissedChange <= afterRevision)
-        afterRevision = BigInt(Math.min(revisionBeforeMissedChange, mainRevision - 2));
+      if (revisionBeforeMissedChange !== undefined && revisionBeforeMissedChange <= revisionBeforeGap)
+        revisionBeforeGap = BigInt(Math.min(revisionBeforeMissedChange, mainRevision - 2));
       return {
         key: encodeRowKey(mainRevision, sub, isDelete),
         value: isDelete ? buildTombstoneValue(keyValue) : keyValue,
@@ -71,7 +71,10 @@ export async function* convertWatchEventsToRows(
     yield {
       revision,
       rows,
-      gap: beforeRevision - afterRevision > 1n ? { after: afterRevision, before: beforeRevision } : undefined,
+      gap:
+        revisionAfterGap - revisionBeforeGap > 1n
+          ? { after: revisionBeforeGap, before: revisionAfterGap }
+          : undefined,
     };
   }
 }

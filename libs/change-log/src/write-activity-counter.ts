@@ -29,13 +29,13 @@ interface KeyPlace {
  * can read.
  */
 function parseKindAndNamespace(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
-  const text = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString(
+  const keyText = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString(
     'latin1',
   );
-  const parsedKey = parseObjectKey(text, prefixes);
+  const parsedKey = parseObjectKey(keyText, prefixes);
   if (parsedKey?.name === undefined) return { kind: '' };
   const { prefix, group, resource, name } = parsedKey;
-  const kind = text.startsWith(`${group ?? ''}/`, prefix.length) ? `${group ?? ''}/${resource}` : resource;
+  const kind = keyText.startsWith(`${group ?? ''}/`, prefix.length) ? `${group ?? ''}/${resource}` : resource;
   if (!KIND.test(kind)) return { kind: '' };
   const namespace = kind === 'namespaces' ? name : parsedKey.namespace;
   return { kind, namespace: NAMESPACE.test(namespace ?? '') ? namespace : undefined };
@@ -59,13 +59,13 @@ export class ActivityCounter {
   /** @param update the new value, if the write changed an existing key */
   addWrite(change: Change, prefixes: readonly string[], update: Buffer | undefined): void {
     const { kind, namespace } = parseKindAndNamespace(change.key, prefixes);
-    const entry = this.#getOrCreateEntry(change, kind);
-    entry.written++;
+    const activityEntry = this.#getOrCreateEntry(change, kind);
+    activityEntry.written++;
     if (update === undefined || !CASCADING_KINDS.has(kind)) return;
-    entry.firstUpdate ??= change.revision;
+    activityEntry.firstUpdate ??= change.revision;
     if (kind !== 'namespaces' || namespace === undefined) return;
     if (!TERMINATING.some((marker) => update.includes(marker))) return;
-    const terminatingNamespaces = (entry.terminating ??= []);
+    const terminatingNamespaces = (activityEntry.terminating ??= []);
     if (!terminatingNamespaces.includes(namespace) && terminatingNamespaces.length < MAX_NAMESPACES_PER_ENTRY)
       terminatingNamespaces.push(namespace);
   }
@@ -73,11 +73,11 @@ export class ActivityCounter {
   /** @param isLeased whether the key was attached to a lease, which deletes it when it expires */
   addDeletion(change: Change, prefixes: readonly string[], isLeased: boolean): void {
     const { kind, namespace } = parseKindAndNamespace(change.key, prefixes);
-    const entry = this.#getOrCreateEntry(change, isLeased ? LEASED_KEYS : kind);
-    entry.deleted++;
-    entry.firstDeletion ??= change.revision;
-    if (namespace === undefined || entry.kind !== kind || isRoutinelyDeletedKind(kind)) return;
-    const deletionsByNamespace = (entry.namespaces ??= []);
+    const activityEntry = this.#getOrCreateEntry(change, isLeased ? LEASED_KEYS : kind);
+    activityEntry.deleted++;
+    activityEntry.firstDeletion ??= change.revision;
+    if (namespace === undefined || activityEntry.kind !== kind || isRoutinelyDeletedKind(kind)) return;
+    const deletionsByNamespace = (activityEntry.namespaces ??= []);
     const namespaceAndCount = deletionsByNamespace.find(([name]) => name === namespace);
     if (namespaceAndCount !== undefined) namespaceAndCount[1]++;
     else if (deletionsByNamespace.length < MAX_NAMESPACES_PER_ENTRY)
@@ -90,13 +90,13 @@ export class ActivityCounter {
 
   #getOrCreateEntry({ atMs }: Change, ownKind: string): SegmentActivity {
     const minute = Math.floor(atMs / 60_000);
-    const hasSpace = this.#entries.size < MAX_ENTRIES || this.#entries.has(`${minute} ${ownKind}`);
+    const fitsEntryLimit = this.#entries.size < MAX_ENTRIES || this.#entries.has(`${minute} ${ownKind}`);
     // After a long outage, one segment spans many minutes. Namespaces and routinely deleted kinds keep their own
     // entries beyond the limit, so that a deleted namespace is still detected and routine deletions are not counted as
     // ordinary ones.
-    const kind = hasSpace || ownKind === 'namespaces' || isRoutinelyDeletedKind(ownKind) ? ownKind : '';
-    const entry = this.#entries.get(`${minute} ${kind}`) ?? { minute, kind, written: 0, deleted: 0 };
-    this.#entries.set(`${minute} ${kind}`, entry);
-    return entry;
+    const kind = fitsEntryLimit || ownKind === 'namespaces' || isRoutinelyDeletedKind(ownKind) ? ownKind : '';
+    const activityEntry = this.#entries.get(`${minute} ${kind}`) ?? { minute, kind, written: 0, deleted: 0 };
+    this.#entries.set(`${minute} ${kind}`, activityEntry);
+    return activityEntry;
   }
 }

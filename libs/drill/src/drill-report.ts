@@ -41,17 +41,17 @@ export async function readNewestReports<Type extends string>(
   types: readonly Type[],
   isWanted: (report: Marker) => boolean = () => true,
 ): Promise<Partial<Record<Type, Marker>>> {
-  const newestFirst = ids.toSorted().reverse().slice(0, MAX_REPORTS_READ);
-  const newestMarkers: Partial<Record<Type, Marker>> = {};
-  for (let offset = 0; offset < newestFirst.length; offset += AT_ONCE) {
-    if (types.every((type) => newestMarkers[type] !== undefined)) break;
-    const batch = newestFirst.slice(offset, offset + AT_ONCE);
-    for (const marker of (await readValidMarkers(cluster, 'report', batch)).values()) {
+  const reportIdsNewestFirst = ids.toSorted().reverse().slice(0, MAX_REPORTS_READ);
+  const newestReportByType: Partial<Record<Type, Marker>> = {};
+  for (let offset = 0; offset < reportIdsNewestFirst.length; offset += AT_ONCE) {
+    if (types.every((type) => newestReportByType[type] !== undefined)) break;
+    const reportIdBatch = reportIdsNewestFirst.slice(offset, offset + AT_ONCE);
+    for (const marker of (await readValidMarkers(cluster, 'report', reportIdBatch)).values()) {
       const type = types.find((each) => each === marker['type']);
-      if (type !== undefined && isWanted(marker)) newestMarkers[type] ??= marker;
+      if (type !== undefined && isWanted(marker)) newestReportByType[type] ??= marker;
     }
   }
-  return newestMarkers;
+  return newestReportByType;
 }
 
 export function isDrillReport(marker: Marker): marker is Marker & DrillReport {

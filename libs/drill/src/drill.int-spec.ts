@@ -39,7 +39,7 @@ import {
   encodeRow,
   ScratchFolder,
   type TestStore,
-  walkBuckets,
+  readAllBucketsAndRows,
 } from '@etcd-kloset/snapshot-io/testing';
 import { drillSnapshot, type DrillOptions } from './drill.ts';
 import { findDrillTools } from './find-etcd-programs.ts';
@@ -202,7 +202,7 @@ for (const version of testedEtcdVersions()) {
     describe('of an opaque snapshot', () => {
       /** Imports the database with one extra row at the end of the bucket `key`. */
       const opaque = async (odd: (last: Uint8Array) => Row): Promise<string> => {
-        const buckets = walkBuckets((await readFile(database)).subarray(0, -32)).map(
+        const buckets = readAllBucketsAndRows((await readFile(database)).subarray(0, -32)).map(
           ({ name, rows }) => [name, name === 'key' ? [...rows, odd(rows.at(-1)![0])] : rows] as const,
         );
         const file = scratch.writeNamedFile('opaque.db', buildBboltFile(Object.fromEntries(buckets)));

@@ -113,7 +113,7 @@ export async function drillSnapshot(
   // Fail early if the key cannot decrypt data.
   cluster.ring.dataPrivateKey(cluster.ring.epoch);
   const { markers } = await listClusterObjects(cluster, signal);
-  const lastPassedReports = await readNewestReports(
+  const lastPassedReportByType = await readNewestReports(
     cluster,
     markers.report,
     ['drill'],
@@ -131,23 +131,23 @@ export async function drillSnapshot(
   try {
     await runStages({ ...cluster, store }, id, { ...options, warn }, partialResult);
   } catch (error) {
-    const reason = preferAbortReason(error, signal);
-    if (!isDrillFailure(reason)) throw reason;
-    failure = reason;
+    const errorOrAbortReason = preferAbortReason(error, signal);
+    if (!isDrillFailure(errorOrAbortReason)) throw errorOrAbortReason;
+    failure = errorOrAbortReason;
   }
   const lastPassedDrill =
-    lastPassedReports.drill !== undefined && isDrillReport(lastPassedReports.drill)
-      ? lastPassedReports.drill
+    lastPassedReportByType.drill !== undefined && isDrillReport(lastPassedReportByType.drill)
+      ? lastPassedReportByType.drill
       : undefined;
   const keyCountBaseline = warnIfMostKeysVanished(partialResult, lastPassedDrill, warn);
-  const { restore: restoreMs, 'data-dir': dataDirMs, start: etcdStartMs } = partialResult.stages;
+  const { restore: restoreMs, 'data-dir': dataDirCreationMs, start: etcdStartMs } = partialResult.stages;
   const result = {
     snapshot: id,
     passed: failure === undefined,
     confirmedBy: failure === undefined ? partialResult.confirmedBy : undefined,
     revision: partialResult.answer?.revision,
     keys: partialResult.answer?.keys,
-    recoveryMs: etcdStartMs === undefined ? undefined : restoreMs! + dataDirMs! + etcdStartMs,
+    recoveryMs: etcdStartMs === undefined ? undefined : restoreMs! + dataDirCreationMs! + etcdStartMs,
     stages: partialResult.stages,
     etcd: options.tools.etcd.version,
     warnings,
@@ -204,7 +204,14 @@ async function runStages(
   options: DrillOptions,
   partialResult: PartialResult,
 ): Promise<void> {
-  const { tools, temporaryFolder = tmpdir(), temporaryBytes, probe, signal, warn } = options;
+  const {
+    tools,
+    temporaryFolder = tmpdir(),
+    temporaryBytes: maxTemporaryBytes,
+    probe,
+    signal,
+    warn,
+  } = options;
   const runTimedStage = async <T>(stage: DrillStage, work: () => Promise<T>): Promise<T> => {
     const startedAt = performance.now();
     const result = await work();
@@ -213,51 +220,69 @@ async function runStages(
   };
   const startedAt = performance.now();
   const { markers } = await listClusterObjects(cluster, signal);
-  const resolvedSnapshot = { cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers })) };
-  partialResult.summary = resolvedSnapshot.summary;
-  const { revision = resolvedSnapshot.summary.revision } = options;
+  const baseSnapshot = { cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers })) };
+  partialResult.summary = baseSnapshot.summary;
+  const { revision = baseSnapshot.summary.revision } = options;
   const snapshot =
-    revision === resolvedSnapshot.summary.revision
-      ? resolvedSnapshot
-      : await deriveSnapshotAtRevision(resolvedSnapshot, revision, signal);
+    revision === baseSnapshot.summary.revision
+      ? baseSnapshot
+      : await deriveSnapshotAtRevision(baseSnapshot, revision, signal);
   const summary = summaryWithoutInapplicableProof(snapshot);
   partialResult.summary = summary;
   requireCompatibleEtcd(summary, tools);
-  const readingMs = performance.now() - startedAt;
-  const bytes = estimateDatabaseBytes(snapshot);
-  const workspace = await createDrillWorkspace(temporaryFolder, 2 * bytes + LOG_BYTES, warn, temporaryBytes);
-  let etcd: ThrowawayEtcd | undefined;
-  let rows: RestoredRows | undefined;
+  const snapshotOpenDurationMs = performance.now() - startedAt;
+  const estimatedDatabaseBytes = estimateDatabaseBytes(snapshot);
+  const workspace = await createDrillWorkspace(
+    temporaryFolder,
+    2 * estimatedDatabaseBytes + LOG_BYTES,
+    warn,
+    maxTemporaryBytes,
+  );
+  let etcdToStop: ThrowawayEtcd | undefined;
+  let restoredRows: RestoredRows | undefined;
   try {
-    const file = path.join(workspace.folder, 'snapshot.db');
+    const snapshotFilePath = path.join(workspace.folder, 'snapshot.db');
     const dataDir = path.join(workspace.folder, 'data');
-    const name = generateMemberName();
-    await runTimedStage('restore', () => restoreToFile(snapshot, file, { ...options, bumpRevision: 0 }));
-    partialResult.stages.restore! += Math.round(readingMs);
+    const memberName = generateMemberName();
+    await runTimedStage('restore', () =>
+      restoreToFile(snapshot, snapshotFilePath, { ...options, bumpRevision: 0 }),
+    );
+    partialResult.stages.restore! += Math.round(snapshotOpenDurationMs);
     options.note?.(`${tools.restore.program} ${tools.restore.version} is creating a data directory`);
     await runTimedStage('data-dir', async () => {
-      const restoreOptions = resolveRestoreOptions(snapshot, { name, bumpRevision: 0 });
-      await runTool(tools.restore.path, buildEtcdutlRestoreArguments(restoreOptions, file, dataDir), signal);
-      await rm(file);
+      const restoreOptions = resolveRestoreOptions(snapshot, { name: memberName, bumpRevision: 0 });
+      await runTool(
+        tools.restore.path,
+        buildEtcdutlRestoreArguments(restoreOptions, snapshotFilePath, dataDir),
+        signal,
+      );
+      await rm(snapshotFilePath);
     });
     const databasePath = path.join(dataDir, 'member', 'snap', 'db');
-    rows = await disableAuthAndReadRestoredRows(databasePath, workspace, snapshot, signal);
+    restoredRows = await disableAuthAndReadRestoredRows(databasePath, workspace, snapshot, signal);
     options.note?.(`starting etcd ${tools.etcd.version} on the restored data`);
-    const { path: program } = tools.etcd;
+    const { path: etcdBinaryPath } = tools.etcd;
     const runningEtcd = await runTimedStage('start', () =>
-      startTemporaryEtcd({ program, dataDir, name, databaseBytes: bytes, workspace, signal }),
+      startTemporaryEtcd({
+        program: etcdBinaryPath,
+        dataDir,
+        name: memberName,
+        databaseBytes: estimatedDatabaseBytes,
+        workspace,
+        signal,
+      }),
     );
-    etcd = runningEtcd;
+    etcdToStop = runningEtcd;
     await runTimedStage('compare', async () => {
       try {
         partialResult.answer = await readEtcdHashAndKeyCount(runningEtcd, getComparableRevision(summary), id);
       } catch (error) {
         throw await runningEtcd.explainRequestFailure(error);
       }
-      partialResult.confirmedBy = await verifyRestoredData(summary, partialResult.answer, rows);
+      partialResult.confirmedBy = await verifyRestoredData(summary, partialResult.answer, restoredRows);
     });
     await emitRestoreWarnings(snapshot, warn);
-    await verifyChangeLogAfterSnapshot(resolvedSnapshot, partialResult, signal);
+    await verifyChangeLogAfterSnapshot(baseSnapshot, partialResult, signal);
     if (probe !== undefined)
       await runTimedStage('probe', () =>
         runProbe(probe, buildProbeEnvironment(runningEtcd.endpoint, summary), workspace, signal),
@@ -266,8 +291,8 @@ async function runStages(
       throw unverifiableOpaqueSnapshotError(id);
     partialResult.confirmedBy ??= 'probe';
   } finally {
-    rows?.close();
-    await etcd?.stop();
+    restoredRows?.close();
+    await etcdToStop?.stop();
     await workspace.remove();
   }
 }
@@ -299,8 +324,11 @@ const LOG_BYTES = 128_000_000;
  * Marks the summary as unverified if it was derived for another revision than the snapshot's own, because the members
  * verified only the state that was backed up.
  */
-function summaryWithoutInapplicableProof({ summary, original }: OpenedSnapshot): SnapshotSummary {
-  return original === undefined
+function summaryWithoutInapplicableProof({
+  summary,
+  original: baseSnapshot,
+}: OpenedSnapshot): SnapshotSummary {
+  return baseSnapshot === undefined
     ? summary
     : { ...summary, hashKV: [], proof: 'unproven', proofReason: undefined };
 }
@@ -314,12 +342,12 @@ const HISTORY_BYTES = 256 * 1024 * 1024;
  * `HISTORY_BYTES`.
  */
 function estimateDatabaseBytes(snapshot: OpenedSnapshot): number {
-  const { summary, map, original = snapshot } = snapshot;
+  const { summary, map: snapshotMap, original: baseSnapshot = snapshot } = snapshot;
   if (summary.encoding === 'opaque') return summary.stream.bytes;
   const snapshotBytes = summary.buckets.reduce((sum, { bytes }) => sum + bytes, 0);
   // The chunks from the change log follow the snapshot's own.
-  const changeLogBytes = map.rowChunks
-    .slice(original.map.rowChunks.length)
+  const changeLogBytes = snapshotMap.rowChunks
+    .slice(baseSnapshot.map.rowChunks.length)
     .reduce((sum, { plainBytes }) => sum + plainBytes, 0);
   return (
     snapshotBytes +
@@ -353,20 +381,20 @@ async function readEtcdHashAndKeyCount(
   requestedRevision: number | undefined,
   id: string,
 ): Promise<EtcdAnswer> {
-  let answer = await reader.hashKV(0);
-  const revision = requestedRevision ?? answer.revision;
-  if (answer.revision < revision) {
+  let hashKVResponse = await reader.hashKV(0);
+  const revision = requestedRevision ?? hashKVResponse.revision;
+  if (hashKVResponse.revision < revision) {
     throw new SnapshotOperationError(
       'drill.not-equal',
-      `etcd started at revision ${answer.revision}, but snapshot ${id} is at revision ${revision}`,
+      `etcd started at revision ${hashKVResponse.revision}, but snapshot ${id} is at revision ${revision}`,
       { advice: 'Use another snapshot, and run `etcd-kloset check --read-data`.', context: { snapshot: id } },
     );
   }
-  if (answer.revision > revision) answer = await reader.hashKV(revision);
+  if (hashKVResponse.revision > revision) hashKVResponse = await reader.hashKV(revision);
   return {
     revision,
-    compactRevision: answer.compactRevision,
-    hash: answer.hash,
+    compactRevision: hashKVResponse.compactRevision,
+    hash: hashKVResponse.hash,
     keys: await reader.countKeys(revision),
   };
 }
@@ -374,7 +402,7 @@ async function readEtcdHashAndKeyCount(
 /** Repeats the warnings that a real restore of this snapshot would print. */
 async function emitRestoreWarnings(snapshot: OpenedSnapshot, warn: Observer['warn']): Promise<void> {
   const { alarms } = await readAlarmsAndAuthState(snapshot);
-  for (const sentence of listRestoreWarnings(snapshot, { alarms, authEnabled: false })) warn?.(sentence);
+  for (const warning of listRestoreWarnings(snapshot, { alarms, authEnabled: false })) warn?.(warning);
   const ambiguousLatestWarning = await findAmbiguousLatestWarning(snapshot);
   if (ambiguousLatestWarning !== undefined) warn?.(ambiguousLatestWarning);
 }
@@ -401,24 +429,25 @@ function buildProbeEnvironment(
  * @returns the earlier snapshot that had the keys
  */
 function warnIfMostKeysVanished(
-  { answer }: PartialResult,
+  { answer: restoredEtcdState }: PartialResult,
   lastPassedDrill: DrillReport | undefined,
   warn: (sentence: string) => void,
 ): DrillReport['before'] {
-  const baseline = lastPassedDrill?.before ?? {
+  const keyCountBaseline = lastPassedDrill?.before ?? {
     snapshot: lastPassedDrill?.snapshot ?? '',
     keys: lastPassedDrill?.keys ?? 0,
   };
-  if (answer === undefined) return lastPassedDrill?.before;
-  if (answer.keys * 2 >= baseline.keys) {
-    if (answer.keys === 0) warn('the snapshot has no keys: check whether the cluster should be empty');
+  if (restoredEtcdState === undefined) return lastPassedDrill?.before;
+  if (restoredEtcdState.keys * 2 >= keyCountBaseline.keys) {
+    if (restoredEtcdState.keys === 0)
+      warn('the snapshot has no keys: check whether the cluster should be empty');
     return undefined;
   }
   warn(
-    `the snapshot has ${answer.keys} keys, but an earlier snapshot that passed a drill, ${baseline.snapshot}, had ${baseline.keys}: ` +
+    `the snapshot has ${restoredEtcdState.keys} keys, but an earlier snapshot that passed a drill, ${keyCountBaseline.snapshot}, had ${keyCountBaseline.keys}: ` +
       'check whether that many were deleted on purpose',
   );
-  return baseline;
+  return keyCountBaseline;
 }
 
 function unverifiableOpaqueSnapshotError(id: string): SnapshotOperationError {

@@ -78,11 +78,13 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
       return members.map(({ name }) => name);
     },
     async hashKV(revision) {
-      const answer = await callWithDeadline(SCAN_LIMIT_MS, (options) => etcd.hashKV(revision, options));
+      const hashKVResponse = await callWithDeadline(SCAN_LIMIT_MS, (options) =>
+        etcd.hashKV(revision, options),
+      );
       return {
-        hash: Number(answer.hash),
-        compactRevision: Math.max(0, Number(answer.compact_revision)),
-        revision: Number(answer.header.revision),
+        hash: Number(hashKVResponse.hash),
+        compactRevision: Math.max(0, Number(hashKVResponse.compact_revision)),
+        revision: Number(hashKVResponse.header.revision),
       };
     },
     async countKeys(revision) {

@@ -31,13 +31,13 @@ export async function findDrillTools(
   givenPaths: { readonly etcd?: string | undefined; readonly etcdutl?: string | undefined } = {},
   signal?: AbortSignal,
 ): Promise<DrillTools> {
-  const etcd = await findEtcdBinary(givenPaths.etcd, signal);
+  const etcdBinary = await findEtcdBinary(givenPaths.etcd, signal);
   const restoreTool = await findRestoreTool(givenPaths.etcdutl, signal);
-  if (compareMinors(parseMinorVersion(etcd.version)!, parseMinorVersion(restoreTool.version)!) === 0)
-    return { restore: restoreTool, etcd };
+  if (compareMinors(parseMinorVersion(etcdBinary.version)!, parseMinorVersion(restoreTool.version)!) === 0)
+    return { restore: restoreTool, etcd: etcdBinary };
   throw new SnapshotOperationError(
     'drill.unfit-etcd',
-    `etcd ${etcd.version} (${etcd.path}) and ${restoreTool.program} ${restoreTool.version} (${restoreTool.path}) are from different releases`,
+    `etcd ${etcdBinary.version} (${etcdBinary.path}) and ${restoreTool.program} ${restoreTool.version} (${restoreTool.path}) are from different releases`,
     { advice: 'Specify programs from the same release with --etcd and --etcdutl.' },
   );
 }
@@ -45,14 +45,14 @@ export async function findDrillTools(
 /** @throws SnapshotOperationError `drill.unfit-etcd` if the snapshot is from a newer release than the drill's etcd */
 export function requireCompatibleEtcd(
   { etcd: { version, storageVersion } }: Pick<SnapshotSummary, 'etcd'>,
-  { etcd }: DrillTools,
+  { etcd: etcdBinary }: DrillTools,
 ): void {
   const snapshotEtcdVersion = parseMinorVersion(version) ?? parseMinorVersion(storageVersion);
-  const etcdVersion = parseMinorVersion(etcd.version)!;
-  if (snapshotEtcdVersion === undefined || compareMinors(snapshotEtcdVersion, etcdVersion) <= 0) return;
+  const drillEtcdVersion = parseMinorVersion(etcdBinary.version)!;
+  if (snapshotEtcdVersion === undefined || compareMinors(snapshotEtcdVersion, drillEtcdVersion) <= 0) return;
   throw new SnapshotOperationError(
     'drill.unfit-etcd',
-    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, but etcd ${etcd.version} (${etcd.path}) is older`,
+    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, but etcd ${etcdBinary.version} (${etcdBinary.path}) is older`,
     {
       advice: `Specify etcd and etcdutl ${formatMinorVersion(snapshotEtcdVersion)} with --etcd and --etcdutl.`,
     },

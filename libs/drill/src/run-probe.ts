@@ -48,10 +48,10 @@ export async function runProbe(
       // All processes of the group have already exited.
     }
   };
-  let output = '';
+  let outputTail = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {
-      output = (output + text).slice(-MAX_OUTPUT);
+      outputTail = (outputTail + text).slice(-MAX_OUTPUT);
     });
   }
   const stopController = new AbortController();
@@ -63,7 +63,7 @@ export async function runProbe(
   const timer = setTimeout(stopProbe, timeoutMs);
   signal?.addEventListener('abort', stopProbe, { once: true });
   const closePromise = once(child, 'close').catch(() => undefined);
-  const failure = await new Promise<string | undefined>((resolve) => {
+  const failureDescription = await new Promise<string | undefined>((resolve) => {
     child.once('error', ({ message }) => resolve(`cannot be run (${message})`));
     child.once('exit', (code, exitSignal) => {
       if (code === 0) resolve(undefined);
@@ -78,13 +78,13 @@ export async function runProbe(
   if (negatedProcessGroupId !== undefined) workspace.unregisterProcess(negatedProcessGroupId);
   signal?.throwIfAborted();
   const hasTimedOut = stopController.signal.aborted;
-  if (failure === undefined && !hasTimedOut) return;
+  if (failureDescription === undefined && !hasTimedOut) return;
   throw new SnapshotOperationError(
     'drill.probe-failed',
-    `the probe ${hasTimedOut ? `did not finish within ${timeoutMs / 1000} s` : failure}`,
+    `the probe ${hasTimedOut ? `did not finish within ${timeoutMs / 1000} s` : failureDescription}`,
     {
       advice: 'Check the output of the probe. The address of the restored etcd is in ETCDCTL_ENDPOINTS.',
-      context: { output: output.trim() },
+      context: { output: outputTail.trim() },
     },
   );
 }

@@ -83,18 +83,18 @@ interface Running {
 }
 
 function spawnEtcd(
-  { program, dataDir, name, databaseBytes, workspace }: ThrowawayOptions,
+  { program: etcdBinaryPath, dataDir, name, databaseBytes, workspace }: ThrowawayOptions,
   port: number,
 ): Running {
   const endpoint = `http://127.0.0.1:${port}`;
-  const unusedUrl = 'http://127.0.0.1:0';
+  const placeholderPeerUrl = 'http://127.0.0.1:0';
   const child = spawn(
-    program,
+    etcdBinaryPath,
     [
       ...['--name', name, '--data-dir', dataDir, '--logger=zap', '--log-level=warn'],
       ...['--listen-client-urls', endpoint, '--advertise-client-urls', endpoint],
-      ...['--listen-peer-urls', unusedUrl, '--initial-advertise-peer-urls', unusedUrl],
-      ...['--initial-cluster', `${name}=${unusedUrl}`],
+      ...['--listen-peer-urls', placeholderPeerUrl, '--initial-advertise-peer-urls', placeholderPeerUrl],
+      ...['--initial-cluster', `${name}=${placeholderPeerUrl}`],
       // Leave room in the quota, because a probe may write.
       `--quota-backend-bytes=${2 * databaseBytes + 2 * GIB}`,
     ],
@@ -127,19 +127,19 @@ function spawnEtcd(
 
 function buildErrorIfEtcdExited(
   { getExitReason, readStderr }: Running,
-  { program }: ThrowawayOptions,
+  { program: etcdBinaryPath }: ThrowawayOptions,
 ): SnapshotOperationError | undefined {
   const exitReason = getExitReason();
   return exitReason === undefined
     ? undefined
-    : etcdFailedError(`${program} ${exitReason} on the restored data`, extractLastError(readStderr()));
+    : etcdFailedError(`${etcdBinaryPath} ${exitReason} on the restored data`, extractLastError(readStderr()));
 }
 
 async function waitUntilServing(running: Running, options: ThrowawayOptions): Promise<EtcdReader> {
-  const { program, name, signal } = options;
+  const { program: etcdBinaryPath, name, signal } = options;
   let lastError: EtcdError;
   const throwStartError = (): never => {
-    throw etcdFailedError(`${program} does not serve the restored data`, lastError.message);
+    throw etcdFailedError(`${etcdBinaryPath} does not serve the restored data`, lastError.message);
   };
   const attemptConnection = async (): Promise<EtcdReader | undefined> => {
     const exitError = buildErrorIfEtcdExited(running, options);
@@ -182,9 +182,9 @@ async function stopEtcd({ child, exitPromise, getExitReason }: Running, reader?:
   reader?.close();
   if (getExitReason() !== undefined) return;
   child.kill('SIGTERM');
-  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_LIMIT_MS);
+  const forceKillTimer = setTimeout(() => child.kill('SIGKILL'), STOP_LIMIT_MS);
   await exitPromise;
-  clearTimeout(timer);
+  clearTimeout(forceKillTimer);
 }
 
 async function findFreePort(): Promise<number> {
@@ -203,11 +203,13 @@ async function findFreePort(): Promise<number> {
  */
 function extractLastError(stderrText: string): string {
   const lines = stderrText.split('\n').filter((line) => line.trim() !== '');
-  const line =
+  const lastErrorLine =
     lines.findLast((each) => /"level":"(fatal|panic|error)"|^panic: /.test(each)) ?? lines.at(-1) ?? '';
   const readLogField = (name: string): string | undefined =>
-    new RegExp(`"${name}":"((?:[^"\\\\]|\\\\.)*)"`).exec(line)?.[1];
-  return [readLogField('msg') ?? line, readLogField('error')].filter((each) => each !== undefined).join(': ');
+    new RegExp(`"${name}":"((?:[^"\\\\]|\\\\.)*)"`).exec(lastErrorLine)?.[1];
+  return [readLogField('msg') ?? lastErrorLine, readLogField('error')]
+    .filter((each) => each !== undefined)
+    .join(': ');
 }
 
 function etcdFailedError(summary: string, errorDetail: string): SnapshotOperationError {

@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type BoltBucket, BoltFile, fileSource } from '@etcd-kloset/bbolt';
+import { type BoltBucket, BoltFile, createCachedFileSource } from '@etcd-kloset/bbolt';
 import {
   CRC,
   crc32c,
@@ -48,7 +48,9 @@ type Facts = Pick<SnapshotSummary, 'id' | 'encoding' | 'revision' | 'hashKV' | '
 /** The revision at which etcd's answer can be compared. Undefined means etcd's current revision. */
 export function getComparableRevision({ encoding, revision, hashKV }: Facts): number | undefined {
   // An etcd that was never written to is at revision 1.
-  return encoding === 'rows' ? Math.max(1, revision) : hashKV.find(({ source }) => source)?.revision;
+  return encoding === 'rows'
+    ? Math.max(1, revision)
+    : hashKV.find(({ source: isSourceMember }) => isSourceMember)?.revision;
 }
 
 /**
@@ -66,21 +68,21 @@ export async function verifyRestoredData(
 ): Promise<ConfirmedBy | undefined> {
   if (summary.encoding === 'opaque') return verifyOpaqueSnapshot(summary, etcd);
   if (rows === undefined) throw inconsistentSnapshotError(summary, 'its rows are not valid etcd rows');
-  const [hash] = await rows.computeHashKVs(etcd.revision, [etcd.compactRevision]);
-  if (hash !== etcd.hash) {
+  const [hashKVFromRows] = await rows.computeHashKVs(etcd.revision, [etcd.compactRevision]);
+  if (hashKVFromRows !== etcd.hash) {
     throw inconsistentSnapshotError(
       summary,
-      `etcd gives the HashKV ${etcd.hash} for it, but its rows give ${hash}`,
+      `etcd gives the HashKV ${etcd.hash} for it, but its rows give ${hashKVFromRows}`,
     );
   }
-  const keyCount = await rows.countKeys(etcd.revision);
-  if (keyCount !== etcd.keys)
+  const keyCountFromRows = await rows.countKeys(etcd.revision);
+  if (keyCountFromRows !== etcd.keys)
     throw inconsistentSnapshotError(
       summary,
-      `etcd finds ${etcd.keys} keys in it, but its rows have ${keyCount}`,
+      `etcd finds ${etcd.keys} keys in it, but its rows have ${keyCountFromRows}`,
     );
   await requireRecordedHashesMatch(summary, rows);
-  return summary.hashKV.some(({ equal }) => equal) ? 'members' : 'rows';
+  return summary.hashKV.some(({ equal: isRecordedAsMatching }) => isRecordedAsMatching) ? 'members' : 'rows';
 }
 
 /**
@@ -99,19 +101,27 @@ function verifyOpaqueSnapshot(summary: Facts, etcd: EtcdAnswer): ConfirmedBy | u
 }
 
 async function requireRecordedHashesMatch(summary: Facts, rows: RestoredRows): Promise<void> {
-  for (const { member, memberId, revision, compactRevision, hash, equal } of summary.hashKV) {
+  for (const {
+    member,
+    memberId,
+    revision,
+    compactRevision,
+    hash: recordedHash,
+    equal: isRecordedAsMatching,
+  } of summary.hashKV) {
     const [computedHash] = await rows.computeHashKVs(revision, [compactRevision]);
-    if ((computedHash === hash) === equal) continue;
-    const verdict = equal ? 'the same data' : 'different data';
+    if ((computedHash === recordedHash) === isRecordedAsMatching) continue;
+    const recordedVerdictText = isRecordedAsMatching ? 'the same data' : 'different data';
     throw inconsistentSnapshotError(
       summary,
-      `its record says that member ${member || memberId} had ${verdict}, but its rows show otherwise`,
+      `its record says that member ${member || memberId} had ${recordedVerdictText}, but its rows show otherwise`,
     );
   }
   if (summary.proof !== 'proven') return;
-  const isVerified =
-    summary.hashKV.some(({ source }) => source) && summary.hashKV.every(({ equal }) => equal);
-  if (!isVerified)
+  const hashesSupportProof =
+    summary.hashKV.some(({ source: isSourceMember }) => isSourceMember) &&
+    summary.hashKV.every(({ equal: isRecordedAsMatching }) => isRecordedAsMatching);
+  if (!hashesSupportProof)
     throw inconsistentSnapshotError(
       summary,
       'its record claims that it is verified, but lacks the member hashes to support that',
@@ -152,12 +162,12 @@ export async function disableAuthAndReadRows(
   try {
     const { size } = await handle.stat();
     let rows: RestoredRows | undefined;
-    for (const bucket of BoltFile.open(fileSource(handle.fd, size)).buckets()) {
+    for (const bucket of BoltFile.open(createCachedFileSource(handle.fd, size)).buckets()) {
       const name = Buffer.from(bucket.name).toString('latin1');
-      if (name === 'key') rows = await readRows(bucket, folder, signal);
+      if (name === 'key') rows = await indexKeyBucketRows(bucket, folder, signal);
       if (name !== 'auth') continue;
-      const valueOffset = findValueOffset(bucket, 'authEnabled');
-      if (valueOffset !== undefined) await handle.write(OFF, 0, OFF.length, valueOffset);
+      const authEnabledFileOffset = findOneByteValueFileOffset(bucket, 'authEnabled');
+      if (authEnabledFileOffset !== undefined) await handle.write(OFF, 0, OFF.length, authEnabledFileOffset);
     }
     return rows;
   } finally {
@@ -172,17 +182,17 @@ export async function disableAuthAndReadRows(
 const OFF = Uint8Array.of(0);
 
 /** Returns the file offset of the one-byte value of a key. */
-function findValueOffset(bucket: BoltBucket, key: string): number | undefined {
-  for (const { page, position } of bucket.leaves()) {
+function findOneByteValueFileOffset(bucket: BoltBucket, key: string): number | undefined {
+  for (const { page, position: pageFileOffset } of bucket.leaves()) {
     for (let i = 0; i < (page?.count ?? 0); i++) {
       const hasKey = Buffer.from(page!.key(i)).toString('latin1') === key && page!.value(i).length === 1;
-      if (hasKey) return position + page!.keyEnd(i);
+      if (hasKey) return pageFileOffset + page!.keyEnd(i);
     }
   }
   return undefined;
 }
 
-async function readRows(
+async function indexKeyBucketRows(
   bucket: BoltBucket,
   folder: string,
   signal: AbortSignal | undefined,
@@ -203,17 +213,17 @@ async function readRows(
       // A revision bump leaves a row without a key, which clients do not see.
       if (keyBounds.keyEnd === keyBounds.keyStart) keylessRowCount = 1;
       hasher.hash(value, keyBounds.keyStart, keyBounds.keyEnd);
-      const { batch, index } = rowLog.append();
-      const u32Offset = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = readMainRevision(key, 0);
+      const { batch, index: indexInBatch } = rowLog.appendEmptyRow();
+      const u32Offset = indexInBatch * ROW_U32;
+      batch.f64[indexInBatch * ROW_F64 + MAIN] = readMainRevision(key, 0);
       batch.u32[u32Offset + SUB] = readSubRevision(key, 0);
       batch.u32[u32Offset + LENGTH] = key.length + value.length;
       batch.u32[u32Offset + CRC] = crc32c(value, crc32c(key));
       batch.u32[u32Offset + FLAGS] = key.length === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
       batch.u32[u32Offset + KEY_LOW] = hasher.low;
       batch.u32[u32Offset + KEY_HIGH] = hasher.high;
-      const eventLoopYield = yieldIfDue();
-      if (eventLoopYield !== undefined) await eventLoopYield;
+      const yieldPromise = yieldIfDue();
+      if (yieldPromise !== undefined) await yieldPromise;
     }
   } catch (error) {
     rowLog.close();

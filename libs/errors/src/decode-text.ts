@@ -10,9 +10,12 @@ export interface DecodeOptions {
  * Decodes a text file in UTF-8 or UTF-16, and removes the byte-order mark if there is one.
  * @returns undefined if the bytes are in another encoding, such as a Windows code page
  */
-export function decodeText(bytes: Uint8Array, { guess = true }: DecodeOptions = {}): string | undefined {
+export function decodeText(
+  bytes: Uint8Array,
+  { guess: detectsUtf16WithoutBom = true }: DecodeOptions = {},
+): string | undefined {
   try {
-    return new TextDecoder(detectEncoding(bytes, guess), { fatal: true }).decode(bytes);
+    return new TextDecoder(detectEncoding(bytes, detectsUtf16WithoutBom), { fatal: true }).decode(bytes);
   } catch {
     return undefined;
   }
@@ -22,9 +25,20 @@ export function decodeText(bytes: Uint8Array, { guess = true }: DecodeOptions = 
  * Detects the encoding from the first two bytes. Without a byte-order mark, a zero byte indicates UTF-16,
  * because the files that the project reads start with an ASCII character.
  */
-export function detectEncoding([first, second]: Uint8Array, guess = true): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if ((first === 0xff && second === 0xfe) || (guess && first !== 0 && second === 0)) return 'utf-16le';
-  if ((first === 0xfe && second === 0xff) || (guess && first === 0 && second !== 0)) return 'utf-16be';
+export function detectEncoding(
+  [firstByte, secondByte]: Uint8Array,
+  detectsUtf16WithoutBom = true,
+): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  if (
+    (firstByte === 0xff && secondByte === 0xfe) ||
+    (detectsUtf16WithoutBom && firstByte !== 0 && secondByte === 0)
+  )
+    return 'utf-16le';
+  if (
+    (firstByte === 0xfe && secondByte === 0xff) ||
+    (detectsUtf16WithoutBom && firstByte === 0 && secondByte !== 0)
+  )
+    return 'utf-16be';
   return 'utf-8';
 }
 

@@ -6,26 +6,26 @@ import { isKlosetError } from './kloset-error.ts';
  * is omitted.
  */
 export function describeError(error: unknown): string {
-  const parts: string[] = [];
+  const chainMessages: string[] = [];
   const visitedErrors = new Set<unknown>();
   for (
     let currentError: unknown = error;
-    currentError !== undefined && !visitedErrors.has(currentError) && parts.length < 5;
+    currentError !== undefined && !visitedErrors.has(currentError) && chainMessages.length < 5;
     currentError = currentError instanceof Error ? currentError.cause : undefined
   ) {
     visitedErrors.add(currentError);
     const text = shortenOpenSslErrors(
       currentError instanceof Error ? currentError.message : JSON.stringify(currentError),
     );
-    removeRepeatedCode(parts, text);
-    if (!parts.some((part) => part.includes(text))) parts.push(text);
+    dropRepeatedErrnoCode(chainMessages, text);
+    if (!chainMessages.some((part) => part.includes(text))) chainMessages.push(text);
   }
   const advice = isKlosetError(error) && error.advice !== undefined ? `\n${error.advice}` : '';
   // Remove the full stop from every message except the last.
-  const sentence = parts
-    .map((part, at) => (at < parts.length - 1 ? part.replace(/\.$/, '') : part))
+  const joinedMessages = chainMessages
+    .map((part, at) => (at < chainMessages.length - 1 ? part.replace(/\.$/, '') : part))
     .join(': ');
-  return sentence + advice;
+  return joinedMessages + advice;
 }
 
 /**
@@ -49,9 +49,9 @@ function shortenOpenSslErrors(message: string): string {
  * Removes a code such as `(ENOENT)` from the end of the previous message if the next message starts with the
  * same code.
  */
-function removeRepeatedCode(parts: string[], next: string): void {
-  const lastPart = parts.at(-1);
+function dropRepeatedErrnoCode(chainMessages: string[], next: string): void {
+  const lastPart = chainMessages.at(-1);
   const code = /^([A-Z][A-Z0-9]+): /.exec(next)?.[1];
   if (lastPart === undefined || code === undefined) return;
-  parts[parts.length - 1] = lastPart.replace(new RegExp(` \\(${code}\\)(?=\\.?$)`), '');
+  chainMessages[chainMessages.length - 1] = lastPart.replace(new RegExp(` \\(${code}\\)(?=\\.?$)`), '');
 }

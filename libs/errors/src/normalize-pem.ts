@@ -17,8 +17,8 @@ export function normalizePem(text: string): string {
   }));
   // Return the text unchanged if a block is truncated or has the headers of an encrypted key. Normalising would drop
   // the truncated block, or join the header lines.
-  const isComplete = blocks.length > 0 && blocks.length === pem.split('-----BEGIN').length - 1;
-  if (!isComplete || blocks.some(({ base64 }) => base64.includes(':'))) return text;
+  const areAllBlocksComplete = blocks.length > 0 && blocks.length === pem.split('-----BEGIN').length - 1;
+  if (!areAllBlocksComplete || blocks.some(({ base64 }) => base64.includes(':'))) return text;
   return blocks
     .map(
       ({ label, base64 }) =>

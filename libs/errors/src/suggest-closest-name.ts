@@ -2,16 +2,16 @@
 export function suggestClosestName(givenName: string, knownNames: readonly string[]): string | undefined {
   const lowerCaseName = givenName.toLowerCase();
   // A prefix match comes first, for example `password` for `passwordFile`.
-  const longerNames = knownNames.filter(
+  const prefixMatches = knownNames.filter(
     (name) => lowerCaseName.length > 2 && name.toLowerCase().startsWith(lowerCaseName),
   );
-  if (longerNames.length > 0) return longerNames[0];
+  if (prefixMatches.length > 0) return prefixMatches[0];
   const maxEdits = Math.max(1, Math.floor(givenName.length / 3));
   let closestMatch: { readonly name: string; readonly edits: number } | undefined;
   for (const name of knownNames) {
-    const edits = computeEditDistance(lowerCaseName, name.toLowerCase());
-    if (edits <= maxEdits && (closestMatch === undefined || edits < closestMatch.edits))
-      closestMatch = { name, edits };
+    const editDistance = computeEditDistance(lowerCaseName, name.toLowerCase());
+    if (editDistance <= maxEdits && (closestMatch === undefined || editDistance < closestMatch.edits))
+      closestMatch = { name, edits: editDistance };
   }
   return closestMatch?.name;
 }
@@ -21,7 +21,7 @@ export function suggestClosestName(givenName: string, knownNames: readonly strin
  * other.
  */
 function computeEditDistance(first: string, second: string): number {
-  const rows: number[][] = [Array.from({ length: second.length + 1 }, (_, index) => index)];
+  const distanceMatrix: number[][] = [Array.from({ length: second.length + 1 }, (_, index) => index)];
   for (let i = 1; i <= first.length; i += 1) {
     const row = [i];
     for (let j = 1; j <= second.length; j += 1) {
@@ -29,14 +29,14 @@ function computeEditDistance(first: string, second: string): number {
       const isSwap = i > 1 && j > 1 && first[i - 1] === second[j - 2] && first[i - 2] === second[j - 1];
       row.push(
         Math.min(
-          rows[i - 1]![j - 1]! + (isSame ? 0 : 1),
-          rows[i - 1]![j]! + 1,
+          distanceMatrix[i - 1]![j - 1]! + (isSame ? 0 : 1),
+          distanceMatrix[i - 1]![j]! + 1,
           row[j - 1]! + 1,
-          isSwap ? rows[i - 2]![j - 2]! + 1 : Infinity,
+          isSwap ? distanceMatrix[i - 2]![j - 2]! + 1 : Infinity,
         ),
       );
     }
-    rows.push(row);
+    distanceMatrix.push(row);
   }
-  return rows[first.length]![second.length]!;
+  return distanceMatrix[first.length]![second.length]!;
 }

@@ -21,7 +21,7 @@ export async function buildHostMember(
 ): Promise<Pick<FoundHost, 'missing' | 'warnings'> & { readonly member: HostMember }> {
   const warnings: string[] = [];
   /** Returns a setting, unless it is empty or depends on a value that is only known at run time. */
-  const readKnownSetting = (flag: string): string | undefined => {
+  const readSettingIfResolved = (flag: string): string | undefined => {
     const value = launchConfig.settings.get(flag);
     return value === undefined || value === '' || hasUnresolvedExpansion(value) ? undefined : value;
   };
@@ -33,7 +33,7 @@ export async function buildHostMember(
         `${launchConfig.configuredIn} sets --${flag} to ${value}, whose value is only known when etcd runs.`,
       );
     }
-    return readKnownSetting(flag);
+    return readSettingIfResolved(flag);
   };
   const isSet = (flag: string): boolean => launchConfig.settings.has(flag);
   const resolveSettingPath = (flag: string, value: string | undefined): string | undefined => {
@@ -63,7 +63,8 @@ export async function buildHostMember(
   const defaultDataDir = isSet('data-dir') || name === undefined ? undefined : `${name}.etcd`;
   const dataDir = resolveSettingPath('data-dir', readSettingOrWarnIfUnresolved('data-dir') ?? defaultDataDir);
   const listenClientUrls =
-    readKnownSetting('listen-client-urls') ?? (isSet('listen-client-urls') ? undefined : DEFAULTS.clientUrl);
+    readSettingIfResolved('listen-client-urls') ??
+    (isSet('listen-client-urls') ? undefined : DEFAULTS.clientUrl);
   const missingSettings: FoundHost['missing'][number][] = [];
   if (name === undefined) missingSettings.push('name');
   if (peerUrls.length === 0) missingSettings.push('peerUrls');
@@ -76,15 +77,15 @@ export async function buildHostMember(
       configuredIn: launchConfig.configuredIn,
       name,
       peerUrls,
-      token: readKnownSetting('initial-cluster-token'),
-      clientUrls: listClientUrls(listenClientUrls, readKnownSetting('advertise-client-urls')),
+      token: readSettingIfResolved('initial-cluster-token'),
+      clientUrls: listClientUrls(listenClientUrls, readSettingIfResolved('advertise-client-urls')),
       tls: await findFirstExistingTlsFiles(files, [
         ...launchConfig.clientTls,
         ...(apiServer?.clientTls ?? []),
         ...getServerCertificatePaths(launchConfig),
       ]),
       dataDir,
-      walDir: resolveSettingPath('wal-dir', readKnownSetting('wal-dir')),
+      walDir: resolveSettingPath('wal-dir', readSettingIfResolved('wal-dir')),
       owner: (dataDir === undefined ? undefined : await readDataOwner(files, dataDir)) ?? launchConfig.runAs,
       version: launchConfig.version,
       manifests: launchConfig.manifests,
@@ -170,10 +171,10 @@ async function findFirstExistingTlsFiles(
   offered: readonly HostTls[],
 ): Promise<HostTls | undefined> {
   for (const tls of offered) {
-    const fileExists = await Promise.all(
+    const fileExistenceFlags = await Promise.all(
       [tls.caFile, tls.certFile, tls.keyFile].map((file) => existsOnHost(files, file)),
     );
-    if (fileExists.every(Boolean)) return tls;
+    if (fileExistenceFlags.every(Boolean)) return tls;
   }
   return undefined;
 }

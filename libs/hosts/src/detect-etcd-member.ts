@@ -1,7 +1,7 @@
 import { type ApiServer, findApiServerPod } from './kube-apiserver-settings.ts';
 import { buildHostMember } from './describe-member.ts';
 import { runAndCollectHostError, HostError } from './errors.ts';
-import { findEtcdPods, findMovedEtcdPods, listEtcdClientManifests } from './etcd-pods.ts';
+import { findEtcdPods, findMovedEtcdPods, listControlPlaneManifestPaths } from './etcd-pods.ts';
 import { findEtcdServices } from './etcd-services.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost } from './host-files.ts';
@@ -28,23 +28,25 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
     used: usedLaunchConfigs,
     unused: unusedLaunchConfigs,
     apiServer,
-    kubeletFolder,
-    problems,
-    ...host
+    kubeletFolder: staticPodFolder,
+    problems: hostErrors,
+    ...remainingScanFields
   } = await scanHost(files);
-  const searchedPaths = [...host.searchedPaths];
+  const searchedPaths = [...remainingScanFields.searchedPaths];
   const warnings: string[] = [];
   const matchesRequestedKind = ({ kind }: EtcdStart): boolean =>
     givenHost.kind === undefined || givenHost.kind === kind;
 
   let launchConfigs = usedLaunchConfigs.filter(matchesRequestedKind);
   if (launchConfigs.length === 0) {
-    launchConfigs = (await findMovedEtcdPods(files, kubeletFolder, searchedPaths)).filter(
+    launchConfigs = (await findMovedEtcdPods(files, staticPodFolder, searchedPaths)).filter(
       matchesRequestedKind,
     );
-    const movedManifest = launchConfigs[0]?.configuredIn;
-    if (movedManifest !== undefined) {
-      warnings.push(`etcd's manifest is at ${movedManifest}, outside the kubelet's folder ${kubeletFolder}.`);
+    const movedManifestPath = launchConfigs[0]?.configuredIn;
+    if (movedManifestPath !== undefined) {
+      warnings.push(
+        `etcd's manifest is at ${movedManifestPath}, outside the kubelet's folder ${staticPodFolder}.`,
+      );
     }
   }
   if (launchConfigs.length === 0) launchConfigs = unusedLaunchConfigs.filter(matchesRequestedKind);
@@ -52,7 +54,7 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
   const launchConfig = selectSingleMember(launchConfigs, givenHost.member);
   if (launchConfig === undefined) {
     // An unreadable file could be etcd's, so it would be wrong to report that there is no member.
-    if (problems.length > 0) throw problems[0]!;
+    if (hostErrors.length > 0) throw hostErrors[0]!;
     const etcdServersText = apiServer?.etcdServers.join(', ') ?? '';
     if (etcdServersText !== '')
       warnings.push(`The API server on this host uses the etcd at ${etcdServersText}.`);
@@ -69,16 +71,16 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
       [],
     );
   };
-  const describedMember = await buildHostMember(
+  const memberWithWarnings = await buildHostMember(
     files,
     launchConfig,
     launchConfig.apiServer ?? apiServer ?? (await findApiServerInMemberManifests()),
   );
   return {
-    ...describedMember,
-    member: { ...describedMember.member, manifestFolder: kubeletFolder },
+    ...memberWithWarnings,
+    member: { ...memberWithWarnings.member, manifestFolder: staticPodFolder },
     looked: searchedPaths,
-    warnings: [...warnings, ...problems.map(({ message }) => message), ...describedMember.warnings],
+    warnings: [...warnings, ...hostErrors.map(({ message }) => message), ...memberWithWarnings.warnings],
   };
 }
 
@@ -102,47 +104,48 @@ interface HostScan {
 
 /** Finds all members that have a unit, or a manifest in the kubelet's folder. */
 async function scanHost(files: HostFiles): Promise<HostScan> {
-  const problems: HostError[] = [];
-  const folder =
-    (await runAndCollectHostError(problems, () => findStaticPodFolder(files))) ?? '/etc/kubernetes/manifests';
-  const manifests = await readManifestFolder(files, folder, problems);
+  const hostErrors: HostError[] = [];
+  const staticPodFolder =
+    (await runAndCollectHostError(hostErrors, () => findStaticPodFolder(files))) ??
+    '/etc/kubernetes/manifests';
+  const manifests = await readManifestFolder(files, staticPodFolder, hostErrors);
   const usedLaunchConfigs = [
-    ...((await runAndCollectHostError(problems, () => findEtcdPods(files, manifests))) ?? []),
+    ...((await runAndCollectHostError(hostErrors, () => findEtcdPods(files, manifests))) ?? []),
   ];
   const unusedLaunchConfigs: EtcdStart[] = [];
-  const searchedPaths = [folder];
+  const searchedPaths = [staticPodFolder];
 
   for (const kind of ['k3s', 'rke2'] as const) {
-    const launchConfig = await runAndCollectHostError(problems, async () => {
+    const launchConfig = await runAndCollectHostError(hostErrors, async () => {
       const settings = await readK3sOrRke2Settings(files, kind);
       searchedPaths.push(settings.folder);
-      return findEmbeddedEtcd(files, kind, settings, problems);
+      return findEmbeddedEtcd(files, kind, settings, hostErrors);
     });
     if (launchConfig !== undefined) usedLaunchConfigs.push(launchConfig);
   }
 
-  const { services, apiServer } = await findEtcdServices(files, problems);
+  const { services: etcdSystemdServices, apiServer } = await findEtcdServices(files, hostErrors);
   searchedPaths.push(...UNIT_FOLDERS);
-  for (const { start: launchConfig, isEnabled } of services) {
-    const isUsed = isEnabled || (await hasMemberDataFolder(files, launchConfig));
-    (isUsed ? usedLaunchConfigs : unusedLaunchConfigs).push({
+  for (const { start: launchConfig, isEnabled } of etcdSystemdServices) {
+    const isEnabledOrHasData = isEnabled || (await hasMemberDataFolder(files, launchConfig));
+    (isEnabledOrHasData ? usedLaunchConfigs : unusedLaunchConfigs).push({
       ...launchConfig,
-      manifests: listEtcdClientManifests(manifests),
+      manifests: listControlPlaneManifestPaths(manifests),
     });
   }
   return {
     used: usedLaunchConfigs,
     unused: unusedLaunchConfigs,
-    apiServer: (await findApiServerPod(files, manifests, problems)) ?? apiServer,
-    kubeletFolder: folder,
+    apiServer: (await findApiServerPod(files, manifests, hostErrors)) ?? apiServer,
+    kubeletFolder: staticPodFolder,
     searchedPaths,
-    problems,
+    problems: hostErrors,
   };
 }
 
 async function hasMemberDataFolder(files: HostFiles, { settings, toHostPath }: EtcdStart): Promise<boolean> {
-  const folder = toHostPath(settings.get('data-dir') ?? '');
-  return folder !== undefined && (await existsOnHost(files, `${folder}/member`));
+  const dataDir = toHostPath(settings.get('data-dir') ?? '');
+  return dataDir !== undefined && (await existsOnHost(files, `${dataDir}/member`));
 }
 
 /**
@@ -156,8 +159,8 @@ function selectSingleMember(
   const matchingLaunchConfigs =
     requestedName === undefined
       ? launchConfigs
-      : launchConfigs.filter(({ configuredIn, unit }) =>
-          [configuredIn, unit, unit?.replace(/\.service$/, '')].includes(requestedName),
+      : launchConfigs.filter(({ configuredIn: configFilePath, unit }) =>
+          [configFilePath, unit, unit?.replace(/\.service$/, '')].includes(requestedName),
         );
   if (matchingLaunchConfigs.length === 0 && launchConfigs.length > 0) {
     throw new HostError(
@@ -169,13 +172,17 @@ function selectSingleMember(
     );
   }
   if (matchingLaunchConfigs.length <= 1) return matchingLaunchConfigs[0];
-  const names = matchingLaunchConfigs.map(formatUnitOrSourceFile);
-  throw new HostError('host.several', `Several etcd members run on this host: ${names.join(', ')}.`, {
-    advice: `Select one, for example with --member ${names[0]!}.`,
-    context: { members: names.join(' ') },
-  });
+  const unitOrFileNames = matchingLaunchConfigs.map(formatUnitOrSourceFile);
+  throw new HostError(
+    'host.several',
+    `Several etcd members run on this host: ${unitOrFileNames.join(', ')}.`,
+    {
+      advice: `Select one, for example with --member ${unitOrFileNames[0]!}.`,
+      context: { members: unitOrFileNames.join(' ') },
+    },
+  );
 }
 
-function formatUnitOrSourceFile({ configuredIn, unit }: EtcdStart): string {
-  return unit ?? configuredIn;
+function formatUnitOrSourceFile({ configuredIn: configFilePath, unit }: EtcdStart): string {
+  return unit ?? configFilePath;
 }

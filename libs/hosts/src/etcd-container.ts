@@ -17,11 +17,11 @@ export function findEtcdContainer(pod: unknown): EtcdContainer | undefined {
     const command = findEtcdCommand(resolveCommandLine(container, 'etcd'), container.variables);
     if (command !== undefined) return { name: container.name, settings: parseCommandSettings(command) };
   }
-  const namedContainer = containers.find(({ name }) => name === 'etcd');
+  const containerNamedEtcd = containers.find(({ name }) => name === 'etcd');
   return (
-    namedContainer && {
-      name: namedContainer.name,
-      settings: parseCommandSettings({ ...namedContainer, args: namedContainer.words }),
+    containerNamedEtcd && {
+      name: containerNamedEtcd.name,
+      settings: parseCommandSettings({ ...containerNamedEtcd, args: containerNamedEtcd.words }),
     }
   );
 }

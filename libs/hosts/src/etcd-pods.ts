@@ -24,7 +24,7 @@ export async function findEtcdPods(
   manifests: readonly Manifest[],
   kind?: HostKind,
 ): Promise<EtcdStart[]> {
-  const etcdClientManifests = listEtcdClientManifests(manifests);
+  const controlPlaneManifestPaths = listControlPlaneManifestPaths(manifests);
   const launchConfigs: EtcdStart[] = [];
   for (const { file, pods } of manifests) {
     for (const pod of pods) {
@@ -35,7 +35,7 @@ export async function findEtcdPods(
           ...launchConfig,
           kind: kind ?? detectHostKind(pod),
           configuredIn: file,
-          manifests: [...etcdClientManifests.filter((each) => each !== file), file],
+          manifests: [...controlPlaneManifestPaths.filter((each) => each !== file), file],
         });
       }
     }
@@ -48,19 +48,29 @@ export async function findEtcdPods(
  * both, so both must be moved to stop the member.
  */
 function mergeManifestCopies(launchConfigs: readonly EtcdStart[]): EtcdStart[] {
-  const launchConfigsByDataDir = Map.groupBy(launchConfigs, ({ settings, toHostPath, configuredIn }) => {
-    const folder = settings.get('data-dir');
-    return (folder === undefined ? undefined : toHostPath(folder)) ?? configuredIn;
-  });
-  return [...launchConfigsByDataDir.values()].map(([first, ...copies]) => {
-    const duplicateManifestFiles = copies.map(({ configuredIn }) => configuredIn);
-    const otherManifests = first!.manifests.filter((file) => file !== first!.configuredIn);
-    return { ...first!, manifests: [...otherManifests, ...duplicateManifestFiles, first!.configuredIn] };
+  const launchConfigsByDataDir = Map.groupBy(
+    launchConfigs,
+    ({ settings, toHostPath, configuredIn: manifestPath }) => {
+      const dataDirSetting = settings.get('data-dir');
+      return (dataDirSetting === undefined ? undefined : toHostPath(dataDirSetting)) ?? manifestPath;
+    },
+  );
+  return [...launchConfigsByDataDir.values()].map(([firstLaunchConfig, ...duplicateLaunchConfigs]) => {
+    const duplicateManifestFiles = duplicateLaunchConfigs.map(
+      ({ configuredIn: manifestPath }) => manifestPath,
+    );
+    const controlPlaneManifestPaths = firstLaunchConfig!.manifests.filter(
+      (file) => file !== firstLaunchConfig!.configuredIn,
+    );
+    return {
+      ...firstLaunchConfig!,
+      manifests: [...controlPlaneManifestPaths, ...duplicateManifestFiles, firstLaunchConfig!.configuredIn],
+    };
   });
 }
 
 /** Returns the manifests of the control-plane components that use etcd. */
-export function listEtcdClientManifests(manifests: readonly Manifest[]): string[] {
+export function listControlPlaneManifestPaths(manifests: readonly Manifest[]): string[] {
   return manifests
     .filter(({ pods }) => pods.some(({ containers }) => containers.some(({ name }) => USES_ETCD.test(name))))
     .map(({ file }) => file);

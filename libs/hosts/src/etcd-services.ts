@@ -31,10 +31,10 @@ export async function findEtcdServices(files: HostFiles, problems: HostError[]):
       const service = await readService(files, unit);
       const launchConfig = await parseEtcdService(files, unit, service);
       if (launchConfig !== undefined) services.push({ start: launchConfig, isEnabled: unit.isEnabled });
-      for (const words of service.commands) {
-        const foundCommand = findCommand(/^kube-apiserver$/, words, service.variables);
-        if (foundCommand !== undefined)
-          apiServer = parseApiServerSettings([...parseGoFlags(foundCommand.args)], (file) => file);
+      for (const commandWords of service.commands) {
+        const apiServerCommand = findCommand(/^kube-apiserver$/, commandWords, service.variables);
+        if (apiServerCommand !== undefined)
+          apiServer = parseApiServerSettings([...parseGoFlags(apiServerCommand.args)], (file) => file);
       }
     });
   }
@@ -47,7 +47,7 @@ async function parseEtcdService(
   service: Service,
 ): Promise<EtcdStart | undefined> {
   const command = service.commands
-    .map((words) => findEtcdCommand(words, service.variables))
+    .map((commandWords) => findEtcdCommand(commandWords, service.variables))
     .find((foundCommand) => foundCommand !== undefined);
   if (command === undefined) return findContainerizedEtcd(files, unit, service);
   const toHostPath = (file: string): string => path.posix.resolve(service.folder, file);
@@ -70,21 +70,21 @@ async function findContainerizedEtcd(
   unit: UnitFile,
   service: Service,
 ): Promise<EtcdStart | undefined> {
-  for (const words of service.commands) {
-    const container = await parseContainerRun(files, words, service.variables);
+  for (const commandWords of service.commands) {
+    const container = await parseContainerRun(files, commandWords, service.variables);
     if (container === undefined) continue;
-    const startCommand = resolveCommandLine(container, 'etcd');
+    const containerCommandLine = resolveCommandLine(container, 'etcd');
     // Skip a command line that still starts with a flag, because it is passed to the entry point of an image that is not etcd.
-    const command =
-      startCommand[0]?.startsWith('-') === true
+    const etcdCommand =
+      containerCommandLine[0]?.startsWith('-') === true
         ? undefined
-        : findEtcdCommand(startCommand, container.variables);
-    if (command === undefined) continue;
+        : findEtcdCommand(containerCommandLine, container.variables);
+    if (etcdCommand === undefined) continue;
     const { toHostPath, runAs, image, variables } = container;
     return {
       kind: 'systemd',
       configuredIn: unit.file,
-      settings: await readEffectiveSettings(files, command, toHostPath),
+      settings: await readEffectiveSettings(files, etcdCommand, toHostPath),
       toHostPath,
       runAs,
       version: parseImageVersion(image),

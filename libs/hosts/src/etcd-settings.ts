@@ -40,12 +40,12 @@ export async function readEffectiveSettings(
   command: StartedCommand,
   toHostPath: EtcdStart['toHostPath'],
 ): Promise<EtcdSettings> {
-  const settings = parseCommandSettings(command);
-  const file = settings.get('config-file');
-  if (file === undefined) return settings;
-  const hostPath = toHostPath(file);
+  const flagAndEnvSettings = parseCommandSettings(command);
+  const configFilePath = flagAndEnvSettings.get('config-file');
+  if (configFilePath === undefined) return flagAndEnvSettings;
+  const hostPath = toHostPath(configFilePath);
   const text = hostPath === undefined ? undefined : await readHostText(files, hostPath);
-  if (hostPath === undefined || text === undefined) return new Map([['config-file', file]]);
+  if (hostPath === undefined || text === undefined) return new Map([['config-file', configFilePath]]);
   return new Map([...parseConfigFile(text, hostPath), ['config-file', hostPath]]);
 }
 
@@ -65,25 +65,25 @@ export function parseCommandSettings({ args, variables }: Omit<StartedCommand, '
 
 /** Parses etcd's configuration file. Its keys are the flag names, except that the TLS settings are nested. */
 export function parseConfigFile(text: string, file: string): EtcdSettings {
-  const [value] = parseYaml(text, file);
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+  const [configDocument] = parseYaml(text, file);
+  if (typeof configDocument !== 'object' || configDocument === null || Array.isArray(configDocument)) {
     throw new HostError('host.malformed', `${file} is not an etcd configuration file.`, {
       advice: "It must be a YAML map with lines such as 'name: node-1'.",
       context: { path: file },
     });
   }
   const peerTlsSettings = Object.entries(
-    (getField(value, 'peer-transport-security') ?? {}) as Record<string, unknown>,
+    (getField(configDocument, 'peer-transport-security') ?? {}) as Record<string, unknown>,
   );
   const settings = {
-    ...value,
-    ...(getField(value, 'client-transport-security') as object | undefined),
-    ...Object.fromEntries(peerTlsSettings.map(([key, each]) => [`peer-${key}`, each])),
+    ...configDocument,
+    ...(getField(configDocument, 'client-transport-security') as object | undefined),
+    ...Object.fromEntries(peerTlsSettings.map(([key, settingValue]) => [`peer-${key}`, settingValue])),
   };
   return new Map(
-    Object.entries(settings).flatMap(([key, each]) => {
-      const text = asString(each);
-      return text === undefined ? [] : [[key, text]];
+    Object.entries(settings).flatMap(([key, settingValue]) => {
+      const valueText = asString(settingValue);
+      return valueText === undefined ? [] : [[key, valueText]];
     }),
   );
 }

@@ -38,23 +38,28 @@ const HOST_FOLDERS = ['/usr/sbin', '/sbin', '/opt/bin', '/etc/kubernetes/static-
  * @param dataDir the member's data directory, if the host has a member
  */
 export async function findTools(files: HostFiles, dataDir: string | undefined): Promise<EtcdTool[]> {
-  const tools = new Map<string, EtcdTool>();
-  const searchFolders = async (
+  const toolsByPath = new Map<string, EtcdTool>();
+  const collectToolsFromFolders = async (
     root: string,
     folders: readonly string[],
     from: EtcdTool['from'],
   ): Promise<void> => {
     for (const folder of folders) {
       for (const tool of await findToolsInFolder(root, folder, from)) {
-        if (!tools.has(tool.path)) tools.set(tool.path, tool);
+        if (!toolsByPath.has(tool.path)) toolsByPath.set(tool.path, tool);
       }
     }
   };
-  await searchFolders(files.root, [...listPathFolders(files), ...IMAGE_FOLDERS, ...HOST_FOLDERS], 'host');
+  await collectToolsFromFolders(
+    files.root,
+    [...listEnvPathFolders(files), ...IMAGE_FOLDERS, ...HOST_FOLDERS],
+    'host',
+  );
   const containerRoots = dataDir === undefined ? [] : await findMemberContainerRoots(files, dataDir);
-  for (const root of containerRoots) await searchFolders(root, IMAGE_FOLDERS, 'container');
-  for (const root of await listImageLayers(files)) await searchFolders(root, IMAGE_FOLDERS, 'image');
-  return [...tools.values()].sort(
+  for (const root of containerRoots) await collectToolsFromFolders(root, IMAGE_FOLDERS, 'container');
+  for (const root of await listImageLayers(files))
+    await collectToolsFromFolders(root, IMAGE_FOLDERS, 'image');
+  return [...toolsByPath.values()].sort(
     (a, b) =>
       PROGRAMS.indexOf(a.program) - PROGRAMS.indexOf(b.program) ||
       (b.version ?? '').localeCompare(a.version ?? '', 'en', { numeric: true }),
@@ -62,7 +67,7 @@ export async function findTools(files: HostFiles, dataDir: string | undefined): 
 }
 
 /** Returns the folders of this process's PATH, which apply only if the process runs on the host itself. */
-function listPathFolders({ root }: HostFiles): string[] {
+function listEnvPathFolders({ root }: HostFiles): string[] {
   return root === '/'
     ? (process.env['PATH'] ?? '').split(':').filter((folder) => folder.startsWith('/'))
     : [];
@@ -82,9 +87,13 @@ const LAYERS = [
 /** Lists the roots of all unpacked image layers, as paths of this process. */
 async function listImageLayers(files: HostFiles): Promise<string[]> {
   const roots: string[] = [];
-  for (const [folder, innerPath] of LAYERS) {
-    const names = await listHostFolder(files, folder).catch(() => []);
-    roots.push(...names.map((name) => path.join(resolveHostPath(files, folder).here, name, innerPath)));
+  for (const [folder, layerRootSubfolder] of LAYERS) {
+    const layerFolderNames = await listHostFolder(files, folder).catch(() => []);
+    roots.push(
+      ...layerFolderNames.map((name) =>
+        path.join(resolveHostPath(files, folder).here, name, layerRootSubfolder),
+      ),
+    );
   }
   return roots;
 }
@@ -99,7 +108,7 @@ async function findMemberContainerRoots(files: HostFiles, dataDir: string): Prom
     resolveHostPath(files, path.posix.join(dataDir, 'member/snap/db')).here,
   );
   if (databaseFileIdentity === undefined) return [];
-  const seenRoots = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
+  const seenRootIdentities = new Set([await readFileIdentity(files.root), await readFileIdentity('/')]);
   const roots: string[] = [];
   for (const hostProcess of await listProcesses(files)) {
     if (
@@ -109,8 +118,8 @@ async function findMemberContainerRoots(files: HostFiles, dataDir: string): Prom
       continue;
     const root = path.join(hostProcess.folder, 'root');
     const rootIdentity = await readFileIdentity(root);
-    if (!seenRoots.has(rootIdentity)) roots.push(root);
-    seenRoots.add(rootIdentity);
+    if (!seenRootIdentities.has(rootIdentity)) roots.push(root);
+    seenRootIdentities.add(rootIdentity);
   }
   return roots;
 }
@@ -158,13 +167,13 @@ async function readProgramPathAndVersion(
   program: EtcdTool['program'],
 ): Promise<Pick<EtcdTool, 'path' | 'version'> | undefined> {
   // Without O_NONBLOCK, opening a named pipe would block.
-  const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+  const openFlags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
   let localPath: string;
   let handle: FileHandle;
   try {
     // Links are resolved inside the given root, as they would be in the container.
     localPath = resolveHostPath(files, file).here;
-    handle = await open(localPath, flags);
+    handle = await open(localPath, openFlags);
   } catch {
     return undefined;
   }
@@ -186,8 +195,8 @@ async function isSafeBinary(handle: FileHandle): Promise<boolean> {
   const { mode, uid } = await handle.stat();
   if ((mode & constants.S_IFMT) !== constants.S_IFREG || (mode & 0o111) === 0) return false;
   if (process.getuid!() === 0 && (uid !== 0 || (mode & 0o022) !== 0)) return false;
-  const { buffer } = await handle.read(Buffer.alloc(ELF.length), 0, ELF.length, 0);
-  return buffer.equals(ELF);
+  const { buffer: magicBytes } = await handle.read(Buffer.alloc(ELF.length), 0, ELF.length, 0);
+  return magicBytes.equals(ELF);
 }
 
 /** The uid and gid of `nobody`. */
@@ -211,12 +220,12 @@ async function readProgramVersion(
     killSignal: 'SIGKILL',
     ...(process.getuid!() === 0 ? { uid: UNPRIVILEGED_ID, gid: UNPRIVILEGED_ID } : {}),
   });
-  const failurePromise = new Promise<string>((resolve) => {
+  const emptyOutputOnSpawnError = new Promise<string>((resolve) => {
     child.once('error', () => {
       resolve('');
     });
   });
-  return parseVersionOutput(await Promise.race([text(child.stdout!), failurePromise]));
+  return parseVersionOutput(await Promise.race([text(child.stdout!), emptyOutputOnSpawnError]));
 }
 
 /** Parses output such as `etcd Version: 3.5.16` or `etcdutl version: 3.6.0`. */

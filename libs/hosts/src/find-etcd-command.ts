@@ -42,14 +42,14 @@ export function findCommand(
   const programIndex = words.findIndex((word) => programPattern.test(path.posix.basename(word)));
   const precedingWords = words.slice(0, Math.max(programIndex, 0));
   if (programIndex < 0 || !precedingWords.every(canPrecedeProgram)) return undefined;
-  const assignments = precedingWords.flatMap((word) => {
-    const pair = /^([A-Za-z_]\w*)=(.*)$/s.exec(word);
-    return pair === null ? [] : [[pair[1]!, pair[2]!] as const];
+  const envAssignments = precedingWords.flatMap((word) => {
+    const assignmentMatch = /^([A-Za-z_]\w*)=(.*)$/s.exec(word);
+    return assignmentMatch === null ? [] : [[assignmentMatch[1]!, assignmentMatch[2]!] as const];
   });
   return {
     program: words[programIndex]!,
     args: words.slice(programIndex + 1),
-    variables: new Map([...variables, ...assignments]),
+    variables: new Map([...variables, ...envAssignments]),
   };
 }
 
@@ -69,8 +69,8 @@ function findCommandInScript(
   const scriptFlagIndex = words.findIndex((word) => /^-\w*c$/.test(word));
   const script = scriptFlagIndex < 0 ? undefined : words[scriptFlagIndex + 1];
   const scriptVariables = new Map(variables);
-  for (const command of parseShellCommands(script ?? '', scriptVariables)) {
-    const foundCommand = findCommand(programPattern, command, scriptVariables);
+  for (const commandWords of parseShellCommands(script ?? '', scriptVariables)) {
+    const foundCommand = findCommand(programPattern, commandWords, scriptVariables);
     if (foundCommand !== undefined) return foundCommand;
   }
   return undefined;
@@ -95,12 +95,12 @@ const WITH_VALUE = new Set([
 /** Parses `--name=value`, `--name value` and `-name …` as Go's flag package does. */
 export function* parseGoFlags(args: readonly string[]): Generator<[string, string], void, undefined> {
   for (let index = 0; index < args.length; index++) {
-    const flag = /^--?([^=-][^=]*)(?:=(.*))?$/s.exec(args[index]!);
+    const flagMatch = /^--?([^=-][^=]*)(?:=(.*))?$/s.exec(args[index]!);
     // Go stops parsing at the first word that is not a flag.
-    if (flag === null) return;
-    const name = flag[1]!;
+    if (flagMatch === null) return;
+    const name = flagMatch[1]!;
     const nextArgument = args[index + 1];
-    if (flag[2] !== undefined) yield [name, flag[2]];
+    if (flagMatch[2] !== undefined) yield [name, flagMatch[2]];
     else if (nextArgument !== undefined && (WITH_VALUE.has(name) || !nextArgument.startsWith('-'))) {
       yield [name, nextArgument];
       index += 1;

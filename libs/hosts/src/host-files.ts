@@ -37,16 +37,16 @@ export function resolveHostPath({ root }: HostFiles, hostPath: string): HostPath
       resolvedParts.pop();
       continue;
     }
-    const target = readSymlinkTarget(path.join(root, ...resolvedParts, part));
-    if (target === undefined) {
+    const symlinkTarget = readSymlinkTarget(path.join(root, ...resolvedParts, part));
+    if (symlinkTarget === undefined) {
       resolvedParts.push(part);
       continue;
     }
     if (++symlinkCount > MAX_LINKS) {
       throw Object.assign(new Error(`too many symbolic links: ${hostPath}`), { code: 'ELOOP' });
     }
-    if (target.startsWith('/')) resolvedParts = [];
-    remainingParts.unshift(...splitPath(target));
+    if (symlinkTarget.startsWith('/')) resolvedParts = [];
+    remainingParts.unshift(...splitPath(symlinkTarget));
   }
   return { onHost: `/${resolvedParts.join('/')}`, here: path.join(root, ...resolvedParts) };
 }

@@ -42,35 +42,41 @@ export async function readK3sOrRke2Settings(
   kind: Distribution,
   malformed?: HostError[],
 ): Promise<ServerSettings> {
-  const service = await readServiceByName(files, SERVICES[kind]);
-  const startCommand = service?.commands
-    .map((words) => findCommand(new RegExp(kind), words, service.variables))
+  const systemdService = await readServiceByName(files, SERVICES[kind]);
+  const startCommand = systemdService?.commands
+    .map((words) => findCommand(new RegExp(kind), words, systemdService.variables))
     .find((foundCommand) => foundCommand !== undefined);
-  const readVariable = (name: string): string | undefined =>
-    (startCommand ?? service)?.variables.get(`${kind.toUpperCase()}_${name}`) || undefined;
-  const words = startCommand?.args ?? [];
-  const commandLineFlags = [...parseGoFlags(words.slice(words.indexOf('server') + 1))];
-  const config =
-    readVariable('CONFIG_FILE') ??
-    findLastFlag(commandLineFlags, 'config', 'c') ??
+  const readPrefixedEnvVariable = (name: string): string | undefined =>
+    (startCommand ?? systemdService)?.variables.get(`${kind.toUpperCase()}_${name}`) || undefined;
+  const commandArguments = startCommand?.args ?? [];
+  const commandLineFlags = [...parseGoFlags(commandArguments.slice(commandArguments.indexOf('server') + 1))];
+  const configFilePath =
+    readPrefixedEnvVariable('CONFIG_FILE') ??
+    findLastFlagValue(commandLineFlags, 'config', 'c') ??
     `/etc/rancher/${kind}/config.yaml`;
-  const allFlags = [...(await readConfigFlags(files, config, malformed)), ...commandLineFlags];
-  const folder =
-    findLastFlag(allFlags, 'data-dir', 'd') ?? readVariable('DATA_DIR') ?? `/var/lib/rancher/${kind}`;
+  const allFlags = [...(await readConfigFlags(files, configFilePath, malformed)), ...commandLineFlags];
+  const dataDir =
+    findLastFlagValue(allFlags, 'data-dir', 'd') ??
+    readPrefixedEnvVariable('DATA_DIR') ??
+    `/var/lib/rancher/${kind}`;
   const apiServerArgs = allFlags
     .filter(([name]) => name === 'kube-apiserver-arg')
     .map(([, value]) => value.replace(/^-*/, '--'));
   return {
-    folder: path.posix.resolve('/', folder),
-    datastore: findLastFlag(allFlags, 'datastore-endpoint') ?? readVariable('DATASTORE_ENDPOINT'),
-    config,
+    folder: path.posix.resolve('/', dataDir),
+    datastore:
+      findLastFlagValue(allFlags, 'datastore-endpoint') ?? readPrefixedEnvVariable('DATASTORE_ENDPOINT'),
+    config: configFilePath,
     apiServerReads: parseApiServerSettings([...parseGoFlags(apiServerArgs)], (file) =>
       path.posix.normalize(file),
     ).reads,
   };
 }
 
-function findLastFlag(flags: readonly [string, string][], ...names: readonly string[]): string | undefined {
+function findLastFlagValue(
+  flags: readonly [string, string][],
+  ...names: readonly string[]
+): string | undefined {
   return flags.findLast(([name]) => names.includes(name))?.[1];
 }
 
@@ -80,12 +86,14 @@ function findLastFlag(flags: readonly [string, string][], ...names: readonly str
  */
 async function readConfigFlags(
   files: HostFiles,
-  config: string,
+  configFilePath: string,
   malformed: HostError[] | undefined,
 ): Promise<[string, string][]> {
-  const dropInFiles = (await listHostFolder(files, `${config}.d`)).filter((name) => /\.ya?ml$/i.test(name));
+  const dropInFiles = (await listHostFolder(files, `${configFilePath}.d`)).filter((name) =>
+    /\.ya?ml$/i.test(name),
+  );
   const valuesByFlag = new Map<string, readonly unknown[]>();
-  for (const file of [config, ...dropInFiles.map((name) => `${config}.d/${name}`)]) {
+  for (const file of [configFilePath, ...dropInFiles.map((name) => `${configFilePath}.d/${name}`)]) {
     const text = (await readHostText(files, file)) ?? '';
     const parseEntries = () => Promise.resolve(parseYamlEntries(text, file));
     const entries = await (malformed === undefined
@@ -99,8 +107,8 @@ async function readConfigFlags(
   }
   return [...valuesByFlag].flatMap(([name, values]) =>
     values.flatMap((value): [string, string][] => {
-      const text = asString(value);
-      return text === undefined ? [] : [[name, text]];
+      const valueText = asString(value);
+      return valueText === undefined ? [] : [[name, valueText]];
     }),
   );
 }
@@ -112,18 +120,21 @@ async function readConfigFlags(
 export async function findEmbeddedEtcd(
   files: HostFiles,
   kind: Distribution,
-  { folder, datastore }: ServerSettings,
+  { folder: dataDir, datastore: datastoreEndpoint }: ServerSettings,
   problems: HostError[],
 ): Promise<EtcdStart | undefined> {
-  const serverDir = `${folder}/server`;
+  const serverDir = `${dataDir}/server`;
   const etcdDataDir = `${serverDir}/db/etcd`;
   if (!(await existsOnHost(files, serverDir))) return undefined;
-  const datastoreError = await findNonEtcdDatastoreError(files, kind, { folder, datastore });
+  const datastoreError = await findNonEtcdDatastoreError(files, kind, {
+    folder: dataDir,
+    datastore: datastoreEndpoint,
+  });
   if (datastoreError !== undefined) {
     problems.push(datastoreError);
     return undefined;
   }
-  const manifests = await readManifestFolder(files, `${folder}/agent/pod-manifests`, problems);
+  const manifests = await readManifestFolder(files, `${dataDir}/agent/pod-manifests`, problems);
   const podLaunchConfig = (
     await runAndCollectHostError(problems, () => findEtcdPods(files, manifests, kind))
   )?.[0];
@@ -172,11 +183,11 @@ export async function findSqliteProblem(
 async function findNonEtcdDatastoreError(
   files: HostFiles,
   kind: Distribution,
-  { folder, datastore }: Pick<ServerSettings, 'folder' | 'datastore'>,
+  { folder: dataDir, datastore: datastoreEndpoint }: Pick<ServerSettings, 'folder' | 'datastore'>,
 ): Promise<HostError | undefined> {
-  if (await existsOnHost(files, `${folder}/server/db/etcd/member`)) return undefined;
-  if (datastore !== undefined) return noEtcdError(kind, undefined);
-  const sqlitePath = `${folder}/server/db/state.db`;
+  if (await existsOnHost(files, `${dataDir}/server/db/etcd/member`)) return undefined;
+  if (datastoreEndpoint !== undefined) return noEtcdError(kind, undefined);
+  const sqlitePath = `${dataDir}/server/db/state.db`;
   return (await existsOnHost(files, sqlitePath)) ? noEtcdError(kind, sqlitePath) : undefined;
 }
 
@@ -197,16 +208,16 @@ async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise
 }
 
 function noEtcdError(kind: Distribution, sqlitePath: string | undefined): HostError {
-  const name = { k3s: 'K3s', rke2: 'RKE2' }[kind];
+  const distributionName = { k3s: 'K3s', rke2: 'RKE2' }[kind];
   const datastoreName = sqlitePath === undefined ? 'an external database' : `SQLite (${sqlitePath})`;
   return new HostError(
     'host.no-etcd',
-    `${name} on this host keeps its state in ${datastoreName}, not in etcd.`,
+    `${distributionName} on this host keeps its state in ${datastoreName}, not in etcd.`,
     {
       advice:
         sqlitePath === undefined
           ? 'Restore that database with its own tools.'
-          : `etcd-kloset works only with etcd. ${kind === 'k3s' ? 'To move to etcd, restart the server once with --cluster-init. ' : ''}With SQLite, back up and restore that file and server/token while ${name} is stopped.`,
+          : `etcd-kloset works only with etcd. ${kind === 'k3s' ? 'To move to etcd, restart the server once with --cluster-init. ' : ''}With SQLite, back up and restore that file and server/token while ${distributionName} is stopped.`,
       context: { path: sqlitePath },
     },
   );

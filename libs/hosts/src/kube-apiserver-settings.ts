@@ -34,11 +34,14 @@ export async function findApiServerPod(
       container.variables,
     );
     if (foundCommand === undefined) continue;
-    const options = [...parseGoFlags(foundCommand.args)];
-    const configuredOptions = await runAndCollectHostError(problems, () =>
-      readOpenshiftOptions(files, options, container.toHostPath),
+    const commandLineFlags = [...parseGoFlags(foundCommand.args)];
+    const openshiftConfigFlags = await runAndCollectHostError(problems, () =>
+      readOpenshiftOptions(files, commandLineFlags, container.toHostPath),
     );
-    return parseApiServerSettings([...options, ...(configuredOptions ?? [])], container.toHostPath);
+    return parseApiServerSettings(
+      [...commandLineFlags, ...(openshiftConfigFlags ?? [])],
+      container.toHostPath,
+    );
   }
   return undefined;
 }
@@ -51,12 +54,12 @@ export function parseApiServerSettings(options: Options, toHostPath: OnHost): Ap
     return value === undefined ? undefined : toHostPath(value);
   };
   const bindAddress = lastValueByOption.get('bind-address') ?? '0.0.0.0';
-  const address =
+  const connectAddress =
     ['0.0.0.0', '::'].includes(bindAddress) || hasUnresolvedExpansion(bindAddress)
       ? '127.0.0.1'
       : bindAddress;
   return {
-    url: `https://${address.includes(':') ? `[${address}]` : address}:${lastValueByOption.get('secure-port') ?? 6443}`,
+    url: `https://${connectAddress.includes(':') ? `[${connectAddress}]` : connectAddress}:${lastValueByOption.get('secure-port') ?? 6443}`,
     etcdPrefix: lastValueByOption.get('etcd-prefix'),
     encryptionConfig: getOptionHostPath('encryption-provider-config'),
     etcdServers: (lastValueByOption.get('etcd-servers') ?? '').split(',').filter((url) => url !== ''),
@@ -88,10 +91,10 @@ async function readOpenshiftOptions(
   options: Options,
   toHostPath: OnHost,
 ): Promise<[string, string][]> {
-  const hostPath = toHostPath(new Map(options).get('openshift-config') ?? '');
-  const text = hostPath === undefined ? undefined : await readHostText(files, hostPath);
-  if (hostPath === undefined || text === undefined) return [];
-  const apiServerArguments = getField(parseYaml(text, hostPath)[0], 'apiServerArguments') ?? {};
+  const openshiftConfigPath = toHostPath(new Map(options).get('openshift-config') ?? '');
+  const text = openshiftConfigPath === undefined ? undefined : await readHostText(files, openshiftConfigPath);
+  if (openshiftConfigPath === undefined || text === undefined) return [];
+  const apiServerArguments = getField(parseYaml(text, openshiftConfigPath)[0], 'apiServerArguments') ?? {};
   return Object.entries(apiServerArguments).map(([name, values]) => [
     name,
     asList(values)

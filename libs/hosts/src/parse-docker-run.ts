@@ -16,18 +16,18 @@ export async function parseContainerRun(
   words: readonly string[],
   hostVariables: Variables,
 ): Promise<Container | undefined> {
-  const args = [...(findCommand(ENGINES, words, hostVariables)?.args ?? [])];
-  if (args[0] === 'container') args.shift();
-  if (args.shift() !== 'run') return undefined;
+  const remainingArguments = [...(findCommand(ENGINES, words, hostVariables)?.args ?? [])];
+  if (remainingArguments[0] === 'container') remainingArguments.shift();
+  if (remainingArguments.shift() !== 'run') return undefined;
   const options: (readonly [name: string, value: string])[] = [];
-  while (args[0]?.startsWith('-') === true) {
-    const word = args.shift()!;
+  while (remainingArguments[0]?.startsWith('-') === true) {
+    const word = remainingArguments.shift()!;
     const [name, value] = splitNameAndValue(word);
-    if (!SWITCHES.test(word)) options.push([name, value ?? args.shift() ?? '']);
+    if (!SWITCHES.test(word)) options.push([name, value ?? remainingArguments.shift() ?? '']);
   }
   const getOptionValues = (...names: string[]): string[] =>
     options.filter(([name]) => names.includes(name)).map(([, value]) => value);
-  const [image, ...command] = args;
+  const [image, ...containerCommandWords] = remainingArguments;
   if (image === undefined) return undefined;
 
   const envFileLines: string[] = [];
@@ -47,7 +47,7 @@ export async function parseContainerRun(
   return {
     name: getOptionValues('--name').at(-1) ?? '',
     image,
-    words: [...getOptionValues('--entrypoint').slice(-1), ...command],
+    words: [...getOptionValues('--entrypoint').slice(-1), ...containerCommandWords],
     variables,
     toHostPath: (file) => containerPathToHostPath(mounts, file),
     runAs: parseUser(getOptionValues('-u', '--user').at(-1)),
@@ -77,7 +77,10 @@ function parseMount(text: string): string[] {
 function containerPathToHostPath(mounts: readonly (readonly string[])[], file: string): string | undefined {
   const [mount] = mounts
     .map(([source = '', target = '']) => ({ source, rest: path.posix.relative(target, file), target }))
-    .filter(({ rest, target }) => target !== '' && file.startsWith('/') && !rest.startsWith('..'))
+    .filter(
+      ({ rest: pathWithinMount, target }) =>
+        target !== '' && file.startsWith('/') && !pathWithinMount.startsWith('..'),
+    )
     .sort((a, b) => b.target.length - a.target.length);
   return mount?.source.startsWith('/') === true ? path.posix.resolve(mount.source, mount.rest) : undefined;
 }

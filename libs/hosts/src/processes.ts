@@ -13,8 +13,8 @@ interface HostProcess {
  * preferred.
  */
 export async function listProcesses({ root }: HostFiles): Promise<HostProcess[]> {
-  const mountedProcesses = await readProcFolder(path.join(root, 'proc'));
-  return mountedProcesses.length > 0 ? mountedProcesses : readProcFolder('/proc');
+  const processesInHostProc = await readProcFolder(path.join(root, 'proc'));
+  return processesInHostProc.length > 0 ? processesInHostProc : readProcFolder('/proc');
 }
 
 async function readProcFolder(proc: string): Promise<HostProcess[]> {
@@ -24,8 +24,8 @@ async function readProcFolder(proc: string): Promise<HostProcess[]> {
     .map((name) => ({ pid: Number(name), folder: path.join(proc, name) }));
 }
 
-export async function readProcessName({ folder }: HostProcess): Promise<string> {
-  return (await readFile(path.join(folder, 'comm'), 'utf8').catch(() => '')).trim();
+export async function readProcessName({ folder: procFolder }: HostProcess): Promise<string> {
+  return (await readFile(path.join(procFolder, 'comm'), 'utf8').catch(() => '')).trim();
 }
 
 /**
@@ -38,21 +38,21 @@ export async function describeProcessesWithFilesOpen(
   files: HostFiles,
   hostPaths: readonly string[],
 ): Promise<string[]> {
-  const identities = new Set(await Promise.all(hostPaths.map(readFileIdentity)));
-  identities.delete(undefined);
-  if (identities.size === 0) return [];
-  return (await findProcesses(files, (each) => hasAnyFileOpen(each, identities))).map(formatProcess);
+  const deviceAndInodeIds = new Set(await Promise.all(hostPaths.map(readFileIdentity)));
+  deviceAndInodeIds.delete(undefined);
+  if (deviceAndInodeIds.size === 0) return [];
+  return (await findProcesses(files, (each) => hasAnyFileOpen(each, deviceAndInodeIds))).map(formatProcess);
 }
 
 /** Whether a process has one of these files open. See {@link readFileIdentity}. */
 export async function hasAnyFileOpen(
-  { folder }: HostProcess,
+  { folder: procFolder }: HostProcess,
   identities: ReadonlySet<string | undefined>,
 ): Promise<boolean> {
   // A process that has ended meanwhile has nothing open.
-  for (const descriptor of await readdir(path.join(folder, 'fd')).catch(() => [])) {
-    const identity = await readFileIdentity(path.join(folder, 'fd', descriptor));
-    if (identity !== undefined && identities.has(identity)) return true;
+  for (const descriptor of await readdir(path.join(procFolder, 'fd')).catch(() => [])) {
+    const deviceAndInodeId = await readFileIdentity(path.join(procFolder, 'fd', descriptor));
+    if (deviceAndInodeId !== undefined && identities.has(deviceAndInodeId)) return true;
   }
   return false;
 }
@@ -75,12 +75,12 @@ export async function findProcessesStartedFrom(
     await Promise.all(manifests.map((file) => readFile(file, 'utf8').catch(() => '')))
   ).filter((text) => text !== '');
   if (manifestTexts.length === 0) return [];
-  return findProcesses(files, async ({ folder }) => {
-    const line = await readFile(path.join(folder, 'cmdline'), 'utf8').catch(() => '');
-    const words = line.split('\0').filter((word) => word !== '');
+  return findProcesses(files, async ({ folder: procFolder }) => {
+    const commandLine = await readFile(path.join(procFolder, 'cmdline'), 'utf8').catch(() => '');
+    const commandWords = commandLine.split('\0').filter((word) => word !== '');
     return (
-      words.some((word) => word.startsWith('--')) &&
-      manifestTexts.some((text) => words.every((word) => text.includes(word)))
+      commandWords.some((word) => word.startsWith('--')) &&
+      manifestTexts.some((text) => commandWords.every((word) => text.includes(word)))
     );
   });
 }

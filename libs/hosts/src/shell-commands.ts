@@ -20,7 +20,7 @@ export function* parseShellCommands(
   let words: string[] = [];
   let word: string | undefined;
   let offset = 0;
-  const endWord = (): void => {
+  const finishCurrentWord = (): void => {
     if (word !== undefined) words.push(word);
     word = undefined;
   };
@@ -32,9 +32,9 @@ export function* parseShellCommands(
       if (nextCharacter !== '\n') word = (word ?? '') + (nextCharacter ?? '');
       offset += 2;
     } else if (char === "'") {
-      const end = findCharOrEnd(script, offset + 1, "'");
-      word = (word ?? '') + script.slice(offset + 1, end);
-      offset = end + 1;
+      const closingQuoteIndex = findCharOrEnd(script, offset + 1, "'");
+      word = (word ?? '') + script.slice(offset + 1, closingQuoteIndex);
+      offset = closingQuoteIndex + 1;
     } else if (char === '"') {
       const quotedPart = readDoubleQuotedString(script, offset + 1, variables);
       word = (word ?? '') + quotedPart.text;
@@ -47,11 +47,11 @@ export function* parseShellCommands(
       offset = findCharOrEnd(script, offset, '\n');
     } else if (char === '>' || char === '<') {
       // A redirection, including the descriptor before it as in `2>&1`, is not a word of the command.
-      if (word === undefined || !/^\d$/.test(word)) endWord();
+      if (word === undefined || !/^\d$/.test(word)) finishCurrentWord();
       word = undefined;
       offset = endOfRedirection(script, offset);
     } else if (/[\n;&|()]/.test(char)) {
-      endWord();
+      finishCurrentWord();
       if (words.length > 0) {
         applyAssignments(words, variables);
         yield words;
@@ -59,24 +59,24 @@ export function* parseShellCommands(
       words = [];
       offset += 1;
     } else if (/\s/.test(char)) {
-      endWord();
+      finishCurrentWord();
       offset += 1;
     } else {
       word = (word ?? '') + char;
       offset += 1;
     }
   }
-  endWord();
+  finishCurrentWord();
   if (words.length > 0) yield words;
 }
 
 /** Applies `NAME=value` and `export NAME=value`. */
 function applyAssignments(words: readonly string[], variables: Map<string, string>): void {
   const assignments = words[0] === 'export' ? words.slice(1) : words;
-  const pairs = assignments.map((word) => /^([A-Za-z_]\w*)=(.*)$/s.exec(word));
+  const assignmentMatches = assignments.map((word) => /^([A-Za-z_]\w*)=(.*)$/s.exec(word));
   // Assignments before a command apply only to that command.
-  if (pairs.includes(null)) return;
-  for (const pair of pairs) variables.set(pair![1]!, pair![2]!);
+  if (assignmentMatches.includes(null)) return;
+  for (const assignmentMatch of assignmentMatches) variables.set(assignmentMatch![1]!, assignmentMatch![2]!);
 }
 
 function readDoubleQuotedString(

@@ -37,15 +37,17 @@ const OPTIONS = ['/var/lib/kubelet/kubeadm-flags.env', '/etc/default/kubelet', '
 
 /** Returns the kubelet's manifest folder. `--pod-manifest-path` overrides `staticPodPath`. */
 export async function findStaticPodFolder(files: HostFiles): Promise<string> {
-  for (const file of OPTIONS) {
-    const option = /--pod-manifest-path[= ]["']?([^\s"']+)/.exec((await readHostText(files, file)) ?? '');
-    if (option !== null) return option[1]!;
+  for (const kubeletFlagsFile of OPTIONS) {
+    const manifestPathFlagMatch = /--pod-manifest-path[= ]["']?([^\s"']+)/.exec(
+      (await readHostText(files, kubeletFlagsFile)) ?? '',
+    );
+    if (manifestPathFlagMatch !== null) return manifestPathFlagMatch[1]!;
   }
-  const text = await readHostText(files, CONFIGURATION);
-  if (text === undefined) return DEFAULT_MANIFEST_FOLDER;
-  const [configuration] = parseYaml(text, CONFIGURATION);
+  const kubeletConfigText = await readHostText(files, CONFIGURATION);
+  if (kubeletConfigText === undefined) return DEFAULT_MANIFEST_FOLDER;
+  const [kubeletConfig] = parseYaml(kubeletConfigText, CONFIGURATION);
   return (
-    asString(getField(configuration, 'staticPodPath'))?.replace(/(?<=.)\/+$/, '') || DEFAULT_MANIFEST_FOLDER
+    asString(getField(kubeletConfig, 'staticPodPath'))?.replace(/(?<=.)\/+$/, '') || DEFAULT_MANIFEST_FOLDER
   );
 }
 
@@ -92,11 +94,11 @@ export function parsePods(documents: readonly unknown[]): Pod[] {
 
 function parseContainer(pod: unknown, container: unknown): Container {
   const variables = parseLiteralEnvVariables(container);
-  const words = [...asList(getField(container, 'command')), ...asList(getField(container, 'args'))];
+  const commandAndArgs = [...asList(getField(container, 'command')), ...asList(getField(container, 'args'))];
   return {
     name: asString(getField(container, 'name')) ?? '',
     image: asString(getField(container, 'image')) ?? '',
-    words: words.map((word) => expandVariables(asString(word) ?? '', variables)),
+    words: commandAndArgs.map((word) => expandVariables(asString(word) ?? '', variables)),
     variables,
     toHostPath: createMountResolver(pod, container),
     runAs: parseRunAs(pod, container),

@@ -26,13 +26,13 @@ export interface UnitFile {
 /** Finds the service units whose name or text matches a pattern. */
 export async function findUnits(files: HostFiles, pattern: RegExp): Promise<UnitFile[]> {
   const enabledUnitNames = await listEnabledUnits(files);
-  const units = new Map<string, UnitFile>();
-  const seenUnits = new Set<string>();
+  const unitsByName = new Map<string, UnitFile>();
+  const seenUnitFileNames = new Set<string>();
   for (const folder of UNIT_FOLDERS) {
     for (const entry of await listHostFolder(files, folder)) {
-      if (!entry.endsWith('.service') || seenUnits.has(entry)) continue;
+      if (!entry.endsWith('.service') || seenUnitFileNames.has(entry)) continue;
       // A masked unit, which is a link to /dev/null, also hides the units of that name in later folders.
-      seenUnits.add(entry);
+      seenUnitFileNames.add(entry);
       const file = path.posix.join(folder, entry);
       const text = await readHostText(files, file);
       if (text === undefined || !(pattern.test(text) || pattern.test(entry))) continue;
@@ -42,9 +42,9 @@ export async function findUnits(files: HostFiles, pattern: RegExp): Promise<Unit
       for (const name of entry.includes('@.')
         ? enabledUnitNames.filter(createTemplateInstanceMatcher(entry))
         : [unitFileName]) {
-        if (units.has(name)) continue;
+        if (unitsByName.has(name)) continue;
         const unitAndDropInTexts = [text, ...(await readDropIns(files, name))];
-        units.set(name, {
+        unitsByName.set(name, {
           name,
           file: resolvedHostPath,
           texts: unitAndDropInTexts,
@@ -53,7 +53,7 @@ export async function findUnits(files: HostFiles, pattern: RegExp): Promise<Unit
       }
     }
   }
-  return [...units.values()];
+  return [...unitsByName.values()];
 }
 
 /** Lists the units that `systemctl enable` has linked. */
@@ -73,21 +73,21 @@ function createTemplateInstanceMatcher(template: string): (name: string) => bool
 
 async function readDropIns(files: HostFiles, unit: string): Promise<string[]> {
   const templateAndUnitNames = [unit.replace(/@.*\.service$/, '@.service'), unit];
-  const dropInsByName = new Map<string, string>();
+  const dropInPathsByName = new Map<string, string>();
   for (const folder of UNIT_FOLDERS) {
     for (const name of new Set(templateAndUnitNames)) {
       const dropInFolder = path.posix.join(folder, `${name}.d`);
       if (!(await existsOnHost(files, dropInFolder))) continue;
       for (const entry of await listHostFolder(files, dropInFolder)) {
-        if (entry.endsWith('.conf') && !dropInsByName.has(entry))
-          dropInsByName.set(entry, path.posix.join(dropInFolder, entry));
+        if (entry.endsWith('.conf') && !dropInPathsByName.has(entry))
+          dropInPathsByName.set(entry, path.posix.join(dropInFolder, entry));
       }
     }
   }
-  const texts = [...dropInsByName]
+  const dropInTextPromises = [...dropInPathsByName]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([, file]) => readHostText(files, file));
-  return (await Promise.all(texts)).filter((text) => text !== undefined);
+  return (await Promise.all(dropInTextPromises)).filter((text) => text !== undefined);
 }
 
 /** The commands of a service, with their environment and user. */
@@ -127,14 +127,17 @@ export async function readService(
     ),
   );
   // `EnvironmentFile=` overrides `Environment=`.
-  for (const environmentFile of listSettingValues(settings, 'EnvironmentFile')) {
-    for (const file of await globHostFiles(files, expandSpecifiers(environmentFile).replace(/^-/, ''))) {
+  for (const environmentFilePattern of listSettingValues(settings, 'EnvironmentFile')) {
+    for (const file of await globHostFiles(
+      files,
+      expandSpecifiers(environmentFilePattern).replace(/^-/, ''),
+    )) {
       for (const [name, value] of parseEnvironmentFile((await readHostText(files, file)) ?? '')) {
         variables.set(name, value);
       }
     }
   }
-  const folder = (getLastSettingValue('WorkingDirectory') ?? '/').replace(/^-/, '');
+  const workingDirectory = (getLastSettingValue('WorkingDirectory') ?? '/').replace(/^-/, '');
   return {
     commands: listSettingValues(settings, 'ExecStart').map((text) =>
       parseExecStart(expandSpecifiers(text), variables),
@@ -142,15 +145,17 @@ export async function readService(
     variables,
     user: getLastSettingValue('User'),
     group: getLastSettingValue('Group'),
-    folder: folder === '~' ? '/root' : folder,
+    folder: workingDirectory === '~' ? '/root' : workingDirectory,
   };
 }
 
 /** Lists the host files that match a pattern such as `*.conf`. Only its last part may have wildcards. */
 async function globHostFiles(files: HostFiles, pattern: string): Promise<string[]> {
-  const { dir, base } = path.posix.parse(pattern);
+  const { dir, base: fileNamePattern } = path.posix.parse(pattern);
   const names = await listHostFolder(files, dir);
-  return names.filter((name) => path.posix.matchesGlob(name, base)).map((name) => path.posix.join(dir, name));
+  return names
+    .filter((name) => path.posix.matchesGlob(name, fileNamePattern))
+    .map((name) => path.posix.join(dir, name));
 }
 
 /** Returns the values of a repeatable setting. An empty value resets the list. */
@@ -169,10 +174,10 @@ function parseAssignment(word: string): [string, string][] {
  * split into words. The prefix `@` makes the second word the process name, and `:` turns expansion off.
  */
 function parseExecStart(text: string, variables: Variables): string[] {
-  const [, prefixes, command] = /^([-@:+!|]*)([^]*)$/.exec(text)!;
+  const [, execPrefixCharacters, command] = /^([-@:+!|]*)([^]*)$/.exec(text)!;
   const words = splitWords(command!);
-  if (prefixes!.includes('@')) words.splice(1, 1);
-  if (prefixes!.includes(':')) return words;
+  if (execPrefixCharacters!.includes('@')) words.splice(1, 1);
+  if (execPrefixCharacters!.includes(':')) return words;
   return words.flatMap((word) => {
     const variableName = /^\$(\w+)$/.exec(word)?.[1];
     if (variableName !== undefined) return splitWords(variables.get(variableName) ?? '');
@@ -186,16 +191,17 @@ function parseExecStart(text: string, variables: Variables): string[] {
 
 /** Returns a function that expands systemd's specifiers, such as `%H`, for this unit. */
 async function createSpecifierExpander(files: HostFiles, unit: string): Promise<(text: string) => string> {
-  const [, fullName, prefix, instance] = /^(([^@]*)(?:@(.*))?)\.service$/.exec(unit) ?? [];
+  const [, unitNameWithoutSuffix, unitNamePrefix, instance] =
+    /^(([^@]*)(?:@(.*))?)\.service$/.exec(unit) ?? [];
   const machineId = (await readHostText(files, '/etc/machine-id'))?.trim();
   // If the host's file system is mounted below `/`, this process's hostname may differ from the host's.
   const hostName = files.root === '/' ? hostname() : (await readHostText(files, '/etc/hostname'))?.trim();
   const valuesBySpecifier: Readonly<Record<string, string | undefined>> = {
     '%': '%',
     n: unit,
-    N: fullName,
-    p: prefix,
-    P: prefix,
+    N: unitNameWithoutSuffix,
+    p: unitNamePrefix,
+    P: unitNamePrefix,
     i: instance ?? '',
     I: instance?.replaceAll('-', '/') ?? '',
     H: hostName,
@@ -231,9 +237,13 @@ async function readAccountIds(
   file: string,
   accountName: string,
 ): Promise<(number | undefined)[]> {
-  const lines = ((await readHostText(files, file)) ?? '').split('\n').map((line) => line.split(':'));
-  const fields = lines.find(([name, , id]) => name === accountName || id === accountName);
-  return [fields?.[2], fields?.[3]].map((id) => (/^\d+$/.test(id ?? '') ? Number(id) : undefined));
+  const accountRecords = ((await readHostText(files, file)) ?? '').split('\n').map((line) => line.split(':'));
+  const matchingAccountFields = accountRecords.find(
+    ([name, , id]) => name === accountName || id === accountName,
+  );
+  return [matchingAccountFields?.[2], matchingAccountFields?.[3]].map((id) =>
+    /^\d+$/.test(id ?? '') ? Number(id) : undefined,
+  );
 }
 
 /** Returns the settings of a unit's `[Service]` section in order. */
@@ -241,10 +251,11 @@ function parseServiceSettings(text: string): [string, string][] {
   const settings: [string, string][] = [];
   let section = '';
   for (const line of splitLogicalLines(text)) {
-    const header = /^\[(.+)\]$/.exec(line);
-    const setting = /^([A-Za-z]+)\s*=\s*([^]*)$/.exec(line);
-    if (header !== null) section = header[1]!;
-    else if (setting !== null && section === 'Service') settings.push([setting[1]!, setting[2]!]);
+    const sectionHeaderMatch = /^\[(.+)\]$/.exec(line);
+    const settingMatch = /^([A-Za-z]+)\s*=\s*([^]*)$/.exec(line);
+    if (sectionHeaderMatch !== null) section = sectionHeaderMatch[1]!;
+    else if (settingMatch !== null && section === 'Service')
+      settings.push([settingMatch[1]!, settingMatch[2]!]);
   }
   return settings;
 }
@@ -264,8 +275,10 @@ function splitLogicalLines(text: string): string[] {
 /** Parses the variables of an `EnvironmentFile=`. */
 function parseEnvironmentFile(text: string): [string, string][] {
   return splitLogicalLines(text).flatMap((line) => {
-    const pair = /^([A-Za-z_]\w*)=\s*([^]*)$/.exec(line);
-    return pair === null ? [] : [[pair[1]!, unquote(pair[2]!)] as [string, string]];
+    const assignmentMatch = /^([A-Za-z_]\w*)=\s*([^]*)$/.exec(line);
+    return assignmentMatch === null
+      ? []
+      : [[assignmentMatch[1]!, unquote(assignmentMatch[2]!)] as [string, string]];
   });
 }
 

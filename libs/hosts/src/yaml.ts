@@ -33,8 +33,8 @@ function parseAndConvertDocuments<T>(text: string, file: string, convert: (docum
   const documents = [...parseAllDocuments(text, options)];
   const error = documents.flatMap((document) => document.errors)[0];
   if (error !== undefined) {
-    const { line } = lineCounter.linePos(error.pos[0]);
-    throw malformedYamlError(file, `line ${line}: ${error.message}`, error);
+    const { line: errorLineNumber } = lineCounter.linePos(error.pos[0]);
+    throw malformedYamlError(file, `line ${errorLineNumber}: ${error.message}`, error);
   }
   try {
     return documents.map(convert);

@@ -91,16 +91,16 @@ export class HttpClient {
       { ...request, signal },
       () => (isWaitingForProxy = false),
     );
-    const { connectMs = 10_000, idleMs } = this.#options;
+    const { connectMs: connectTimeoutMs = 10_000, idleMs: idleTimeoutMs } = this.#options;
     const connectTimer = setTimeout(
-      () => timeoutController.abort(timeoutError('connect', connectMs)),
-      connectMs,
+      () => timeoutController.abort(timeoutError('connect', connectTimeoutMs)),
+      connectTimeoutMs,
     );
     onceConnected(outgoingRequest, () => {
       isWaitingForProxy = false;
       clearTimeout(connectTimer);
     });
-    outgoingRequest.once('timeout', () => timeoutController.abort(timeoutError('answer', idleMs!)));
+    outgoingRequest.once('timeout', () => timeoutController.abort(timeoutError('answer', idleTimeoutMs!)));
     try {
       const response = await sendAndAwaitResponse(outgoingRequest, request.body, signal);
       if (proxy === undefined || url.protocol === 'https:' || response.statusCode !== 407) return response;
@@ -129,12 +129,12 @@ export class HttpClient {
     { method, headers, signal }: HttpRequest & { readonly signal: AbortSignal },
     onTunnel: () => void,
   ): ClientRequest {
-    const { caFile, tls, lookup, idleMs } = this.#options;
+    const { caFile, tls, lookup: dnsLookup, idleMs: idleTimeoutMs } = this.#options;
     const loadSecureContext = () => loadTrustedContext(this.#environment, caFile);
     const startRequest = (peer: URL, options: RoutedOptions): ClientRequest => {
       const isTls = peer.protocol === 'https:';
       const agent = isTls ? this.#httpsAgent : this.#httpAgent;
-      return (isTls ? https : http).request(peer, { ...options, method, agent, timeout: idleMs });
+      return (isTls ? https : http).request(peer, { ...options, method, agent, timeout: idleTimeoutMs });
     };
     if (proxy !== undefined && url.protocol === 'http:') {
       const request = startRequest(proxy.url, {
@@ -155,7 +155,11 @@ export class HttpClient {
       onTunnel();
       return { ...options, socket };
     };
-    return startRequest(url, { headers, lookup, prepareTlsConnection: prepareTlsOptionsAndTunnel });
+    return startRequest(url, {
+      headers,
+      lookup: dnsLookup,
+      prepareTlsConnection: prepareTlsOptionsAndTunnel,
+    });
   }
 }
 
@@ -174,9 +178,9 @@ function sendAndAwaitResponse(
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     let response: IncomingMessage | undefined;
-    let continueTimer: NodeJS.Timeout | undefined;
+    let expectContinueTimer: NodeJS.Timeout | undefined;
     const sendBody = (): void => {
-      clearTimeout(continueTimer);
+      clearTimeout(expectContinueTimer);
       if (response === undefined && !request.writableEnded) request.end(body);
     };
     const onAbort = (): void => {
@@ -186,7 +190,7 @@ function sendAndAwaitResponse(
     };
     signal.addEventListener('abort', onAbort, { once: true });
     request.once('close', () => {
-      clearTimeout(continueTimer);
+      clearTimeout(expectContinueTimer);
       signal.removeEventListener('abort', onAbort);
     });
     request.on('error', reject);
@@ -205,7 +209,7 @@ function sendAndAwaitResponse(
     // connection, and its error response is then lost.
     if (request.getHeader('expect') === '100-continue') {
       request.once('continue', sendBody);
-      onceConnected(request, () => (continueTimer = setTimeout(sendBody, CONTINUE_MS)));
+      onceConnected(request, () => (expectContinueTimer = setTimeout(sendBody, CONTINUE_MS)));
     } else sendBody();
   });
 }
@@ -217,10 +221,10 @@ function timeoutError(action: string, ms: number): DOMException {
 /** @throws HttpError `http.too-large`, after closing the connection */
 export async function readBody(response: IncomingMessage, maxBytes: number): Promise<Buffer<ArrayBuffer>> {
   const parts: Buffer[] = [];
-  let bytes = 0;
+  let receivedByteCount = 0;
   for await (const part of response as AsyncIterable<Buffer>) {
-    bytes += part.length;
-    if (bytes > maxBytes)
+    receivedByteCount += part.length;
+    if (receivedByteCount > maxBytes)
       throw new HttpError('http.too-large', `The server's answer has more than ${maxBytes} bytes.`);
     parts.push(part);
   }

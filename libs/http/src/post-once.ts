@@ -54,50 +54,50 @@ const TEXT_LENGTH = 1000;
  */
 export async function postOnce(url: URL, options: PostOptions): Promise<PostedAnswer> {
   const limits: Omit<PostLimits, 'answerMs'> & Partial<PostLimits> = { ...LIMITS, ...options.limits };
-  const { body, headers, allowPrivate, resolve, ca, environment = process.env } = options;
+  const { body, headers, allowPrivate, resolve: resolveHostname, ca, environment = process.env } = options;
   if (!allowPrivate) assertNotPrivateIpLiteral(url.hostname);
   options.signal?.throwIfAborted();
   if (!allowPrivate && findProxy(url, environment) !== undefined)
-    await assertPublicIfResolvable(url.hostname, limits.connectMs, resolve);
+    await assertPublicIfResolvable(url.hostname, limits.connectMs, resolveHostname);
 
   const client = new HttpClient({
     environment,
     tls: { rejectUnauthorized: true, ...(ca !== undefined && { ca: Buffer.from(ca) }) },
-    lookup: createPublicAddressLookup(allowPrivate, resolve),
+    lookup: createPublicAddressLookup(allowPrivate, resolveHostname),
     connectMs: limits.connectMs,
   });
   const timeoutController = new AbortController();
-  const startTimer = (ms: number, action: string): NodeJS.Timeout =>
+  const startAbortTimer = (ms: number, action: string): NodeJS.Timeout =>
     setTimeout(() => timeoutController.abort(timeoutError(url, action, ms)), ms);
-  const answerTimer = startTimer(limits.answerMs ?? limits.wholeMs, 'answer');
-  const finishTimer = startTimer(limits.wholeMs, 'finish');
+  const responseHeadersTimer = startAbortTimer(limits.answerMs ?? limits.wholeMs, 'answer');
+  const totalRequestTimer = startAbortTimer(limits.wholeMs, 'finish');
   const signal = AbortSignal.any([
     timeoutController.signal,
     ...(options.signal === undefined ? [] : [options.signal]),
   ]);
   try {
     const response = await client.send(url, { method: 'POST', headers, body, signal });
-    clearTimeout(answerTimer);
-    const text = await readBodyExcerpt(response, limits.answerBytes);
-    return { status: response.statusCode!, headers: response.headers, text };
+    clearTimeout(responseHeadersTimer);
+    const responseBodyExcerpt = await readBodyExcerpt(response, limits.answerBytes);
+    return { status: response.statusCode!, headers: response.headers, text: responseBodyExcerpt };
   } catch (error) {
     const isConnectTimeout = !signal.aborted && (error as Error).name === 'TimeoutError';
     throw isConnectTimeout ? timeoutError(url, 'connect', limits.connectMs) : error;
   } finally {
-    clearTimeout(answerTimer);
-    clearTimeout(finishTimer);
+    clearTimeout(responseHeadersTimer);
+    clearTimeout(totalRequestTimer);
     client.close();
   }
 }
 
 async function readBodyExcerpt(response: IncomingMessage, maxBytes: number): Promise<string> {
   let text = '';
-  let bytes = 0;
+  let receivedByteCount = 0;
   try {
     for await (const part of response as AsyncIterable<Buffer>) {
-      if (bytes < TEXT_LENGTH) text += part.toString('utf8', 0, TEXT_LENGTH - bytes);
-      bytes += part.byteLength;
-      if (bytes > maxBytes) break;
+      if (receivedByteCount < TEXT_LENGTH) text += part.toString('utf8', 0, TEXT_LENGTH - receivedByteCount);
+      receivedByteCount += part.byteLength;
+      if (receivedByteCount > maxBytes) break;
     }
   } catch {
     // Once the status is known, errors while reading the body do not matter.

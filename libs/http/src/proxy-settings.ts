@@ -23,11 +23,11 @@ const NEVER_PROXIED = ['localhost', '127.0.0.0/8', '::1', '169.254.0.0/16', 'fe8
  * @throws HttpError `http.bad-proxy`
  */
 export function findProxy(target: URL, environment: Environment): Proxy | undefined {
-  const setting = readLowerOrUpperCaseVariable(
+  const proxyEnvVariable = readLowerOrUpperCaseVariable(
     environment,
     target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY',
   );
-  if (setting === undefined) return undefined;
+  if (proxyEnvVariable === undefined) return undefined;
   const noProxyEntries =
     readLowerOrUpperCaseVariable(environment, 'NO_PROXY')
       ?.value.toLowerCase()
@@ -35,7 +35,7 @@ export function findProxy(target: URL, environment: Environment): Proxy | undefi
   const bypassesProxy = [...NEVER_PROXIED, ...noProxyEntries].some((entry) =>
     matchesNoProxyEntry(target, entry),
   );
-  return bypassesProxy ? undefined : parseProxy(setting.variable, setting.value);
+  return bypassesProxy ? undefined : parseProxy(proxyEnvVariable.variable, proxyEnvVariable.value);
 }
 
 function readLowerOrUpperCaseVariable(
@@ -66,9 +66,11 @@ function parseProxy(variable: string, value: string): Proxy {
       },
     );
   }
-  const credentials = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`).toString('base64');
+  const base64Credentials = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`).toString(
+    'base64',
+  );
   const headers: Proxy['headers'] =
-    url.username === '' ? {} : { 'proxy-authorization': `Basic ${credentials}` };
+    url.username === '' ? {} : { 'proxy-authorization': `Basic ${base64Credentials}` };
   return { variable, url: new URL(url.origin), headers };
 }
 
@@ -78,27 +80,38 @@ function matchesNoProxyEntry(target: URL, entry: string): boolean {
   const host = getBareHostname(target).replace(/\.$/, '');
   const [, name = entry, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
   if (port !== undefined && Number(port) !== getEffectivePort(target)) return false;
-  const addresses = parseNoProxyIpRange(name.replace(/[[\]]/g, ''));
-  if (addresses !== undefined) return isIP(host) !== 0 && addresses.check(host, getAddressFamily(host));
+  const ipRange = parseNoProxyIpRange(name.replace(/[[\]]/g, ''));
+  if (ipRange !== undefined) return isIP(host) !== 0 && ipRange.check(host, getAddressFamily(host));
   const domain = name.replace(/^\*?\.|\.$/g, '');
   return isIP(host) === 0 && domain !== '' && (host === domain || host.endsWith(`.${domain}`));
 }
 
 /** Returns undefined if the entry does not begin with an IP address. */
 function parseNoProxyIpRange(entry: string): BlockList | undefined {
-  const [, firstAddress = '', separator, remainingText = ''] = /^([^/-]*)([/-])?(.*)$/.exec(entry) ?? [];
-  if (isIP(firstAddress) === 0 || (separator === '-' && isIP(remainingText) === 0)) return undefined;
-  const addresses = new BlockList();
+  const [, firstAddress = '', separator, prefixLengthOrLastAddress = ''] =
+    /^([^/-]*)([/-])?(.*)$/.exec(entry) ?? [];
+  if (isIP(firstAddress) === 0 || (separator === '-' && isIP(prefixLengthOrLastAddress) === 0))
+    return undefined;
+  const ipRange = new BlockList();
   try {
     if (separator === '/')
-      addresses.addSubnet(firstAddress, Number.parseInt(remainingText), getAddressFamily(firstAddress));
-    else addresses.addRange(firstAddress, remainingText || firstAddress, getAddressFamily(firstAddress));
+      ipRange.addSubnet(
+        firstAddress,
+        Number.parseInt(prefixLengthOrLastAddress),
+        getAddressFamily(firstAddress),
+      );
+    else
+      ipRange.addRange(
+        firstAddress,
+        prefixLengthOrLastAddress || firstAddress,
+        getAddressFamily(firstAddress),
+      );
   } catch {
     throw new HttpError('http.bad-proxy', `NO_PROXY contains ${entry}, which is not a valid network.`, {
       advice: 'Write a network as in 10.0.0.0/8 or fd00::/8.',
     });
   }
-  return addresses;
+  return ipRange;
 }
 
 function getAddressFamily(address: string): 'ipv4' | 'ipv6' {

@@ -18,15 +18,15 @@ export async function openTunnel(
   secureContext: () => SecureContext,
   signal: AbortSignal,
 ): Promise<Socket> {
-  const authority = `${target.hostname}:${getEffectivePort(target)}`;
-  const headers = { ...proxy.headers, host: authority };
+  const targetHostAndPort = `${target.hostname}:${getEffectivePort(target)}`;
+  const headers = { ...proxy.headers, host: targetHostAndPort };
   const agent =
     proxy.url.protocol === 'https:'
       ? new https.Agent({ secureContext: secureContext(), servername: getTlsServerName(proxy.url) })
       : new http.Agent();
   const request = (proxy.url.protocol === 'https:' ? https : http).request(proxy.url, {
     method: 'CONNECT',
-    path: authority,
+    path: targetHostAndPort,
     headers,
     agent,
     signal,
@@ -48,23 +48,27 @@ export function getTlsServerName(url: URL): string {
   return isIP(getBareHostname(url)) === 0 ? url.hostname : '';
 }
 
-export function proxyUnreachableError({ url, variable }: Proxy, cause: unknown): HttpError {
-  return new HttpError('http.proxy-failed', `The proxy ${url.host} in ${variable} is unavailable.`, {
-    advice: `Check the proxy and ${variable}. List servers that need no proxy in NO_PROXY.`,
+export function proxyUnreachableError({ url, variable: envVariableName }: Proxy, cause: unknown): HttpError {
+  return new HttpError('http.proxy-failed', `The proxy ${url.host} in ${envVariableName} is unavailable.`, {
+    advice: `Check the proxy and ${envVariableName}. List servers that need no proxy in NO_PROXY.`,
     retryable: true,
     cause,
   });
 }
 
-export function proxyRefusedError({ url, variable }: Proxy, target: URL, status: number): HttpError {
+export function proxyRefusedError(
+  { url, variable: envVariableName }: Proxy,
+  target: URL,
+  status: number,
+): HttpError {
   // tinyproxy answers a wrong password with 401.
   const advice =
     status === 407 || status === 401
-      ? `Check the user name and password in ${variable}. Only Basic authentication is supported.`
+      ? `Check the user name and password in ${envVariableName}. Only Basic authentication is supported.`
       : 'Check that the proxy allows and can reach this host and port, or list the host in NO_PROXY.';
   return new HttpError(
     'http.proxy-failed',
-    `The proxy ${url.host} in ${variable} refused the connection to ${target.host} with status ${status}.`,
+    `The proxy ${url.host} in ${envVariableName} refused the connection to ${target.host} with status ${status}.`,
     { advice, retryable: true },
   );
 }

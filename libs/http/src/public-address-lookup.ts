@@ -71,10 +71,10 @@ function assertPublicAddresses(hostname: string, addresses: readonly LookupAddre
 }
 
 function forbiddenAddressError(host: string, address: string): HttpError {
-  const subject = host === address ? `${host} is` : `${host} has the address ${address}, which is`;
+  const hostDescription = host === address ? `${host} is` : `${host} has the address ${address}, which is`;
   return new HttpError(
     'http.forbidden-address',
-    `The webhook address is not allowed: ${subject} not a public address.`,
+    `The webhook address is not allowed: ${hostDescription} not a public address.`,
     {
       advice: 'If the receiver is in your own network, set allowPrivate: true for this webhook.',
       context: { host },

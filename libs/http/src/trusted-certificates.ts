@@ -27,14 +27,14 @@ let builtInCertificates: ReadonlySet<string> | undefined;
  * @throws HttpError `http.bad-ca`
  */
 export function readTrustedCertificates(environment: Environment = process.env, caFile?: CaFile): string[] {
-  const files = ['SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS']
+  const caFilesFromEnv = ['SSL_CERT_FILE', 'NODE_EXTRA_CA_CERTS']
     .map((setting) => ({ setting, file: environment[setting] ?? '' }))
     .filter(({ file }) => file !== '');
   const folders = environment['SSL_CERT_DIR']?.split(path.delimiter).filter((folder) => folder !== '') ?? [];
   return [
     ...new Set([
       ...readBuiltInCertificates(),
-      ...[...files, ...(caFile === undefined ? [] : [caFile])].flatMap(readCaFile),
+      ...[...caFilesFromEnv, ...(caFile === undefined ? [] : [caFile])].flatMap(readCaFile),
       ...folders.flatMap(readCaFolder),
     ]),
   ];
@@ -47,10 +47,10 @@ function readBuiltInCertificates(): ReadonlySet<string> {
 }
 
 /** @throws HttpError `http.bad-ca` unless the file contains certificates in PEM or DER format */
-export function readCaFile({ setting, file }: CaFile): readonly string[] {
+export function readCaFile({ setting: settingName, file }: CaFile): readonly string[] {
   const badFileError = (problem: string, cause?: unknown): HttpError =>
-    new HttpError('http.bad-ca', `The file ${file} in ${setting} ${problem}.`, {
-      advice: `Give a readable file of CA certificates in PEM or DER format, or remove ${setting}.`,
+    new HttpError('http.bad-ca', `The file ${file} in ${settingName} ${problem}.`, {
+      advice: `Give a readable file of CA certificates in PEM or DER format, or remove ${settingName}.`,
       cause,
     });
   let bytes: Buffer;
@@ -61,13 +61,13 @@ export function readCaFile({ setting, file }: CaFile): readonly string[] {
   }
   const cachedFile = parsedFiles.get(file);
   if (cachedFile?.bytes.equals(bytes) === true) return cachedFile.certificates;
-  const blocks = findPemCertificates(decodeText(bytes) ?? bytes.toString('latin1'));
+  const pemBlocks = findPemCertificates(decodeText(bytes) ?? bytes.toString('latin1'));
   try {
-    const certificates = (blocks.length > 0 ? blocks : [bytes]).flatMap(validateAndConvertToPem);
+    const certificates = (pemBlocks.length > 0 ? pemBlocks : [bytes]).flatMap(validateAndConvertToPem);
     parsedFiles.set(file, { bytes, certificates });
     return certificates;
   } catch {
-    throw badFileError(blocks.length > 0 ? 'contains a corrupt certificate' : 'contains no certificate');
+    throw badFileError(pemBlocks.length > 0 ? 'contains a corrupt certificate' : 'contains no certificate');
   }
 }
 
@@ -111,9 +111,9 @@ const contexts = new Map<string, SecureContext>();
 /** Returns a TLS context that trusts {@link readTrustedCertificates}. Creating one is slow, so they are shared. */
 export function loadTrustedContext(environment: Environment, caFile?: CaFile): SecureContext {
   const certificates = readTrustedCertificates(environment, caFile);
-  const key = certificates.slice(readBuiltInCertificates().size).join('');
-  const context = contexts.get(key) ?? createSecureContext({ ca: certificates });
-  if (contexts.size >= CACHED_CONTEXTS && !contexts.has(key)) contexts.clear();
-  contexts.set(key, context);
+  const contextCacheKey = certificates.slice(readBuiltInCertificates().size).join('');
+  const context = contexts.get(contextCacheKey) ?? createSecureContext({ ca: certificates });
+  if (contexts.size >= CACHED_CONTEXTS && !contexts.has(contextCacheKey)) contexts.clear();
+  contexts.set(contextCacheKey, context);
   return context;
 }

@@ -43,9 +43,9 @@ export {
   formatNamespaceSuffix,
 } from './keys/missing-key-errors.ts';
 export {
-  readCustomResources,
+  readCustomResourceTypes,
   listEntriesWithPrefix,
-  listEntriesForNameLookup,
+  listEntriesToThawForNameLookup,
   findEntry,
   createNamespaceKeyFilter,
   isInKeyRange,
@@ -61,10 +61,10 @@ export { type ClusterView, viewCluster } from './keys/view-cluster.ts';
 export { viewDataDir, viewFile } from './keys/view-file.ts';
 export { listChunksForEntries, type SnapshotKeyView, viewSnapshot } from './keys/view-snapshot.ts';
 export { buildInspectCommands } from './inspect-commands.ts';
-export { countKeys, type KeyCounts } from './summary/key-counts.ts';
+export { countKeysByPrefix, type KeyCounts } from './summary/key-counts.ts';
 export { narrowToPrefix } from './keys/narrow-to-prefix.ts';
 export {
-  hasAnyRow,
+  containsAnyRowFingerprint,
   type MemberData,
   readKnownMembers,
   readMemberData,
@@ -83,7 +83,7 @@ export {
   countChanges,
   countPrefixChanges,
   type PrefixChanges,
-  replacePrefix,
+  replaceLiveKeysUnderPrefix,
 } from './write-back/replace-prefix.ts';
 export {
   getLeaseTtl,

@@ -61,21 +61,25 @@ const SCHEMAS: { readonly [Kind in QueueKind]: z.ZodType<JobData[Kind]> } = {
  * values.
  */
 export function checkJobData<Kind extends QueueKind>(kind: Kind, data: unknown): JobData[Kind] {
-  const bytes = Buffer.byteLength(JSON.stringify(data ?? null));
-  if (bytes > MAX_JOB_BYTES) {
-    throw new JobsError('job.too-large', `A job of ${bytes} bytes is too large for the queue ${kind}.`, {
+  const sizeBytes = Buffer.byteLength(JSON.stringify(data ?? null));
+  if (sizeBytes > MAX_JOB_BYTES) {
+    throw new JobsError('job.too-large', `A job of ${sizeBytes} bytes is too large for the queue ${kind}.`, {
       advice: `Keep it below ${MAX_JOB_BYTES} bytes by using fewer or shorter labels.`,
-      context: { bytes },
+      context: { bytes: sizeBytes },
     });
   }
   const parseResult = SCHEMAS[kind].safeParse(data);
   if (parseResult.success) return parseResult.data;
-  const issues = parseResult.error.issues.slice(0, 5).map(({ path, message }) => {
+  const issueMessages = parseResult.error.issues.slice(0, 5).map(({ path, message }) => {
     return path.length === 0 ? message : `${path.join('.')}: ${message}`;
   });
-  throw new JobsError('job.invalid', `A job of the queue ${kind} is not valid: ${issues.join('; ')}.`, {
-    advice: 'Add jobs with the functions of @etcd-kloset/jobs, in the same version as the services.',
-  });
+  throw new JobsError(
+    'job.invalid',
+    `A job of the queue ${kind} is not valid: ${issueMessages.join('; ')}.`,
+    {
+      advice: 'Add jobs with the functions of @etcd-kloset/jobs, in the same version as the services.',
+    },
+  );
 }
 
 /**
@@ -85,11 +89,14 @@ export function checkJobData<Kind extends QueueKind>(kind: Kind, data: unknown):
  */
 export function validateReceivedJobData<Kind extends QueueKind>(kind: Kind, data: unknown): JobData[Kind] {
   const issues = kind === 'requests' ? [] : (SCHEMAS[kind].safeParse(data).error?.issues ?? []);
-  const knownData = structuredClone(data);
+  const dataWithoutUnknownFields = structuredClone(data);
   for (const issue of issues) {
     if (issue.code !== 'unrecognized_keys') continue;
-    const parentObject = issue.path.reduce((at, key) => (at as Record<PropertyKey, unknown>)[key], knownData);
+    const parentObject = issue.path.reduce(
+      (at, key) => (at as Record<PropertyKey, unknown>)[key],
+      dataWithoutUnknownFields,
+    );
     for (const key of issue.keys) Reflect.deleteProperty(parentObject as object, key);
   }
-  return checkJobData(kind, knownData);
+  return checkJobData(kind, dataWithoutUnknownFields);
 }

@@ -6,10 +6,10 @@
 export {
   type ChunkUse,
   createEmptyLiveRowTrackers,
-  isLive,
+  isRowLive,
   iterateLiveRows,
   type LoadTable,
-  markLive,
+  markRowLive,
   createTableLoader,
   withLiveMap,
 } from './rows/live-rows.ts';
@@ -147,7 +147,7 @@ export {
   listClusterObjects,
   decryptRecordMap,
   MAX_RECORD_BYTES,
-  readChunk,
+  readEncryptedChunk,
   readSummaryAndEpoch,
   readRecordWithoutDecrypting,
   readSnapshot,
@@ -155,7 +155,7 @@ export {
   readTable,
   RECORD_BYTES,
   requireMatchingDigest,
-  withDigest,
+  joinPartsAndComputeDigest,
   type EncryptedObject,
   encryptTable,
   type SnapshotContent,
@@ -359,7 +359,7 @@ export {
   needsOwnerError,
 } from './keys/key-ring.ts';
 export { addEpoch, createMasterBundle, type MasterBundle, createOwnerRing } from './keys/master-bundle.ts';
-export { parseRemovalMarkerName, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
+export { parseRemovedKeyFileDigest, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
 export {
   generateIdentity,
   registerInMemorySecret,

@@ -69,16 +69,16 @@ function formatJson(json: Json, indent: string, linePrefix: string): string {
   if (typeof json === 'bigint') return String(json);
   if (typeof json !== 'object' || json === null) return JSON.stringify(json);
   const isList = Array.isArray(json);
-  const childIndent = linePrefix + indent;
-  const items = isList
-    ? (json as readonly Json[]).map((item) => formatJson(item, indent, childIndent))
+  const childLinePrefix = linePrefix + indent;
+  const formattedItems = isList
+    ? (json as readonly Json[]).map((item) => formatJson(item, indent, childLinePrefix))
     : Object.entries(json).map(
         ([name, item]) =>
-          `${JSON.stringify(name)}:${indent === '' ? '' : ' '}${formatJson(item, indent, childIndent)}`,
+          `${JSON.stringify(name)}:${indent === '' ? '' : ' '}${formatJson(item, indent, childLinePrefix)}`,
       );
   const [open, close] = isList ? '[]' : '{}';
-  if (items.length === 0) return `${open}${close}`;
+  if (formattedItems.length === 0) return `${open}${close}`;
   return indent === ''
-    ? `${open}${items.join(',')}${close}`
-    : `${open}${childIndent}${items.join(`,${childIndent}`)}${linePrefix}${close}`;
+    ? `${open}${formattedItems.join(',')}${close}`
+    : `${open}${childLinePrefix}${formattedItems.join(`,${childLinePrefix}`)}${linePrefix}${close}`;
 }

@@ -75,8 +75,10 @@ function formatString(value: string): string {
 }
 
 function escapeCharacter(character: string): string {
-  const code = character.codePointAt(0)!.toString(16);
-  return code.length > 4 ? `\\U${code.padStart(8, '0')}` : `\\u${code.padStart(4, '0')}`;
+  const codePointHex = character.codePointAt(0)!.toString(16);
+  return codePointHex.length > 4
+    ? `\\U${codePointHex.padStart(8, '0')}`
+    : `\\u${codePointHex.padStart(4, '0')}`;
 }
 
 /** Whether a multi-line string can be written as a literal block. */
@@ -92,8 +94,8 @@ function fitsLiteralBlock(text: string): boolean {
 const INVISIBLE_CHARACTERS = /[^\P{Cc}\n\t]|[\p{Cf}\p{Cs}\u2028\u2029\ufffe\uffff]/u;
 
 function formatLiteralBlock(text: string, indent: string): string {
-  const trailingNewlines = /\n*$/.exec(text)![0].length;
-  const blockHeader = ['|-', '|'][trailingNewlines] ?? '|+';
-  const lines = (trailingNewlines === 0 ? text : text.slice(0, -1)).split('\n');
+  const trailingNewlineCount = /\n*$/.exec(text)![0].length;
+  const blockHeader = ['|-', '|'][trailingNewlineCount] ?? '|+';
+  const lines = (trailingNewlineCount === 0 ? text : text.slice(0, -1)).split('\n');
   return [blockHeader, ...lines.map((line) => (line === '' ? '' : indent + line))].join('\n');
 }

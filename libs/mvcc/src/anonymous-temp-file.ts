@@ -18,10 +18,10 @@ import path from 'node:path';
  */
 export function openAnonymousTempFile(folder: string): number {
   const privateFolder = mkdtempSync(path.join(folder, 'etcd-kloset-'));
-  const file = path.join(privateFolder, 'spool');
+  const filePath = path.join(privateFolder, 'spool');
   let fd: number | undefined;
   try {
-    fd = openSync(file, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, 0o600);
+    fd = openSync(filePath, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, 0o600);
     rmSync(privateFolder, { recursive: true });
     return fd;
   } catch (error) {
@@ -36,21 +36,21 @@ export function openAnonymousTempFile(folder: string): number {
  * so neither `du` nor the kubelet counts them. It works only on Linux, and returns 0 elsewhere.
  */
 export function sumAnonymousTempFileBytes(): number {
-  const sizes = new Map<number, number>();
-  for (const link of listOpenDescriptors()) {
+  const sizesByInode = new Map<number, number>();
+  for (const procFdPath of listProcFdPaths()) {
     try {
-      if (!/\/etcd-kloset-\w{6}\/spool \(deleted\)$/.test(readlinkSync(link))) continue;
-      const { ino, size } = statSync(link);
+      if (!/\/etcd-kloset-\w{6}\/spool \(deleted\)$/.test(readlinkSync(procFdPath))) continue;
+      const { ino, size } = statSync(procFdPath);
       // A file can be open more than once, so count it by inode.
-      sizes.set(ino, size);
+      sizesByInode.set(ino, size);
     } catch {
       // The file was closed in the meantime.
     }
   }
-  return [...sizes.values()].reduce((sum, size) => sum + size, 0);
+  return [...sizesByInode.values()].reduce((sum, size) => sum + size, 0);
 }
 
-function listOpenDescriptors(): string[] {
+function listProcFdPaths(): string[] {
   try {
     return readdirSync('/proc/self/fd').map((descriptor) => `/proc/self/fd/${descriptor}`);
   } catch {

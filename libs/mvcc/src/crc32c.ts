@@ -17,11 +17,11 @@ const POLYNOMIAL = 0x82f63b78;
 export function combineCrc32c(crcA: number, crcB: number, lengthB: number): number {
   // Use a signed integer, because signed integers stay in registers and unsigned ones above 2^31 do not.
   let crc = crcA | 0;
-  let remainingBits = lengthB;
-  for (let digitPosition = 0; remainingBits > 0; digitPosition++) {
-    const digit = remainingBits & 0xff;
-    if (digit !== 0) crc = applyShiftTable(getShiftTable(digitPosition, digit), crc);
-    remainingBits = remainingBits < 2 ** 31 ? remainingBits >> 8 : Math.floor(remainingBits / 256);
+  let remainingLength = lengthB;
+  for (let digitPosition = 0; remainingLength > 0; digitPosition++) {
+    const lengthByte = remainingLength & 0xff;
+    if (lengthByte !== 0) crc = applyShiftTable(getShiftTable(digitPosition, lengthByte), crc);
+    remainingLength = remainingLength < 2 ** 31 ? remainingLength >> 8 : Math.floor(remainingLength / 256);
   }
   return (crc ^ crcB) >>> 0;
 }
@@ -51,11 +51,12 @@ function buildMultiplicationTable(factor: number): Int32Array {
   // Bit 31 is x^0, and each lower bit is the previous power times x.
   for (let bit = 31, product = factor | 0; bit >= 0; bit--, product = multiplyByX(product))
     productsByBit[bit] = product;
-  for (let byte = 0; byte < 4; byte++) {
-    for (let value = 1; value < 256; value++) {
-      const lowestBit = value & -value;
+  for (let bytePosition = 0; bytePosition < 4; bytePosition++) {
+    for (let byteValue = 1; byteValue < 256; byteValue++) {
+      const lowestBit = byteValue & -byteValue;
       const bit = 31 - Math.clz32(lowestBit);
-      table[byte * 256 + value] = table[byte * 256 + value - lowestBit]! ^ productsByBit[byte * 8 + bit]!;
+      table[bytePosition * 256 + byteValue] =
+        table[bytePosition * 256 + byteValue - lowestBit]! ^ productsByBit[bytePosition * 8 + bit]!;
     }
   }
   return table;

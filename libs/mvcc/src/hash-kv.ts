@@ -45,30 +45,30 @@ export function* hashKVInSteps(
   knownPositions?: PositionSet,
 ): Steps<number[]> {
   const newestLivePositions = knownPositions ?? (yield* findNewestLiveRows(rows, revision));
-  const crcs = compactRevisions.map(() => SEED);
-  let position = 0;
+  const crcPerCompactRevision = compactRevisions.map(() => SEED);
+  let rowPosition = 0;
   for (const batch of rows.batches()) {
     yield;
     const { f64, u32 } = batch;
-    for (let i = 0; i < batch.count; i++, position++) {
+    for (let i = 0; i < batch.count; i++, rowPosition++) {
       const mainRevision = f64[i * ROW_F64 + MAIN]!;
-      if (mainRevision > revision) return crcs;
+      if (mainRevision > revision) return crcPerCompactRevision;
       const u32Offset = i * ROW_U32;
-      for (let compactionIndex = 0; compactionIndex < crcs.length; compactionIndex++) {
+      for (let compactionIndex = 0; compactionIndex < crcPerCompactRevision.length; compactionIndex++) {
         const compactRevision = compactRevisions[compactionIndex]!;
         if (mainRevision <= compactRevision) {
-          if (newestLivePositions.count > 0 && !newestLivePositions.has(position)) continue;
+          if (newestLivePositions.count > 0 && !newestLivePositions.has(rowPosition)) continue;
           if (mainRevision === compactRevision && u32[u32Offset + FLAGS]! & FLAG_TOMBSTONE) continue;
         }
-        crcs[compactionIndex] = combineCrc32c(
-          crcs[compactionIndex]!,
+        crcPerCompactRevision[compactionIndex] = combineCrc32c(
+          crcPerCompactRevision[compactionIndex]!,
           u32[u32Offset + CRC]!,
           u32[u32Offset + LENGTH]!,
         );
       }
     }
   }
-  return crcs;
+  return crcPerCompactRevision;
 }
 
 /** Work that can be interrupted at every `yield`. */
@@ -84,7 +84,7 @@ export function runToCompletion<Result>(steps: Steps<Result>): Result {
 /** A set of zero-based row positions in a sequence. */
 export interface PositionSet {
   readonly count: number;
-  has(position: number): boolean;
+  has(rowPosition: number): boolean;
 }
 
 /**
@@ -104,7 +104,7 @@ export function* findNewestLiveRows(
     liveRowCount += yield* markNewestRows(rows, revision, liveRowBitmap, slotCount, pass, passCount);
   return {
     count: liveRowCount,
-    has: (position) => (liveRowBitmap[position >>> 3]! & (1 << (position & 7))) !== 0,
+    has: (rowPosition) => (liveRowBitmap[rowPosition >>> 3]! & (1 << (rowPosition & 7))) !== 0,
   };
 }
 
@@ -118,32 +118,35 @@ function* markNewestRows(
 ): Steps<number> {
   const lowHashes = new Uint32Array(slotCount);
   const highHashes = new Uint32Array(slotCount);
-  const newestRows = new Uint32Array(slotCount); // position + 1; 0 is a free slot
-  const mask = slotCount - 1;
+  const newestRowNumberBySlot = new Uint32Array(slotCount); // position + 1; 0 is a free slot
+  const slotMask = slotCount - 1;
   let liveRowCount = 0;
-  let position = -1;
+  let rowPosition = -1;
   for (const batch of rows.batches()) {
     yield;
     const { f64, u32 } = batch;
     for (let i = 0; i < batch.count; i++) {
-      position++;
+      rowPosition++;
       if (f64[i * ROW_F64 + MAIN]! > revision) return liveRowCount;
-      const lowBits = u32[i * ROW_U32 + KEY_LOW]!;
-      const highBits = u32[i * ROW_U32 + KEY_HIGH]!;
-      if (passCount > 1 && highBits % passCount !== pass) continue;
-      let slot = lowBits & mask;
-      while (newestRows[slot] !== 0 && (lowHashes[slot] !== lowBits || highHashes[slot] !== highBits))
-        slot = (slot + 1) & mask;
-      const olderPosition = newestRows[slot]! - 1;
+      const keyHashLow = u32[i * ROW_U32 + KEY_LOW]!;
+      const keyHashHigh = u32[i * ROW_U32 + KEY_HIGH]!;
+      if (passCount > 1 && keyHashHigh % passCount !== pass) continue;
+      let slot = keyHashLow & slotMask;
+      while (
+        newestRowNumberBySlot[slot] !== 0 &&
+        (lowHashes[slot] !== keyHashLow || highHashes[slot] !== keyHashHigh)
+      )
+        slot = (slot + 1) & slotMask;
+      const olderPosition = newestRowNumberBySlot[slot]! - 1;
       if (olderPosition >= 0 && liveRowBitmap[olderPosition >>> 3]! & (1 << (olderPosition & 7))) {
         liveRowBitmap[olderPosition >>> 3]! &= ~(1 << (olderPosition & 7));
         liveRowCount--;
       }
-      lowHashes[slot] = lowBits;
-      highHashes[slot] = highBits;
-      newestRows[slot] = position + 1;
+      lowHashes[slot] = keyHashLow;
+      highHashes[slot] = keyHashHigh;
+      newestRowNumberBySlot[slot] = rowPosition + 1;
       if (!(u32[i * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE)) {
-        liveRowBitmap[position >>> 3]! |= 1 << (position & 7);
+        liveRowBitmap[rowPosition >>> 3]! |= 1 << (rowPosition & 7);
         liveRowCount++;
       }
     }

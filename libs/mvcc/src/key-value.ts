@@ -168,12 +168,12 @@ export function writeKeyValue(
   }
   if (numbers.lease !== NO_LEASE) {
     output[writeOffset++] = LEASE;
-    let remainingBits = BigInt.asUintN(64, numbers.lease);
-    while (remainingBits > 0x7fn) {
-      output[writeOffset++] = Number(remainingBits & 0x7fn) | 0x80;
-      remainingBits >>= 7n;
+    let remainingLeaseValue = BigInt.asUintN(64, numbers.lease);
+    while (remainingLeaseValue > 0x7fn) {
+      output[writeOffset++] = Number(remainingLeaseValue & 0x7fn) | 0x80;
+      remainingLeaseValue >>= 7n;
     }
-    output[writeOffset++] = Number(remainingBits);
+    output[writeOffset++] = Number(remainingLeaseValue);
   }
   return writeOffset;
 }

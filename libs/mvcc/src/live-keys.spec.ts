@@ -45,7 +45,7 @@ describe('LiveKeys', () => {
       fc.property(versions, (all) => {
         const live = new LiveKeys();
         for (const { key, main, sub, isTombstone } of all) {
-          live.add(Buffer.from(`key ${key}`), main, sub, isTombstone, key % GROUPS);
+          live.addKeyVersion(Buffer.from(`key ${key}`), main, sub, isTombstone, key % GROUPS);
         }
         expect(Array.from(live.countByGroup(GROUPS))).toEqual(countWithReference(all));
       }),
@@ -55,7 +55,7 @@ describe('LiveKeys', () => {
   it('grows beyond its initial size', () => {
     const live = new LiveKeys();
     for (let i = 0; i < 100_000; i++)
-      live.add(Buffer.from(`/registry/pods/${i}`), i + 2, 0, i % 4 === 0, i % 2);
+      live.addKeyVersion(Buffer.from(`/registry/pods/${i}`), i + 2, 0, i % 4 === 0, i % 2);
     expect(Array.from(live.countByGroup(2))).toEqual([25_000, 50_000]);
   });
 });

@@ -31,10 +31,10 @@ export class LiveKeys {
 
   /**
    * @param seed 16 bytes. Two sets can be compared only if they have the same seed.
-   * @param keys the expected number of keys, to avoid resizing
+   * @param expectedKeyCount the expected number of keys, to avoid resizing
    */
-  constructor(seed?: Uint8Array, keys = 0) {
-    const slotCount = Math.max(INITIAL_SLOTS, 2 ** Math.ceil(Math.log2(keys * 2)));
+  constructor(seed?: Uint8Array, expectedKeyCount = 0) {
+    const slotCount = Math.max(INITIAL_SLOTS, 2 ** Math.ceil(Math.log2(expectedKeyCount * 2)));
     this.#hasher = createKeyHasher(seed);
     this.#low = new Uint32Array(slotCount);
     this.#high = new Uint32Array(slotCount);
@@ -44,15 +44,15 @@ export class LiveKeys {
   }
 
   /** @param group a number below 2^30. The group of the key's newest version is kept. */
-  add(key: Uint8Array, main: number, sub: number, isTombstone: boolean, group: number): void {
+  addKeyVersion(key: Uint8Array, main: number, sub: number, isTombstone: boolean, group: number): void {
     if (this.#count * 2 >= this.#state.length) this.#grow();
     this.#hasher.hash(key, 0, key.length);
-    const { low, high } = this.#hasher;
-    const slot = this.#findSlot(low, high);
+    const { low: keyHashLow, high: keyHashHigh } = this.#hasher;
+    const slot = this.#findSlot(keyHashLow, keyHashHigh);
     if (this.#state[slot] === 0) this.#count++;
     else if (this.#main[slot]! > main || (this.#main[slot] === main && this.#sub[slot]! > sub)) return;
-    this.#low[slot] = low;
-    this.#high[slot] = high;
+    this.#low[slot] = keyHashLow;
+    this.#high[slot] = keyHashHigh;
     this.#main[slot] = main;
     this.#sub[slot] = sub;
     this.#state[slot] = (group << 2) | OCCUPIED | (isTombstone ? TOMBSTONE : 0);
@@ -69,8 +69,8 @@ export class LiveKeys {
   listGroupsOfLiveKeys(): Uint32Array {
     const groups = new Uint32Array(this.#count);
     let count = 0;
-    for (const state of this.#state)
-      if ((state & (OCCUPIED | TOMBSTONE)) === OCCUPIED) groups[count++] = state >>> 2;
+    for (const packedSlotState of this.#state)
+      if ((packedSlotState & (OCCUPIED | TOMBSTONE)) === OCCUPIED) groups[count++] = packedSlotState >>> 2;
     return groups.subarray(0, count);
   }
 
@@ -81,50 +81,50 @@ export class LiveKeys {
   compare(actual: LiveKeys): KeyDifferences {
     const isAlive = (state: number): boolean => (state & (OCCUPIED | TOMBSTONE)) === OCCUPIED;
     let [onlyHereCount, changedCount, sharedCount] = [0, 0, 0];
-    for (const [slot, state] of this.#state.entries()) {
-      if (!isAlive(state)) continue;
-      const actualState = actual.#state[actual.#findSlot(this.#low[slot]!, this.#high[slot]!)]!;
-      if (!isAlive(actualState)) onlyHereCount++;
+    for (const [slot, packedSlotState] of this.#state.entries()) {
+      if (!isAlive(packedSlotState)) continue;
+      const otherSetSlotState = actual.#state[actual.#findSlot(this.#low[slot]!, this.#high[slot]!)]!;
+      if (!isAlive(otherSetSlotState)) onlyHereCount++;
       else {
         sharedCount++;
-        if (actualState !== state) changedCount++;
+        if (otherSetSlotState !== packedSlotState) changedCount++;
       }
     }
-    const actualLiveCount = actual.#state.reduce((sum, state) => sum + (isAlive(state) ? 1 : 0), 0);
-    return { onlyHere: onlyHereCount, onlyThere: actualLiveCount - sharedCount, changed: changedCount };
+    const otherSetLiveCount = actual.#state.reduce((sum, state) => sum + (isAlive(state) ? 1 : 0), 0);
+    return { onlyHere: onlyHereCount, onlyThere: otherSetLiveCount - sharedCount, changed: changedCount };
   }
 
-  #findSlot(low: number, high: number): number {
+  #findSlot(keyHashLow: number, keyHashHigh: number): number {
     const mask = this.#state.length - 1;
-    let slot = low & mask;
-    while (this.#state[slot] !== 0 && (this.#low[slot] !== low || this.#high[slot] !== high)) {
+    let slot = keyHashLow & mask;
+    while (this.#state[slot] !== 0 && (this.#low[slot] !== keyHashLow || this.#high[slot] !== keyHashHigh)) {
       slot = (slot + 1) & mask;
     }
     return slot;
   }
 
   #grow(): void {
-    const [lowHashes, highHashes, mainRevisions, subRevisions, state] = [
+    const [lowHashes, highHashes, mainRevisions, subRevisions, oldSlotStates] = [
       this.#low,
       this.#high,
       this.#main,
       this.#sub,
       this.#state,
     ];
-    const slotCount = state.length * 2;
+    const slotCount = oldSlotStates.length * 2;
     this.#low = new Uint32Array(slotCount);
     this.#high = new Uint32Array(slotCount);
     this.#main = new Float64Array(slotCount);
     this.#sub = new Uint32Array(slotCount);
     this.#state = new Uint32Array(slotCount);
-    for (let i = 0; i < state.length; i++) {
-      if (state[i] === 0) continue;
+    for (let i = 0; i < oldSlotStates.length; i++) {
+      if (oldSlotStates[i] === 0) continue;
       const slot = this.#findSlot(lowHashes[i]!, highHashes[i]!);
       this.#low[slot] = lowHashes[i]!;
       this.#high[slot] = highHashes[i]!;
       this.#main[slot] = mainRevisions[i]!;
       this.#sub[slot] = subRevisions[i]!;
-      this.#state[slot] = state[i]!;
+      this.#state[slot] = oldSlotStates[i]!;
     }
   }
 }

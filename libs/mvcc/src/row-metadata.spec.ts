@@ -46,7 +46,7 @@ function isOpen(fd: number): boolean {
 /** Appends rows `[from, to)`. Each column of row n holds a different encoding of n. */
 function fill(log: RowLog, from: number, to: number): void {
   for (let n = from; n < to; n++) {
-    const { batch, index } = log.append();
+    const { batch, index } = log.appendEmptyRow();
     batch.f64[index * ROW_F64 + MAIN] = n + 0.5;
     batch.f64[index * ROW_F64 + LOCATION] = 2 ** 40 + n;
     batch.u32[index * ROW_U32 + SUB] = n;
@@ -137,7 +137,7 @@ describe.each([
     expect(taken.count).toBe(total);
     for (const start of [0, BLOCK - 5, 2 * BLOCK - 5, 4 * BLOCK - 5, total - 10])
       expect(rowNumbers(taken.read(start, 10))).toEqual(count(start, 10));
-    expect(() => taken.append()).toThrow('is read-only');
+    expect(() => taken.appendEmptyRow()).toThrow('is read-only');
     taken.close();
     expect(opened.every(isOpen)).toBe(true);
     expect(rowNumbers(log.read(2 * BLOCK, 1))).toEqual([2 * BLOCK]);

@@ -83,7 +83,7 @@ export class RowLog {
   #blocks: RowBatch[] = [];
   #tail: RowBatch;
   #tailCount = 0;
-  #spill: number | undefined;
+  #spillFd: number | undefined;
   #isReadOnly = false;
   readonly #memoryBlocks: number;
   readonly #openSpill: () => number;
@@ -106,7 +106,7 @@ export class RowLog {
     log.#tail = createRowBatch(shared.tail, 0, BLOCK_ROWS);
     log.#tailCount = shared.tailCount;
     log.#count = shared.count;
-    log.#spill = shared.spill;
+    log.#spillFd = shared.spill;
     return log;
   }
 
@@ -116,7 +116,7 @@ export class RowLog {
       tail: this.#tail.f64.buffer as SharedArrayBuffer,
       tailCount: this.#tailCount,
       count: this.#count,
-      spill: this.#spill,
+      spill: this.#spillFd,
     };
   }
 
@@ -125,7 +125,7 @@ export class RowLog {
   }
 
   /** Appends a row. The caller must fill its columns, at `index` in `batch`, before the next call. */
-  append(): { batch: RowBatch; index: number } {
+  appendEmptyRow(): { batch: RowBatch; index: number } {
     if (this.#isReadOnly) throwReadOnly();
     if (this.#tailCount === BLOCK_ROWS) this.#storeFullTailBlock();
     const index = this.#tailCount++;
@@ -142,21 +142,21 @@ export class RowLog {
 
   /** Copies rows `[start, start + count)` to `offset` of `output`. */
   readInto(start: number, count: number, output: Uint8Array, offset: number): void {
-    let row = start;
+    let nextRowIndex = start;
     let writeOffset = offset;
-    while (row < start + count) {
-      const blockIndex = Math.floor(row / BLOCK_ROWS);
-      const rowInBlock = row - blockIndex * BLOCK_ROWS;
-      const rowsToRead = Math.min(start + count - row, BLOCK_ROWS - rowInBlock);
+    while (nextRowIndex < start + count) {
+      const blockIndex = Math.floor(nextRowIndex / BLOCK_ROWS);
+      const rowInBlock = nextRowIndex - blockIndex * BLOCK_ROWS;
+      const rowsToRead = Math.min(start + count - nextRowIndex, BLOCK_ROWS - rowInBlock);
       this.#copyRowsFromBlock(blockIndex, rowInBlock, rowsToRead, output, writeOffset);
-      row += rowsToRead;
+      nextRowIndex += rowsToRead;
       writeOffset += rowsToRead * ROW_BYTES;
     }
   }
 
   close(): void {
-    if (this.#spill !== undefined && !this.#isReadOnly) closeSync(this.#spill);
-    this.#spill = undefined;
+    if (this.#spillFd !== undefined && !this.#isReadOnly) closeSync(this.#spillFd);
+    this.#spillFd = undefined;
     this.#blocks = [];
   }
 
@@ -166,9 +166,9 @@ export class RowLog {
       this.#blocks.push(this.#tail);
       this.#tail = createBlock();
     } else {
-      this.#spill ??= this.#openSpill();
-      const position = (blockIndex - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES;
-      writeFully(this.#spill, this.#tail.bytes, position);
+      this.#spillFd ??= this.#openSpill();
+      const spillFileOffset = (blockIndex - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES;
+      writeFully(this.#spillFd, this.#tail.bytes, spillFileOffset);
     }
     this.#tailCount = 0;
   }
@@ -182,15 +182,15 @@ export class RowLog {
   ): void {
     const startOffset = rowInBlock * ROW_BYTES;
     const size = count * ROW_BYTES;
-    const cachedBlock =
+    const inMemoryBlock =
       this.#blocks[blockIndex] ??
       (blockIndex * BLOCK_ROWS === this.#count - this.#tailCount ? this.#tail : undefined);
-    if (cachedBlock !== undefined) {
-      output.set(cachedBlock.bytes.subarray(startOffset, startOffset + size), offset);
+    if (inMemoryBlock !== undefined) {
+      output.set(inMemoryBlock.bytes.subarray(startOffset, startOffset + size), offset);
       return;
     }
-    const position = (blockIndex - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES + startOffset;
-    readFully(this.#spill!, output.subarray(offset, offset + size), position);
+    const spillFileOffset = (blockIndex - this.#blocks.length) * BLOCK_ROWS * ROW_BYTES + startOffset;
+    readFully(this.#spillFd!, output.subarray(offset, offset + size), spillFileOffset);
   }
 }
 
@@ -246,10 +246,10 @@ export class RowRuns implements RowSequence {
   }
 
   add(start: number, count: number): void {
-    const lastIndex = this.#runCount - 1;
+    const lastRunIndex = this.#runCount - 1;
     this.#rowCount += count;
-    if (lastIndex >= 0 && this.#starts[lastIndex]! + this.#counts[lastIndex]! === start) {
-      this.#counts[lastIndex]! += count;
+    if (lastRunIndex >= 0 && this.#starts[lastRunIndex]! + this.#counts[lastRunIndex]! === start) {
+      this.#counts[lastRunIndex]! += count;
       return;
     }
     if (this.#runCount === this.#starts.length) this.#grow();
@@ -260,16 +260,16 @@ export class RowRuns implements RowSequence {
 
   *batches(): Generator<RowBatch> {
     const buffer = new ArrayBuffer(BLOCK_ROWS * ROW_BYTES);
-    const bytes = new Uint8Array(buffer);
+    const batchBufferView = new Uint8Array(buffer);
     let filledRows = 0;
-    for (let run = 0; run < this.#runCount; run++) {
-      let start = this.#starts[run]!;
-      let rowsLeft = this.#counts[run]!;
+    for (let runIndex = 0; runIndex < this.#runCount; runIndex++) {
+      let nextLogRowIndex = this.#starts[runIndex]!;
+      let rowsLeft = this.#counts[runIndex]!;
       while (rowsLeft > 0) {
         const rowsToRead = Math.min(rowsLeft, BLOCK_ROWS - filledRows);
-        this.#log.readInto(start, rowsToRead, bytes, filledRows * ROW_BYTES);
+        this.#log.readInto(nextLogRowIndex, rowsToRead, batchBufferView, filledRows * ROW_BYTES);
         filledRows += rowsToRead;
-        start += rowsToRead;
+        nextLogRowIndex += rowsToRead;
         rowsLeft -= rowsToRead;
         if (filledRows === BLOCK_ROWS) {
           yield createRowBatch(buffer, 0, filledRows);

@@ -33,12 +33,15 @@ export class Channel {
 
   /** Opens or resolves incidents of one kind with one message. PagerDuty takes only one incident at a time. */
   async sendIncidents(incidents: readonly NotifiedIncident[], isResolution: boolean): Promise<void> {
-    const { format, source } = this.#settings;
+    const { format, source: eventSource } = this.#settings;
     const { dedupKey } = incidents[0]!;
-    const data = combineIncidents(incidents.map((incident) => incident.data));
+    const combinedIncidentData = combineIncidents(incidents.map((incident) => incident.data));
     // A repeated attempt has the same id, so that receivers can drop it.
-    const id = `${dedupKey}/${isResolution ? 'resolved' : data.severity}`;
-    const event = makeEvent(isResolution ? 'problem.resolved' : 'problem.opened', data, { id, source });
+    const id = `${dedupKey}/${isResolution ? 'resolved' : combinedIncidentData.severity}`;
+    const event = makeEvent(isResolution ? 'problem.resolved' : 'problem.opened', combinedIncidentData, {
+      id,
+      source: eventSource,
+    });
     await (format === 'pagerduty'
       ? this.#sendToPagerDuty(event, dedupKey, isResolution)
       : this.sendEvent(event));
@@ -51,8 +54,11 @@ export class Channel {
     const message = describeEvent(event, settings.publicUrl);
     switch (settings.format) {
       case 'cloudevents': {
-        const target = { ...this.#buildTarget(secrets), secrets: secrets.signingSecrets };
-        await deliver(target, event, { ...(signal && { signal }), limits: { wholeMs: settings.timeout } });
+        const webhookTarget = { ...this.#buildTarget(secrets), secrets: secrets.signingSecrets };
+        await deliver(webhookTarget, event, {
+          ...(signal && { signal }),
+          limits: { wholeMs: settings.timeout },
+        });
         return;
       }
       case 'slack':
@@ -78,13 +84,13 @@ export class Channel {
 
   /** Sends the event `webhook.test`. The alert that this triggers in PagerDuty is resolved at once. */
   async sendTest(requestedBy: string, signal?: AbortSignal): Promise<void> {
-    const { name: webhook, format, source } = this.#settings;
-    const event = makeEvent('webhook.test', { webhook, requestedBy }, { source });
+    const { name: channelName, format, source: eventSource } = this.#settings;
+    const event = makeEvent('webhook.test', { webhook: channelName, requestedBy }, { source: eventSource });
     if (format !== 'pagerduty') return this.sendEvent(event, signal);
     for (const isResolution of [false, true])
       await this.#sendToPagerDuty(
         event,
-        buildDedupKey(source, `webhook.test/${webhook}`),
+        buildDedupKey(eventSource, `webhook.test/${channelName}`),
         isResolution,
         signal,
       );

@@ -35,10 +35,12 @@ export function selectChannelProblems(
   { list: problemList, labels: labelsByCluster }: Situation,
   { name, selects: coversCluster }: ChannelSettings,
 ): readonly Problem[] {
-  const problems = problemList.problems.filter(({ id }) => id !== `channel.failing///${name}`);
-  if (coversCluster === undefined) return problems;
+  const problemsExceptOwnFailure = problemList.problems.filter(
+    ({ id }) => id !== `channel.failing///${name}`,
+  );
+  if (coversCluster === undefined) return problemsExceptOwnFailure;
   return filterProblemsByCluster(
-    { problems },
+    { problems: problemsExceptOwnFailure },
     (cluster) => labelsByCluster.has(cluster) && coversCluster(labelsByCluster.get(cluster)!),
     true,
   );
@@ -59,20 +61,20 @@ export function listIncidentChangesToSend(
 ): Change[] {
   const getOccurrenceKey = ({ data }: NotifiedIncident): string => `${data.problem} ${data.since}`;
   const currentIncidents = listCurrentIncidents(situation, channel);
-  const currentOccurrences = new Set(currentIncidents.map(getOccurrenceKey));
-  const openOccurrences = new Set(situation.list.problems.map(({ id, since }) => `${id} ${since}`));
+  const channelOccurrenceKeys = new Set(currentIncidents.map(getOccurrenceKey));
+  const allOpenOccurrenceKeys = new Set(situation.list.problems.map(({ id, since }) => `${id} ${since}`));
   // While the labels of a cluster cannot be read, it may still belong to the channel.
   const mayStillBelongToChannel = (incident: NotifiedIncident): boolean =>
     channel.selects !== undefined &&
-    openOccurrences.has(getOccurrenceKey(incident)) &&
+    allOpenOccurrenceKeys.has(getOccurrenceKey(incident)) &&
     incident.data.clusters.some((cluster) => !situation.labels.has(cluster));
   const resolvedIncidents = notifiedIncidents.filter(
-    (each) => !currentOccurrences.has(getOccurrenceKey(each)) && !mayStillBelongToChannel(each),
+    (each) => !channelOccurrenceKeys.has(getOccurrenceKey(each)) && !mayStillBelongToChannel(each),
   );
   const notifiedByOccurrence = new Map(
     notifiedIncidents.map((incident) => [getOccurrenceKey(incident), incident]),
   );
-  const openedIncidents = currentIncidents.flatMap((incident) => {
+  const incidentsToOpenOrResend = currentIncidents.flatMap((incident) => {
     const notifiedIncident = notifiedByOccurrence.get(getOccurrenceKey(incident));
     if (notifiedIncident === undefined) return [incident];
     const needsResend =
@@ -82,7 +84,7 @@ export function listIncidentChangesToSend(
   });
   return [
     ...resolvedIncidents.map((incident) => ({ incident, isResolution: true })),
-    ...openedIncidents.map((incident) => ({ incident, isResolution: false })),
+    ...incidentsToOpenOrResend.map((incident) => ({ incident, isResolution: false })),
   ];
 }
 
@@ -91,17 +93,17 @@ function rankSeverity(severity: Severity): number {
 }
 
 function isSubscribed(
-  { format, events }: ChannelSettings,
+  { format, events: subscribedEventTypes }: ChannelSettings,
   { problem, consequences, severity }: Incident,
 ): boolean {
   if (severity === 'info') return false;
-  if (events?.includes('problem.opened') === true) return true;
+  if (subscribedEventTypes?.includes('problem.opened') === true) return true;
   // A CloudEvents receiver may not know the type `problem.opened`, so it gets incidents only if it subscribes to that
   // type explicitly.
   if (format === 'cloudevents') return false;
-  if (events === undefined) return format !== 'pagerduty' || severity !== 'warning';
+  if (subscribedEventTypes === undefined) return format !== 'pagerduty' || severity !== 'warning';
   return [problem, ...consequences].some(({ code }) =>
-    PROBLEM_KINDS[code].events.some((type) => events.includes(type)),
+    PROBLEM_KINDS[code].events.some((type) => subscribedEventTypes.includes(type)),
   );
 }
 

@@ -15,14 +15,14 @@ export function buildHeartbeatPing(
 ): { readonly kind: 'success' | 'fail'; readonly text: string } | undefined {
   const { list: problemList, labels: labelsByCluster } = situation;
   const problems = selectChannelProblems(situation, channel);
-  const failures = problems.filter(isOngoingCriticalProblem);
-  const failureIds = new Set<string | undefined>(failures.map(({ id }) => id));
-  const lines = failures
-    .filter(({ causedBy }) => !failureIds.has(causedBy))
+  const ongoingCriticalProblems = problems.filter(isOngoingCriticalProblem);
+  const criticalProblemIds = new Set<string | undefined>(ongoingCriticalProblems.map(({ id }) => id));
+  const rootCauseLines = ongoingCriticalProblems
+    .filter(({ causedBy }) => !criticalProblemIds.has(causedBy))
     .map(({ clusters, cause }) =>
       clusters.length === 0 ? cause : `${formatTruncatedList(clusters)}: ${cause}`,
     );
-  if (lines.length > 0) return { kind: 'fail', text: escapeForTerminal(lines.join('\n')) };
+  if (rootCauseLines.length > 0) return { kind: 'fail', text: escapeForTerminal(rootCauseLines.join('\n')) };
   const coveredClusters = new Set(
     [...labelsByCluster].flatMap(([name, clusterLabels]) =>
       channel.selects?.(clusterLabels) === false ? [] : name,
@@ -36,12 +36,12 @@ export function buildHeartbeatPing(
     return undefined;
   if (coveredClusters.size === 0) return { kind: 'fail', text: 'No cluster matches this heartbeat.' };
   const warnings = problems.filter(({ severity, endedAt }) => severity !== 'info' && endedAt === undefined);
-  const sentences = [
+  const successSentences = [
     `Clusters checked: ${coveredClusters.size}.`,
     warnings.length === 0 ? 'None has a problem.' : `Problems that are not critical: ${warnings.length}.`,
     ...(unconfirmedClusters.length === 0
       ? []
       : [`Clusters that are starting: ${unconfirmedClusters.length}.`]),
   ];
-  return { kind: 'success', text: sentences.join(' ') };
+  return { kind: 'success', text: successSentences.join(' ') };
 }

@@ -26,17 +26,21 @@ const MAX_CAUSE = 1000;
 export function describeEvent(event: CloudEvent, publicUrl: string | undefined): Message {
   const { type, data } = event;
   const summary = summarizeEvent(type, data);
-  const status = type === 'problem.resolved' ? 'resolved' : 'severity' in data ? data.severity : 'info';
-  const lines =
+  const severityOrResolved =
+    type === 'problem.resolved' ? 'resolved' : 'severity' in data ? data.severity : 'info';
+  const detailLines =
     'problem' in data
       ? listIncidentDetails(data, type === 'problem.resolved')
       : 'error' in data
         ? [data.error.message, data.error.advice]
         : ['reason' in data ? data.reason : undefined];
   return {
-    title: `[${status.toUpperCase()}] ${summary}`,
+    title: `[${severityOrResolved.toUpperCase()}] ${summary}`,
     summary,
-    details: truncate(escapeForTerminal(lines.filter((line) => line !== undefined).join('\n')), MAX_DETAILS),
+    details: truncate(
+      escapeForTerminal(detailLines.filter((line) => line !== undefined).join('\n')),
+      MAX_DETAILS,
+    ),
     link: publicUrl && `${publicUrl.replace(/\/$/, '')}/#${buildConsolePath(data)}`,
   };
 }

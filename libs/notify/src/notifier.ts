@@ -60,16 +60,16 @@ export class Notifier {
     const saveState = (isChanged: boolean, channelStates = state.channels): Promise<void> => {
       // The state revision is at least the current time, so that it also exceeds the revision of any saved state that
       // could not be loaded.
-      const revision = isChanged
+      const stateRevision = isChanged
         ? Math.max(state.revision + 1, Date.parse(problemList.time))
         : state.revision;
-      state = { list: problemList, revision, channels: channelStates };
+      state = { list: problemList, revision: stateRevision, channels: channelStates };
       return runSerially(() => this.#store.save(state));
     };
     await saveState(
       computeProblemListFingerprint(loadedState?.list) !== computeProblemListFingerprint(problemList),
     );
-    const results = await Promise.all(
+    const isUpToDatePerChannel = await Promise.all(
       channels.map((settings) =>
         settings.format === 'heartbeat'
           ? this.#sendHeartbeatIfDue(round, settings)
@@ -82,19 +82,19 @@ export class Notifier {
             ),
       ),
     );
-    return results.every((isUpToDate) => isUpToDate);
+    return isUpToDatePerChannel.every((isUpToDate) => isUpToDate);
   }
 
   async #deliverChanges(
     round: Round,
     settings: ChannelSettings,
-    { told: notifiedIncidents, retry }: ChannelState,
+    { told: notifiedIncidents, retry: retryState }: ChannelState,
     signal: AbortSignal,
     save: (state: ChannelState, isChanged: boolean) => Promise<void>,
   ): Promise<boolean> {
     const now = Date.parse(round.list.time);
     const changes = listIncidentChangesToSend(round, settings, notifiedIncidents);
-    if (retry !== undefined && Date.parse(retry.at) > now) return changes.length === 0;
+    if (retryState !== undefined && Date.parse(retryState.at) > now) return changes.length === 0;
     const channel = new Channel(settings);
     const startedAt = performance.now();
     for (const [index, batch] of batchChanges(changes, settings).entries()) {
@@ -103,14 +103,14 @@ export class Notifier {
       const { isResolution } = batch[0]!;
       const incidents = batch.map(({ incident }) => incident);
       const dedupKeys = new Set(incidents.map(({ dedupKey }) => dedupKey));
-      const otherIncidents = notifiedIncidents.filter(({ dedupKey }) => !dedupKeys.has(dedupKey));
+      const notifiedOutsideBatch = notifiedIncidents.filter(({ dedupKey }) => !dedupKeys.has(dedupKey));
       const failure = await this.#awaitAndReportDelivery(
         settings,
         channel.sendIncidents(incidents, isResolution),
       );
       if (failure === undefined) {
-        notifiedIncidents = isResolution ? otherIncidents : [...otherIncidents, ...incidents];
-        retry = undefined;
+        notifiedIncidents = isResolution ? notifiedOutsideBatch : [...notifiedOutsideBatch, ...incidents];
+        retryState = undefined;
         await save({ told: notifiedIncidents }, true);
         continue;
       }
@@ -120,12 +120,12 @@ export class Notifier {
       const mayHaveOpenedAlert = !isResolution && settings.format === 'pagerduty';
       if (mayHaveOpenedAlert)
         notifiedIncidents = [
-          ...otherIncidents,
+          ...notifiedOutsideBatch,
           ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true })),
         ];
       await save(
-        { told: notifiedIncidents, retry: planRetry(failure.error, retry, now) },
-        mayHaveOpenedAlert && retry === undefined,
+        { told: notifiedIncidents, retry: planRetry(failure.error, retryState, now) },
+        mayHaveOpenedAlert && retryState === undefined,
       );
       return false;
     }
@@ -195,10 +195,10 @@ function planRetry(error: unknown, previousRetry: ChannelState['retry'], now: nu
  */
 function batchChanges(changes: readonly Change[], { format }: ChannelSettings): Change[][] {
   if (format === 'pagerduty' || format === 'cloudevents') return changes.map((change) => [change]);
-  const groups = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>
+  const changesByProblemKind = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>
     isResolution ? data.code : `${data.code} ${data.severity} ${data.command ?? ''}`,
   );
-  return [...groups.values()].flatMap((group) =>
+  return [...changesByProblemKind.values()].flatMap((group) =>
     group.length > MAX_SEPARATE_MESSAGES ? [group] : group.map((change) => [change]),
   );
 }

@@ -12,7 +12,7 @@ export function buildSlackMessage({ title, details, link }: Message): object {
     type: 'section',
     text: { type: 'plain_text', text: escapeForSlack(text), emoji: false },
   });
-  const footer = link && { type: 'mrkdwn', text: `<${escapeForSlack(link)}|Open the console>` };
+  const consoleLinkFooter = link && { type: 'mrkdwn', text: `<${escapeForSlack(link)}|Open the console>` };
   return {
     // Slack shows this text in push notifications.
     text: escapeForSlack(title),
@@ -21,7 +21,7 @@ export function buildSlackMessage({ title, details, link }: Message): object {
     blocks: [
       buildPlainTextSection(title),
       ...(details === '' ? [] : [buildPlainTextSection(details)]),
-      ...(footer ? [{ type: 'context', elements: [footer] }] : []),
+      ...(consoleLinkFooter ? [{ type: 'context', elements: [consoleLinkFooter] }] : []),
     ],
   };
 }
@@ -37,7 +37,7 @@ export function buildTeamsMessage({ title, details, link }: Message): object {
     type: 'RichTextBlock',
     inlines: [{ type: 'TextRun', text, weight }],
   });
-  const content = {
+  const adaptiveCard = {
     $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
     type: 'AdaptiveCard',
     version: '1.2',
@@ -46,7 +46,9 @@ export function buildTeamsMessage({ title, details, link }: Message): object {
   };
   return {
     type: 'message',
-    attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }],
+    attachments: [
+      { contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content: adaptiveCard },
+    ],
   };
 }
 

@@ -15,31 +15,31 @@ const SUBJECT_LENGTH = 200;
  * @throws JobsError that is retryable unless the server answered with a permanent error (5xx)
  */
 export async function sendEmail(
-  webhook: ChannelSettings,
+  channelSettings: ChannelSettings,
   { url, ca, password }: ChannelSecrets,
   event: CloudEvent,
   { title, details, link }: Message,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<void> {
-  const { name, allowPrivate, timeout } = webhook;
-  const { from, to, user, requireTls } = webhook.email!;
+  const { name, allowPrivate, timeout: timeoutMs } = channelSettings;
+  const { from, to, user, requireTls } = channelSettings.email!;
   const { protocol, hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
   const usesTls = protocol === 'smtps:';
   const { createTransport } = await import('nodemailer');
   try {
-    const addresses = await resolveAllowedAddresses(host, allowPrivate);
+    const serverIpAddresses = await resolveAllowedAddresses(host, allowPrivate);
     const transport = createTransport({
       // Only an address that was checked above may be used. IPv4 is preferred, because many networks have no route for IPv6.
-      host: (addresses.find(({ family }) => family === 4) ?? addresses[0]!).address,
+      host: (serverIpAddresses.find(({ family }) => family === 4) ?? serverIpAddresses[0]!).address,
       port: Number(port) || (usesTls ? 465 : 587),
       secure: usesTls,
       requireTLS: requireTls,
       tls: { ...(isIP(host) === 0 && { servername: host }), ca: ca ?? readTrustedCertificates() },
       ...(user !== undefined && { auth: { user, pass: password! } }),
-      connectionTimeout: timeout,
-      greetingTimeout: timeout,
-      socketTimeout: timeout,
+      connectionTimeout: timeoutMs,
+      greetingTimeout: timeoutMs,
+      socketTimeout: timeoutMs,
     });
     const pendingSend = transport.sendMail({
       from,
@@ -62,10 +62,10 @@ export async function sendEmail(
   }
 }
 
-function smtpError(webhook: string, host: string, cause: unknown): JobsError {
+function smtpError(channelName: string, host: string, cause: unknown): JobsError {
   const { responseCode: status } = cause as { readonly responseCode?: number };
-  const options = { cause, context: { webhook, host } };
-  const serverDescription = `The mail server ${host} (notification channel ${webhook})`;
+  const options = { cause, context: { webhook: channelName, host } };
+  const serverDescription = `The mail server ${host} (notification channel ${channelName})`;
   if (status === undefined) {
     const advice = 'Check its address and port, and that its certificate is trusted (caFile).';
     return new JobsError('webhook.unreachable', `${serverDescription} could not be reached.`, {

@@ -99,12 +99,12 @@ export function invalidConfigurationError(
   );
   const subject = file === undefined ? 'The configuration' : `The configuration ${file}`;
   const mistakeCountText = sortedProblems.length === 1 ? 'a mistake' : `${sortedProblems.length} mistakes`;
-  const shownProblems = sortedProblems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem);
+  const shownProblemLines = sortedProblems.slice(0, MAX_PROBLEMS_SHOWN).map(formatProblem);
   if (sortedProblems.length > MAX_PROBLEMS_SHOWN)
-    shownProblems.push(`and ${sortedProblems.length - MAX_PROBLEMS_SHOWN} more`);
+    shownProblemLines.push(`and ${sortedProblems.length - MAX_PROBLEMS_SHOWN} more`);
   return new PlatformError(
     'config.invalid',
-    [`${subject} has ${mistakeCountText}:`, ...shownProblems.map((line) => `  ${line}`)].join('\n'),
+    [`${subject} has ${mistakeCountText}:`, ...shownProblemLines.map((line) => `  ${line}`)].join('\n'),
     {
       advice: 'docs/reference/configuration.md explains every key.',
       context: { file, problems: sortedProblems.length },

@@ -41,7 +41,7 @@ export {
   MAX_ATTACHMENT_BYTES,
 } from './config/credentials-schema.ts';
 export { configurationJsonSchema } from './config/json-schema.ts';
-export { rebuildOnChange } from './config/live-configuration.ts';
+export { memoizeUntilInputChanges } from './config/live-configuration.ts';
 export { getEffectiveRpoSeconds, findScheduleMissesRpoWarning } from './config/schedule-warning.ts';
 export { buildConfigurationFromObject, loadConfiguration } from './config/load-configuration.ts';
 export { combineGroupPermissions } from './auth/combine-group-permissions.ts';
@@ -106,7 +106,7 @@ export {
 } from './workers/background-loop.ts';
 export {
   isStoreOutage,
-  resolveOutageDeadline,
+  recordOutageAndGetDeadline,
   makeOutageRetryableUntil,
   type StoreOutageCode,
 } from './workers/store-outage.ts';

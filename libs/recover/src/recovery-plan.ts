@@ -154,10 +154,10 @@ export function parsePlan(text: string, file: string): RecoveryPlan {
   if (format !== FORMAT && format !== CHOSEN_REVISION_FORMAT) {
     throw badPlanError(file, `it has the format ${format}, which this version of ${PROGRAM} does not know`);
   }
-  const body = lines
+  const checksummedLines = lines
     .filter((line) => !line.startsWith('check:'))
     .map((line) => line.replace(/\s*:\s*/, ': '));
-  if (requireField('check') !== computeChecksum(body)) {
+  if (requireField('check') !== computeChecksum(checksummedLines)) {
     throw badPlanError(file, 'its checksum does not match, so a line was changed or is missing');
   }
   return {

@@ -31,18 +31,18 @@ export class WaitNotices {
 
   /** Names the host in the notices while `work` runs. */
   async trackHostWork<Result>(host: string, work: Promise<Result>, subject?: string): Promise<Result> {
-    const wait = { host, subject };
-    this.#waits.add(wait);
+    const hostWaitEntry = { host, subject };
+    this.#waits.add(hostWaitEntry);
     try {
       return await work;
     } finally {
-      this.#waits.delete(wait);
+      this.#waits.delete(hostWaitEntry);
     }
   }
 
   /** Says what the running work on a host is waiting for. */
   setWaitSubject(host: string, subject: string): void {
-    for (const wait of this.#waits) if (wait.host === host) wait.subject = subject;
+    for (const hostWaitEntry of this.#waits) if (hostWaitEntry.host === host) hostWaitEntry.subject = subject;
   }
 
   /** Prints nothing while the operator is being asked a question. */
@@ -64,13 +64,15 @@ export class WaitNotices {
     this.#silentMs += CHECK_MS;
     if (this.#openPromptCount > 0 || this.#silentMs < MAX_SILENCE_MS) return;
     this.resetSilenceTimer();
-    const parts = Array.from(
+    const waitDescriptions = Array.from(
       Map.groupBy(this.#waits, ({ subject }) => subject),
       ([subject, waits]) => {
-        const hosts = formatNameList([...new Set(waits.map(({ host }) => host))]);
-        return subject === undefined ? hosts : `${hosts} (${subject})`;
+        const hostNamesText = formatNameList([...new Set(waits.map(({ host }) => host))]);
+        return subject === undefined ? hostNamesText : `${hostNamesText} (${subject})`;
       },
     );
-    this.#print(parts.length === 0 ? 'still working' : `still waiting for ${parts.join('; ')}`);
+    this.#print(
+      waitDescriptions.length === 0 ? 'still working' : `still waiting for ${waitDescriptions.join('; ')}`,
+    );
   }
 }

@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
-import { bindStorageMethods, putSnapshot } from '@etcd-kloset/snapshot-io/testing';
+import { bindStorageMethods, putSnapshotWithRandomChunks } from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyChangeLog } from './copy-change-log.ts';
 import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
@@ -26,7 +26,7 @@ let plan: CopyPlan;
 let which: { readonly cluster: string; readonly snapshots: readonly string[] };
 beforeEach(async () => {
   stores = await makeCopiedStores();
-  const { id } = await putSnapshot(stores.test, ago(10).toISOString(), 1);
+  const { id } = await putSnapshotWithRandomChunks(stores.test, ago(10).toISOString(), 1);
   plan = await planCopy(stores.from, stores.to, stores.test.cluster.id, [id]);
   which = { cluster: plan.cluster, snapshots: [id] };
 });

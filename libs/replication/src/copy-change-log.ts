@@ -81,24 +81,26 @@ export async function copyChangeLog(
   const objectsWithRevokedKey: ListedSegment[] = [];
   const corruptSegments: ListedSegment[] = [];
   let neededObjects: readonly ListedSegment[] = [];
-  let epochs: Awaited<ReturnType<typeof readKeyEpochStarts>> = [];
+  let keyEpochStarts: Awaited<ReturnType<typeof readKeyEpochStarts>> = [];
   // Bypass the cache, because this process will not read the copied objects again.
-  const source = { store: { ...abortableStore(from, signal), cache: undefined }, id: cluster };
-  const target = { store: abortableStore(to, signal), id: cluster };
+  const sourceCluster = { store: { ...abortableStore(from, signal), cache: undefined }, id: cluster };
+  const targetCluster = { store: abortableStore(to, signal), id: cluster };
   const copiedObjects: ListedSegment[] = [];
   const copyObject = async (object: ListedSegment): Promise<void> => {
     const { id, size } = object;
     try {
       const bytes =
-        dryRun && epochs.length === 0 ? undefined : await readEncryptedChangeLogObject(source, id);
+        dryRun && keyEpochStarts.length === 0
+          ? undefined
+          : await readEncryptedChangeLogObject(sourceCluster, id);
       const expectedArrivalTime =
-        epochs.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_ALLOWANCE_MS);
+        keyEpochStarts.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_ALLOWANCE_MS);
       if (
         expectedArrivalTime !== undefined &&
-        wouldBeIgnoredForRevokedKey(id, bytes!, epochs, expectedArrivalTime)
+        wouldBeIgnoredForRevokedKey(id, bytes!, keyEpochStarts, expectedArrivalTime)
       )
         return void objectsWithRevokedKey.push(object);
-      if (!dryRun) await putObject(target.store, changeLogObjectName(cluster, id), bytes!);
+      if (!dryRun) await putObject(targetCluster.store, changeLogObjectName(cluster, id), bytes!);
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
       // A missing object was pruned in the meantime, which needs no warning.
@@ -113,60 +115,64 @@ export async function copyChangeLog(
     if (!dryRun) onCopied?.(size);
   };
   try {
-    const copyStart = await findChangeLogCopyStart(from.storage, snapshots);
-    if (copyStart === undefined) return totals;
-    neededObjects = (await listSegmentObjects(source)).filter(
+    const copyCutoffTimes = await findChangeLogCopyStart(from.storage, snapshots);
+    if (copyCutoffTimes === undefined) return totals;
+    neededObjects = (await listSegmentObjects(sourceCluster)).filter(
       ({ id, modified }) =>
-        +modified > copyStart.modifiedAfterMs && +parseIdTime(id) >= copyStart.minIdTimeMs,
+        +modified > copyCutoffTimes.modifiedAfterMs && +parseIdTime(id) >= copyCutoffTimes.minIdTimeMs,
     );
     if (neededObjects.length === 0) return totals;
-    const targetSegments = await listSegmentObjects(target);
+    const targetSegments = await listSegmentObjects(targetCluster);
     const idsInTarget = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
     const missingObjects = neededObjects.filter(({ id }) => !idsInTarget.has(id));
-    if (missingObjects.length > 0) epochs = await readKeyEpochStarts(source.store);
+    if (missingObjects.length > 0) keyEpochStarts = await readKeyEpochStarts(sourceCluster.store);
     await forEachConcurrently(
       missingObjects.filter(({ id }) => isMergedObjectId(id)),
       LIMITS,
       copyObject,
     );
-    const singleSegments = missingObjects.filter(({ id }) => !isMergedObjectId(id));
-    const targetSegmentIds = new Set([
-      ...(await listSegmentIdsInMergedObjects(target, targetSegments, singleSegments)),
-      ...(await listSegmentIdsInMergedObjects(source, copiedObjects, singleSegments)),
+    const missingUnmergedSegments = missingObjects.filter(({ id }) => !isMergedObjectId(id));
+    const segmentIdsMergedInTarget = new Set([
+      ...(await listSegmentIdsInMergedObjects(targetCluster, targetSegments, missingUnmergedSegments)),
+      ...(await listSegmentIdsInMergedObjects(sourceCluster, copiedObjects, missingUnmergedSegments)),
     ]);
     await forEachConcurrently(
-      singleSegments.filter(({ id }) => !targetSegmentIds.has(getSegmentId(id))),
+      missingUnmergedSegments.filter(({ id }) => !segmentIdsMergedInTarget.has(getSegmentId(id))),
       LIMITS,
       copyObject,
     );
-    const segmentsOfCorruptRollUps = await listSegmentsReplacedByRollUps(source, corruptSegments, signal);
+    const segmentsOfCorruptRollUps = await listSegmentsReplacedByRollUps(
+      sourceCluster,
+      corruptSegments,
+      signal,
+    );
     await forEachConcurrently(
       segmentsOfCorruptRollUps.filter(({ id }) => !idsInTarget.has(id)),
       LIMITS,
       copyObject,
     );
-    if (!dryRun) await copyHeaderIndexes(source, target, copyStart.minIdTimeMs);
+    if (!dryRun) await copyHeaderIndexes(sourceCluster, targetCluster, copyCutoffTimes.minIdTimeMs);
     // A skipped object is no loss if it was signed again with the new key, because the target has that newer object
     // with the same segments.
-    const usableIds = new Set(
+    const segmentIdsUnderValidKey = new Set(
       await listSegmentIdsInMergedObjects(
-        source,
+        sourceCluster,
         neededObjects.filter((each) => !objectsWithRevokedKey.includes(each)),
         objectsWithRevokedKey,
       ),
     );
     const segmentsPerIgnoredObject = await mapConcurrently(objectsWithRevokedKey, LIMITS.atOnce, (each) =>
-      listSegmentsInObject(source, each),
+      listSegmentsInObject(sourceCluster, each),
     );
-    const omittedCount = segmentsPerIgnoredObject.filter(
-      (segments) => !segments.every(({ id }) => usableIds.has(id) || idsInTarget.has(id)),
+    const revokedKeyOmittedObjectCount = segmentsPerIgnoredObject.filter(
+      (segments) => !segments.every(({ id }) => segmentIdsUnderValidKey.has(id) || idsInTarget.has(id)),
     ).length;
-    if (omittedCount === 0) return totals;
+    if (revokedKeyOmittedObjectCount === 0) return totals;
     warn?.(
-      `${formatCountWithNoun(omittedCount, 'change-log object')} from before the key rotation could not be copied, because ${to.storage.url} would ignore the old key. ` +
+      `${formatCountWithNoun(revokedKeyOmittedObjectCount, 'change-log object')} from before the key rotation could not be copied, because ${to.storage.url} would ignore the old key. ` +
         'Run `etcd-kloset prune` on the source, which signs objects older than an hour with the new key, and copy again',
     );
-    return { ...totals, ignored: omittedCount };
+    return { ...totals, ignored: revokedKeyOmittedObjectCount };
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
@@ -181,18 +187,18 @@ export async function copyChangeLog(
 async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number): Promise<void> {
   const currentIndexes = withoutSupersededIndexes(await listHeaderIndexes(source, sinceMs));
   if (currentIndexes.length === 0) return;
-  const existingIds = new Set((await listHeaderIndexes(target, sinceMs)).map(({ id }) => id));
-  const epochs = await readKeyEpochStarts(source.store);
+  const indexIdsInTarget = new Set((await listHeaderIndexes(target, sinceMs)).map(({ id }) => id));
+  const keyEpochStarts = await readKeyEpochStarts(source.store);
   await forEachConcurrently(
-    currentIndexes.filter(({ id }) => !existingIds.has(id)),
+    currentIndexes.filter(({ id }) => !indexIdsInTarget.has(id)),
     LIMITS,
     async ({ id }) => {
       const bytes = await ignoreObjectError(readEncryptedChangeLogObject(source, id));
       const expectedArrivalTime =
-        epochs.length === 0
+        keyEpochStarts.length === 0
           ? new Date(0)
           : new Date(+(await target.store.storage.now()) + UPLOAD_ALLOWANCE_MS);
-      if (bytes !== undefined && !wouldBeIgnoredForRevokedKey(id, bytes, epochs, expectedArrivalTime))
+      if (bytes !== undefined && !wouldBeIgnoredForRevokedKey(id, bytes, keyEpochStarts, expectedArrivalTime))
         await putObject(target.store, changeLogObjectName(target.id, id), bytes);
     },
   );

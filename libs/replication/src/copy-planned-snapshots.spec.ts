@@ -1,4 +1,4 @@
-import { putSnapshot, type PutSnapshot } from '@etcd-kloset/snapshot-io/testing';
+import { putSnapshotWithRandomChunks, type PutSnapshot } from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
 import { planCopy } from './plan-copy.ts';
@@ -7,9 +7,9 @@ let stores: CopiedStores;
 let snapshots: PutSnapshot[];
 beforeEach(async () => {
   stores = await makeCopiedStores();
-  const first = await putSnapshot(stores.test, '2026-11-24T18:00:00.000Z', 3);
-  const second = await putSnapshot(stores.test, '2026-11-24T19:00:00.000Z', 1, first.needs);
-  const third = await putSnapshot(stores.test, '2026-11-24T20:00:00.000Z', 1, second.needs);
+  const first = await putSnapshotWithRandomChunks(stores.test, '2026-11-24T18:00:00.000Z', 3);
+  const second = await putSnapshotWithRandomChunks(stores.test, '2026-11-24T19:00:00.000Z', 1, first.needs);
+  const third = await putSnapshotWithRandomChunks(stores.test, '2026-11-24T20:00:00.000Z', 1, second.needs);
   snapshots = [first, second, third];
 });
 afterEach(() => stores.remove());

@@ -46,26 +46,26 @@ interface CopiedSnapshots {
 export async function copyPlannedSnapshots(
   from: Store,
   to: Store,
-  { cluster, missing: missingSnapshotIds, listing }: CopyPlan,
+  { cluster, missing: missingSnapshotIds, listing: targetListingFromPlan }: CopyPlan,
   { signal, onCopied, onSnapshot, warn }: PlannedCopyOptions = {},
 ): Promise<CopiedSnapshots> {
   try {
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
     const targetCluster = { store: target, id: cluster };
-    const waitOptions = { signal, onWait: warn };
-    const snapshotIdsInTarget = new Set(listing.snapshots);
-    const requiredObjects = new Map<string, NeededObject>();
-    const copiedSnapshots = new Map<string, Date>();
+    const pruneWaitOptions = { signal, onWait: warn };
+    const snapshotIdsInTarget = new Set(targetListingFromPlan.snapshots);
+    const requiredObjectsByDigest = new Map<string, NeededObject>();
+    const listedAtByCopiedSnapshotId = new Map<string, Date>();
     const failedCopies: FailedCopy[] = [];
     const reportCopiedBytes = (bytes: number): void => onCopied?.(bytes);
     if (missingSnapshotIds.length > 0) {
-      await renewRootCopyAndIdleFlags(targetCluster, listing);
-      await copyClusterConfigObjects(source, target, cluster, listing.configs, warn);
+      await renewRootCopyAndIdleFlags(targetCluster, targetListingFromPlan);
+      await copyClusterConfigObjects(source, target, cluster, targetListingFromPlan.configs, warn);
     }
     const lossMarkers = await readLossMarkers(source, cluster);
     // List the target again, because the plan may be hours old.
-    let targetListing = await listTargetObjects(target, cluster, lossMarkers, waitOptions);
+    let targetListing = await listTargetObjects(target, cluster, lossMarkers, pruneWaitOptions);
     for (const snapshot of missingSnapshotIds) {
       try {
         const record = await readEncryptedRecord(source, cluster, snapshot);
@@ -77,7 +77,7 @@ export async function copyPlannedSnapshots(
           record.needs,
           lossMarkers,
           targetListing,
-          waitOptions,
+          pruneWaitOptions,
         );
         targetListing = listingWithRequiredObjects;
         const { needed: neededObjects, targetObjects, since: listedAt } = listingWithRequiredObjects;
@@ -93,25 +93,25 @@ export async function copyPlannedSnapshots(
         await copyRecord(target, cluster, snapshot, record, snapshotIdsInTarget.has(snapshot));
         if (!snapshotIdsInTarget.has(snapshot)) reportCopiedBytes(record.bytes.length);
         for (const neededObject of neededObjects.needs)
-          if (!lostObjects.has(neededObject)) requiredObjects.set(neededObject.digest, neededObject);
-        copiedSnapshots.set(snapshot, listedAt);
+          if (!lostObjects.has(neededObject)) requiredObjectsByDigest.set(neededObject.digest, neededObject);
+        listedAtByCopiedSnapshotId.set(snapshot, listedAt);
         onSnapshot?.(snapshot);
       } catch (error) {
         rethrowUnlessSnapshotError(error);
         failedCopies.push({ snapshot, error });
       }
     }
-    const ids = [...copiedSnapshots.keys()];
-    if (ids.length > 0)
+    const copiedSnapshotIds = [...listedAtByCopiedSnapshotId.keys()];
+    if (copiedSnapshotIds.length > 0)
       await requireCopiedObjectsInTarget(
         targetCluster,
-        copiedSnapshots,
-        [...requiredObjects.values()],
-        waitOptions,
+        listedAtByCopiedSnapshotId,
+        [...requiredObjectsByDigest.values()],
+        pruneWaitOptions,
       );
     const isNewInTarget = (snapshot: string): boolean => !snapshotIdsInTarget.has(snapshot);
-    warnIfForgottenInTarget(to, listing, ids.filter(isNewInTarget), warn);
-    return { copied: ids, failed: failedCopies };
+    warnIfForgottenInTarget(to, targetListingFromPlan, copiedSnapshotIds.filter(isNewInTarget), warn);
+    return { copied: copiedSnapshotIds, failed: failedCopies };
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
@@ -125,19 +125,19 @@ async function requireCopiedObjectsInTarget(
   options: PruneWaitOptions,
 ): Promise<void> {
   const { chunks, tables, snapshots } = await waitForPrunesAndListObjects(target, copied, options);
-  const listedObjects = { chunk: chunks, table: tables } as const;
-  const lostObjects = [
+  const listedSizesByKindAndDigest = { chunk: chunks, table: tables } as const;
+  const missingObjectLabels = [
     ...[...copied.keys()]
       .filter((snapshot) => !snapshots.includes(snapshot))
       .map((snapshot) => `snapshot ${snapshot}`),
     ...needed
-      .filter(({ kind, digest, size }) => listedObjects[kind].get(digest) !== size)
+      .filter(({ kind, digest, size }) => listedSizesByKindAndDigest[kind].get(digest) !== size)
       .map(({ kind, digest }) => `${kind} ${digest}`),
   ];
-  if (lostObjects.length === 0) return;
+  if (missingObjectLabels.length === 0) return;
   throw new KlosetStoreError(
     'store.incomplete',
-    `${lostObjects.length} objects are missing from ${target.store.storage.url} after they were copied: ${lostObjects.slice(0, 3).join(', ')}`,
+    `${missingObjectLabels.length} objects are missing from ${target.store.storage.url} after they were copied: ${missingObjectLabels.slice(0, 3).join(', ')}`,
     {
       advice: `${RETRY_ADVICE}, which uploads the missing objects. Also find out what deletes objects from the store.`,
       retryable: true,

@@ -112,9 +112,9 @@ export async function copyClusterConfigObjects(
   targetConfigNumbers: readonly string[],
   warn: ((sentence: string) => void) | undefined,
 ): Promise<void> {
-  for (const number of await listClusterConfigNumbers({ store: from, id: cluster })) {
-    if (targetConfigNumbers.includes(number)) continue;
-    const name = clusterConfigObjectName(cluster, Number(number));
+  for (const configNumber of await listClusterConfigNumbers({ store: from, id: cluster })) {
+    if (targetConfigNumbers.includes(configNumber)) continue;
+    const name = clusterConfigObjectName(cluster, Number(configNumber));
     try {
       const bytes = await readObject(from, name, MAX_CONFIG_BYTES, (read) => {
         requireIntactClusterConfigObject(read, name);

@@ -15,7 +15,7 @@ import {
   Crash,
   createCrashingStorage,
   makeTestStore,
-  putSnapshot,
+  putSnapshotWithRandomChunks,
   type PutSnapshot,
 } from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
@@ -26,8 +26,13 @@ let first: PutSnapshot;
 let second: PutSnapshot;
 beforeEach(async () => {
   stores = await makeCopiedStores();
-  first = await putSnapshot(stores.test, '2026-11-24T19:00:00.000Z', 5);
-  second = await putSnapshot(stores.test, '2026-11-24T20:00:00.000Z', 1, first.needs.slice(0, 3));
+  first = await putSnapshotWithRandomChunks(stores.test, '2026-11-24T19:00:00.000Z', 5);
+  second = await putSnapshotWithRandomChunks(
+    stores.test,
+    '2026-11-24T20:00:00.000Z',
+    1,
+    first.needs.slice(0, 3),
+  );
 });
 afterEach(() => stores.remove());
 

@@ -88,9 +88,9 @@ async function copyObjectsAndRecord(
   const snapshotLocation = { cluster, snapshot };
   const record = await readEncryptedRecord(from, cluster, snapshot);
   const lossMarkers = await readLossMarkers(from, cluster);
-  const target = { store: to, id: cluster };
-  const waitOptions = { signal, onWait: warn };
-  const targetListing = await listTargetObjects(to, cluster, lossMarkers, waitOptions);
+  const targetCluster = { store: to, id: cluster };
+  const pruneWaitOptions = { signal, onWait: warn };
+  const targetListing = await listTargetObjects(to, cluster, lossMarkers, pruneWaitOptions);
   const {
     since: listedAt,
     targetObjects,
@@ -102,22 +102,22 @@ async function copyObjectsAndRecord(
     record.needs,
     lossMarkers,
     targetListing,
-    waitOptions,
+    pruneWaitOptions,
   );
   const { listing } = targetObjects;
-  const isInTarget = listing.snapshots.includes(snapshot);
+  const isRecordInTarget = listing.snapshots.includes(snapshot);
   const { needs: neededObjects } = requiredObjects;
   const missingObjects = neededObjects.filter((need) => !targetObjects.has(need));
-  const recordBytes = isInTarget ? 0 : record.bytes.length;
-  const expectedBytes = missingObjects.reduce((sum, { size }) => sum + size, recordBytes);
+  const recordSizeToCopy = isRecordInTarget ? 0 : record.bytes.length;
+  const expectedBytes = missingObjects.reduce((sum, { size }) => sum + size, recordSizeToCopy);
   const totals = { objects: 0, bytes: 0 };
   const reportCopiedBytes = (bytes: number): void => {
     totals.objects++;
     totals.bytes += bytes;
     progress?.({ ...totals, expectedBytes });
   };
-  if (missingObjects.length > 0) await renewRootCopyAndIdleFlags(target, listing);
-  const lostObjects = await copyRequiredObjects(
+  if (missingObjects.length > 0) await renewRootCopyAndIdleFlags(targetCluster, listing);
+  const skippedLostObjects = await copyRequiredObjects(
     from,
     to,
     snapshotLocation,
@@ -127,19 +127,19 @@ async function copyObjectsAndRecord(
     reportCopiedBytes,
   );
   await copyClusterConfigObjects(from, to, cluster, listing.configs, warn);
-  await copyRecord(to, cluster, snapshot, record, isInTarget);
-  if (!isInTarget) reportCopiedBytes(recordBytes);
-  const objectsExpectedInTarget = neededObjects.filter((need) => !lostObjects.has(need));
+  await copyRecord(to, cluster, snapshot, record, isRecordInTarget);
+  if (!isRecordInTarget) reportCopiedBytes(recordSizeToCopy);
+  const objectsExpectedInTarget = neededObjects.filter((need) => !skippedLostObjects.has(need));
   if (totals.objects > 0) {
-    await requireRecordAndObjectsStored(target, snapshot, objectsExpectedInTarget, {
+    await requireRecordAndObjectsStored(targetCluster, snapshot, objectsExpectedInTarget, {
       since: listedAt,
       again: RETRY_ADVICE,
-      ...waitOptions,
+      ...pruneWaitOptions,
     });
-    if (!isInTarget) warnIfForgottenInTarget(to, listing, [snapshot], warn);
+    if (!isRecordInTarget) warnIfForgottenInTarget(to, listing, [snapshot], warn);
   }
-  const presentCount = objectsExpectedInTarget.length + 1 - totals.objects;
-  const changeLogScope = { cluster, snapshots: [...listing.snapshots, snapshot] };
-  await copyChangeLog(from, to, changeLogScope, { signal, warn, onCopied: reportCopiedBytes });
-  return { ...totals, present: presentCount };
+  const alreadyPresentObjectCount = objectsExpectedInTarget.length + 1 - totals.objects;
+  const clusterAndTargetSnapshotIds = { cluster, snapshots: [...listing.snapshots, snapshot] };
+  await copyChangeLog(from, to, clusterAndTargetSnapshotIds, { signal, warn, onCopied: reportCopiedBytes });
+  return { ...totals, present: alreadyPresentObjectCount };
 }

@@ -11,7 +11,7 @@ import {
   parseObjectName,
   putObject,
   readObject,
-  parseRemovalMarkerName,
+  parseRemovedKeyFileDigest,
   type Store,
   withoutRemovedKeyFiles,
 } from '@etcd-kloset/kloset';
@@ -48,16 +48,17 @@ export async function copyKeyFiles(
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    const shouldCopy = (name: string): boolean => scope === 'all' || parseKeyFileEpoch(name) !== undefined;
-    const targetNames = (await listKeyFileNames(target.storage)).filter(shouldCopy);
-    const sourceNames = (await listKeyFileNames(source.storage)).filter(shouldCopy);
+    const isKeyFileInScope = (name: string): boolean =>
+      scope === 'all' || parseKeyFileEpoch(name) !== undefined;
+    const targetNames = (await listKeyFileNames(target.storage)).filter(isKeyFileInScope);
+    const sourceNames = (await listKeyFileNames(source.storage)).filter(isKeyFileInScope);
     const copiedNames: string[] = [];
     const corruptFileMessages: string[] = [];
-    const namesInBothStores = [...sourceNames, ...targetNames];
-    const isRemovalMarker = (name: string): boolean => parseRemovalMarkerName(name) !== undefined;
+    const namesInEitherStore = [...sourceNames, ...targetNames];
+    const isRemovalMarker = (name: string): boolean => parseRemovedKeyFileDigest(name) !== undefined;
     const namesToCopy = [
       ...sourceNames.filter(isRemovalMarker),
-      ...withoutRemovedKeyFiles(sourceNames, namesInBothStores),
+      ...withoutRemovedKeyFiles(sourceNames, namesInEitherStore),
     ];
     for (const name of namesToCopy.filter((each) => !targetNames.includes(each))) {
       try {
@@ -118,9 +119,9 @@ export async function createStoreWithCopiedKeys(
 ): Promise<StoreLike> {
   const keyFiles: KeyFile[] = [];
   const names = await listKeyFileNames(source.storage);
-  const activeNames = withoutRemovedKeyFiles(names);
+  const unremovedKeyFileNames = withoutRemovedKeyFiles(names);
   for (const name of names.filter(
-    (each) => parseRemovalMarkerName(each) !== undefined || activeNames.includes(each),
+    (each) => parseRemovedKeyFileDigest(each) !== undefined || unremovedKeyFileNames.includes(each),
   )) {
     try {
       keyFiles.push({ name: KEYS_PREFIX + name, bytes: await readKeyFile(source, name) });

@@ -58,8 +58,8 @@ export async function planCopy(
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
-    const listing = await listClusterObjects({ store: target, id: cluster });
-    return await planCopyFromListing(source, target, cluster, snapshots, listing);
+    const targetListing = await listClusterObjects({ store: target, id: cluster });
+    return await planCopyFromListing(source, target, cluster, snapshots, targetListing);
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
@@ -76,12 +76,12 @@ async function planCopyFromListing(
   const lossMarkers = await readLossMarkers(from, cluster);
   const targetObjects = createTargetObjectIndex(to, cluster, listing, lossMarkers.replaced);
   /** Each object is copied once, however many snapshots need it. */
-  const objectsToCopy = new Map<string, NeededObject>();
-  const missingSnapshots: string[] = [];
-  const presentSnapshots: string[] = [];
+  const objectsToCopyByDigest = new Map<string, NeededObject>();
+  const missingSnapshotIds: string[] = [];
+  const presentSnapshotIds: string[] = [];
   const failedCopies: FailedCopy[] = [];
   let recordsToCopyCount = 0;
-  let bytes = 0;
+  let totalBytesToCopy = 0;
   const planSnapshot = async (snapshot: string): Promise<void> => {
     const record = await readEncryptedRecord(from, cluster, snapshot);
     const { needs: requiredObjects } = await findRequiredObjects(
@@ -94,14 +94,14 @@ async function planCopyFromListing(
     );
     const missingObjects = requiredObjects.filter((need) => !targetObjects.has(need));
     if (missingObjects.length === 0 && snapshotIdsInTarget.has(snapshot)) {
-      presentSnapshots.push(snapshot);
+      presentSnapshotIds.push(snapshot);
       return;
     }
-    missingSnapshots.push(snapshot);
-    for (const neededObject of missingObjects) objectsToCopy.set(neededObject.digest, neededObject);
+    missingSnapshotIds.push(snapshot);
+    for (const neededObject of missingObjects) objectsToCopyByDigest.set(neededObject.digest, neededObject);
     if (snapshotIdsInTarget.has(snapshot)) return;
     recordsToCopyCount++;
-    bytes += record.bytes.length;
+    totalBytesToCopy += record.bytes.length;
   };
   await forEachConcurrently(snapshots, RECORD_READ_LIMITS, async (snapshot) => {
     try {
@@ -111,16 +111,16 @@ async function planCopyFromListing(
       failedCopies.push({ snapshot, error });
     }
   });
-  for (const { size } of objectsToCopy.values()) bytes += size;
+  for (const { size } of objectsToCopyByDigest.values()) totalBytesToCopy += size;
   return {
     cluster,
-    missing: missingSnapshots.sort(),
-    present: presentSnapshots.sort(),
+    missing: missingSnapshotIds.sort(),
+    present: presentSnapshotIds.sort(),
     failed: failedCopies.sort((a, b) => (a.snapshot < b.snapshot ? -1 : 1)),
-    objects: objectsToCopy.size + recordsToCopyCount,
-    bytes,
+    objects: objectsToCopyByDigest.size + recordsToCopyCount,
+    bytes: totalBytesToCopy,
     chunks: new Map(
-      [...objectsToCopy.values()]
+      [...objectsToCopyByDigest.values()]
         .filter(({ kind }) => kind === 'chunk')
         .map(({ digest, size }) => [digest, size]),
     ),

@@ -40,20 +40,24 @@ export async function reencryptChangeLog(
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
-  const copyStart = await findChangeLogCopyStart(from.store.storage, snapshots);
-  if (copyStart === undefined) return totals;
-  const [source, target] = [abortableCluster(from, signal), abortableCluster(to, signal)];
+  const copyCutoffTimes = await findChangeLogCopyStart(from.store.storage, snapshots);
+  if (copyCutoffTimes === undefined) return totals;
+  const [sourceCluster, targetCluster] = [abortableCluster(from, signal), abortableCluster(to, signal)];
   const reportCorruption = (id: string): void => {
     warn?.(`part of the change log was not copied: ${id} is corrupt`);
     totals.isIncomplete = true;
   };
   try {
-    const targetIds = new Set((await listSegments(target)).map(({ id }) => id));
+    const segmentIdsInTarget = new Set((await listSegments(targetCluster)).map(({ id }) => id));
     const segmentsWithCorruptRows: StoredSegment[] = [];
     const copySegment = async (segmentHeader: StoredSegment): Promise<void> => {
-      if (+segmentHeader.arrived <= copyStart.modifiedAfterMs || targetIds.has(segmentHeader.id)) return;
-      targetIds.add(segmentHeader.id);
-      const chunk = await ignoreObjectError(readSegmentChunk(source, segmentHeader, signal), signal);
+      if (
+        +segmentHeader.arrived <= copyCutoffTimes.modifiedAfterMs ||
+        segmentIdsInTarget.has(segmentHeader.id)
+      )
+        return;
+      segmentIdsInTarget.add(segmentHeader.id);
+      const chunk = await ignoreObjectError(readSegmentChunk(sourceCluster, segmentHeader, signal), signal);
       if (chunk === undefined) {
         segmentsWithCorruptRows.push(segmentHeader);
         reportCorruption(segmentHeader.id);
@@ -61,9 +65,9 @@ export async function reencryptChangeLog(
       }
       if (!dryRun)
         await putSegment(
-          target,
+          targetCluster,
           segmentHeader,
-          decryptSegmentRows(source, segmentHeader, chunk),
+          decryptSegmentRows(sourceCluster, segmentHeader, chunk),
           parseIdTime(segmentHeader.id),
           isMergedObjectId(segmentHeader.rows.object) ? segmentHeader.id : segmentHeader.rows.object,
         );
@@ -72,7 +76,7 @@ export async function reencryptChangeLog(
       if (!dryRun) onCopied?.(chunk.length);
     };
     await forEachConcurrently(
-      readSegmentHeaders(source, new Date(copyStart.minIdTimeMs), signal, ({ id, reason }) =>
+      readSegmentHeaders(sourceCluster, new Date(copyCutoffTimes.minIdTimeMs), signal, ({ id, reason }) =>
         reason === 'corrupt'
           ? reportCorruption(id)
           : warn?.(`part of the change log was not copied: ${id} was written with a revoked key`),
@@ -81,14 +85,14 @@ export async function reencryptChangeLog(
       copySegment,
     );
     const segmentsOfCorruptRollUps = await listSegmentsReplacedByRollUps(
-      source,
+      sourceCluster,
       segmentsWithCorruptRows,
       signal,
     );
-    for (const { headers } of await readHeadersByObject(source, segmentsOfCorruptRollUps, [], signal))
+    for (const { headers } of await readHeadersByObject(sourceCluster, segmentsOfCorruptRollUps, [], signal))
       await forEachConcurrently(headers, LIMITS, copySegment);
     if (!dryRun && totals.objects > 0)
-      await indexAllPeriods(target, +(await target.store.storage.now()), signal);
+      await indexAllPeriods(targetCluster, +(await targetCluster.store.storage.now()), signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
@@ -111,10 +115,11 @@ function decryptSegmentRows(
     chunkName(cluster, digest),
   );
   const rows: DecodedRows = decodeRowsPayload(openedChunk.decryptIndex(), openedChunk.decryptValues());
-  const lengths = Uint32Array.from({ length: rows.count }, (_, row) => rows.boltRowSize(row));
-  const bytes = Buffer.alloc(lengths.reduce((sum, length) => sum + length, 0));
+  const boltRowSizes = Uint32Array.from({ length: rows.count }, (_, row) => rows.boltRowSize(row));
+  const concatenatedBoltRows = Buffer.alloc(boltRowSizes.reduce((sum, length) => sum + length, 0));
   let writeOffset = 0;
-  for (let row = 0; row < rows.count; row++) writeOffset = rows.writeBoltRow(row, bytes, writeOffset);
-  const tombstones = Uint8Array.from({ length: rows.count }, (_, row) => Number(rows.isTombstone(row)));
-  return { bytes, lengths, tombstones };
+  for (let row = 0; row < rows.count; row++)
+    writeOffset = rows.writeBoltRow(row, concatenatedBoltRows, writeOffset);
+  const tombstoneFlags = Uint8Array.from({ length: rows.count }, (_, row) => Number(rows.isTombstone(row)));
+  return { bytes: concatenatedBoltRows, lengths: boltRowSizes, tombstones: tombstoneFlags };
 }

@@ -48,7 +48,7 @@ export interface ReencryptOptions extends Observer {
 export async function reencryptSnapshot(options: ReencryptOptions): Promise<SnapshotSummary> {
   const { to, ring, signal, now = () => new Date() } = options;
   const snapshot = { ...options.snapshot, cluster: abortableCluster(options.snapshot.cluster, signal) };
-  const { summary: source } = snapshot;
+  const { summary: sourceSummary } = snapshot;
   const warnings: string[] = [];
   const warn = (sentence: string): void => {
     warnings.push(sentence);
@@ -56,38 +56,38 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
   };
   const startedAt = now();
   const threads = createBackupThreads();
-  let intake: Intake | undefined;
+  let spooledSnapshot: Intake | undefined;
   try {
     signal?.throwIfAborted();
-    const cluster = abortableCluster(clusterByName(to, ring, source.cluster), signal);
-    const existingSnapshot = await confirmExistingSnapshot(cluster, source.id);
+    const targetCluster = abortableCluster(clusterByName(to, ring, sourceSummary.cluster), signal);
+    const existingSnapshot = await confirmExistingSnapshot(targetCluster, sourceSummary.id);
     if (existingSnapshot !== undefined) return existingSnapshot;
-    await requireClockInSyncWithStore(cluster.store.storage, now);
+    await requireClockInSyncWithStore(targetCluster.store.storage, now);
     const attachments = await readAttachments(snapshot, signal);
     const ingestedSnapshot = await ingestRestoredSnapshot(
       options,
       snapshot,
       threads,
-      ring.rowHashKey(cluster.id, ring.epoch),
+      ring.rowHashKey(targetCluster.id, ring.epoch),
     );
-    intake = ingestedSnapshot;
-    const sink = createLocalSink(cluster, threads);
+    spooledSnapshot = ingestedSnapshot;
+    const chunkSink = createLocalSink(targetCluster, threads);
     const { draft, loadTable } = await storeChunksAndDraftRecord({
       ...options,
       warn,
-      cluster,
-      intake,
-      sink,
+      cluster: targetCluster,
+      intake: spooledSnapshot,
+      sink: chunkSink,
       facts: {
-        clusterName: source.cluster,
-        time: new Date(source.time),
-        source: source.source,
-        etcd: source.etcd,
-        revisionAtLeast: source.revision,
-        labels: source.labels,
+        clusterName: sourceSummary.cluster,
+        time: new Date(sourceSummary.time),
+        source: sourceSummary.source,
+        etcd: sourceSummary.etcd,
+        revisionAtLeast: sourceSummary.revision,
+        labels: sourceSummary.labels,
       },
-      verifyRows: (rows) => Promise.resolve(verifyAndTransferProofToCopy(source, rows)),
-      buildOpaqueVerdict: () => verifyAndTransferProofToCopy(source, undefined),
+      verifyRows: (rows) => Promise.resolve(verifyAndTransferProofToCopy(sourceSummary, rows)),
+      buildOpaqueVerdict: () => verifyAndTransferProofToCopy(sourceSummary, undefined),
       isAlreadyCompared: true,
       warnings,
       attachments,
@@ -95,30 +95,39 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
       startedAt,
       signal,
     });
-    requireSameContent(source, draft.summary, ingestedSnapshot.sha256);
-    const { id, stream, copiedFrom = { store: snapshot.cluster.ring.store, snapshot: id } } = source;
-    const summary: SnapshotSummary = {
+    requireSameContent(sourceSummary, draft.summary, ingestedSnapshot.sha256);
+    const {
+      id,
+      stream: originalStreamInfo,
+      copiedFrom = { store: snapshot.cluster.ring.store, snapshot: id },
+    } = sourceSummary;
+    const copySummary: SnapshotSummary = {
       ...draft.summary,
       id,
-      insteadOf: source.insteadOf,
-      contestedBy: source.contestedBy,
-      clockOffsetMs: source.clockOffsetMs,
+      insteadOf: sourceSummary.insteadOf,
+      contestedBy: sourceSummary.contestedBy,
+      clockOffsetMs: sourceSummary.clockOffsetMs,
       // Keep the size and checksum of the original stream, because a restore does not reproduce it byte for
       // byte.
-      stream,
-      bytes: { ...draft.summary.bytes, stream: source.bytes.stream },
-      warnings: [...new Set([...source.warnings, ...draft.summary.warnings])],
+      stream: originalStreamInfo,
+      bytes: { ...draft.summary.bytes, stream: sourceSummary.bytes.stream },
+      warnings: [...new Set([...sourceSummary.warnings, ...draft.summary.warnings])],
       copiedFrom,
     };
-    return await commitDraft(cluster, { ...draft, summary }, (sequence) => sink.findStoredChunk(sequence), {
-      ...options,
-      loadTable,
-    });
+    return await commitDraft(
+      targetCluster,
+      { ...draft, summary: copySummary },
+      (sequence) => chunkSink.findStoredChunk(sequence),
+      {
+        ...options,
+        loadTable,
+      },
+    );
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {
     await threads.close();
-    await intake?.close();
+    await spooledSnapshot?.close();
   }
 }
 
@@ -130,25 +139,25 @@ async function ingestRestoredSnapshot(
   idKey: Uint8Array,
 ): Promise<Intake> {
   const decryptionThreads = new WorkerThreads(2, 1);
-  let intake: StreamIntake | undefined;
+  let spoolWriter: StreamIntake | undefined;
   try {
     const restoredFile = await unlessAborted(planRestoredFile(snapshot, decryptionThreads), signal);
-    intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: restoredFile.size });
-    const progress = throttleProgress(observer);
-    const parts = restoredFile.parts();
-    let bytes = 0;
+    spoolWriter = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: restoredFile.size });
+    const reportProgress = throttleProgress(observer);
+    const filePartIterator = restoredFile.parts();
+    let ingestedByteCount = 0;
     for (;;) {
-      const step = await unlessAborted(parts.next(), signal);
-      if (step.done === true) break;
-      await intake.write(step.value);
-      bytes += step.value.length;
-      progress({ stage: 'stream', bytes, expected: restoredFile.size });
+      const nextPartResult = await unlessAborted(filePartIterator.next(), signal);
+      if (nextPartResult.done === true) break;
+      await spoolWriter.write(nextPartResult.value);
+      ingestedByteCount += nextPartResult.value.length;
+      reportProgress({ stage: 'stream', bytes: ingestedByteCount, expected: restoredFile.size });
     }
-    return await unlessAborted(intake.finish(true), signal);
+    return await unlessAborted(spoolWriter.finish(true), signal);
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
     await threads.close();
-    await intake?.abort();
+    await spoolWriter?.abort();
     throw error;
   } finally {
     await decryptionThreads.close();
@@ -181,8 +190,9 @@ function requireSameHashes(source: SnapshotSummary, rows: RowSequence): void {
   for (const [revision, memberHashes] of Map.groupBy(source.hashKV, (answer) => answer.revision)) {
     const compactRevisions = [...new Set(memberHashes.map(({ compactRevision }) => compactRevision))];
     const computedHashes = hashKV(rows, revision, compactRevisions);
-    for (const { member, memberId, hash, equal, compactRevision } of memberHashes) {
-      if ((hash === computedHashes[compactRevisions.indexOf(compactRevision)]) === equal) continue;
+    for (const { member, memberId, hash, equal: didMemberMatchSource, compactRevision } of memberHashes) {
+      if ((hash === computedHashes[compactRevisions.indexOf(compactRevision)]) === didMemberMatchSource)
+        continue;
       throw copyMismatchError(
         source.id,
         `its rows no longer give the HashKV of member ${member || memberId}`,

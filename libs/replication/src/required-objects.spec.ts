@@ -1,6 +1,10 @@
 import { chunkName, markerName, putMarkerUnlessValidExists, type Store } from '@etcd-kloset/kloset';
 import { StorageError } from '@etcd-kloset/storage';
-import { bindStorageMethods, putSnapshot, type PutSnapshot } from '@etcd-kloset/snapshot-io/testing';
+import {
+  bindStorageMethods,
+  putSnapshotWithRandomChunks,
+  type PutSnapshot,
+} from '@etcd-kloset/snapshot-io/testing';
 import { makeCopiedStores, readAllObjects, type CopiedStores } from './spec-support/copied-stores.ts';
 import { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
 import { copySnapshot } from './copy-snapshot.ts';
@@ -19,8 +23,13 @@ const now = new Date('2026-11-24T21:00:00.000Z');
 
 beforeEach(async () => {
   stores = await makeCopiedStores();
-  first = await putSnapshot(stores.test, '2026-11-24T19:00:00.000Z', 3);
-  second = await putSnapshot(stores.test, '2026-11-24T20:00:00.000Z', 1, first.needs.slice(0, 2));
+  first = await putSnapshotWithRandomChunks(stores.test, '2026-11-24T19:00:00.000Z', 3);
+  second = await putSnapshotWithRandomChunks(
+    stores.test,
+    '2026-11-24T20:00:00.000Z',
+    1,
+    first.needs.slice(0, 2),
+  );
   await copy(first);
   lost = first.needs[0]!.digest;
 });

@@ -77,50 +77,53 @@ export async function findRequiredObjects(
   targetObjects: TargetObjects,
 ): Promise<RequiredObjects> {
   await targetObjects.verifySuspectObjects(needs);
-  const { markers, snapshots } = targetObjects.listing;
-  const isIncomplete = lossMarkers.incomplete.has(snapshot);
+  const { markers: targetMarkers, snapshots } = targetObjects.listing;
+  const isIncompleteInSource = lossMarkers.incomplete.has(snapshot);
   const replacedDigests = new Set(lossMarkers.replaced);
   const mayBeIncompleteInTarget =
-    isIncomplete && !snapshots.includes(snapshot) && !needs.some(({ digest }) => replacedDigests.has(digest));
+    isIncompleteInSource &&
+    !snapshots.includes(snapshot) &&
+    !needs.some(({ digest }) => replacedDigests.has(digest));
   const missingObjects = needs.filter((need) => !targetObjects.has(need));
   if (missingObjects.length === 0)
     return { needs, replaced: [], isDispensable: () => false, mayBeIncompleteInTarget };
 
-  const source = { store: from, id: cluster };
-  const replacements = await readUnverifiedReplacements(source, undefined, {
+  const sourceCluster = { store: from, id: cluster };
+  const sourceReplacementsByDigest = await readUnverifiedReplacements(sourceCluster, undefined, {
     needs: missingObjects,
     replaced: lossMarkers.replaced,
   });
-  const targetReplacements = await readUnverifiedReplacements({ store: to, id: cluster }, undefined, {
+  const targetReplacementsByDigest = await readUnverifiedReplacements({ store: to, id: cluster }, undefined, {
     needs: missingObjects,
-    replaced: markers.replaced,
+    replaced: targetMarkers.replaced,
   });
   const hasEquivalentReplacement = ({ digest }: NeededObject): boolean =>
-    replacements.has(digest) &&
-    targetReplacements.has(digest) &&
-    countReplacementRows(targetReplacements.get(digest)!) >= countReplacementRows(replacements.get(digest)!);
+    sourceReplacementsByDigest.has(digest) &&
+    targetReplacementsByDigest.has(digest) &&
+    countReplacementRows(targetReplacementsByDigest.get(digest)!) >=
+      countReplacementRows(sourceReplacementsByDigest.get(digest)!);
   // If the snapshot is incomplete in both stores, only objects that the source really has can be copied.
-  const isIncompleteInTarget = markers.incomplete.includes(snapshot);
+  const isIncompleteInTarget = targetMarkers.incomplete.includes(snapshot);
   const lostDigests =
-    isIncomplete && isIncompleteInTarget
+    isIncompleteInSource && isIncompleteInTarget
       ? await findStillLostChunks(
-          source,
+          sourceCluster,
           lossMarkers.replaced,
           missingObjects.flatMap(({ kind, digest }) =>
-            kind === 'chunk' && !replacements.has(digest) ? [digest] : [],
+            kind === 'chunk' && !sourceReplacementsByDigest.has(digest) ? [digest] : [],
           ),
         )
       : new Set();
-  const remainingNeeds = needs.filter(
+  const stillNeededObjects = needs.filter(
     (need) => targetObjects.has(need) || !(hasEquivalentReplacement(need) || lostDigests.has(need.digest)),
   );
   return {
-    ...applyReplacementsToNeededObjects(remainingNeeds, replacements),
-    isDispensable: ({ digest }) => isIncomplete || targetReplacements.has(digest),
+    ...applyReplacementsToNeededObjects(stillNeededObjects, sourceReplacementsByDigest),
+    isDispensable: ({ digest }) => isIncompleteInSource || targetReplacementsByDigest.has(digest),
     // The target's replacement lacks rows too, so the marker is needed even if no object is copied.
     mayBeIncompleteInTarget:
       mayBeIncompleteInTarget ||
-      (isIncomplete && !snapshots.includes(snapshot) && remainingNeeds.length < needs.length),
+      (isIncompleteInSource && !snapshots.includes(snapshot) && stillNeededObjects.length < needs.length),
   };
 }
 
@@ -163,9 +166,9 @@ export async function findAndProtectRequiredObjects(
     lossMarkers,
     targetListing.targetObjects,
   );
-  const target = { store: to, id: snapshotLocation.cluster };
+  const targetCluster = { store: to, id: snapshotLocation.cluster };
   const reusableListing = await protectFromPrune(
-    target,
+    targetCluster,
     targetListing,
     [...needs, ...requiredObjects.needs],
     options,
@@ -198,12 +201,17 @@ export async function copyRequiredObjects(
   from: Store,
   to: Store,
   { cluster, snapshot }: { readonly cluster: string; readonly snapshot: string },
-  { needs, replaced, isDispensable, mayBeIncompleteInTarget }: RequiredObjects,
+  {
+    needs: neededObjects,
+    replaced: lostObjectsWithReplacement,
+    isDispensable,
+    mayBeIncompleteInTarget,
+  }: RequiredObjects,
   lossMarkers: LossMarkers,
   targetObjects: TargetObjects,
   onCopied: (bytes: number) => void,
 ): Promise<ReadonlySet<NeededObject>> {
-  const missingObjects = needs.filter((need) => !targetObjects.has(need));
+  const missingObjects = neededObjects.filter((need) => !targetObjects.has(need));
   const lostObjects = await copyObjects(
     from,
     to,
@@ -213,20 +221,20 @@ export async function copyRequiredObjects(
     onCopied,
     isDispensable,
   );
-  const { markers } = targetObjects.listing;
-  for (const { digest } of replaced) {
+  const { markers: targetMarkers } = targetObjects.listing;
+  for (const { digest } of lostObjectsWithReplacement) {
     const name = markerName(cluster, 'replaced', digest);
     // Delete the target's existing marker first, because it refers to a less complete replacement object.
-    if (markers.replaced.includes(digest)) await tryDeleteMarker(to, name);
+    if (targetMarkers.replaced.includes(digest)) await tryDeleteMarker(to, name);
     await copyMarker(from, to, name);
   }
   for (const { digest } of lostObjects) {
-    const needsMarker = lossMarkers.replaced.includes(digest) && !markers.replaced.includes(digest);
+    const needsMarker = lossMarkers.replaced.includes(digest) && !targetMarkers.replaced.includes(digest);
     if (needsMarker) await copyMarker(from, to, markerName(cluster, 'replaced', digest));
   }
   if (
     lossMarkers.incomplete.has(snapshot) &&
-    (mayBeIncompleteInTarget || lostObjects.size + replaced.length > 0)
+    (mayBeIncompleteInTarget || lostObjects.size + lostObjectsWithReplacement.length > 0)
   )
     await copyMarker(from, to, markerName(cluster, 'incomplete', snapshot));
   return lostObjects;

@@ -42,7 +42,7 @@ export function createTargetObjectIndex(
   listing: ClusterListing,
   suspectDigests: readonly string[],
 ): TargetObjects {
-  const sizes = { chunk: new Map(listing.chunks), table: new Map(listing.tables) } as const;
+  const sizesByKindAndDigest = { chunk: new Map(listing.chunks), table: new Map(listing.tables) } as const;
   const clusterLocation = { store: to, id: cluster };
   const digestsToCheck = new Set([...suspectDigests, ...listing.markers.replaced]);
   const isDamagedByDigest = new Map<string, boolean>();
@@ -51,15 +51,17 @@ export function createTargetObjectIndex(
     async verifySuspectObjects(needs) {
       const uncheckedObjects = needs.filter(
         ({ kind, digest }) =>
-          digestsToCheck.has(digest) && sizes[kind].has(digest) && !isDamagedByDigest.has(digest),
+          digestsToCheck.has(digest) &&
+          sizesByKindAndDigest[kind].has(digest) &&
+          !isDamagedByDigest.has(digest),
       );
       await forEachConcurrently(uncheckedObjects, CHECK_LIMITS, async (need) => {
-        const hasWrongSize = sizes[need.kind].get(need.digest) !== need.size;
+        const hasWrongSize = sizesByKindAndDigest[need.kind].get(need.digest) !== need.size;
         isDamagedByDigest.set(need.digest, (await isMissingOrCorrupt(clusterLocation, need)) ?? hasWrongSize);
       });
     },
     has(need) {
-      const size = sizes[need.kind].get(need.digest);
+      const size = sizesByKindAndDigest[need.kind].get(need.digest);
       const isKnownDamaged = isDamagedByDigest.get(need.digest);
       if (isKnownDamaged !== undefined) return !isKnownDamaged;
       if (size !== undefined && size !== need.size)
@@ -82,7 +84,7 @@ export function createTargetObjectIndex(
       }
     },
     recordCopiedObject({ kind, digest, size }) {
-      sizes[kind].set(digest, size);
+      sizesByKindAndDigest[kind].set(digest, size);
       isDamagedByDigest.delete(digest);
       digestsToCheck.delete(digest);
     },
@@ -117,7 +119,7 @@ export async function copyObjects(
   onCopied: (bytes: number) => void,
   isDispensable: (need: NeededObject) => boolean,
 ): Promise<ReadonlySet<NeededObject>> {
-  const lostObjects = new Set<NeededObject>();
+  const skippedLostObjects = new Set<NeededObject>();
   await forEachConcurrently(needs, LIMITS, async (need) => {
     const name = getNeededObjectName(cluster, need);
     let bytes: Buffer;
@@ -125,13 +127,13 @@ export async function copyObjects(
       bytes = await readAndVerifyDigest(from, name, need.digest, need.size);
     } catch (error) {
       if (!isDispensable(need) || !(error instanceof KlosetStoreError)) throw error;
-      lostObjects.add(need);
+      skippedLostObjects.add(need);
       return;
     }
     if (bytes.length !== need.size) throw wrongSizeError(name, bytes.length, need.size);
     if (!(await targetObjects.deleteIfCorrupt(need))) {
       if (!isDispensable(need)) throw corruptTargetError(name, to);
-      lostObjects.add(need);
+      skippedLostObjects.add(need);
       return;
     }
     // Another process may have stored it in the meantime. That is fine: the name is its digest, and the final
@@ -140,7 +142,7 @@ export async function copyObjects(
     targetObjects.recordCopiedObject(need);
     onCopied(need.size);
   });
-  return lostObjects;
+  return skippedLostObjects;
 }
 
 function wrongSizeError(name: string, actualSize: number, expectedSize: number): KlosetStoreError {

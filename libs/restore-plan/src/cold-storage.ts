@@ -23,8 +23,8 @@ export interface ColdStorageVerdict {
 export function assessColdStorage(plan: ThawPlan): ColdStorageVerdict {
   const isBlocked = plan.frozen.objects + plan.thawing.objects > 0;
   if (isBlocked || staysReadableDuringRestore(plan)) return { isBlocked, warnings: [] };
-  const expiry = plan.thawed.until?.toISOString() ?? 'an unknown time';
-  return { isBlocked, warnings: [`the retrieved copies expire soon, the first at ${expiry}`] };
+  const earliestExpiryText = plan.thawed.until?.toISOString() ?? 'an unknown time';
+  return { isBlocked, warnings: [`the retrieved copies expire soon, the first at ${earliestExpiryText}`] };
 }
 
 /**
@@ -35,13 +35,19 @@ export function assessColdStorage(plan: ThawPlan): ColdStorageVerdict {
  */
 export async function requireRetrievedFromColdStorage(
   snapshot: OpenedSnapshot,
-  { attachments, signal }: { readonly attachments: boolean; readonly signal?: AbortSignal | undefined },
+  {
+    attachments: includesAttachments,
+    signal,
+  }: { readonly attachments: boolean; readonly signal?: AbortSignal | undefined },
   createRefusal: (plan: ThawPlan) => Error,
 ): Promise<readonly string[]> {
   if (snapshot.cluster.store.storage.cold === undefined) return [];
-  const chunks = listSnapshotChunks(snapshot, { database: true, attachments });
-  const plan = await planThaw(snapshot.cluster, chunks, { signal });
-  const { isBlocked, warnings } = assessColdStorage(plan);
-  if (isBlocked) throw createRefusal(plan);
+  const chunkSizesByDigest = listSnapshotChunks(snapshot, {
+    database: true,
+    attachments: includesAttachments,
+  });
+  const thawPlan = await planThaw(snapshot.cluster, chunkSizesByDigest, { signal });
+  const { isBlocked, warnings } = assessColdStorage(thawPlan);
+  if (isBlocked) throw createRefusal(thawPlan);
   return warnings;
 }

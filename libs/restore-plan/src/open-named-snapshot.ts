@@ -81,11 +81,11 @@ export async function warnIfUnverifiedButOlderVerified(
   });
   if (verifiedSnapshot === undefined) return;
   const revisionsAhead = revision - verifiedSnapshot.revision;
-  const member = summary.etcd.member ?? 'one member';
+  const sourceMemberName = summary.etcd.member ?? 'one member';
   const advice =
     proof === 'mismatch'
-      ? `Use ${verifiedSnapshot.id}, unless you know that ${member} has the correct data`
-      : `Use ${id} after an outage: it has all the data that ${member} had. Use ${verifiedSnapshot.id} if the data of ${member} may be corrupt`;
+      ? `Use ${verifiedSnapshot.id}, unless you know that ${sourceMemberName} has the correct data`
+      : `Use ${id} after an outage: it has all the data that ${sourceMemberName} had. Use ${verifiedSnapshot.id} if the data of ${sourceMemberName} may be corrupt`;
   warn(
     `the latest snapshot, ${id}, is unverified${proofReason === undefined ? '' : ` (${proofReason})`}. ` +
       `The newest verified snapshot is ${verifiedSnapshot.id} from ${formatTime(verifiedSnapshot.time)}` +

@@ -63,29 +63,32 @@ export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionB
  * `restore.not-equal`; KlosetStoreError; StorageError; the signal's reason
  */
 export async function planRestore(
-  { openState, ...point }: SelectedPoint,
+  { openState: openSnapshotAtPoint, ...point }: SelectedPoint,
   choices: RestoreChoices = {},
   signal?: AbortSignal,
 ): Promise<RestorePlan> {
   const { prefix, isDownload = false, hasOwnUsers = false } = choices;
-  const stateWithAllKeys = await openState();
-  const state =
-    prefix === undefined ? stateWithAllKeys : await narrowToPrefix(stateWithAllKeys, prefix, signal);
-  const { summary } = state;
-  await requireNeededObjectsReadable(state, point.damage).catch((error: unknown) => {
+  const snapshotWithAllKeys = await openSnapshotAtPoint();
+  const snapshotToRestore =
+    prefix === undefined ? snapshotWithAllKeys : await narrowToPrefix(snapshotWithAllKeys, prefix, signal);
+  const { summary } = snapshotToRestore;
+  await requireNeededObjectsReadable(snapshotToRestore, point.damage).catch((error: unknown) => {
     throw isDownload && isObjectError(error) ? incompleteSnapshotError(summary.id, error) : error;
   });
-  const bump = await planRevisionBump(state, choices, signal);
-  const { snapshot, guessedLeases, verification } = await verifyAndPrepareRowsAndLeases(state, signal);
+  const revisionBumpPlan = await planRevisionBump(snapshotToRestore, choices, signal);
+  const { snapshot, guessedLeases, verification } = await verifyAndPrepareRowsAndLeases(
+    snapshotToRestore,
+    signal,
+  );
   // `listRestoreWarnings` covers the verification of a snapshot that is restored without the change log.
-  const isChangeLogReplayed = state.verify !== undefined;
+  const isChangeLogReplayed = snapshotToRestore.verify !== undefined;
   if (isDownload && isChangeLogReplayed) requireNoHashMismatch(verification, summary.revision);
-  const alarmsAndAuthState = await readAlarmsAndAuthState(state);
+  const alarmsAndAuthState = await readAlarmsAndAuthState(snapshotToRestore);
   // A tenant's restore writes only keys into a running etcd, so the snapshot's alarms do not apply.
   const alarms = hasOwnUsers && prefix !== undefined ? [] : alarmsAndAuthState.alarms;
   return {
     ...point,
-    ...bump,
+    ...revisionBumpPlan,
     snapshot: { ...snapshot, verify: undefined },
     verification,
     baseState: alarmsAndAuthState,
@@ -97,13 +100,16 @@ export async function planRestore(
       ...(isChangeLogReplayed && verification.status !== 'verified'
         ? [describeVerification(verification, summary.revision)]
         : []),
-      ...listRestoreWarnings(state, { alarms, authEnabled: alarmsAndAuthState.authEnabled && !hasOwnUsers }),
+      ...listRestoreWarnings(snapshotToRestore, {
+        alarms,
+        authEnabled: alarmsAndAuthState.authEnabled && !hasOwnUsers,
+      }),
       ...(guessedLeases.length === 0 ? [] : [formatLeaseWarning(guessedLeases)]),
-      ...bump.warnings,
+      ...revisionBumpPlan.warnings,
     ],
     notes: [
       ...point.notes,
-      ...(hasOwnUsers ? [] : listRestorePointNotes(state)),
+      ...(hasOwnUsers ? [] : listRestorePointNotes(snapshotToRestore)),
       ...listEncryptionKeyNotes(summary),
     ],
   };
@@ -123,15 +129,15 @@ function incompleteSnapshotError(id: string, cause: Error): KlosetStoreError {
 
 /** Returns those warnings and notes of {@link planRestore} that need no owner key. */
 export function previewRestoreNotices(point: SelectedPoint): Pick<RestorePlan, 'warnings' | 'notes'> {
-  const { base } = point;
-  const { summary } = base;
+  const { base: baseSnapshot } = point;
+  const { summary } = baseSnapshot;
   const { revision = summary.revision } = point;
-  const originalSnapshot = revision === summary.revision ? undefined : base;
+  const originalSnapshot = revision === summary.revision ? undefined : baseSnapshot;
   return {
     warnings: [
       ...point.warnings,
-      ...listDamageWarningsForRevision(base, revision, point.damage),
-      ...listRestoreWarnings(base, { alarms: summary.etcd.alarms, authEnabled: false }),
+      ...listDamageWarningsForRevision(baseSnapshot, revision, point.damage),
+      ...listRestoreWarnings(baseSnapshot, { alarms: summary.etcd.alarms, authEnabled: false }),
     ],
     notes: [
       ...point.notes,

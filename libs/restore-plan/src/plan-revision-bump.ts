@@ -33,8 +33,8 @@ export async function planRevisionBump(
 ): Promise<RevisionBump> {
   const { summary } = snapshot;
   const { seenRevision = 0, isBumpFixed = false } = choices;
-  const storedRevision = isBumpFixed ? 0 : await findRevisionToExceed(snapshot, choices, signal);
-  const highestRevision = Math.max(seenRevision, storedRevision);
+  const highestStoredRevision = isBumpFixed ? 0 : await findRevisionToExceed(snapshot, choices, signal);
+  const highestRevision = Math.max(seenRevision, highestStoredRevision);
   return {
     bumpRevision: resolveRevisionBump(summary, { ...choices, highestRevision }),
     highestRevision,

@@ -40,12 +40,12 @@ export async function previewRestorePoint(
   if (revision === summary.revision)
     return { revision, time: new Date(summary.time), isSnapshot: true, verified: isBaseVerified, warnings };
 
-  const { ranges, history, damaged: damagedIds } = await readCatalog();
+  const { ranges: restorableRanges, history, damaged: damagedSnapshotIds } = await readCatalog();
   // A point on a damaged snapshot is resolved like that snapshot itself, so that its restore plan can name the damage.
-  const candidates = damagedIds.has(snapshot)
+  const candidateRevisionRanges = damagedSnapshotIds.has(snapshot)
     ? history.timelines.flatMap(listRestoreRanges).map((each) => ({ ...each, verifiedUpTo: undefined }))
-    : ranges;
-  const range = candidates.find(
+    : restorableRanges;
+  const range = candidateRevisionRanges.find(
     ({ from, to, snapshots }) =>
       from <= revision && revision <= to && snapshots.some(({ id }) => id === snapshot),
   );

@@ -97,10 +97,10 @@ export async function selectRestorePoint(
   if (resolvedPoint === undefined)
     warnings.push(...(await listSnapshotWarnings({ ...baseSnapshot, isLatest })));
   const wantsNewestState = time === 'now' || !isPointInTime;
-  const deletedCount = isLatest
+  const deletedNewerObjectCount = isLatest
     ? await countDeletedNewerBackups(baseSnapshot.cluster, baseSnapshot.summary.id, signal, wantsNewestState)
     : 0;
-  if (deletedCount > 0) warnings.push(describeDeletedBackups(deletedCount));
+  if (deletedNewerObjectCount > 0) warnings.push(describeDeletedBackups(deletedNewerObjectCount));
   const { revision } = resolvedPoint ?? request;
   if (resolvedPoint === undefined && revision !== undefined) {
     const namedPoint = { cluster: baseSnapshot.cluster, snapshot: baseSnapshot.summary.id, revision };
@@ -118,34 +118,35 @@ export async function selectRestorePoint(
 
   const listing = await listClusterObjects(baseSnapshot.cluster, signal);
 
-  let newerWrite: NewestWrite | undefined;
+  let newestOmittedWrite: NewestWrite | undefined;
   if (request.ignoresNewerWrites !== true && time !== 'now') {
-    newerWrite = isPointInTime ? undefined : await findNewestWriteAfterSnapshot(baseSnapshot, signal);
-    if (newerWrite !== undefined) warnings.push(describeNewerWrites(newerWrite, request.isCommandLine));
+    newestOmittedWrite = isPointInTime ? undefined : await findNewestWriteAfterSnapshot(baseSnapshot, signal);
+    if (newestOmittedWrite !== undefined)
+      warnings.push(describeNewerWrites(newestOmittedWrite, request.isCommandLine));
     if (isPointInTime || !isLatest) {
       // Damage in a later snapshot must not keep an earlier one from being restored.
       const newestWrite = await ignoreObjectError(findNewestWrite(baseSnapshot, listing, signal), signal);
       if (
         newestWrite &&
-        newestWrite.revision > (newerWrite?.revision ?? revision ?? baseSnapshot.summary.revision)
+        newestWrite.revision > (newestOmittedWrite?.revision ?? revision ?? baseSnapshot.summary.revision)
       ) {
-        newerWrite = newestWrite;
+        newestOmittedWrite = newestWrite;
         notes.push(describeOmittedWrites(newestWrite));
       }
     }
   }
 
-  let statePromise: Promise<OpenedSnapshot> | undefined;
+  let snapshotAtPointPromise: Promise<OpenedSnapshot> | undefined;
   return {
     base: baseSnapshot,
     revision,
     time: resolvedPoint?.at?.written ?? (await findWriteTime(baseSnapshot, revision, signal)),
-    newerWrite,
+    newerWrite: newestOmittedWrite,
     damage: await findSnapshotDamage(baseSnapshot, listing, signal),
     warnings,
     notes,
     openState: () =>
-      (statePromise ??=
+      (snapshotAtPointPromise ??=
         revision === undefined
           ? Promise.resolve(baseSnapshot)
           : deriveSnapshotAtRevision(baseSnapshot, revision, signal)),

@@ -1,6 +1,6 @@
 /* Decides what the missing objects of a snapshot mean for one restore, which may not need all of them. */
 import { findMissingObjectsWarning } from '@etcd-kloset/catalog';
-import { type ClusterListing, ignoreObjectError, readChunk, readTable } from '@etcd-kloset/kloset';
+import { type ClusterListing, ignoreObjectError, readEncryptedChunk, readTable } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { listSnapshotChunks } from '@etcd-kloset/restore';
 
@@ -21,15 +21,19 @@ export async function findSnapshotDamage(
   listing: ClusterListing,
   signal: AbortSignal | undefined,
 ): Promise<SnapshotDamage | undefined> {
-  const { cluster, summary, map, loss } = snapshot;
+  const { cluster, summary, map: chunkAndTableMap, loss: lossRecordedByRepair } = snapshot;
   // Do not report a loss that `repair` has recorded, because the restore plan has a more precise warning for it.
-  if (loss !== undefined) return undefined;
+  if (lossRecordedByRepair !== undefined) return undefined;
   const warning = await ignoreObjectError(findMissingObjectsWarning(cluster, listing, summary.id), signal);
   if (warning === undefined) return undefined;
-  const chunks = [...listSnapshotChunks(snapshot, { database: true, attachments: false })];
+  const chunkDigestsAndSizes = [...listSnapshotChunks(snapshot, { database: true, attachments: false })];
   return {
-    chunks: new Set(chunks.flatMap(([digest, size]) => (listing.chunks.get(digest) === size ? [] : digest))),
-    tables: map.tables.flatMap(({ digest, size }) => (listing.tables.get(digest) === size ? [] : digest)),
+    chunks: new Set(
+      chunkDigestsAndSizes.flatMap(([digest, size]) => (listing.chunks.get(digest) === size ? [] : digest)),
+    ),
+    tables: chunkAndTableMap.tables.flatMap(({ digest, size }) =>
+      listing.tables.get(digest) === size ? [] : digest,
+    ),
     files: summary.attachments.flatMap((file) =>
       file.chunks.every((digest) => listing.chunks.has(digest)) ? [] : file.name,
     ),
@@ -49,7 +53,7 @@ export async function requireNeededObjectsReadable(
   if (damage === undefined) return;
   for (const digest of damage.tables) await readTable(state.cluster, digest);
   for (const [digest, size] of listSnapshotChunks(state, { database: true, attachments: false }))
-    if (damage.chunks.has(digest)) await readChunk(state.cluster, digest, size);
+    if (damage.chunks.has(digest)) await readEncryptedChunk(state.cluster, digest, size);
 }
 
 export function listLostFileWarnings(

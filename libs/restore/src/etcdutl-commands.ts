@@ -67,13 +67,13 @@ export function buildGenericEtcdutlCommand(
 
 function formatMemberCommand(
   snapshot: Pick<OpenedSnapshot, 'summary' | 'keySubset'>,
-  { file, token, bumpRevision = resolveRevisionBump(snapshot.summary, {}) }: FileCommandOptions,
+  { file, token: clusterToken, bumpRevision = resolveRevisionBump(snapshot.summary, {}) }: FileCommandOptions,
   member: { name: string; peerUrls: readonly string[]; initialCluster: InitialCluster },
 ): string {
   // etcd 3.4 has no etcdutl, and restores with etcdctl.
   const tool = /^3\.[0-4]\./.test(snapshot.summary.etcd.version ?? '') ? 'etcdctl' : 'etcdutl';
-  const choices = { ...member, initialClusterToken: token, bumpRevision };
-  return formatShellCommand([tool, ...buildEtcdutlRestoreArguments(choices, file, DATA_DIR)]);
+  const etcdutlSettings = { ...member, initialClusterToken: clusterToken, bumpRevision };
+  return formatShellCommand([tool, ...buildEtcdutlRestoreArguments(etcdutlSettings, file, DATA_DIR)]);
 }
 
 /** Returns the peer URLs of the voters by name, or undefined if any voter's name or URLs are unknown. */
@@ -87,8 +87,8 @@ function findInitialClusterOfSnapshot({
     .filter(({ learner }) => !learner)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const members = new Map(voters.map(({ name, peerUrls }) => [name, peerUrls]));
-  const isComplete =
+  const areVoterNamesAndUrlsKnown =
     members.size === voters.length &&
     voters.every(({ name, peerUrls }) => name !== '' && peerUrls.length > 0);
-  return voters.length > 0 && isComplete ? members : undefined;
+  return voters.length > 0 && areVoterNamesAndUrlsKnown ? members : undefined;
 }

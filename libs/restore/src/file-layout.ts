@@ -54,31 +54,33 @@ export async function planFileLayout(
   loadTable: LoadTable,
   bumpRevision: number,
 ): Promise<FileLayout> {
-  const { summary, map, keySubset, original, authRows } = snapshot;
+  const { summary, map: chunkAndTableMap, keySubset, original: originalSnapshot, authRows } = snapshot;
   const keyBucketSequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
   const sortedBuckets = [...otherBuckets, { name: KEY_BUCKET, sequence: keyBucketSequence, rows: [] }].sort(
     (a, b) => Buffer.compare(a.name, b.name),
   );
-  const planner = new BoltPlanner({ pageSize: summary.pageSize });
-  const originalStatusHash = new StatusHash();
-  const restoredStatusHash = new StatusHash();
-  const buckets: { name: Uint8Array; rows: readonly PlainBucketRow[] }[] = [];
+  const boltPagePlanner = new BoltPlanner({ pageSize: summary.pageSize });
+  const originalStatusHasher = new StatusHash();
+  const restoredStatusHasher = new StatusHash();
+  const restoredBuckets: { name: Uint8Array; rows: readonly PlainBucketRow[] }[] = [];
   let originalRowCount = 0;
   let lastRevision = 0;
   let revisionAfterBump: number | undefined;
   for (const bucket of sortedBuckets) {
     const { name } = bucket;
     let { rows } = bucket;
-    planner.startBucket(name, bucket.sequence);
-    for (const statusHasher of [originalStatusHash, restoredStatusHash]) statusHasher.addBucket(name);
+    boltPagePlanner.startBucket(name, bucket.sequence);
+    for (const statusHasher of [originalStatusHasher, restoredStatusHasher]) statusHasher.addBucket(name);
     if (isKeyBucket(name)) {
-      const plannedTotals = await tallyKeyRows(map.rowChunks, loadTable, planner);
-      const originalTotals =
-        original === undefined ? plannedTotals : await tallyKeyRows(original.map.rowChunks, loadTable);
-      originalRowCount = originalTotals.count;
-      originalStatusHash.addRowByCrc(originalTotals.crc, originalTotals.bytes);
-      restoredStatusHash.addRowByCrc(plannedTotals.crc, plannedTotals.bytes);
-      lastRevision = plannedTotals.lastMain;
+      const restoredKeyRowTotals = await tallyKeyRows(chunkAndTableMap.rowChunks, loadTable, boltPagePlanner);
+      const originalKeyRowTotals =
+        originalSnapshot === undefined
+          ? restoredKeyRowTotals
+          : await tallyKeyRows(originalSnapshot.map.rowChunks, loadTable);
+      originalRowCount = originalKeyRowTotals.count;
+      originalStatusHasher.addRowByCrc(originalKeyRowTotals.crc, originalKeyRowTotals.bytes);
+      restoredStatusHasher.addRowByCrc(restoredKeyRowTotals.crc, restoredKeyRowTotals.bytes);
+      lastRevision = restoredKeyRowTotals.lastMain;
       // When restoring one prefix, start from at least the snapshot's revision. The last write may be outside the
       // prefix, but clients have seen its revision.
       const revisionBeforeBump =
@@ -87,7 +89,7 @@ export async function planFileLayout(
       if (revisionAfterBump !== undefined || revisionBeforeBump > lastRevision)
         rows = [buildBumpedRow(revisionAfterBump ?? revisionBeforeBump)];
     } else {
-      for (const { key, value } of rows) originalStatusHash.addRow(key, value);
+      for (const { key, value } of rows) originalStatusHasher.addRow(key, value);
       // `revisionAfterBump` is already set here, because the bucket `meta` sorts after `key`.
       const compactedRevision = revisionAfterBump ?? findLaterCompactRevision(snapshot);
       if (compactedRevision !== undefined && isMetaBucket(name))
@@ -99,27 +101,30 @@ export async function planFileLayout(
         rows = authRows?.get(bucketName) ?? [];
     }
     for (const { key, value } of rows) {
-      planner.addRow(key.length, value.length);
-      restoredStatusHash.addRow(key, value);
+      boltPagePlanner.addRow(key.length, value.length);
+      restoredStatusHasher.addRow(key, value);
     }
-    buckets.push({ name, rows });
+    restoredBuckets.push({ name, rows });
   }
   // The expected hash is unknown for a snapshot that has lost rows.
-  const isComplete = snapshot.loss === undefined;
-  const { statusHash, rows: recordedRows } = original?.summary ?? summary;
-  if (isComplete && (originalRowCount !== recordedRows.total || originalStatusHash.value() !== statusHash)) {
+  const hasNoRecordedLoss = snapshot.loss === undefined;
+  const { statusHash: recordedStatusHash, rows: recordedRowCounts } = originalSnapshot?.summary ?? summary;
+  if (
+    hasNoRecordedLoss &&
+    (originalRowCount !== recordedRowCounts.total || originalStatusHasher.value() !== recordedStatusHash)
+  ) {
     throw restoreMismatchError(
       summary.id,
-      `its status hash is ${originalStatusHash.value()} with ${originalRowCount} rows, not ${statusHash} with ${recordedRows.total}`,
+      `its status hash is ${originalStatusHasher.value()} with ${originalRowCount} rows, not ${recordedStatusHash} with ${recordedRowCounts.total}`,
     );
   }
-  if (revisionAfterBump !== undefined && !buckets.some(({ name }) => isMetaBucket(name)))
+  if (revisionAfterBump !== undefined && !restoredBuckets.some(({ name }) => isMetaBucket(name)))
     throw missingMetaError();
   return {
-    plan: planner.finish(),
-    buckets,
-    statusHash: restoredStatusHash.value(),
-    revision: Math.max(isComplete ? summary.revision : lastRevision, revisionAfterBump ?? 0),
+    plan: boltPagePlanner.finish(),
+    buckets: restoredBuckets,
+    statusHash: restoredStatusHasher.value(),
+    revision: Math.max(hasNoRecordedLoss ? summary.revision : lastRevision, revisionAfterBump ?? 0),
   };
 }
 
@@ -141,27 +146,27 @@ async function tallyKeyRows(
   loadTable: LoadTable,
   planner?: BoltPlanner,
 ): Promise<RowTotals> {
-  const rowsHash = new StatusHash();
+  const keyRowsStatusHasher = new StatusHash();
   const totals = { count: 0, bytes: 0, lastMain: 0 };
   for await (const {
-    count,
+    count: blockRowCount,
     main: mainRevisions,
     tombstone: tombstoneFlags,
     length: rowSizes,
     crc: rowCrcs,
   } of iterateLiveRows(chunks, loadTable)) {
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < blockRowCount; i++) {
       const keySize = tombstoneFlags[i] === 1 ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
       const size = rowSizes[i]!;
       if (size < keySize) throw rowMismatchError('of its rows', i);
       planner?.addRow(keySize, size - keySize);
-      rowsHash.addRowByCrc(rowCrcs[i]!, size);
+      keyRowsStatusHasher.addRowByCrc(rowCrcs[i]!, size);
       totals.bytes += size;
       totals.count++;
       totals.lastMain = mainRevisions[i]!;
     }
   }
-  return { ...totals, crc: rowsHash.value() };
+  return { ...totals, crc: keyRowsStatusHasher.value() };
 }
 
 export function restoreMismatchError(snapshot: string, problem: string): SnapshotOperationError {

@@ -98,68 +98,78 @@ async function planFileFromRows(
   // Start the hash now, so that its thread starts up while the layout is computed.
   const fileHasher = work.startDigest(summary.stream.bytes);
   const openChunk = createChunkOpener(snapshot, work);
-  const otherBuckets: PlainBucket[] = [];
+  const nonKeyBuckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
     const chunk = await openChunk(digest);
-    otherBuckets.push(...decodeBucketsPayload(chunk.index, chunk.values));
+    nonKeyBuckets.push(...decodeBucketsPayload(chunk.index, chunk.values));
   }
-  if (snapshot.loss !== undefined) otherBuckets.push(...buildEmptyBucketsForLostOnes(snapshot, otherBuckets));
-  const backedUpLeaseRows = otherBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
-  const { rowChunks, leases } =
+  if (snapshot.loss !== undefined)
+    nonKeyBuckets.push(...buildEmptyBucketsForLostOnes(snapshot, nonKeyBuckets));
+  const backedUpLeaseRows = nonKeyBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  const { rowChunks, leases: rebuiltLeaseBucket } =
     snapshot.original === undefined
       ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
       : await selectRowsAndLeasesToRestore(snapshot, backedUpLeaseRows, loadTable);
-  const map = { ...snapshot.map, rowChunks };
+  const chunkAndTableMap = { ...snapshot.map, rowChunks };
   const fileLayout = await planFileLayout(
-    { ...snapshot, map },
-    otherBuckets,
-    leases?.rows,
+    { ...snapshot, map: chunkAndTableMap },
+    nonKeyBuckets,
+    rebuiltLeaseBucket?.rows,
     loadTable,
     bumpRevision,
   );
-  const { plan, buckets, statusHash, revision } = fileLayout;
+  const { plan: boltPagePlan, buckets, statusHash, revision } = fileLayout;
 
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
-    const output = new DigestedParts(fileHasher);
-    const writer = new BoltWriter(plan, output.add, output.nextBuffer);
+    const hashedPartQueue = new DigestedParts(fileHasher);
+    const writer = new BoltWriter(boltPagePlan, hashedPartQueue.add, hashedPartQueue.nextBuffer);
     for (const { name, rows } of buckets) {
       writer.startBucket(name);
       if (isKeyBucket(name)) {
-        const chunks = new RowChunks(
-          map.rowChunks,
+        const decodedChunkCache = new RowChunks(
+          chunkAndTableMap.rowChunks,
           openChunk,
           decodeChunk,
           releaseChunk,
           snapshot.decodedChunks,
         );
-        for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
-          for (let i = 0; i < block.count; i++) {
-            const chunkIndex = block.chunk[i]!;
-            const decodedChunk = chunks.getIfDecoded(chunkIndex) ?? (await chunks.load(chunkIndex));
-            if (!writeAndVerifyRow(writer, decodedChunk, block.index[i]!, block.length[i]!, block.crc[i]!))
-              throw rowMismatchError(map.rowChunks[chunkIndex]!.digest, block.index[i]!);
-            chunks.markRowConsumed(chunkIndex);
-            if (output.isFull) yield* output.drain();
+        for await (const liveRowBatch of iterateLiveRows(chunkAndTableMap.rowChunks, loadTable)) {
+          for (let i = 0; i < liveRowBatch.count; i++) {
+            const chunkIndex = liveRowBatch.chunk[i]!;
+            const decodedChunk =
+              decodedChunkCache.getIfDecoded(chunkIndex) ?? (await decodedChunkCache.load(chunkIndex));
+            if (
+              !writeAndVerifyRow(
+                writer,
+                decodedChunk,
+                liveRowBatch.index[i]!,
+                liveRowBatch.length[i]!,
+                liveRowBatch.crc[i]!,
+              )
+            )
+              throw rowMismatchError(chunkAndTableMap.rowChunks[chunkIndex]!.digest, liveRowBatch.index[i]!);
+            decodedChunkCache.markRowConsumed(chunkIndex);
+            if (hashedPartQueue.isFull) yield* hashedPartQueue.drain();
           }
         }
       }
       for (const { key, value } of rows) {
         writer.writeRow(key, value);
-        if (output.isFull) yield* output.drain();
+        if (hashedPartQueue.isFull) yield* hashedPartQueue.drain();
       }
     }
     writer.finish();
-    yield* output.drainAll();
+    yield* hashedPartQueue.drainAll();
     const { trailer, sha256 } = await fileHasher.finish();
     yield Buffer.from(trailer);
     return { sha256 };
   }
   return {
-    size: plan.size + 32,
+    size: boltPagePlan.size + 32,
     statusHash,
     revision,
-    leasesMade: leases?.made ?? 0,
-    guessedLeases: leases?.guessed ?? [],
+    leasesMade: rebuiltLeaseBucket?.made ?? 0,
+    guessedLeases: rebuiltLeaseBucket?.guessed ?? [],
     parts: generateFileParts,
   };
 }
@@ -169,26 +179,27 @@ function buildEmptyBucketsForLostOnes(
   { summary }: OpenedSnapshot,
   otherBuckets: readonly PlainBucket[],
 ): PlainBucket[] {
-  const bucketNames = new Set(otherBuckets.map(({ name }) => Buffer.from(name).toString('latin1')));
+  const survivingBucketNames = new Set(otherBuckets.map(({ name }) => Buffer.from(name).toString('latin1')));
   return summary.buckets
     .map(({ name, sequence }) => ({
       name: Buffer.from(name, 'latin1'),
       sequence: BigInt(sequence),
       rows: [],
     }))
-    .filter(({ name }) => !isKeyBucket(name) && !bucketNames.has(name.toString('latin1')));
+    .filter(({ name }) => !isKeyBucket(name) && !survivingBucketNames.has(name.toString('latin1')));
 }
 
-function decodeChunk({ index, values }: OpenedChunk): DecodedRows {
-  return decodeRowsPayload(index, values);
+function decodeChunk({ index: chunkIndexSection, values: chunkValuesSection }: OpenedChunk): DecodedRows {
+  return decodeRowsPayload(chunkIndexSection, chunkValuesSection);
 }
 
 /**
  * Frees a chunk's memory immediately. Otherwise hundreds of megabytes of buffers would trigger repeated full
  * garbage collections.
  */
-function releaseChunk({ index, values }: OpenedChunk): void {
-  for (const { buffer } of [index, values]) if (buffer instanceof ArrayBuffer) buffer.transfer(0);
+function releaseChunk({ index: chunkIndexSection, values: chunkValuesSection }: OpenedChunk): void {
+  for (const { buffer } of [chunkIndexSection, chunkValuesSection])
+    if (buffer instanceof ArrayBuffer) buffer.transfer(0);
 }
 
 /**
@@ -208,39 +219,43 @@ function writeAndVerifyRow(
 ): boolean {
   if (row >= rows.count || rows.boltRowSize(row) !== size) return false;
   const keySize = rows.revisionKeySize(row);
-  let isVerified = false;
+  let doesCrcMatch = false;
   writer.writeRowInPlace(keySize, size - keySize, (output, at) => {
     rows.writeBoltRow(row, output, at);
-    isVerified = crc32c(output.subarray(at, at + size)) === crc;
+    doesCrcMatch = crc32c(output.subarray(at, at + size)) === crc;
   });
-  return isVerified;
+  return doesCrcMatch;
 }
 
 function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: LoadTable): RestoredFile {
-  const { summary, map } = snapshot;
+  const { summary, map: chunkAndTableMap } = snapshot;
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
     const fileHasher = createHash('sha256');
-    const chunks = new RowChunks(map.rowChunks, createChunkOpener(snapshot, work), ({ index, values }) =>
-      decodeBlocksPayload(index, values),
+    const decodedChunkCache = new RowChunks(
+      chunkAndTableMap.rowChunks,
+      createChunkOpener(snapshot, work),
+      ({ index: chunkIndexSection, values: chunkValuesSection }) =>
+        decodeBlocksPayload(chunkIndexSection, chunkValuesSection),
     );
-    let position = 0;
-    for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
-      for (let i = 0; i < block.count; i++) {
-        const chunk = block.chunk[i]!;
-        const row = block.index[i]!;
-        const decodedChunk = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
-        const decodedRow = decodedChunk[row];
+    let fileOffset = 0;
+    for await (const liveRowBatch of iterateLiveRows(chunkAndTableMap.rowChunks, loadTable)) {
+      for (let i = 0; i < liveRowBatch.count; i++) {
+        const chunkIndex = liveRowBatch.chunk[i]!;
+        const indexInChunk = liveRowBatch.index[i]!;
+        const decodedChunk =
+          decodedChunkCache.getIfDecoded(chunkIndex) ?? (await decodedChunkCache.load(chunkIndex));
+        const decodedFileBlock = decodedChunk[indexInChunk];
         if (
-          decodedRow === undefined ||
-          decodedRow.number !== block.main[i] ||
-          decodedRow.number * BLOCK_SIZE !== position
+          decodedFileBlock === undefined ||
+          decodedFileBlock.number !== liveRowBatch.main[i] ||
+          decodedFileBlock.number * BLOCK_SIZE !== fileOffset
         ) {
-          throw rowMismatchError(map.rowChunks[chunk]!.digest, row);
+          throw rowMismatchError(chunkAndTableMap.rowChunks[chunkIndex]!.digest, indexInChunk);
         }
-        const bytes = Buffer.from(decodedRow.bytes);
+        const bytes = Buffer.from(decodedFileBlock.bytes);
         fileHasher.update(bytes);
-        position += bytes.length;
-        chunks.markRowConsumed(chunk);
+        fileOffset += bytes.length;
+        decodedChunkCache.markRowConsumed(chunkIndex);
         yield bytes;
       }
     }

@@ -53,10 +53,10 @@ export class KeyLeases {
   }
 
   /** Must be called for each row, in revision order. */
-  recordKeyLease(key: Uint8Array, lease: bigint): void {
-    if (lease !== 0n) this.#usedLeases.add(lease);
-    if (lease === 0n || this.#snapshotLeaseIds.has(lease)) this.#missingLeaseByKey.delete(key);
-    else this.#missingLeaseByKey.set(key, [lease, Buffer.from(key).toString('latin1')]);
+  recordKeyLease(key: Uint8Array, leaseId: bigint): void {
+    if (leaseId !== 0n) this.#usedLeases.add(leaseId);
+    if (leaseId === 0n || this.#snapshotLeaseIds.has(leaseId)) this.#missingLeaseByKey.delete(key);
+    else this.#missingLeaseByKey.set(key, [leaseId, Buffer.from(key).toString('latin1')]);
   }
 
   /** @param onlyUsed leaves out the snapshot's leases that none of these keys used */
@@ -64,35 +64,35 @@ export class KeyLeases {
     const rows = this.#snapshotRows.filter(
       ({ key }) => !onlyUsed || this.#usedLeases.has(decodeLeaseId(key)),
     );
-    const missingByLease = Map.groupBy(this.#missingLeaseByKey.values(), ([lease]) => lease);
+    const keyEntriesByMissingLeaseId = Map.groupBy(this.#missingLeaseByKey.values(), ([leaseId]) => leaseId);
     const guessedLeases: GuessedLease[] = [];
-    for (const [lease, entries] of missingByLease) {
-      const keys = entries.map(([, key]) => key);
-      const recordedTtl = this.#recordedTtls?.get(lease);
+    for (const [leaseId, leaseIdAndKeyPairs] of keyEntriesByMissingLeaseId) {
+      const keys = leaseIdAndKeyPairs.map(([, key]) => key);
+      const recordedTtl = this.#recordedTtls?.get(leaseId);
       const ttlSeconds =
         recordedTtl ??
         (keys.some((key) => API_SERVER_KEY.test(key)) ? API_SERVER_LEASE_SECONDS : LEASE_SECONDS);
       if (recordedTtl === undefined)
-        guessedLeases.push({ id: lease.toString(16).padStart(16, '0'), ttlSeconds, keys });
-      rows.push(buildLeaseRow(lease, ttlSeconds));
+        guessedLeases.push({ id: leaseId.toString(16).padStart(16, '0'), ttlSeconds, keys });
+      rows.push(buildLeaseRow(leaseId, ttlSeconds));
     }
     return {
       rows: rows.sort((a, b) => Buffer.compare(a.key, b.key)),
-      made: missingByLease.size,
+      made: keyEntriesByMissingLeaseId.size,
       guessed: guessedLeases,
     };
   }
 }
 
 /** Encodes a row of etcd's bucket `lease`. */
-export function buildLeaseRow(lease: bigint, seconds: number): PlainBucketRow {
-  return { key: encodeLeaseKey(lease), value: encodeLeaseValue(lease, seconds) };
+export function buildLeaseRow(leaseId: bigint, seconds: number): PlainBucketRow {
+  return { key: encodeLeaseKey(leaseId), value: encodeLeaseValue(leaseId, seconds) };
 }
 
 /** etcd's key for a lease is its id in big-endian order (server/lease/lessor.go). */
-function encodeLeaseKey(lease: bigint): Buffer {
+function encodeLeaseKey(leaseId: bigint): Buffer {
   const key = Buffer.alloc(8);
-  key.writeBigUInt64BE(lease);
+  key.writeBigUInt64BE(leaseId);
   return key;
 }
 
@@ -101,8 +101,8 @@ function decodeLeaseId(key: Uint8Array): bigint {
 }
 
 /** Encodes the protobuf message leasepb.Lease. Field 1 is the ID and field 2 is the TTL, both as varints. */
-function encodeLeaseValue(lease: bigint, seconds: number): Buffer {
-  return Buffer.from([0x08, ...encodeVarint(lease), 0x10, ...encodeVarint(BigInt(seconds))]);
+function encodeLeaseValue(leaseId: bigint, seconds: number): Buffer {
+  return Buffer.from([0x08, ...encodeVarint(leaseId), 0x10, ...encodeVarint(BigInt(seconds))]);
 }
 
 function encodeVarint(value: bigint): number[] {

@@ -5,7 +5,7 @@ import {
   type KeyRing,
   KlosetStoreError,
   iterateLiveRows,
-  markLive,
+  markRowLive,
   readSnapshotWithRepairs,
   readSummary,
   type SnapshotSummary,
@@ -59,23 +59,24 @@ export async function requireUnambiguousLatest({
 }: Omit<OpenedSnapshot, 'map'>): Promise<void> {
   const { id, insteadOf: otherSnapshotId } = summary;
   if (otherSnapshotId === undefined) return;
-  const loss = await findDataLoss(cluster, summary);
-  if (loss !== undefined) {
+  const etcdDataLossFinding = await findDataLoss(cluster, summary);
+  if (etcdDataLossFinding !== undefined) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
-      `${loss.message}. Snapshot ${id} was taken after the loss`,
+      `${etcdDataLossFinding.message}. Snapshot ${id} was taken after the loss`,
       {
-        advice: loss.advice,
+        advice: etcdDataLossFinding.advice,
         context: { snapshot: id, insteadOf: otherSnapshotId, reason: 'data-loss' },
       },
     );
   }
   const otherSummary = await ignoreObjectError(readSummary(cluster, otherSnapshotId));
-  const otherOrigin = otherSummary === undefined ? otherSnapshotId : describeSnapshotOrigin(otherSummary);
+  const otherSnapshotDescription =
+    otherSummary === undefined ? otherSnapshotId : describeSnapshotOrigin(otherSummary);
   if (summary.source === 'file' && summary.encoding === 'rows' && summary.rows.total === 0) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
-      `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${otherOrigin}`,
+      `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${otherSnapshotDescription}`,
       {
         advice: `Name the snapshot that you mean: ${otherSnapshotId} or ${id}.`,
         context: { snapshot: id, insteadOf: otherSnapshotId },
@@ -89,8 +90,8 @@ export async function requireUnambiguousLatest({
   // a possible cause.
   const message =
     otherSummary?.source === 'cluster'
-      ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${otherOrigin}`
-      : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${otherOrigin}`;
+      ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${otherSnapshotDescription}`
+      : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${otherSnapshotDescription}`;
   throw new KlosetStoreError('snapshot.ambiguous', message, {
     advice:
       `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
@@ -119,13 +120,13 @@ export function describeSnapshotOrigin({
   source,
   etcd,
   revision,
-  rows,
+  rows: rowCounts,
   encoding,
 }: SnapshotSummary): string {
-  const members = etcd.members.map(({ name, id: memberId }) => name || memberId).join(', ');
+  const memberNamesText = etcd.members.map(({ name, id: memberId }) => name || memberId).join(', ');
   const originText =
-    source === 'file' ? 'a file' : members === '' ? 'a cluster' : `the cluster of ${members}`;
-  const rowCountSuffix = encoding === 'rows' ? `, ${rows.total} rows` : '';
+    source === 'file' ? 'a file' : memberNamesText === '' ? 'a cluster' : `the cluster of ${memberNamesText}`;
+  const rowCountSuffix = encoding === 'rows' ? `, ${rowCounts.total} rows` : '';
   return `${id} (${time.slice(0, 19)}Z, from ${originText}, revision ${revision}${rowCountSuffix})`;
 }
 
@@ -205,20 +206,27 @@ export async function deriveSnapshotAtRevision(
   revision: number,
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
-  const { cluster, summary, map } = snapshot;
+  const { cluster, summary, map: chunkAndTableMap } = snapshot;
   if (needsReplay(summary, revision)) return replayForRestore(snapshot, revision, signal);
   requireRevisionInSnapshot(summary, revision);
   if (revision === getRevisionRange(summary).to) return snapshot;
-  const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
+  const liveRowTrackerPerChunk = createEmptyLiveRowTrackers(chunkAndTableMap.rowChunks);
   const yieldIfDue = createEventLoopYielder(signal);
   let rowCount = 0;
   let lastRevision = 0;
-  reading: for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {
+  reading: for await (const liveRowBatch of iterateLiveRows(
+    chunkAndTableMap.rowChunks,
+    createTableLoader(cluster, chunkAndTableMap.tables),
+  )) {
     await yieldIfDue();
-    for (let i = 0; i < block.count; i++) {
-      if (block.main[i]! > revision) break reading;
-      markLive(rowTrackers[block.chunk[i]!]!, block.index[i]!, block.length[i]!);
-      lastRevision = block.main[i]!;
+    for (let i = 0; i < liveRowBatch.count; i++) {
+      if (liveRowBatch.main[i]! > revision) break reading;
+      markRowLive(
+        liveRowTrackerPerChunk[liveRowBatch.chunk[i]!]!,
+        liveRowBatch.index[i]!,
+        liveRowBatch.length[i]!,
+      );
+      lastRevision = liveRowBatch.main[i]!;
       rowCount++;
     }
   }
@@ -230,8 +238,11 @@ export async function deriveSnapshotAtRevision(
       revision: Math.max(lastRevision, summary.compactRevision),
       rows: { ...summary.rows, total: rowCount },
     },
-    map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
-    original: { summary, map },
+    map: {
+      ...chunkAndTableMap,
+      rowChunks: liveRowTrackerPerChunk.filter(({ rows: liveRowCount }) => liveRowCount > 0).map(withLiveMap),
+    },
+    original: { summary, map: chunkAndTableMap },
     leaseTtls: await readLeaseTtlsBefore(snapshot, revision, signal),
   };
 }
@@ -246,20 +257,20 @@ async function replayForRestore(
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot> {
   const segments = await readSegmentsAfterSnapshot(snapshot.cluster, snapshot.summary, signal);
-  const { state, replayed: replayedSegments } = await replayChangeLog(snapshot, revision, {
+  const { state: replayedSnapshot, replayed: replayedSegments } = await replayChangeLog(snapshot, revision, {
     segments,
     maxHeldBytes: MAX_HELD_BYTES,
     signal,
   });
   let { compactRevision } = snapshot.summary;
-  for (const { compacted: [compactedAt, compactedUpTo] = [0, 0] } of replayedSegments)
-    if (compactedAt < revision)
-      compactRevision = Math.max(compactRevision, Math.min(compactedAt, compactedUpTo));
+  for (const { compacted: [revisionWhenCompacted, compactedUpToRevision] = [0, 0] } of replayedSegments)
+    if (revisionWhenCompacted < revision)
+      compactRevision = Math.max(compactRevision, Math.min(revisionWhenCompacted, compactedUpToRevision));
   return {
-    ...state,
-    summary: { ...state.summary, compactRevision },
+    ...replayedSnapshot,
+    summary: { ...replayedSnapshot.summary, compactRevision },
     leaseTtls: collectLeaseTtls(segments, revision),
-    verify: (visit) => verifyReplayAgainstRecordedHashes(state, segments, signal, visit),
+    verify: (visit) => verifyReplayAgainstRecordedHashes(replayedSnapshot, segments, signal, visit),
   };
 }
 

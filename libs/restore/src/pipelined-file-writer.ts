@@ -83,10 +83,10 @@ async function writeAll(handle: FileHandle, parts: readonly Buffer[], position: 
 /** Returns the parts without their first `bytes` bytes. */
 function dropLeadingBytes(parts: readonly Buffer[], bytes: number): readonly Buffer[] {
   let [firstPart, ...otherParts] = parts;
-  let bytesLeft = bytes;
-  while (firstPart !== undefined && firstPart.length <= bytesLeft) {
-    bytesLeft -= firstPart.length;
+  let bytesLeftToDrop = bytes;
+  while (firstPart !== undefined && firstPart.length <= bytesLeftToDrop) {
+    bytesLeftToDrop -= firstPart.length;
     [firstPart, ...otherParts] = otherParts;
   }
-  return firstPart === undefined ? [] : [firstPart.subarray(bytesLeft), ...otherParts];
+  return firstPart === undefined ? [] : [firstPart.subarray(bytesLeftToDrop), ...otherParts];
 }

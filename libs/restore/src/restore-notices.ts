@@ -9,14 +9,14 @@ import { type StoredAlarm, type StoredState } from './data-dir/read-members-and-
  * @param state the alarms and authentication setting in the snapshot; see `readAlarmsAndAuthState`
  */
 export function listRestoreWarnings(
-  { summary, loss }: Pick<OpenedSnapshot, 'summary' | 'loss'>,
+  { summary, loss: lossRecordedByRepair }: Pick<OpenedSnapshot, 'summary' | 'loss'>,
   state: Pick<StoredState, 'alarms' | 'authEnabled'>,
 ): string[] {
   return [
-    ...(loss === undefined
+    ...(lossRecordedByRepair === undefined
       ? []
       : [
-          `${describeLoss(loss)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
+          `${describeLoss(lossRecordedByRepair)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
         ]),
     ...listProofWarnings(summary),
     ...listAlarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),
@@ -31,10 +31,10 @@ export function listRestoreWarnings(
 /** Explains which parts of a restore come from the base snapshot instead of the requested revision. */
 export function listRestorePointNotes({
   summary,
-  original,
+  original: originalSnapshot,
   keySubset,
 }: Pick<OpenedSnapshot, 'summary' | 'original' | 'keySubset'>): string[] {
-  if (original === undefined) return [];
+  if (originalSnapshot === undefined) return [];
   if (keySubset !== undefined) {
     return [
       `only these keys are restored, as they were at revision ${summary.revision}; the users and roles of the shared cluster are left out, and authentication is off`,
@@ -42,7 +42,7 @@ export function listRestorePointNotes({
   }
   return [
     `keys are restored as they were at revision ${summary.revision}; users, roles, alarms and attached files are those of the snapshot, ` +
-      `which was taken at revision ${original.summary.revision}`,
+      `which was taken at revision ${originalSnapshot.summary.revision}`,
   ];
 }
 
@@ -77,9 +77,9 @@ export function formatLeaseWarning(leases: readonly GuessedLease[]): string {
 /** How far the state to be restored is confirmed by etcd's hashes. */
 export async function determineVerificationStatus({
   summary,
-  verify,
+  verify: verifyReplayedChanges,
 }: Pick<OpenedSnapshot, 'summary' | 'verify'>): Promise<Verification> {
-  if (verify !== undefined) return verify();
+  if (verifyReplayedChanges !== undefined) return verifyReplayedChanges();
   if (summary.proof === 'proven') return { status: 'verified', verifiedUpTo: summary.revision };
   return {
     status: summary.proof === 'mismatch' ? 'mismatch' : 'unverified',
@@ -90,12 +90,14 @@ export async function determineVerificationStatus({
 
 /** Describes the verification of a restore point in the change log. */
 export function describeVerification(
-  { status, verifiedUpTo, reason }: Verification,
+  { status, verifiedUpTo: lastVerifiedRevision, reason }: Verification,
   revision: number,
 ): string {
   if (status === 'verified') return `revision ${revision} is verified against etcd's own hashes`;
   const verificationText =
-    verifiedUpTo === undefined ? 'no revision is verified' : `it is verified up to revision ${verifiedUpTo}`;
+    lastVerifiedRevision === undefined
+      ? 'no revision is verified'
+      : `it is verified up to revision ${lastVerifiedRevision}`;
   if (status === 'mismatch')
     return `the restored data may be wrong: ${reason ?? 'a hash differs'}; ${verificationText}. Restore a verified revision if you can`;
   return `revision ${revision} is unverified, because no hash from etcd covers it; ${verificationText}`;
@@ -120,14 +122,16 @@ export function requireNoHashMismatch(verification: Verification | undefined, re
 export function listEncryptionKeyNotes({
   kubernetes,
 }: Pick<OpenedSnapshot['summary'], 'kubernetes'>): string[] {
-  return (kubernetes?.encrypted ?? []).map(({ provider, key, resources, values: valueCount }) => {
-    // A count of 0 means that the values were not counted.
-    const countText = valueCount === 0 ? 'values' : valueCount === 1 ? '1 value' : `${valueCount} values`;
-    return (
-      `Kubernetes encrypted ${countText} of ${resources.join(', ')} itself (provider ${provider}, key ${key}): ` +
-      'they cannot be read without the EncryptionConfiguration or the KMS that has this key'
-    );
-  });
+  return (kubernetes?.encrypted ?? []).map(
+    ({ provider, key: encryptionKeyName, resources, values: valueCount }) => {
+      // A count of 0 means that the values were not counted.
+      const countText = valueCount === 0 ? 'values' : valueCount === 1 ? '1 value' : `${valueCount} values`;
+      return (
+        `Kubernetes encrypted ${countText} of ${resources.join(', ')} itself (provider ${provider}, key ${encryptionKeyName}): ` +
+        'they cannot be read without the EncryptionConfiguration or the KMS that has this key'
+      );
+    },
+  );
 }
 
 function listProofWarnings({ proof, proofReason, source }: OpenedSnapshot['summary']): string[] {
@@ -181,6 +185,9 @@ export function listAttachmentNotes({ attachments }: OpenedSnapshot['summary']):
   if (attachments.length === 0) return [];
   const names = attachments.map(({ name }) => name);
   const shownNames = names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '');
-  const description = names.length === 1 ? 'a file was attached' : `${names.length} files were attached`;
-  return [`${description} (${shownNames}): --attachments DIR restores ${names.length === 1 ? 'it' : 'them'}`];
+  const attachmentCountPhrase =
+    names.length === 1 ? 'a file was attached' : `${names.length} files were attached`;
+  return [
+    `${attachmentCountPhrase} (${shownNames}): --attachments DIR restores ${names.length === 1 ? 'it' : 'them'}`,
+  ];
 }

@@ -81,7 +81,7 @@ async function writeRestoredFile(
   try {
     const cluster = abortableCluster(snapshot.cluster, signal);
     const restoredFile = await planRestoredFile({ ...snapshot, cluster }, work, { bumpRevision });
-    const { statusHash, revision, leasesMade } = restoredFile;
+    const { statusHash, revision, leasesMade: recreatedLeaseCount } = restoredFile;
     if (restoredFile.guessedLeases.length > 0 && !hasPreparedRowsAndLeases(snapshot))
       observer.warn?.(formatLeaseWarning(restoredFile.guessedLeases));
     const verification = await determineVerificationStatus(snapshot);
@@ -91,21 +91,30 @@ async function writeRestoredFile(
         describeVerification(verification, snapshot.summary.revision),
       );
     handle = await open(temporaryFile, 'wx', 0o600);
-    const progress = throttleProgress(observer);
+    const reportProgress = throttleProgress(observer);
     writer = new PipelinedFileWriter(handle);
-    const parts = restoredFile.parts();
-    let step = await parts.next();
-    for (; step.done !== true; step = await parts.next()) {
+    const filePartIterator = restoredFile.parts();
+    let nextPartResult = await filePartIterator.next();
+    for (; nextPartResult.done !== true; nextPartResult = await filePartIterator.next()) {
       signal?.throwIfAborted();
-      await writer.add(step.value);
-      progress({ stage: 'restore', bytes: writer.bytes, expected: restoredFile.size });
+      await writer.add(nextPartResult.value);
+      reportProgress({ stage: 'restore', bytes: writer.bytes, expected: restoredFile.size });
     }
     await writer.finish();
     await handle.close();
     handle = undefined;
     await renameWithoutOverwrite(temporaryFile, file);
-    const { sha256 } = step.value;
-    return { file, size: writer.bytes, sha256, statusHash, revision, bumpRevision, leasesMade, verification };
+    const { sha256 } = nextPartResult.value;
+    return {
+      file,
+      size: writer.bytes,
+      sha256,
+      statusHash,
+      revision,
+      bumpRevision,
+      leasesMade: recreatedLeaseCount,
+      verification,
+    };
   } catch (error) {
     await writer?.waitForPendingIo().catch(() => undefined);
     await handle?.close().catch(() => undefined);

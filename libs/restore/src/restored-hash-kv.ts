@@ -54,19 +54,25 @@ export async function computeExpectedHashKV(
 ): Promise<RestoredHashKV> {
   const { summary } = snapshot;
   if (summary.encoding === 'opaque') throw opaqueSnapshotError(summary.id);
-  const log = new RowLog({ openSpillFile: () => openAnonymousTempFile(tmpdir()) });
+  const rowMetadataLog = new RowLog({ openSpillFile: () => openAnonymousTempFile(tmpdir()) });
   const threads = new WorkerThreads(2, 1);
   try {
-    const seed = randomBytes(16);
-    const lastRowRevision = await appendSnapshotRowsToLog(snapshot, threads, seed, log, signal);
+    const keyHashSeed = randomBytes(16);
+    const lastRowRevision = await appendSnapshotRowsToLog(
+      snapshot,
+      threads,
+      keyHashSeed,
+      rowMetadataLog,
+      signal,
+    );
     const revisionBeforeBump =
       snapshot.keySubset === undefined ? lastRowRevision : Math.max(lastRowRevision, summary.revision);
     const revisionAfterBump =
       bumpRevision === 0 ? 0 : computeBumpedRevision(revisionBeforeBump, bumpRevision);
     if (revisionAfterBump !== 0 || revisionBeforeBump > lastRowRevision)
-      appendRevisionBumpRow(log, Math.max(revisionAfterBump, revisionBeforeBump), seed);
-    const rows = new RowRuns(log);
-    if (log.count > 0) rows.add(0, log.count);
+      appendRevisionBumpRow(rowMetadataLog, Math.max(revisionAfterBump, revisionBeforeBump), keyHashSeed);
+    const rowRunsToHash = new RowRuns(rowMetadataLog);
+    if (rowMetadataLog.count > 0) rowRunsToHash.add(0, rowMetadataLog.count);
     // An etcd that was never written to is at revision 1.
     const revision = Math.max(
       1,
@@ -74,10 +80,10 @@ export async function computeExpectedHashKV(
       revisionAfterBump,
     );
     const compactRevision = Math.max(summary.compactRevision, revisionAfterBump);
-    const [hash] = await runWithYields(hashKVInSteps(rows, revision, [compactRevision]), signal);
+    const [hash] = await runWithYields(hashKVInSteps(rowRunsToHash, revision, [compactRevision]), signal);
     return { hash: hash!, revision, compactRevision };
   } finally {
-    log.close();
+    rowMetadataLog.close();
     await threads.close();
   }
 }
@@ -86,53 +92,57 @@ export async function computeExpectedHashKV(
 async function appendSnapshotRowsToLog(
   snapshot: OpenedSnapshot,
   threads: WorkerThreads,
-  seed: Uint8Array,
-  log: RowLog,
+  keyHashSeed: Uint8Array,
+  rowMetadataLog: RowLog,
   signal: AbortSignal | undefined,
 ): Promise<number> {
-  const { cluster, map } = snapshot;
+  const { cluster, map: chunkAndTableMap } = snapshot;
   const yieldIfDue = createEventLoopYielder(signal);
   const keyHashesByChunk = new RowChunks(
-    map.rowChunks,
-    createChunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed })),
+    chunkAndTableMap.rowChunks,
+    createChunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed: keyHashSeed })),
     (openedChunk) => openedChunk.hashes,
   );
   let lastRowRevision = 0;
-  for await (const block of iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables))) {
+  for await (const liveRowBatch of iterateLiveRows(
+    chunkAndTableMap.rowChunks,
+    createTableLoader(cluster, chunkAndTableMap.tables),
+  )) {
     await yieldIfDue();
-    for (let i = 0; i < block.count; i++) {
-      const chunk = block.chunk[i]!;
-      const chunkHashes = keyHashesByChunk.getIfDecoded(chunk) ?? (await keyHashesByChunk.load(chunk));
-      if (block.index[i]! * 2 >= chunkHashes.length)
-        throw rowMismatchError(map.rowChunks[chunk]!.digest, block.index[i]!);
-      const { batch, index } = log.append();
-      const u32Offset = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = lastRowRevision = block.main[i]!;
-      batch.u32[u32Offset + SUB] = block.sub[i]!;
-      batch.u32[u32Offset + LENGTH] = block.length[i]!;
-      batch.u32[u32Offset + CRC] = block.crc[i]!;
-      batch.u32[u32Offset + FLAGS] = block.tombstone[i]!;
-      batch.u32[u32Offset + KEY_LOW] = chunkHashes[block.index[i]! * 2]!;
-      batch.u32[u32Offset + KEY_HIGH] = chunkHashes[block.index[i]! * 2 + 1]!;
-      keyHashesByChunk.markRowConsumed(chunk);
+    for (let i = 0; i < liveRowBatch.count; i++) {
+      const chunkIndex = liveRowBatch.chunk[i]!;
+      const keyHashesOfChunk =
+        keyHashesByChunk.getIfDecoded(chunkIndex) ?? (await keyHashesByChunk.load(chunkIndex));
+      if (liveRowBatch.index[i]! * 2 >= keyHashesOfChunk.length)
+        throw rowMismatchError(chunkAndTableMap.rowChunks[chunkIndex]!.digest, liveRowBatch.index[i]!);
+      const { batch: rowLogBatch, index: rowIndexInBatch } = rowMetadataLog.appendEmptyRow();
+      const u32Offset = rowIndexInBatch * ROW_U32;
+      rowLogBatch.f64[rowIndexInBatch * ROW_F64 + MAIN] = lastRowRevision = liveRowBatch.main[i]!;
+      rowLogBatch.u32[u32Offset + SUB] = liveRowBatch.sub[i]!;
+      rowLogBatch.u32[u32Offset + LENGTH] = liveRowBatch.length[i]!;
+      rowLogBatch.u32[u32Offset + CRC] = liveRowBatch.crc[i]!;
+      rowLogBatch.u32[u32Offset + FLAGS] = liveRowBatch.tombstone[i]!;
+      rowLogBatch.u32[u32Offset + KEY_LOW] = keyHashesOfChunk[liveRowBatch.index[i]! * 2]!;
+      rowLogBatch.u32[u32Offset + KEY_HIGH] = keyHashesOfChunk[liveRowBatch.index[i]! * 2 + 1]!;
+      keyHashesByChunk.markRowConsumed(chunkIndex);
     }
   }
   return lastRowRevision;
 }
 
-function appendRevisionBumpRow(log: RowLog, revision: number, seed: Uint8Array): void {
-  const { key } = buildBumpedRow(revision);
-  const hasher = createKeyHasher(seed);
-  hasher.hash(key, 0, 0);
-  const { batch, index } = log.append();
-  const u32Offset = index * ROW_U32;
-  batch.f64[index * ROW_F64 + MAIN] = revision;
-  batch.u32[u32Offset + SUB] = 0;
-  batch.u32[u32Offset + LENGTH] = key.length;
-  batch.u32[u32Offset + CRC] = crc32c(key);
-  batch.u32[u32Offset + FLAGS] = 0;
-  batch.u32[u32Offset + KEY_LOW] = hasher.low;
-  batch.u32[u32Offset + KEY_HIGH] = hasher.high;
+function appendRevisionBumpRow(rowMetadataLog: RowLog, revision: number, keyHashSeed: Uint8Array): void {
+  const { key: bumpRevisionKey } = buildBumpedRow(revision);
+  const hasher = createKeyHasher(keyHashSeed);
+  hasher.hash(bumpRevisionKey, 0, 0);
+  const { batch: rowLogBatch, index: rowIndexInBatch } = rowMetadataLog.appendEmptyRow();
+  const u32Offset = rowIndexInBatch * ROW_U32;
+  rowLogBatch.f64[rowIndexInBatch * ROW_F64 + MAIN] = revision;
+  rowLogBatch.u32[u32Offset + SUB] = 0;
+  rowLogBatch.u32[u32Offset + LENGTH] = bumpRevisionKey.length;
+  rowLogBatch.u32[u32Offset + CRC] = crc32c(bumpRevisionKey);
+  rowLogBatch.u32[u32Offset + FLAGS] = 0;
+  rowLogBatch.u32[u32Offset + KEY_LOW] = hasher.low;
+  rowLogBatch.u32[u32Offset + KEY_HIGH] = hasher.high;
 }
 
 function opaqueSnapshotError(snapshot: string): SnapshotOperationError {

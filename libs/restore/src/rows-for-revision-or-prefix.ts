@@ -2,7 +2,7 @@ import {
   createEmptyLiveRowTrackers,
   createTableLoader,
   type LoadTable,
-  markLive,
+  markRowLive,
   type PlainBucketRow,
   type RowChunk,
   withLiveMap,
@@ -45,42 +45,51 @@ export async function verifyAndPrepareRowsAndLeases(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
 ): Promise<PreparedSnapshot> {
-  const { original, keySubset, verify } = snapshot;
+  const { original: originalSnapshot, keySubset, verify: verifyReplayedChanges } = snapshot;
   // A snapshot that is restored as it was backed up has all its leases, so no TTL has to be guessed.
-  if (original === undefined)
+  if (originalSnapshot === undefined)
     return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
   const abortableSnapshot = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
   const snapshotLeaseRows =
     (await readNonKeyBuckets(abortableSnapshot)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
-  const { visit, finish } = createRowSelector(snapshot, snapshotLeaseRows);
+  const { visit: visitKeyRow, finish: buildSelectedRowsAndLeases } = createRowSelector(
+    snapshot,
+    snapshotLeaseRows,
+  );
   // The hashes cover all keys, so a restore of one prefix needs a pass of its own.
-  const selectsRowsWhileVerifying = verify !== undefined && keySubset === undefined;
+  const selectsRowsWhileVerifying = verifyReplayedChanges !== undefined && keySubset === undefined;
   const verification = await (selectsRowsWhileVerifying
-    ? verify(visit)
+    ? verifyReplayedChanges(visitKeyRow)
     : determineVerificationStatus(snapshot));
   if (!selectsRowsWhileVerifying)
     await forEachKeyRow(
       abortableSnapshot,
       createTableLoader(abortableSnapshot.cluster, snapshot.map.tables),
-      visit,
+      visitKeyRow,
     );
-  const derivedState = finish();
-  const map = { ...snapshot.map };
-  preparedStates.set(map, derivedState);
-  return { snapshot: { ...snapshot, map }, guessedLeases: derivedState.leases.guessed, verification };
+  const selectedRowsAndLeases = buildSelectedRowsAndLeases();
+  const chunkAndTableMap = { ...snapshot.map };
+  preparedStates.set(chunkAndTableMap, selectedRowsAndLeases);
+  return {
+    snapshot: { ...snapshot, map: chunkAndTableMap },
+    guessedLeases: selectedRowsAndLeases.leases.guessed,
+    verification,
+  };
 }
 
 /** Whether {@link verifyAndPrepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
-export function hasPreparedRowsAndLeases({ map }: OpenedSnapshot): boolean {
-  return preparedStates.has(map);
+export function hasPreparedRowsAndLeases({ map: chunkAndTableMap }: OpenedSnapshot): boolean {
+  return preparedStates.has(chunkAndTableMap);
 }
 
 /** Returns the compaction revision of a derived state, if it is later than that of the original snapshot. */
 export function findLaterCompactRevision({
   summary: { compactRevision },
-  original,
+  original: originalSnapshot,
 }: OpenedSnapshot): number | undefined {
-  return compactRevision > (original?.summary.compactRevision ?? Infinity) ? compactRevision : undefined;
+  return compactRevision > (originalSnapshot?.summary.compactRevision ?? Infinity)
+    ? compactRevision
+    : undefined;
 }
 
 const NO_KEY = new Uint8Array(0);
@@ -98,11 +107,14 @@ export async function selectRowsAndLeasesToRestore(
   snapshotLeaseRows: readonly PlainBucketRow[],
   loadTable: LoadTable,
 ): Promise<DerivedState> {
-  const preparedState = preparedStates.get(snapshot.map);
-  if (preparedState !== undefined) return preparedState;
-  const { visit, finish } = createRowSelector(snapshot, snapshotLeaseRows);
-  await forEachKeyRow(snapshot, loadTable, visit);
-  return finish();
+  const cachedRowsAndLeases = preparedStates.get(snapshot.map);
+  if (cachedRowsAndLeases !== undefined) return cachedRowsAndLeases;
+  const { visit: visitKeyRow, finish: buildSelectedRowsAndLeases } = createRowSelector(
+    snapshot,
+    snapshotLeaseRows,
+  );
+  await forEachKeyRow(snapshot, loadTable, visitKeyRow);
+  return buildSelectedRowsAndLeases();
 }
 
 /** `finish` must be called after `visit` has received every row, in revision order. */
@@ -110,45 +122,54 @@ function createRowSelector(
   snapshot: OpenedSnapshot,
   snapshotLeaseRows: readonly PlainBucketRow[],
 ): { readonly visit: KeyRowVisitor; readonly finish: () => DerivedState } {
-  const { map, keySubset, original } = snapshot;
-  const compactedUpTo = findLaterCompactRevision(snapshot) ?? 0;
-  const leases = new KeyLeases(snapshotLeaseRows, snapshot.leaseTtls);
-  const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
+  const { map: chunkAndTableMap, keySubset, original: originalSnapshot } = snapshot;
+  const laterCompactRevision = findLaterCompactRevision(snapshot) ?? 0;
+  const keyLeaseTracker = new KeyLeases(snapshotLeaseRows, snapshot.leaseTtls);
+  const liveRowTrackerPerChunk = createEmptyLiveRowTrackers(chunkAndTableMap.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
   const liveKeysAtCompaction = new LiveKeys(
     undefined,
-    compactedUpTo === 0 ? 0 : original?.summary.rows.total,
+    laterCompactRevision === 0 ? 0 : originalSnapshot?.summary.rows.total,
   );
-  let rowsBefore = 0;
-  const firstRowIndexes = map.rowChunks.map(({ rows }) => (rowsBefore += rows) - rows);
+  let cumulativeRowCount = 0;
+  const firstRowPositionPerChunk = chunkAndTableMap.rowChunks.map(
+    ({ rows: chunkRowCount }) => (cumulativeRowCount += chunkRowCount) - chunkRowCount,
+  );
   let keylessRowCount = 0;
-  const visit: KeyRowVisitor = (rows, row, chunk) => {
+  const visitKeyRow: KeyRowVisitor = (rows, row, chunkIndex) => {
     const key = rows.userKey(row);
-    leases.recordKeyLease(key ?? NO_KEY, rows.lease(row));
+    keyLeaseTracker.recordKeyLease(key ?? NO_KEY, rows.lease(row));
     // Do not count an empty row as a keyless row, because it comes from a revision bump.
     if (key === undefined && rows.valueSize(row) > 0) keylessRowCount++;
-    if (key === undefined || rows.mainRevision(row) > compactedUpTo) markLive(rowTrackers[chunk]!, row, 0);
+    if (key === undefined || rows.mainRevision(row) > laterCompactRevision)
+      markRowLive(liveRowTrackerPerChunk[chunkIndex]!, row, 0);
     else
-      liveKeysAtCompaction.add(
+      liveKeysAtCompaction.addKeyVersion(
         key,
         rows.mainRevision(row),
         rows.subRevision(row),
         rows.isTombstone(row),
-        firstRowIndexes[chunk]! + row,
+        firstRowPositionPerChunk[chunkIndex]! + row,
       );
   };
-  const finish = (): DerivedState => {
-    let chunk = 0;
+  const buildSelectedRowsAndLeases = (): DerivedState => {
+    let chunkIndex = 0;
     for (const rowPosition of liveKeysAtCompaction.listGroupsOfLiveKeys().sort()) {
-      while (rowPosition >= (firstRowIndexes[chunk + 1] ?? Infinity)) chunk++;
-      markLive(rowTrackers[chunk]!, rowPosition - firstRowIndexes[chunk]!, 0);
+      while (rowPosition >= (firstRowPositionPerChunk[chunkIndex + 1] ?? Infinity)) chunkIndex++;
+      markRowLive(
+        liveRowTrackerPerChunk[chunkIndex]!,
+        rowPosition - firstRowPositionPerChunk[chunkIndex]!,
+        0,
+      );
     }
     return {
       // If some rows have no parsed key, they cannot be compacted here. etcd then compacts them when it starts.
       rowChunks:
-        keylessRowCount === 0 ? rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) : map.rowChunks,
-      leases: leases.buildLeaseRows(keySubset !== undefined),
+        keylessRowCount === 0
+          ? liveRowTrackerPerChunk.filter(({ rows: liveRowCount }) => liveRowCount > 0).map(withLiveMap)
+          : chunkAndTableMap.rowChunks,
+      leases: keyLeaseTracker.buildLeaseRows(keySubset !== undefined),
     };
   };
-  return { visit, finish };
+  return { visit: visitKeyRow, finish: buildSelectedRowsAndLeases };
 }

@@ -51,14 +51,14 @@ export async function streamSnapshot(
   reference: string,
   cluster: string | undefined,
   signal?: AbortSignal,
-  { revision, partOf, ...options }: StreamOptions = {},
+  { revision, partOf: narrowToKeySubset, ...options }: StreamOptions = {},
 ): Promise<SnapshotStream> {
   const openRestorePoint = async (): Promise<OpenedSnapshot> => {
     const storedSnapshot = await unlessAborted(openSnapshot(store, ring, reference, cluster), signal);
     const baseSnapshot = { ...storedSnapshot, cluster: abortableCluster(storedSnapshot.cluster, signal) };
-    const restorePoint =
+    const snapshotAtRevision =
       revision === undefined ? baseSnapshot : await deriveSnapshotAtRevision(baseSnapshot, revision, signal);
-    return partOf === undefined ? restorePoint : partOf(restorePoint);
+    return narrowToKeySubset === undefined ? snapshotAtRevision : narrowToKeySubset(snapshotAtRevision);
   };
   return streamOpenedSnapshot(openRestorePoint, signal, options);
 }
@@ -105,12 +105,12 @@ async function* yieldPartCopies(
   signal: AbortSignal | undefined,
   close: () => Promise<void>,
 ): AsyncGenerator<Uint8Array> {
-  const parts = restored.parts();
+  const filePartIterator = restored.parts();
   try {
     for (;;) {
-      const step = await unlessAborted(parts.next(), signal);
-      if (step.done === true) return;
-      yield new Uint8Array(step.value);
+      const nextPartResult = await unlessAborted(filePartIterator.next(), signal);
+      if (nextPartResult.done === true) return;
+      yield new Uint8Array(nextPartResult.value);
     }
   } catch (error) {
     throw preferAbortReason(error, signal);

@@ -44,15 +44,15 @@ type Next = () => Promise<Uint8Array | undefined>;
  */
 export async function* streamThroughSpool(
   { size, parts }: Pick<SnapshotStream, 'size' | 'parts'>,
-  { folder = tmpdir(), releaseRequest, reserveDiskSpace, onSpooled }: SpoolOptions,
+  { folder = tmpdir(), releaseRequest: othersWaitingSignal, reserveDiskSpace, onSpooled }: SpoolOptions,
 ): AsyncGenerator<Uint8Array> {
-  const source = parts[Symbol.asyncIterator]();
+  const sourcePartIterator = parts[Symbol.asyncIterator]();
   let producedBytes = 0;
   const readNextPart: Next = async () => {
-    const step = await source.next();
-    if (step.done === true) return undefined;
-    producedBytes += step.value.length;
-    return step.value;
+    const nextPartResult = await sourcePartIterator.next();
+    if (nextPartResult.done === true) return undefined;
+    producedBytes += nextPartResult.value.length;
+    return nextPartResult.value;
   };
   let spoolPromise: Promise<Spooled> | undefined;
   let releaseSpace: (() => void) | undefined;
@@ -64,23 +64,23 @@ export async function* streamThroughSpool(
     // A failure is thrown later, when the receiver asks for the next part.
     spoolPromise.catch(() => undefined);
   };
-  releaseRequest.addEventListener('abort', startSpooling);
+  othersWaitingSignal.addEventListener('abort', startSpooling);
   try {
     while (spoolPromise === undefined) {
       const part = await readNextPart();
       if (part === undefined) return;
       // Try again, because space may have become free. Do so before yielding, since a slow receiver blocks
       // there.
-      if (releaseRequest.aborted) startSpooling();
+      if (othersWaitingSignal.aborted) startSpooling();
       yield part;
     }
-    const { fd, bytes, unspooledParts } = await spoolPromise;
-    if (fd !== undefined) yield* readSpoolFile(fd, bytes);
+    const { fd, bytes: spooledByteCount, unspooledParts } = await spoolPromise;
+    if (fd !== undefined) yield* readSpoolFile(fd, spooledByteCount);
     if (unspooledParts === 'nothing') return;
     yield* unspooledParts;
     for (let part = await readNextPart(); part !== undefined; part = await readNextPart()) yield part;
   } finally {
-    releaseRequest.removeEventListener('abort', startSpooling);
+    othersWaitingSignal.removeEventListener('abort', startSpooling);
     const fd = await spoolPromise?.then((spooled) => spooled.fd).catch(() => undefined);
     if (fd !== undefined) await closeFile(fd);
     releaseSpace?.();
@@ -96,13 +96,14 @@ async function spoolToFile(folder: string, readNextPart: Next, onSpooled: () => 
     return { fd: undefined, bytes: 0, unspooledParts: [] };
   }
   try {
-    let bytes = 0;
+    let spooledByteCount = 0;
     for (let part = await readNextPart(); part !== undefined; part = await readNextPart()) {
-      if (!(await tryWrite(fd, part, bytes))) return { fd, bytes, unspooledParts: [part] };
-      bytes += part.length;
+      if (!(await tryWrite(fd, part, spooledByteCount)))
+        return { fd, bytes: spooledByteCount, unspooledParts: [part] };
+      spooledByteCount += part.length;
     }
     onSpooled();
-    return { fd, bytes, unspooledParts: 'nothing' };
+    return { fd, bytes: spooledByteCount, unspooledParts: 'nothing' };
   } catch (error) {
     await closeFile(fd);
     throw error;

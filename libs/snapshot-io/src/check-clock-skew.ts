@@ -18,9 +18,9 @@ const CLOCK_TOLERANCE_MS = 2 * STORE_RESOLUTION_MS;
  * @param receivedAt the host's time after the store answered
  */
 export function estimateStoreClockOffsetMs(storeTime: Date, sentAt: number, receivedAt: number): number {
-  const [minSkew, maxSkew] = [storeTime.getTime() - receivedAt, storeTime.getTime() - sentAt];
-  if (minSkew > CLOCK_TOLERANCE_MS) return Math.ceil(maxSkew + STORE_RESOLUTION_MS);
-  return maxSkew < -CLOCK_TOLERANCE_MS ? Math.floor(minSkew) : 0;
+  const [minStoreAheadMs, maxStoreAheadMs] = [storeTime.getTime() - receivedAt, storeTime.getTime() - sentAt];
+  if (minStoreAheadMs > CLOCK_TOLERANCE_MS) return Math.ceil(maxStoreAheadMs + STORE_RESOLUTION_MS);
+  return maxStoreAheadMs < -CLOCK_TOLERANCE_MS ? Math.floor(minStoreAheadMs) : 0;
 }
 
 /**
@@ -33,12 +33,12 @@ export async function requireClockInSyncWithStore(
 ): Promise<number> {
   const sentAt = now().getTime();
   const storeTime = await storage.now();
-  const skewMs = now().getTime() - storeTime.getTime();
-  if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS)
-    return estimateStoreClockOffsetMs(storeTime, sentAt, storeTime.getTime() + skewMs);
+  const hostAheadMs = now().getTime() - storeTime.getTime();
+  if (Math.abs(hostAheadMs) <= MAX_CLOCK_SKEW_MS)
+    return estimateStoreClockOffsetMs(storeTime, sentAt, storeTime.getTime() + hostAheadMs);
   throw new KlosetStoreError(
     'store.clock-skew',
-    `this machine's clock is ${formatRoughDuration(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the store's (${storeTime.toISOString()})`,
+    `this machine's clock is ${formatRoughDuration(Math.abs(hostAheadMs))} ${hostAheadMs > 0 ? 'ahead of' : 'behind'} the store's (${storeTime.toISOString()})`,
     {
       advice:
         'Synchronise the clock, for example with NTP. Snapshots are ordered by time, so retention depends on a correct clock.',

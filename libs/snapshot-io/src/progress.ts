@@ -40,9 +40,9 @@ export interface Observer {
 
 /** Awaits `work` and reports its duration to the observer. */
 export async function timeStage<T>(observer: Observer, stage: TimedStage, work: Promise<T>): Promise<T> {
-  const start = performance.now();
+  const startMs = performance.now();
   const result = await work;
-  observer.stageDone?.(stage, performance.now() - start);
+  observer.stageDone?.(stage, performance.now() - startMs);
   return result;
 }
 

@@ -11,7 +11,7 @@ import {
   type PayloadSections,
   releaseBuffer,
   encryptChunk,
-  withDigest,
+  joinPartsAndComputeDigest,
   type EncryptedObject,
   splitUncompressedBytesFromFrame,
 } from '@etcd-kloset/kloset';
@@ -62,16 +62,22 @@ port.on('message', (message: ToThread) => {
 function handleMessage(message: ToThread): void {
   switch (message.kind) {
     case 'stream': {
-      const { setup } = message;
-      ({ slabs } = setup);
-      digest = setup.digest ? new TrailerAwareHash() : undefined;
-      scan = setup.scan && new StreamScan(setup.scan.idKey, setup.scan.spool, setup.scan.spillFolder);
+      const { setup: streamSetup } = message;
+      ({ slabs } = streamSetup);
+      digest = streamSetup.digest ? new TrailerAwareHash() : undefined;
+      scan =
+        streamSetup.scan &&
+        new StreamScan(streamSetup.scan.idKey, streamSetup.scan.spool, streamSetup.scan.spillFolder);
       break;
     }
     case 'slab': {
-      const bytes = Buffer.from(slabs as unknown as ArrayBuffer, message.slab * SLAB_BYTES, message.length);
-      digest?.push(bytes);
-      scan?.push(bytes);
+      const slabBytes = Buffer.from(
+        slabs as unknown as ArrayBuffer,
+        message.slab * SLAB_BYTES,
+        message.length,
+      );
+      digest?.push(slabBytes);
+      scan?.push(slabBytes);
       postToMainThread({ kind: 'free', slab: message.slab });
       break;
     }
@@ -83,8 +89,8 @@ function handleMessage(message: ToThread): void {
       break;
     }
     case 'job': {
-      const { result, transfer } = runJob(message.job);
-      postToMainThread({ kind: 'done', id: message.id, result }, transfer);
+      const { result, transfer: transferList } = runJob(message.job);
+      postToMainThread({ kind: 'done', id: message.id, result }, transferList);
       break;
     }
     case 'rest': {
@@ -131,8 +137,8 @@ function toJobResult({ digest, parts }: EncryptedObject): { result: JobResult; t
   return { result: { digest, bytes }, transfer: [bytes.buffer] };
 }
 
-function postToMainThread(message: FromThread, transfer: ArrayBuffer[] = []): void {
-  port.postMessage(message, transfer);
+function postToMainThread(message: FromThread, transferList: ArrayBuffer[] = []): void {
+  port.postMessage(message, transferList);
 }
 
 /**
@@ -143,15 +149,15 @@ export function createChunk(job: ChunkJob): EncryptedObject {
 }
 
 function encryptPayload(
-  { publicKey, ...key }: EncryptionTarget,
+  { publicKey, ...encryptionContext }: EncryptionTarget,
   kind: ChunkKind,
   payload: PayloadSections | PrecompressedSections,
-  level: number,
+  compressionLevel: number,
 ): EncryptedObject {
-  const parts = encryptChunk(publicKey, key, kind, payload, level);
-  const object = withDigest(parts);
+  const parts = encryptChunk(publicKey, encryptionContext, kind, payload, compressionLevel);
+  const encryptedChunk = joinPartsAndComputeDigest(parts);
   parts.forEach(releaseBuffer);
-  return object;
+  return encryptedChunk;
 }
 
 /** The CRC-32C of empty input. */
@@ -170,27 +176,39 @@ function readChunkPayloadFromSpool(job: ChunkJob): PayloadSections {
 }
 
 /** The rows of a leaf page are contiguous in the file, so each page takes one read. */
-function readAndEncodeRows({ spool, locations, lengths, crcs, tombstones }: RowsJob): PayloadSections {
+function readAndEncodeRows({
+  spool: spoolFd,
+  locations: rowFileOffsets,
+  lengths,
+  crcs,
+  tombstones: tombstoneFlags,
+}: RowsJob): PayloadSections {
   const bytes = allocateRows(lengths.reduce((sum, length) => sum + length, 0));
   let filledBytes = 0;
   for (let i = 0; i < lengths.length;) {
-    const start = locations[i]!;
-    let length = 0;
-    while (i < lengths.length && locations[i] === start + length) length += lengths[i++]!;
-    readFully(spool, bytes.subarray(filledBytes, filledBytes + length), start);
-    filledBytes += length;
+    const runFileOffset = rowFileOffsets[i]!;
+    let runLengthBytes = 0;
+    while (i < lengths.length && rowFileOffsets[i] === runFileOffset + runLengthBytes)
+      runLengthBytes += lengths[i++]!;
+    readFully(spoolFd, bytes.subarray(filledBytes, filledBytes + runLengthBytes), runFileOffset);
+    filledBytes += runLengthBytes;
   }
   requireCrc(
     bytes,
     crcs.reduce((crc, each, i) => combineCrc32c(crc, each, lengths[i]!), EMPTY_CRC),
   );
-  return encodeRowsPayload({ bytes, lengths, tombstones }, allocateValues);
+  return encodeRowsPayload({ bytes, lengths, tombstones: tombstoneFlags }, allocateValues);
 }
 
-function readAndEncodeBlocks({ spool, numbers: blockNumbers, lengths, crcs }: BlocksJob): PayloadSections {
+function readAndEncodeBlocks({
+  spool: spoolFd,
+  numbers: blockNumbers,
+  lengths,
+  crcs,
+}: BlocksJob): PayloadSections {
   const blocks = Array.from(blockNumbers, (number, i) => {
     const bytes = Buffer.allocUnsafe(lengths[i]!);
-    readFully(spool, bytes, number * BLOCK_SIZE);
+    readFully(spoolFd, bytes, number * BLOCK_SIZE);
     requireCrc(bytes, crcs[i]!);
     return { number, bytes };
   });
@@ -222,44 +240,60 @@ const HEAD_BYTES = 10;
 const allocate = createReusableAllocator();
 
 /** Reads a job's data, encodes it in columns, and encrypts it for staging. */
-export function packChunkForStaging({ chunk, key, aad }: PackJob): Uint8Array<ArrayBuffer> {
-  const { index, values } = readChunkPayloadFromSpool(chunk);
-  const head = Buffer.alloc(HEAD_BYTES);
-  head[0] = VERSION;
-  head[1] = KINDS.indexOf(chunk.kind) + 1;
-  head.writeUInt32LE(index.length, 2);
-  head.writeUInt32LE(index.length + values.length, 6);
-  const frame = compress(values, chunk.level);
-  const packedBytes = encryptStaged(key, aad, [head, ...prependUncompressedBytesToFrame(index, frame)]);
-  releaseBuffer(frame);
-  return packedBytes;
+export function packChunkForStaging({
+  chunk: chunkJob,
+  key: stagingKey,
+  aad,
+}: PackJob): Uint8Array<ArrayBuffer> {
+  const { index: indexSection, values: valuesSection } = readChunkPayloadFromSpool(chunkJob);
+  const header = Buffer.alloc(HEAD_BYTES);
+  header[0] = VERSION;
+  header[1] = KINDS.indexOf(chunkJob.kind) + 1;
+  header.writeUInt32LE(indexSection.length, 2);
+  header.writeUInt32LE(indexSection.length + valuesSection.length, 6);
+  const compressedValuesFrame = compress(valuesSection, chunkJob.level);
+  const stagedCiphertext = encryptStaged(stagingKey, aad, [
+    header,
+    ...prependUncompressedBytesToFrame(indexSection, compressedValuesFrame),
+  ]);
+  releaseBuffer(compressedValuesFrame);
+  return stagedCiphertext;
 }
 
 /**
  * Creates a store chunk from the output of {@link packChunkForStaging}. @throws SnapshotOperationError `staging.does-not-open`
  */
-function convertStagedChunkToObject({ bytes, key, aad, target, level }: EncryptPackedJob): EncryptedObject {
-  const packedBytes = decryptStaged(key, aad, bytes, allocate) as Buffer;
+function convertStagedChunkToObject({
+  bytes: stagedCiphertext,
+  key: stagingKey,
+  aad,
+  target: encryptionTarget,
+  level: compressionLevel,
+}: EncryptPackedJob): EncryptedObject {
+  const packedBytes = decryptStaged(stagingKey, aad, stagedCiphertext, allocate) as Buffer;
   const kind =
     packedBytes.length < HEAD_BYTES || packedBytes[0] !== VERSION ? undefined : KINDS[packedBytes[1]! - 1];
   if (kind === undefined) throw unknownFormatError();
-  const [indexEnd, size] = [packedBytes.readUInt32LE(2), packedBytes.readUInt32LE(6)];
-  if (indexEnd > size) throw unknownFormatError();
-  const [frame, valuesLength] = [packedBytes.subarray(HEAD_BYTES), size - indexEnd];
-  const splitFrame = splitUncompressedBytesFromFrame(frame, [indexEnd, valuesLength]);
-  if (splitFrame !== undefined)
+  const [indexEnd, uncompressedSize] = [packedBytes.readUInt32LE(2), packedBytes.readUInt32LE(6)];
+  if (indexEnd > uncompressedSize) throw unknownFormatError();
+  const [zstdFrame, valuesLength] = [packedBytes.subarray(HEAD_BYTES), uncompressedSize - indexEnd];
+  const indexAndValuesFrame = splitUncompressedBytesFromFrame(zstdFrame, [indexEnd, valuesLength]);
+  if (indexAndValuesFrame !== undefined)
     return encryptPayload(
-      target,
+      encryptionTarget,
       kind,
-      { index: splitFrame.plain, values: { frame: splitFrame.frame, length: valuesLength } },
-      level,
+      {
+        index: indexAndValuesFrame.plain,
+        values: { frame: indexAndValuesFrame.frame, length: valuesLength },
+      },
+      compressionLevel,
     );
-  const plaintext = decompressFrame(frame, size);
+  const decompressedSections = decompressFrame(zstdFrame, uncompressedSize);
   return encryptPayload(
-    target,
+    encryptionTarget,
     kind,
-    { index: plaintext.subarray(0, indexEnd), values: plaintext.subarray(indexEnd) },
-    level,
+    { index: decompressedSections.subarray(0, indexEnd), values: decompressedSections.subarray(indexEnd) },
+    compressionLevel,
   );
 }
 

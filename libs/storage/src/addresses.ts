@@ -24,9 +24,9 @@ export function redactUrl(url: string): string {
   // hide too much but never reveals part of it.
   const urlWithoutPassword = url.replace(
     /^([a-z][a-z0-9+.-]*:\/*)(.*)@/is,
-    (_match, scheme: string, user: string) => {
-      const name = user.split(':', 1)[0] ?? '';
-      return user.includes(':') ? `${scheme}${name}:***@` : `${scheme}${name}@`;
+    (_match, scheme: string, userInfo: string) => {
+      const name = userInfo.split(':', 1)[0] ?? '';
+      return userInfo.includes(':') ? `${scheme}${name}:***@` : `${scheme}${name}@`;
     },
   );
   return urlWithoutPassword.replace(/[?#].*$/s, '');
@@ -65,9 +65,9 @@ export function readParameters<Name extends string>(
     const knownName = names.find((each) => each === name);
     if (knownName === undefined) {
       // Print the name only if it looks like an ordinary parameter. A pasted token is a secret.
-      const shownName = /^[a-z-]{3,20}$/.test(name) ? ` ${JSON.stringify(name)}` : '';
+      const quotedNameIfSafe = /^[a-z-]{3,20}$/.test(name) ? ` ${JSON.stringify(name)}` : '';
       throw createAddressError(
-        `it has an unknown parameter${shownName}`,
+        `it has an unknown parameter${quotedNameIfSafe}`,
         `The supported parameters are ${names.join(', ')}.`,
       );
     }
@@ -85,12 +85,12 @@ export function buildCanonicalAddress(
   baseAddress: string,
   parameters: Readonly<Record<string, string | undefined>>,
 ): string {
-  const query = Object.entries(parameters).flatMap(([name, value]) =>
+  const encodedParameters = Object.entries(parameters).flatMap(([name, value]) =>
     value === undefined
       ? []
       : [`${name}=${encodeURIComponent(value).replaceAll('%3A', ':').replaceAll('%2F', '/')}`],
   );
-  return `${baseAddress}${query.length === 0 ? '' : `?${query.join('&')}`}`;
+  return `${baseAddress}${encodedParameters.length === 0 ? '' : `?${encodedParameters.join('&')}`}`;
 }
 
 /** Parses the `lock` parameter, such as `governance:30d` or `compliance:30d`. */

@@ -42,14 +42,14 @@ export function defineConformanceSuite(
   name: string,
   factory: PlaceFactory,
   capabilities: StorageCapabilities,
-  { inOneProcess = false, without }: SuiteOptions = {},
+  { inOneProcess = false, without: skippedTitlePattern }: SuiteOptions = {},
 ): void {
   describe(name, () => {
-    for (const [subject, checks] of Object.entries(conformanceChecks)) {
-      describe(subject, () => {
+    for (const [checkGroupName, checks] of Object.entries(conformanceChecks)) {
+      describe(checkGroupName, () => {
         for (const check of checks) {
           if (inOneProcess && check.startsProcesses === true) continue;
-          if (without?.test(check.title) === true) continue;
+          if (skippedTitlePattern?.test(check.title) === true) continue;
           const missingCapability = check.needs?.find((capability) => !capabilities[capability]);
           if (missingCapability === undefined) {
             it(check.title, () => runCheck(check, factory, capabilities), timeoutMs);

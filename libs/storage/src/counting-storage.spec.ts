@@ -1,12 +1,12 @@
 import { listObjectInfos } from './conformance/check.ts';
-import { countingStorage } from './counting-storage.ts';
+import { withRequestCounts } from './counting-storage.ts';
 import { createLocalTestFolder } from './local/testing/local-test-folder.ts';
 
 describe('countingStorage', () => {
   it('counts requests by kind, listed objects, and bytes both ways', async () => {
     const place = await createLocalTestFolder();
     try {
-      const storage = countingStorage(await place.open());
+      const storage = withRequestCounts(await place.open());
       await storage.put('a/1', [Buffer.from('one'), Buffer.from('two')]);
       await storage.put('a/1', Buffer.from('x'));
       await storage.put('a/2', []);

@@ -28,7 +28,7 @@ export interface CountingStorage extends Storage {
 }
 
 /** Wraps a storage and counts its requests, for tests and benchmarks. */
-export function countingStorage(storage: Storage): CountingStorage {
+export function withRequestCounts(storage: Storage): CountingStorage {
   const counts: StorageCounts = {
     put: 0,
     get: 0,
@@ -47,9 +47,9 @@ export function countingStorage(storage: Storage): CountingStorage {
     () => storage,
     async (operation, options, send) => {
       counts[operation === 'folders' ? 'list' : operation] += 1;
-      const answer = await send(storage, options);
-      if (operation === 'get') counts.bytesGot += (answer as Buffer).byteLength;
-      return answer;
+      const operationResult = await send(storage, options);
+      if (operation === 'get') counts.bytesGot += (operationResult as Buffer).byteLength;
+      return operationResult;
     },
     {
       async *list(prefix, options) {

@@ -44,4 +44,4 @@ export {
   createFolderInheritingOwner,
   type Owner,
 } from './local/file-ownership.ts';
-export { type CountingStorage, countingStorage } from './counting-storage.ts';
+export { type CountingStorage, withRequestCounts } from './counting-storage.ts';

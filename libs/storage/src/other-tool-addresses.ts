@@ -15,9 +15,9 @@ const S3_ADVICE = 'An S3 address looks like s3://bucket/prefix?endpoint=https://
 
 /** Recognises the notations of scp, borg and restic. Returns undefined for any other address. */
 export function recogniseOtherToolAddress(address: string): ForeignAddress | undefined {
-  const [, scheme = '', remainingText = ''] = /^([a-z][a-z0-9+.-]+):(.*)$/is.exec(address) ?? [];
-  const isUrl = remainingText.startsWith('//');
-  const resticProblem = "is written in restic's notation";
+  const [, scheme = '', textAfterScheme = ''] = /^([a-z][a-z0-9+.-]+):(.*)$/is.exec(address) ?? [];
+  const isUrl = textAfterScheme.startsWith('//');
+  const resticNotationMessage = "is written in restic's notation";
   switch (scheme.toLowerCase()) {
     case '':
       return recogniseSchemelessRemoteAddress(address);
@@ -27,22 +27,26 @@ export function recogniseOtherToolAddress(address: string): ForeignAddress | und
     case 's3':
       return isUrl
         ? undefined
-        : { problem: resticProblem, equivalent: convertResticS3(remainingText), advice: S3_ADVICE };
+        : { problem: resticNotationMessage, equivalent: convertResticS3(textAfterScheme), advice: S3_ADVICE };
     case 'sftp':
       return isUrl
         ? undefined
-        : { problem: resticProblem, equivalent: convertScpToSftpUrl(remainingText), advice: SFTP_ADVICE };
+        : {
+            problem: resticNotationMessage,
+            equivalent: convertScpToSftpUrl(textAfterScheme),
+            advice: SFTP_ADVICE,
+          };
     case 'ssh':
       return {
         problem: 'begins with ssh:, not sftp:',
-        equivalent: convertBorgToSftpUrl(remainingText),
+        equivalent: convertBorgToSftpUrl(textAfterScheme),
         advice: SFTP_ADVICE,
       };
     case 'local':
-      return { problem: resticProblem, advice: 'Give the folder without local: in front.' };
+      return { problem: resticNotationMessage, advice: 'Give the folder without local: in front.' };
     case 'azure':
       return {
-        problem: resticProblem,
+        problem: resticNotationMessage,
         advice: 'An Azure address looks like azblob://container/prefix?account=NAME.',
       };
     case 'b2':
@@ -88,11 +92,11 @@ function recogniseScpAddress(address: string): ForeignAddress | undefined {
 }
 
 function convertScpToSftpUrl(address: string): string | undefined {
-  const [, server, folder = ''] = SCP.exec(address) ?? [];
+  const [, userAndHost, folder = ''] = SCP.exec(address) ?? [];
   // With an @ in the path, this is more likely user:password@host.
-  if (server === undefined || /[@?#]/.test(folder)) return undefined;
+  if (userAndHost === undefined || /[@?#]/.test(folder)) return undefined;
   const path = folder.startsWith('/') ? folder : `/~/${folder.replace(/^[~.](\/|$)/, '')}`;
-  return `sftp://${server}${encodeURI(path)}`;
+  return `sftp://${userAndHost}${encodeURI(path)}`;
 }
 
 /** Borg writes `/./` for a path below the home folder. */

@@ -48,23 +48,23 @@ export function wrapStorage(
       return getTraits().server;
     },
     get cold() {
-      const { cold } = getTraits();
-      return cold && interceptColdStorageRequests(cold, intercept);
+      const { cold: coldStorageApi } = getTraits();
+      return coldStorageApi && interceptColdStorageRequests(coldStorageApi, intercept);
     },
     get lock() {
-      const { lock } = getTraits();
-      return lock && interceptLockRequests(lock, intercept);
+      const { lock: objectLockApi } = getTraits();
+      return objectLockApi && interceptLockRequests(objectLockApi, intercept);
     },
     get versions() {
-      const { versions } = getTraits();
-      return versions && interceptVersionRequests(versions, intercept);
+      const { versions: objectVersionsApi } = getTraits();
+      return objectVersionsApi && interceptVersionRequests(objectVersionsApi, intercept);
     },
     get lifecycle() {
       return (
         getTraits().lifecycle && {
           readRules: (options = {}) =>
-            intercept('stat', options, (targetStorage, request) =>
-              targetStorage.lifecycle!.readRules(request),
+            intercept('stat', options, (targetStorage, requestOptions) =>
+              targetStorage.lifecycle!.readRules(requestOptions),
             ),
         }
       );
@@ -73,23 +73,29 @@ export function wrapStorage(
       return (
         getTraits().removeEmptyFolder &&
         ((prefix, options = {}) =>
-          intercept('delete', options, async (targetStorage, request) =>
-            targetStorage.removeEmptyFolder?.(prefix, request),
+          intercept('delete', options, async (targetStorage, requestOptions) =>
+            targetStorage.removeEmptyFolder?.(prefix, requestOptions),
           ))
       );
     },
     put: (name, parts, options = {}) =>
-      intercept('put', options, (targetStorage, request) => targetStorage.put(name, parts, request)),
+      intercept('put', options, (targetStorage, requestOptions) =>
+        targetStorage.put(name, parts, requestOptions),
+      ),
     get: (name, range, options = {}) =>
-      intercept('get', options, (targetStorage, request) =>
-        targetStorage.get(name, range, { ...options, ...request }),
+      intercept('get', options, (targetStorage, requestOptions) =>
+        targetStorage.get(name, range, { ...options, ...requestOptions }),
       ),
     stat: (name, options = {}) =>
-      intercept('stat', options, (targetStorage, request) => targetStorage.stat(name, request)),
+      intercept('stat', options, (targetStorage, requestOptions) => targetStorage.stat(name, requestOptions)),
     folders: (prefix, options = {}) =>
-      intercept('folders', options, (targetStorage, request) => targetStorage.folders(prefix, request)),
+      intercept('folders', options, (targetStorage, requestOptions) =>
+        targetStorage.folders(prefix, requestOptions),
+      ),
     delete: (name, options = {}) =>
-      intercept('delete', options, (targetStorage, request) => targetStorage.delete(name, request)),
+      intercept('delete', options, (targetStorage, requestOptions) =>
+        targetStorage.delete(name, requestOptions),
+      ),
     now: () => intercept('now', {}, (targetStorage) => targetStorage.now()),
     ...ownMethods,
   };
@@ -101,12 +107,12 @@ function interceptColdStorageRequests(cold: ColdObjects, intercept: Interceptor)
     staysThawed: cold.staysThawed,
     isAlwaysReadableClass: (storageClass) => cold.isAlwaysReadableClass(storageClass),
     getRetrievalState: (name, options = {}) =>
-      intercept('stat', options, (targetStorage, request) =>
-        targetStorage.cold!.getRetrievalState(name, { ...options, ...request }),
+      intercept('stat', options, (targetStorage, requestOptions) =>
+        targetStorage.cold!.getRetrievalState(name, { ...options, ...requestOptions }),
       ),
     thaw: (name, parameters, options = {}) =>
-      intercept('thaw', options, (targetStorage, request) =>
-        targetStorage.cold!.thaw(name, parameters, { ...options, ...request }),
+      intercept('thaw', options, (targetStorage, requestOptions) =>
+        targetStorage.cold!.thaw(name, parameters, { ...options, ...requestOptions }),
       ),
   };
 }
@@ -115,12 +121,16 @@ function interceptLockRequests({ requestedTerms }: ObjectLock, intercept: Interc
   return {
     requestedTerms,
     verifyEnforcement: (options = {}) =>
-      intercept('lock', options, (targetStorage, request) => targetStorage.lock!.verifyEnforcement(request)),
+      intercept('lock', options, (targetStorage, requestOptions) =>
+        targetStorage.lock!.verifyEnforcement(requestOptions),
+      ),
     getLock: (name, options = {}) =>
-      intercept('stat', options, (targetStorage, request) => targetStorage.lock!.getLock(name, request)),
+      intercept('stat', options, (targetStorage, requestOptions) =>
+        targetStorage.lock!.getLock(name, requestOptions),
+      ),
     extend: (name, until, options = {}) =>
-      intercept('lock', options, (targetStorage, request) =>
-        targetStorage.lock!.extend(name, until, request),
+      intercept('lock', options, (targetStorage, requestOptions) =>
+        targetStorage.lock!.extend(name, until, requestOptions),
       ),
   };
 }
@@ -131,16 +141,18 @@ function interceptVersionRequests(
 ): ObjectVersions {
   return {
     list: (name, options = {}) =>
-      intercept('list', options, (targetStorage, request) => targetStorage.versions!.list(name, request)),
+      intercept('list', options, (targetStorage, requestOptions) =>
+        targetStorage.versions!.list(name, requestOptions),
+      ),
     get: (name, version, options = {}) =>
-      intercept('get', options, (targetStorage, request) =>
-        targetStorage.versions!.get(name, version, { ...options, ...request }),
+      intercept('get', options, (targetStorage, requestOptions) =>
+        targetStorage.versions!.get(name, version, { ...options, ...requestOptions }),
       ),
     removed:
       listDeletedObjects &&
       ((prefix, options = {}) =>
-        intercept('list', options, (targetStorage, request) =>
-          targetStorage.versions!.removed!(prefix, { ...options, ...request }),
+        intercept('list', options, (targetStorage, requestOptions) =>
+          targetStorage.versions!.removed!(prefix, { ...options, ...requestOptions }),
         )),
   };
 }
@@ -157,13 +169,14 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
 
   return wrapStorage(
     () => storage,
-    (operation, options, send) => runWithRetry(operation, options, (request) => send(storage, request)),
+    (operation, options, send) =>
+      runWithRetry(operation, options, (requestOptions) => send(storage, requestOptions)),
     {
       async put(name, parts, options = {}) {
         let triesMade = 1;
-        const outcome = await runWithRetry('put', options, (request, attempts) => {
+        const outcome = await runWithRetry('put', options, (requestOptions, attempts) => {
           triesMade = attempts;
-          return storage.put(name, parts, request);
+          return storage.put(name, parts, requestOptions);
         });
         if (outcome === 'created' || triesMade === 1) return outcome;
         // An earlier attempt may have stored the object and only lost the response. Compare the bytes to find
@@ -180,12 +193,12 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
     parts: Uint8Array | readonly Uint8Array[],
     options: RequestOptions,
   ): Promise<boolean> {
-    const ownParts = parts instanceof Uint8Array ? [parts] : parts;
-    const size = ownParts.reduce((sum, part) => sum + part.byteLength, 0);
-    const info = await runWithRetry('stat', options, (request) => storage.stat(name, request));
-    if (info?.size !== size) return false;
-    const storedBytes = await runWithRetry('get', options, (request) =>
-      storage.get(name, undefined, { ...request, maxBytes: size }),
+    const uploadedParts = parts instanceof Uint8Array ? [parts] : parts;
+    const uploadedSizeBytes = uploadedParts.reduce((sum, part) => sum + part.byteLength, 0);
+    const info = await runWithRetry('stat', options, (requestOptions) => storage.stat(name, requestOptions));
+    if (info?.size !== uploadedSizeBytes) return false;
+    const storedBytes = await runWithRetry('get', options, (requestOptions) =>
+      storage.get(name, undefined, { ...requestOptions, maxBytes: uploadedSizeBytes }),
     ).catch((error: unknown) => {
       // An object in cold storage cannot be compared. "exists" is still a correct answer.
       if (isStorageError(error) && error.code === 'storage.frozen') return undefined;
@@ -193,7 +206,7 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
     });
     if (storedBytes === undefined) return false;
     let offset = 0;
-    return ownParts.every((part) => {
+    return uploadedParts.every((part) => {
       const isSame = storedBytes.subarray(offset, offset + part.byteLength).equals(part);
       offset += part.byteLength;
       return isSame;
@@ -202,12 +215,12 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
 
   async function* listWithRetry(prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo> {
     let listingIterator: AsyncIterator<ObjectInfo> | undefined;
-    let lastName: string | undefined;
+    let lastYieldedName: string | undefined;
     // Each object has its own retry loop, so progress resets the back-off and the retry timeout.
     const readNextObject = (): Promise<IteratorResult<ObjectInfo>> =>
-      runWithRetry('list', options, async (request) => {
+      runWithRetry('list', options, async (requestOptions) => {
         listingIterator ??= storage
-          .list(prefix, { ...options, ...request, after: lastName ?? options.after })
+          .list(prefix, { ...options, ...requestOptions, after: lastYieldedName ?? options.after })
           [Symbol.asyncIterator]();
         try {
           return await listingIterator.next();
@@ -217,9 +230,13 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
         }
       });
     try {
-      for (let step = await readNextObject(); step.done !== true; step = await readNextObject()) {
-        lastName = step.value.name;
-        yield step.value;
+      for (
+        let iteratorResult = await readNextObject();
+        iteratorResult.done !== true;
+        iteratorResult = await readNextObject()
+      ) {
+        lastYieldedName = iteratorResult.value.name;
+        yield iteratorResult.value;
       }
     } finally {
       await listingIterator?.return?.();
@@ -273,12 +290,12 @@ export function createRetryRunner({
   signal: policySignal,
   onRetry,
   random = Math.random,
-  clock = () => performance.now(),
+  clock: getMonotonicMs = () => performance.now(),
   sleep = async (ms, signal) => sleepFor(ms, undefined, { signal }),
 }: RetryPolicy): Retrying {
   return async (operation, options, request) => {
     const signal = combineSignals(policySignal, options.signal);
-    const startedAt = clock();
+    const startedAt = getMonotonicMs();
     for (let attempts = 1; ; attempts += 1) {
       signal?.throwIfAborted();
       try {
@@ -286,7 +303,8 @@ export function createRetryRunner({
       } catch (error) {
         if (!isStorageError(error) || !error.retryable) throw error;
         const pauseMs = random() * Math.min(longestPauseMs, firstPauseMs * 2 ** (attempts - 1));
-        if (clock() - startedAt + pauseMs > giveUpAfterMs) throw retriesExhaustedError(error, attempts);
+        if (getMonotonicMs() - startedAt + pauseMs > giveUpAfterMs)
+          throw retriesExhaustedError(error, attempts);
         onRetry?.({ operation, error, tries: attempts, pauseMs });
         await abortableSleep(sleep, pauseMs, signal);
       }

@@ -32,20 +32,23 @@ export function compareWithReleased(
   name: string,
   lines: readonly string[],
 ): { readonly gone: readonly string[]; readonly toBeAdded: readonly string[] } {
-  const file = path.join(FOLDER, `${name}.txt`);
-  const released = existsSync(file)
-    ? readFileSync(file, 'utf8')
+  const releasedFilePath = path.join(FOLDER, `${name}.txt`);
+  const releasedLines = existsSync(releasedFilePath)
+    ? readFileSync(releasedFilePath, 'utf8')
         .split('\n')
         .filter((line) => line !== '')
     : [];
-  const [currentLineSet, releasedLineSet] = [new Set(lines), new Set(released)];
-  const removedLines = released.filter((line) => !currentLineSet.has(line));
-  const toBeAdded = [...currentLineSet].filter((line) => !releasedLineSet.has(line));
+  const [currentLineSet, releasedLineSet] = [new Set(lines), new Set(releasedLines)];
+  const removedLines = releasedLines.filter((line) => !currentLineSet.has(line));
+  const unreleasedLines = [...currentLineSet].filter((line) => !releasedLineSet.has(line));
   if (process.env['ADD_TO_RELEASED'] !== 'true') {
-    return { gone: removedLines, toBeAdded: toBeAdded.length === 0 ? [] : [HOW_TO_ADD, ...toBeAdded] };
+    return {
+      gone: removedLines,
+      toBeAdded: unreleasedLines.length === 0 ? [] : [HOW_TO_ADD, ...unreleasedLines],
+    };
   }
   const mergedLines = [...currentLineSet, ...removedLines].sort((a, b) => (a < b ? -1 : 1));
-  writeFileSync(file, mergedLines.map((line) => `${line}\n`).join(''));
+  writeFileSync(releasedFilePath, mergedLines.map((line) => `${line}\n`).join(''));
   return { gone: removedLines, toBeAdded: [] };
 }
 
@@ -54,8 +57,8 @@ export function flattenSchema(schema: Schema | boolean, fieldPath: string): stri
   if (typeof schema === 'boolean') return [`${fieldPath}: anything`];
   // The caller lists referenced schemas separately.
   if (schema.$ref !== undefined) return [`${fieldPath}: ${path.basename(schema.$ref)}`];
-  const choices = schema.anyOf ?? schema.oneOf;
-  if (choices !== undefined) return choices.flatMap((choice) => flattenSchema(choice, fieldPath));
+  const unionSchemas = schema.anyOf ?? schema.oneOf;
+  if (unionSchemas !== undefined) return unionSchemas.flatMap((choice) => flattenSchema(choice, fieldPath));
   if (schema.enum !== undefined) return schema.enum.map((each) => `${fieldPath}: ${JSON.stringify(each)}`);
   if (schema.const !== undefined) return [`${fieldPath}: ${JSON.stringify(schema.const)}`];
   const { properties, additionalProperties, items } = schema;
@@ -67,6 +70,6 @@ export function flattenSchema(schema: Schema | boolean, fieldPath: string): stri
   }
   if (items !== undefined) return flattenSchema(items, `${fieldPath}[]`);
   if (typeof additionalProperties === 'object') return flattenSchema(additionalProperties, `${fieldPath}.*`);
-  const type = Array.isArray(schema.type) ? schema.type.join(' or ') : (schema.type ?? 'anything');
-  return [`${fieldPath}: ${String(type)}${schema.format === undefined ? '' : ` (${schema.format})`}`];
+  const typeText = Array.isArray(schema.type) ? schema.type.join(' or ') : (schema.type ?? 'anything');
+  return [`${fieldPath}: ${String(typeText)}${schema.format === undefined ? '' : ` (${schema.format})`}`];
 }

@@ -21,10 +21,10 @@ export async function reserveFreePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) {
     const port = await nextReservedPort();
-    const probe = await tryListen(port);
-    if (probe === undefined) continue;
-    probe.close();
-    await once(probe, 'close');
+    const probeServer = await tryListen(port);
+    if (probeServer === undefined) continue;
+    probeServer.close();
+    await once(probeServer, 'close');
     ports.push(port);
   }
   return ports;

@@ -45,10 +45,10 @@ export { VersityServer } from './s3/versity-server.ts';
 export { SshServer } from './ssh/ssh-server.ts';
 export { CommandFailedError, run, type RunResult } from './run.ts';
 export { resolveTestProgram } from './test-programs.ts';
-export { sharedFixture } from './shared-fixture.ts';
+export { ensureSharedFixtureFolder } from './shared-fixture.ts';
 export { DISK_TMPDIR } from './disk-tmpdir.ts';
 export { mountSmallDisk, type SmallDisk } from './small-disk.ts';
-export { buildOnce, cacheFolder } from './tools/cache-folder.ts';
+export { buildIntoCacheIfMissing, getToolCacheFolder } from './tools/cache-folder.ts';
 export { describeWith } from './tools/describe-with.ts';
 export { needs, type Prerequisite } from './tools/needs.ts';
 export { provideTool } from './tools/provide-tool.ts';
@@ -77,10 +77,10 @@ export {
   testedEtcdVersions,
 } from './tools/require-tools.ts';
 export { ToolUnavailableError } from './tools/tool-unavailable.ts';
-export { churnKubeHour, type ChurnReport } from './kube/churn-kube.ts';
+export { simulateHourOfKubeActivity, type ChurnReport } from './kube/churn-kube.ts';
 export { fillEtcdWithKubeObjects } from './kube/fill-kube.ts';
 export { type KubeState } from './kube/kube-state.ts';
-export { CHART, helmTemplate, HELM_METADATA, toManifestNames } from './kube/helm-template.ts';
+export { CHART, helmTemplate, HELM_METADATA, replaceHelmReleaseNames } from './kube/helm-template.ts';
 export { KubeApiserver, type KubeApiserverOptions } from './kube/kube-apiserver.ts';
 export { type ApiObject, KubeClient } from './kube/kube-client.ts';
-export { type CommandResult, runInProcess } from './run-in-process.ts';
+export { type CommandResult, tryRunCliInProcess } from './run-in-process.ts';

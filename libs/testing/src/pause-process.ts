@@ -22,16 +22,16 @@ export function pauseProcess(child: ChildProcess): void {
  * alone.
  */
 function hasRunningThread(pid: number): boolean {
-  const taskFolder = `/proc/${pid}/task`;
+  const procThreadsFolder = `/proc/${pid}/task`;
   try {
-    return readdirSync(taskFolder).some((thread) => {
-      const stat = readFileSync(`${taskFolder}/${thread}/stat`, 'latin1');
+    return readdirSync(procThreadsFolder).some((thread) => {
+      const threadStatLine = readFileSync(`${procThreadsFolder}/${thread}/stat`, 'latin1');
       // The state follows the name, which is in parentheses and may itself contain them. T, t, Z and X mean
       // stopped or exited.
-      return !'TtZX'.includes(stat.charAt(stat.lastIndexOf(')') + 2));
+      return !'TtZX'.includes(threadStatLine.charAt(threadStatLine.lastIndexOf(')') + 2));
     });
   } catch {
     // A thread exited while it was being read.
-    return existsSync(taskFolder);
+    return existsSync(procThreadsFolder);
   }
 }

@@ -45,7 +45,7 @@ export function startReaper(folder: string): Reaper {
 }
 
 function updateExitCleanupCommand(): void {
-  shell ??= startShell();
+  shell ??= startExitCleanupShell();
   const pendingCleanups = [...left.values()];
   const pids = pendingCleanups.flatMap((each) => [...each.pids]);
   const folders = pendingCleanups.map(({ folder }) => folder).filter((folder) => folder !== '');
@@ -53,7 +53,7 @@ function updateExitCleanupCommand(): void {
   shell.stdin!.write(`${killCommand}rm -rf -- ${folders.map(shellQuote).join(' ')}\n`);
 }
 
-function startShell(): ChildProcess {
+function startExitCleanupShell(): ChildProcess {
   const child = spawn('/bin/sh', ['-c', SCRIPT, 'reaper'], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,

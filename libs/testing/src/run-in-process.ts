@@ -32,17 +32,17 @@ let isRunning = false;
  * @param onStderr Called with each write to stderr. If it throws, the error propagates into the command.
  * @returns undefined if another command is running. The caller must then start a process.
  */
-export function runInProcess(
+export function tryRunCliInProcess(
   folder: string,
   words: readonly string[],
   environment: NodeJS.ProcessEnv,
   cwd = process.cwd(),
   onStderr?: (text: string) => void,
 ): Promise<CommandResult> | undefined {
-  return isRunning ? undefined : runExclusively(folder, words, environment, cwd, onStderr);
+  return isRunning ? undefined : runCliWithSwappedEnvAndCwd(folder, words, environment, cwd, onStderr);
 }
 
-async function runExclusively(
+async function runCliWithSwappedEnvAndCwd(
   folder: string,
   words: readonly string[],
   environment: NodeJS.ProcessEnv,
@@ -53,14 +53,19 @@ async function runExclusively(
   const savedProcessState = { folder: process.cwd(), environment: { ...process.env } };
   const [stdout, stderr] = [new OutputCollector(), new OutputCollector(onStderr)];
   try {
-    const program = (await import(pathToFileURL(path.join(folder, 'run.js')).href)) as BuiltProgram;
+    const cliModule = (await import(pathToFileURL(path.join(folder, 'run.js')).href)) as BuiltProgram;
     process.chdir(cwd);
-    setEnvironment(environment);
+    replaceProcessEnvironment(environment);
     const { signal } = new AbortController();
-    const code = await program.runCommandLine(words, { stdout, stderr, environment: process.env, signal });
-    return { code, stdout: stdout.text, stderr: stderr.text };
+    const exitCode = await cliModule.runCommandLine(words, {
+      stdout,
+      stderr,
+      environment: process.env,
+      signal,
+    });
+    return { code: exitCode, stdout: stdout.text, stderr: stderr.text };
   } finally {
-    setEnvironment(savedProcessState.environment);
+    replaceProcessEnvironment(savedProcessState.environment);
     process.chdir(savedProcessState.folder);
     isRunning = false;
   }
@@ -86,7 +91,7 @@ class OutputCollector extends Writable {
 }
 
 /** Replaces the contents of `process.env`, which Node and libraries read directly. */
-function setEnvironment(wanted: NodeJS.ProcessEnv): void {
+function replaceProcessEnvironment(wanted: NodeJS.ProcessEnv): void {
   for (const name of Object.keys(process.env)) Reflect.deleteProperty(process.env, name);
   for (const [name, value] of Object.entries(wanted)) if (value !== undefined) process.env[name] = value;
 }

@@ -23,14 +23,14 @@ export async function runWithMemoryLimit(
     env: { ...process.env, NODE_OPTIONS: `--max-old-space-size=${mebibytes * HEAP_SHARE}` },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const closed = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
+  const exitPromise = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
   let peakMebibytes = 0;
   const memoryPollTimer = setInterval(() => {
     peakMebibytes = Math.max(peakMebibytes, readPeakMemoryMebibytes(child.pid!));
     if (peakMebibytes > mebibytes) child.kill('SIGKILL');
   }, POLL_MS);
   const [output, stderrText] = await Promise.all([text(child.stdout), text(child.stderr)]);
-  const [exitCode, signal] = await closed;
+  const [exitCode, signal] = await exitPromise;
   clearInterval(memoryPollTimer);
   if (exitCode === 0 && peakMebibytes <= mebibytes) return JSON.parse(output);
   throw new Error(
@@ -41,8 +41,9 @@ export async function runWithMemoryLimit(
 /** Returns the peak resident memory of a process in MiB, or 0 if it has exited. */
 function readPeakMemoryMebibytes(pid: number): number {
   try {
-    const [, kib = '0'] = /^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
-    return Number(kib) / 1024;
+    const [, peakKibText = '0'] =
+      /^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
+    return Number(peakKibText) / 1024;
   } catch {
     return 0;
   }

@@ -23,15 +23,15 @@ export class CommandFailedError extends Error {
   constructor(
     command: readonly string[],
     exitCode: number | null,
-    how: string,
+    failurePhrase: string,
     output: RunResult,
     cause?: unknown,
   ) {
-    const tail = [output.stderr, output.stdout]
+    const outputTail = [output.stderr, output.stdout]
       .map((text) => text.trim().slice(-2000))
       .filter((text) => text !== '')
       .join('\n');
-    super(`${command.join(' ')} ${how}${tail === '' ? '' : `: ${tail}`}`, { cause });
+    super(`${command.join(' ')} ${failurePhrase}${outputTail === '' ? '' : `: ${outputTail}`}`, { cause });
     this.name = 'CommandFailedError';
     this.command = command;
     this.exitCode = exitCode;
@@ -44,21 +44,25 @@ export class CommandFailedError extends Error {
 export function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { cwd: options.cwd, env: options.env, stdio: 'pipe' });
-    const stdout: Buffer[] = [];
-    const stderr: Buffer[] = [];
-    child.stdout.on('data', (piece: Buffer) => stdout.push(piece));
-    child.stderr.on('data', (piece: Buffer) => stderr.push(piece));
+    const stdoutParts: Buffer[] = [];
+    const stderrParts: Buffer[] = [];
+    child.stdout.on('data', (piece: Buffer) => stdoutParts.push(piece));
+    child.stderr.on('data', (piece: Buffer) => stderrParts.push(piece));
     const getOutput = (): RunResult => ({
-      stdout: Buffer.concat(stdout).toString(),
-      stderr: Buffer.concat(stderr).toString(),
+      stdout: Buffer.concat(stdoutParts).toString(),
+      stderr: Buffer.concat(stderrParts).toString(),
     });
-    const fail = (code: number | null, how: string, cause?: unknown): void =>
-      reject(new CommandFailedError([command, ...args], code, how, getOutput(), cause));
+    const rejectWithCommandError = (code: number | null, failurePhrase: string, cause?: unknown): void =>
+      reject(new CommandFailedError([command, ...args], code, failurePhrase, getOutput(), cause));
 
-    child.on('error', (error) => fail(null, 'could not be started', error));
+    child.on('error', (error) => rejectWithCommandError(null, 'could not be started', error));
     child.on('close', (code, signal) => {
       if (code === 0) resolve(getOutput());
-      else fail(code, signal === null ? `exited with code ${String(code)}` : `was killed by ${signal}`);
+      else
+        rejectWithCommandError(
+          code,
+          signal === null ? `exited with code ${String(code)}` : `was killed by ${signal}`,
+        );
     });
     // If a command exits without reading its input, only its exit code matters, so the broken pipe is
     // ignored.

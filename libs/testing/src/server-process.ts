@@ -70,14 +70,14 @@ export class ServerProcess {
   async waitUntilReadyOrKill(isReady: () => Promise<boolean>): Promise<void> {
     const startedAtMs = Date.now();
     while (!(await isReady())) {
-      const tookMs = Date.now() - startedAtMs;
-      if (!this.running || tookMs > START_LIMIT_MS) {
+      const waitedMs = Date.now() - startedAtMs;
+      if (!this.running || waitedMs > START_LIMIT_MS) {
         const failurePhrase = this.running ? 'is not' : 'stopped before it was';
         await this.kill();
         throw new Error(`${this.#name} ${failurePhrase} ready:\n${await this.readLogTail()}`);
       }
       // Poll less often as the wait gets longer.
-      await sleep(10 + tookMs / 20);
+      await sleep(10 + waitedMs / 20);
     }
   }
 
@@ -98,11 +98,11 @@ export class ServerProcess {
   async signalAndWaitForExit(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
-    const exit = once(child, 'exit');
+    const exitPromise = once(child, 'exit');
     // A paused process handles SIGTERM only after it is resumed.
     child.kill('SIGCONT');
     child.kill(signal);
-    await exit;
+    await exitPromise;
   }
 
   /** Kills the process and removes its folder. */

@@ -9,7 +9,10 @@ let processFolder: string | undefined;
  * Returns a fixture folder that all test files of a run share, across processes. The first caller fills it.
  * Callers may read or copy it, but must not modify it.
  */
-export async function sharedFixture(name: string, fill: (folder: string) => Promise<void>): Promise<string> {
+export async function ensureSharedFixtureFolder(
+  name: string,
+  fill: (folder: string) => Promise<void>,
+): Promise<string> {
   const fixtureFolder = path.join(
     process.env['ETCD_KLOSET_TEST_RUN'] ?? (processFolder ??= createProcessFolder()),
     name,

@@ -8,17 +8,17 @@ const root = path.resolve(import.meta.dirname, '../../..');
  * because a bundle loads three times faster.
  */
 export function listTestPrograms(): Record<string, string> {
-  const files = globSync(['libs/*/src/**/*-main.ts', 'libs/*/examples/*.ts'], { cwd: root });
+  const programSourcePaths = globSync(['libs/*/src/**/*-main.ts', 'libs/*/examples/*.ts'], { cwd: root });
   return Object.fromEntries(
-    files.filter((file) => !file.endsWith('spec.ts')).map((file) => [toBundleName(file), file]),
+    programSourcePaths.filter((file) => !file.endsWith('spec.ts')).map((file) => [toBundleName(file), file]),
   );
 }
 
 /** Returns the bundle of a test program, or its source file if it has not been bundled. */
 export function resolveTestProgram(source: string): string {
-  const folder = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
-  const bundlePath = path.join(folder ?? '', `${toBundleName(path.relative(root, source))}.js`);
-  return folder !== undefined && existsSync(bundlePath) ? bundlePath : source;
+  const bundleFolder = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
+  const bundlePath = path.join(bundleFolder ?? '', `${toBundleName(path.relative(root, source))}.js`);
+  return bundleFolder !== undefined && existsSync(bundlePath) ? bundlePath : source;
 }
 
 function toBundleName(file: string): string {

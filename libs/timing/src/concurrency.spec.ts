@@ -1,4 +1,4 @@
-import { createLimiter, forEachConcurrently, mapInOrder } from './concurrency.ts';
+import { createLimiter, forEachConcurrently, mapConcurrentlyInOrder } from './concurrency.ts';
 
 describe('mapInOrder', () => {
   it('yields results in order and respects the concurrency limit', async () => {
@@ -12,7 +12,7 @@ describe('mapInOrder', () => {
       return item * item;
     };
     const results: number[] = [];
-    for await (const { item, result } of mapInOrder([...Array(20).keys()], 4, work)) {
+    for await (const { item, result } of mapConcurrentlyInOrder([...Array(20).keys()], 4, work)) {
       expect(result).toBe(item * item);
       results.push(item);
     }
@@ -29,7 +29,8 @@ describe('mapInOrder', () => {
       if (item === 1) throw new Error('the second fails');
     };
     const loop = async (): Promise<void> => {
-      for await (const { result } of mapInOrder([0, 1, 2, 3, 4], 3, work)) expect(result).toBeUndefined();
+      for await (const { result } of mapConcurrentlyInOrder([0, 1, 2, 3, 4], 3, work))
+        expect(result).toBeUndefined();
     };
     await expect(loop()).rejects.toThrow('the second fails');
     expect(running).toBe(0);
@@ -41,7 +42,7 @@ describe('mapInOrder', () => {
       started.push(item);
       return Promise.resolve();
     };
-    for await (const { item } of mapInOrder([0, 1, 2, 3, 4, 5], 2, work)) if (item === 1) break;
+    for await (const { item } of mapConcurrentlyInOrder([0, 1, 2, 3, 4, 5], 2, work)) if (item === 1) break;
     expect(started).toEqual([0, 1, 2, 3]);
   });
 });

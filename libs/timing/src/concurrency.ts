@@ -4,21 +4,21 @@ import { Semaphore } from './semaphore.ts';
  * Runs `work` for each item, at most `concurrency` items ahead of the consumer, and yields the results in the items' order.
  * A failure is thrown after all running operations have settled.
  */
-export async function* mapInOrder<Item, Result>(
+export async function* mapConcurrentlyInOrder<Item, Result>(
   items: Iterable<Item>,
   concurrency: number,
   work: (item: Item) => Promise<Result>,
 ): AsyncGenerator<{ readonly item: Item; readonly result: Result }> {
-  const source = items[Symbol.iterator]();
+  const itemIterator = items[Symbol.iterator]();
   const runningTasks: { item: Item; result: Promise<Result> }[] = [];
   const startTasksUpToLimit = (): void => {
     while (runningTasks.length < concurrency) {
-      const nextItem = source.next();
+      const nextItem = itemIterator.next();
       if (nextItem.done === true) return;
-      const result = work(nextItem.value);
+      const resultPromise = work(nextItem.value);
       // Prevents an unhandled rejection. The result is awaited later, in order.
-      result.catch(() => undefined);
-      runningTasks.push({ item: nextItem.value, result });
+      resultPromise.catch(() => undefined);
+      runningTasks.push({ item: nextItem.value, result: resultPromise });
     }
   };
   try {
@@ -33,14 +33,14 @@ export async function* mapInOrder<Item, Result>(
   }
 }
 
-/** Like {@link mapInOrder}, but returns all results as an array. */
+/** Like {@link mapConcurrentlyInOrder}, but returns all results as an array. */
 export async function mapConcurrently<Item, Result>(
   items: Iterable<Item>,
   concurrency: number,
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  for await (const { result } of mapInOrder(items, concurrency, work)) results.push(result);
+  for await (const { result } of mapConcurrentlyInOrder(items, concurrency, work)) results.push(result);
   return results;
 }
 
@@ -58,12 +58,19 @@ export interface ConcurrencyLimits<Item> {
  */
 export async function forEachConcurrently<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
-  { atOnce, bytes = Infinity, sizeOf = () => 0 }: ConcurrencyLimits<Item>,
+  {
+    atOnce: maxConcurrentItems,
+    bytes: maxBytesInFlight = Infinity,
+    sizeOf = () => 0,
+  }: ConcurrencyLimits<Item>,
   work: (item: Item) => Promise<void>,
 ): Promise<void> {
   const runningTasks = new Set<Promise<void>>();
   const failures: unknown[] = [];
-  const [slots, byteBudget] = [new Semaphore(atOnce), new Semaphore(bytes)];
+  const [concurrencySemaphore, byteBudgetSemaphore] = [
+    new Semaphore(maxConcurrentItems),
+    new Semaphore(maxBytesInFlight),
+  ];
   const runAndCollectFailure = async (item: Item): Promise<void> => {
     try {
       await work(item);
@@ -73,11 +80,14 @@ export async function forEachConcurrently<Item>(
   };
   try {
     for await (const item of items) {
-      const releases = [await slots.acquire(), await byteBudget.acquire({ weight: sizeOf(item) })];
+      const releaseCallbacks = [
+        await concurrencySemaphore.acquire(),
+        await byteBudgetSemaphore.acquire({ weight: sizeOf(item) }),
+      ];
       if (failures.length > 0) break;
       const task = runAndCollectFailure(item).finally(() => {
         runningTasks.delete(task);
-        for (const release of releases) release();
+        for (const release of releaseCallbacks) release();
       });
       runningTasks.add(task);
     }

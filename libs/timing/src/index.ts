@@ -1,4 +1,9 @@
-export { createLimiter, forEachConcurrently, mapConcurrently, mapInOrder } from './concurrency.ts';
+export {
+  createLimiter,
+  forEachConcurrently,
+  mapConcurrently,
+  mapConcurrentlyInOrder,
+} from './concurrency.ts';
 export { parseDuration, parseFutureTime, parsePastTime, parseTargetTime } from './parse-time.ts';
 export { pollUntil } from './poll-until.ts';
 export { type Release, Semaphore } from './semaphore.ts';

@@ -7,12 +7,15 @@ const UNIT_MS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604
 
 /** Parses a duration such as `90s`, `2h`, `1h30m` or `1d` into milliseconds. */
 export function parseDuration(text: string): number {
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w)/g)];
-  if (parts.length === 0 || parts.map(([matchedText]) => matchedText).join('') !== text) {
+  const amountAndUnitMatches = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w)/g)];
+  if (
+    amountAndUnitMatches.length === 0 ||
+    amountAndUnitMatches.map(([matchedText]) => matchedText).join('') !== text
+  ) {
     throw new Error('is not a duration such as 90s, 30m, 2h or 1d');
   }
-  const durationMs = parts.reduce(
-    (sum, [, digits, unit]) => sum + Number(digits) * UNIT_MS[unit as keyof typeof UNIT_MS],
+  const durationMs = amountAndUnitMatches.reduce(
+    (sum, [, amountText, unit]) => sum + Number(amountText) * UNIT_MS[unit as keyof typeof UNIT_MS],
     0,
   );
   if (!Number.isSafeInteger(Math.round(durationMs))) throw new Error('is too long');
@@ -41,14 +44,14 @@ const MILLISECONDS = /^[1-9]\d{12}$/;
 export function parsePastTime(input: string): Date {
   // `date` and systemd write a Unix timestamp with a leading @.
   const text = input.trim().replace(/^@(?=\d+$)/, '');
-  const [, durationPhrase] = /^(.+) ago$/i.exec(text) ?? [];
-  const durationText = durationPhrase
+  const [, textBeforeAgo] = /^(.+) ago$/i.exec(text) ?? [];
+  const compactDurationText = textBeforeAgo
     ?.replace(/^an? /i, '1 ')
     .replace(UNIT_WORDS, (word) => word.trim()[0]!.toLowerCase())
     .replace(/\s+/g, '');
   const time =
-    durationText !== undefined
-      ? new Date(Date.now() - parseDuration(durationText))
+    compactDurationText !== undefined
+      ? new Date(Date.now() - parseDuration(compactDurationText))
       : SECONDS.test(text)
         ? new Date(Number(text) * 1000)
         : MILLISECONDS.test(text)
@@ -84,26 +87,32 @@ function parseAbsoluteTime(input: string): Date {
       'is not a time such as 2026-11-24T20:00:00Z, "10m ago", or 1795550400 for the seconds since 1970',
     );
   }
-  const [, date, timeOfDay, utc, offsetHours, offsetMinutes = '00'] = match;
-  if (timeOfDay !== undefined && utc === undefined && offsetHours === undefined)
+  const [, isoDateText, timeOfDay, utcDesignator, offsetHours, offsetMinutes = '00'] = match;
+  if (timeOfDay !== undefined && utcDesignator === undefined && offsetHours === undefined)
     throw new Error('has no time zone: add Z for UTC, or an offset such as +01:00');
-  const clockTime = timeOfDay?.replace(',', '.') ?? '00:00:00';
-  const timeWithSeconds = clockTime.length === 5 ? `${clockTime}:00` : clockTime;
-  const offset = offsetHours === undefined ? 'Z' : `${offsetHours}:${offsetMinutes}`;
-  const time = new Date(`${date}T${timeWithSeconds}${offset}`);
-  const midnightUtc = new Date(`${date}T00:00:00Z`);
+  const normalizedTimeOfDay = timeOfDay?.replace(',', '.') ?? '00:00:00';
+  const timeWithSeconds =
+    normalizedTimeOfDay.length === 5 ? `${normalizedTimeOfDay}:00` : normalizedTimeOfDay;
+  const zoneOffsetText = offsetHours === undefined ? 'Z' : `${offsetHours}:${offsetMinutes}`;
+  const time = new Date(`${isoDateText}T${timeWithSeconds}${zoneOffsetText}`);
+  const midnightUtc = new Date(`${isoDateText}T00:00:00Z`);
   if (Number.isNaN(time.getTime()) || Number.isNaN(midnightUtc.getTime()))
     throw new Error('is not a time that exists');
   // JavaScript would silently turn 31 February into 3 March.
-  if (!midnightUtc.toISOString().startsWith(date!)) throw new Error('is not a time that exists');
+  if (!midnightUtc.toISOString().startsWith(isoDateText!)) throw new Error('is not a time that exists');
   return time;
 }
 
 /** Rewrites a date with a month name as `YYYY-MM-DD`. Other text is returned unchanged. */
 function convertMonthNameDateToIso(text: string): string {
-  const { day, month = '', year, rest } = (RFC_2822.exec(text) ?? UNIX_DATE.exec(text))?.groups ?? {};
-  const monthNumber = MONTHS.indexOf(month.toLowerCase()) + 1;
+  const {
+    day,
+    month: monthName = '',
+    year,
+    rest: timeAndZoneText,
+  } = (RFC_2822.exec(text) ?? UNIX_DATE.exec(text))?.groups ?? {};
+  const monthNumber = MONTHS.indexOf(monthName.toLowerCase()) + 1;
   return monthNumber === 0
     ? text
-    : `${year!}-${String(monthNumber).padStart(2, '0')}-${day!.padStart(2, '0')} ${rest!}`;
+    : `${year!}-${String(monthNumber).padStart(2, '0')}-${day!.padStart(2, '0')} ${timeAndZoneText!}`;
 }

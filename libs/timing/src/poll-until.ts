@@ -37,23 +37,23 @@ export async function pollUntil(
   options: PollOptions & Partial<PollTimeout<unknown>> = {},
 ): Promise<unknown> {
   const { intervalMs = DEFAULT_INTERVAL_MS, timeoutMs = Infinity, signal, onTimeout } = options;
-  const deadline = performance.now() + timeoutMs;
+  const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
     signal?.throwIfAborted();
-    const isLastProbe = performance.now() >= deadline;
+    const isLastProbe = performance.now() >= deadlineMs;
     const result = await probe();
     if (result !== false && result !== undefined) return result;
     if (isLastProbe) return onTimeout?.();
-    await pause(Math.max(0, Math.min(intervalMs, deadline - performance.now())), signal);
+    await sleepUnlessAborted(Math.max(0, Math.min(intervalMs, deadlineMs - performance.now())), signal);
   }
 }
 
 /** The web console imports this library, so it cannot use Node's `timers/promises`. */
-async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  const pauseEnd = Promise.withResolvers<undefined>();
-  const timer = setTimeout(() => pauseEnd.resolve(undefined), ms);
+async function sleepUnlessAborted(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  const pauseEndDeferred = Promise.withResolvers<undefined>();
+  const timer = setTimeout(() => pauseEndDeferred.resolve(undefined), ms);
   try {
-    await unlessAborted(pauseEnd.promise, signal);
+    await unlessAborted(pauseEndDeferred.promise, signal);
   } finally {
     clearTimeout(timer);
   }

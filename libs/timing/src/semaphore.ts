@@ -53,7 +53,7 @@ export class Semaphore {
 
   async acquire({ weight = 1, signal }: AcquireOptions = {}): Promise<Release> {
     signal?.throwIfAborted();
-    const { promise, resolve, reject } = Promise.withResolvers<Release>();
+    const { promise: admissionPromise, resolve, reject } = Promise.withResolvers<Release>();
     const waiter = { weight, admit: resolve };
     const cancelWaiting = (): void => {
       if (!this.#waiters.delete(waiter)) return;
@@ -64,7 +64,7 @@ export class Semaphore {
     this.#waiters.add(waiter);
     this.#admitWaiters();
     try {
-      return await promise;
+      return await admissionPromise;
     } finally {
       signal?.removeEventListener('abort', cancelWaiting);
     }

@@ -8,13 +8,13 @@ export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | u
   if (signal === undefined) return work;
   work.catch(() => undefined);
   signal.throwIfAborted();
-  const abortRejection = Promise.withResolvers<never>();
+  const abortDeferred = Promise.withResolvers<never>();
   const onAbort = (): void => {
-    abortRejection.reject(signal.reason);
+    abortDeferred.reject(signal.reason);
   };
   signal.addEventListener('abort', onAbort, { once: true });
   try {
-    return await Promise.race([work, abortRejection.promise]);
+    return await Promise.race([work, abortDeferred.promise]);
   } finally {
     signal.removeEventListener('abort', onAbort);
   }
@@ -38,10 +38,10 @@ export async function withTimeoutOr<T, Other>(
   fallback: () => Other,
 ): Promise<T | Other> {
   work.catch(() => undefined);
-  const timeout = Promise.withResolvers<typeof TIMED_OUT>();
-  const timer = setTimeout(() => timeout.resolve(TIMED_OUT), ms);
+  const timeoutDeferred = Promise.withResolvers<typeof TIMED_OUT>();
+  const timer = setTimeout(() => timeoutDeferred.resolve(TIMED_OUT), ms);
   try {
-    const raceResult = await Promise.race([work, timeout.promise]);
+    const raceResult = await Promise.race([work, timeoutDeferred.promise]);
     return raceResult === TIMED_OUT ? fallback() : raceResult;
   } finally {
     clearTimeout(timer);

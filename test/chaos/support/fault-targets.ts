@@ -80,7 +80,7 @@ export async function startFault(
     case 'blackhole': {
       for (const proxy of victim.proxies) proxy.interruptNetwork(fault.how);
       return async () => {
-        for (const proxy of victim.proxies) await proxy.heal();
+        for (const proxy of victim.proxies) await proxy.endNetworkInterruption();
       };
     }
   }

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { buildOnce, run } from '@etcd-kloset/testing';
+import { buildIntoCacheIfMissing, run } from '@etcd-kloset/testing';
 import { CLUSTER_CACHE } from './hosts.ts';
 
 /** Installs a package from conda-forge into the cache. @returns the folder of its programs */
@@ -8,5 +8,8 @@ export async function installCondaPackage(spec: string): Promise<string> {
     const options = ['-q', '-y', '--override-channels', '-c', 'conda-forge'];
     await run('micromamba', ['create', ...options, '-p', path.join(folder, 'env'), spec]);
   };
-  return path.join(await buildOnce(`conda-${spec.replace('=', '-')}`, install, CLUSTER_CACHE), 'env/bin');
+  return path.join(
+    await buildIntoCacheIfMissing(`conda-${spec.replace('=', '-')}`, install, CLUSTER_CACHE),
+    'env/bin',
+  );
 }

@@ -1,10 +1,16 @@
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync } from 'node:fs';
 import path from 'node:path';
-import { cacheFolder, CommandFailedError, type EtcdVersion, requireEtcd, run } from '@etcd-kloset/testing';
+import {
+  getToolCacheFolder,
+  CommandFailedError,
+  type EtcdVersion,
+  requireEtcd,
+  run,
+} from '@etcd-kloset/testing';
 
 export const SCRIPTS = path.resolve(import.meta.dirname, '../hosts');
-export const CLUSTER_CACHE = path.join(cacheFolder(), 'cluster');
+export const CLUSTER_CACHE = path.join(getToolCacheFolder(), 'cluster');
 
 /** Set `ETCD_KLOSET_KEEP_HOSTS=1` to look at the hosts after a failure. */
 const KEEPS_HOSTS = process.env['ETCD_KLOSET_KEEP_HOSTS'] === '1';

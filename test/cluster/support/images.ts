@@ -8,7 +8,7 @@
 import { hash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { buildOnce, requireEtcd, run } from '@etcd-kloset/testing';
+import { buildIntoCacheIfMissing, requireEtcd, run } from '@etcd-kloset/testing';
 import { lastArgument, lineage, parseCopy } from '../../shipping/support/dockerfile.ts';
 import { inRepository, text } from '../../shipping/support/repository.ts';
 import { StageBuilder } from '../../shipping/support/stage-builder.ts';
@@ -141,7 +141,7 @@ async function installModules(): Promise<string> {
   const packages = text('package-lock.json').match(/"integrity": .*/g);
   const inputs = JSON.stringify([packages, lineage('modules').at(-1)]);
   const name = `modules-${hash('sha256', inputs).slice(0, 12)}`;
-  const folder = await buildOnce(
+  const folder = await buildIntoCacheIfMissing(
     name,
     async (into) => {
       await new StageBuilder(into).stage('modules');

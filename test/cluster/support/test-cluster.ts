@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { buildOnce, type EtcdVersion } from '@etcd-kloset/testing';
+import { buildIntoCacheIfMissing, type EtcdVersion } from '@etcd-kloset/testing';
 import { CLUSTER_CACHE, type Host, Hosts, SCRIPTS } from './hosts.ts';
 import { installKubernetes } from './kubeadm.ts';
 import { waitFor } from './wait.ts';
@@ -46,7 +46,11 @@ export class TestCluster {
 
   /** Boots all hosts from the disks of a freshly installed cluster, and waits until the API server answers. */
   async reset(): Promise<void> {
-    const disks = await buildOnce(this.#diskCacheName(), (folder) => this.#install(folder), CLUSTER_CACHE);
+    const disks = await buildIntoCacheIfMissing(
+      this.#diskCacheName(),
+      (folder) => this.#install(folder),
+      CLUSTER_CACHE,
+    );
     await this.hosts.control(['load', disks]);
     for (const host of this.controlPlanes) {
       await waitFor(`the API server on ${host.name}`, () =>

@@ -6,7 +6,7 @@ import { newApiKey } from '@etcd-kloset/platform';
 import {
   type EtcdTools,
   reserveFreePorts,
-  sharedFixture,
+  ensureSharedFixtureFolder,
   requireChromium,
   requireEtcd,
   requireRedis,
@@ -50,7 +50,7 @@ const VIEWER = newApiKey('viewer');
 export async function startDemo(programs: Programs, port?: number): Promise<Demo> {
   const state =
     process.env['ETCD_KLOSET_DEMO'] ??
-    (await sharedFixture('demo', async (folder) =>
+    (await ensureSharedFixtureFolder('demo', async (folder) =>
       (await startServices(folder, programs, ['--demo'])).stop(),
     ));
   await changeKeys(state, (keys) => [

@@ -12,7 +12,7 @@ import {
   waitForBackup,
 } from '@etcd-kloset/jobs';
 import {
-  churnKubeHour,
+  simulateHourOfKubeActivity,
   describeWith,
   EtcdClient,
   EtcdCluster,
@@ -192,13 +192,13 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
   });
 
   it('deduplicates against backups of the CLI, and vice versa', async () => {
-    await churnKubeHour(clients.single, state);
+    await simulateHourOfKubeActivity(clients.single, state);
     const command = await throughCommand('single');
     expect(command.rows.new).toBeGreaterThan(0);
     const afterCommand = await backupThroughApi(system, 'single');
     expect(afterCommand.rows.new).toBe(0);
 
-    await churnKubeHour(clients.single, state);
+    await simulateHourOfKubeActivity(clients.single, state);
     const worker = await backupThroughApi(system, 'single');
     expect(worker.rows.new).toBeGreaterThan(0);
     const afterWorker = await throughCommand('single');

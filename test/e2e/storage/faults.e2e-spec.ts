@@ -169,7 +169,7 @@ function defineNetworkFaultTests(far: () => RemoteStore): void {
       await store.backUp({ patience: '1s', at }),
       /refuses connections|(reset|closed) the connection/,
     );
-    await line.heal();
+    await line.endNetworkInterruption();
   });
 
   it('survives a short outage and a slow connection that is reset during a transfer', async () => {
@@ -179,7 +179,7 @@ function defineNetworkFaultTests(far: () => RemoteStore): void {
     const running = store.startBackup({ patience: '60s', at });
     await waitForRetry(running);
     spoil?.();
-    await line.heal();
+    await line.endNetworkInterruption();
     line.resetAfterBytes(MIDDLE);
     const { code, stderr } = await running.result;
     expect({ code, stderr }).toMatchObject({ code: 0 });

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
 import { requireValidSuggestions } from '@etcd-kloset/cli/testing';
-import { runInProcess } from '@etcd-kloset/testing';
+import { tryRunCliInProcess } from '@etcd-kloset/testing';
 
 /** The folder of the built CLI. */
 const built =
@@ -59,7 +59,9 @@ export async function runCommand(
   env?: NodeJS.ProcessEnv,
   cwd?: string,
 ): Promise<CommandResult> {
-  const inProcess = canRunInProcess ? runInProcess(built, args, commandEnvironment(env), cwd) : undefined;
+  const inProcess = canRunInProcess
+    ? tryRunCliInProcess(built, args, commandEnvironment(env), cwd)
+    : undefined;
   if (inProcess === undefined) return startCommand(args, env, cwd).result;
   const { code, ...output } = await inProcess;
   return requireValidSuggestions(args, { code: code ?? undefined, ...output });
@@ -83,7 +85,7 @@ export async function runUntilOutput(
     throw new Error('cut off');
   };
   const inProcess = canRunInProcess
-    ? runInProcess(built, args, commandEnvironment(env), undefined, onStderr)
+    ? tryRunCliInProcess(built, args, commandEnvironment(env), undefined, onStderr)
     : undefined;
   if (inProcess !== undefined) {
     const { code, stderr } = await inProcess;

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { CHART, helmTemplate, toManifestNames } from '@etcd-kloset/testing';
+import { CHART, helmTemplate, replaceHelmReleaseNames } from '@etcd-kloset/testing';
 import { parseAllDocuments } from 'yaml';
 import { type KubeObject } from './kube-object.ts';
 import { type Kustomization } from './kustomize.ts';
@@ -114,7 +114,7 @@ export function chartVariants(): Promise<ChartVariant[]> {
           ...object.metadata,
         },
       }));
-      return { name, overlay, objects, plain: parseObjects(toManifestNames(text)) };
+      return { name, overlay, objects, plain: parseObjects(replaceHelmReleaseNames(text)) };
     }),
   );
 }

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { sharedFixture, provideTool, run } from '@etcd-kloset/testing';
+import { ensureSharedFixtureFolder, provideTool, run } from '@etcd-kloset/testing';
 import { parseAllDocuments } from 'yaml';
 import { type KubeObject } from './kube-object.ts';
 import { inRepository, ROOT } from './repository.ts';
@@ -14,7 +14,7 @@ export interface Kustomization {
 
 /** Builds every kustomization in k8s/ as `kubectl apply -k` would. */
 export async function buildKustomizations(): Promise<Kustomization[]> {
-  const folder = await sharedFixture('kustomizations', build);
+  const folder = await ensureSharedFixtureFolder('kustomizations', build);
   return JSON.parse(await readFile(path.join(folder, BUILT), 'utf8')) as Kustomization[];
 }
 

@@ -14,17 +14,17 @@ export class AccessGuard implements CanActivate {
   @Inject(AuthService) private readonly auth!: AuthService;
 
   async canActivate(execution: ExecutionContext): Promise<boolean> {
-    const http = execution.switchToHttp();
-    const request = http.getRequest<Request>();
+    const httpContext = execution.switchToHttp();
+    const request = httpContext.getRequest<Request>();
     const route = getRoute(execution);
-    const context = getRequestContext(request);
-    context.route = route;
+    const requestContext = getRequestContext(request);
+    requestContext.route = route;
     if (route.role === 'public') {
       if (route.uncounted !== true) await this.rateLimits.chargeAddress(request);
     } else {
-      context.principal = await this.auth.authenticateOrThrottle(request);
-      await this.rateLimits.chargeCaller(context.principal, http.getResponse<Response>());
-      requireAccess(context.principal, route.role, route);
+      requestContext.principal = await this.auth.authenticateOrThrottle(request);
+      await this.rateLimits.chargeCaller(requestContext.principal, httpContext.getResponse<Response>());
+      requireAccess(requestContext.principal, route.role, route);
     }
     return true;
   }
@@ -46,16 +46,16 @@ function requireAccess(principal: Principal, role: Exclude<Route['role'], 'publi
 /** Express middleware that restricts a page, and everything below it, to administrators. */
 export function createAdminPageGuard({ config }: Boot, auth: AuthService, rateLimits: RateLimitService) {
   return async (request: Request, response: Response, next: NextFunction): Promise<void> => {
-    const context = getRequestContext(request);
+    const requestContext = getRequestContext(request);
     try {
-      context.principal = await auth.authenticateOrThrottle(request, { allowBasic: true });
+      requestContext.principal = await auth.authenticateOrThrottle(request, { allowBasic: true });
     } catch (error) {
       response.setHeader('WWW-Authenticate', 'Basic realm="etcd-kloset", charset="UTF-8"');
       throw error;
     }
-    await rateLimits.chargeCaller(context.principal, response);
-    authorize(context.principal, 'admin');
-    if (context.principal.clusters !== undefined) {
+    await rateLimits.chargeCaller(requestContext.principal, response);
+    authorize(requestContext.principal, 'admin');
+    if (requestContext.principal.clusters !== undefined) {
       throw new ApiError(
         'auth.limited',
         'The queue dashboard shows all clusters, but your API key is limited to some of them.',

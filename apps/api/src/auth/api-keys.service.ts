@@ -4,24 +4,24 @@ import {
   type Boot,
   type Principal,
   createApiKeyAuthenticator,
-  rebuildOnChange,
+  memoizeUntilInputChanges,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 
 /** Looks up API keys in the current configuration, which can be reloaded. */
 @Injectable()
 export class ApiKeysService {
-  readonly #current: () => ApiKeys;
+  readonly #getAuthenticator: () => ApiKeys;
 
   constructor(@Inject(BOOT) { config }: Boot) {
-    this.#current = rebuildOnChange(() => config.api.keys, createApiKeyAuthenticator);
+    this.#getAuthenticator = memoizeUntilInputChanges(() => config.api.keys, createApiKeyAuthenticator);
   }
 
   authenticate(token: string): Principal | undefined {
-    return this.#current().authenticate(token);
+    return this.#getAuthenticator().authenticate(token);
   }
 
   findPrincipalByHash(hash: string): Principal | undefined {
-    return this.#current().findPrincipalByHash(hash);
+    return this.#getAuthenticator().findPrincipalByHash(hash);
   }
 }

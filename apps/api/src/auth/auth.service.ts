@@ -43,14 +43,14 @@ export class AuthService {
       if (session !== undefined) requireSameOrigin(request, this.#publicUrl);
       return session;
     }
-    const token = /^Bearer +([\x21-\x7e]+)$/i.exec(authorization)?.[1];
-    const principal = token === undefined ? undefined : this.apiKeys.authenticate(token);
-    if (principal === undefined) throw unauthenticatedError(token === undefined ? NO_KEY : WRONG_KEY);
+    const bearerToken = /^Bearer +([\x21-\x7e]+)$/i.exec(authorization)?.[1];
+    const principal = bearerToken === undefined ? undefined : this.apiKeys.authenticate(bearerToken);
+    if (principal === undefined) throw unauthenticatedError(bearerToken === undefined ? NO_KEY : WRONG_KEY);
     return { principal };
   }
 
   /** For pages that a browser opens: the key may also be the password of HTTP basic authentication. */
-  async identifyBrowser(request: Request): Promise<Caller | undefined> {
+  async identifyCallerAllowingBasic(request: Request): Promise<Caller | undefined> {
     const encodedCredentials = /^Basic +([A-Za-z0-9+/=]+)$/i.exec(request.headers.authorization ?? '')?.[1];
     if (encodedCredentials === undefined) return this.identifyCaller(request);
     const userAndPassword = Buffer.from(encodedCredentials, 'base64').toString('utf8');
@@ -63,7 +63,9 @@ export class AuthService {
   /** Unauthenticated requests are rate-limited by address, so that they never use up the limit of a valid key. */
   async authenticateOrThrottle(request: Request, { allowBasic = false } = {}): Promise<Principal> {
     try {
-      const caller = await (allowBasic ? this.identifyBrowser(request) : this.identifyCaller(request));
+      const caller = await (allowBasic
+        ? this.identifyCallerAllowingBasic(request)
+        : this.identifyCaller(request));
       if (caller === undefined) throw unauthenticatedError();
       return caller.principal;
     } catch (error) {
@@ -77,17 +79,17 @@ export class AuthService {
     apiKey: string,
     request: Request,
     response: Response,
-    cookie: CookieOptions,
+    cookieOptions: CookieOptions,
   ): Promise<Session> {
     requireSameOrigin(request, this.#publicUrl);
-    const key = apiKey.trim();
-    if (this.apiKeys.authenticate(key) === undefined) {
+    const trimmedApiKey = apiKey.trim();
+    if (this.apiKeys.authenticate(trimmedApiKey) === undefined) {
       await this.rateLimits.chargeAddress(request);
       throw new PlatformError('auth.unauthenticated', 'Unknown API key.', {
         advice: 'Check that you copied the whole key. It starts with ek_.',
       });
     }
-    return this.sessions.startSession({ hash: hashApiKey(key) }, response, cookie);
+    return this.sessions.startSession({ hash: hashApiKey(trimmedApiKey) }, response, cookieOptions);
   }
 }
 
@@ -108,10 +110,10 @@ function unauthenticatedError(message = NO_KEY): PlatformError {
  */
 export function requireSameOrigin({ method, headers }: Request, publicUrl: string | undefined): void {
   if (method === 'GET' || method === 'HEAD') return;
-  const { host, origin, 'sec-fetch-site': site } = headers;
+  const { host, origin, 'sec-fetch-site': secFetchSite } = headers;
   // Clients other than browsers send neither `Sec-Fetch-Site` nor `Origin`, so a request without either header is accepted.
-  if (site === 'same-origin' || (site === undefined && origin === undefined)) return;
-  if (site === undefined && origin !== undefined) {
+  if (secFetchSite === 'same-origin' || (secFetchSite === undefined && origin === undefined)) return;
+  if (secFetchSite === undefined && origin !== undefined) {
     const originUrl = URL.parse(origin);
     if (originUrl !== null && (originUrl.host === host || originUrl.origin === parseOrigin(publicUrl)))
       return;

@@ -17,17 +17,17 @@ const ENCRYPTION = { alg: 'dir', enc: 'A256GCM' };
  * @param purpose separates the keys, so that a token cannot be used for another purpose
  */
 export function createTokenCipher(signingKey: KeyObject | undefined, purpose: string): Tokens {
-  const secret = signingKey?.export({ format: 'der', type: 'pkcs8' }) ?? randomBytes(32);
-  const key = new Uint8Array(hkdfSync('sha256', secret, '', `etcd-kloset ${purpose} v1`, 32));
+  const keyMaterial = signingKey?.export({ format: 'der', type: 'pkcs8' }) ?? randomBytes(32);
+  const encryptionKey = new Uint8Array(hkdfSync('sha256', keyMaterial, '', `etcd-kloset ${purpose} v1`, 32));
   return {
     encrypt: (content, endsAt) =>
       new EncryptJWT(content)
         .setProtectedHeader(ENCRYPTION)
         .setExpirationTime(Math.floor(endsAt / 1000))
-        .encrypt(key),
+        .encrypt(encryptionKey),
     async decrypt(token) {
       try {
-        const { payload } = await jwtDecrypt(token, key, {
+        const { payload } = await jwtDecrypt(token, encryptionKey, {
           keyManagementAlgorithms: [ENCRYPTION.alg],
           contentEncryptionAlgorithms: [ENCRYPTION.enc],
           requiredClaims: ['exp'],

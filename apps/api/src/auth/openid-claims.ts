@@ -13,7 +13,8 @@ export function readClaim(claims: Claims, name: string): unknown {
   return name
     .split('.')
     .reduce<unknown>(
-      (at, key) => (Object.hasOwn(Object(at) as object, key) ? (at as Claims)[key] : undefined),
+      (parentValue, key) =>
+        Object.hasOwn(Object(parentValue) as object, key) ? (parentValue as Claims)[key] : undefined,
       claims,
     );
 }
@@ -28,16 +29,24 @@ export function hasGroupOverage(claims: Claims, groupsClaim: string): boolean {
  *
  * @throws ApiError `auth.no-group`
  */
-export function listMatchingGroups(claims: Claims, { groups, groupsClaim }: Provider): [string, ...string[]] {
+export function listMatchingGroups(
+  claims: Claims,
+  { groups: configuredGroups, groupsClaim }: Provider,
+): [string, ...string[]] {
   if (groupsClaim === 'email' && claims['email_verified'] !== true) {
     throw new ApiError('auth.no-group', 'The provider has not verified your e-mail address.', {
       advice:
         'Verify it at the provider, or ask the operator of etcd-kloset to use another api.openid.groupsClaim.',
     });
   }
-  const claim = readClaim(claims, groupsClaim);
-  const claimedGroups = typeof claim === 'string' ? [claim] : Array.isArray(claim) ? claim.map(String) : [];
-  const [firstGroup, ...otherGroups] = groups
+  const groupsClaimValue = readClaim(claims, groupsClaim);
+  const claimedGroups =
+    typeof groupsClaimValue === 'string'
+      ? [groupsClaimValue]
+      : Array.isArray(groupsClaimValue)
+        ? groupsClaimValue.map(String)
+        : [];
+  const [firstGroup, ...otherGroups] = configuredGroups
     .map(({ group }) => group)
     .filter((group) => claimedGroups.includes(group));
   // The number of groups is capped, because they are kept in the session cookie, which has a size limit.

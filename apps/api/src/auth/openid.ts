@@ -24,11 +24,11 @@ export interface OpenId {
   /**
    * Starts a sign-in.
    *
-   * @param back the console location to return to
+   * @param returnFragment the console location to return to
    * @returns the provider's URL, and the encrypted state for the browser's cookie
    * @throws ApiError `openid.unreachable`
    */
-  beginSignIn(back: string): Promise<{ readonly url: string; readonly signInToken: string }>;
+  beginSignIn(returnFragment: string): Promise<{ readonly url: string; readonly signInToken: string }>;
   /**
    * Completes a sign-in.
    *
@@ -54,21 +54,21 @@ const PROVIDER_TIMEOUT_SECONDS = 10;
 
 /** @throws PlatformError `secret.unreadable` */
 export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenId | undefined {
-  const { openid: provider, publicUrl } = config.api;
-  if (provider === undefined || publicUrl === undefined) return undefined;
-  const { issuer, scopes } = provider;
+  const { openid: providerConfig, publicUrl } = config.api;
+  if (providerConfig === undefined || publicUrl === undefined) return undefined;
+  const { issuer, scopes } = providerConfig;
   const homeUrl = `${publicUrl.replace(/\/$/, '')}/`;
   const callbackUrl = `${homeUrl}v1/session/openid/callback`;
   const tokenCipher = createTokenCipher(definitionKeys.signing, 'sign-in');
   // Fail at startup if the client secret is unreadable.
-  readClientSecret(provider);
+  readClientSecret(providerConfig);
   return {
-    name: provider.name ?? new URL(issuer).host,
-    async beginSignIn(back) {
+    name: providerConfig.name ?? new URL(issuer).host,
+    async beginSignIn(returnFragment) {
       const { buildAuthorizationUrl, randomNonce, randomPKCECodeVerifier, randomState } =
         await importOpenIdClient();
       const [state, nonce, verifier] = [randomState(), randomNonce(), randomPKCECodeVerifier()];
-      const url = buildAuthorizationUrl(await discoverProvider(provider), {
+      const url = buildAuthorizationUrl(await discoverProvider(providerConfig), {
         redirect_uri: callbackUrl,
         scope: [...new Set(['openid', ...scopes])].join(' '),
         state,
@@ -77,7 +77,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
         code_challenge_method: 'S256',
       });
       const signInToken = await tokenCipher.encrypt(
-        { state, nonce, verifier, back },
+        { state, nonce, verifier, back: returnFragment },
         Date.now() + SIGN_IN_MS,
       );
       return { url: url.href, signInToken };
@@ -88,7 +88,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
       const { state, nonce, verifier, back: returnFragment } = signInState as Record<string, string>;
       const { authorizationCodeGrant, buildEndSessionUrl } = await importOpenIdClient();
       try {
-        const [client, tokenResponse] = await callTokenEndpoint(provider, (each) =>
+        const [client, tokenResponse] = await callTokenEndpoint(providerConfig, (each) =>
           authorizationCodeGrant(each, new URL(`${callbackUrl}${search}`), {
             expectedState: state!,
             expectedNonce: nonce!,
@@ -100,13 +100,13 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
           client,
           tokenResponse.claims()!,
           tokenResponse.access_token,
-          provider,
+          providerConfig,
         );
         const [group, ...otherGroups] = listMatchingGroups(claims, config.api.openid!);
         const person = { issuer, name: chooseUserName(claims), group, otherGroups };
         log.info('A user signed in.', { ...person, subject: claims.sub });
         const signOutUrl =
-          provider.signOutAtProvider && client.serverMetadata().end_session_endpoint !== undefined
+          providerConfig.signOutAtProvider && client.serverMetadata().end_session_endpoint !== undefined
             ? buildEndSessionUrl(client, {
                 id_token_hint: tokenResponse.id_token!,
                 post_logout_redirect_uri: homeUrl,
@@ -114,7 +114,7 @@ export function createOpenIdSignIn({ config, definitionKeys, log }: Boot): OpenI
             : undefined;
         return { person, returnFragment: returnFragment!, signOutUrl };
       } catch (error) {
-        throw error instanceof ApiError ? error : toSignInError(error, provider);
+        throw error instanceof ApiError ? error : toSignInError(error, providerConfig);
       }
     },
   };
@@ -137,18 +137,23 @@ type Method = NonNullable<Provider['clientAuthentication']>;
  */
 async function callTokenEndpoint<Result>(
   provider: Provider,
-  request: (client: Configuration) => Promise<Result>,
+  sendTokenRequest: (client: Configuration) => Promise<Result>,
 ): Promise<[Configuration, Result]> {
   const client = await discoverProvider(provider, provider.clientAuthentication);
   try {
-    return [client, await request(client)];
+    return [client, await sendTokenRequest(client)];
   } catch (error) {
     const { status, error: code } = error as { readonly status?: number; readonly error?: unknown };
-    const isRejected = status === 401 || code === 'invalid_client' || code === 'unauthorized_client';
-    if (!isRejected || provider.clientAuthentication !== undefined || provider.clientSecretFile === undefined)
+    const isClientAuthRejected =
+      status === 401 || code === 'invalid_client' || code === 'unauthorized_client';
+    if (
+      !isClientAuthRejected ||
+      provider.clientAuthentication !== undefined ||
+      provider.clientSecretFile === undefined
+    )
       throw error;
     const basicAuthClient = await discoverProvider(provider, 'client_secret_basic');
-    return [basicAuthClient, await request(basicAuthClient)];
+    return [basicAuthClient, await sendTokenRequest(basicAuthClient)];
   }
 }
 
@@ -209,13 +214,13 @@ function chooseUserName({
   iss,
   sub,
   email,
-  email_verified: isVerified,
-  preferred_username: user,
+  email_verified: isEmailVerified,
+  preferred_username: preferredUsername,
 }: IDToken): string {
-  if (typeof email === 'string' && email.includes('@') && isVerified !== false) {
+  if (typeof email === 'string' && email.includes('@') && isEmailVerified !== false) {
     return email.slice(0, MAX_USER_NAME_LENGTH);
   }
-  const name = typeof user === 'string' && user !== '' ? user : sub;
+  const name = typeof preferredUsername === 'string' && preferredUsername !== '' ? preferredUsername : sub;
   return (name.includes('@') ? name : `${name}@${new URL(iss).host}`).slice(0, MAX_USER_NAME_LENGTH);
 }
 

@@ -37,7 +37,8 @@ export class SessionController {
   ): Promise<Answer<routes.SessionView | routes.SignInView>> {
     const { openid } = this.auth;
     const caller = await this.auth.identifyCaller(request);
-    if (caller !== undefined) return okResponse(await this.#buildSessionView(caller, request, response));
+    if (caller !== undefined)
+      return okResponse(await this.#chargeAndDescribeSession(caller, request, response));
     await this.rateLimits.chargeAddress(request);
     return okResponse({
       signIn: { key: true, ...(openid === undefined ? {} : { openid: { name: openid.name } }) },
@@ -56,7 +57,7 @@ export class SessionController {
       response,
       this.#buildCookieOptions(request),
     );
-    return okResponse(await this.#buildSessionView(session, request, response));
+    return okResponse(await this.#chargeAndDescribeSession(session, request, response));
   }
 
   @Operation(routes.endSession)
@@ -66,8 +67,15 @@ export class SessionController {
   ): Promise<Answer<undefined>> {
     requireSameOrigin(request, this.boot.config.api.publicUrl);
     await this.rateLimits.chargeAddress(request);
-    const url = await this.sessions.endSession(request, response, this.#buildCookieOptions(request));
-    return { ...noContentResponse(), headers: url === undefined ? {} : { 'X-Kloset-Sign-Out': url } };
+    const providerSignOutUrl = await this.sessions.endSession(
+      request,
+      response,
+      this.#buildCookieOptions(request),
+    );
+    return {
+      ...noContentResponse(),
+      headers: providerSignOutUrl === undefined ? {} : { 'X-Kloset-Sign-Out': providerSignOutUrl },
+    };
   }
 
   @Operation(routes.beginOpenId)
@@ -77,13 +85,13 @@ export class SessionController {
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<undefined>> {
     const returnFragment = /^#[\x21-\x7e]*$/.test(query.return ?? '') ? query.return! : '';
-    const { url, signInToken } = await this.#requireOpenId().beginSignIn(returnFragment);
+    const { url: authorizationUrl, signInToken } = await this.#requireOpenId().beginSignIn(returnFragment);
     response.cookie(SIGN_IN_COOKIE, signInToken, {
       ...this.#buildPublicCookieOptions(request),
       sameSite: 'lax',
       maxAge: SIGN_IN_MS,
     });
-    return seeOtherRedirect(url);
+    return seeOtherRedirect(authorizationUrl);
   }
 
   @Operation(routes.finishOpenId)
@@ -121,7 +129,7 @@ export class SessionController {
     return this.#buildCookieOptions(request, parseOrigin(this.boot.config.api.publicUrl));
   }
 
-  async #buildSessionView(
+  async #chargeAndDescribeSession(
     { principal, endsAt }: Caller,
     request: Request,
     response: Response,

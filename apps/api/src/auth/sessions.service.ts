@@ -29,8 +29,8 @@ const MAX_ENDED_SESSIONS = 10_000;
  */
 @Injectable()
 export class SessionsService {
-  readonly #tokens: Tokens;
-  readonly #signOutTokens: Tokens;
+  readonly #sessionCipher: Tokens;
+  readonly #signOutCipher: Tokens;
   /** Sessions that were signed out through this replica. Other replicas find them in Redis. */
   readonly #endedSessions = new LRUCache<string, true>({ max: MAX_ENDED_SESSIONS });
   readonly #boot: Boot;
@@ -49,8 +49,8 @@ export class SessionsService {
     this.#redis = redis;
     this.#redisMonitor = redisMonitor;
     const { signing: signingKey } = boot.definitionKeys;
-    this.#tokens = createTokenCipher(signingKey, 'session');
-    this.#signOutTokens = createTokenCipher(signingKey, 'sign-out');
+    this.#sessionCipher = createTokenCipher(signingKey, 'session');
+    this.#signOutCipher = createTokenCipher(signingKey, 'sign-out');
     if (signingKey === undefined) {
       boot.log.info(
         'Browser sessions are valid only on this replica, because definitions.signingKeyFile is not set.',
@@ -62,7 +62,7 @@ export class SessionsService {
   async startSession(
     holder: Holder,
     response: Response,
-    cookie: CookieOptions,
+    cookieOptions: CookieOptions,
     signOutUrl?: string,
   ): Promise<Session> {
     const principal = this.#findPrincipal(holder);
@@ -70,16 +70,16 @@ export class SessionsService {
     const { sessionLifetime } = this.#boot.config.api;
     const endsAt = Date.now() + sessionLifetime;
     const jti = randomUUID();
-    const token = await this.#tokens.encrypt({ jti, holder }, endsAt);
+    const sessionToken = await this.#sessionCipher.encrypt({ jti, holder }, endsAt);
     if (signOutUrl !== undefined && this.#redisMonitor.isAvailable()) {
       // The sign-out URL is kept in Redis, because it holds the ID token, which can be too large for a cookie. Without
       // Redis, signing out ends only the API's session, not the provider's.
-      const encryptedToken = await this.#signOutTokens.encrypt({ jti, signOutUrl }, endsAt);
+      const signOutToken = await this.#signOutCipher.encrypt({ jti, signOutUrl }, endsAt);
       await this.#redis.client
-        .set(names.signOut(this.#redis.prefix, jti), encryptedToken, 'PX', sessionLifetime)
+        .set(names.signOut(this.#redis.prefix, jti), signOutToken, 'PX', sessionLifetime)
         .catch(() => undefined);
     }
-    response.cookie(COOKIE, token, { ...cookie, maxAge: sessionLifetime });
+    response.cookie(COOKIE, sessionToken, { ...cookieOptions, maxAge: sessionLifetime });
     return { principal, endsAt };
   }
 
@@ -88,51 +88,60 @@ export class SessionsService {
    * configured.
    */
   async findSession(request: Pick<Request, 'headers'>): Promise<Session | undefined> {
-    const content = await this.#readSessionCookie(request);
-    const principal = content === undefined ? undefined : this.#findPrincipal(content.holder);
-    if (content === undefined || principal === undefined || (await this.#isSignedOut(content.jti)))
+    const sessionClaims = await this.#readSessionCookie(request);
+    const principal = sessionClaims === undefined ? undefined : this.#findPrincipal(sessionClaims.holder);
+    if (
+      sessionClaims === undefined ||
+      principal === undefined ||
+      (await this.#isSignedOut(sessionClaims.jti))
+    )
       return undefined;
-    return { principal, endsAt: content.exp * 1000 };
+    return { principal, endsAt: sessionClaims.exp * 1000 };
   }
 
   /**
    * Signs the browser out and revokes copies of its cookie. @returns the provider's sign-out URL, if there is
    * one
    */
-  async endSession(request: Request, response: Response, cookie: CookieOptions): Promise<string | undefined> {
-    response.clearCookie(COOKIE, cookie);
-    const content = await this.#readSessionCookie(request);
-    if (content === undefined) return undefined;
-    this.#endedSessions.set(content.jti, true);
-    const endedSessionKey = names.endedSession(this.#redis.prefix, content.jti);
+  async endSession(
+    request: Request,
+    response: Response,
+    cookieOptions: CookieOptions,
+  ): Promise<string | undefined> {
+    response.clearCookie(COOKIE, cookieOptions);
+    const sessionClaims = await this.#readSessionCookie(request);
+    if (sessionClaims === undefined) return undefined;
+    this.#endedSessions.set(sessionClaims.jti, true);
+    const endedSessionKey = names.endedSession(this.#redis.prefix, sessionClaims.jti);
     // Without Redis the cookie is still cleared, but other replicas cannot learn of the revocation.
     if (!this.#redisMonitor.isAvailable()) return undefined;
-    await this.#redis.client.set(endedSessionKey, '1', 'EXAT', content.exp).catch(() => undefined);
-    const encryptedToken = await this.#redis.client
-      .getdel(names.signOut(this.#redis.prefix, content.jti))
+    await this.#redis.client.set(endedSessionKey, '1', 'EXAT', sessionClaims.exp).catch(() => undefined);
+    const signOutToken = await this.#redis.client
+      .getdel(names.signOut(this.#redis.prefix, sessionClaims.jti))
       .catch(() => null);
-    const signOutState =
-      encryptedToken === null ? undefined : await this.#signOutTokens.decrypt(encryptedToken);
-    return signOutState?.jti === content.jti ? (signOutState['signOutUrl'] as string) : undefined;
+    const signOutState = signOutToken === null ? undefined : await this.#signOutCipher.decrypt(signOutToken);
+    return signOutState?.jti === sessionClaims.jti ? (signOutState['signOutUrl'] as string) : undefined;
   }
 
   #findPrincipal(holder: Holder): Principal | undefined {
     if ('hash' in holder) return this.#apiKeys.findPrincipalByHash(holder.hash);
     const { openid } = this.#boot.config.api;
     if (holder.issuer !== openid?.issuer) return undefined;
-    const holderGroups = [holder.group, ...(holder.otherGroups ?? [])];
-    const groups = openid.groups.filter(({ group }) => holderGroups.includes(group));
+    const holderGroupNames = [holder.group, ...(holder.otherGroups ?? [])];
+    const matchingGroupConfigs = openid.groups.filter(({ group }) => holderGroupNames.includes(group));
     // The session is rejected if its first group is no longer configured, because it could then see different clusters
     // than at sign-in.
-    return groups.some(({ group }) => group === holder.group)
-      ? combineGroupPermissions(holder.name, groups)
+    return matchingGroupConfigs.some(({ group }) => group === holder.group)
+      ? combineGroupPermissions(holder.name, matchingGroupConfigs)
       : undefined;
   }
 
   async #readSessionCookie(request: Pick<Request, 'headers'>) {
-    const token = readCookie(request, COOKIE);
-    const content = token === undefined ? undefined : await this.#tokens.decrypt(token);
-    return content as { readonly jti: string; readonly exp: number; readonly holder: Holder } | undefined;
+    const sessionToken = readCookie(request, COOKIE);
+    const sessionClaims =
+      sessionToken === undefined ? undefined : await this.#sessionCipher.decrypt(sessionToken);
+    return sessionClaims as
+      { readonly jti: string; readonly exp: number; readonly holder: Holder } | undefined;
   }
 
   async #isSignedOut(id: string): Promise<boolean> {

@@ -44,7 +44,7 @@ export async function assignRequestToBackup(
   if (requestState?.state === 'accepted') return requestState;
 
   const { name, store } = cluster;
-  const { backup, joined } = await new ClusterBackupQueue(redis, queue, {
+  const { backup: backupId, joined } = await new ClusterBackupQueue(redis, queue, {
     store,
     cluster: name,
   }).enqueueOrJoin(request, delayMs);
@@ -53,7 +53,7 @@ export async function assignRequestToBackup(
     request: request.request,
     cluster: name,
     at: new Date().toISOString(),
-    backup,
+    backup: backupId,
     store,
     joined,
   });
@@ -61,7 +61,7 @@ export async function assignRequestToBackup(
     redis,
     'backup.requested',
     {
-      backup,
+      backup: backupId,
       cluster: name,
       store,
       trigger: request.trigger,
@@ -71,7 +71,7 @@ export async function assignRequestToBackup(
     },
     { traceparent: getActiveTraceparent() },
   );
-  return { backup, store, joined };
+  return { backup: backupId, store, joined };
 }
 
 export interface AcceptedBackup {
@@ -91,14 +91,14 @@ export async function requestBackup(
 ): Promise<AcceptedBackup> {
   const queue = queues.backups.get(cluster.store);
   if (queue === undefined) throw noSuchStoreError(cluster);
-  const { backup, joined } = await assignRequestToBackup(redis, queue, cluster, {
+  const { backup: backupId, joined } = await assignRequestToBackup(redis, queue, cluster, {
     version: 1,
     request: randomUUID(),
     cluster: cluster.name,
     requestedBy: principal.name,
     ...backupOptions,
   });
-  const job = await queue.getJob(backup);
+  const job = await queue.getJob(backupId);
   const view = job && (await describeJob(redis, { job, queue }));
   if (view === undefined) throw jobLostError(cluster);
   return { job: view, joined };

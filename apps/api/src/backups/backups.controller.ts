@@ -17,13 +17,13 @@ export class BackupsController {
     @Input() { params, headers, body }: InputOf<typeof routes.requestBackup>,
     @Caller() caller: Principal,
   ): Promise<Answer<AcceptedBackup>> {
-    const backup = await this.backups.queueBackup(
+    const acceptedBackup = await this.backups.queueBackup(
       caller,
       params.cluster,
       body ?? {},
       headers['idempotency-key'],
     );
-    return acceptedResponse(backup, { Location: `/v1/jobs/${backup.job.id}` });
+    return acceptedResponse(acceptedBackup, { Location: `/v1/jobs/${acceptedBackup.job.id}` });
   }
 
   @Operation(routes.listBackups)
@@ -63,7 +63,7 @@ export class BackupsController {
     @Input() { params }: InputOf<typeof routes.retryJob>,
     @Caller() caller: Principal,
   ): Promise<Answer<AcceptedBackup>> {
-    const backup = await this.backups.retry(caller, params.job);
-    return acceptedResponse(backup, { Location: `/v1/jobs/${backup.job.id}` });
+    const acceptedBackup = await this.backups.retry(caller, params.job);
+    return acceptedResponse(acceptedBackup, { Location: `/v1/jobs/${acceptedBackup.job.id}` });
   }
 }

@@ -40,14 +40,19 @@ export class BackupsService {
   async queueBackup(
     caller: Principal,
     name: string,
-    { labels, newCluster }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
+    { labels, newCluster: isRebuiltCluster }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
     idempotencyKey: string | undefined,
   ): Promise<AcceptedBackup> {
     const cluster = await this.clusterAccess.requireCluster(caller, name);
-    const request = ['backup', cluster.name, labels, ...(newCluster === true ? ['new cluster'] : [])];
+    const requestFingerprint = [
+      'backup',
+      cluster.name,
+      labels,
+      ...(isRebuiltCluster === true ? ['new cluster'] : []),
+    ];
     return this.redisMonitor.runIfAvailable(() =>
-      this.idempotency.runOnce(caller, idempotencyKey, request, async () => {
-        if (newCluster === true) await this.#confirmRebuiltCluster(cluster);
+      this.idempotency.runOnce(caller, idempotencyKey, requestFingerprint, async () => {
+        if (isRebuiltCluster === true) await this.#confirmRebuiltCluster(cluster);
         return requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'api', labels });
       }),
     );
@@ -148,13 +153,13 @@ async function cancelBackup(
   { chunks: chunkQueues }: Pick<Queues, 'chunks'>,
   { job }: FoundJob,
 ): Promise<void> {
-  const { backup } = job.data;
+  const { backup: backupId } = job.data;
   if (isFinished(await job.getState())) {
-    throw new ApiError('job.finished', `The job ${backup} has already finished.`, {
+    throw new ApiError('job.finished', `The job ${backupId} has already finished.`, {
       advice: 'Check the state of the job. Cancelling does not remove a stored snapshot.',
     });
   }
-  await requestCancel(redis, backup);
+  await requestCancel(redis, backupId);
   // Promote the job, because a delayed job notices the cancellation only when it runs.
   await promoteJob(job);
   // No worker holds the backup while its chunks are processed. The first chunk job that notices the
@@ -162,9 +167,9 @@ async function cancelBackup(
   const { unprocessed: pendingChildKeys = [] } = await job.getDependencies({
     unprocessed: { count: MAX_CHUNKS },
   });
-  for (const key of pendingChildKeys) {
-    const queue = chunkQueues.find((each) => key.startsWith(each.toKey('')));
-    const chunkJob = await queue?.getJob(key.slice(queue.toKey('').length));
+  for (const chunkJobKey of pendingChildKeys) {
+    const chunkQueue = chunkQueues.find((each) => chunkJobKey.startsWith(each.toKey('')));
+    const chunkJob = await chunkQueue?.getJob(chunkJobKey.slice(chunkQueue.toKey('').length));
     if (chunkJob !== undefined) await promoteJob(chunkJob);
   }
 }

@@ -37,7 +37,7 @@ const MAX_REQUESTERS = 100;
 export class ClusterBackupQueue {
   readonly #redis: RedisHandle;
   readonly #queue: BackupsQueue;
-  readonly #place: Pick<BackupJob, 'store' | 'cluster'>;
+  readonly #storeAndCluster: Pick<BackupJob, 'store' | 'cluster'>;
 
   constructor(
     redis: RedisHandle,
@@ -46,7 +46,7 @@ export class ClusterBackupQueue {
   ) {
     this.#redis = redis;
     this.#queue = queue;
-    this.#place = { store, cluster };
+    this.#storeAndCluster = { store, cluster };
   }
 
   /**
@@ -92,7 +92,7 @@ export class ClusterBackupQueue {
     const lastJob = await jobWithState(this.#queue, lastBackupId);
     // The job is added before the claim, so a claim without a job means that Redis has lost the job.
     if (lastJob === undefined || isFinished(lastJob.state))
-      await releaseRunning(this.#redis, { ...this.#place, backup: lastBackupId });
+      await releaseRunning(this.#redis, { ...this.#storeAndCluster, backup: lastBackupId });
   }
 
   /**
@@ -110,7 +110,7 @@ export class ClusterBackupQueue {
     const data: BackupJob = {
       version: 1,
       backup: backupId,
-      ...this.#place,
+      ...this.#storeAndCluster,
       trigger,
       labels,
       requestedBy,
@@ -122,7 +122,7 @@ export class ClusterBackupQueue {
     };
     await this.#queue.add('backup', data, { jobId: backupId, delay: previous ? HOLD_MS : delayMs });
     await claimRunning(this.#redis, {
-      ...this.#place,
+      ...this.#storeAndCluster,
       backup: backupId,
       isAlive: () => Promise.resolve(false),
     });
@@ -130,10 +130,10 @@ export class ClusterBackupQueue {
 
   async #readLastBackupId(): Promise<string | undefined> {
     const { client, prefix } = this.#redis;
-    const claim = await orRedisError(
-      client.get(keys.running(prefix, this.#place.store, this.#place.cluster)),
+    const runningClaimText = await orRedisError(
+      client.get(keys.running(prefix, this.#storeAndCluster.store, this.#storeAndCluster.cluster)),
     );
-    return claim?.split(' ')[0];
+    return runningClaimText?.split(' ')[0];
   }
 
   async #listUnfinished(): Promise<QueuedJob[]> {
@@ -142,10 +142,10 @@ export class ClusterBackupQueue {
   }
 
   /** Lists the unfinished backups up to `last`, oldest first. Cancelled backups are omitted. */
-  async #listUnfinishedUpTo(last: string): Promise<QueuedJob[]> {
+  async #listUnfinishedUpTo(lastBackupId: string): Promise<QueuedJob[]> {
     const jobs: QueuedJob[] = [];
     const visitedIds = new Set<string>();
-    for (let id: string | undefined = last; id !== undefined && !visitedIds.has(id);) {
+    for (let id: string | undefined = lastBackupId; id !== undefined && !visitedIds.has(id);) {
       visitedIds.add(id);
       const jobAndState: Awaited<ReturnType<typeof jobWithState<QueuedJob>>> = await jobWithState(
         this.#queue,
@@ -163,22 +163,28 @@ export class ClusterBackupQueue {
   }
 
   async #tryUpdateUnstartedJob(job: QueuedJob, data: BackupJob): Promise<boolean> {
-    const key = this.#queue.toKey(job.data.backup);
-    return (await runScript(this.#redis.client, UPDATE_UNLESS_TAKEN, key, [JSON.stringify(data)])) === 1;
+    const jobRedisKey = this.#queue.toKey(job.data.backup);
+    return (
+      (await runScript(this.#redis.client, UPDATE_UNLESS_TAKEN, jobRedisKey, [JSON.stringify(data)])) === 1
+    );
   }
 
   async #withLock<Result>(work: () => Promise<Result>): Promise<Result> {
     const { client } = this.#redis;
-    const key = keys.dispatching(this.#redis.prefix, this.#place.store, this.#place.cluster);
+    const lockKey = keys.dispatching(
+      this.#redis.prefix,
+      this.#storeAndCluster.store,
+      this.#storeAndCluster.cluster,
+    );
     const token = randomUUID();
     const tryAcquireDispatchLock = async (): Promise<boolean> =>
-      (await orRedisError(client.set(key, token, 'PX', LOCK_MS, 'NX'))) !== null;
+      (await orRedisError(client.set(lockKey, token, 'PX', LOCK_MS, 'NX'))) !== null;
     await pollUntil(tryAcquireDispatchLock, { intervalMs: LOCK_RETRY_MS });
     try {
       return await work();
     } finally {
       // If Redis is unavailable, the lock expires by itself.
-      await runScript(client, UNLOCK, key, [token]).catch(() => undefined);
+      await runScript(client, UNLOCK, lockKey, [token]).catch(() => undefined);
     }
   }
 }
@@ -221,9 +227,9 @@ async function scheduleFirstQueuedBackup(job: QueuedJob, othersWait: boolean): P
 function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: number): BackupJob | undefined {
   // Retention expires a snapshot sooner if it is labelled as an extra base snapshot. Any snapshot can serve as a base,
   // so those labels are dropped when merging with a regular backup.
-  const isOnlyOneExtraBase = isExtraBaseSnapshot(job) !== isExtraBaseSnapshot(request);
+  const mixesExtraBaseAndRegular = isExtraBaseSnapshot(job) !== isExtraBaseSnapshot(request);
   const [jobLabels, requestLabels] = [job, request].map((each) =>
-    isOnlyOneExtraBase && isExtraBaseSnapshot(each) ? undefined : each.labels,
+    mixesExtraBaseAndRegular && isExtraBaseSnapshot(each) ? undefined : each.labels,
   );
   const existingLabels = jobLabels ?? {};
   const addedLabels = Object.entries(requestLabels ?? {}).filter(

@@ -72,7 +72,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
   it('is reported, counted and logged once, however often it is finalized', async () => {
     const backup = await settleTwice(() => sampleBackupResult('prod', SNAPSHOT, 'unproven'));
     expect(await eventTypes(backup)).toEqual(['backup.committed', 'backup.unproven']);
-    expect(await telemetry.metricsText()).toMatch(
+    expect(await telemetry.renderPrometheusMetrics()).toMatch(
       /kloset_backups_total\{store="main",outcome="committed",proof="unproven"\} 1\n/,
     );
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
@@ -99,7 +99,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
       throw new JobsError('staging.too-large', 'It is too large.', { advice: 'Make it smaller.' });
     });
     expect(await eventTypes(backup)).toEqual(['backup.failed']);
-    const metrics = await telemetry.metricsText();
+    const metrics = await telemetry.renderPrometheusMetrics();
     expect(metrics).toMatch(/kloset_backups_total\{store="main",outcome="failed",proof="none"\} 1\n/);
     expect(metrics).toMatch(/kloset_backup_failures_total\{code="staging.too-large"\} 1\n/);
     expect(lines.map((line) => JSON.parse(line) as { error: { message: string } })).toEqual([
@@ -119,7 +119,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
     await settleTwice(() => {
       throw new JobsError('backup.cancelled', 'It was cancelled.');
     });
-    const metrics = await telemetry.metricsText();
+    const metrics = await telemetry.renderPrometheusMetrics();
     expect(metrics).toMatch(/kloset_backups_total\{store="main",outcome="cancelled",proof="none"\} 1\n/);
     expect(metrics).not.toMatch(/^kloset_backup_failures_total/m);
     expect(JSON.parse(lines[0]!)).toMatchObject({ level: 'info', msg: 'A backup was cancelled.' });

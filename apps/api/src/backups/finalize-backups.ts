@@ -37,18 +37,18 @@ export function startBackupFinalizer(
   onCommitted: (store: string, cluster: string) => Promise<void>,
 ): Background {
   const { log, redis } = context;
-  const listeners = [...queues.backups.values()].map((queue) => {
+  const listenerClosers = [...queues.backups.values()].map((queue) => {
     // Set the start position explicitly. By default BullMQ starts at the time of each connection, so a reconnect would
     // miss events.
     const lastEventId = `${Date.now() - OVERLAP_MS}-0`;
-    return listenForFinishedJobs(redis, queue, log, { lastEventId }, (backup, state) => {
-      finalizeById(queue, backup, context).catch((error: unknown) => {
-        log.warn('Could not finalize a backup yet.', { backup, error });
+    return listenForFinishedJobs(redis, queue, log, { lastEventId }, (backupId, state) => {
+      finalizeById(queue, backupId, context).catch((error: unknown) => {
+        log.warn('Could not finalize a backup yet.', { backup: backupId, error });
       });
       if (state === 'failed') return;
-      notifyCommitted(queue, backup, onCommitted).catch((error: unknown) => {
+      notifyCommitted(queue, backupId, onCommitted).catch((error: unknown) => {
         log.debug('Could not index a new snapshot. The next scan of its store will find it.', {
-          backup,
+          backup: backupId,
           error,
         });
       });
@@ -66,7 +66,7 @@ export function startBackupFinalizer(
   );
   return {
     async stop() {
-      await Promise.all([pollingLoop.stop(), ...listeners.map((close) => close())]);
+      await Promise.all([pollingLoop.stop(), ...listenerClosers.map((close) => close())]);
     },
   };
 }
@@ -98,12 +98,12 @@ async function finalizeMissedBackups(
   context: FinalizeContext,
 ): Promise<void> {
   const now = Date.now();
-  const lastReconciledKey = keys.schedule(redis.prefix, `settled/${store}`);
+  const reconciledAtRedisKey = keys.schedule(redis.prefix, `settled/${store}`);
   const sinceMs = Math.max(
-    Number((await orRedisError(redis.client.get(lastReconciledKey))) ?? 0) - CLOCK_SKEW_MS,
+    Number((await orRedisError(redis.client.get(reconciledAtRedisKey))) ?? 0) - CLOCK_SKEW_MS,
     now - LOOK_BACK_MS,
   );
-  let failure: { readonly error: unknown } | undefined;
+  let firstFailure: { readonly error: unknown } | undefined;
   for (const state of ['completed', 'failed'] as const) {
     const ids = await orRedisError(redis.client.zrangebyscore(queue.toKey(state), sinceMs, '+inf'));
     for (let offset = 0; offset < ids.length; offset += BATCH) {
@@ -111,12 +111,14 @@ async function finalizeMissedBackups(
       for (const job of jobs) {
         if (job === undefined) continue;
         // One failure must not block the other jobs. The next reconciliation tries this job again.
-        await finalizeBackup(context, queue, job, state).catch((error: unknown) => (failure ??= { error }));
+        await finalizeBackup(context, queue, job, state).catch(
+          (error: unknown) => (firstFailure ??= { error }),
+        );
       }
     }
   }
-  if (failure !== undefined) throw failure.error;
-  await orRedisError(redis.client.set(lastReconciledKey, now));
+  if (firstFailure !== undefined) throw firstFailure.error;
+  await orRedisError(redis.client.set(reconciledAtRedisKey, now));
 }
 
 /**
@@ -143,32 +145,32 @@ export async function finalizeBackup(
   state: 'completed' | 'failed',
 ): Promise<void> {
   const { redis, staging } = context;
-  const { backup, cluster, store, attempt } = job.data;
+  const { backup: backupId, cluster, store, attempt } = job.data;
   const { result, error, events } = await backupOutcome(redis, job, state);
   await emitEventsOnce(redis, events);
-  if (await claimBackupForMetrics(redis, backup)) {
+  if (await claimBackupForMetrics(redis, backupId)) {
     if (error === undefined) logAndCountCommitted(context, job.data, result);
     else {
       logAndCountFailed(context, job.data, error);
       if (error.code !== 'backup.cancelled') {
         const finishedAt = new Date(job.finishedOn ?? Date.now()).toISOString();
-        await recordFailedBackup(redis, store, { cluster, backup, at: finishedAt, error });
+        await recordFailedBackup(redis, store, { cluster, backup: backupId, at: finishedAt, error });
       }
     }
   }
   await new ClusterBackupQueue(redis, queue, job.data).startNextIfReady();
-  if (attempt !== undefined) await staging.endAttempt(backup, attempt);
+  if (attempt !== undefined) await staging.endAttempt(backupId, attempt);
 }
 
 /** Counts a committed backup and logs its summary line. */
 function logAndCountCommitted(
   { log, metrics }: FinalizeContext,
-  { backup, cluster, store, trigger }: BackupJob,
+  { backup: backupId, cluster, store, trigger }: BackupJob,
   { snapshot, revision, proof, rows, bytes, durationMs }: BackupResult,
 ): void {
   metrics.backups.add(1, { store, outcome: 'committed', proof });
   log.info('A backup is committed.', {
-    backup,
+    backup: backupId,
     cluster,
     store,
     trigger,
@@ -184,19 +186,19 @@ function logAndCountCommitted(
 
 function logAndCountFailed(
   { log, metrics }: FinalizeContext,
-  { backup, cluster, store, trigger }: BackupJob,
+  { backup: backupId, cluster, store, trigger }: BackupJob,
   failure: JobFailure,
 ): void {
   const isCancelled = failure.code === 'backup.cancelled';
   metrics.backups.add(1, { store, outcome: isCancelled ? 'cancelled' : 'failed', proof: 'none' });
   if (!isCancelled) metrics.backupFailures.add(1, { code: failure.code });
-  const fields = { backup, cluster, store, trigger };
-  if (isCancelled) log.info('A backup was cancelled.', fields);
-  else log.warn('A backup failed.', { ...fields, error: failureToError(failure) });
+  const logFields = { backup: backupId, cluster, store, trigger };
+  if (isCancelled) log.info('A backup was cancelled.', logFields);
+  else log.warn('A backup failed.', { ...logFields, error: failureToError(failure) });
 }
 
 /** True for exactly one replica, so that each backup is counted once. */
-async function claimBackupForMetrics({ client, prefix }: RedisHandle, backup: string): Promise<boolean> {
-  const claimReply = client.set(keys.emitted(prefix, `${backup}/counted`), '1', 'PX', COUNTED_MS, 'NX');
+async function claimBackupForMetrics({ client, prefix }: RedisHandle, backupId: string): Promise<boolean> {
+  const claimReply = client.set(keys.emitted(prefix, `${backupId}/counted`), '1', 'PX', COUNTED_MS, 'NX');
   return (await orRedisError(claimReply)) === 'OK';
 }

@@ -35,16 +35,16 @@ export class IdempotencyService {
     const { client, prefix } = this.redis;
     const redisKey = keys.idempotency(prefix, hashJson([principal.name, key]));
     const requestHash = hashJson(request);
-    const claim = JSON.stringify({ request: requestHash });
-    const claimReply = await orRedisError(client.set(redisKey, claim, 'PX', CLAIM_MS, 'NX'));
+    const inProgressEntryJson = JSON.stringify({ request: requestHash });
+    const claimReply = await orRedisError(client.set(redisKey, inProgressEntryJson, 'PX', CLAIM_MS, 'NX'));
     if (claimReply !== 'OK')
       return requireReplayableResponse(await orRedisError(client.get(redisKey)), requestHash) as Result;
     try {
-      const answer = await work();
+      const workResult = await work();
       await orRedisError(
-        client.set(redisKey, JSON.stringify({ request: requestHash, answer }), 'PX', DAY_MS),
+        client.set(redisKey, JSON.stringify({ request: requestHash, answer: workResult }), 'PX', DAY_MS),
       );
-      return answer;
+      return workResult;
     } catch (error) {
       // Release the key so that a retry does the work. If Redis is unavailable, the key expires by itself.
       await client.del(redisKey).catch(() => undefined);

@@ -157,7 +157,12 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
             0,
             BATCH,
           );
-          return toScorePairs(idsAndScores).map(([id, at]): EndedJob<Of> => ({ id, at, state, queue }));
+          return toScorePairs(idsAndScores).map(([id, finishedAtMs]): EndedJob<Of> => ({
+            id,
+            at: finishedAtMs,
+            state,
+            queue,
+          }));
         }),
       ),
     );
@@ -173,7 +178,10 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
 }
 
 function toScorePairs(flat: readonly string[]): [string, number][] {
-  return Array.from({ length: flat.length / 2 }, (_, at) => [flat[2 * at]!, Number(flat[2 * at + 1])]);
+  return Array.from({ length: flat.length / 2 }, (_, pairIndex) => [
+    flat[2 * pairIndex]!,
+    Number(flat[2 * pairIndex + 1]),
+  ]);
 }
 
 function compareNewestFirst(a: JobPosition, b: JobPosition): number {

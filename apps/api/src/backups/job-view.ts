@@ -29,11 +29,21 @@ export async function describeJob(
   if (state === 'unknown' || job === undefined) return undefined;
   // The error of an earlier attempt is shown until the job completes, because it explains a delay.
   const error = state === 'completed' ? undefined : await readJobFailure(redis, job);
-  const { backup, cluster, store, step, trigger, labels, requestedBy, retryOf, requestedAt } = job.data;
-  const result = backupResultSchema.safeParse(job.returnvalue);
+  const {
+    backup: backupId,
+    cluster,
+    store,
+    step,
+    trigger,
+    labels,
+    requestedBy,
+    retryOf,
+    requestedAt,
+  } = job.data;
+  const parsedResult = backupResultSchema.safeParse(job.returnvalue);
   const isQueuedBehindBackup = state === 'delayed' && waitsForEarlierBackup(job);
   return {
-    id: backup,
+    id: backupId,
     cluster,
     store,
     state: isQueuedBehindBackup ? 'queued' : toApiState(state, step, error?.code),
@@ -46,9 +56,9 @@ export async function describeJob(
     after: isQueuedBehindBackup ? job.data.after : undefined,
     attempts: { made: countAttempts(job, state, step), most: job.opts.attempts ?? 1 },
     progress: await readProgress(redis, job, state),
-    result: result.success ? result.data : undefined,
+    result: parsedResult.success ? parsedResult.data : undefined,
     error,
-    cancelRequested: !isFinished(state) && (await isCancelled(redis, backup)),
+    cancelRequested: !isFinished(state) && (await isCancelled(redis, backupId)),
     requestedAt,
     dueAt: state === 'delayed' && !isQueuedBehindBackup ? await readDueTime(redis, foundJob) : undefined,
     startedAt: job.data.startedAt ?? toIsoTime(job.processedOn),
@@ -73,10 +83,13 @@ async function readProgress(
   const { data: reportedProgress } = backupProgressSchema.safeParse(progress);
   if (reportedProgress === undefined || attempt === undefined || step !== 'commit' || isFinished(state))
     return reportedProgress;
-  const { chunks, bytes } = await countStoredChunks(redis, { backup, attempt });
+  const { chunks: storedChunkCount, bytes } = await countStoredChunks(redis, { backup, attempt });
   return {
     ...reportedProgress,
-    chunks: { ...reportedProgress.chunks, stored: Math.max(reportedProgress.chunks.stored, chunks) },
+    chunks: {
+      ...reportedProgress.chunks,
+      stored: Math.max(reportedProgress.chunks.stored, storedChunkCount),
+    },
     storedBytes: Math.max(reportedProgress.storedBytes, bytes),
   };
 }
@@ -90,12 +103,16 @@ async function reloadIfFinished(
   return queue.getJob(job.data.backup);
 }
 
-function toApiState(state: JobState, step: BackupJob['step'], code: string | undefined): JobView['state'] {
+function toApiState(
+  state: JobState,
+  step: BackupJob['step'],
+  errorCode: string | undefined,
+): JobView['state'] {
   switch (state) {
     case 'completed':
       return 'committed';
     case 'failed':
-      return code === 'backup.cancelled' ? 'cancelled' : 'failed';
+      return errorCode === 'backup.cancelled' ? 'cancelled' : 'failed';
     case 'delayed':
       return 'delayed';
     case 'active':
@@ -176,10 +193,10 @@ export async function verifyResultsAgainstIndex(
   const stores = new Set(unindexedJobs.map(({ store }) => store));
   await Promise.all(Array.from(stores, (store) => indexRefresh.indexReportedSnapshots({ store })));
   return jobs.map((job) => {
-    const storedProof = findContradictingProof(storeIndex, job);
-    return storedProof === undefined
+    const contradictingProof = findContradictingProof(storeIndex, job);
+    return contradictingProof === undefined
       ? job
-      : { ...job, result: { ...job.result!, ...toProofFields(job, storedProof) } };
+      : { ...job, result: { ...job.result!, ...toProofFields(job, contradictingProof) } };
   });
 }
 

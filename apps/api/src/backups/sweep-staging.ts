@@ -17,29 +17,35 @@ export function sweepStagingPeriodically(
     const { ended: expiredChunkCount } = await staging.sweep();
     if (expiredChunkCount > 0)
       log.warn('Removed expired chunks from the staging area.', { chunks: expiredChunkCount });
-    for (const [backup, bytes] of Object.entries((await staging.usage()).byBackup)) {
+    for (const [backupId, stagedBytes] of Object.entries((await staging.usage()).byBackup)) {
       signal.throwIfAborted();
-      const store = await readAttemptStore(redis, backup);
+      const store = await readAttemptStoreName(redis, backupId);
       // Skip backups of unknown stores. During a rollout, other replicas may know those stores, and they sweep their backups.
       if (store !== null && !queues.backups.has(store)) continue;
-      if (await isUnfinishedInAnyQueue(queues, backup)) continue;
-      await staging.endBackup(backup);
-      log.warn('Removed staged chunks of a backup that is no longer running.', { backup, bytes });
+      if (await isUnfinishedInAnyQueue(queues, backupId)) continue;
+      await staging.endBackup(backupId);
+      log.warn('Removed staged chunks of a backup that is no longer running.', {
+        backup: backupId,
+        bytes: stagedBytes,
+      });
     }
   });
 }
 
 /** The store of the backup's current attempt, or null if it has no current attempt. */
-async function readAttemptStore({ client, prefix }: RedisHandle, backup: string): Promise<string | null> {
-  return orRedisError(client.hget(keys.staging(prefix, 'backup', backup), 'store'));
+async function readAttemptStoreName(
+  { client, prefix }: RedisHandle,
+  backupId: string,
+): Promise<string | null> {
+  return orRedisError(client.hget(keys.staging(prefix, 'backup', backupId), 'store'));
 }
 
 async function isUnfinishedInAnyQueue(
   { backups: backupQueues }: Pick<Queues, 'backups'>,
-  backup: string,
+  backupId: string,
 ): Promise<boolean> {
   const unfinishedFlags = await Promise.all(
-    Array.from(backupQueues.values(), async (queue) => isUnfinished(await queue.getJob(backup))),
+    Array.from(backupQueues.values(), async (queue) => isUnfinished(await queue.getJob(backupId))),
   );
   return unfinishedFlags.includes(true);
 }

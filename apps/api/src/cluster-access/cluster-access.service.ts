@@ -20,8 +20,8 @@ const MAX_CACHED_LABEL_SETS = 10_000;
 @Injectable()
 export class ClusterAccessService {
   #knownClusters: readonly RegisteredCluster[] = [];
-  #wasRead = false;
-  readonly #labels = new Map<string, Readonly<Record<string, string>>>();
+  #hasLoadedClusters = false;
+  readonly #labelsByCluster = new Map<string, Readonly<Record<string, string>>>();
   readonly #boot: Pick<Boot, 'registry'>;
   readonly #redisMonitor: RedisMonitor;
 
@@ -37,7 +37,7 @@ export class ClusterAccessService {
         await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.list())),
       );
     } catch (error) {
-      if (toRedisError(error) === undefined || !this.#wasRead) throw error;
+      if (toRedisError(error) === undefined || !this.#hasLoadedClusters) throw error;
     }
     return this.#knownClusters;
   }
@@ -80,7 +80,7 @@ export class ClusterAccessService {
     try {
       return await this.requireCluster(principal, name);
     } catch (error) {
-      if (!(error instanceof JobsError) || !this.#wasRead) throw error;
+      if (!(error instanceof JobsError) || !this.#hasLoadedClusters) throw error;
       return requireVisibleCluster(
         principal,
         name,
@@ -97,13 +97,15 @@ export class ClusterAccessService {
   /** Whether the caller may see data about this cluster. A removed cluster is judged by its last labels. */
   maySee(principal: Principal, cluster: string): boolean {
     if (principal.clusters === undefined) return true;
-    const labels = this.#boot.registry.getRemovedClusterLabels(cluster) ?? this.#labels.get(cluster);
+    const labels = this.#boot.registry.getRemovedClusterLabels(cluster) ?? this.#labelsByCluster.get(cluster);
     return labels !== undefined && maySeeCluster(principal, labels);
   }
 
   /** Whether `maySee` knows the labels of a cluster of this name. */
   knowsLabels(cluster: string): boolean {
-    return this.#boot.registry.getRemovedClusterLabels(cluster) !== undefined || this.#labels.has(cluster);
+    return (
+      this.#boot.registry.getRemovedClusterLabels(cluster) !== undefined || this.#labelsByCluster.has(cluster)
+    );
   }
 
   /**
@@ -116,7 +118,7 @@ export class ClusterAccessService {
     // While Redis is unavailable the registry answers from memory, which cannot rule out a new cluster.
     if (
       (await this.#findClusterAndCacheLabels(name)) === undefined &&
-      !this.#labels.has(name) &&
+      !this.#labelsByCluster.has(name) &&
       !this.#redisMonitor.isAvailable()
     )
       throw redisUnavailableError();
@@ -124,15 +126,15 @@ export class ClusterAccessService {
 
   #cacheClusters(clusters: readonly RegisteredCluster[]): void {
     this.#knownClusters = clusters;
-    this.#wasRead = true;
+    this.#hasLoadedClusters = true;
     for (const cluster of clusters) {
       // Reinserting moves the entry to the end, so the least recently seen clusters are evicted first.
-      this.#labels.delete(cluster.name);
-      this.#labels.set(cluster.name, cluster.labels);
+      this.#labelsByCluster.delete(cluster.name);
+      this.#labelsByCluster.set(cluster.name, cluster.labels);
     }
-    for (const name of this.#labels.keys()) {
-      if (this.#labels.size <= MAX_CACHED_LABEL_SETS) break;
-      this.#labels.delete(name);
+    for (const name of this.#labelsByCluster.keys()) {
+      if (this.#labelsByCluster.size <= MAX_CACHED_LABEL_SETS) break;
+      this.#labelsByCluster.delete(name);
     }
   }
 
@@ -141,7 +143,7 @@ export class ClusterAccessService {
     const cluster = await this.#redisMonitor.runIfAvailable(() =>
       withRedisTimeout(this.#boot.registry.get(name)),
     );
-    if (cluster !== undefined) this.#labels.set(name, cluster.labels);
+    if (cluster !== undefined) this.#labelsByCluster.set(name, cluster.labels);
     return cluster;
   }
 }

@@ -16,7 +16,7 @@ import { listNextRuns } from '../schedules/due-times.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { describeConnection } from './connection-view.ts';
+import { describeAllowlistAndSecrets } from './connection-view.ts';
 import { summarizeRecentHours } from './hourly-backup-summary.ts';
 import { ProblemsService } from '../problems/problems.service.ts';
 import {
@@ -44,19 +44,19 @@ export class ClusterViewService {
   /** The cluster as this caller may see it. */
   async describe(principal: Principal, cluster: RegisteredCluster, now = new Date()): Promise<ClusterView> {
     const { name, store, endpoints, onlyEndpoints, schedule, labels } = cluster;
-    const { proof, requireProof, fullEverySeconds } = cluster;
+    const { proof: proofScope, requireProof, fullEverySeconds } = cluster;
     return {
       name,
       store,
       endpoints: [...endpoints],
       onlyEndpoints,
-      ...describeConnection(cluster, principal),
+      ...describeAllowlistAndSecrets(cluster, principal),
       ...describeCredentials(cluster, hasRole(principal, 'admin')),
       schedule,
       objectiveSeconds: cluster.objectiveSeconds,
       followSeconds: cluster.followSeconds,
       labels,
-      proof,
+      proof: proofScope,
       requireProof,
       fullEverySeconds,
       origin: cluster.origin,
@@ -70,23 +70,23 @@ export class ClusterViewService {
     const storeState = this.storeIndex.get(cluster.store);
     const {
       newest: newestSnapshot,
-      newestProven,
-      snapshots,
-      findings,
+      newestProven: newestVerifiedSnapshot,
+      snapshots: snapshotCount,
+      findings: backupFindings,
     } = findNewestClusterSnapshots(storeState, cluster.name);
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newestSnapshot);
-    const { list: problemList, clusters: clusterEvidence } = await this.problems.assessOpenProblems(
+    const { list: problemList, clusters: evidencePerCluster } = await this.problems.assessOpenProblems(
       [registered],
       now,
     );
-    const evidence = clusterEvidence[0]!;
+    const evidence = evidencePerCluster[0]!;
     return {
       health: toHealthDocument(assessHealth(problemList, evidence), ({ remedy }) => remedy),
       rpoSeconds: cluster.objectiveSeconds,
-      verifiedUpTo: findings?.verifiedUpTo ?? newestProven?.revision,
+      verifiedUpTo: backupFindings?.verifiedUpTo ?? newestVerifiedSnapshot?.revision,
       newest: describeNewestSnapshot(newestSnapshot, now),
-      newestProven: describeNewestSnapshot(newestProven, now),
+      newestProven: describeNewestSnapshot(newestVerifiedSnapshot, now),
       ...describeRpo(problemList, evidence),
       drill: await this.#readLastDrill(cluster),
       followed: await this.#readChangeLogStatus(
@@ -99,7 +99,7 @@ export class ClusterViewService {
       recentHours:
         storeState?.scannedAt &&
         summarizeRecentHours(findIndexedCluster(storeState.contents, cluster.name), lastFailure?.at, now),
-      snapshots,
+      snapshots: snapshotCount,
       running: await this.#readUnfinishedJob(cluster),
       nextRun: nextRun?.toISOString(),
     };
@@ -127,8 +127,13 @@ export class ClusterViewService {
     if (followSeconds === undefined) return undefined;
     const changeLogStatus = (await this.runHistory.readCached(store))?.followed.get(name);
     if (changeLogStatus === undefined) return undefined;
-    const { revision, until } = changeLogStatus;
-    return { revision, until, behindSeconds: getAgeSeconds(until, now), late: isLate };
+    const { revision, until: storedUntilTime } = changeLogStatus;
+    return {
+      revision,
+      until: storedUntilTime,
+      behindSeconds: getAgeSeconds(storedUntilTime, now),
+      late: isLate,
+    };
   }
 
   async #readRecentMassDeletion(
@@ -138,8 +143,8 @@ export class ClusterViewService {
     const recordedDeletion = (await this.runHistory.readCached(store))?.massDeletions.get(name);
     if (recordedDeletion === undefined || +now - Date.parse(recordedDeletion.until) > MASS_DELETION_SHOWN_MS)
       return undefined;
-    const { cluster: _, earlier: _earlier, ...deletion } = recordedDeletion;
-    return deletion;
+    const { cluster: _, earlier: _earlier, ...massDeletionView } = recordedDeletion;
+    return massDeletionView;
   }
 
   async #readFailureSinceLastSnapshot(
@@ -167,11 +172,11 @@ export class ClusterViewService {
 
 /** File paths reveal how a machine is set up, so only administrators see them. */
 function describeCredentials(
-  { tls, auth, attach }: RegisteredCluster,
+  { tls, auth, attach: attachmentPaths }: RegisteredCluster,
   showFiles: boolean,
 ): Pick<ClusterView, 'tls' | 'auth' | 'attach'> {
   return {
-    ...(attach !== undefined && showFiles ? { attach: [...attach] } : {}),
+    ...(attachmentPaths !== undefined && showFiles ? { attach: [...attachmentPaths] } : {}),
     ...(tls === undefined
       ? {}
       : {
@@ -200,15 +205,16 @@ function getAgeSeconds(time: string, now: Date): number {
 
 function describeRpo(
   problemList: ProblemList,
-  { name, backups, policy: { rpoMs } }: ClusterEvidence,
+  { name, backups: backupEvidence, policy: { rpoMs } }: ClusterEvidence,
 ): Pick<ClusterView['status'], 'objective' | 'missedAt' | 'atRisk'> {
   if (rpoMs === undefined) return { objective: 'none' };
-  if (backups === undefined || isAwaitingFirstBackup(problemList, name)) return { objective: 'unknown' };
+  if (backupEvidence === undefined || isAwaitingFirstBackup(problemList, name))
+    return { objective: 'unknown' };
   const rpoState = getRpoState(problemList, name);
   if (rpoState === 'missing') return { objective: 'missed' };
   return {
     objective: rpoState === 'ok' ? 'met' : 'missed',
-    missedAt: new Date(Date.parse(backups.restorable!.time) + rpoMs).toISOString(),
+    missedAt: new Date(Date.parse(backupEvidence.restorable!.time) + rpoMs).toISOString(),
     atRisk: hasProblem(problemList, name, 'backup.due'),
   };
 }

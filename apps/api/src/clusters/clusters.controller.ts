@@ -55,10 +55,10 @@ export class ClustersController {
     const { cluster: name } = params;
     const expectedVersion = headers['if-none-match'] === '*' ? 'new' : parseEtag(headers['if-match']);
     const { view, isNew } = await this.clusters.save(caller, withNameFromPath(name, body), expectedVersion);
-    const etag = { ETag: formatEtag(view) };
+    const etagHeader = { ETag: formatEtag(view) };
     return isNew
-      ? createdResponse(view, { Location: buildClusterPath(name), ...etag })
-      : okResponse(view, etag);
+      ? createdResponse(view, { Location: buildClusterPath(name), ...etagHeader })
+      : okResponse(view, etagHeader);
   }
 
   @Operation(routes.patchCluster)

@@ -24,10 +24,10 @@ import { type ScheduleView } from '../contract/routes/schedules.ts';
 import { type Page, type PageRequest, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { describeSchedule } from '../schedules/due-times.ts';
-import { resetSchedule } from '../schedules/start-due-backups.ts';
+import { resetScheduleState } from '../schedules/start-due-backups.ts';
 import {
   IndexRefreshService,
-  findUnscannedStores,
+  retryAndListUnscannedStores,
   unscannedStoreError,
   waitForAllWithTimeout,
 } from '../store-index/index-refresh.service.ts';
@@ -113,7 +113,7 @@ export class ClustersService {
     if (isNew) {
       await requireAccessToExistingBackups(this.storeIndex, principal, name);
       // Discard the schedule and RPO state of any earlier cluster with this name.
-      await resetSchedule(this.redis, name);
+      await resetScheduleState(this.redis, name);
     }
     // A BackupTarget that was created again under its old name may declare another etcd.
     if (isNew || haveDifferentBackupTargets(existingCluster.labels, definition.labels ?? {}))
@@ -125,7 +125,7 @@ export class ClustersService {
         secretsFolder,
       }),
     );
-    await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster);
+    await this.#emitClusterEvent(isNew ? 'cluster.registered' : 'cluster.changed', cluster);
     return { view: await this.#describeWithWarnings(principal, cluster), isNew };
   }
 
@@ -151,7 +151,7 @@ export class ClustersService {
   async remove(principal: Principal, name: string, expectedVersion: number | undefined): Promise<void> {
     const cluster = await this.clusterAccess.requireCluster(principal, name);
     await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expectedVersion));
-    await this.#emitChange('cluster.removed', cluster);
+    await this.#emitClusterEvent('cluster.removed', cluster);
   }
 
   async listSchedules(
@@ -192,16 +192,17 @@ export class ClustersService {
         cluster,
       ),
     );
-    await this.#emitChange('cluster.changed', updatedCluster);
+    await this.#emitClusterEvent('cluster.changed', updatedCluster);
     return describeSchedule(updatedCluster, new Date())!;
   }
 
   /** Emits the events for the clusters that a reload of the configuration added, changed or removed. */
   async emitReloadEvents(before: Configuration['clusters'], after: Configuration['clusters']): Promise<void> {
     for (const [name, cluster] of Object.entries({ ...before, ...after })) {
-      if (after[name] === undefined) await this.#emitChange('cluster.removed', cluster);
-      else if (before[name] === undefined) await this.#emitChange('cluster.registered', cluster);
-      else if (!isDeepStrictEqual(before[name], cluster)) await this.#emitChange('cluster.changed', cluster);
+      if (after[name] === undefined) await this.#emitClusterEvent('cluster.removed', cluster);
+      else if (before[name] === undefined) await this.#emitClusterEvent('cluster.registered', cluster);
+      else if (!isDeepStrictEqual(before[name], cluster))
+        await this.#emitClusterEvent('cluster.changed', cluster);
     }
   }
 
@@ -209,7 +210,7 @@ export class ClustersService {
    * Emits a cluster event. The change is already stored, so a Redis failure is logged and does not fail the
    * request.
    */
-  async #emitChange(
+  async #emitClusterEvent(
     type: 'cluster.registered' | 'cluster.changed' | 'cluster.removed',
     { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
   ): Promise<void> {
@@ -239,16 +240,19 @@ export function withNameFromPath(
   body: Omit<ClusterRequest, 'name'> & { readonly name?: string | undefined },
 ): ClusterRequest {
   if ((body.name ?? name) === name) return { ...routes.withoutReadOnlyFields(body), name };
-  const problems = [{ path: 'name', message: 'differs from the name in the path' }];
-  throw new PlatformError('cluster.invalid', 'A cluster cannot be renamed.', { problems });
+  const validationIssues = [{ path: 'name', message: 'differs from the name in the path' }];
+  throw new PlatformError('cluster.invalid', 'A cluster cannot be renamed.', { problems: validationIssues });
 }
 
-function requireVisibleLabels({ clusters, ...principal }: Principal, { labels = {} }: ClusterRequest): void {
-  if (maySeeCluster({ clusters, ...principal }, labels)) return;
-  const labelFilter = Object.entries(clusters ?? {}).map(([name, value]) => `${name}=${value}`);
+function requireVisibleLabels(
+  { clusters: requiredLabels, ...principal }: Principal,
+  { labels = {} }: ClusterRequest,
+): void {
+  if (maySeeCluster({ clusters: requiredLabels, ...principal }, labels)) return;
+  const requiredLabelTexts = Object.entries(requiredLabels ?? {}).map(([name, value]) => `${name}=${value}`);
   throw new ApiError(
     'auth.limited',
-    `Your key may register clusters with the labels ${labelFilter.join(', ')} only.`,
+    `Your key may register clusters with the labels ${requiredLabelTexts.join(', ')} only.`,
     {
       advice: 'Give the cluster these labels, or use an API key that has access to all clusters.',
     },
@@ -286,7 +290,7 @@ async function requireAccessToExistingBackups(
   cluster: string,
 ): Promise<void> {
   if (principal.clusters === undefined) return;
-  const [unscannedStore] = await findUnscannedStores(storeIndex, () => true);
+  const [unscannedStore] = await retryAndListUnscannedStores(storeIndex, () => true);
   if (unscannedStore !== undefined) throw unscannedStoreError(unscannedStore);
   // A snapshot may have been written since the last scan.
   await waitForAllWithTimeout(

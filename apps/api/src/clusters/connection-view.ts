@@ -5,7 +5,7 @@ import { type ClusterView } from '../contract/routes/clusters.ts';
  * Describes the endpoints that a cluster may use, and which credentials and attachments it has stored. No stored value
  * is included.
  */
-export function describeConnection(
+export function describeAllowlistAndSecrets(
   { allowedEndpoints, storedSecrets, credentialsTag }: RegisteredCluster,
   principal: Principal,
 ): Pick<ClusterView, 'allowedEndpoints' | 'storedCredentials' | 'storedAttachments' | 'credentialsTag'> {

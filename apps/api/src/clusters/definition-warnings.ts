@@ -16,9 +16,9 @@ export async function findDefinitionWarnings(
 ): Promise<string[]> {
   const warnings = [findScheduleMissesRpoWarning(cluster)];
   // A stored password is not checked again, because stored credentials were checked when they were saved.
-  const auth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;
+  const passwordFileAuth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;
   try {
-    await resolveConnection({ ...cluster, auth }, secretsFolder, { credentials: {} });
+    await resolveConnection({ ...cluster, auth: passwordFileAuth }, secretsFolder, { credentials: {} });
     await resolveAttachments(cluster, secretsFolder);
   } catch (error) {
     if (!isKlosetError(error)) throw error;

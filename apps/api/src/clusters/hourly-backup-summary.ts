@@ -22,10 +22,10 @@ export function summarizeRecentHours(
 ): HourState[] {
   const hourStates = Array.from({ length: HOURS }, (): HourState => 'none');
   const recordStateIfInWindow = (time: Date, state: HourState): boolean => {
-    const index = HOURS - 1 - Math.floor(Math.max(0, +now - +time) / HOUR_MS);
-    if (index >= 0 && HOUR_STATES.indexOf(state) > HOUR_STATES.indexOf(hourStates[index]!))
-      hourStates[index] = state;
-    return index >= 0;
+    const hourIndex = HOURS - 1 - Math.floor(Math.max(0, +now - +time) / HOUR_MS);
+    if (hourIndex >= 0 && HOUR_STATES.indexOf(state) > HOUR_STATES.indexOf(hourStates[hourIndex]!))
+      hourStates[hourIndex] = state;
+    return hourIndex >= 0;
   };
   // Older snapshots count as `stored`, because the index has the verification result of only the newest snapshots.
   snapshots?.ids.findLast(

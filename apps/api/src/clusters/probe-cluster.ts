@@ -15,26 +15,26 @@ const TIMEOUT_MS = 20_000;
  */
 export async function probeAndDiagnose(loadConnection: () => Promise<Connection>): Promise<ProbeView> {
   try {
-    const { accessError, ...probe } = await probeCluster(
+    const { accessError, ...probeResult } = await probeCluster(
       await loadConnection(),
       AbortSignal.timeout(TIMEOUT_MS),
     );
     const view = {
       reachable: true,
-      ...probe,
-      members: probe.members.map((member) => ({
+      ...probeResult,
+      members: probeResult.members.map((member) => ({
         ...member,
         clientUrls: [...member.clientUrls],
         peerUrls: [...member.peerUrls],
         status: member.status && { ...member.status, errors: [...member.status.errors] },
         alarms: [...member.alarms],
       })),
-      alarms: probe.alarms && [...probe.alarms],
-      errors: [...probe.errors],
+      alarms: probeResult.alarms && [...probeResult.alarms],
+      errors: [...probeResult.errors],
     };
     return {
       ...view,
-      diagnosis: accessError === undefined ? diagnoseMembers(view) : diagnoseError(accessError),
+      diagnosis: accessError === undefined ? findQuorumOrVoterWarning(view) : diagnoseError(accessError),
     };
   } catch (error) {
     const isTimeout = error instanceof DOMException && error.name === 'TimeoutError';
@@ -96,13 +96,13 @@ function getFirstLine(error: KlosetError): string {
 }
 
 /** Without a quorum, or without an answer from each voter, a backup is stored but cannot be fully verified. */
-function diagnoseMembers({ quorum, members }: ProbeView): Diagnosis | undefined {
+function findQuorumOrVoterWarning({ quorum: hasQuorum, members }: ProbeView): Diagnosis | undefined {
   const toWarning = (failure: Failure): Diagnosis => ({
     severity: 'warning',
     ...failure,
     field: 'endpoints',
   });
-  if (quorum === false) {
+  if (hasQuorum === false) {
     return toWarning({
       code: 'etcd.no-leader',
       message: 'The cluster has no quorum, so its backups cannot be verified.',

@@ -42,12 +42,14 @@ export class ProbeService {
     caller: Principal,
     body: InputOf<typeof routes.testConnection>['body'],
   ): Promise<ProbeView> {
-    const { credentialsFrom, ...request } = body;
+    const { credentialsFrom: credentialsClusterName, ...unsavedDefinition } = body;
     const savedCluster =
-      credentialsFrom === undefined
+      credentialsClusterName === undefined
         ? undefined
-        : await this.clusterAccess.requireClusterFromStore(caller, credentialsFrom);
-    return probeAndDiagnose(await prepareUnsavedConnection(this.boot, caller, request, savedCluster));
+        : await this.clusterAccess.requireClusterFromStore(caller, credentialsClusterName);
+    return probeAndDiagnose(
+      await createUnsavedConnectionLoader(this.boot, caller, unsavedDefinition, savedCluster),
+    );
   }
 }
 
@@ -74,18 +76,18 @@ export async function loadRegisteredConnection(
  * @returns a function that yields the connection settings
  * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `credentials.unreadable`
  */
-async function prepareUnsavedConnection(
+async function createUnsavedConnectionLoader(
   { config, registry }: Dependencies,
   { secretsFolder }: Principal,
-  request: Partial<ClusterRequest> & Pick<ClusterRequest, 'endpoints'>,
+  unsavedDefinition: Partial<ClusterRequest> & Pick<ClusterRequest, 'endpoints'>,
   savedCluster: RegisteredCluster | undefined,
 ): Promise<() => Connection> {
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(
-      { name: savedCluster?.name ?? 'unsaved', store: 'unsaved', ...request },
+      { name: savedCluster?.name ?? 'unsaved', store: 'unsaved', ...unsavedDefinition },
       { secretsFolder },
     ),
-    request.credentials,
+    unsavedDefinition.credentials,
     savedCluster && {
       definition: savedCluster,
       decrypt: async () => (await registry.readSecrets(savedCluster)).credentials,

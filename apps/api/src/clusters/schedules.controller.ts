@@ -24,8 +24,8 @@ export class SchedulesController {
   preview(
     @Input() { query: { cron, timeZone = 'UTC' } }: InputOf<typeof routes.previewSchedule>,
   ): Answer<{ nextRuns: string[] }> {
-    const runs = cron === undefined ? [] : listNextDueTimes({ cron, timeZone }, new Date(), 5);
-    return okResponse({ nextRuns: runs.map((run) => run.toISOString()) });
+    const nextRunTimes = cron === undefined ? [] : listNextDueTimes({ cron, timeZone }, new Date(), 5);
+    return okResponse({ nextRuns: nextRunTimes.map((run) => run.toISOString()) });
   }
 
   @Operation(routes.pauseSchedule)

@@ -74,18 +74,18 @@ function toOperation(route: NamedRoute): ZodOpenApiOperationObject {
   };
 }
 
-function describeRequiredRole({ role, unlimited }: Route): string | undefined {
+function describeRequiredRole({ role, unlimited: needsAllClustersKey }: Route): string | undefined {
   if (role === 'public') return undefined;
   const roleRequirement = role === 'viewer' ? 'Any API key is sufficient.' : `Needs the role \`${role}\`.`;
-  return unlimited === true
+  return needsAllClustersKey === true
     ? `${roleRequirement} Not for keys that are limited to some clusters.`
     : roleRequirement;
 }
 
 function toResponses(route: Route): Record<string, ZodOpenApiResponseObject> {
   const responses = buildProblemResponses(route);
-  for (const [status, shape] of Object.entries(route.answers)) {
-    const declaredResponse = toResponse(shape);
+  for (const [status, responseDefinition] of Object.entries(route.answers)) {
+    const declaredResponse = toResponse(responseDefinition);
     const problemResponse = responses[status];
     // A status can be both a regular response and a problem, such as 503 for /readyz.
     responses[status] =
@@ -99,12 +99,17 @@ function toResponses(route: Route): Record<string, ZodOpenApiResponseObject> {
   return responses;
 }
 
-function toResponse({ description, schema, type, headers = {} }: AnswerShape): ZodOpenApiResponseObject {
+function toResponse({
+  description,
+  schema,
+  type: mediaType,
+  headers = {},
+}: AnswerShape): ZodOpenApiResponseObject {
   return {
     description,
     headers: toHeaders(headers),
     ...(schema !== undefined ? { content: { 'application/json': { schema } } } : {}),
-    ...(type !== undefined ? { content: { [type]: { schema: z.string() } } } : {}),
+    ...(mediaType !== undefined ? { content: { [mediaType]: { schema: z.string() } } } : {}),
   };
 }
 

@@ -45,13 +45,13 @@ export class CopiesService {
 
   /** Adds the state of the snapshot's copy in each replication target. */
   async addCopyStates<View extends FoundSnapshot>(view: View): Promise<View & { copies: CopyView[] }> {
-    const copies = await Promise.all(
+    const copyStates = await Promise.all(
       listReplicationTargets(this.#boot.config, view.store).map(async (store) => ({
         store,
         ...(await this.#readCopyState(view, store)),
       })),
     );
-    return { ...view, copies };
+    return { ...view, copies: copyStates };
   }
 
   /**
@@ -60,49 +60,53 @@ export class CopiesService {
    * @param foundSnapshot the snapshot in any store; the source is a store that has it and replicates to `to`
    * @throws ApiError `copy.none`, `copy.not-waiting`
    */
-  async retry(foundSnapshot: FoundSnapshot, to: string): Promise<CopyView> {
-    const queue = this.queues.copies.get(to);
+  async retry(foundSnapshot: FoundSnapshot, targetStore: string): Promise<CopyView> {
+    const queue = this.queues.copies.get(targetStore);
     const sourceSnapshot = Object.values(this.#boot.config.stores)
-      .filter(({ replicateTo }) => replicateTo.includes(to))
+      .filter(({ replicateTo }) => replicateTo.includes(targetStore))
       .map(({ name }) => ({ ...foundSnapshot, store: name }))
       .find((view) => this.#findFolderHoldingSnapshot(view) !== undefined);
-    if (queue === undefined || sourceSnapshot === undefined) throw notReplicatedError(foundSnapshot, to);
-    const previousState = await this.#readCopyState(sourceSnapshot, to);
+    if (queue === undefined || sourceSnapshot === undefined)
+      throw notReplicatedError(foundSnapshot, targetStore);
+    const previousState = await this.#readCopyState(sourceSnapshot, targetStore);
     if (previousState.state === 'copied' || previousState.state === 'running')
-      throw copyAlreadyStartedError(foundSnapshot, to, previousState.state);
-    const folder = this.#findFolderHoldingSnapshot(sourceSnapshot)!;
+      throw copyAlreadyStartedError(foundSnapshot, targetStore, previousState.state);
+    const clusterFolder = this.#findFolderHoldingSnapshot(sourceSnapshot)!;
     const { cluster, id: snapshot, store: sourceStore } = sourceSnapshot;
     return this.redisMonitor.runIfAvailable(async () => {
       const hasJustCompleted = (job: { finishedOn?: number }, state: string): boolean =>
-        state === 'completed' && mayHaveFinishedSinceScan(job, this.#storeIndex.get(to));
+        state === 'completed' && mayHaveFinishedSinceScan(job, this.#storeIndex.get(targetStore));
       const wasJobAdded = await addCopy(
         queue,
-        { version: 1, from: sourceStore, to, cluster, folder, snapshot },
+        { version: 1, from: sourceStore, to: targetStore, cluster, folder: clusterFolder, snapshot },
         hasJustCompleted,
       );
       if (!wasJobAdded) {
-        const job = await orRedisError(queue.getJob(copyJobId({ folder, snapshot })));
+        const job = await orRedisError(queue.getJob(copyJobId({ folder: clusterFolder, snapshot })));
         if (job !== undefined) await promoteJob(job);
       }
-      return { store: to, ...(await this.#readCopyState(sourceSnapshot, to)) };
+      return { store: targetStore, ...(await this.#readCopyState(sourceSnapshot, targetStore)) };
     });
   }
 
-  async #readCopyState(view: FoundSnapshot, to: string): Promise<CopyState> {
-    const targetStoreState = this.#storeIndex.get(to);
-    const folder = this.#findFolderHoldingSnapshot(view);
-    const queue = this.queues.copies.get(to);
-    if (folder === undefined || queue === undefined) return { state: 'waiting' };
-    const snapshot = { folder, snapshot: view.id };
-    if (isInStore(targetStoreState, snapshot)) {
-      const arrivedAt = targetStoreState?.contents.get(folder)?.arrived.get(view.id);
+  async #readCopyState(view: FoundSnapshot, targetStore: string): Promise<CopyState> {
+    const targetStoreState = this.#storeIndex.get(targetStore);
+    const clusterFolder = this.#findFolderHoldingSnapshot(view);
+    const queue = this.queues.copies.get(targetStore);
+    if (clusterFolder === undefined || queue === undefined) return { state: 'waiting' };
+    const snapshotLocation = { folder: clusterFolder, snapshot: view.id };
+    if (isInStore(targetStoreState, snapshotLocation)) {
+      const arrivedAt = targetStoreState?.contents.get(clusterFolder)?.arrived.get(view.id);
       return { state: 'copied', at: arrivedAt?.toISOString() };
     }
-    if (!this.isWorthCopying({ from: view.store, to }, snapshot)) return { state: 'skipped' };
+    if (!this.isWorthCopying({ from: view.store, to: targetStore }, snapshotLocation))
+      return { state: 'skipped' };
     try {
       return await this.redisMonitor.runIfAvailable(async () => {
-        const state = await readCopyState(queue, targetStoreState, snapshot);
-        const isForgotten = (await findForgottenSnapshots(this.redis, to, folder, [view.id])).has(view.id);
+        const state = await readCopyState(queue, targetStoreState, snapshotLocation);
+        const isForgotten = (
+          await findForgottenSnapshots(this.redis, targetStore, clusterFolder, [view.id])
+        ).has(view.id);
         return state.state === 'waiting' && isForgotten ? { state: 'skipped' } : state;
       });
     } catch (error) {
@@ -114,8 +118,8 @@ export class CopiesService {
 
   /** The folder of a snapshot's cluster. It is the same in all stores that share the keys. */
   #findFolderHoldingSnapshot({ id, store, cluster }: FoundSnapshot): string | undefined {
-    for (const [folder, indexedCluster] of this.#storeIndex.get(store)?.contents ?? []) {
-      if (indexedCluster.cluster === cluster && hasSnapshot(indexedCluster, id)) return folder;
+    for (const [clusterFolder, indexedCluster] of this.#storeIndex.get(store)?.contents ?? []) {
+      if (indexedCluster.cluster === cluster && hasSnapshot(indexedCluster, id)) return clusterFolder;
     }
     return undefined;
   }

@@ -15,7 +15,7 @@ export class CopyTasks extends BackgroundService {
   @Inject(CopiesService) private readonly copies!: CopiesService;
 
   protected start(): BackgroundTask[] {
-    const { isWorthCopying, comparisons } = this.copies;
+    const { isWorthCopying, comparisons: comparisonsByStorePair } = this.copies;
     return [
       startCopyReconciler(
         this.boot,
@@ -24,7 +24,7 @@ export class CopyTasks extends BackgroundService {
         this.storeIndex,
         this.indexRefresh,
         isWorthCopying,
-        comparisons,
+        comparisonsByStorePair,
       ),
     ];
   }

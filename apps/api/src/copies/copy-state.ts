@@ -74,11 +74,13 @@ export function createIsReplicaCheck(
 ): (store: string, folder: string, snapshot: string) => Promise<boolean> {
   const replications = listReplications(config);
   return async (store, folder, snapshot) => {
-    const sources = replications.filter(({ to }) => to === store);
-    if (sources.some(({ from }) => isInStore(storeIndex.get(from), { folder, snapshot }))) return true;
-    const queue = queues.copies.get(store);
+    const incomingReplications = replications.filter(({ to }) => to === store);
+    if (incomingReplications.some(({ from }) => isInStore(storeIndex.get(from), { folder, snapshot })))
+      return true;
+    const copyQueue = queues.copies.get(store);
     return (
-      queue !== undefined && (await orRedisError(queue.getJob(copyJobId({ folder, snapshot })))) !== undefined
+      copyQueue !== undefined &&
+      (await orRedisError(copyQueue.getJob(copyJobId({ folder, snapshot })))) !== undefined
     );
   };
 }

@@ -36,7 +36,7 @@ export function startCopyReconciler(
   indexRefresh: Pick<IndexRefreshService, 'indexReportedSnapshots'>,
   isWorthCopying: IsWorthCopying,
   /** Receives the result of each comparison. */
-  comparisons: Map<string, StoreComparison>,
+  comparisonsByStorePair: Map<string, StoreComparison>,
 ): Background {
   const replications = listReplications(config);
   if (replications.length === 0) return { stop: () => Promise.resolve() };
@@ -53,40 +53,43 @@ export function startCopyReconciler(
         const queue = queues.copies.get(to)!;
         // The source or target store is reachable again, so delayed copy jobs run now instead of after their back-off.
         if (recoveredStores.includes(from) || recoveredStores.includes(to)) await queue.promoteJobs();
-        const { lagAfter } = config.replication;
+        const { lagAfter: lagThresholdMs } = config.replication;
         const storeComparison = await compareStoresAndQueueCopies(
           redis,
           queue,
           storeIndex,
           replication,
-          lagAfter,
+          lagThresholdMs,
           signal,
           isWorthCopying,
         );
         if (storeComparison === undefined) continue;
-        comparisons.set(`${from}/${to}`, storeComparison);
-        await emitLagEventOnChange(redis, storeComparison, lagAfter);
+        comparisonsByStorePair.set(`${from}/${to}`, storeComparison);
+        await emitLagEventOnChange(redis, storeComparison, lagThresholdMs);
       }
     },
   );
   /** Indexes a finished copy without waiting for the next scan. */
-  const indexFinishedCopy = async (store: string, queue: CopyJobQueue, copy: string): Promise<void> => {
-    const job = await queue.getJob(copy);
+  const indexFinishedCopy = async (store: string, queue: CopyJobQueue, copyJobId: string): Promise<void> => {
+    const job = await queue.getJob(copyJobId);
     if (job === undefined) return;
     await indexRefresh.indexReportedSnapshots({ store, cluster: job.data.cluster });
     reconcileLoop.wake();
   };
-  const listeners = [...queues.copies].map(([store, queue]) =>
-    listenForFinishedJobs(redis, queue, log, {}, (copy, state) => {
+  const listenerClosers = [...queues.copies].map(([store, queue]) =>
+    listenForFinishedJobs(redis, queue, log, {}, (copyJobId, state) => {
       if (state === 'failed') return;
-      indexFinishedCopy(store, queue, copy).catch((error: unknown) => {
-        log.debug('Could not index a new copy. The next scan of its store will find it.', { copy, error });
+      indexFinishedCopy(store, queue, copyJobId).catch((error: unknown) => {
+        log.debug('Could not index a new copy. The next scan of its store will find it.', {
+          copy: copyJobId,
+          error,
+        });
       });
     }),
   );
   return {
     async stop() {
-      await Promise.all([reconcileLoop.stop(), ...listeners.map((close) => close())]);
+      await Promise.all([reconcileLoop.stop(), ...listenerClosers.map((close) => close())]);
     },
   };
 }
@@ -137,45 +140,52 @@ async function compareStoresAndQueueCopies(
   signal: AbortSignal,
   isWorthCopying: IsWorthCopying = () => true,
 ): Promise<StoreComparison | undefined> {
-  const [source, target] = [storeIndex.get(replication.from), storeIndex.get(replication.to)];
-  if (source?.scannedAt === undefined) return undefined;
+  const [sourceStoreState, targetStoreState] = [
+    storeIndex.get(replication.from),
+    storeIndex.get(replication.to),
+  ];
+  if (sourceStoreState?.scannedAt === undefined) return undefined;
   const missingCopies = listMissingCopies(storeIndex, replication);
   const copiesToMake = await excludeForgottenSnapshots(
     redis,
     replication.to,
     missingCopies.filter((snapshot) => isWorthCopying(replication, snapshot)),
   );
-  const isTargetScanned = target?.scannedAt !== undefined;
-  const states = await mapConcurrently(copiesToMake, COPY_JOB_CONCURRENCY, async (snapshot) => {
+  const isTargetScanned = targetStoreState?.scannedAt !== undefined;
+  const copyJobStates = await mapConcurrently(copiesToMake, COPY_JOB_CONCURRENCY, async (snapshot) => {
     signal.throwIfAborted();
     // Queue the copy only if the target has been scanned, because an unscanned target may already have the snapshot.
     if (isTargetScanned)
-      await addCopy(queue, toCopyJob(replication, snapshot), createSkipRequeueCheck(source, target));
-    const state = await readCopyState(queue, target, snapshot);
+      await addCopy(
+        queue,
+        toCopyJob(replication, snapshot),
+        createSkipRequeueCheck(sourceStoreState, targetStoreState),
+      );
+    const state = await readCopyState(queue, targetStoreState, snapshot);
     if (state.state === 'failed') await emitCopyFailed(redis, replication, snapshot, state);
     return state;
   });
   // For an unscanned target, only snapshots with a job have a known state.
-  const copyStates = copiesToMake.flatMap((snapshot, at) => {
-    const { state, at: stateSince } = states[at]!;
+  const copiesWithKnownState = copiesToMake.flatMap((snapshot, index) => {
+    const { state, at: stateSince } = copyJobStates[index]!;
     return isTargetScanned || stateSince !== undefined ? [{ snapshot, state }] : [];
   });
-  if (!isTargetScanned && copyStates.length === 0) return undefined;
-  const counts = Object.fromEntries(
-    COPY_STATES.map((state) => [state, copyStates.filter((each) => each.state === state).length]),
+  if (!isTargetScanned && copiesWithKnownState.length === 0) return undefined;
+  const countsByCopyState = Object.fromEntries(
+    COPY_STATES.map((state) => [state, copiesWithKnownState.filter((each) => each.state === state).length]),
   ) as Record<CopyState['state'], number>;
-  counts.copied += countSnapshots(source.contents) - missingCopies.length;
-  counts.skipped += missingCopies.length - copiesToMake.length;
-  const missingSnapshots = copyStates.flatMap(({ snapshot, state }) =>
+  countsByCopyState.copied += countSnapshots(sourceStoreState.contents) - missingCopies.length;
+  countsByCopyState.skipped += missingCopies.length - copiesToMake.length;
+  const missingSnapshots = copiesWithKnownState.flatMap(({ snapshot, state }) =>
     state === 'copied' ? [] : [snapshot],
   );
   const lateCopies = missingSnapshots.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
-  const failedCopies = copiesToMake.flatMap(({ cluster }, at) =>
-    states[at]!.state === 'failed' ? [{ cluster, error: states[at]!.error }] : [],
+  const failedCopies = copiesToMake.flatMap(({ cluster }, index) =>
+    copyJobStates[index]!.state === 'failed' ? [{ cluster, error: copyJobStates[index]!.error }] : [],
   );
   return {
     ...replication,
-    states: counts,
+    states: countsByCopyState,
     oldest: missingSnapshots.at(-1),
     late: lateCopies,
     failed: failedCopies,
@@ -210,19 +220,19 @@ async function emitLagEventOnChange(
   { from, to, late: lateCopies }: StoreComparison,
   lagAfterMs: number,
 ): Promise<void> {
-  const state = lateCopies.length > 0 ? 'lagging' : 'current';
-  const previousState = await orRedisError(
-    redis.client.set(keys.lagging(redis.prefix, from, to), state, 'GET'),
+  const lagState = lateCopies.length > 0 ? 'lagging' : 'current';
+  const previousLagState = await orRedisError(
+    redis.client.set(keys.lagging(redis.prefix, from, to), lagState, 'GET'),
   );
-  if (previousState === state) return;
+  if (previousLagState === lagState) return;
   if (lateCopies.length > 0) {
-    const ageMs = Date.now() - Math.min(...lateCopies.map(({ time }) => time.getTime()));
+    const oldestLateCopyAgeMs = Date.now() - Math.min(...lateCopies.map(({ time }) => time.getTime()));
     await emitEvent(redis, 'copy.lagging', {
       store: to,
       from,
       snapshots: lateCopies.length,
-      ageMs,
+      ageMs: oldestLateCopyAgeMs,
       lagAfterMs,
     });
-  } else if (previousState === 'lagging') await emitEvent(redis, 'copy.recovered', { store: to, from });
+  } else if (previousLagState === 'lagging') await emitEvent(redis, 'copy.recovered', { store: to, from });
 }

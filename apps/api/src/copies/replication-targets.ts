@@ -32,7 +32,7 @@ export function listReplicationTargets(
 ): readonly string[] {
   const targets = new Set(stores[store]?.replicateTo);
   for (const target of targets)
-    for (const nextStore of stores[target]?.replicateTo ?? []) targets.add(nextStore);
+    for (const indirectTarget of stores[target]?.replicateTo ?? []) targets.add(indirectTarget);
   targets.delete(store);
   return [...targets];
 }
@@ -50,16 +50,17 @@ export function isListedAsOriginalStore(
     home: homeStore,
   }: { readonly store: string; readonly other: string; readonly home: string | undefined },
 ): boolean {
-  const names = Object.keys(config.stores);
+  const storeNames = Object.keys(config.stores);
   const winsTieBreak =
-    homeStore === store || (homeStore !== otherStore && names.indexOf(store) < names.indexOf(otherStore));
+    homeStore === store ||
+    (homeStore !== otherStore && storeNames.indexOf(store) < storeNames.indexOf(otherStore));
   if (listReplicationTargets(config, store).includes(otherStore))
     return !listReplicationTargets(config, otherStore).includes(store) || winsTieBreak;
   if (listReplicationTargets(config, otherStore).includes(store)) return false;
   return (
     winsTieBreak &&
     store !== otherStore &&
-    names
+    storeNames
       .map((name) => listReplicationTargets(config, name))
       .some((targets) => targets.includes(store) && targets.includes(otherStore))
   );
@@ -82,12 +83,12 @@ export function listMissingCopies(
   const targetContents = storeIndex.get(to)?.contents;
   return [...(storeIndex.get(from)?.contents ?? [])]
     .flatMap(([folder, indexedCluster]) => {
-      const excludedIds = new Set([
+      const copiedOrUnreadableIds = new Set([
         ...(targetContents?.get(folder)?.ids ?? []),
         ...listUnreadableIds(indexedCluster),
       ]);
       return indexedCluster.ids
-        .filter((id) => !excludedIds.has(id))
+        .filter((id) => !copiedOrUnreadableIds.has(id))
         .map((id) => ({ folder, cluster: indexedCluster.cluster, snapshot: id, time: parseIdTime(id) }));
     })
     .sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));

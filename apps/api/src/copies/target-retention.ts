@@ -30,7 +30,7 @@ export function createTargetRetentionCheck(
   storeIndex: Pick<StoreIndexService, 'get'>,
 ): IsWorthCopying {
   // The array of ids keeps its identity until a snapshot is added or removed, so it works as a cache key.
-  const retainedIdsCache = new WeakMap<readonly string[], Map<string, RetainedIds>>();
+  const retentionCacheBySourceIds = new WeakMap<readonly string[], Map<string, RetainedIds>>();
   return ({ from, to }, { folder, snapshot }) => {
     const indexedCluster = storeIndex.get(from)?.contents.get(folder);
     if (indexedCluster === undefined) return true;
@@ -41,7 +41,7 @@ export function createTargetRetentionCheck(
     );
     if (rules === undefined) return true;
     const targetSnapshots = storeIndex.get(to)?.contents.get(folder);
-    const cacheEntry = retainedIdsCache.get(indexedCluster.ids)?.get(to);
+    const cacheEntry = retentionCacheBySourceIds.get(indexedCluster.ids)?.get(to);
     if (
       cacheEntry !== undefined &&
       cacheEntry.inTarget === targetSnapshots?.ids &&
@@ -50,8 +50,9 @@ export function createTargetRetentionCheck(
       return cacheEntry.kept.has(snapshot);
     }
     const retainedIds = chooseRetainedIds(indexedCluster, targetSnapshots, rules);
-    const retainedIdsByTarget = retainedIdsCache.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
-    retainedIdsCache.set(
+    const retainedIdsByTarget =
+      retentionCacheBySourceIds.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
+    retentionCacheBySourceIds.set(
       indexedCluster.ids,
       retainedIdsByTarget.set(to, { inTarget: targetSnapshots?.ids, rules, kept: retainedIds }),
     );
@@ -65,14 +66,20 @@ function chooseRetainedIds(
   target: ClusterSnapshots | undefined,
   rules: RetentionRules,
 ): ReadonlySet<string> {
-  const ids = [...new Set([...source.ids, ...(target?.ids ?? [])])].sort();
-  const candidates = ids.map((id): Candidate => {
+  const idsInEitherStore = [...new Set([...source.ids, ...(target?.ids ?? [])])].sort();
+  const candidates = idsInEitherStore.map((id): Candidate => {
     const time = parseIdTime(id);
     // The index has no proof for older snapshots, so they are assumed to be verified.
-    const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
-    return { id, time, arrived: time, retentionRank: rankCompleteSnapshot({ proof, insteadOf }) };
+    const { proof = 'proven', insteadOf: replacedSnapshotId } =
+      source.newest.get(id) ?? target?.newest.get(id) ?? {};
+    return {
+      id,
+      time,
+      arrived: time,
+      retentionRank: rankCompleteSnapshot({ proof, insteadOf: replacedSnapshotId }),
+    };
   });
-  const alwaysKeptIds = [ids.at(-1), source.latest?.id, source.lastVerified?.id].filter(
+  const alwaysKeptIds = [idsInEitherStore.at(-1), source.latest?.id, source.lastVerified?.id].filter(
     (id) => id !== undefined,
   );
   return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...alwaysKeptIds]);

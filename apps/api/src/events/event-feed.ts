@@ -53,7 +53,7 @@ export interface EventFeed {
 export function openEventFeed(
   redis: RedisHandle,
   hub: EventHubService,
-  { after, signal, isWanted, onTooSlow }: FeedOptions,
+  { after: afterEventId, signal, isWanted, onTooSlow }: FeedOptions,
 ): EventFeed {
   const liveEvents = new LiveEvents(isWanted, onTooSlow);
   let lastSeenId: string | undefined;
@@ -64,27 +64,27 @@ export function openEventFeed(
       (streamedEvent) => liveEvents.add(streamedEvent),
       (gap) => liveEvents.addGap(gap),
     );
-    const stop = (): void => liveEvents.end();
-    if (signal.aborted) stop();
-    else signal.addEventListener('abort', stop, { once: true });
+    const endLiveEvents = (): void => liveEvents.end();
+    if (signal.aborted) endLiveEvents();
+    else signal.addEventListener('abort', endLiveEvents, { once: true });
     try {
       const replayEndId = await awaitUnlessAborted(signal, () =>
         hub.whenReady.then(() => lastEventId(redis)),
       );
       if (replayEndId === undefined) return;
-      lastSeenId = after ?? replayEndId;
+      lastSeenId = afterEventId ?? replayEndId;
       yield { is: 'position', id: lastSeenId };
       for await (const item of replayStoredEvents(redis, lastSeenId, replayEndId, signal)) {
         if (item.is === 'gap' || (await isWanted(item.streamed.event))) yield item;
         if (item.is === 'event') lastSeenId = item.streamed.id;
       }
-      for await (const item of liveEvents.events()) {
+      for await (const item of liveEvents.iterateWantedItems()) {
         // Reset the position after a gap, because new ids can be lower than the old ones if Redis has lost its data.
         if (item.is === 'gap') lastSeenId = STREAM_START;
         if (item.is === 'gap' || compareStreamIds(item.streamed.id, lastSeenId) > 0) yield item;
       }
     } finally {
-      signal.removeEventListener('abort', stop);
+      signal.removeEventListener('abort', endLiveEvents);
       stopListening();
     }
   }
@@ -117,22 +117,22 @@ async function awaitUnlessAborted<Result>(
 /** Replays the stored events after `after`, up to and including `end`. */
 async function* replayStoredEvents(
   redis: RedisHandle,
-  after: string,
-  end: string,
+  afterEventId: string,
+  endEventId: string,
   signal: AbortSignal,
 ): AsyncGenerator<PastItem, void, undefined> {
-  const feedEnd = new AbortController();
-  const gaps: EventGap[] = [];
-  if (compareStreamIds(end, after) === 0) return;
+  const replayAbortController = new AbortController();
+  const pendingGaps: EventGap[] = [];
+  if (compareStreamIds(endEventId, afterEventId) === 0) return;
   const events = readEvents(redis, {
-    from: after,
-    signal: AbortSignal.any([signal, feedEnd.signal]),
-    onGap: (gap) => gaps.push(gap),
+    from: afterEventId,
+    signal: AbortSignal.any([signal, replayAbortController.signal]),
+    onGap: (gap) => pendingGaps.push(gap),
   });
   for await (const streamedEvent of events) {
-    for (const gap of gaps.splice(0)) yield { is: 'gap', gap };
+    for (const gap of pendingGaps.splice(0)) yield { is: 'gap', gap };
     yield { is: 'event', streamed: streamedEvent };
-    if (compareStreamIds(streamedEvent.id, end) >= 0) return;
+    if (compareStreamIds(streamedEvent.id, endEventId) >= 0) return;
   }
 }
 
@@ -154,14 +154,14 @@ class LiveEvents {
   }
 
   add(streamedEvent: StreamedEvent): void {
-    const isWanted = !this.#hasEnded && this.#isWanted(streamedEvent.event);
+    const filterResult = !this.#hasEnded && this.#isWanted(streamedEvent.event);
     this.#lastReceivedId = streamedEvent.id;
-    if (isWanted === false) {
+    if (filterResult === false) {
       if (this.#isReaderWaiting && this.#pendingItems.length === 0) this.lastProcessedId = streamedEvent.id;
       return;
     }
     if (this.#pendingItems.length < MAX_BUFFERED_EVENTS) {
-      this.#pendingItems.push({ item: { is: 'event', streamed: streamedEvent }, isWanted });
+      this.#pendingItems.push({ item: { is: 'event', streamed: streamedEvent }, isWanted: filterResult });
       this.#wake();
       return;
     }
@@ -181,7 +181,7 @@ class LiveEvents {
     this.#wake();
   }
 
-  async *events(): AsyncGenerator<PastItem, void, undefined> {
+  async *iterateWantedItems(): AsyncGenerator<PastItem, void, undefined> {
     while (!this.#hasEnded) {
       for (const { item, isWanted } of this.#pendingItems.splice(0)) {
         if (await isWanted) yield item;

@@ -12,38 +12,38 @@ type GapListener = (gap: EventGap) => void;
 export class EventHubService implements OnApplicationShutdown {
   /** Resolves once the start position is known. No event that is emitted afterwards is missed. */
   readonly whenReady: Promise<unknown>;
-  readonly #listeners = new Map<Listener, GapListener | undefined>();
+  readonly #gapHandlerByListener = new Map<Listener, GapListener | undefined>();
   readonly #reader: Background;
 
   constructor(@Inject(BOOT) { redis, log }: Pick<Boot, 'redis' | 'log'>) {
-    const readerStart = Promise.withResolvers<undefined>();
-    this.whenReady = readerStart.promise;
+    const readyResolvers = Promise.withResolvers<undefined>();
+    this.whenReady = readyResolvers.promise;
     // After a failure, reading resumes at this id.
-    let startId: string | undefined;
+    let resumeAfterEventId: string | undefined;
     // These commands wait while Redis is unavailable.
     this.#reader = startBackgroundLoop({ name: 'events', log, everyMs: 1000 }, async (signal) => {
-      startId ??= await unlessAborted(lastEventId(redis), signal);
-      readerStart.resolve(undefined);
+      resumeAfterEventId ??= await unlessAborted(lastEventId(redis), signal);
+      readyResolvers.resolve(undefined);
       const events = readEvents(redis, {
-        from: startId,
+        from: resumeAfterEventId,
         signal,
         onGap: (gap) => {
           log.warn('Some events were lost: the event stream has a gap.', { ...gap });
-          for (const onGap of this.#listeners.values()) onGap?.(gap);
+          for (const onGap of this.#gapHandlerByListener.values()) onGap?.(gap);
         },
         onUnreadable: ({ id, type, error }) => log.warn('An event cannot be read.', { id, type, error }),
       });
       for await (const streamedEvent of events) {
-        startId = streamedEvent.id;
-        for (const listener of this.#listeners.keys()) listener(streamedEvent);
+        resumeAfterEventId = streamedEvent.id;
+        for (const listener of this.#gapHandlerByListener.keys()) listener(streamedEvent);
       }
     });
   }
 
   /** Subscribes to all future events. @returns a function that unsubscribes */
   listen(listener: Listener, onGap?: GapListener): () => void {
-    this.#listeners.set(listener, onGap);
-    return () => this.#listeners.delete(listener);
+    this.#gapHandlerByListener.set(listener, onGap);
+    return () => this.#gapHandlerByListener.delete(listener);
   }
 
   onApplicationShutdown(): Promise<void> {

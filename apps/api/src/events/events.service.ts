@@ -25,12 +25,12 @@ export class EventsService {
   @Inject(EventHubService) private readonly eventHub!: EventHubService;
   @Inject(AuthService) private readonly auth!: AuthService;
 
-  readonly #readers = createRejectingLimiter(MAX_READERS);
+  readonly #streamLimiter = createRejectingLimiter(MAX_READERS);
 
   /** Resolves when the stream ends. @throws ApiError `events.too-many` */
   async stream(
     caller: Principal,
-    { after, ...query }: EventQuery & { readonly after: string | undefined },
+    { after: afterEventId, ...query }: EventQuery & { readonly after: string | undefined },
     request: Request,
     response: Response,
   ): Promise<void> {
@@ -38,7 +38,7 @@ export class EventsService {
     await this.redisMonitor.runIfAvailable(() => this.clusterAccess.listAll());
     const disconnectSignal = createCloseSignal(response);
     if (disconnectSignal.aborted) return;
-    const releaseSlot = this.#readers.acquireOrThrow(tooManyStreamsError);
+    const releaseSlot = this.#streamLimiter.acquireOrThrow(tooManyStreamsError);
     const revocationSignal = watchForRevocation(
       caller,
       () => this.auth.identifyCaller(request),
@@ -57,11 +57,16 @@ export class EventsService {
       }
       response.flushHeaders();
       const isWanted = createEventFilter(this.clusterAccess, caller, query);
-      const onTooSlow = (): void => {
+      const disconnectSlowClient = (): void => {
         this.boot.log.info('Disconnected an event client that reads too slowly.', { caller: caller.name });
         response.destroy();
       };
-      const feed = openEventFeed(this.boot.redis, this.eventHub, { after, signal, isWanted, onTooSlow });
+      const feed = openEventFeed(this.boot.redis, this.eventHub, {
+        after: afterEventId,
+        signal,
+        isWanted,
+        onTooSlow: disconnectSlowClient,
+      });
       await sendEvents(response, feed, (item) => this.fileNames.redactUnlessAdmin(caller, item));
     } finally {
       releaseSlot();
@@ -85,15 +90,15 @@ export function watchForRevocation(
   identifyAgain: () => Promise<{ readonly principal: Principal } | undefined>,
   disconnection: AbortSignal,
 ): AbortSignal {
-  const revocation = new AbortController();
+  const revocationController = new AbortController();
   const timer = setInterval(() => {
     identifyAgain().then(
-      (currentCaller) => isDeepStrictEqual(currentCaller?.principal, caller) || revocation.abort(),
-      () => revocation.abort(),
+      (currentCaller) => isDeepStrictEqual(currentCaller?.principal, caller) || revocationController.abort(),
+      () => revocationController.abort(),
     );
   }, ACCESS_CHECK_MS);
   disconnection.addEventListener('abort', () => clearInterval(timer));
-  return revocation.signal;
+  return revocationController.signal;
 }
 
 interface EventQuery {
@@ -114,24 +119,25 @@ const ADMIN_ONLY_EVENT: EventType = 'values.read';
 export function createEventFilter(
   clusterAccess: ClusterAccessService,
   principal: Principal,
-  { type, cluster }: EventQuery,
+  { type: requestedTypes, cluster }: EventQuery,
 ): EventFilter {
-  const pendingLookups = new Map<string, Promise<void>>();
+  const labelRefreshByCluster = new Map<string, Promise<void>>();
 
   function refreshClusterLabels(clusterName: string): void {
     // If the lookup fails, the last known labels apply.
-    const refresh = clusterAccess
+    const refreshPromise = clusterAccess
       .refreshLabels(clusterName)
       .catch(() => undefined)
       .finally(() => {
-        if (pendingLookups.get(clusterName) === refresh) pendingLookups.delete(clusterName);
+        if (labelRefreshByCluster.get(clusterName) === refreshPromise)
+          labelRefreshByCluster.delete(clusterName);
       });
-    pendingLookups.set(clusterName, refresh);
+    labelRefreshByCluster.set(clusterName, refreshPromise);
   }
 
   return ({ type: eventType, data }) => {
     const clusterName = 'cluster' in data ? data.cluster : undefined;
-    if (type !== undefined && !type.includes(eventType)) return false;
+    if (requestedTypes !== undefined && !requestedTypes.includes(eventType)) return false;
     if (cluster !== undefined && clusterName !== cluster) return false;
     if (eventType === ADMIN_ONLY_EVENT && !hasRole(principal, 'admin')) return false;
     if (clusterName === undefined || principal.clusters === undefined)
@@ -139,10 +145,10 @@ export function createEventFilter(
     if (LABEL_CHANGING_EVENTS.includes(eventType) || !clusterAccess.knowsLabels(clusterName))
       refreshClusterLabels(clusterName);
     // Events that follow a change also wait for the new labels.
-    const pendingLookup = pendingLookups.get(clusterName);
-    return pendingLookup === undefined
+    const pendingLabelRefresh = labelRefreshByCluster.get(clusterName);
+    return pendingLabelRefresh === undefined
       ? clusterAccess.maySee(principal, clusterName)
-      : pendingLookup.then(() => clusterAccess.maySee(principal, clusterName));
+      : pendingLabelRefresh.then(() => clusterAccess.maySee(principal, clusterName));
   };
 }
 
@@ -151,25 +157,25 @@ const HEARTBEAT_MS = 15_000;
 
 /**
  * Sends events as `text/event-stream` (WHATWG HTML, 9.2) until the feed ends or the client disconnects.
- * @param transform removes what this caller may not see
+ * @param redactItem removes what this caller may not see
  */
 export async function sendEvents(
   response: Response,
   feed: EventFeed,
-  transform: (item: FeedItem) => FeedItem,
+  redactItem: (item: FeedItem) => FeedItem,
 ): Promise<void> {
-  const heartbeat = setInterval(() => {
+  const heartbeatTimer = setInterval(() => {
     // Skip the heartbeat while the client has not read the previous output.
     if (!response.writableNeedDrain) response.write(`: still here\n${formatIdLine(feed.getResumeId())}\n`);
   }, HEARTBEAT_MS);
   try {
     response.write('retry: 3000\n\n');
     for await (const item of feed.items) {
-      if (!response.write(formatServerSentEvent(transform(item)))) await waitForDrain(response);
+      if (!response.write(formatServerSentEvent(redactItem(item)))) await waitForDrain(response);
     }
     response.end();
   } finally {
-    clearInterval(heartbeat);
+    clearInterval(heartbeatTimer);
   }
 }
 

@@ -43,18 +43,20 @@ const TIMEOUT_MS = 10_000;
 
 export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPool {
   const semaphore = new Semaphore(maxSlots);
-  const holderControllers = new Set<AbortController>();
+  const earlyReleaseControllers = new Set<AbortController>();
 
   async function waitForSlot(
     createFullError: () => ApiError,
     disconnection: AbortSignal | undefined,
   ): Promise<Release> {
-    const timeout = new AbortController();
-    const timer = setTimeout(() => timeout.abort(createFullError()), timeoutMs);
+    const timeoutController = new AbortController();
+    const timer = setTimeout(() => timeoutController.abort(createFullError()), timeoutMs);
     const slotPromise = semaphore.acquire({
-      signal: AbortSignal.any(disconnection ? [disconnection, timeout.signal] : [timeout.signal]),
+      signal: AbortSignal.any(
+        disconnection ? [disconnection, timeoutController.signal] : [timeoutController.signal],
+      ),
     });
-    for (const holder of holderControllers) holder.abort();
+    for (const holderReleaseController of earlyReleaseControllers) holderReleaseController.abort();
     try {
       return await slotPromise;
     } finally {
@@ -67,12 +69,12 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
       disconnection?.throwIfAborted();
       const release = semaphore.tryAcquire() ?? (await waitForSlot(createFullError, disconnection));
       const earlyReleaseController = new AbortController();
-      holderControllers.add(earlyReleaseController);
+      earlyReleaseControllers.add(earlyReleaseController);
       if (semaphore.waitingCount > 0) earlyReleaseController.abort();
       return {
         releaseRequest: earlyReleaseController.signal,
         free: () => {
-          holderControllers.delete(earlyReleaseController);
+          earlyReleaseControllers.delete(earlyReleaseController);
           release();
         },
       };
@@ -87,8 +89,8 @@ export interface DiskBudget {
 }
 
 export function createDiskBudget(maxBytes: number): DiskBudget {
-  const budget = new Semaphore(maxBytes);
-  return { reserve: (bytes) => budget.tryAcquire(bytes) };
+  const byteSemaphore = new Semaphore(maxBytes);
+  return { reserve: (bytes) => byteSemaphore.tryAcquire(bytes) };
 }
 
 /** The error for a request that exceeds a limit on reading snapshots. */

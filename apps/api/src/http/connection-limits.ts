@@ -44,9 +44,9 @@ function closeIdleConnectionsOnStop(server: Server, stopRequest: AbortSignal): v
   server.on('request', ({ socket }, response: ServerResponse) => {
     requestCountBySocket.set(socket, (requestCountBySocket.get(socket) ?? 0) + 1);
     response.once('close', () => {
-      const openRequests = (requestCountBySocket.get(socket) ?? 1) - 1;
-      if (requestCountBySocket.has(socket)) requestCountBySocket.set(socket, openRequests);
-      if (stopRequest.aborted && openRequests === 0) socket.end();
+      const openRequestCount = (requestCountBySocket.get(socket) ?? 1) - 1;
+      if (requestCountBySocket.has(socket)) requestCountBySocket.set(socket, openRequestCount);
+      if (stopRequest.aborted && openRequestCount === 0) socket.end();
     });
   });
   stopRequest.addEventListener('abort', () => {

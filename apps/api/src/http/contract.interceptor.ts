@@ -21,17 +21,17 @@ export const BODY_LIMITS = Symbol('body limits');
 @Injectable()
 export class ContractInterceptor implements NestInterceptor {
   readonly #limits: BodyLimits;
-  readonly #fileNames: FileNames;
+  readonly #secretPathRedactor: FileNames;
 
-  constructor(@Inject(BODY_LIMITS) limits: BodyLimits, @Inject(FILE_NAMES) fileNames: FileNames) {
+  constructor(@Inject(BODY_LIMITS) limits: BodyLimits, @Inject(FILE_NAMES) secretPathRedactor: FileNames) {
     this.#limits = limits;
-    this.#fileNames = fileNames;
+    this.#secretPathRedactor = secretPathRedactor;
   }
 
   async intercept(context: ExecutionContext, next: CallHandler): Promise<Observable<unknown>> {
-    const http = context.switchToHttp();
-    const request = http.getRequest<Request>();
-    const response = http.getResponse<Response>();
+    const httpContext = context.switchToHttp();
+    const request = httpContext.getRequest<Request>();
+    const response = httpContext.getResponse<Response>();
     getRequestContext(request).input = await readInput(getRoute(context), request, this.#limits);
     // The ETag covers only the definition, not the status in the response, so Express must not answer 304.
     if (request.method === 'GET' || request.method === 'HEAD') delete request.headers['if-none-match'];
@@ -40,7 +40,7 @@ export class ContractInterceptor implements NestInterceptor {
         // A streaming handler writes the response itself and returns nothing.
         if (answer === undefined) return undefined;
         response.status(answer.status).set(answer.headers);
-        return this.#fileNames.redactUnlessAdmin(getRequestContext(request).principal, answer.body);
+        return this.#secretPathRedactor.redactUnlessAdmin(getRequestContext(request).principal, answer.body);
       }),
     );
   }
@@ -49,19 +49,23 @@ export class ContractInterceptor implements NestInterceptor {
 /** Parses and validates all parts of a request. Unknown query parameters and body fields are rejected. */
 async function readInput(route: Route, request: Request, limits: BodyLimits): Promise<InputOf<Route>> {
   const issues: ValidationIssue[] = [];
-  const validatePart = (where: string, schema: z.ZodObject | undefined, value: () => unknown): unknown => {
+  const parsePartOrRecordIssues = (
+    where: string,
+    schema: z.ZodObject | undefined,
+    readRawPart: () => unknown,
+  ): unknown => {
     if (schema === undefined) return undefined;
-    const parseResult = schema.safeParse(value());
+    const parseResult = schema.safeParse(readRawPart());
     if (parseResult.success) return parseResult.data;
     issues.push(...toValidationIssues(where, parseResult.error));
     return undefined;
   };
-  const params = validatePart('path', route.params, () => request.params);
+  const params = parsePartOrRecordIssues('path', route.params, () => request.params);
   // A route without query parameters rejects them instead of silently ignoring them.
-  const query = validatePart('query', route.query ?? NO_QUERY, () =>
+  const query = parsePartOrRecordIssues('query', route.query ?? NO_QUERY, () =>
     parseQuery(request, route.query ?? NO_QUERY, issues),
   );
-  const headers = validatePart('header', route.headers, () => request.headers);
+  const headers = parsePartOrRecordIssues('header', route.headers, () => request.headers);
   if (issues.length > 0) {
     throw new ApiError('http.bad-parameter', summarizeIssues('Invalid parameter', issues), {
       advice: 'See /docs for the parameters of this route.',
@@ -93,18 +97,21 @@ function isArraySchema(schema: unknown): boolean {
 }
 
 async function readValidatedBody(
-  body: NonNullable<Route['body']>,
+  bodyDefinition: NonNullable<Route['body']>,
   request: Request,
   limits: BodyLimits,
 ): Promise<unknown> {
-  const parsedBody = await readJsonBody(request, { ...limits, bytes: limits.bytes + (body.extraBytes ?? 0) });
+  const parsedBody = await readJsonBody(request, {
+    ...limits,
+    bytes: limits.bytes + (bodyDefinition.extraBytes ?? 0),
+  });
   if (parsedBody === undefined) {
-    if (body.optional === true) return undefined;
+    if (bodyDefinition.optional === true) return undefined;
     throw new ApiError('http.malformed', 'There is no body.', {
       advice: 'Send a JSON body, with Content-Type: application/json.',
     });
   }
-  const parseResult = body.schema.safeParse(parsedBody.value);
+  const parseResult = bodyDefinition.schema.safeParse(parsedBody.value);
   if (parseResult.success) return parseResult.data;
   const issues = toValidationIssues('body', parseResult.error);
   throw new ApiError('http.bad-body', summarizeIssues('Invalid request body', issues), {
@@ -128,7 +135,7 @@ function toValidationIssues(where: string, error: z.ZodError): ValidationIssue[]
 
 function summarizeIssues(subject: string, [first, ...otherIssues]: readonly ValidationIssue[]): string {
   if (first === undefined) return `${subject}.`;
-  const remainderText = otherIssues.length === 0 ? '' : ` (and ${otherIssues.length} more)`;
+  const moreIssuesSuffix = otherIssues.length === 0 ? '' : ` (and ${otherIssues.length} more)`;
   // Some messages already end with a full stop.
-  return `${subject}: ${first.at}: ${first.message.replace(/\.$/, '')}${remainderText}.`;
+  return `${subject}: ${first.at}: ${first.message.replace(/\.$/, '')}${moreIssuesSuffix}.`;
 }

@@ -15,19 +15,24 @@ export function createRequestLogMiddleware({ log, metrics }: Pick<Boot, 'log' | 
       const elapsedMs = performance.now() - startedAt;
       const { method } = request;
       const status = response.statusCode;
-      const route = context.route?.path;
-      metrics.apiRequest.record(elapsedMs / 1000, { method, route: route ?? 'none', status: String(status) });
-      const fields = {
+      const routePath = context.route?.path;
+      metrics.apiRequest.record(elapsedMs / 1000, {
+        method,
+        route: routePath ?? 'none',
+        status: String(status),
+      });
+      const logFields = {
         request: id,
         method,
-        route,
+        route: routePath,
         status,
         ms: Math.round(elapsedMs),
         caller: context.principal?.name,
       };
       // Successful reads are frequent, so they are logged at debug level.
-      if (status < 400 && (method === 'GET' || method === 'HEAD')) log.debug('Answered a request.', fields);
-      else log.info('Answered a request.', fields);
+      if (status < 400 && (method === 'GET' || method === 'HEAD'))
+        log.debug('Answered a request.', logFields);
+      else log.info('Answered a request.', logFields);
     });
     withLogFields({ request: id }, next);
   };
@@ -35,12 +40,12 @@ export function createRequestLogMiddleware({ log, metrics }: Pick<Boot, 'log' | 
 
 /** Rejects malformed requests before the router sees them. */
 export function rejectMalformedRequest(request: Request, _response: Response, next: NextFunction): void {
-  const error = findRequestError(request);
+  const error = findHostOrUrlError(request);
   if (error === undefined) next();
   else next(error);
 }
 
-function findRequestError({ httpVersion, headers, originalUrl }: Request): ApiError | undefined {
+function findHostOrUrlError({ httpVersion, headers, originalUrl }: Request): ApiError | undefined {
   if (httpVersion === '1.1' && headers.host === undefined) {
     return new ApiError('http.malformed', 'The request has no Host header.', {
       advice: 'HTTP/1.1 requires it.',
@@ -78,7 +83,9 @@ export function createSecurityHeadersMiddleware(directives: Directives = API_CSP
   const setSecurityHeaders = helmet({
     contentSecurityPolicy: {
       useDefaults: false,
-      directives: Object.fromEntries(Object.entries(directives).map(([name, values]) => [name, [...values]])),
+      directives: Object.fromEntries(
+        Object.entries(directives).map(([name, cspSources]) => [name, [...cspSources]]),
+      ),
     },
     referrerPolicy: { policy: 'no-referrer' },
   });

@@ -23,9 +23,9 @@ export function paginate<Item>(
   { limit, cursor }: PageRequest,
   { descending = false } = {},
 ): Page<Item> {
-  const cursorPosition = decodeCursor(cursor, z.string().max(600));
+  const previousPageLastKey = decodeCursor(cursor, z.string().max(600));
   const isAfterCursor = (key: string): boolean =>
-    cursorPosition === undefined || (descending ? key < cursorPosition : key > cursorPosition);
+    previousPageLastKey === undefined || (descending ? key < previousPageLastKey : key > previousPageLastKey);
   const remainingItems = sorted.filter((item) => isAfterCursor(keyOf(item)));
   const items = remainingItems.slice(0, limit);
   const lastItem = items.at(-1);

@@ -18,11 +18,11 @@ export class ProblemFilter implements ExceptionFilter {
   @Inject(FILE_NAMES) private readonly fileNames!: FileNames;
 
   catch(thrown: unknown, host: ArgumentsHost): void {
-    const http = host.switchToHttp();
-    const request = http.getRequest<Request>();
+    const httpContext = host.switchToHttp();
+    const request = httpContext.getRequest<Request>();
     // Only Nest's router throws NotFoundException.
     const error = thrown instanceof NotFoundException ? noSuchRouteError(request) : thrown;
-    sendProblem(error, request, http.getResponse<Response>(), this.boot.log, this.fileNames);
+    sendProblem(error, request, httpContext.getResponse<Response>(), this.boot.log, this.fileNames);
   }
 }
 
@@ -31,7 +31,7 @@ export function sendProblem(
   request: Request,
   response: Response,
   log: Boot['log'],
-  fileNames: FileNames,
+  secretPathRedactor: FileNames,
 ): void {
   // The client has disconnected.
   if (response.destroyed || request.socket.destroyed) return;
@@ -50,7 +50,7 @@ export function sendProblem(
   // Headers that the route has already set take precedence.
   for (const [name, value] of Object.entries(headers))
     if (!response.hasHeader(name)) response.set(name, value);
-  const shownProblem = fileNames.redactUnlessAdmin(principal, problem);
+  const redactedProblem = secretPathRedactor.redactUnlessAdmin(principal, problem);
   // A browser that navigated here gets an HTML page.
   const prefersHtml = request.accepts(['json', 'html']) === 'html';
   if (prefersHtml) response.set('Content-Security-Policy', PAGE_POLICY);
@@ -61,8 +61,8 @@ export function sendProblem(
       request.method === 'HEAD'
         ? undefined
         : prefersHtml
-          ? renderErrorPage(shownProblem, request.originalUrl)
-          : JSON.stringify(shownProblem),
+          ? renderErrorPage(redactedProblem, request.originalUrl)
+          : JSON.stringify(redactedProblem),
     );
 }
 
@@ -70,8 +70,8 @@ const STYLE =
   'body { font: 1rem/1.5 system-ui, sans-serif; max-width: 36rem; margin: 15vh auto; padding: 0 1rem } h1 { font-size: 1.25rem }';
 const PAGE_POLICY = `default-src 'none'; style-src 'sha256-${hash('sha256', STYLE, 'base64')}'; frame-ancestors 'none'`;
 
-function renderErrorPage({ detail, advice, instance }: Problem, address: string): string {
-  const homePath = '../'.repeat(address.split('?', 1)[0]!.split('/').length - 2);
+function renderErrorPage({ detail, advice, instance: requestUrn }: Problem, address: string): string {
+  const relativeConsolePath = '../'.repeat(address.split('?', 1)[0]!.split('/').length - 2);
   return `<!doctype html>
 <html lang="en">
   <head>
@@ -84,8 +84,8 @@ function renderErrorPage({ detail, advice, instance }: Problem, address: string)
   <body>
     <h1>${escapeHtml(detail)}</h1>
     <p>${escapeHtml(advice ?? '')}</p>
-    ${homePath === '' ? '' : `<p><a href="${homePath}">To the console</a></p>`}
-    <p><small>Request id in the API log: ${escapeHtml(instance.replace('urn:uuid:', ''))}</small></p>
+    ${relativeConsolePath === '' ? '' : `<p><a href="${relativeConsolePath}">To the console</a></p>`}
+    <p><small>Request id in the API log: ${escapeHtml(requestUrn.replace('urn:uuid:', ''))}</small></p>
   </body>
 </html>
 `;

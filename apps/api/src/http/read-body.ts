@@ -29,14 +29,14 @@ export async function readJsonBody(
 
 function requireJsonContentType({ headers, method }: Request): void {
   const contentTypeParts = headers['content-type']?.split(';');
-  const charset = contentTypeParts?.slice(1).find((part) => /^\s*charset=/i.test(part));
+  const charsetParameter = contentTypeParts?.slice(1).find((part) => /^\s*charset=/i.test(part));
   const allowedTypes = ['application/json', ...(method === 'PATCH' ? ['application/merge-patch+json'] : [])];
   if (!allowedTypes.includes(contentTypeParts?.[0]?.trim().toLowerCase() ?? '')) {
     throw wrongContentTypeError(
       `The body must be application/json${contentTypeParts === undefined ? ', but Content-Type is missing' : ''}.`,
     );
   }
-  if (charset !== undefined && !/^\s*charset="?utf-?8"?\s*$/i.test(charset)) {
+  if (charsetParameter !== undefined && !/^\s*charset="?utf-?8"?\s*$/i.test(charsetParameter)) {
     throw wrongContentTypeError('The body must be UTF-8.');
   }
   if ((headers['content-encoding'] ?? 'identity').toLowerCase() !== 'identity') {
@@ -131,29 +131,29 @@ export function computeJsonDepth(text: string): number {
  */
 export function findDuplicateKey(text: string): string | undefined {
   /** The keys seen so far in each open object, or undefined for an array. */
-  const openContainers: (Set<string> | undefined)[] = [];
+  const seenKeysStack: (Set<string> | undefined)[] = [];
   let isKeyNext = false;
   for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}[\],]/g)) {
-    const keys = openContainers.at(-1);
+    const currentObjectKeys = seenKeysStack.at(-1);
     switch (token) {
       case '{':
       case '[':
-        openContainers.push(token === '{' ? new Set() : undefined);
+        seenKeysStack.push(token === '{' ? new Set() : undefined);
         isKeyNext = token === '{';
         break;
       case '}':
       case ']':
-        openContainers.pop();
+        seenKeysStack.pop();
         isKeyNext = false;
         break;
       case ',':
-        isKeyNext = keys !== undefined;
+        isKeyNext = currentObjectKeys !== undefined;
         break;
       default: {
-        if (!isKeyNext || keys === undefined) break;
+        if (!isKeyNext || currentObjectKeys === undefined) break;
         const key = JSON.parse(token) as string;
-        if (keys.has(key)) return key;
-        keys.add(key);
+        if (currentObjectKeys.has(key)) return key;
+        currentObjectKeys.add(key);
         isKeyNext = false;
       }
     }

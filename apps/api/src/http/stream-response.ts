@@ -11,9 +11,9 @@ const PIECE_BYTES = 64 * 1024;
 /** A signal that is aborted when the response closes, for example because the client disconnected. */
 export function createCloseSignal(response: Writable): AbortSignal {
   if (response.destroyed) return AbortSignal.abort();
-  const disconnection = new AbortController();
-  response.once('close', () => disconnection.abort());
-  return disconnection.signal;
+  const closeController = new AbortController();
+  response.once('close', () => closeController.abort());
+  return closeController.signal;
 }
 
 interface SendOptions {

@@ -16,7 +16,7 @@ export class IncidentsController {
     @Input() { params, query }: InputOf<typeof routes.readTimeline>,
     @Caller() caller: Principal,
   ): Promise<Answer<routes.TimelineView>> {
-    return okResponse(await this.incidents.readTimeline(caller, params.cluster, query));
+    return okResponse(await this.incidents.readActivityTimeline(caller, params.cluster, query));
   }
 
   @Operation(routes.resolveRestorePoint)

@@ -28,23 +28,28 @@ export class IncidentsService {
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
   @Inject(SnapshotReaderService) private readonly reader!: SnapshotReaderService;
 
-  async readTimeline(
+  async readActivityTimeline(
     caller: Principal,
     name: string,
     query: InputOf<typeof routes.readTimeline>['query'],
   ): Promise<routes.TimelineView> {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
-    const catalog = await this.restorePoints.readCatalog({ cluster, store });
+    const restorePointCatalog = await this.restorePoints.readCatalog({ cluster, store });
     const now = new Date();
     const startTime = new Date(Math.min(+(resolveNowKeyword(query.since) ?? +now - DAY_MS), +now - 60_000));
     const massDeletionPolicy = this.boot.stores.config(store).massDeletion;
-    const { massDeletions, ...summary } = summarizeTimeline(catalog, startTime, now, massDeletionPolicy);
+    const { massDeletions, ...activitySummary } = summarizeTimeline(
+      restorePointCatalog,
+      startTime,
+      now,
+      massDeletionPolicy,
+    );
     return {
       cluster,
       store,
       since: startTime.toISOString(),
       until: now.toISOString(),
-      ...summary,
+      ...activitySummary,
       massDeletions: massDeletions.map((deletion) =>
         toMassDeletionReport(cluster, deletion, massDeletionPolicy),
       ),
@@ -55,13 +60,19 @@ export class IncidentsService {
   async resolveRestorePoint(
     caller: Principal,
     cluster: string,
-    { snapshot: reference = LATEST, ...query }: InputOf<typeof routes.resolveRestorePoint>['query'],
+    { snapshot: snapshotIdOrLatest = LATEST, ...query }: InputOf<typeof routes.resolveRestorePoint>['query'],
     signal: AbortSignal,
   ): Promise<routes.RestorePointView> {
-    const point = await this.restorePoints.find(caller, { ...query, cluster, snapshot: reference }, signal);
-    const { snapshot, store } = point;
-    const { time, warnings, ...preview } = await previewRestorePoint(point, { ...query, reference }, () =>
-      this.restorePoints.readCatalog({ cluster, store }),
+    const restorePoint = await this.restorePoints.find(
+      caller,
+      { ...query, cluster, snapshot: snapshotIdOrLatest },
+      signal,
+    );
+    const { snapshot, store } = restorePoint;
+    const { time, warnings, ...preview } = await previewRestorePoint(
+      restorePoint,
+      { ...query, reference: snapshotIdOrLatest },
+      () => this.restorePoints.readCatalog({ cluster, store }),
     );
     return { ...preview, cluster, store, snapshot, time: time.toISOString(), warnings: [...warnings] };
   }
@@ -73,7 +84,12 @@ export class IncidentsService {
     signal: AbortSignal,
   ): Promise<routes.DeletedView> {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
-    const { items, truncated, recreatedCount, newestWriteAt } = await listDeletedKeys(
+    const {
+      items: deletedKeys,
+      truncated,
+      recreatedCount,
+      newestWriteAt,
+    } = await listDeletedKeys(
       await this.restorePoints.readCatalog({ cluster, store }),
       {
         since: resolveNowKeyword(query.since) ?? new Date(Date.now() - DAY_MS),
@@ -96,21 +112,28 @@ export class IncidentsService {
       truncated,
       recreatedCount,
       newestWriteAt: newestWriteAt?.toISOString(),
-      items: items.map(({ entry, snapshot, deletedRevision, deletedAt, isRecreated, prefixes }) => {
-        const { group, resource, namespace, name: objectName } = parseObjectKey(entry.latin1, prefixes) ?? {};
-        return {
-          ...toTextOrBase64Field('key', entry.latin1),
-          group,
-          resource,
-          namespace,
-          name: objectName,
-          snapshot,
-          recreated: isRecreated,
-          deletedRevision,
-          deletedAt: deletedAt.time.toISOString(),
-          timeIsExact: deletedAt.isExact,
-        };
-      }),
+      items: deletedKeys.map(
+        ({ entry, snapshot, deletedRevision, deletedAt, isRecreated, prefixes: kubernetesPrefixes }) => {
+          const {
+            group,
+            resource,
+            namespace,
+            name: objectName,
+          } = parseObjectKey(entry.latin1, kubernetesPrefixes) ?? {};
+          return {
+            ...toTextOrBase64Field('key', entry.latin1),
+            group,
+            resource,
+            namespace,
+            name: objectName,
+            snapshot,
+            recreated: isRecreated,
+            deletedRevision,
+            deletedAt: deletedAt.time.toISOString(),
+            timeIsExact: deletedAt.isExact,
+          };
+        },
+      ),
     };
   }
 }

@@ -30,26 +30,33 @@ export interface DecodedValue {
   readonly remark: string | undefined;
 }
 
-/** @param prefixes the key prefixes that Kubernetes uses */
+/** @param kubernetesPrefixes the key prefixes that Kubernetes uses */
 export function decodeValue(
   entry: Place,
   value: Uint8Array,
   decryptor: ValueDecryptor,
-  prefixes: readonly string[],
+  kubernetesPrefixes: readonly string[],
 ): DecodedValue {
-  const bytes = tryDecrypt(decryptor, entry, value);
-  if (bytes instanceof KubernetesError)
-    return { bytes: value, object: undefined, isSecret: true, remark: bytes.message };
-  const sharedFields = { bytes, isSecret: mayBeSecret(entry, bytes, prefixes) };
-  const object = decodeObject(bytes);
-  if (object !== undefined) return { ...sharedFields, object, remark: undefined };
-  const type = readObjectType(bytes);
-  const hasKubernetesType = typeof type === 'object';
-  const remark = hasKubernetesType
-    ? `It is a ${type.kind} of ${type.apiVersion}, which cannot be decoded.`
+  const plaintextOrError = tryDecrypt(decryptor, entry, value);
+  if (plaintextOrError instanceof KubernetesError)
+    return { bytes: value, object: undefined, isSecret: true, remark: plaintextOrError.message };
+  const bytesAndSecretFlag = {
+    bytes: plaintextOrError,
+    isSecret: mayBeSecret(entry, plaintextOrError, kubernetesPrefixes),
+  };
+  const object = decodeObject(plaintextOrError);
+  if (object !== undefined) return { ...bytesAndSecretFlag, object, remark: undefined };
+  const kubernetesType = readObjectType(plaintextOrError);
+  const hasKubernetesType = typeof kubernetesType === 'object';
+  const decodeFailureReason = hasKubernetesType
+    ? `It is a ${kubernetesType.kind} of ${kubernetesType.apiVersion}, which cannot be decoded.`
     : 'The key is under the Kubernetes prefix, but its value is not a Kubernetes object.';
-  const isKubernetesObjectKey = parseObjectKey(entry.latin1, prefixes) !== undefined;
-  return { ...sharedFields, object, remark: hasKubernetesType || isKubernetesObjectKey ? remark : undefined };
+  const isKubernetesObjectKey = parseObjectKey(entry.latin1, kubernetesPrefixes) !== undefined;
+  return {
+    ...bytesAndSecretFlag,
+    object,
+    remark: hasKubernetesType || isKubernetesObjectKey ? decodeFailureReason : undefined,
+  };
 }
 
 /**
@@ -67,10 +74,11 @@ export function withoutSecrets(
       view.readValues(
         entries,
         (at, value) => {
-          const bytes = tryDecrypt(decryptor, entries[at]!, value);
-          const isHidden =
-            bytes instanceof KubernetesError || mayBeSecret(entries[at]!, bytes, view.kubernetes);
-          if (isHidden) onLeftOut(entries[at]!);
+          const plaintextOrError = tryDecrypt(decryptor, entries[at]!, value);
+          const mayHoldSecret =
+            plaintextOrError instanceof KubernetesError ||
+            mayBeSecret(entries[at]!, plaintextOrError, view.kubernetes);
+          if (mayHoldSecret) onLeftOut(entries[at]!);
           else return take(at, value);
         },
         signal,
@@ -92,11 +100,15 @@ function tryDecrypt(
 }
 
 /** An unrecognized value under a Kubernetes prefix is treated as a secret. */
-function mayBeSecret({ latin1 }: Place, bytes: Uint8Array, prefixes: readonly string[]): boolean {
-  const type = readObjectType(bytes);
-  return typeof type === 'object'
-    ? typeHasSecretFields(type)
-    : parseObjectKey(latin1, prefixes) !== undefined;
+function mayBeSecret(
+  { latin1: latin1Key }: Place,
+  bytes: Uint8Array,
+  kubernetesPrefixes: readonly string[],
+): boolean {
+  const kubernetesType = readObjectType(bytes);
+  return typeof kubernetesType === 'object'
+    ? typeHasSecretFields(kubernetesType)
+    : parseObjectKey(latin1Key, kubernetesPrefixes) !== undefined;
 }
 
 interface ShowOptions {
@@ -106,16 +118,21 @@ interface ShowOptions {
 
 /** The fields that describe a value in a response. */
 export function toValueFields(
-  { bytes, object, isSecret: hasSecrets, remark }: DecodedValue,
+  { bytes, object, isSecret: hasSecrets, remark: decodeFailureReason }: DecodedValue,
   { as: outputFormat, showSecrets }: ShowOptions,
 ): JsonObject {
-  const isHidden = hasSecrets && !showSecrets;
-  const sharedFields = { masked: isHidden, ...(remark !== undefined && { remark }) };
+  const mustMaskSecrets = hasSecrets && !showSecrets;
+  const maskedAndRemarkFields = {
+    masked: mustMaskSecrets,
+    ...(decodeFailureReason !== undefined && { remark: decodeFailureReason }),
+  };
   if (object === undefined || outputFormat === 'value')
-    return isHidden ? sharedFields : { ...sharedFields, ...toTextOrBase64Field('value', bytes) };
-  const shownObject = isHidden ? maskSecrets(object.object) : object.object;
+    return mustMaskSecrets
+      ? maskedAndRemarkFields
+      : { ...maskedAndRemarkFields, ...toTextOrBase64Field('value', bytes) };
+  const shownObject = mustMaskSecrets ? maskSecrets(object.object) : object.object;
   return {
-    ...sharedFields,
+    ...maskedAndRemarkFields,
     ...(outputFormat === 'yaml'
       ? { yaml: toYaml(withoutManagedFields(shownObject)) }
       : { object: shownObject }),
@@ -129,31 +146,35 @@ export function toValueFields(
  * @throws ApiError `look.no-object`, `look.masked`
  */
 export function renderManifest(
-  { latin1 }: KeyEntry,
-  { object, isSecret: hasSecrets, remark }: DecodedValue,
+  { latin1: latin1Key }: KeyEntry,
+  { object, isSecret: hasSecrets, remark: decodeFailureReason }: DecodedValue,
   showSecrets: boolean,
   types: KnownTypes,
 ): string {
-  const name = formatKey(latin1);
+  const printableKey = formatKey(latin1Key);
   if (hasSecrets && !showSecrets) {
     throw new ApiError(
       'look.masked',
-      `${name} contains secrets, and applying a masked manifest would overwrite them.`,
+      `${printableKey} contains secrets, and applying a masked manifest would overwrite them.`,
       {
         advice: 'Use showSecrets=true with an API key that allows it.',
       },
     );
   }
   if (object === undefined) {
-    throw new ApiError('look.no-object', remark ?? `${name} is not a Kubernetes object.`, {
-      advice: 'GET /v1/snapshots/{snapshot}/value returns the raw value.',
-    });
+    throw new ApiError(
+      'look.no-object',
+      decodeFailureReason ?? `${printableKey} is not a Kubernetes object.`,
+      {
+        advice: 'GET /v1/snapshots/{snapshot}/value returns the raw value.',
+      },
+    );
   }
-  const { manifest, removed: removedFields, remarks } = toManifest(object.object, { types });
+  const { manifest, removed: removedFields, remarks: manifestRemarks } = toManifest(object.object, { types });
   const comments = [
     ...removedFields.map((field) => `without ${field}`),
     ...object.unknownFields.map((field) => `without the unknown field ${field}`),
-    ...remarks,
+    ...manifestRemarks,
   ];
   return formatYamlComments(comments) + toYaml(manifest);
 }

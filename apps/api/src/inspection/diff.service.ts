@@ -65,23 +65,24 @@ export class DiffService {
     query: InputOf<typeof routes.diffSnapshots>['query'],
     response: Response,
   ): Promise<void> {
-    const { before, beforeRevision, beforeTime, ...newQuery } = query;
+    const { before: oldSnapshotReference, beforeRevision, beforeTime, ...newSideQuery } = query;
     const hasBeforeTime = beforeTime !== undefined;
     const { cluster, store } = hasBeforeTime ? await this.finder.find(caller, snapshot, query) : query;
-    const oldQuery = {
+    const oldSideQuery = {
       // Another snapshot may be of another cluster.
-      ...(before === undefined && { cluster, store }),
-      snapshot: before ?? (hasBeforeTime ? LATEST : snapshot),
+      ...(oldSnapshotReference === undefined && { cluster, store }),
+      snapshot: oldSnapshotReference ?? (hasBeforeTime ? LATEST : snapshot),
       revision: beforeRevision,
       time: beforeTime,
     };
-    const isOldPointGiven = before !== undefined || beforeRevision !== undefined || hasBeforeTime;
+    const isOldPointGiven =
+      oldSnapshotReference !== undefined || beforeRevision !== undefined || hasBeforeTime;
     const oldPoint = isOldPointGiven
-      ? await this.restorePoints.resolveQueryAndSetHeader(caller, oldQuery, response)
+      ? await this.restorePoints.resolveQueryAndSetHeader(caller, oldSideQuery, response)
       : undefined;
     const newPoint = await this.restorePoints.resolveQueryAndSetHeader(
       caller,
-      { ...newQuery, snapshot },
+      { ...newSideQuery, snapshot },
       response,
     );
     await this.#sendDiffLines(caller, { ...newPoint, before: oldPoint }, response);
@@ -91,15 +92,15 @@ export class DiffService {
   async #sendDiffLines(
     caller: Principal,
     {
-      before,
+      before: oldRestorePoint,
       prefix,
       base64,
       namespace,
       noise: includeNoise,
-      as,
+      as: outputFormat,
       keysOnly,
       showSecrets,
-      ...scope
+      ...newViewQuery
     }: DiffQuery,
     response: Response,
   ): Promise<void> {
@@ -111,56 +112,56 @@ export class DiffService {
       try {
         for (const { found: foundSnapshot } of [oldView, newView])
           await requireThawed(this.boot, foundSnapshot);
-        const prefixes = [...new Set([...oldView.view.kubernetes, ...newView.view.kubernetes])];
+        const kubernetesPrefixes = [...new Set([...oldView.view.kubernetes, ...newView.view.kubernetes])];
         const decryptor = combineDecryptors(
           await oldView.cachedView.loadDecryptor(),
           await newView.cachedView.loadDecryptor(),
         );
-        const omittedCounts = { keys: 0, objects: 0 };
+        const omittedNoiseCounts = { keys: 0, objects: 0 };
         const toChangeDocument = ({
-          change,
+          change: changeKind,
           key,
-          place,
+          place: parsedObjectKey,
           before: oldValue,
           after: newValue,
-          lookAfter,
+          lookAfter: externalStateWarning,
         }: Change): Json => {
-          const { group = null, resource = null, name = null } = place ?? {};
+          const { group = null, resource = null, name = null } = parsedObjectKey ?? {};
           const toValueDocument = (value: ChangedValue | undefined): Json => {
             if (value === undefined) return null;
             const entry = { latin1: key, key: Buffer.from(key, 'latin1') };
-            const decodedValue = decodeValue(entry, value.bytes, decryptor, prefixes);
+            const decodedValue = decodeValue(entry, value.bytes, decryptor, kubernetesPrefixes);
             return toValueFields(
-              includeNoise || as === 'object' ? decodedValue : withoutNoisyFields(decodedValue),
+              includeNoise || outputFormat === 'object' ? decodedValue : withoutNoisyFields(decodedValue),
               {
-                as,
+                as: outputFormat,
                 showSecrets,
               },
             );
           };
-          const objectNamespace = place?.namespace ?? null;
-          const identity = {
-            change,
+          const objectNamespace = parsedObjectKey?.namespace ?? null;
+          const changeAndKeyFields = {
+            change: changeKind,
             ...toTextOrBase64Field('key', key),
             group,
             resource,
             namespace: objectNamespace,
             name,
           };
-          const values: JsonObject = keysOnly
+          const beforeAndAfterFields: JsonObject = keysOnly
             ? {}
             : { before: toValueDocument(oldValue), after: toValueDocument(newValue) };
-          return { ...identity, ...values, lookAfter: lookAfter ?? null };
+          return { ...changeAndKeyFields, ...beforeAndAfterFields, lookAfter: externalStateWarning ?? null };
         };
         let pendingJsonLines = '';
         let pendingChanges: Change[] = [];
         let differenceCount = 0;
         const auditAndFlushChanges = async (write: (part: Uint8Array) => Promise<void>): Promise<void> => {
-          const entries = keysOnly ? [] : pendingChanges.map(({ key }) => ({ latin1: key }));
+          const keysToAudit = keysOnly ? [] : pendingChanges.map(({ key }) => ({ latin1: key }));
           for (const { found: foundSnapshot } of oldView.found.id === newView.found.id
             ? [newView]
             : [oldView, newView])
-            await this.reader.auditRead(caller, foundSnapshot, entries, !showSecrets);
+            await this.reader.auditRead(caller, foundSnapshot, keysToAudit, !showSecrets);
           if (!response.headersSent) response.status(200).set('Content-Type', 'application/jsonl');
           await write(Buffer.from(pendingJsonLines));
           [pendingJsonLines, pendingChanges] = ['', []];
@@ -170,9 +171,10 @@ export class DiffService {
           signal,
           withNoise: includeNoise,
           prefix: decodeQueryBytes(prefix, base64),
-          isWanted: namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, prefixes),
+          isWanted:
+            namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, kubernetesPrefixes),
           onNoise: (noiseKind: 'key' | 'object') => {
-            omittedCounts[`${noiseKind}s`]++;
+            omittedNoiseCounts[`${noiseKind}s`]++;
           },
         };
         await sendSpooledResponse(this.readLimits, exportSlot, response, async (write) => {
@@ -182,7 +184,7 @@ export class DiffService {
             pendingJsonLines += `${toJson(toChangeDocument(change))}\n`;
             if (pendingJsonLines.length >= PART_CHARACTERS) await auditAndFlushChanges(write);
           }
-          pendingJsonLines += `${toJson({ change: null, differ: differenceCount, leftOut: omittedCounts })}\n`;
+          pendingJsonLines += `${toJson({ change: null, differ: differenceCount, leftOut: omittedNoiseCounts })}\n`;
           await auditAndFlushChanges(write);
         });
       } finally {
@@ -191,9 +193,13 @@ export class DiffService {
     };
 
     await this.reader
-      .withSnapshot(caller, scope, (newView) => {
+      .withSnapshot(caller, newViewQuery, (newView) => {
         const { from: firstRevision } = getRevisionRange(newView.cachedView.snapshot.summary);
-        const oldViewQuery = before ?? { ...scope, snapshot: newView.found.id, revision: firstRevision };
+        const oldViewQuery = oldRestorePoint ?? {
+          ...newViewQuery,
+          snapshot: newView.found.id,
+          revision: firstRevision,
+        };
         return this.reader.withSnapshot(caller, oldViewQuery, (oldView) => streamDiff(oldView, newView));
       })
       .catch((error: unknown) => {

@@ -48,22 +48,22 @@ export class ExportService {
   /** Sends a tar archive of all objects below a prefix. @throws ApiError `look.no-such-key` when there are none */
   async sendArchive(
     caller: Principal,
-    { prefix, base64, namespace, all: includesOwnedObjects, showSecrets, ...scope }: ExportQuery,
+    { prefix, base64, namespace, all: includesOwnedObjects, showSecrets, ...viewQuery }: ExportQuery,
     response: Response,
   ): Promise<void> {
     requireSecretAccess(caller, showSecrets);
     const signal = createCloseSignal(response);
     await this.reader
-      .withSnapshot(caller, scope, async ({ view, cachedView, found: foundSnapshot }) => {
+      .withSnapshot(caller, viewQuery, async ({ view, cachedView, found: foundSnapshot }) => {
         const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, foundSnapshot);
           const decryptor = await cachedView.loadDecryptor();
           const notes = new ExportNotes();
-          const readableView = showSecrets
+          const secretFilteredView = showSecrets
             ? view
             : withoutSecrets(view, decryptor, () => notes.omittedSecretCount++);
-          const attributes = { mode: 0o600, mtime: new Date(cachedView.snapshot.summary.time) };
+          const tarFileAttributes = { mode: 0o600, mtime: new Date(cachedView.snapshot.summary.time) };
           const keyPrefix = decodeQueryBytes(prefix, base64);
           const namespaceFilter =
             namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, view.kubernetes);
@@ -99,20 +99,20 @@ export class ExportService {
                 types: await readApiServicesAndCrds(cachedView.view, entries),
                 signal,
               };
-              const result = await exportObjects(
-                readableView,
+              const batchExportResult = await exportObjects(
+                secretFilteredView,
                 entries,
                 options,
                 async ({ path, bytes, remarks }) => {
                   for (const remark of remarks) notes.add(`${path}: ${remark}`);
-                  await add({ name: path, bytes, ...attributes });
+                  await add({ name: path, bytes, ...tarFileAttributes });
                 },
               );
-              notes.addResult(result);
+              notes.addResult(batchExportResult);
             }
             if (!hasEntries)
               throw emptyExportError(decodeLatin1(keyPrefix), namespace, stateBeforeDeletion?.revision);
-            await add({ name: 'NOTES.txt', bytes: notes.toFileContent(), ...attributes });
+            await add({ name: 'NOTES.txt', bytes: notes.toFileContent(), ...tarFileAttributes });
           };
           await sendSpooledResponse(this.readLimits, exportSlot, response, (write) =>
             writeTar(write, addFiles),
@@ -133,8 +133,8 @@ async function* batchEntries(
   { isWanted, ...range }: Pick<CompareOptions, 'prefix' | 'isWanted' | 'signal'>,
 ): AsyncGenerator<readonly KeyEntry[]> {
   let batch: KeyEntry[] = [];
-  for await (const block of view.entries(range)) {
-    for (const entry of block) if (isWanted?.(entry.latin1) !== false) batch.push(entry);
+  for await (const entryBlock of view.entries(range)) {
+    for (const entry of entryBlock) if (isWanted?.(entry.latin1) !== false) batch.push(entry);
     if (batch.length < KEYS_AT_ONCE) continue;
     yield batch;
     batch = [];
@@ -148,22 +148,22 @@ class ExportNotes {
   readonly #lines: string[] = [];
   readonly #omittedCountsByKind = new Map<string, number>();
   readonly #unknownFields = new Set<string>();
-  #unreportedCount = 0;
+  #droppedNoteCount = 0;
 
   add(line: string): void {
     if (this.#lines.length < MOST_NOTES) this.#lines.push(line);
-    else this.#unreportedCount++;
+    else this.#droppedNoteCount++;
   }
 
   addResult({
     madeAgain: omittedCountsByKind,
     raw: undecodedKeys,
-    nodeCommands,
+    nodeCommands: nodeLabelAndTaintCommands,
     unknownFields,
   }: Awaited<ReturnType<typeof exportObjects>>): void {
     for (const [kind, count] of omittedCountsByKind)
       this.#omittedCountsByKind.set(kind, (this.#omittedCountsByKind.get(kind) ?? 0) + count);
-    for (const command of nodeCommands)
+    for (const command of nodeLabelAndTaintCommands)
       this.add(
         `A node registers again without its custom labels and taints. To restore them, run: ${command}`,
       );
@@ -189,7 +189,7 @@ class ExportNotes {
         ? [`Omitted unknown fields: ${[...this.#unknownFields].join(', ')}`]
         : []),
       ...this.#lines,
-      ...(this.#unreportedCount > 0 ? [`And ${this.#unreportedCount} more.`] : []),
+      ...(this.#droppedNoteCount > 0 ? [`And ${this.#droppedNoteCount} more.`] : []),
     ];
     return Buffer.from(lines.map((line) => `${escapeForTerminal(line)}\n`).join(''));
   }
@@ -201,11 +201,11 @@ function emptyExportError(
   namespace: string | undefined,
   revisionBeforeDeletion: number | undefined,
 ): ApiError {
-  const filterPhrases = [
+  const filterDescription = [
     ...(prefix === '' ? [] : [` that begins with ${formatKey(prefix)}`]),
     ...(namespace === undefined ? [] : [` in namespace ${namespace}`]),
   ].join('');
-  return new ApiError('look.no-such-key', `There is no key${filterPhrases} in the snapshot.`, {
+  return new ApiError('look.no-such-key', `There is no key${filterDescription} in the snapshot.`, {
     advice:
       revisionBeforeDeletion === undefined
         ? 'GET /v1/snapshots/{snapshot}/levels lists the keys that your API key may see.'

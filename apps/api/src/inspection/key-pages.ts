@@ -14,7 +14,7 @@ interface KeyItem {
 class ResumableList {
   readonly #blocks: AsyncIterator<readonly KeyItem[]>;
   #block: readonly KeyItem[] = [];
-  #at = 0;
+  #indexInBlock = 0;
 
   constructor(blocks: AsyncIterable<readonly KeyItem[]>) {
     this.#blocks = blocks[Symbol.asyncIterator]();
@@ -22,17 +22,17 @@ class ResumableList {
 
   /** Returns the next item without consuming it, or undefined at the end. */
   async peek(): Promise<KeyItem | undefined> {
-    while (this.#at >= this.#block.length) {
+    while (this.#indexInBlock >= this.#block.length) {
       const nextBlock = await this.#blocks.next();
       if (nextBlock.done === true) return undefined;
       this.#block = nextBlock.value;
-      this.#at = 0;
+      this.#indexInBlock = 0;
     }
-    return this.#block[this.#at];
+    return this.#block[this.#indexInBlock];
   }
 
   advance(): void {
-    this.#at++;
+    this.#indexInBlock++;
   }
 }
 
@@ -104,46 +104,57 @@ export async function readKeyPage<Item extends KeyItem>(
     snapshot,
     revision,
     limit,
-    position,
+    position: cursorPosition,
     prefix,
-    name,
+    name: listCacheScope,
     getParentPathLength = () => 0,
     startListing,
   }: KeyPageRequest<Item>,
 ): Promise<Page<Item>> {
-  let [, cursorKey = null, skipCount = 0, parentPathLength = 0] = position ?? [];
-  const buildListCacheKey = (): string => JSON.stringify([name, decodeLatin1(prefix), cursorKey, skipCount]);
-  let list = lists.get(buildListCacheKey());
+  let [, cursorKey = null, longKeysAfterCursorCount = 0, parentPathLength = 0] = cursorPosition ?? [];
+  const buildListCacheKey = (): string =>
+    JSON.stringify([listCacheScope, decodeLatin1(prefix), cursorKey, longKeysAfterCursorCount]);
+  let resumableListing = lists.get(buildListCacheKey());
   // An iterator serves each page once. A repeated request starts a new iterator.
   lists.delete(buildListCacheKey());
-  if (list === undefined) {
+  if (resumableListing === undefined) {
     const afterKey = cursorKey === null ? undefined : Buffer.from(cursorKey, 'latin1');
     const isCursorInSubfolder = afterKey !== undefined && parentPathLength > (prefix?.length ?? 0);
-    list = new ResumableList(
+    resumableListing = new ResumableList(
       startListing({
         prefix: isCursorInSubfolder ? afterKey.subarray(0, parentPathLength) : prefix,
         after: afterKey,
       }),
     );
-    for (let keysToSkip = skipCount; keysToSkip > 0 && (await list.peek()) !== undefined; keysToSkip--)
-      list.advance();
+    for (
+      let keysToSkip = longKeysAfterCursorCount;
+      keysToSkip > 0 && (await resumableListing.peek()) !== undefined;
+      keysToSkip--
+    )
+      resumableListing.advance();
   }
   const items: Item[] = [];
-  let bytes = 0;
-  let item = (await list.peek()) as Item | undefined;
-  while (item !== undefined && items.length < limit && bytes < MOST_BYTES) {
-    list.advance();
+  let pageKeyByteCount = 0;
+  let item = (await resumableListing.peek()) as Item | undefined;
+  while (item !== undefined && items.length < limit && pageKeyByteCount < MOST_BYTES) {
+    resumableListing.advance();
     items.push(item);
-    bytes += item.latin1.length;
+    pageKeyByteCount += item.latin1.length;
     if (JSON.stringify(item.latin1).length <= LONGEST_IN_CURSOR)
-      [cursorKey, skipCount, parentPathLength] = [item.latin1, 0, getParentPathLength(item)];
-    else skipCount++;
-    item = (await list.peek()) as Item | undefined;
+      [cursorKey, longKeysAfterCursorCount, parentPathLength] = [item.latin1, 0, getParentPathLength(item)];
+    else longKeysAfterCursorCount++;
+    item = (await resumableListing.peek()) as Item | undefined;
   }
   if (item === undefined) return { items };
-  lists.set(buildListCacheKey(), list);
+  lists.set(buildListCacheKey(), resumableListing);
   return {
     items,
-    next: encodeCursor([snapshot, cursorKey, skipCount, parentPathLength, revision] satisfies KeyPosition),
+    next: encodeCursor([
+      snapshot,
+      cursorKey,
+      longKeysAfterCursorCount,
+      parentPathLength,
+      revision,
+    ] satisfies KeyPosition),
   };
 }

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import {
-  readCustomResources,
+  readCustomResourceTypes,
   parseKey,
   type KeyEntry,
   type KeyRange,
@@ -41,23 +41,23 @@ const MOST_LISTS = 4;
 /** Caches opened snapshots, because opening one takes a request per chunk. It does no access control. */
 export class KeyViewCache {
   readonly #stores: Pick<Boot['stores'], 'open'>;
-  readonly #lookups: SlotPool;
+  readonly #lookupSlots: SlotPool;
   /** A view holds only memory, so evicting one does not disturb requests that still read it. */
   readonly #views: LRUCache<string, CachedView>;
-  readonly #opening = new Map<string, Promise<CachedView>>();
+  readonly #pendingViewsByKey = new Map<string, Promise<CachedView>>();
 
   constructor(
     stores: Pick<Boot['stores'], 'open'>,
-    lookups: SlotPool,
-    allowedPrefixes: typeof LIMITS = LIMITS,
+    lookupSlots: SlotPool,
+    cacheLimits: typeof LIMITS = LIMITS,
   ) {
     this.#stores = stores;
-    this.#lookups = lookups;
+    this.#lookupSlots = lookupSlots;
     this.#views = new LRUCache({
-      max: allowedPrefixes.views,
-      maxSize: allowedPrefixes.bytes,
+      max: cacheLimits.views,
+      maxSize: cacheLimits.bytes,
       sizeCalculation: ({ view }) => Math.max(1, view.heldBytes),
-      ttl: allowedPrefixes.idleMs,
+      ttl: cacheLimits.idleMs,
       ttlAutopurge: true,
       updateAgeOnGet: true,
     });
@@ -65,30 +65,30 @@ export class KeyViewCache {
 
   /** @param revision defaults to the snapshot's last revision. @throws what `viewSnapshot` throws */
   async open(foundSnapshot: FoundSnapshot, revision: number | undefined): Promise<CachedView> {
-    const name = JSON.stringify([foundSnapshot.store, foundSnapshot.cluster, foundSnapshot.id, revision]);
-    const cachedView = this.#views.get(name) ?? this.#opening.get(name);
+    const cacheKey = JSON.stringify([foundSnapshot.store, foundSnapshot.cluster, foundSnapshot.id, revision]);
+    const cachedView = this.#views.get(cacheKey) ?? this.#pendingViewsByKey.get(cacheKey);
     if (cachedView !== undefined) return cachedView;
-    const openingView = this.#openView(foundSnapshot, revision);
-    this.#opening.set(name, openingView);
+    const viewPromise = this.#openView(foundSnapshot, revision);
+    this.#pendingViewsByKey.set(cacheKey, viewPromise);
     try {
-      const view = await openingView;
-      this.#views.set(name, view);
+      const view = await viewPromise;
+      this.#views.set(cacheKey, view);
       return view;
     } finally {
-      this.#opening.delete(name);
+      this.#pendingViewsByKey.delete(cacheKey);
     }
   }
 
   async #openView({ store: name, id, cluster }: FoundSnapshot, revision?: number): Promise<CachedView> {
     const { store, ring } = await this.#stores.open(name, 'decrypt');
     const snapshot = await openSnapshot(store, ring, id, cluster);
-    const { free: releaseSlot } = await this.#lookups.take(tooManyReadsError);
+    const { free: releaseSlot } = await this.#lookupSlots.take(tooManyReadsError);
     const view = await viewSnapshot(snapshot, { revision }).finally(releaseSlot);
     let decryptorPromise: Promise<ValueDecryptor> | undefined;
-    let customResources: Promise<readonly Resource[]> | undefined;
+    let customResourcesPromise: Promise<readonly Resource[]> | undefined;
     const loadCustomResources = async (): Promise<readonly Resource[]> => {
-      const lookupSlot = await this.#lookups.take(tooManyReadsError);
-      return readCustomResources(view).finally(lookupSlot.free);
+      const lookupSlot = await this.#lookupSlots.take(tooManyReadsError);
+      return readCustomResourceTypes(view).finally(lookupSlot.free);
     };
     return {
       snapshot,
@@ -102,8 +102,8 @@ export class KeyViewCache {
           throw error;
         })),
       listCustomResources: () =>
-        (customResources ??= loadCustomResources().catch((error: unknown) => {
-          customResources = undefined;
+        (customResourcesPromise ??= loadCustomResources().catch((error: unknown) => {
+          customResourcesPromise = undefined;
           throw error;
         })),
     };
@@ -139,8 +139,8 @@ export function restrictView(caller: Principal, view: KeyView): KeyView {
     kubernetes: view.kubernetes,
     async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
       for (const prefix of intersectPrefixes(range, allowedPrefixes)) {
-        for await (const block of view.entries({ ...range, prefix })) {
-          yield block;
+        for await (const entryBlock of view.entries({ ...range, prefix })) {
+          yield entryBlock;
           await nextTurn();
         }
       }
@@ -162,8 +162,11 @@ function intersectPrefixes(
   const requestedPrefix = decodeLatin1(prefix);
   const afterKey = decodeLatin1(after);
   return allowedPrefixes
-    .filter((limit) => limit.startsWith(requestedPrefix) || requestedPrefix.startsWith(limit))
-    .map((limit) => (limit.length > requestedPrefix.length ? limit : requestedPrefix))
-    .filter((part) => afterKey < part || afterKey.startsWith(part))
-    .map((part) => Buffer.from(part, 'latin1'));
+    .filter(
+      (allowedPrefix) =>
+        allowedPrefix.startsWith(requestedPrefix) || requestedPrefix.startsWith(allowedPrefix),
+    )
+    .map((allowedPrefix) => (allowedPrefix.length > requestedPrefix.length ? allowedPrefix : requestedPrefix))
+    .filter((narrowedPrefix) => afterKey < narrowedPrefix || afterKey.startsWith(narrowedPrefix))
+    .map((narrowedPrefix) => Buffer.from(narrowedPrefix, 'latin1'));
 }

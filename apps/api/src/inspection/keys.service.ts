@@ -61,24 +61,24 @@ export class KeysService {
     query: InputOf<typeof routes.listSnapshotLevels>['query'],
     response: Response,
   ): Promise<object> {
-    const { limit, recursive, contains } = query;
-    const position = decodeKeyCursor(query.cursor);
-    const pinnedQuery = pinToCursor({ ...query, snapshot: reference }, position);
+    const { limit, recursive, contains: keySubstring } = query;
+    const cursorPosition = decodeKeyCursor(query.cursor);
+    const pinnedQuery = pinToCursor({ ...query, snapshot: reference }, cursorPosition);
     const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(caller, pinnedQuery, response);
     return this.reader.withSnapshot(caller, resolvedQuery, async (openedView) => {
       const { cachedView, found: foundSnapshot } = openedView;
-      const view = contains === undefined ? openedView.view : filterByText(openedView.view, contains);
+      const view = keySubstring === undefined ? openedView.view : filterByText(openedView.view, keySubstring);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
-      const name = JSON.stringify([caller.name, recursive, contains]);
+      const listCacheScope = JSON.stringify([caller.name, recursive, keySubstring]);
       const pageRequest = {
         snapshot: foundSnapshot.id,
         revision: resolvedQuery.revision,
         limit,
-        position,
+        position: cursorPosition,
         prefix,
-        name,
+        name: listCacheScope,
       };
-      const { items, ...pageFields } = recursive
+      const { items, ...nextCursorFields } = recursive
         ? mapPage(
             await readKeyPage<KeyEntry>(cachedView.lists, {
               ...pageRequest,
@@ -95,7 +95,13 @@ export class KeysService {
             toListingItemDocument,
           );
       const { revision, compactRevision } = view;
-      return { ...toSnapshotLocationFields(openedView), revision, compactRevision, items, ...pageFields };
+      return {
+        ...toSnapshotLocationFields(openedView),
+        revision,
+        compactRevision,
+        items,
+        ...nextCursorFields,
+      };
     });
   }
 
@@ -105,18 +111,18 @@ export class KeysService {
     reference: string,
     query: InputOf<typeof routes.listKeyVersions>['query'],
   ): Promise<object> {
-    const [snapshot, startPosition] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
+    const [snapshot, startIndex] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
     return this.reader.withSnapshot(caller, { ...query, snapshot }, async (openedView) => {
       const versions = await findKeyVersions(
         openedView.view,
         query,
         openedView.cachedView.listCustomResources,
       );
-      const end = startPosition + query.limit;
+      const endIndex = startIndex + query.limit;
       return {
         ...toSnapshotLocationFields(openedView),
-        items: versions.slice(startPosition, end).map(toKeyDocument),
-        ...(end < versions.length && { next: encodeCursor([openedView.found.id, end]) }),
+        items: versions.slice(startIndex, endIndex).map(toKeyDocument),
+        ...(endIndex < versions.length && { next: encodeCursor([openedView.found.id, endIndex]) }),
       };
     });
   }
@@ -152,20 +158,20 @@ export class KeysService {
     const foundSnapshot = await this.finder.find(caller, snapshot, scope);
     const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'decrypt');
     const cluster = clusterByName(store, ring, foundSnapshot.cluster);
-    const bytes = decodeQueryBytes(key, base64)!;
+    const keyBytes = decodeQueryBytes(key, base64)!;
     const { free: releaseSlot } = await this.readLimits.exports.take(tooManyReadsError, signal);
     try {
       const { snapshots } = await listSnapshots([cluster]);
       const summaries = snapshots.map(({ summary }) => summary);
-      const isVisible = isVisibleTo(caller, decodeLatin1(bytes));
+      const isKeyVisible = isVisibleTo(caller, decodeLatin1(keyBytes));
       const [oldestSnapshot] = summaries;
-      const hasVisibleSnapshots = isVisible && oldestSnapshot !== undefined;
-      const { events } = hasVisibleSnapshots
-        ? await readKeyHistory({ cluster, summaries, signal }, bytes)
+      const canReadKeyHistory = isKeyVisible && oldestSnapshot !== undefined;
+      const { events: keyChanges } = canReadKeyHistory
+        ? await readKeyHistory({ cluster, summaries, signal }, keyBytes)
         : { events: [] };
-      if (events.length === 0)
-        throw noSuchKeyError(formatKey(decodeLatin1(bytes)), `any snapshot of ${foundSnapshot.cluster}`);
-      const items = events.slice(-MAX_HISTORY_ITEMS).reverse().map(toHistoryItem);
+      if (keyChanges.length === 0)
+        throw noSuchKeyError(formatKey(decodeLatin1(keyBytes)), `any snapshot of ${foundSnapshot.cluster}`);
+      const items = keyChanges.slice(-MAX_HISTORY_ITEMS).reverse().map(toHistoryItem);
       return {
         snapshot: foundSnapshot.id,
         cluster: foundSnapshot.cluster,
@@ -184,8 +190,8 @@ function filterByText(view: KeyView, text: string): KeyView {
   return {
     ...view,
     async *entries(range) {
-      for await (const block of view.entries(range))
-        yield block.filter((entry) => lowercaseAscii(entry.latin1).includes(searchText));
+      for await (const entryBlock of view.entries(range))
+        yield entryBlock.filter((entry) => lowercaseAscii(entry.latin1).includes(searchText));
     },
   };
 }
@@ -211,17 +217,17 @@ function getParentPathLength({ latin1, entry }: ListingItem): number {
 
 function toHistoryItem({
   entry,
-  after,
-  until,
+  after: snapshotBeforeChange,
+  until: snapshotAfterChange,
   written: writtenAt,
-  from,
+  from: replayBaseSnapshot,
   isBack: isReinstated,
 }: KeyEvent): KeyHistoryView['items'][number] {
   const isDeleted = entry?.isDeleted !== false;
   return {
-    snapshot: (from ?? until).id,
-    time: writtenAt?.toISOString() ?? until.time,
-    ...(after !== undefined && { after: after.time }),
+    snapshot: (replayBaseSnapshot ?? snapshotAfterChange).id,
+    time: writtenAt?.toISOString() ?? snapshotAfterChange.time,
+    ...(snapshotBeforeChange !== undefined && { after: snapshotBeforeChange.time }),
     ...(entry !== undefined && { revision: entry.modRevision }),
     ...(isDeleted ? { deleted: true } : { size: entry.valueSize }),
     ...(isReinstated && { back: true }),

@@ -71,17 +71,21 @@ export class ManifestsService {
    */
   async buildCombinedYaml(
     caller: Principal,
-    { key: keys, all: includesOwnedObjects, showSecrets, ...scope }: ManifestsQuery,
+    { key: keys, all: includesOwnedObjects, showSecrets, ...viewQuery }: ManifestsQuery,
     signal: AbortSignal,
   ): Promise<string> {
-    const { yaml, included, omissions } = await this.buildRestoreManifest(
+    const {
+      yaml,
+      included: includedObjects,
+      omissions: omissionMessages,
+    } = await this.buildRestoreManifest(
       caller,
-      [{ ...scope, keys }],
+      [{ ...viewQuery, keys }],
       { all: includesOwnedObjects, showSecrets },
       signal,
     );
-    if (included.length > 0) return yaml;
-    throw new ApiError('look.no-object', ['Nothing can be applied.', ...omissions].join(' '), {
+    if (includedObjects.length > 0) return yaml;
+    throw new ApiError('look.no-object', ['Nothing can be applied.', ...omissionMessages].join(' '), {
       advice: 'GET /v1/snapshots/{snapshot}/value returns single values unchanged.',
     });
   }
@@ -94,84 +98,95 @@ export class ManifestsService {
   async buildRestoreManifest(
     caller: Principal,
     sources: readonly ManifestSource[],
-    { all: includesOwnedObjects, showSecrets, recreate }: ManifestOptions,
+    { all: includesOwnedObjects, showSecrets, recreate: resourcesToReallocate }: ManifestOptions,
     signal: AbortSignal,
   ): Promise<RestoreManifestView & { readonly omissions: readonly string[] }> {
     requireSecretAccess(caller, showSecrets);
-    const files: ExportedFile[] = [];
+    const manifestFiles: ExportedFile[] = [];
     const includedObjects: RestoreManifestView['included'] = [];
     const omittedObjects: RestoreManifestView['leftOut'] = [];
     const ownedObjectCounts = new Map<string, number>();
-    const budget = { bytes: MAX_MIB * 1024 * 1024 };
-    let revision = 0;
+    const byteBudget = { bytes: MAX_MIB * 1024 * 1024 };
+    let highestRevision = 0;
     let cluster = '';
-    for (const { keys, deleted = false, ...scope } of sources) {
-      await this.reader.withSnapshot(caller, scope, async ({ view, cachedView, found }) => {
-        const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
-        try {
-          await requireThawed(this.boot, found);
-          const decryptor = await cachedView.loadDecryptor();
-          const entries = await (deleted ? findDeletedEntries : findEntries)(view, keys, budget);
-          const outcomes = new Map<KeyEntry, 'included' | 'secret' | 'not-an-object'>();
-          const readableView = showSecrets
-            ? view
-            : withoutSecrets(view, decryptor, (entry) => outcomes.set(entry, 'secret'));
-          const options = {
-            opener: decryptor,
-            all: includesOwnedObjects,
-            recreate,
-            types: await readApiServicesAndCrds(cachedView.view, entries),
-            signal,
-          };
-          const { madeAgain: omittedCountsByKind } = await exportObjects(
-            readableView,
-            entries,
-            options,
-            (file) => {
-              const isManifest = file.path.endsWith('.yaml');
-              outcomes.set(file.key, isManifest ? 'included' : 'not-an-object');
-              if (isManifest) files.push(file);
-              return Promise.resolve();
-            },
-          );
-          for (const [kind, count] of omittedCountsByKind)
-            ownedObjectCounts.set(kind, (ownedObjectCounts.get(kind) ?? 0) + count);
-          for (const entry of entries) {
-            const { group, resource, namespace, name } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
-            const objectIdentity = { key: formatKey(entry.latin1), group, resource, namespace, name };
-            const reason = outcomes.get(entry) ?? 'owned';
-            if (reason === 'included') includedObjects.push(objectIdentity);
-            else omittedObjects.push({ ...objectIdentity, reason });
+    for (const { keys, deleted: readsDeletedKeys = false, ...viewQuery } of sources) {
+      await this.reader.withSnapshot(
+        caller,
+        viewQuery,
+        async ({ view, cachedView, found: foundSnapshot }) => {
+          const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
+          try {
+            await requireThawed(this.boot, foundSnapshot);
+            const decryptor = await cachedView.loadDecryptor();
+            const entries = await (readsDeletedKeys ? findDeletedEntries : findEntries)(
+              view,
+              keys,
+              byteBudget,
+            );
+            const exportOutcomeByEntry = new Map<KeyEntry, 'included' | 'secret' | 'not-an-object'>();
+            const secretFilteredView = showSecrets
+              ? view
+              : withoutSecrets(view, decryptor, (entry) => exportOutcomeByEntry.set(entry, 'secret'));
+            const options = {
+              opener: decryptor,
+              all: includesOwnedObjects,
+              recreate: resourcesToReallocate,
+              types: await readApiServicesAndCrds(cachedView.view, entries),
+              signal,
+            };
+            const { madeAgain: omittedCountsByKind } = await exportObjects(
+              secretFilteredView,
+              entries,
+              options,
+              (file) => {
+                const isManifest = file.path.endsWith('.yaml');
+                exportOutcomeByEntry.set(file.key, isManifest ? 'included' : 'not-an-object');
+                if (isManifest) manifestFiles.push(file);
+                return Promise.resolve();
+              },
+            );
+            for (const [kind, count] of omittedCountsByKind)
+              ownedObjectCounts.set(kind, (ownedObjectCounts.get(kind) ?? 0) + count);
+            for (const entry of entries) {
+              const { group, resource, namespace, name } =
+                parseObjectKey(entry.latin1, view.kubernetes) ?? {};
+              const objectIdentity = { key: formatKey(entry.latin1), group, resource, namespace, name };
+              const exportOutcome = exportOutcomeByEntry.get(entry) ?? 'owned';
+              if (exportOutcome === 'included') includedObjects.push(objectIdentity);
+              else omittedObjects.push({ ...objectIdentity, reason: exportOutcome });
+            }
+            await this.reader.auditRead(
+              caller,
+              foundSnapshot,
+              entries.filter((entry) => exportOutcomeByEntry.get(entry) === 'included'),
+              !showSecrets,
+            );
+            highestRevision = Math.max(highestRevision, view.revision);
+            cluster = foundSnapshot.cluster;
+          } finally {
+            exportSlot.free();
           }
-          await this.reader.auditRead(
-            caller,
-            found,
-            entries.filter((entry) => outcomes.get(entry) === 'included'),
-            !showSecrets,
-          );
-          revision = Math.max(revision, view.revision);
-          cluster = found.cluster;
-        } finally {
-          exportSlot.free();
-        }
-      });
+        },
+      );
     }
-    const omissions = describeOmissions(omittedObjects, ownedObjectCounts);
+    const omissionMessages = describeOmissions(omittedObjects, ownedObjectCounts);
     // The paths of an export sort in the order in which the objects can be applied.
-    files.sort((a, b) => (a.path < b.path ? -1 : 1));
-    const documents = files.map(
+    manifestFiles.sort((a, b) => (a.path < b.path ? -1 : 1));
+    const documents = manifestFiles.map(
       ({ remarks, bytes }) => formatYamlComments(remarks) + Buffer.from(bytes).toString(),
     );
-    const yaml = [formatYamlComments(omissions), ...documents].filter((text) => text !== '').join('---\n');
-    const file = `${cluster.replaceAll(/^-|[^\w.-]+/g, '_').slice(0, 60)}-revision-${revision}.yaml`;
+    const yaml = [formatYamlComments(omissionMessages), ...documents]
+      .filter((text) => text !== '')
+      .join('---\n');
+    const manifestFileName = `${cluster.replaceAll(/^-|[^\w.-]+/g, '_').slice(0, 60)}-revision-${highestRevision}.yaml`;
     return {
       yaml,
-      revision,
+      revision: highestRevision,
       included: includedObjects,
       leftOut: omittedObjects,
-      omissions,
-      file,
-      ...describeHowToApply(files, file),
+      omissions: omissionMessages,
+      file: manifestFileName,
+      ...describeHowToApply(manifestFiles, manifestFileName),
     };
   }
 }
@@ -179,20 +194,30 @@ export class ManifestsService {
 /** Groups the remarks of the manifests, and builds the commands that apply them as one file. */
 function describeHowToApply(
   manifests: readonly ExportedFile[],
-  file: string,
+  manifestFileName: string,
 ): Pick<RestoreManifestView, 'remarks' | 'commands'> {
-  const remarks = manifests.flatMap(({ key, remarks: texts }) =>
-    texts.map((text) => ({ text, key: formatKey(key.latin1), command: extractReleaseVolumeCommand(text) })),
+  const remarks = manifests.flatMap(({ key, remarks: remarkTexts }) =>
+    remarkTexts.map((text) => ({
+      text,
+      key: formatKey(key.latin1),
+      command: extractReleaseVolumeCommand(text),
+    })),
   );
   const remarksByText = Map.groupBy(
-    remarks.filter(({ command }) => command === undefined),
+    remarks.filter(({ command: releaseVolumeCommand }) => releaseVolumeCommand === undefined),
     ({ text }) => text,
   );
   return {
-    remarks: Array.from(remarksByText, ([text, group]) => ({ text, keys: group.map(({ key }) => key) })),
+    remarks: Array.from(remarksByText, ([text, remarksWithSameText]) => ({
+      text,
+      keys: remarksWithSameText.map(({ key }) => key),
+    })),
     commands: {
-      freeVolumes: remarks.flatMap(({ command }) => command ?? []),
-      apply: buildApplyCommands(manifests, { all: ['-f', file], definitions: ['-f', file] }),
+      freeVolumes: remarks.flatMap(({ command: releaseVolumeCommand }) => releaseVolumeCommand ?? []),
+      apply: buildApplyCommands(manifests, {
+        all: ['-f', manifestFileName],
+        definitions: ['-f', manifestFileName],
+      }),
     },
   };
 }
@@ -215,24 +240,24 @@ async function findEntries(
   keys: readonly string[],
   budget: Budget,
 ): Promise<readonly KeyEntry[]> {
-  const entries = new Map<string, KeyEntry>();
+  const entriesByKey = new Map<string, KeyEntry>();
   for (const key of keys) {
     const prefix = Buffer.from(key);
     const isFolder = key.endsWith('/');
     let keyExists = false;
-    for await (const block of view.entries({ prefix })) {
+    for await (const entryBlock of view.entries({ prefix })) {
       // If a key exists, it is the first entry that has it as a prefix.
       const matchingEntries = isFolder
-        ? block
-        : block.slice(0, 1).filter((entry) => entry.latin1 === decodeLatin1(prefix));
-      for (const entry of matchingEntries) entries.set(entry.latin1, entry);
+        ? entryBlock
+        : entryBlock.slice(0, 1).filter((entry) => entry.latin1 === decodeLatin1(prefix));
+      for (const entry of matchingEntries) entriesByKey.set(entry.latin1, entry);
       chargeByteBudget(budget, matchingEntries);
       keyExists ||= matchingEntries.length > 0;
       if (!isFolder) break;
     }
     if (!keyExists) throw noSuchKeyError(formatKey(decodeLatin1(prefix)), view.title);
   }
-  return [...entries.values()];
+  return [...entriesByKey.values()];
 }
 
 /** Finds the state of keys before their last deletion up to the view's revision. */
@@ -259,19 +284,19 @@ function describeOmissions(
   leftOut: RestoreManifestView['leftOut'],
   owned: ReadonlyMap<string, number>,
 ): string[] {
-  const describeReason = (
+  const describeKeysOmittedFor = (
     leftOutReason: (typeof leftOut)[number]['reason'],
     explanation: string,
   ): string[] => {
     const keys = leftOut.filter(({ reason }) => reason === leftOutReason).map(({ key }) => key);
-    const remainderText = keys.length > MAX_KEYS_NAMED ? ` and ${keys.length - MAX_KEYS_NAMED} more` : '';
+    const moreKeysSuffix = keys.length > MAX_KEYS_NAMED ? ` and ${keys.length - MAX_KEYS_NAMED} more` : '';
     return keys.length === 0
       ? []
-      : [`Omitted ${keys.slice(0, MAX_KEYS_NAMED).join(', ')}${remainderText}: ${explanation}.`];
+      : [`Omitted ${keys.slice(0, MAX_KEYS_NAMED).join(', ')}${moreKeysSuffix}: ${explanation}.`];
   };
   return [
-    ...describeReason('secret', 'may contain secrets. Use showSecrets=true to include them'),
-    ...describeReason('not-an-object', 'not recognized as Kubernetes objects'),
+    ...describeKeysOmittedFor('secret', 'may contain secrets. Use showSecrets=true to include them'),
+    ...describeKeysOmittedFor('not-an-object', 'not recognized as Kubernetes objects'),
     ...Array.from(
       owned,
       ([kind, count]) =>

@@ -24,20 +24,20 @@ export async function sendSpooledResponse(
   response: Writable,
   produceBody: (write: (part: Uint8Array) => Promise<void>) => Promise<void>,
 ): Promise<void> {
-  const output = new PassThrough({ highWaterMark: AHEAD_BYTES });
+  const bodyStream = new PassThrough({ highWaterMark: AHEAD_BYTES });
   // The reader gets the error through iteration. This listener covers the case that no reader is left.
-  output.on('error', () => undefined);
+  bodyStream.on('error', () => undefined);
   const producerPromise = produceBody(async (part) => {
-    if (output.destroyed) throw new Error('The client has disconnected.');
-    if (!output.write(part)) await once(output, 'drain');
+    if (bodyStream.destroyed) throw new Error('The client has disconnected.');
+    if (!bodyStream.write(part)) await once(bodyStream, 'drain');
   }).then(
-    () => void output.end(),
-    (error: unknown) => void output.destroy(error as Error),
+    () => void bodyStream.end(),
+    (error: unknown) => void bodyStream.destroy(error as Error),
   );
   try {
-    await streamBodyAndEnd(response, spoolIncrementally(output, limits, slot));
+    await streamBodyAndEnd(response, spoolIncrementally(bodyStream, limits, slot));
   } finally {
-    output.destroy(new Error('The client has disconnected.'));
+    bodyStream.destroy(new Error('The client has disconnected.'));
     await producerPromise;
   }
 }
@@ -48,35 +48,39 @@ export async function sendSpooledResponse(
  */
 async function* spoolIncrementally(
   parts: AsyncIterable<Uint8Array>,
-  { spool, spoolFolder }: Spool,
-  { releaseRequest, free: releaseSlot }: Slot,
+  { spool: spoolDiskBudget, spoolFolder }: Spool,
+  { releaseRequest: slotWantedSignal, free: releaseSlot }: Slot,
 ): AsyncGenerator<Uint8Array> {
-  const source = parts[Symbol.asyncIterator]();
+  const partIterator = parts[Symbol.asyncIterator]();
   for (;;) {
-    let releaseCallbacks: (() => void)[] | undefined;
+    let diskSpaceReleasers: (() => void)[] | undefined;
     let overflowPart: Uint8Array | undefined;
-    const takeReservedParts = async function* (): AsyncGenerator<Uint8Array> {
-      for (let step = await source.next(); step.done !== true; step = await source.next()) {
-        const releaseSpace = releaseCallbacks && spool.reserve(step.value.length);
-        if (releaseCallbacks !== undefined && releaseSpace === undefined) {
-          overflowPart = step.value;
+    const yieldPartsWithinDiskBudget = async function* (): AsyncGenerator<Uint8Array> {
+      for (
+        let iteratorResult = await partIterator.next();
+        iteratorResult.done !== true;
+        iteratorResult = await partIterator.next()
+      ) {
+        const releaseSpace = diskSpaceReleasers && spoolDiskBudget.reserve(iteratorResult.value.length);
+        if (diskSpaceReleasers !== undefined && releaseSpace === undefined) {
+          overflowPart = iteratorResult.value;
           return;
         }
-        if (releaseSpace !== undefined) releaseCallbacks?.push(releaseSpace);
-        yield step.value;
+        if (releaseSpace !== undefined) diskSpaceReleasers?.push(releaseSpace);
+        yield iteratorResult.value;
       }
     };
     yield* streamThroughSpool(
-      { size: AHEAD_BYTES, parts: takeReservedParts() },
+      { size: AHEAD_BYTES, parts: yieldPartsWithinDiskBudget() },
       {
         folder: spoolFolder,
-        releaseRequest,
+        releaseRequest: slotWantedSignal,
         reserveDiskSpace: () => {
-          const releaseInitialSpace = spool.reserve(AHEAD_BYTES);
+          const releaseInitialSpace = spoolDiskBudget.reserve(AHEAD_BYTES);
           if (releaseInitialSpace === undefined) return undefined;
           releaseInitialSpace();
-          const ownReleaseCallbacks = (releaseCallbacks = []) as (() => void)[];
-          return () => ownReleaseCallbacks.forEach((giveBack) => giveBack());
+          const currentSpoolReleasers = (diskSpaceReleasers = []) as (() => void)[];
+          return () => currentSpoolReleasers.forEach((giveBack) => giveBack());
         },
         onSpooled: () => {
           if (overflowPart === undefined) releaseSlot();

@@ -88,13 +88,13 @@ export class SnapshotReaderService {
    */
   async withAuditedValue<Result>(
     caller: Principal,
-    { revision, showSecrets, ...scope }: ValueQuery,
+    { revision, showSecrets, ...snapshotAndKeyQuery }: ValueQuery,
     buildResponse: (openedView: OpenedView, entry: KeyEntry, value: DecodedValue) => Result | Promise<Result>,
   ): Promise<Result> {
     requireSecretAccess(caller, showSecrets);
-    const readValue = async (openedView: OpenedView): Promise<Result> => {
+    const readAuditAndBuildResponse = async (openedView: OpenedView): Promise<Result> => {
       const { view, cachedView, found: foundSnapshot } = openedView;
-      const versions = await findKeyVersions(view, scope, cachedView.listCustomResources);
+      const versions = await findKeyVersions(view, snapshotAndKeyQuery, cachedView.listCustomResources);
       const entry = findVersionAtRevision(
         versions,
         cachedView.snapshot.summary,
@@ -111,16 +111,16 @@ export class SnapshotReaderService {
       } finally {
         releaseSlot();
       }
-      const answer = await buildResponse(openedView, entry, value!);
+      const responseBody = await buildResponse(openedView, entry, value!);
       await this.auditRead(caller, foundSnapshot, [entry], !showSecrets);
-      return answer;
+      return responseBody;
     };
-    return this.withSnapshot(caller, scope, (openedView) =>
+    return this.withSnapshot(caller, snapshotAndKeyQuery, (openedView) =>
       // The default view has every version in the snapshot. A later revision needs a view that includes the
       // change log.
       revision === undefined || revision <= openedView.view.revision
-        ? readValue(openedView)
-        : this.withSnapshot(caller, { ...scope, revision }, readValue),
+        ? readAuditAndBuildResponse(openedView)
+        : this.withSnapshot(caller, { ...snapshotAndKeyQuery, revision }, readAuditAndBuildResponse),
     );
   }
 
@@ -170,8 +170,8 @@ export async function findKeyVersions(
   listCustomResources: () => Promise<readonly Resource[]>,
 ): Promise<readonly KeyVersion[]> {
   const givenKey = decodeQueryBytes(key, base64)!;
-  const exactVersions = await view.listKeyVersions(givenKey);
-  if (exactVersions.length > 0) return exactVersions;
+  const literalKeyVersions = await view.listKeyVersions(givenKey);
+  if (literalKeyVersions.length > 0) return literalKeyVersions;
   const candidateKeys = base64
     ? []
     : await listCandidateKeysForName(key, {
@@ -180,13 +180,13 @@ export async function findKeyVersions(
         loadCustomResources: listCustomResources,
       });
   // A trailing slash names a whole resource kind, not one key.
-  const exactKeys = candidateKeys.filter((candidate) => !candidate.endsWith('/'));
-  for (const candidateKey of exactKeys) {
+  const singleObjectKeys = candidateKeys.filter((candidate) => !candidate.endsWith('/'));
+  for (const candidateKey of singleObjectKeys) {
     const versions = await view.listKeyVersions(Buffer.from(candidateKey));
     if (versions.length > 0) return versions;
   }
-  const namespaceSuffix = formatNamespaceSuffix(exactKeys, view.kubernetes);
-  throw noSuchKeyError(`${formatKey(decodeLatin1(givenKey))}${namespaceSuffix}`, view.title);
+  const namespaceMessageSuffix = formatNamespaceSuffix(singleObjectKeys, view.kubernetes);
+  throw noSuchKeyError(`${formatKey(decodeLatin1(givenKey))}${namespaceMessageSuffix}`, view.title);
 }
 
 /** @throws ApiError `look.no-such-key`; SnapshotOperationError `moment.compacted`, `moment.ahead` */

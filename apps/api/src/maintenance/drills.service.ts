@@ -24,11 +24,11 @@ export class DrillsService {
     const queue = requireQueue(this.queues.drills, store);
     // The output of a drill's probe can contain any etcd value, including Secrets, so only callers who may read all
     // values see it.
-    const showsOutput =
+    const maySeeProbeOutput =
       caller.showSecrets === true &&
       caller.keyPrefixes === undefined &&
       this.boot.stores.hasKeyFor(store, 'decrypt');
-    const openedStore = await this.boot.stores.open(store, showsOutput ? 'decrypt' : 'read');
+    const openedStore = await this.boot.stores.open(store, maySeeProbeOutput ? 'decrypt' : 'read');
     const cluster = clusterByName(openedStore.store, openedStore.ring, name);
     // The job is read before the reports. If the job ends between the two reads, the caller sees it as running and asks again.
     const foundJob = await this.redisMonitor.runIfAvailable(() => jobWithState(queue, cluster.id));
@@ -51,25 +51,31 @@ export class DrillsService {
           message,
           recoveryMs,
           revision,
-          keys,
-          etcd,
-          stages = {},
+          keys: keyCount,
+          etcd: etcdVersion,
+          stages: durationMsByStage = {},
           warnings = [],
-          output,
+          output: encryptedProbeOutput,
         }) => ({
           id,
           time,
           snapshot,
           passed,
           revision,
-          keys,
-          etcdVersion: etcd,
+          keys: keyCount,
+          etcdVersion,
           warnings: [...warnings],
           error: code === undefined || message === undefined ? undefined : { code, message },
           recoverySeconds: recoveryMs === undefined ? undefined : recoveryMs / 1000,
-          stages: Object.entries(stages).map(([stage, ms]) => ({ name: stage, seconds: ms / 1000 })),
-          hasOutput: output !== undefined,
-          output: showsOutput && output !== undefined ? decryptProbeOutput(cluster, output) : undefined,
+          stages: Object.entries(durationMsByStage).map(([stage, ms]) => ({
+            name: stage,
+            seconds: ms / 1000,
+          })),
+          hasOutput: encryptedProbeOutput !== undefined,
+          output:
+            maySeeProbeOutput && encryptedProbeOutput !== undefined
+              ? decryptProbeOutput(cluster, encryptedProbeOutput)
+              : undefined,
         }),
       ),
     };

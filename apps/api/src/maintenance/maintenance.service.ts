@@ -51,24 +51,26 @@ export class MaintenanceService {
     const { name: cluster, store: homeStore } = await this.clusterAccess.requireCluster(caller, clusterName);
     const store = query.store ?? homeStore;
     const queue = requireQueue(this.queues.drills, store);
-    const folder = (await this.boot.stores.loadKeyRingForReading(store)).getClusterId(cluster);
+    const clusterFolder = (await this.boot.stores.loadKeyRingForReading(store)).getClusterId(cluster);
     const restorePoint =
       (query.revision ?? query.time) === undefined
         ? undefined
         : await this.restorePoints.resolveRestorable(caller, { ...query, cluster, store }, response);
-    const id =
-      restorePoint === undefined ? folder : `${folder}-${restorePoint.snapshot}-${restorePoint.revision}`;
-    const job = {
+    const drillJobId =
+      restorePoint === undefined
+        ? clusterFolder
+        : `${clusterFolder}-${restorePoint.snapshot}-${restorePoint.revision}`;
+    const drillJobData = {
       version: 1,
       store,
       cluster,
-      folder,
+      folder: clusterFolder,
       ...(restorePoint && { moment: restorePoint }),
       requestedBy: caller.name,
     } as const;
     const state = await this.redisMonitor.runIfAvailable(async () => {
-      await addUniqueJob(queue, id, job);
-      return orRedisError(queue.getJobState(id));
+      await addUniqueJob(queue, drillJobId, drillJobData);
+      return orRedisError(queue.getJobState(drillJobId));
     });
     return { state: state === 'active' ? 'running' : 'queued' };
   }
@@ -76,8 +78,8 @@ export class MaintenanceService {
   /** @throws PlatformError `store.unknown` */
   async readStatus(store: string): Promise<MaintenanceView> {
     const queue = requireQueue(this.queues.maintenance, store);
-    const { maintenance } = this.boot.stores.config(store);
-    const { prune: lastPrune, check: lastCheck, failed: failedRuns } = await this.runHistory.read(store);
+    const { maintenance: maintenanceConfig } = this.boot.stores.config(store);
+    const { prune: lastPrune, check: lastCheck, failed: failedRunByTask } = await this.runHistory.read(store);
     const readTaskState = async (task: StoreTask): Promise<(typeof TASK_STATES)[number]> => {
       const state = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJobState(task)));
       if (state === 'unknown' || isFinished(state)) return 'idle';
@@ -85,17 +87,17 @@ export class MaintenanceService {
     };
     return {
       store,
-      paused: maintenance.paused,
+      paused: maintenanceConfig.paused,
       prune: {
-        everySeconds: maintenance.pruneEvery / 1000,
+        everySeconds: maintenanceConfig.pruneEvery / 1000,
         state: await readTaskState('prune'),
-        ...describeFailedRun(failedRuns.prune),
+        ...describeFailedRun(failedRunByTask.prune),
         ...(lastPrune === undefined ? {} : { last: lastPrune }),
       },
       check: {
         everySeconds: DAY_SECONDS,
         state: await readTaskState('check'),
-        ...describeFailedRun(failedRuns.check),
+        ...describeFailedRun(failedRunByTask.check),
         ...(lastCheck === undefined
           ? {}
           : {
@@ -103,8 +105,12 @@ export class MaintenanceService {
                 ...lastCheck,
                 clusters: lastCheck.clusters.length,
                 damaged: lastCheck.clusters
-                  .filter(({ problems }) => problems > 0)
-                  .map(({ cluster, problems, snapshots }) => ({ cluster, problems, snapshots })),
+                  .filter(({ problems: problemCount }) => problemCount > 0)
+                  .map(({ cluster, problems: problemCount, snapshots }) => ({
+                    cluster,
+                    problems: problemCount,
+                    snapshots,
+                  })),
               },
             }),
       },

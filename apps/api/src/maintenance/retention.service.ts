@@ -63,10 +63,10 @@ export class RetentionService {
     caller: Principal,
     reference: string,
     query: SnapshotScope,
-    until: string | undefined,
+    pinExpiresAt: string | undefined,
   ): Promise<OrderView> {
     const { id: snapshot, cluster, store } = await this.finder.find(caller, reference, query);
-    return this.#queueSignedOrder(caller, 'pin', { store, cluster, snapshot, until });
+    return this.#queueSignedOrder(caller, 'pin', { store, cluster, snapshot, until: pinExpiresAt });
   }
 
   async unpin(caller: Principal, reference: string, query: SnapshotScope): Promise<OrderView> {
@@ -83,9 +83,9 @@ export class RetentionService {
     const openedStore = await this.boot.stores.open(store, 'read');
     const cluster = clusterByName(openedStore.store, openedStore.ring, definition.name);
     const { config, stores } = this.boot;
-    const retentionPlan = await planRetention({ config, stores }, store, cluster, definition);
-    const plan = retentionPlan?.plan ?? (await planForget(cluster, { rules: { last: -1 } }));
-    const newestFirst = plan.decisions
+    const configuredRulesAndPlan = await planRetention({ config, stores }, store, cluster, definition);
+    const forgetPlan = configuredRulesAndPlan?.plan ?? (await planForget(cluster, { rules: { last: -1 } }));
+    const decisionsNewestFirst = forgetPlan.decisions
       .map(({ snapshot: { id, time, revision, proof }, keep, reasons }) => ({
         id,
         time,
@@ -94,19 +94,21 @@ export class RetentionService {
         keep,
         // Without a retention policy, the reason `last` is omitted, because it is only the placeholder rule that keeps
         // everything.
-        reasons: reasons.filter((reason) => retentionPlan !== undefined || reason !== 'last'),
+        reasons: reasons.filter((reason) => configuredRulesAndPlan !== undefined || reason !== 'last'),
       }))
       .sort((a, b) => (a.id < b.id ? 1 : -1));
-    const forgetCount = plan.decisions.filter(({ keep }) => !keep).length;
-    const { stopped: anomaly, current: currentHistory } = plan;
+    const forgetCount = forgetPlan.decisions.filter(({ keep }) => !keep).length;
+    const { stopped: anomaly, current: currentHistory } = forgetPlan;
     return {
-      ...paginate(newestFirst, ({ id }) => id, query, { descending: true }),
+      ...paginate(decisionsNewestFirst, ({ id }) => id, query, { descending: true }),
       cluster: definition.name,
       store,
-      ...(retentionPlan === undefined ? {} : { rules: describeRetentionRules(retentionPlan.rules) }),
-      stays: plan.decisions.length - forgetCount,
+      ...(configuredRulesAndPlan === undefined
+        ? {}
+        : { rules: describeRetentionRules(configuredRulesAndPlan.rules) }),
+      stays: forgetPlan.decisions.length - forgetCount,
       goes: forgetCount,
-      ...(retentionPlan === undefined || anomaly === undefined ? {} : { stopped: { ...anomaly } }),
+      ...(configuredRulesAndPlan === undefined || anomaly === undefined ? {} : { stopped: { ...anomaly } }),
       ...(currentHistory === undefined ? {} : { newest: currentHistory.upTo }),
     };
   }
@@ -120,14 +122,14 @@ export class RetentionService {
   async #queueSignedOrder(
     caller: Principal,
     task: OrderKind,
-    { store, cluster, snapshot, until }: OrderTarget,
+    { store, cluster, snapshot, until: pinExpiresAt }: OrderTarget,
   ): Promise<OrderView> {
     const openedStore = await this.boot.stores.open(store, 'read');
     const orderFields = {
       folder: openedStore.ring.getClusterId(cluster),
       snapshot,
       requestedAt: new Date().toISOString(),
-      ...(until === undefined ? {} : { until }),
+      ...(pinExpiresAt === undefined ? {} : { until: pinExpiresAt }),
     };
     const signature = signMaintenanceOrder(this.boot.definitionKeys, {
       ...orderFields,
@@ -142,15 +144,15 @@ export class RetentionService {
         queue.add(JOB_NAMES.keeping, { version: 1, store, task, order, requestedBy: caller.name }, { jobId }),
       ),
     );
-    const job = await pollUntil(
+    const finishedJob = await pollUntil(
       async () => {
-        const existingJob = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
-        return existingJob?.finishedOn !== undefined && existingJob;
+        const polledJob = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
+        return polledJob?.finishedOn !== undefined && polledJob;
       },
       { intervalMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS, onTimeout: () => undefined },
     );
-    if (job === undefined) return { state: 'waiting' };
-    const failure = (await job.isFailed()) ? parseJobFailure(job) : undefined;
+    if (finishedJob === undefined) return { state: 'waiting' };
+    const failure = (await finishedJob.isFailed()) ? parseJobFailure(finishedJob) : undefined;
     if (failure !== undefined) throw failureToError(failure);
     return { state: 'done' };
   }

@@ -32,37 +32,48 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
       listProblemMetricSamples((await readAssessment()).list).map((labels) => ({ value: 1, labels })),
     ),
     metrics.backupAge.observe(
-      createClusterSampler(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
+      createClusterSampler(
+        ({ backups: backupEvidence }) =>
+          backupEvidence?.restorable && secondsSince(backupEvidence.restorable.time),
+      ),
     ),
     // Until the store has been scanned, a missing snapshot must not look like a missed RPO.
     metrics.backupRpo.observe(
-      createClusterSampler(({ backups, policy }) => backups && toSeconds(policy.rpoMs)),
+      createClusterSampler(
+        ({ backups: backupEvidence, policy }) => backupEvidence && toSeconds(policy.rpoMs),
+      ),
     ),
     metrics.objectiveMet.observe(
       createClusterSampler(
-        ({ name, backups, policy: { rpoMs } }, problemList) =>
-          backups && rpoMs && getRpoState(problemList, name) === 'ok',
+        ({ name, backups: backupEvidence, policy: { rpoMs } }, problemList) =>
+          backupEvidence && rpoMs && getRpoState(problemList, name) === 'ok',
       ),
     ),
     metrics.backupWarning.observe(createClusterSampler(({ policy }) => toSeconds(policy.warnAgeMs))),
     metrics.clusterRestorable.observe(
       createClusterSampler(
-        ({ name, backups }, problemList) => backups?.latest && hasNoRestoreBlockingProblem(problemList, name),
+        ({ name, backups: backupEvidence }, problemList) =>
+          backupEvidence?.latest && hasNoRestoreBlockingProblem(problemList, name),
       ),
     ),
     metrics.changeLogLag.observe(
-      createClusterSampler(({ follower }) => {
-        const lagStartTime = [follower?.storedUntil, follower?.enabledAt]
+      createClusterSampler(({ follower: followerEvidence }) => {
+        const lagStartTime = [followerEvidence?.storedUntil, followerEvidence?.enabledAt]
           .filter((time) => time !== undefined)
           .sort()
           .at(-1);
         return lagStartTime === undefined ? undefined : Math.max(0, secondsSince(lagStartTime));
       }),
     ),
-    metrics.changeLogLagLimit.observe(createClusterSampler(({ follower }) => toSeconds(follower?.maxLagMs))),
+    metrics.changeLogLagLimit.observe(
+      createClusterSampler(({ follower: followerEvidence }) => toSeconds(followerEvidence?.maxLagMs)),
+    ),
     metrics.snapshotMismatch.observe(async () =>
       (
-        await createClusterSampler(({ backups }) => backups?.latest && backups.latest.proof === 'mismatch')()
+        await createClusterSampler(
+          ({ backups: backupEvidence }) =>
+            backupEvidence?.latest && backupEvidence.latest.proof === 'mismatch',
+        )()
       ).map(({ value, labels }) => ({
         value,
         labels: { cluster: labels.cluster },
@@ -70,6 +81,6 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
     ),
   ];
   return () => {
-    for (const stop of unregisterCallbacks) stop();
+    for (const unregisterGauge of unregisterCallbacks) unregisterGauge();
   };
 }

@@ -4,7 +4,7 @@ import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
 import { type StoreState } from '../store-index/store-state.ts';
-import { emitFoundSnapshots } from './watch-stores.ts';
+import { detectAndEmitExternalSnapshots } from './watch-stores.ts';
 
 await describeWith(requireRedis(), 'a store scan', (program) => {
   let started: BackupsQueueOnRedis;
@@ -28,7 +28,7 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
     const now = { name: 'main', contents, error: undefined } as unknown as StoreState;
     const queues = { backups: new Map([['main', queue]]) } as unknown as Queues;
     const isCopy = (): Promise<boolean> => Promise.resolve(false);
-    await emitFoundSnapshots({ redis, queues, isReplicatedSnapshot: isCopy }, now);
+    await detectAndEmitExternalSnapshots({ redis, queues, isReplicatedSnapshot: isCopy }, now);
   };
   const reported = async (): Promise<string[]> =>
     (await redis.client.xrange(keys.events(redis.prefix), '-', '+')).map(

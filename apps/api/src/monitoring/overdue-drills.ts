@@ -17,18 +17,20 @@ interface DrillState {
 export async function readDrillOverdueSamples(
   config: Pick<Configuration, 'stores' | 'workers'>,
   clusters: readonly Pick<ClusterDefinition, 'name' | 'store'>[],
-  runs: Pick<RunHistoryService, 'readCached'>,
+  runHistory: Pick<RunHistoryService, 'readCached'>,
   now = Date.now(),
 ): Promise<DrillState[]> {
-  const states: DrillState[] = [];
+  const overdueSamples: DrillState[] = [];
   for (const { name: store, maintenance } of listStoresExpectingDrills(config)) {
-    const drills = (await runs.readCached(store))?.drills;
-    if (drills === undefined) continue;
-    const drilledAt = new Map([...drills.values()].map(({ cluster, at }) => [cluster, Date.parse(at)]));
+    const lastDrills = (await runHistory.readCached(store))?.drills;
+    if (lastDrills === undefined) continue;
+    const lastDrillMsByCluster = new Map(
+      [...lastDrills.values()].map(({ cluster, at }) => [cluster, Date.parse(at)]),
+    );
     for (const { name: cluster } of clusters.filter((each) => each.store === store)) {
-      const isOverdue = now - (drilledAt.get(cluster) ?? -Infinity) > maintenance.drillEvery;
-      states.push({ value: Number(isOverdue), labels: { cluster, store } });
+      const isOverdue = now - (lastDrillMsByCluster.get(cluster) ?? -Infinity) > maintenance.drillEvery;
+      overdueSamples.push({ value: Number(isOverdue), labels: { cluster, store } });
     }
   }
-  return states;
+  return overdueSamples;
 }

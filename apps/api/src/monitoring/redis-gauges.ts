@@ -9,8 +9,8 @@ export function registerRedisGauges(
   redisMonitor: RedisMonitor,
 ): () => void {
   const createMemoryInfoSampler = (field: string) => async () => {
-    const info = await redisMonitor.runIfAvailable(() => redis.client.info('memory'));
-    const value = Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(info)?.[1]);
+    const memoryInfoText = await redisMonitor.runIfAvailable(() => redis.client.info('memory'));
+    const value = Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(memoryInfoText)?.[1]);
     // A maxmemory of 0 means that there is no limit.
     return value > 0 ? [{ value, labels: {} }] : [];
   };
@@ -28,6 +28,6 @@ export function registerRedisGauges(
     }),
   ];
   return () => {
-    for (const stop of unregisterCallbacks) stop();
+    for (const unregisterGauge of unregisterCallbacks) unregisterGauge();
   };
 }

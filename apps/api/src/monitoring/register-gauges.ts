@@ -43,7 +43,15 @@ interface MetricSources {
  */
 export function registerStoreAndQueueGauges(
   { config, metrics, registry, stores }: Pick<Boot, 'config' | 'metrics' | 'registry' | 'stores'>,
-  { redis, redisMonitor, clusterAccess, storeIndex, staging, listStoreComparisons, runs }: MetricSources,
+  {
+    redis,
+    redisMonitor,
+    clusterAccess,
+    storeIndex,
+    staging,
+    listStoreComparisons,
+    runs: runHistory,
+  }: MetricSources,
 ): () => void {
   const listQueueNames = (): readonly QueueName[] => [
     REQUESTS_QUEUE,
@@ -64,15 +72,15 @@ export function registerStoreAndQueueGauges(
     ]),
   ];
   const readQueueDepths = () => redisMonitor.runIfAvailable(() => queueDepths(redis, listQueueNames()));
-  const stopCallbacks = [
+  const unregisterCallbacks = [
     metrics.clustersLeftOut.observe(() => {
-      const knownClusters = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
+      const knownClusterNames = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
       // A cluster that falls back to an older definition is not counted, because it is still backed up.
       const unreadableClusterProblems = registry
         .listProblems()
         .filter(
           ({ kind, cluster }) =>
-            kind === 'unreadable' && cluster !== undefined && !knownClusters.has(cluster),
+            kind === 'unreadable' && cluster !== undefined && !knownClusterNames.has(cluster),
         );
       return stores.names.map((name) => ({
         value: unreadableClusterProblems.filter(({ store }) => store === name).length,
@@ -82,20 +90,24 @@ export function registerStoreAndQueueGauges(
     metrics.storeHarmfulRules.observe(() =>
       storeIndex
         .listStoreStates()
-        .flatMap(({ name: store, endangeredBy: rules }) =>
-          rules === undefined ? [] : [{ value: rules.length, labels: { store } }],
+        .flatMap(({ name: store, endangeredBy: harmfulLifecycleRules }) =>
+          harmfulLifecycleRules === undefined
+            ? []
+            : [{ value: harmfulLifecycleRules.length, labels: { store } }],
         ),
     ),
     metrics.snapshotsEndedKeys.observe(() =>
-      storeIndex.listStoreStates().flatMap(({ name: store, contents }) =>
-        Array.from(contents.values(), ({ cluster, newest }) => ({
-          value: [...newest.values()].filter(({ endedKeys }) => endedKeys === true).length,
+      storeIndex.listStoreStates().flatMap(({ name: store, contents: indexedClustersByFolder }) =>
+        Array.from(indexedClustersByFolder.values(), ({ cluster, newest: recentSnapshotsById }) => ({
+          value: [...recentSnapshotsById.values()].filter(
+            ({ endedKeys: usesRetiredKeys }) => usesRetiredKeys === true,
+          ).length,
           labels: { cluster, store },
         })),
       ),
     ),
     ...registerReplicationGauges(metrics, config, listStoreComparisons),
-    ...registerMaintenanceGauges(metrics, stores.names, runs),
+    ...registerMaintenanceGauges(metrics, stores.names, runHistory),
     metrics.queueJobs.observe(async () =>
       (await readQueueDepths()).flatMap(({ queue, waiting, active, delayed, waitingChildren, failed }) =>
         // The labels use BullMQ's state names.
@@ -121,7 +133,7 @@ export function registerStoreAndQueueGauges(
     metrics.stagingLimit.observe(() => [{ value: staging.limits.totalBytes, labels: {} }]),
   ];
   return () => {
-    for (const unregister of stopCallbacks) unregister();
+    for (const unregister of unregisterCallbacks) unregister();
   };
 }
 
@@ -129,7 +141,7 @@ export function registerStoreAndQueueGauges(
 function registerMaintenanceGauges(
   metrics: Boot['metrics'],
   storeNames: readonly string[],
-  runs: RunHistoryService,
+  runHistory: RunHistoryService,
 ): (() => void)[] {
   type GaugeSamples = readonly {
     readonly value: number;
@@ -141,7 +153,7 @@ function registerMaintenanceGauges(
     (
       await Promise.all(
         storeNames.map(async (store) => {
-          const lastRuns = await runs.readCached(store);
+          const lastRuns = await runHistory.readCached(store);
           return lastRuns === undefined ? [] : toSamples(lastRuns, store);
         }),
       )
@@ -153,9 +165,9 @@ function registerMaintenanceGauges(
         return value === undefined ? [] : [{ value, labels: { cluster: drill.cluster, store } }];
       }),
     );
-  const createCheckSampler = (valueOf: (clusterResult: CheckRun['clusters'][number]) => number) => () =>
-    collectStoreSamples(({ check }, store) =>
-      (check?.clusters ?? []).map((clusterResult) => ({
+  const createStoreCheckSampler = (valueOf: (clusterResult: CheckRun['clusters'][number]) => number) => () =>
+    collectStoreSamples(({ check: lastCheckRun }, store) =>
+      (lastCheckRun?.clusters ?? []).map((clusterResult) => ({
         value: valueOf(clusterResult),
         labels: { cluster: clusterResult.cluster, store },
       })),
@@ -164,19 +176,21 @@ function registerMaintenanceGauges(
     metrics.drillTime.observe(createDrillSampler(({ at }) => Date.parse(at) / 1000)),
     metrics.drillPassed.observe(createDrillSampler(({ passed }) => Number(passed))),
     metrics.drillRecovery.observe(createDrillSampler(({ recoveryMs }) => recoveryMs && recoveryMs / 1000)),
-    metrics.checkTime.observe(createCheckSampler(({ at }) => Date.parse(at) / 1000)),
-    metrics.checkIntact.observe(createCheckSampler(({ problems }) => Number(problems === 0))),
+    metrics.checkTime.observe(createStoreCheckSampler(({ at }) => Date.parse(at) / 1000)),
+    metrics.checkIntact.observe(
+      createStoreCheckSampler(({ problems: problemCount }) => Number(problemCount === 0)),
+    ),
     metrics.massDeletionTime.observe(() =>
       collectStoreSamples(({ massDeletions }, store) =>
-        Array.from(massDeletions.values(), ({ cluster, until }) => ({
-          value: Date.parse(until) / 1000,
+        Array.from(massDeletions.values(), ({ cluster, until: deletionEndedAt }) => ({
+          value: Date.parse(deletionEndedAt) / 1000,
           labels: { cluster, store },
         })),
       ),
     ),
     metrics.retentionStopped.observe(() =>
-      collectStoreSamples(({ prune }, store) =>
-        [...new Set((prune?.stopped ?? []).map(({ cluster }) => cluster))].map((cluster) => ({
+      collectStoreSamples(({ prune: lastPruneRun }, store) =>
+        [...new Set((lastPruneRun?.stopped ?? []).map(({ cluster }) => cluster))].map((cluster) => ({
           value: 1,
           labels: { cluster, store },
         })),
@@ -186,7 +200,7 @@ function registerMaintenanceGauges(
       (
         await Promise.all(
           storeNames.map(async (store) => {
-            const lastRuns = await runs.readCached(store);
+            const lastRuns = await runHistory.readCached(store);
             return STORE_TASKS.flatMap((task) => {
               const lastRun = lastRuns?.[task];
               return lastRun === undefined
@@ -204,20 +218,26 @@ function registerMaintenanceGauges(
 function registerReplicationGauges(
   metrics: Boot['metrics'],
   config: Boot['config'],
-  copies: () => readonly StoreComparison[],
+  listStoreComparisons: () => readonly StoreComparison[],
 ): (() => void)[] {
   if (listReplications(config).length === 0) return [];
   return [
     metrics.copyLag.observe(() =>
-      copies().map(({ from, to: store, oldest }) => ({
-        value: oldest === undefined ? 0 : Math.max(0, (Date.now() - oldest.time.getTime()) / 1000),
+      listStoreComparisons().map(({ from, to: store, oldest: oldestUncopiedSnapshot }) => ({
+        value:
+          oldestUncopiedSnapshot === undefined
+            ? 0
+            : Math.max(0, (Date.now() - oldestUncopiedSnapshot.time.getTime()) / 1000),
         labels: { from, store },
       })),
     ),
     metrics.copyLagLimit.observe(() => [{ value: config.replication.lagAfter / 1000, labels: {} }]),
     metrics.copies.observe(() =>
-      copies().flatMap(({ from, to: store, states }) =>
-        Object.entries(states).map(([state, value]) => ({ value, labels: { from, store, state } })),
+      listStoreComparisons().flatMap(({ from, to: store, states: countsByCopyState }) =>
+        Object.entries(countsByCopyState).map(([state, value]) => ({
+          value,
+          labels: { from, store, state },
+        })),
       ),
     ),
   ];

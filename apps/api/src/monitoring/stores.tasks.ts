@@ -54,27 +54,27 @@ export class StoreScanTasks extends BackgroundService {
  * when the store is measured, because polling would cost one listing per cluster.
  */
 function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registry'>): Rounds {
-  let reportedMessages = new Set<string>();
+  let loggedProblemMessages = new Set<string>();
   let isRebuildDue = true;
-  let readAt = 0;
+  let lastRebuildStartMs = 0;
   const syncLoop = startBackgroundLoop({ name: 'registry', log, everyMs: TRY_AGAIN_MS }, async () => {
-    if (!isRebuildDue && performance.now() - readAt < REBUILD_INTERVAL_MS) return;
+    if (!isRebuildDue && performance.now() - lastRebuildStartMs < REBUILD_INTERVAL_MS) return;
     isRebuildDue = false;
-    readAt = performance.now();
-    const problems = await registry.rebuildCache().catch((error: unknown) => {
+    lastRebuildStartMs = performance.now();
+    const definitionProblems = await registry.rebuildCache().catch((error: unknown) => {
       isRebuildDue = true;
       throw error;
     });
-    isRebuildDue ||= problems.some(({ kind }) => kind === 'unreachable');
-    for (const { message, ...problem } of problems) {
-      if (reportedMessages.has(message)) continue;
-      const summary =
+    isRebuildDue ||= definitionProblems.some(({ kind }) => kind === 'unreachable');
+    for (const { message, ...problem } of definitionProblems) {
+      if (loggedProblemMessages.has(message)) continue;
+      const logMessage =
         problem.kind === 'unreachable'
           ? 'The cluster definitions in a store cannot be read.'
           : 'A cluster definition is invalid or cannot be verified.';
-      log.warn(summary, { ...problem, reason: message });
+      log.warn(logMessage, { ...problem, reason: message });
     }
-    reportedMessages = new Set(problems.map(({ message }) => message));
+    loggedProblemMessages = new Set(definitionProblems.map(({ message }) => message));
   });
   return {
     wake() {

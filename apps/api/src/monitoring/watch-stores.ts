@@ -77,10 +77,10 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
       { name: `store ${name}`, log, everyMs: config.api.storeScan },
       async (signal) => {
         const holdsLease = await runScanRound(boot, context, name, signal);
-        const state = storeIndex.get(name)!;
-        const hasFailedRecently = performance.now() - measurementFailedAt < HOUR_MS;
-        if (holdsLease && !hasFailedRecently && isMeasurementDue(state)) measurementLoop.wake();
-        const definitionsDigest = state.measures?.configurations;
+        const storeState = storeIndex.get(name)!;
+        const measurementFailedRecently = performance.now() - measurementFailedAt < HOUR_MS;
+        if (holdsLease && !measurementFailedRecently && isMeasurementDue(storeState)) measurementLoop.wake();
+        const definitionsDigest = storeState.measures?.configurations;
         if (previousDefinitionsDigest !== undefined && previousDefinitionsDigest !== definitionsDigest)
           context.onDefinitionsChanged();
         previousDefinitionsDigest = definitionsDigest;
@@ -112,31 +112,32 @@ export async function runScanRound(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { redis, storeIndex, indexRefresh, coordinator } = context;
-  const { storeScan, storeListings } = config.api;
+  const { storeScan: scanIntervalMs, storeListings: maxListingsPerMinute } = config.api;
   // Every replica needs one full scan of its own.
-  const initialScan =
+  const stateAfterInitialScan =
     storeIndex.get(name)!.scannedAt === undefined ? await storeIndex.scan(name, signal) : undefined;
   await indexRefresh.indexReportedSnapshots({ store: name });
   // The lease lasts a round and a half, so that another replica takes over in the second round.
-  const leaseMs = Math.ceil(storeScan * 1.5) + MINUTE_MS;
+  const leaseMs = Math.ceil(scanIntervalMs * 1.5) + MINUTE_MS;
   if (!(await coordinator.acquireOrRenewLease(name, leaseMs))) {
-    const replicaReport = await coordinator.readReport(name);
-    if (replicaReport !== undefined) await storeIndex.adoptReplicaScan(name, replicaReport, signal);
+    const leaseHolderScanReport = await coordinator.readReport(name);
+    if (leaseHolderScanReport !== undefined)
+      await storeIndex.adoptReplicaScan(name, leaseHolderScanReport, signal);
     return false;
   }
-  const maxFolders = Math.ceil(storeListings * Math.max(1, storeScan / MINUTE_MS));
+  const maxClustersPerRound = Math.ceil(maxListingsPerMinute * Math.max(1, scanIntervalMs / MINUTE_MS));
   // After an outage any cluster may have new snapshots, so everything is scanned.
   const wasUnavailable = storeIndex.get(name)!.error !== undefined;
   const storeState =
-    initialScan ??
+    stateAfterInitialScan ??
     (await (wasUnavailable
       ? storeIndex.scan(name, signal)
-      : storeIndex.scanDueClusters(name, maxFolders, signal)));
+      : storeIndex.scanDueClusters(name, maxClustersPerRound, signal)));
   await coordinator.publishReport(storeState, leaseMs);
   // Release the lease after an error, because another replica may be able to reach the store.
   if (storeState.error !== undefined) await coordinator.releaseLease(name);
   await emitReachabilityOnChange(redis, storeState);
-  await emitFoundSnapshots(context, storeState);
+  await detectAndEmitExternalSnapshots(context, storeState);
   return true;
 }
 
@@ -151,8 +152,8 @@ async function measureStoreAndLogIncomplete(
   for (;;) {
     const incompleteSnapshots = await storeIndex.measureAndCheckStore(name, signal);
     if (incompleteSnapshots.length === 0) {
-      const { asOf, ...sizes } = sumMeasuredStoreSizes(storeIndex.get(name)!)!;
-      await recordDailySizes(redis, name, { day: asOf.slice(0, 10), ...sizes });
+      const { asOf: measuredAt, ...sizes } = sumMeasuredStoreSizes(storeIndex.get(name)!)!;
+      await recordDailySizes(redis, name, { day: measuredAt.slice(0, 10), ...sizes });
       return;
     }
     for (const { folder, id } of incompleteSnapshots) {
@@ -168,13 +169,21 @@ async function measureStoreAndLogIncomplete(
 }
 
 /** True if the last measurement is old, or if the snapshots changed and the store is small. */
-function isMeasurementDue({ measures, contents, error, scannedAt }: StoreState): boolean {
+function isMeasurementDue({
+  measures: lastMeasurement,
+  contents: indexedClustersByFolder,
+  error,
+  scannedAt,
+}: StoreState): boolean {
   if (error !== undefined || scannedAt === undefined) return false;
-  if (measures === undefined) return true;
-  const objectCount = [...measures.folders.values()].reduce((sum, folder) => sum + folder.objects, 0);
+  if (lastMeasurement === undefined) return true;
+  const objectCount = [...lastMeasurement.folders.values()].reduce((sum, folder) => sum + folder.objects, 0);
   const measurementIntervalMs = Math.min(DAY_MS, HOUR_MS * Math.max(1, objectCount / HOURLY_OBJECTS));
-  if (Date.now() - measures.at.getTime() > measurementIntervalMs) return true;
-  return objectCount <= CHEAP_OBJECTS && countSnapshots(measures.contents) !== countSnapshots(contents);
+  if (Date.now() - lastMeasurement.at.getTime() > measurementIntervalMs) return true;
+  return (
+    objectCount <= CHEAP_OBJECTS &&
+    countSnapshots(lastMeasurement.contents) !== countSnapshots(indexedClustersByFolder)
+  );
 }
 
 interface FoundSnapshotsContext {
@@ -194,12 +203,12 @@ const LATE_MS = 24 * 60 * 60_000;
  * Emits `snapshot.found` for snapshots that other programs wrote, such as a CronJob that runs the CLI. Redis
  * remembers the last day's ids of each cluster. The very first scan only records them.
  */
-export async function emitFoundSnapshots(
+export async function detectAndEmitExternalSnapshots(
   { redis, queues, isReplicatedSnapshot }: FoundSnapshotsContext,
   storeState: StoreState,
 ): Promise<void> {
-  const queue = queues.backups.get(storeState.name);
-  if (queue === undefined || storeState.error !== undefined) return;
+  const backupQueue = queues.backups.get(storeState.name);
+  if (backupQueue === undefined || storeState.error !== undefined) return;
   const seenIdsKey = keys.schedule(redis.prefix, `found/${storeState.name}`);
   // A Map, because a cluster may be named `constructor`.
   const seenIdsByCluster = new Map(Object.entries(await orRedisError(redis.client.hgetall(seenIdsKey))));
@@ -212,17 +221,20 @@ export async function emitFoundSnapshots(
     );
     if (newSnapshots.length === 0) continue;
     // Skip a cluster that has an unfinished backup job, because the new snapshot may belong to that job.
-    if (!isFirstScan && (await isUnfinished(await findCurrentBackup(redis, queue, storeState.name, cluster))))
+    if (
+      !isFirstScan &&
+      (await isUnfinished(await findCurrentBackup(redis, backupQueue, storeState.name, cluster)))
+    )
       continue;
     if (!isFirstScan) {
-      const copyFlags = await Promise.all(
+      const isReplicatedFlags = await Promise.all(
         newSnapshots.map(({ id }) => isReplicatedSnapshot(storeState.name, folder, id)),
       );
-      await emitExternalSnapshots(
+      await emitFoundUnlessFromWorker(
         redis,
-        queue,
+        backupQueue,
         storeState.name,
-        newSnapshots.filter((_, at) => !copyFlags[at]),
+        newSnapshots.filter((_, at) => !isReplicatedFlags[at]),
       );
     }
     await orRedisError(
@@ -237,10 +249,10 @@ const FIRST_SCAN = '';
 
 /** The snapshots that were not seen before, oldest first. @param knownIds the result of {@link listCutoffAndRecentIds} */
 function findNewSnapshots(snapshots: readonly SnapshotView[], knownIds: readonly string[]): SnapshotView[] {
-  const [oldestId = ''] = knownIds;
+  const [cutoffId = ''] = knownIds;
   const seenIds = new Set(knownIds);
   return snapshots
-    .filter(({ id }) => id > oldestId && !seenIds.has(id))
+    .filter(({ id }) => id > cutoffId && !seenIds.has(id))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
@@ -252,11 +264,12 @@ function listCutoffAndRecentIds(indexedCluster: ClusterSnapshots): string[] {
   const ids = [...indexedCluster.newest.keys()];
   const cutoffTime = new Date(parseIdTime(ids.at(-1)!).getTime() - LATE_MS);
   const cutoffId = cutoffTime.toISOString().toLowerCase().replaceAll(/[-:.]/g, '');
-  const startId = listOlderIds(indexedCluster).length > 0 && ids[0]! > cutoffId ? ids[0]! : cutoffId;
-  return [startId, ...ids.filter((id) => id > startId)];
+  const effectiveCutoffId =
+    listOlderIds(indexedCluster).length > 0 && ids[0]! > cutoffId ? ids[0]! : cutoffId;
+  return [effectiveCutoffId, ...ids.filter((id) => id > effectiveCutoffId)];
 }
 
-async function emitExternalSnapshots(
+async function emitFoundUnlessFromWorker(
   redis: RedisHandle,
   queue: BackupsQueue,
   store: string,
@@ -269,8 +282,15 @@ async function emitExternalSnapshots(
     queue,
     Date.parse(newSnapshots[0]!.time),
   );
-  for (const { id, cluster, proof, time, endedKeys } of newSnapshots) {
-    const eventData = { cluster, store, snapshot: id, proof, time, ...(endedKeys && { endedKeys }) };
+  for (const { id, cluster, proof, time, endedKeys: usesRetiredKeys } of newSnapshots) {
+    const eventData = {
+      cluster,
+      store,
+      snapshot: id,
+      proof,
+      time,
+      ...(usesRetiredKeys && { endedKeys: usesRetiredKeys }),
+    };
     if (!workerSnapshotIds.has(id)) await emitOnce(redis, 'snapshot.found', eventData);
   }
 }
@@ -284,17 +304,17 @@ async function listWorkerSnapshotIdsSince(
   queue: BackupsQueue,
   since: number,
 ): Promise<Set<string>> {
-  const arrivals = await recentArrivals(redis, store);
+  const recentlyReportedSnapshots = await recentArrivals(redis, store);
   // Allow for clock skew between workers.
-  const ids = await orRedisError(
+  const completedJobIds = await orRedisError(
     redis.client.zrangebyscore(queue.toKey('completed'), since - 10 * 60_000, '+inf'),
   );
-  const jobs = await Promise.all(ids.map((id) => queue.getJob(id)));
+  const jobs = await Promise.all(completedJobIds.map((id) => queue.getJob(id)));
   const committedSnapshotIds = jobs.flatMap((job) => {
     const result = backupResultSchema.safeParse(job?.returnvalue);
     return result.success ? [result.data.snapshot] : [];
   });
-  return new Set([...arrivals.map(({ snapshot }) => snapshot), ...committedSnapshotIds]);
+  return new Set([...recentlyReportedSnapshots.map(({ snapshot }) => snapshot), ...committedSnapshotIds]);
 }
 
 /**
@@ -308,13 +328,18 @@ export async function emitLifecycleRuleWarning(
   if (rules === undefined) return;
   const { client, prefix } = redis;
   const currentRuleMessages = rules.map(({ message }) => message).join('\n');
-  const previousState = await orRedisError(
+  const previousRuleMessages = await orRedisError(
     client.set(keys.schedule(prefix, `rules/${name}`), currentRuleMessages, 'GET'),
   );
-  if (rules.length === 0 || previousState === currentRuleMessages) return;
+  if (rules.length === 0 || previousRuleMessages === currentRuleMessages) return;
   await emitEvent(redis, 'store.endangered', {
     store: name,
-    rules: rules.map(({ rule, does, afterDays, message }) => ({ rule, does, afterDays, message })),
+    rules: rules.map(({ rule, does: ruleAction, afterDays, message }) => ({
+      rule,
+      does: ruleAction,
+      afterDays,
+      message,
+    })),
   });
 }
 
@@ -322,8 +347,8 @@ export async function emitLifecycleRuleWarning(
 async function emitReachabilityOnChange(redis: RedisHandle, { name, error }: StoreState): Promise<void> {
   const { client, prefix } = redis;
   const currentState = error === undefined ? 'reachable' : 'unreachable';
-  const key = keys.schedule(prefix, `store/${name}`);
-  const previousState = await orRedisError(client.set(key, currentState, 'GET'));
+  const reachabilityRedisKey = keys.schedule(prefix, `store/${name}`);
+  const previousState = await orRedisError(client.set(reachabilityRedisKey, currentState, 'GET'));
   if (previousState === currentState || (previousState === null && error === undefined)) return;
   if (error === undefined) await emitEvent(redis, 'store.reachable', { store: name });
   else await emitEvent(redis, 'store.unreachable', { store: name, error });

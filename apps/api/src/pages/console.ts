@@ -30,14 +30,14 @@ const buildContentSecurityPolicy = (nonce: string): Record<string, string[]> => 
 export function createConsoleRouter(folder = CONSOLE_FOLDER): Router {
   const router = express.Router({ strict: true, caseSensitive: true });
   router.get('/', async (request, response, next) => {
-    const page = await readIndexPage(folder);
+    const indexHtml = await readIndexPage(folder);
     const nonce = randomBytes(16).toString('base64');
     createSecurityHeadersMiddleware(buildContentSecurityPolicy(nonce))(
       request,
       response,
       (error?: unknown) => {
         if (error === undefined) {
-          response.type('html').send(page.replace(/(?<=<meta name="csp-nonce" content=")[^"]*/, nonce));
+          response.type('html').send(indexHtml.replace(/(?<=<meta name="csp-nonce" content=")[^"]*/, nonce));
         } else next(error);
       },
     );

@@ -31,7 +31,7 @@ export class ServiceInfoController {
 
   @Operation(routes.readMetrics)
   async metrics(@Res() response: Response): Promise<void> {
-    const text = await this.boot.telemetry.metricsText();
+    const text = await this.boot.telemetry.renderPrometheusMetrics();
     response.status(200).set('Content-Type', 'text/plain; version=0.0.4; charset=utf-8').end(text);
   }
 
@@ -46,13 +46,12 @@ export class ServiceInfoController {
  * port.
  */
 function toHealthResponse({ status, checks }: HealthReport): Answer<object> {
-  const shownChecks = Object.entries(checks).map(([name, { status: checkStatus, critical, code }]) => [
-    name,
-    { status: checkStatus, critical, code },
-  ]);
+  const checksWithoutMessages = Object.entries(checks).map(
+    ([name, { status: checkStatus, critical, code }]) => [name, { status: checkStatus, critical, code }],
+  );
   return {
     status: status === 'ok' ? 200 : 503,
     headers: {},
-    body: { status, checks: Object.fromEntries(shownChecks) as object },
+    body: { status, checks: Object.fromEntries(checksWithoutMessages) as object },
   };
 }

@@ -44,7 +44,9 @@ const START_JS = `SwaggerUIBundle({
 
 /** Serves Swagger UI for /openapi.json. The page itself needs no API key. */
 export function createSwaggerRouter(rateLimits: RateLimitService): Router {
-  const folder = path.dirname(createRequire(import.meta.url).resolve('swagger-ui-dist/package.json'));
+  const swaggerAssetsFolder = path.dirname(
+    createRequire(import.meta.url).resolve('swagger-ui-dist/package.json'),
+  );
   const router = express.Router({ strict: true, caseSensitive: true });
   router.use(['/docs', '/docs/*path'], async (request, _response, next) => {
     await rateLimits.chargeAddress(request);
@@ -57,10 +59,10 @@ export function createSwaggerRouter(rateLimits: RateLimitService): Router {
   router.get('/docs/start.js', (_request, response) => {
     response.type('text/javascript').send(START_JS);
   });
-  for (const [name, type] of Object.entries(ASSETS)) {
+  for (const [name, contentType] of Object.entries(ASSETS)) {
     router.get(`/docs/${name}`, async (_request, response) => {
-      const bytes = await readFile(path.join(folder, name));
-      response.set({ 'Content-Type': type, 'Cache-Control': 'public, max-age=3600' }).send(bytes);
+      const bytes = await readFile(path.join(swaggerAssetsFolder, name));
+      response.set({ 'Content-Type': contentType, 'Cache-Control': 'public, max-age=3600' }).send(bytes);
     });
   }
   return router;

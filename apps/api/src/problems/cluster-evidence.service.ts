@@ -64,14 +64,14 @@ export class ClusterEvidenceService {
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
 
   /** The last records that were read, for the time when Redis is unavailable. */
-  readonly #records = new LRUCache<string, ClusterRecord>({ max: 10_000 });
-  readonly #acknowledged = new LRUCache<string, { tokens: readonly string[]; readAt: number }>({
+  readonly #lastKnownRegistrations = new LRUCache<string, ClusterRecord>({ max: 10_000 });
+  readonly #ackTokensByCluster = new LRUCache<string, { tokens: readonly string[]; readAt: number }>({
     max: 10_000,
   });
   /** Schedule warnings are cached, because finding the longest interval of a schedule is slow (several milliseconds). */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
-  readonly #hostFiles = new SnapshotSearches(searchSnapshotsForHostFiles);
-  readonly #dataLosses = new SnapshotSearches(findDataLossBySnapshotId);
+  readonly #hostFilesSearches = new SnapshotSearches(searchSnapshotsForHostFiles);
+  readonly #dataLossSearches = new SnapshotSearches(findDataLossBySnapshotId);
 
   async read(
     cluster: RegisteredCluster,
@@ -79,7 +79,7 @@ export class ClusterEvidenceService {
     now: Date,
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
-    const [runs, registrationRecord] = await Promise.all([
+    const [lastRuns, registrationRecord] = await Promise.all([
       this.runHistory.readCached(store),
       this.#readRegistrationRecord(name, now),
     ]);
@@ -87,49 +87,49 @@ export class ClusterEvidenceService {
     const {
       newest: newestSnapshot,
       restorable: restorableSnapshot,
-      snapshots,
+      snapshots: snapshotCount,
       incomplete: incompleteSnapshotIds = [],
       revoked: revokedKeySnapshotIds = [],
-      findings,
+      findings: measurementFindings,
       silentFollower,
     } = findNewestClusterSnapshots(storeState, name);
     const indexedCluster = storeState && findIndexedCluster(storeState.contents, name);
     const rpoSeconds = getEffectiveRpoSeconds(cluster);
-    const backupFailure = runs?.failedBackups.get(name);
-    const maintenance = toMaintenanceEvidence(runs, name);
-    const { drill } = maintenance;
-    const lastMassDeletion = runs?.massDeletions.get(name);
+    const backupFailure = lastRuns?.failedBackups.get(name);
+    const maintenanceEvidence = toMaintenanceEvidence(lastRuns, name);
+    const { drill } = maintenanceEvidence;
+    const lastMassDeletion = lastRuns?.massDeletions.get(name);
     const massDeletions =
       lastMassDeletion === undefined ? [] : [...(lastMassDeletion.earlier ?? []), lastMassDeletion];
-    const acknowledgementTokens = [
+    const acknowledgeableTokens = [
       ...massDeletions.map(buildMassDeletionAckToken),
       ...(silentFollower ? [buildStoppedFollowerAckToken(silentFollower)] : []),
     ];
-    const acknowledgements = await this.#readAcknowledgedTokens(cluster, acknowledgementTokens, previous);
-    const latestEvidence = newestSnapshot && getSnapshotEvidence(newestSnapshot);
-    const [key, openCluster] = [`${store} ${name}`, () => this.#openClusterInStore(cluster)];
+    const acknowledgedTokens = await this.#readAcknowledgedTokens(cluster, acknowledgeableTokens, previous);
+    const newestSnapshotEvidence = newestSnapshot && getSnapshotEvidence(newestSnapshot);
+    const [searchCacheKey, openCluster] = [`${store} ${name}`, () => this.#openClusterInStore(cluster)];
     const [hostFilesResult, dataLossResult] = await Promise.all([
-      latestEvidence?.needsHostFiles === true
-        ? this.#hostFiles.getCachedOrSearch(key, latestEvidence.id, openCluster)
+      newestSnapshotEvidence?.needsHostFiles === true
+        ? this.#hostFilesSearches.getCachedOrSearch(searchCacheKey, newestSnapshotEvidence.id, openCluster)
         : { problem: undefined },
-      latestEvidence?.insteadOf === undefined
+      newestSnapshotEvidence?.insteadOf === undefined
         ? { dataLoss: undefined }
-        : this.#dataLosses.getCachedOrSearch(key, latestEvidence.id, openCluster),
+        : this.#dataLossSearches.getCachedOrSearch(searchCacheKey, newestSnapshotEvidence.id, openCluster),
     ]);
     const isFollowerUnknown =
-      runs === undefined ||
+      lastRuns === undefined ||
       (followSeconds === undefined &&
-        (storeState?.measures === undefined || acknowledgements === undefined) &&
+        (storeState?.measures === undefined || acknowledgedTokens === undefined) &&
         previous?.problems.some(
-          ({ acknowledgement, code, clusters }) =>
-            acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
+          ({ acknowledgement: ackToken, code, clusters }) =>
+            ackToken !== undefined && code === 'change-log.lagging' && clusters[0] === name,
         ) === true);
     // Also recognize a previous BackupTarget's snapshot by its labels. `inheritedSnapshot` can miss it: the backup can
     // finish after the new target was registered, and Redis can lose the record.
-    const otherTargetSnapshot = [newestSnapshot, restorableSnapshot].find(
+    const previousBackupTargetSnapshot = [newestSnapshot, restorableSnapshot].find(
       (view) => view && haveDifferentBackupTargets(view.labels, cluster.labels),
     );
-    const takenAt = restorableSnapshot && Date.parse(restorableSnapshot.time);
+    const restorableSnapshotTimeMs = restorableSnapshot && Date.parse(restorableSnapshot.time);
     return {
       name,
       store,
@@ -137,13 +137,14 @@ export class ClusterEvidenceService {
         rpoMs: rpoSeconds && rpoSeconds * 1000,
         warnAgeMs:
           rpoSeconds &&
-          takenAt &&
-          computeRpoDeadlines(cluster, rpoSeconds, takenAt, indexedCluster).atRiskFrom - takenAt,
+          restorableSnapshotTimeMs &&
+          computeRpoDeadlines(cluster, rpoSeconds, restorableSnapshotTimeMs, indexedCluster).atRiskFrom -
+            restorableSnapshotTimeMs,
         warnDrillAgeMs:
           newestSnapshot &&
-          this.#findDrillAgeLimit(store, runs, drill === undefined ? registrationRecord : undefined, now),
+          this.#findDrillAgeLimit(store, lastRuns, drill === undefined ? registrationRecord : undefined, now),
         registeredAt: registrationRecord?.registeredAt ?? now.toISOString(),
-        inheritedSnapshot: [registrationRecord?.inheritedSnapshot, otherTargetSnapshot?.id]
+        inheritedSnapshot: [registrationRecord?.inheritedSnapshot, previousBackupTargetSnapshot?.id]
           .filter((id) => id !== undefined)
           .sort()
           .at(-1),
@@ -151,10 +152,10 @@ export class ClusterEvidenceService {
         scheduleWarning: this.#findScheduleWarning(cluster),
       },
       backups:
-        snapshots === undefined || dataLossResult === undefined
+        snapshotCount === undefined || dataLossResult === undefined
           ? undefined
           : {
-              latest: latestEvidence,
+              latest: newestSnapshotEvidence,
               restorable: restorableSnapshot && getSnapshotEvidence(restorableSnapshot),
               incomplete: incompleteSnapshotIds,
               revoked: revokedKeySnapshotIds,
@@ -164,18 +165,18 @@ export class ClusterEvidenceService {
         backupFailure !== undefined && backupFailure.at >= (newestSnapshot?.time ?? '')
           ? { ...backupFailure.error, at: backupFailure.at }
           : undefined,
-      changeLog: findings?.changeLog,
+      changeLog: measurementFindings?.changeLog,
       follower:
         followSeconds === undefined
-          ? acknowledgements && silentFollower
-          : runs && {
-              storedUntil: runs.followed.get(name)?.until,
+          ? acknowledgedTokens && silentFollower
+          : lastRuns && {
+              storedUntil: lastRuns.followed.get(name)?.until,
               maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
               enabledAt: registrationRecord?.continuousSince,
             },
-      massDeletions: acknowledgements && massDeletions,
-      acknowledged: acknowledgements,
-      ...maintenance,
+      massDeletions: acknowledgedTokens && massDeletions,
+      acknowledged: acknowledgedTokens,
+      ...maintenanceEvidence,
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
       hostFilesProblem: hostFilesResult?.problem,
       undecided: [
@@ -183,11 +184,11 @@ export class ClusterEvidenceService {
         // Redis keeps only the most recent mass deletions, so the absence of one does not resolve its problem.
         'etcd.mass-deletion',
         ...(storeState?.measures === undefined ? MEASUREMENT_PROBLEM_CODES : []),
-        ...(runs === undefined ? (['drill.overdue'] as const) : []),
+        ...(lastRuns === undefined ? (['drill.overdue'] as const) : []),
         ...(isFollowerUnknown ? (['change-log.lagging'] as const) : []),
         ...(drill === undefined ? (['drill.failed'] as const) : []),
-        ...(runs?.check === undefined ? (['store.damaged'] as const) : []),
-        ...(runs?.prune === undefined ? (['retention.stopped'] as const) : []),
+        ...(lastRuns?.check === undefined ? (['store.damaged'] as const) : []),
+        ...(lastRuns?.prune === undefined ? (['retention.stopped'] as const) : []),
       ],
     };
   }
@@ -197,14 +198,15 @@ export class ClusterEvidenceService {
     await waitForAllWithTimeout([this.storeIndex.scanCluster(store, name)], STORE_TIMEOUT_MS);
     const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     // A snapshot that is dated in the future is not recorded, because it would sort after all of the new cluster's snapshots.
-    const isUsable = newestSnapshot !== undefined && Date.parse(newestSnapshot.time) <= Date.now();
-    await recordRegistration(this.redis, name, isUsable ? newestSnapshot.id : undefined);
+    const hasNonFutureSnapshot =
+      newestSnapshot !== undefined && Date.parse(newestSnapshot.time) <= Date.now();
+    await recordRegistration(this.redis, name, hasNonFutureSnapshot ? newestSnapshot.id : undefined);
   }
 
   /** Stores acknowledgements in the cluster's store. @throws StorageError */
   async acknowledge(cluster: RegisteredCluster, added: readonly string[]): Promise<void> {
-    const tokens = await storeAcknowledgements(await this.#openClusterInStore(cluster), added);
-    this.#acknowledged.set(cluster.name, { tokens, readAt: performance.now() });
+    const allAcknowledgedTokens = await storeAcknowledgements(await this.#openClusterInStore(cluster), added);
+    this.#ackTokensByCluster.set(cluster.name, { tokens: allAcknowledgedTokens, readAt: performance.now() });
   }
 
   /**
@@ -217,21 +219,21 @@ export class ClusterEvidenceService {
     previous: ProblemList | undefined,
   ): Promise<readonly string[] | undefined> {
     const { name, store } = cluster;
-    const cachedAcknowledgements = this.#acknowledged.get(name);
+    const cachedAcknowledgements = this.#ackTokensByCluster.get(name);
     const acknowledgeableProblems = previous?.problems.filter(
-      ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
+      ({ acknowledgement: ackToken, clusters }) => ackToken && clusters[0] === name,
     );
-    const tokens = [
+    const openProblemAckTokens = [
       ...newTokens,
-      ...(acknowledgeableProblems?.map(({ acknowledgement }) => acknowledgement) ?? []),
+      ...(acknowledgeableProblems?.map(({ acknowledgement: ackToken }) => ackToken) ?? []),
     ];
-    const hasUnacknowledgedProblem = tokens.some(
+    const hasUnacknowledgedProblem = openProblemAckTokens.some(
       (token) => token !== undefined && !isAcknowledged(token, cachedAcknowledgements?.tokens),
     );
-    const isFresh =
+    const isCacheFresh =
       cachedAcknowledgements !== undefined &&
       performance.now() - cachedAcknowledgements.readAt < ACKNOWLEDGEMENTS_MS;
-    if (!hasUnacknowledgedProblem || isFresh || this.storeIndex.get(store)?.error !== undefined)
+    if (!hasUnacknowledgedProblem || isCacheFresh || this.storeIndex.get(store)?.error !== undefined)
       return cachedAcknowledgements?.tokens;
     const pendingRead = this.#openClusterInStore(cluster)
       .then(readAcknowledgements)
@@ -239,8 +241,8 @@ export class ClusterEvidenceService {
     const storedTokens = await withTimeoutOr(pendingRead, STORE_TIMEOUT_MS, () => undefined);
     if (storedTokens === undefined) return cachedAcknowledgements?.tokens;
     // A request may have added a token in the meantime.
-    const allTokens = [...new Set([...storedTokens, ...(this.#acknowledged.get(name)?.tokens ?? [])])];
-    this.#acknowledged.set(name, { tokens: allTokens, readAt: performance.now() });
+    const allTokens = [...new Set([...storedTokens, ...(this.#ackTokensByCluster.get(name)?.tokens ?? [])])];
+    this.#ackTokensByCluster.set(name, { tokens: allTokens, readAt: performance.now() });
     return allTokens;
   }
 
@@ -251,25 +253,25 @@ export class ClusterEvidenceService {
 
   async #readRegistrationRecord(name: string, now: Date): Promise<ClusterRecord | undefined> {
     try {
-      this.#records.set(
+      this.#lastKnownRegistrations.set(
         name,
         await this.redisMonitor.runIfAvailable(() => readClusterRecord(this.redis, name, now)),
       );
     } catch (error) {
       if (toRedisError(error) === undefined) throw error;
     }
-    return this.#records.get(name);
+    return this.#lastKnownRegistrations.get(name);
   }
 
   /** Drills are optional, so they are expected only in a store that has had one. @param undrilled the record of a cluster without a drill */
   #findDrillAgeLimit(
     store: string,
-    runs: LastRuns | undefined,
+    lastRuns: LastRuns | undefined,
     undrilled: ClusterRecord | undefined,
     now: Date,
   ): number | undefined {
     const config = listStoresExpectingDrills(this.boot.config).find(({ name }) => name === store);
-    if (config === undefined || runs === undefined || runs.drills.size === 0) return undefined;
+    if (config === undefined || lastRuns === undefined || lastRuns.drills.size === 0) return undefined;
     const limitMs = config.maintenance.drillEvery + DRILL_DELAY_MS;
     return undrilled !== undefined && +now - Date.parse(undrilled.registeredAt) < limitMs
       ? undefined
@@ -278,22 +280,23 @@ export class ClusterEvidenceService {
 
   #findScheduleWarning({ schedule, objectiveSeconds }: RegisteredCluster): string | undefined {
     if (schedule === undefined || schedule.paused) return undefined;
-    const key = `${objectiveSeconds ?? ''} ${schedule.timeZone} ${schedule.cron}`;
-    const cachedWarning = this.#scheduleWarnings.get(key) ?? {
+    const scheduleCacheKey = `${objectiveSeconds ?? ''} ${schedule.timeZone} ${schedule.cron}`;
+    const cachedWarning = this.#scheduleWarnings.get(scheduleCacheKey) ?? {
       warning: findScheduleMissesRpoWarning({ schedule, objectiveSeconds }),
     };
-    this.#scheduleWarnings.set(key, cachedWarning);
+    this.#scheduleWarnings.set(scheduleCacheKey, cachedWarning);
     return cachedWarning.warning;
   }
 }
 
-export function toMaintenanceEvidence(runs: LastRuns | undefined, name: string): MaintenanceEvidence {
+export function toMaintenanceEvidence(lastRuns: LastRuns | undefined, name: string): MaintenanceEvidence {
   const isOfCluster = ({ cluster }: { readonly cluster: string }): boolean => cluster === name;
-  const drill = [...(runs?.drills.values() ?? [])].find(isOfCluster);
-  const check = runs?.check?.clusters.find(isOfCluster);
+  const drill = [...(lastRuns?.drills.values() ?? [])].find(isOfCluster);
+  const lastCheckResult = lastRuns?.check?.clusters.find(isOfCluster);
   return {
     drill: drill && { time: drill.at, passed: drill.passed, message: drill.error?.message },
-    damageFoundAt: check !== undefined && check.problems > 0 ? check.at : undefined,
-    retentionStop: runs?.prune?.stopped.find(isOfCluster)?.error,
+    damageFoundAt:
+      lastCheckResult !== undefined && lastCheckResult.problems > 0 ? lastCheckResult.at : undefined,
+    retentionStop: lastRuns?.prune?.stopped.find(isOfCluster)?.error,
   };
 }

@@ -21,16 +21,16 @@ export async function readClusterRecord(
   name: string,
   now: Date,
 ): Promise<ClusterRecord> {
-  const batch = client.pipeline();
+  const redisPipeline = client.pipeline();
   for (const hashName of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED])
-    batch.hget(keys.schedule(prefix, hashName), name);
-  const [firstSeen, continuousSince, inheritedSnapshotId] = (await unwrapReplies(batch.exec())) as (
-    string | null
-  )[];
+    redisPipeline.hget(keys.schedule(prefix, hashName), name);
+  const [firstSeen, continuousBackupSinceMs, inheritedSnapshotId] = (await unwrapReplies(
+    redisPipeline.exec(),
+  )) as (string | null)[];
   const toIsoTimeOrNow = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
   return {
     registeredAt: toIsoTimeOrNow(firstSeen),
-    continuousSince: toIsoTimeOrNow(continuousSince),
+    continuousSince: toIsoTimeOrNow(continuousBackupSinceMs),
     inheritedSnapshot: inheritedSnapshotId ?? undefined,
   };
 }
@@ -41,11 +41,12 @@ export async function recordRegistration(
   name: string,
   inheritedSnapshot: string | undefined,
 ): Promise<void> {
-  const batch = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
+  const redisPipeline = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
   for (const hashName of [CONTINUOUS_SINCE, INHERITED, 'objectives'])
-    batch.hdel(keys.schedule(prefix, hashName), name);
-  if (inheritedSnapshot !== undefined) batch.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);
-  await unwrapReplies(batch.exec());
+    redisPipeline.hdel(keys.schedule(prefix, hashName), name);
+  if (inheritedSnapshot !== undefined)
+    redisPipeline.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);
+  await unwrapReplies(redisPipeline.exec());
 }
 
 /**
@@ -62,13 +63,14 @@ export async function recordClusterFirstSeenTimes(
     keys.schedule(prefix, CONTINUOUS_SINCE),
   ];
   const seenClusters = new Set(await orRedisError(client.hkeys(firstSeenKey)));
-  const continuousClusters = new Set(await orRedisError(client.hkeys(continuousSinceKey)));
-  const batch = client.pipeline();
+  const clustersWithFollowStartTime = new Set(await orRedisError(client.hkeys(continuousSinceKey)));
+  const redisPipeline = client.pipeline();
   for (const { name, followSeconds } of clusters) {
-    if (!seenClusters.has(name)) batch.hsetnx(firstSeenKey, name, +now);
-    if (followSeconds !== undefined && !continuousClusters.has(name))
-      batch.hsetnx(continuousSinceKey, name, +now);
-    if (followSeconds === undefined && continuousClusters.has(name)) batch.hdel(continuousSinceKey, name);
+    if (!seenClusters.has(name)) redisPipeline.hsetnx(firstSeenKey, name, +now);
+    if (followSeconds !== undefined && !clustersWithFollowStartTime.has(name))
+      redisPipeline.hsetnx(continuousSinceKey, name, +now);
+    if (followSeconds === undefined && clustersWithFollowStartTime.has(name))
+      redisPipeline.hdel(continuousSinceKey, name);
   }
-  await unwrapReplies(batch.exec());
+  await unwrapReplies(redisPipeline.exec());
 }

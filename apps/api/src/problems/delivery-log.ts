@@ -38,7 +38,7 @@ export class DeliveryLog {
   /** Records the result of an attempt. */
   record(webhook: string, failure: { readonly error: unknown } | undefined): void {
     const now = new Date().toISOString();
-    this.#write(
+    this.#writeStatusIgnoringErrors(
       webhook,
       failure === undefined
         ? { lastSuccessAt: now, reason: '' }
@@ -47,14 +47,19 @@ export class DeliveryLog {
   }
 
   async readStatus(webhook: string): Promise<DeliveryStatus> {
-    const { lastSuccessAt, failedAt, reason } = await orRedisError(
-      this.#redis.client.hgetall(this.#buildKey(webhook)),
-    );
-    return { lastSuccessAt, error: reason ? { ...parseFailedReason(reason), at: failedAt! } : undefined };
+    const {
+      lastSuccessAt,
+      failedAt,
+      reason: serializedFailure,
+    } = await orRedisError(this.#redis.client.hgetall(this.#buildKey(webhook)));
+    return {
+      lastSuccessAt,
+      error: serializedFailure ? { ...parseFailedReason(serializedFailure), at: failedAt! } : undefined,
+    };
   }
 
   /** Errors of Redis are not thrown, because the caller would then send a delivered message again. */
-  #write(webhook: string, fields: Readonly<Record<string, string>>): void {
+  #writeStatusIgnoringErrors(webhook: string, fields: Readonly<Record<string, string>>): void {
     const key = this.#buildKey(webhook);
     this.#redis.client
       .pipeline()

@@ -44,7 +44,7 @@ await describeWith(requireRedis(), 'the cluster of a BackupTarget', (program) =>
   async function readVerdicts(): Promise<unknown[]> {
     const { health, objective } = await readStatus();
     await call(api, 'listClusters', 200);
-    const metrics = await api.boot.telemetry.metricsText();
+    const metrics = await api.boot.telemetry.renderPrometheusMetrics();
     return [health.status, objective, /^kloset_backup_objective_met\S+ (\d)/m.exec(metrics)?.[1]];
   }
 

@@ -24,7 +24,7 @@ import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { toMaintenanceEvidence } from './cluster-evidence.service.ts';
 import { DeliveryLog } from './delivery-log.ts';
-import { readReports } from './reported-problems.ts';
+import { readReportsAndDropExpired } from './reported-problems.ts';
 
 const MINUTE_MS = 60_000;
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
@@ -58,41 +58,52 @@ export class InstallationEvidenceService {
   readonly #startedAt = Date.now();
 
   /** The stores whose clusters may not all be known. Call it before listing the clusters. */
-  listStoresWithUnreadClusters(): string[] {
+  listStoresAwaitingDefinitions(): string[] {
     const { config, registry, stores } = this.boot;
-    const targets = listReplications(config).map(({ to }) => to);
-    return stores.names.filter((name) => !targets.includes(name) && !registry.hasLoadedDefinitions(name));
+    const replicationTargetNames = listReplications(config).map(({ to }) => to);
+    return stores.names.filter(
+      (name) => !replicationTargetNames.includes(name) && !registry.hasLoadedDefinitions(name),
+    );
   }
 
   /**
-   * @param registered the store of each registered cluster, if they are known
+   * @param storeByRegisteredCluster the store of each registered cluster, if they are known
    * @param maxWaitMs how long a backup may wait for a worker
    */
   async gatherStoreEvidence(
     name: string,
-    registered: ReadonlyMap<string, string> | undefined,
+    storeByRegisteredCluster: ReadonlyMap<string, string> | undefined,
     maxWaitMs: number,
     now: Date,
   ): Promise<StoreEvidence> {
     const { stores, registry } = this.boot;
-    const [probe, redisEvidence, runs] = await Promise.all([
+    const [storeHealth, queueEvidence, lastRuns] = await Promise.all([
       stores.checkHealth(name),
       this.#tryReadFromRedis(() => this.#readStoreQueueEvidence(name, maxWaitMs)),
       this.runHistory.readCached(name),
     ]);
-    const { error, endangeredBy, measures, contents, scannedAt } = this.storeIndex.get(name)!;
-    const canAssessOtherClusters = registered !== undefined && scannedAt !== undefined && runs !== undefined;
-    const hasRuns = runs !== undefined && ((runs.prune ?? runs.check) !== undefined || runs.drills.size > 0);
-    const sources = listReplications(this.boot.config).filter(({ to }) => to === name);
-    const comparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
+    const {
+      error,
+      endangeredBy: harmfulLifecycleRules,
+      measures: lastMeasurement,
+      contents: indexedClustersByFolder,
+      scannedAt,
+    } = this.storeIndex.get(name)!;
+    const canAssessOtherClusters =
+      storeByRegisteredCluster !== undefined && scannedAt !== undefined && lastRuns !== undefined;
+    const hasMaintenanceHistory =
+      lastRuns !== undefined &&
+      ((lastRuns.prune ?? lastRuns.check) !== undefined || lastRuns.drills.size > 0);
+    const incomingReplications = listReplications(this.boot.config).filter(({ to }) => to === name);
+    const replicationComparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
     return {
       name,
-      error: probe.error ?? error ?? redisEvidence?.rejectedWrite,
-      full: redisEvidence?.full,
-      unservedQueues: redisEvidence?.unservedQueues,
-      harmfulRules: endangeredBy?.map(({ message }) => message),
-      locks: Object.entries(measures?.findings ?? {}).flatMap(([folder, { expiringLock }]) => {
-        const cluster = contents.get(folder)?.cluster;
+      error: storeHealth.error ?? error ?? queueEvidence?.rejectedWrite,
+      full: queueEvidence?.full,
+      unservedQueues: queueEvidence?.unservedQueues,
+      harmfulRules: harmfulLifecycleRules?.map(({ message }) => message),
+      locks: Object.entries(lastMeasurement?.findings ?? {}).flatMap(([folder, { expiringLock }]) => {
+        const cluster = indexedClustersByFolder.get(folder)?.cluster;
         return expiringLock === undefined || cluster === undefined
           ? []
           : [{ cluster, until: expiringLock.until }];
@@ -104,34 +115,38 @@ export class InstallationEvidenceService {
           kind === 'unreadable' &&
           store === name &&
           cluster !== undefined &&
-          registered?.has(cluster) === false
+          storeByRegisteredCluster?.has(cluster) === false
             ? [{ cluster, message }]
             : [],
         ),
       otherClusters:
-        registered &&
-        [...contents.values()]
-          .filter(({ cluster }) => registered.get(cluster) !== name)
-          .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(runs, cluster) })),
+        storeByRegisteredCluster &&
+        [...indexedClustersByFolder.values()]
+          .filter(({ cluster }) => storeByRegisteredCluster.get(cluster) !== name)
+          .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(lastRuns, cluster) })),
       failedTasks: [
-        ...this.#listFailedOrOverdueTasks(name, runs, now),
-        ...(redisEvidence?.failedTasks ?? []),
+        ...this.#listFailedOrOverdueTasks(name, lastRuns, now),
+        ...(queueEvidence?.failedTasks ?? []),
       ],
-      copies: comparisons.map(({ from, late, failed }) => ({
+      copies: replicationComparisons.map(({ from, late: lateCopies, failed: failedCopies }) => ({
         from,
-        late: [...new Set(late.map(({ cluster }) => cluster))],
-        failed,
+        late: [...new Set(lateCopies.map(({ cluster }) => cluster))],
+        failed: failedCopies,
       })),
       undecided: [
-        ...(redisEvidence === undefined ? REDIS_DEPENDENT_CODES : []),
-        ...(redisEvidence?.awaitsWorkers !== false || !hasRuns ? (['maintenance.failed'] as const) : []),
-        ...(registered === undefined ? (['cluster.left-out'] as const) : []),
-        ...(!canAssessOtherClusters || runs.check === undefined ? (['store.damaged'] as const) : []),
-        ...(!canAssessOtherClusters || runs.prune === undefined ? (['retention.stopped'] as const) : []),
-        ...(!canAssessOtherClusters || runs.drills.size === 0 ? (['drill.failed'] as const) : []),
-        ...(endangeredBy === undefined ? (['store.endangered'] as const) : []),
-        ...(measures === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
-        ...(comparisons.length < sources.length ? (['copy.lagging', 'copy.failed'] as const) : []),
+        ...(queueEvidence === undefined ? REDIS_DEPENDENT_CODES : []),
+        ...(queueEvidence?.awaitsWorkers !== false || !hasMaintenanceHistory
+          ? (['maintenance.failed'] as const)
+          : []),
+        ...(storeByRegisteredCluster === undefined ? (['cluster.left-out'] as const) : []),
+        ...(!canAssessOtherClusters || lastRuns.check === undefined ? (['store.damaged'] as const) : []),
+        ...(!canAssessOtherClusters || lastRuns.prune === undefined ? (['retention.stopped'] as const) : []),
+        ...(!canAssessOtherClusters || lastRuns.drills.size === 0 ? (['drill.failed'] as const) : []),
+        ...(harmfulLifecycleRules === undefined ? (['store.endangered'] as const) : []),
+        ...(lastMeasurement === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
+        ...(replicationComparisons.length < incomingReplications.length
+          ? (['copy.lagging', 'copy.failed'] as const)
+          : []),
       ],
     };
   }
@@ -140,19 +155,20 @@ export class InstallationEvidenceService {
     const { redis, boot } = this;
     const deliveryLog = new DeliveryLog(redis);
     const redisEvidence = await this.#tryReadFromRedis(async (): Promise<ServiceEvidence> => {
-      const { items: reportedProblems, hasReporter } = await readReports(redis, now);
-      const statuses = await Promise.all(
+      const { items: reportedProblems, hasReporter } = await readReportsAndDropExpired(redis, now);
+      const webhookDeliveryStatuses = await Promise.all(
         boot.config.webhooks.map(async ({ name }) => ({ name, ...(await deliveryLog.readStatus(name)) })),
       );
-      const hasWebhookWithoutStatus = statuses.some(
+      const hasWebhookWithoutStatus = webhookDeliveryStatuses.some(
         ({ lastSuccessAt, error }) => (lastSuccessAt ?? error) === undefined,
       );
       const mayHaveLostDeliveryLog =
-        hasWebhookWithoutStatus && statuses.every(({ lastSuccessAt }) => lastSuccessAt === undefined);
+        hasWebhookWithoutStatus &&
+        webhookDeliveryStatuses.every(({ lastSuccessAt }) => lastSuccessAt === undefined);
       return {
         unservedQueues: await findUnservedQueues(redis, [CHUNKS_QUEUE], maxWaitMs),
         hasFollower: await hasLiveFollower(redis),
-        failingChannels: statuses.flatMap(({ name, error }) =>
+        failingChannels: webhookDeliveryStatuses.flatMap(({ name, error }) =>
           error === undefined ? [] : [{ name, error }],
         ),
         reported: reportedProblems,
@@ -168,21 +184,26 @@ export class InstallationEvidenceService {
   async #readStoreQueueEvidence(store: string, maxWaitMs: number) {
     const { redis } = this;
     const { kind } = this.boot.stores.config(store);
-    const backupQueues = [backupsQueue(store), putsQueue({ store, kind })];
-    const otherQueues = [maintenanceQueue(store), drillsQueue(store), copiesQueue({ store, kind })];
-    const failures = await findRetriedFailures(redis, backupQueues);
-    const unrunDrill = await findUnrunDrill(redis, drillsQueue(store), new Date(Date.now() - DRILL_RETRY_MS));
-    const unservedQueues = await findUnservedQueues(redis, otherQueues, MAINTENANCE_WAIT_MS);
+    const backupAndPutQueueNames = [backupsQueue(store), putsQueue({ store, kind })];
+    const nonBackupQueueNames = [maintenanceQueue(store), drillsQueue(store), copiesQueue({ store, kind })];
+    const retriedBackupFailures = await findRetriedFailures(redis, backupAndPutQueueNames);
+    const drillStartFailure = await findUnrunDrill(
+      redis,
+      drillsQueue(store),
+      new Date(Date.now() - DRILL_RETRY_MS),
+    );
+    const unservedNonBackupQueues = await findUnservedQueues(redis, nonBackupQueueNames, MAINTENANCE_WAIT_MS);
     // Shortly after startup, long-waiting jobs are not reported, because the workers may have only just started too.
-    const awaitsWorkers = unservedQueues.length > 0 && Date.now() - this.#startedAt < MAINTENANCE_WAIT_MS;
+    const mayWorkersStillBeStarting =
+      unservedNonBackupQueues.length > 0 && Date.now() - this.#startedAt < MAINTENANCE_WAIT_MS;
     return {
-      awaitsWorkers,
+      awaitsWorkers: mayWorkersStillBeStarting,
       full: (await new FullStores(redis).get(store))?.error,
-      rejectedWrite: failures.find(({ code }) => REJECTED_WRITES.includes(code)),
-      unservedQueues: await findUnservedQueues(redis, backupQueues, maxWaitMs),
+      rejectedWrite: retriedBackupFailures.find(({ code }) => REJECTED_WRITES.includes(code)),
+      unservedQueues: await findUnservedQueues(redis, backupAndPutQueueNames, maxWaitMs),
       failedTasks: [
-        ...(unrunDrill === undefined ? [] : [{ task: 'drill', ...unrunDrill }]),
-        ...(awaitsWorkers ? [] : unservedQueues).map((queue) => ({
+        ...(drillStartFailure === undefined ? [] : [{ task: 'drill', ...drillStartFailure }]),
+        ...(mayWorkersStillBeStarting ? [] : unservedNonBackupQueues).map((queue) => ({
           task: `work in the queue ${queue}`,
           message: 'No worker takes its jobs.',
           advice: 'Start a worker for that queue.',
@@ -193,17 +214,18 @@ export class InstallationEvidenceService {
 
   #listFailedOrOverdueTasks(
     store: string,
-    runs: LastRuns | undefined,
+    lastRuns: LastRuns | undefined,
     now: Date,
   ): NonNullable<StoreEvidence['failedTasks']> {
     const { paused, pruneEvery } = this.boot.stores.config(store).maintenance;
     return STORE_TASKS.flatMap((task) => {
-      const failure = runs?.failed[task]?.error;
+      const failure = lastRuns?.failed[task]?.error;
       if (failure !== undefined) return [{ task, ...failure }];
-      const finishedAt = runs?.[task]?.finishedAt;
-      const limitMs = Math.max(MAINTENANCE_LATE_MS, task === 'prune' ? 2 * pruneEvery : 0);
-      const isLate = !paused && finishedAt !== undefined && +now - Date.parse(finishedAt) > limitMs;
-      return isLate ? [{ task, message: `It last succeeded at ${finishedAt}.` }] : [];
+      const lastSuccessAt = lastRuns?.[task]?.finishedAt;
+      const overdueAfterMs = Math.max(MAINTENANCE_LATE_MS, task === 'prune' ? 2 * pruneEvery : 0);
+      const isLate =
+        !paused && lastSuccessAt !== undefined && +now - Date.parse(lastSuccessAt) > overdueAfterMs;
+      return isLate ? [{ task, message: `It last succeeded at ${lastSuccessAt}.` }] : [];
     });
   }
 

@@ -20,18 +20,18 @@ export async function tryImportLegacyAlerts(
 ): Promise<boolean> {
   const { list: problemList, channels } = round;
   for (const channel of channels) {
-    const key = keys.webhookState(prefix, channel.name, 'problems');
-    const alerts = await orRedisError(client.hkeys(key));
-    if (alerts.length === 0) continue;
-    const isIncomplete =
+    const legacyAlertsRedisKey = keys.webhookState(prefix, channel.name, 'problems');
+    const legacyAlertIds = await orRedisError(client.hkeys(legacyAlertsRedisKey));
+    if (legacyAlertIds.length === 0) continue;
+    const isProblemListIncomplete =
       problemList.hasUnknownClusters === true ||
       problemList.unconfirmed.some(({ status }) => status === 'unknown');
     if (
       problemList.pending.length > 0 ||
-      (isIncomplete && !problemList.problems.some(({ code }) => code === 'store.unavailable'))
+      (isProblemListIncomplete && !problemList.problems.some(({ code }) => code === 'store.unavailable'))
     )
       return false;
-    const { revision = 0, channels: channelStates = {} } = state.current ?? {};
+    const { revision: stateRevision = 0, channels: channelStates = {} } = state.current ?? {};
     const notifiedIncidents = Object.hasOwn(channelStates, channel.name)
       ? [...channelStates[channel.name]!.told]
       : [];
@@ -40,41 +40,49 @@ export async function tryImportLegacyAlerts(
         ({ data }) => !notifiedIncidents.some((each) => each.data.problem === data.problem),
       ),
     );
-    for (const alert of alerts) {
-      const incident = [...unnotifiedIncidents].find((each) => isSameProblem(alert, each));
+    for (const legacyAlertId of legacyAlertIds) {
+      const incident = [...unnotifiedIncidents].find((each) => isSameProblem(legacyAlertId, each));
       if (incident !== undefined) unnotifiedIncidents.delete(incident);
-      const data =
+      const incidentData =
         incident?.data ??
-        (NEVER_RESOLVED.test(alert) ? undefined : toPlaceholderIncident(alert, problemList.time));
-      if (data !== undefined)
-        notifiedIncidents.push({ data, dedupKey: buildDedupKey(channel.source, alert) });
+        (NEVER_RESOLVED.test(legacyAlertId)
+          ? undefined
+          : toPlaceholderIncident(legacyAlertId, problemList.time));
+      if (incidentData !== undefined)
+        notifiedIncidents.push({
+          data: incidentData,
+          dedupKey: buildDedupKey(channel.source, legacyAlertId),
+        });
     }
     await state.save({
       list: problemList,
-      revision: revision + 1,
+      revision: stateRevision + 1,
       channels: { ...channelStates, [channel.name]: { told: notifiedIncidents } },
     });
-    await orRedisError(client.del(key));
+    await orRedisError(client.del(legacyAlertsRedisKey));
   }
   return true;
 }
 
-function isSameProblem(alert: string, { data: { code, store, clusters } }: NotifiedIncident): boolean {
-  const [type = '', alertStore, ...remainingParts] = alert.split('/');
-  const isAboutStore = type.startsWith('store.') || type.startsWith('copy.');
+function isSameProblem(
+  legacyAlertId: string,
+  { data: { code, store, clusters } }: NotifiedIncident,
+): boolean {
+  const [eventType = '', alertStore, ...clusterNameParts] = legacyAlertId.split('/');
+  const isAboutStore = eventType.startsWith('store.') || eventType.startsWith('copy.');
   const matchesStoreOrCluster = isAboutStore
     ? alertStore === store
-    : clusters.includes(remainingParts.join('/'));
-  return matchesStoreOrCluster && PROBLEM_KINDS[code as ProblemCode].events.includes(type);
+    : clusters.includes(clusterNameParts.join('/'));
+  return matchesStoreOrCluster && PROBLEM_KINDS[code as ProblemCode].events.includes(eventType);
 }
 
 /** An incident that matches no problem, so that the next round resolves it. */
-function toPlaceholderIncident(alert: string, since: string): NotifiedIncident['data'] {
-  const [code = ''] = alert.split('/');
+function toPlaceholderIncident(legacyAlertId: string, since: string): NotifiedIncident['data'] {
+  const [code = ''] = legacyAlertId.split('/');
   return {
-    problem: alert,
+    problem: legacyAlertId,
     code,
-    title: alert,
+    title: legacyAlertId,
     severity: 'warning',
     clusters: [],
     since,

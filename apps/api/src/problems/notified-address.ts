@@ -15,10 +15,10 @@ export async function getRecoveryStoreAddresses(
   stores: Boot['stores'],
   problems: readonly Problem[],
 ): Promise<ReadonlyMap<string, string>> {
-  const addresses = new Map<string, string>();
+  const addressByStoreName = new Map<string, string>();
   for (const name of stores.names) {
     if (problems.some(({ store, restorePoint }) => store === name && restorePoint !== undefined))
-      addresses.set(name, await toShareableStoreAddress(stores.config(name).url));
+      addressByStoreName.set(name, await toShareableStoreAddress(stores.config(name).url));
   }
-  return addresses;
+  return addressByStoreName;
 }

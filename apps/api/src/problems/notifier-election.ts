@@ -72,7 +72,7 @@ export class NotifierElection {
 
   /** Lets another replica take over at once. A lease that cannot be released expires by itself. */
   async resign(): Promise<void> {
-    await this.#state.flush();
+    await this.#state.waitForStoreWrite();
     await this.#releaseStoreLease();
     if (!this.#state.isRedisAvailable) return;
     await withTimeoutOr(
@@ -83,32 +83,35 @@ export class NotifierElection {
   }
 
   async #electInRedis(): Promise<RedisEvidence> {
-    const state = this.#state;
+    const sharedState = this.#state;
     await withRedisTimeout(probeRedisWrite(this.#boot.fastRedis));
-    await state.adoptFromRedis();
+    await sharedState.adoptFromRedis();
     let isLeader = await this.#acquireRedisLease();
-    state.isRedisAvailable = true;
+    sharedState.isRedisAvailable = true;
     if (isLeader && !this.#isLeader) {
       await this.#updateStoreLease(() => undefined);
       isLeader = !this.#isHeldByOtherReplica(this.#storeLease);
-      await state.adoptFromRedis();
-      await state.adoptFromStore();
+      await sharedState.adoptFromRedis();
+      await sharedState.adoptFromStore();
     }
     // Save the state, because another replica now has the lease in Redis and must learn what this replica sent during the outage.
-    if (this.#isLeader && !isLeader && this.#outageSince !== undefined && state.current !== undefined)
-      await state.save({ ...state.current, revision: Math.max(state.current.revision + 1, Date.now()) });
+    if (this.#isLeader && !isLeader && this.#outageSince !== undefined && sharedState.current !== undefined)
+      await sharedState.save({
+        ...sharedState.current,
+        revision: Math.max(sharedState.current.revision + 1, Date.now()),
+      });
     await this.#releaseStoreLease();
     this.#isLeader = isLeader;
     this.#outageSince = undefined;
-    return { wasRedisEmptied: !state.isInRedis && isLeader && state.wasShared };
+    return { wasRedisEmptied: !sharedState.isInRedis && isLeader && sharedState.wasShared };
   }
 
   async #electInStore(): Promise<void> {
     this.#state.isRedisAvailable = false;
     this.#outageSince ??= performance.now();
     // The last leader has the newest state, so it gets the first chance at the lease.
-    const waitMs = this.#isLeader ? 0 : 2 * computeOutageGraceMs(this.#boot.config);
-    if (performance.now() - this.#outageSince < waitMs) return;
+    const takeoverDelayMs = this.#isLeader ? 0 : 2 * computeOutageGraceMs(this.#boot.config);
+    if (performance.now() - this.#outageSince < takeoverDelayMs) return;
     const leaseMs = this.#leaseMs;
     await this.#updateStoreLease((lease) =>
       this.#isHeldByOtherReplica(lease) || computeRemainingMs(lease) > leaseMs
@@ -121,7 +124,10 @@ export class NotifierElection {
 
   /** The duration of a lease. It is long enough for a round in which a notification receiver and the stores do not answer. */
   get #leaseMs(): number {
-    return 40_000 + Math.max(0, ...this.#boot.config.webhooks.map(({ timeout }) => timeout));
+    return (
+      40_000 +
+      Math.max(0, ...this.#boot.config.webhooks.map(({ timeout: webhookTimeoutMs }) => webhookTimeoutMs))
+    );
   }
 
   async #acquireRedisLease(): Promise<boolean> {
@@ -145,7 +151,7 @@ export class NotifierElection {
 
   async #releaseStoreLease(): Promise<void> {
     if (this.#storeLease.replica !== this.#id || computeRemainingMs(this.#storeLease) === 0) return;
-    await this.#state.flush();
+    await this.#state.waitForStoreWrite();
     await this.#updateStoreLease(({ replica }) => (replica === this.#id ? {} : undefined));
   }
 
@@ -153,9 +159,11 @@ export class NotifierElection {
   async #updateStoreLease(update: (lease: StoreLease) => StoreLease | undefined): Promise<void> {
     const updateLease = async (): Promise<void> => {
       try {
-        const folder = await openNotifierStateFolder(this.#boot);
-        if (folder === undefined) return;
-        const lease = await updateMonitoringRecord(folder, 'notifier', (current) => update(current ?? {}));
+        const notifierStateFolder = await openNotifierStateFolder(this.#boot);
+        if (notifierStateFolder === undefined) return;
+        const lease = await updateMonitoringRecord(notifierStateFolder, 'notifier', (current) =>
+          update(current ?? {}),
+        );
         this.#storeLease = lease ?? {};
       } catch (error) {
         this.#boot.log.debug('The lease of the notifier could not be updated in the store.', { error });

@@ -5,7 +5,7 @@ import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
 import { readClusterRecord, recordClusterFirstSeenTimes, recordRegistration } from './cluster-records.ts';
-import { emitProblemEvents } from './problem-events.ts';
+import { emitRpoAndLagEvents } from './problem-events.ts';
 
 const START = Date.parse('2026-11-26T02:00:00Z');
 const HOUR_MS = 3_600_000;
@@ -28,7 +28,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
     const list = listProblems({ clusters: [cluster], stores: [{ name: 'main', error }] }, { now, previous });
     previous = list;
     const before = await redis.client.xlen(keys.events(redis.prefix));
-    await Promise.all([0, 1].map(() => emitProblemEvents(redis, list, [cluster])));
+    await Promise.all([0, 1].map(() => emitRpoAndLagEvents(redis, list, [cluster])));
     const events = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
     return events.slice(before).map(([, fields]) => JSON.parse(fields[5]!) as CloudEvent);
   }

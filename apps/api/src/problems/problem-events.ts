@@ -8,20 +8,24 @@ import { emitOnce, keys, orRedisError, type RedisHandle } from '@etcd-kloset/job
 const OVERDUE: readonly string[] = ['backup.too-old', 'backup.missing', 'backup.predates-cluster'];
 
 /** Redis remembers which clusters were reported. If it loses that, no `cluster.recovered` or `cluster.caught-up` follows. */
-export async function emitProblemEvents(
+export async function emitRpoAndLagEvents(
   redis: RedisHandle,
   list: ProblemList,
   clusters: readonly ClusterEvidence[],
 ): Promise<void> {
   const { client, prefix } = redis;
   const [rpoKey, lagKey] = [keys.schedule(prefix, 'objectives'), keys.schedule(prefix, 'followed-behind')];
-  const readHash = async (key: string) => new Map(Object.entries(await orRedisError(client.hgetall(key))));
-  const [reportedRpoPhases, reportedLagStarts] = [await readHash(rpoKey), await readHash(lagKey)];
+  const readRedisHashAsMap = async (key: string) =>
+    new Map(Object.entries(await orRedisError(client.hgetall(key))));
+  const [reportedRpoPhases, reportedLagStarts] = [
+    await readRedisHashAsMap(rpoKey),
+    await readRedisHashAsMap(lagKey),
+  ];
   const problemsByCluster = Map.groupBy(list.problems, (problem) => problem.clusters[0]);
   for (const cluster of clusters) {
     const { name } = cluster;
     const problems = problemsByCluster.get(name) ?? [];
-    const updates = [
+    const reportedStateTransitions = [
       [
         rpoKey,
         reportedRpoPhases.get(name),
@@ -33,7 +37,7 @@ export async function emitProblemEvents(
         await emitLagEvent(redis, cluster, problems, reportedLagStarts.get(name), list.time),
       ],
     ] as const;
-    for (const [key, previousState, currentState] of updates)
+    for (const [key, previousState, currentState] of reportedStateTransitions)
       if (currentState !== previousState)
         await orRedisError(
           currentState === undefined ? client.hdel(key, name) : client.hset(key, name, currentState),
@@ -44,59 +48,64 @@ export async function emitProblemEvents(
 /** @returns the RPO state (`due` or `overdue`) to remember as reported, or undefined if there is none */
 async function emitRpoEvent(
   redis: RedisHandle,
-  { name, store, policy: { rpoMs }, backups }: ClusterEvidence,
+  { name, store, policy: { rpoMs }, backups: backupEvidence }: ClusterEvidence,
   problems: readonly Problem[],
   reportedState: string | undefined,
   now: string,
 ): Promise<string | undefined> {
   if (rpoMs === undefined) return undefined;
-  if (backups === undefined) return reportedState;
-  const takenAt = backups.restorable && Date.parse(backups.restorable.time);
-  const data = { cluster: name, store, objectiveMs: rpoMs, ageMs: takenAt && Date.parse(now) - takenAt };
-  const problem = problems.find(({ code }) => code === 'backup.due' || OVERDUE.includes(code));
-  if (problem === undefined) {
-    if (takenAt === undefined) return reportedState;
-    const id = `${store}/${name}/recovered/${takenAt}`;
+  if (backupEvidence === undefined) return reportedState;
+  const restorableSnapshotTimeMs = backupEvidence.restorable && Date.parse(backupEvidence.restorable.time);
+  const eventData = {
+    cluster: name,
+    store,
+    objectiveMs: rpoMs,
+    ageMs: restorableSnapshotTimeMs && Date.parse(now) - restorableSnapshotTimeMs,
+  };
+  const rpoProblem = problems.find(({ code }) => code === 'backup.due' || OVERDUE.includes(code));
+  if (rpoProblem === undefined) {
+    if (restorableSnapshotTimeMs === undefined) return reportedState;
+    const id = `${store}/${name}/recovered/${restorableSnapshotTimeMs}`;
     if (reportedState !== undefined)
       await emitOnce(
         redis,
         'cluster.recovered',
-        { ...data, wasOverdue: reportedState === 'overdue' },
+        { ...eventData, wasOverdue: reportedState === 'overdue' },
         { id },
       );
     return undefined;
   }
-  const phase = problem.code === 'backup.due' ? 'due' : 'overdue';
-  if (reportedState === phase || reportedState === 'overdue') return reportedState;
-  const id = `${store}/${name}/${phase}/${Date.parse(problem.since)}`;
-  if (phase === 'overdue') await emitOnce(redis, 'cluster.overdue', data, { id });
+  const rpoPhase = rpoProblem.code === 'backup.due' ? 'due' : 'overdue';
+  if (reportedState === rpoPhase || reportedState === 'overdue') return reportedState;
+  const id = `${store}/${name}/${rpoPhase}/${Date.parse(rpoProblem.since)}`;
+  if (rpoPhase === 'overdue') await emitOnce(redis, 'cluster.overdue', eventData, { id });
   else
     await emitOnce(
       redis,
       'cluster.due',
-      { ...data, missedAt: new Date(takenAt! + rpoMs).toISOString() },
+      { ...eventData, missedAt: new Date(restorableSnapshotTimeMs! + rpoMs).toISOString() },
       { id },
     );
-  return phase;
+  return rpoPhase;
 }
 
 /** @returns the start time of the lag to remember as reported, or undefined if there is none */
 async function emitLagEvent(
   redis: RedisHandle,
-  { name, store, follower, undecided }: ClusterEvidence,
+  { name, store, follower: followerEvidence, undecided: undecidedProblemCodes }: ClusterEvidence,
   problems: readonly Problem[],
   reportedState: string | undefined,
   now: string,
 ): Promise<string | undefined> {
-  if (follower === undefined)
-    return undecided?.includes('change-log.lagging') === true ? reportedState : undefined;
-  const { storedUntil, enabledAt = now } = follower;
+  if (followerEvidence === undefined)
+    return undecidedProblemCodes?.includes('change-log.lagging') === true ? reportedState : undefined;
+  const { storedUntil, enabledAt = now } = followerEvidence;
   if (problems.some(({ code }) => code === 'change-log.lagging')) {
     if (reportedState !== undefined) return reportedState;
-    const sinceMs = Math.max(Date.parse(storedUntil ?? enabledAt), Date.parse(enabledAt));
-    const data = { cluster: name, store, behindMs: Date.parse(now) - sinceMs, until: storedUntil };
-    await emitOnce(redis, 'cluster.behind', data, { id: `${store}/${name}/behind/${sinceMs}` });
-    return String(sinceMs);
+    const lagStartMs = Math.max(Date.parse(storedUntil ?? enabledAt), Date.parse(enabledAt));
+    const eventData = { cluster: name, store, behindMs: Date.parse(now) - lagStartMs, until: storedUntil };
+    await emitOnce(redis, 'cluster.behind', eventData, { id: `${store}/${name}/behind/${lagStartMs}` });
+    return String(lagStartMs);
   }
   if (reportedState === undefined || storedUntil === undefined) return reportedState;
   await emitOnce(

@@ -19,7 +19,7 @@ import { SharedState } from './shared-state.ts';
 export interface MonitorSource {
   /** Gathers the evidence, and derives the next list. */
   deriveProblemList(
-    redis: RedisEvidence,
+    redisEvidence: RedisEvidence,
     previous: ProblemList | undefined,
   ): Promise<Pick<Round, 'list' | 'labels'>>;
   /** Runs on the notifying replica after each round in which Redis works. */
@@ -59,7 +59,7 @@ export class ProblemMonitor {
     const { log, config } = this.#boot;
     const everyMs = Math.min(config.api.storeScan, MAX_ROUND_INTERVAL_MS);
     const monitorLoop = startBackgroundLoop({ name: 'problems', log, everyMs }, (signal) =>
-      this.#runRound(source, signal),
+      this.#assessProblemsAndNotify(source, signal),
     );
     return {
       wake: () => monitorLoop.wake(),
@@ -70,30 +70,30 @@ export class ProblemMonitor {
     };
   }
 
-  async #runRound(source: MonitorSource, signal: AbortSignal): Promise<void> {
+  async #assessProblemsAndNotify(source: MonitorSource, signal: AbortSignal): Promise<void> {
     const { config, stores, fastRedis } = this.#boot;
     const redisEvidence = await unlessAborted(this.#election.probeRedisAndElect(), signal);
-    const derivedRound = await unlessAborted(
+    const problemListAndLabels = await unlessAborted(
       source.deriveProblemList(redisEvidence, this.state.current?.list),
       signal,
     );
-    const storeAddresses = await getRecoveryStoreAddresses(stores, derivedRound.list.problems);
-    const round: Round = {
-      labels: derivedRound.labels,
-      list: createSecretPathRedactor(config).redact(derivedRound.list),
+    const storeAddresses = await getRecoveryStoreAddresses(stores, problemListAndLabels.list.problems);
+    const notificationRound: Round = {
+      labels: problemListAndLabels.labels,
+      list: createSecretPathRedactor(config).redact(problemListAndLabels.list),
       channels: listChannelSettings(config),
       findStoreAddress: (store) => storeAddresses.get(store),
     };
     const isRedisUsable = redisEvidence.redisError === undefined;
     if (
       !this.#election.isLeader ||
-      (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, round)))
+      (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, notificationRound)))
     ) {
-      this.state.setProblemListInMemory(derivedRound.list);
+      this.state.setProblemListInMemory(problemListAndLabels.list);
       return;
     }
-    await this.#notifier.runDeliveryRound(round, signal);
-    if (isRedisUsable) await source.afterRound?.(derivedRound.list);
+    await this.#notifier.runDeliveryRound(notificationRound, signal);
+    if (isRedisUsable) await source.afterRound?.(problemListAndLabels.list);
   }
 }
 
@@ -103,19 +103,19 @@ export class ProblemMonitor {
  */
 export function startRedisOutageMonitor(boot: Boot): Background {
   return ProblemMonitor.getOrCreate(boot).startLoop({
-    deriveProblemList(redis, previous) {
+    deriveProblemList(redisEvidence, previous) {
       const stores = boot.stores.names.map((name) => ({
         name,
         hasUnknownClusters: true,
         undecided: PROBLEM_CODES,
       }));
-      const evidence = { clusters: [], stores, services: { ...redis, undecided: PROBLEM_CODES } };
-      const list = listProblems(evidence, {
+      const evidence = { clusters: [], stores, services: { ...redisEvidence, undecided: PROBLEM_CODES } };
+      const problemList = listProblems(evidence, {
         now: new Date(),
         previous,
         settleMs: computeOutageGraceMs(boot.config),
       });
-      return Promise.resolve({ list, labels: new Map() });
+      return Promise.resolve({ list: problemList, labels: new Map() });
     },
   });
 }

@@ -42,10 +42,10 @@ export class ProblemsController {
         : [await this.clusterAccess.requireClusterOrLastKnown(caller, query.cluster)];
     await this.indexRefresh.indexReportedSnapshots({ cluster: query.cluster });
     const { list: problemList } = await this.problems.assessOpenProblems(clusters);
-    const names = new Set(clusters.map(({ name }) => name));
+    const selectedClusterNames = new Set(clusters.map(({ name }) => name));
     const isFilteredByCluster = caller.clusters !== undefined || query.cluster !== undefined;
     const problems = isFilteredByCluster
-      ? filterProblemsByCluster(problemList, (name) => names.has(name), false)
+      ? filterProblemsByCluster(problemList, (name) => selectedClusterNames.has(name), false)
       : problemList.problems;
     // Within a severity, root causes sort first, so that an outage is not on a later page than its hundreds of consequences.
     const sortKey = ({ severity, causedBy, id }: Problem): string =>
@@ -68,10 +68,11 @@ export class ProblemsController {
   ): Promise<Answer<undefined>> {
     const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, params.cluster);
     const { list: problemList } = await this.problems.assessOpenProblems([cluster]);
-    const acknowledgementTokens = problemList.problems.flatMap(({ id, clusters, acknowledgement }) =>
-      acknowledgement !== undefined && clusters[0] === cluster.name && id === (body?.problem ?? id)
-        ? acknowledgement
-        : [],
+    const acknowledgementTokens = problemList.problems.flatMap(
+      ({ id, clusters, acknowledgement: ackToken }) =>
+        ackToken !== undefined && clusters[0] === cluster.name && id === (body?.problem ?? id)
+          ? ackToken
+          : [],
     );
     if (acknowledgementTokens.length === 0)
       throw new ApiError('problem.not-found', 'The cluster has no such problem that can be acknowledged.', {
@@ -79,7 +80,7 @@ export class ProblemsController {
           'GET /v1/problems lists the open problems. Only those with the action `acknowledge` can be acknowledged.',
       });
     await this.clusterEvidence.acknowledge(cluster, acknowledgementTokens);
-    this.problems.wake();
+    this.problems.requestMonitorRound();
     return noContentResponse();
   }
 
@@ -88,17 +89,23 @@ export class ProblemsController {
     @Input() { params, body }: InputOf<typeof routes.reportProblems>,
     @Caller() caller: Principal,
   ): Promise<Answer<undefined>> {
-    const visibleClusters = new Set((await this.clusterAccess.listVisible(caller)).map(({ name }) => name));
-    const source = `${caller.name}/${params.source}`;
-    const items = body.items.map((item) => ({
+    const visibleClusterNames = new Set(
+      (await this.clusterAccess.listVisible(caller)).map(({ name }) => name),
+    );
+    const reporterId = `${caller.name}/${params.source}`;
+    const reportedProblems = body.items.map((item) => ({
       ...item,
-      subject: `${source}/${item.subject}`,
+      subject: `${reporterId}/${item.subject}`,
       // Omit the cluster if the caller may not see it, so that an API key that is limited to some clusters cannot make
       // another team's cluster unhealthy.
       cluster:
-        caller.clusters === undefined || visibleClusters.has(item.cluster ?? '') ? item.cluster : undefined,
+        caller.clusters === undefined || visibleClusterNames.has(item.cluster ?? '')
+          ? item.cluster
+          : undefined,
     }));
-    await this.redisMonitor.runIfAvailable(() => saveReport(this.redis, `key ${source}`, items));
+    await this.redisMonitor.runIfAvailable(() =>
+      saveReport(this.redis, `key ${reporterId}`, reportedProblems),
+    );
     return noContentResponse();
   }
 }
@@ -119,7 +126,7 @@ function describeProblem(problem: Problem, storeAddress: string | undefined): ro
     endedAt,
   } = problem;
   const { title } = PROBLEM_KINDS[code];
-  const command = formatRecoveryCommand(problem, storeAddress);
+  const recoveryCommand = formatRecoveryCommand(problem, storeAddress);
   return {
     id,
     code,
@@ -132,7 +139,7 @@ function describeProblem(problem: Problem, storeAddress: string | undefined): ro
     remedy,
     action,
     restorePoint,
-    command,
+    command: recoveryCommand,
     causedBy,
     endedAt,
   };

@@ -20,7 +20,7 @@ import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.ser
 import { recordClusterFirstSeenTimes } from './cluster-records.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
-import { emitProblemEvents } from './problem-events.ts';
+import { emitRpoAndLagEvents } from './problem-events.ts';
 import { ProblemMonitor } from './problem-monitor.ts';
 
 export interface Assessment {
@@ -45,30 +45,30 @@ export class ProblemsService extends BackgroundService {
   @Inject(InstallationEvidenceService) private readonly installationEvidence!: InstallationEvidenceService;
 
   /** What the last round found out about the stores and the services. */
-  #installation: Omit<Evidence, 'clusters'> | undefined;
-  #lastClusters: readonly ClusterEvidence[] = [];
+  #lastInstallationEvidence: Omit<Evidence, 'clusters'> | undefined;
+  #lastClusterEvidence: readonly ClusterEvidence[] = [];
   #wake: (() => void) | undefined;
 
   /** The open problems of some clusters, from their current evidence. Those of their stores and of the services are included. */
   async assessOpenProblems(clusters: readonly RegisteredCluster[], now = new Date()): Promise<Assessment> {
-    const { stores, services } = this.#installation ?? {
+    const { stores, services: serviceEvidence } = this.#lastInstallationEvidence ?? {
       stores: this.boot.stores.names.map((name) => ({ name, undecided: PROBLEM_CODES })),
       services: { undecided: PROBLEM_CODES },
     };
     const redisError = await this.redisMonitor
-      .runIfAvailable(() => Promise.resolve(services?.redisError))
+      .runIfAvailable(() => Promise.resolve(serviceEvidence?.redisError))
       .catch(toJobFailure);
-    const installation = { stores, services: { ...services, redisError } };
+    const storeAndServiceEvidence = { stores, services: { ...serviceEvidence, redisError } };
     return this.#assessClusters(
       clusters,
-      installation,
+      storeAndServiceEvidence,
       ProblemMonitor.getOrCreate(this.boot).state.current?.list,
       now,
     );
   }
 
   /** Starts the next round now, because a request has changed the evidence. */
-  wake(): void {
+  requestMonitorRound(): void {
     this.#wake?.();
   }
 
@@ -76,7 +76,7 @@ export class ProblemsService extends BackgroundService {
     const monitorLoop = ProblemMonitor.getOrCreate(this.boot).startLoop({
       deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
       afterRound: async (list) => {
-        await emitProblemEvents(this.redis, list, this.#lastClusters);
+        await emitRpoAndLagEvents(this.redis, list, this.#lastClusterEvidence);
         await this.#repeatBackupsLostToOutage(list);
       },
     });
@@ -86,41 +86,54 @@ export class ProblemsService extends BackgroundService {
 
   async #probeAndAssessAllClusters(redisEvidence: RedisEvidence, previous: ProblemList | undefined) {
     const { config, stores } = this.boot;
-    const unreadStores = this.installationEvidence.listStoresWithUnreadClusters();
+    const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
     const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
     const registeredClusters = clusters ?? [];
     const mapClustersToStoresIfKnown = (store: string) =>
-      unreadStores.includes(store)
+      storesAwaitingDefinitions.includes(store)
         ? undefined
         : clusters && new Map(clusters.map((each) => [each.name, each.store]));
-    const maxWaitMs = Math.max(computeOutageGraceMs(config), MIN_WORKER_WAIT_MS);
+    const maxWorkerWaitMs = Math.max(computeOutageGraceMs(config), MIN_WORKER_WAIT_MS);
     if (redisEvidence.redisError === undefined)
       await recordClusterFirstSeenTimes(this.redis, registeredClusters, new Date()).catch(ignoreRedisError);
-    const [services, , ...probeResults] = await Promise.all([
-      this.installationEvidence.gatherServiceEvidence(maxWaitMs, new Date()),
+    const [serviceEvidence, , ...gatheredStoreEvidence] = await Promise.all([
+      this.installationEvidence.gatherServiceEvidence(maxWorkerWaitMs, new Date()),
       this.indexRefresh.indexReportedSnapshots({}),
       ...stores.names.map((name) =>
         this.installationEvidence.gatherStoreEvidence(
           name,
           mapClustersToStoresIfKnown(name),
-          maxWaitMs,
+          maxWorkerWaitMs,
           new Date(),
         ),
       ),
     ]);
-    const storeEvidence = probeResults.map((store) => ({
+    const storeEvidence = gatheredStoreEvidence.map((store) => ({
       ...store,
-      hasUnknownClusters: clusters === undefined || unreadStores.includes(store.name),
+      hasUnknownClusters: clusters === undefined || storesAwaitingDefinitions.includes(store.name),
     }));
-    this.#installation = {
+    this.#lastInstallationEvidence = {
       stores: storeEvidence,
-      services: { ...services, redisError: redisEvidence.redisError },
+      services: { ...serviceEvidence, redisError: redisEvidence.redisError },
     };
-    const installation = { stores: storeEvidence, services: { ...services, ...redisEvidence } };
-    let assessment = await this.#assessClusters(registeredClusters, installation, previous, new Date());
-    if (await this.#rescanLateClusters(assessment.list, previous, installation))
-      assessment = await this.#assessClusters(registeredClusters, installation, previous, new Date());
-    this.#lastClusters = assessment.clusters;
+    const storeAndServiceEvidence = {
+      stores: storeEvidence,
+      services: { ...serviceEvidence, ...redisEvidence },
+    };
+    let assessment = await this.#assessClusters(
+      registeredClusters,
+      storeAndServiceEvidence,
+      previous,
+      new Date(),
+    );
+    if (await this.#rescanForNewRpoProblems(assessment.list, previous, storeAndServiceEvidence))
+      assessment = await this.#assessClusters(
+        registeredClusters,
+        storeAndServiceEvidence,
+        previous,
+        new Date(),
+      );
+    this.#lastClusterEvidence = assessment.clusters;
     return {
       list: assessment.list,
       labels: new Map(registeredClusters.map(({ name, labels }) => [name, labels])),
@@ -129,36 +142,46 @@ export class ProblemsService extends BackgroundService {
 
   async #assessClusters(
     registered: readonly RegisteredCluster[],
-    installation: Omit<Evidence, 'clusters'>,
+    storeAndServiceEvidence: Omit<Evidence, 'clusters'>,
     previous: ProblemList | undefined,
     now: Date,
   ): Promise<Assessment> {
-    const clusters = await Promise.all(
+    const evidencePerCluster = await Promise.all(
       registered.map((cluster) => this.clusterEvidence.read(cluster, previous, now)),
     );
-    const settleMs = computeOutageGraceMs(this.boot.config);
-    return { clusters, list: listProblems({ ...installation, clusters }, { now, previous, settleMs }) };
+    const outageGraceMs = computeOutageGraceMs(this.boot.config);
+    return {
+      clusters: evidencePerCluster,
+      list: listProblems(
+        { ...storeAndServiceEvidence, clusters: evidencePerCluster },
+        { now, previous, settleMs: outageGraceMs },
+      ),
+    };
   }
 
   /**
    * Another program may have made a backup since the last scan, so a cluster is rescanned before a new RPO problem is
    * reported for it. @returns whether any cluster was rescanned
    */
-  async #rescanLateClusters(
+  async #rescanForNewRpoProblems(
     { problems }: ProblemList,
     previous: ProblemList | undefined,
     { stores }: Pick<Evidence, 'stores'>,
   ): Promise<boolean> {
-    const knownProblems = new Set(previous?.problems.map(({ id, code }) => `${code} ${id}`));
-    const availableStores = new Set(stores.flatMap(({ name, error }) => (error === undefined ? name : [])));
+    const previousProblemKeys = new Set(previous?.problems.map(({ id, code }) => `${code} ${id}`));
+    const availableStoreNames = new Set(
+      stores.flatMap(({ name, error }) => (error === undefined ? name : [])),
+    );
     const newRpoProblems = problems.filter(
       ({ id, code, store = '' }) =>
-        id.startsWith('backup.rpo/') && !knownProblems.has(`${code} ${id}`) && availableStores.has(store),
+        id.startsWith('backup.rpo/') &&
+        !previousProblemKeys.has(`${code} ${id}`) &&
+        availableStoreNames.has(store),
     );
-    const scans = mapConcurrently(newRpoProblems, SCANS_AT_ONCE, ({ store, clusters }) =>
+    const rescansPromise = mapConcurrently(newRpoProblems, SCANS_AT_ONCE, ({ store, clusters }) =>
       this.storeIndex.scanCluster(store!, clusters[0]!),
     );
-    await waitForAllWithTimeout([scans], STORE_TIMEOUT_MS);
+    await waitForAllWithTimeout([rescansPromise], STORE_TIMEOUT_MS);
     return newRpoProblems.length > 0;
   }
 
@@ -167,14 +190,19 @@ export class ProblemsService extends BackgroundService {
    * store, so without this, a daily schedule would catch up only a day later.
    */
   async #repeatBackupsLostToOutage({ problems }: ProblemList): Promise<void> {
-    const endTimes = new Map(
+    const endTimeByProblemId = new Map(
       problems.flatMap(({ id, endedAt }) => (endedAt === undefined ? [] : [[id, endedAt] as const])),
     );
-    for (const { code, causedBy = '', clusters } of problems) {
-      if (code !== 'backup.failed' || !endTimes.has(causedBy)) continue;
+    for (const { code, causedBy: causingProblemId = '', clusters } of problems) {
+      if (code !== 'backup.failed' || !endTimeByProblemId.has(causingProblemId)) continue;
       const cluster = this.clusterAccess.listLastKnown().find(({ name }) => name === clusters[0]);
       if (cluster?.schedule?.paused === false)
-        await repeatFailedBackup(this.redis, this.queues, cluster, new Date(endTimes.get(causedBy)!));
+        await repeatFailedBackup(
+          this.redis,
+          this.queues,
+          cluster,
+          new Date(endTimeByProblemId.get(causingProblemId)!),
+        );
     }
   }
 }

@@ -32,17 +32,17 @@ export async function saveReport(
 }
 
 /** @returns the problems, and whether any component has reported to this Redis */
-export async function readReports(
+export async function readReportsAndDropExpired(
   { client, prefix }: RedisHandle,
   now: Date,
 ): Promise<{ readonly items: ReportedProblem[]; readonly hasReporter: boolean }> {
-  const key = keys.problemReports(prefix);
-  const reports = Object.entries(await orRedisError(client.hgetall(key))).map(
-    ([source, text]) => [source, JSON.parse(text) as Report] as const,
+  const reportsRedisKey = keys.problemReports(prefix);
+  const reports = Object.entries(await orRedisError(client.hgetall(reportsRedisKey))).map(
+    ([source, reportJson]) => [source, JSON.parse(reportJson) as Report] as const,
   );
   const expiredReports = reports.filter(([, { expiresAt }]) => expiresAt < +now);
   if (expiredReports.length > 0)
-    await orRedisError(client.hdel(key, ...expiredReports.map(([source]) => source)));
+    await orRedisError(client.hdel(reportsRedisKey, ...expiredReports.map(([source]) => source)));
   return {
     items: reports.flatMap(([, { expiresAt, items }]) => (expiresAt < +now ? [] : items)),
     hasReporter: reports.some(([source]) => !source.startsWith(EVENT_SOURCE_PREFIX)),
@@ -54,19 +54,19 @@ export async function saveFailureEventAsProblem(redis: RedisHandle, event: Cloud
   const problem = failureEventToProblem(event);
   if (problem === undefined) return;
   if ((await orRedisError(redis.client.hlen(keys.problemReports(redis.prefix)))) >= MAX_REPORTS) return;
-  const item = { ...problem, subject: problem.cluster, since: event.time };
+  const reportedProblem = { ...problem, subject: problem.cluster, since: event.time };
   await saveReport(
     redis,
-    `${EVENT_SOURCE_PREFIX}${item.code} ${item.cluster}`,
-    [item],
+    `${EVENT_SOURCE_PREFIX}${reportedProblem.code} ${reportedProblem.cluster}`,
+    [reportedProblem],
     Date.parse(event.time) + HOUR_MS,
   );
 }
 
 function failureEventToProblem(event: CloudEvent) {
   if (event.type === 'cluster.gap') {
-    const { cluster, after, reason } = (event as CloudEvent<'cluster.gap'>).data;
-    const cause = `Some points in time after revision ${after} cannot be restored: ${reason}`;
+    const { cluster, after: revisionBeforeGap, reason } = (event as CloudEvent<'cluster.gap'>).data;
+    const cause = `Some points in time after revision ${revisionBeforeGap} cannot be restored: ${reason}`;
     const remedy =
       'Point-in-time recovery resumes with the next snapshot. If gaps recur, check the follower.';
     return { code: 'change-log.gap', cluster, cause, remedy } as const;

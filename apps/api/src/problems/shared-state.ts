@@ -45,11 +45,11 @@ export class SharedState implements NotifierStateStore {
     if (!this.isRedisAvailable) return;
     const { client, prefix } = this.#boot.fastRedis;
     this.wasShared = true;
-    const [key, text] = [keys.notifierState(prefix), JSON.stringify(state)];
+    const [key, stateJson] = [keys.notifierState(prefix), JSON.stringify(state)];
     try {
       // `XX` only overwrites an existing key. If Redis lost the state during this round, the key stays missing and the
       // next round detects the loss.
-      await (this.isInRedis ? client.set(key, text, 'XX') : client.set(key, text));
+      await (this.isInRedis ? client.set(key, stateJson, 'XX') : client.set(key, stateJson));
       this.isInRedis = true;
     } catch (error) {
       if (toRedisError(error) === undefined) throw error;
@@ -65,17 +65,19 @@ export class SharedState implements NotifierStateStore {
   /** @throws JobsError `redis.*` */
   async adoptFromRedis(): Promise<void> {
     const { client, prefix } = this.#boot.fastRedis;
-    const text = await orRedisError(client.get(keys.notifierState(prefix)));
-    this.isInRedis = text !== null;
-    if (text === null) return;
-    this.#adoptIfNewer(JSON.parse(text));
+    const stateJson = await orRedisError(client.get(keys.notifierState(prefix)));
+    this.isInRedis = stateJson !== null;
+    if (stateJson === null) return;
+    this.#adoptIfNewer(JSON.parse(stateJson));
     this.wasShared = true;
   }
 
   /** Adopts the store's copy of the notifier's state if it is newer. Does nothing if the store has no copy or does not answer. */
   async adoptFromStore(): Promise<void> {
     const pendingRead = openNotifierStateFolder(this.#boot)
-      .then((folder) => folder && readMonitoringRecord(folder, 'notified'))
+      .then(
+        (notifierStateFolder) => notifierStateFolder && readMonitoringRecord(notifierStateFolder, 'notified'),
+      )
       .catch(() => undefined);
     const storedState = await withTimeoutOr(pendingRead, STORE_TIMEOUT_MS, () => undefined);
     if (!isNotifierState(storedState)) return;
@@ -86,7 +88,7 @@ export class SharedState implements NotifierStateStore {
   }
 
   /** Waits briefly until the store has the last state. */
-  async flush(): Promise<void> {
+  async waitForStoreWrite(): Promise<void> {
     await withTimeoutOr(this.#pendingWrite ?? Promise.resolve(), STORE_TIMEOUT_MS, () => undefined);
   }
 
@@ -102,10 +104,10 @@ export class SharedState implements NotifierStateStore {
 
   async #writeToStore(): Promise<void> {
     try {
-      const folder = await openNotifierStateFolder(this.#boot);
-      while (folder !== undefined && this.#state!.revision > this.#storedRevision) {
+      const notifierStateFolder = await openNotifierStateFolder(this.#boot);
+      while (notifierStateFolder !== undefined && this.#state!.revision > this.#storedRevision) {
         const state = this.#state!;
-        await writeMonitoringRecord(folder, 'notified', state);
+        await writeMonitoringRecord(notifierStateFolder, 'notified', state);
         this.#storedRevision = state.revision;
       }
     } catch (error) {
@@ -132,6 +134,6 @@ export async function openNotifierStateFolder({
 }
 
 function isNotifierState(value: unknown): value is NotifierState {
-  const { revision, channels } = (value ?? {}) as Partial<NotifierState>;
-  return typeof revision === 'number' && typeof channels === 'object';
+  const { revision, channels: stateByChannel } = (value ?? {}) as Partial<NotifierState>;
+  return typeof revision === 'number' && typeof stateByChannel === 'object';
 }

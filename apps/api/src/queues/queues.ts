@@ -120,12 +120,14 @@ export function listenForFinishedJobs(
   onEnd: (job: string, state: 'completed' | 'failed') => void,
 ): () => Promise<void> {
   const connection = redis.duplicateForBlocking();
-  const events = new QueueEvents(name, { connection, prefix: redis.prefix, ...options });
-  events.on('completed', ({ jobId }) => onEnd(jobId, 'completed'));
-  events.on('failed', ({ jobId }) => onEnd(jobId, 'failed'));
-  events.on('error', (error) => log.debug('A queue event listener lost its connection to Redis.', { error }));
+  const queueEventListener = new QueueEvents(name, { connection, prefix: redis.prefix, ...options });
+  queueEventListener.on('completed', ({ jobId }) => onEnd(jobId, 'completed'));
+  queueEventListener.on('failed', ({ jobId }) => onEnd(jobId, 'failed'));
+  queueEventListener.on('error', (error) =>
+    log.debug('A queue event listener lost its connection to Redis.', { error }),
+  );
   return async () => {
-    const closePromise = events.close();
+    const closePromise = queueEventListener.close();
     // The listener waits in a blocking command that only a disconnect ends.
     connection.disconnect();
     await closePromise;

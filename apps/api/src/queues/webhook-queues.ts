@@ -29,26 +29,28 @@ export function openWebhookQueues(
   redis: RedisHandle,
   options: OpenQueueOptions,
 ): WebhookQueues {
-  const openQueues = new Map<string, WebhookJobQueue>();
-  const sharedQueue = openQueue(redis, WEBHOOKS_QUEUE, options);
+  const queueByWebhook = new Map<string, WebhookJobQueue>();
+  const legacySharedQueue = openQueue(redis, WEBHOOKS_QUEUE, options);
   const getOrOpenQueue = (webhook: string): WebhookJobQueue => {
-    const queue = openQueues.get(webhook) ?? openQueue(redis, webhookQueue(webhook), options);
-    openQueues.set(webhook, queue);
+    const queue = queueByWebhook.get(webhook) ?? openQueue(redis, webhookQueue(webhook), options);
+    queueByWebhook.set(webhook, queue);
     return queue;
   };
   return {
     getOrOpen: getOrOpenQueue,
-    shared: sharedQueue,
+    shared: legacySharedQueue,
     get configured() {
-      return [sharedQueue, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
+      return [legacySharedQueue, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
     },
     async openAll() {
-      const knownWebhooks = await orRedisError(redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'));
-      const names = new Set([...config.webhooks.map(({ name }) => name), ...knownWebhooks]);
-      return [sharedQueue, ...Array.from(names, getOrOpenQueue)];
+      const webhookNamesInRedis = await orRedisError(
+        redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'),
+      );
+      const webhookNames = new Set([...config.webhooks.map(({ name }) => name), ...webhookNamesInRedis]);
+      return [legacySharedQueue, ...Array.from(webhookNames, getOrOpenQueue)];
     },
     async close() {
-      await Promise.all([sharedQueue, ...openQueues.values()].map((queue) => queue.close()));
+      await Promise.all([legacySharedQueue, ...queueByWebhook.values()].map((queue) => queue.close()));
     },
   };
 }

@@ -15,7 +15,7 @@ export class RecoveryController {
     @Input() { params, query }: InputOf<typeof routes.readRecovery>,
     @Caller() caller: Principal,
   ): Promise<Answer<RecoveryView>> {
-    return okResponse(await this.recovery.planRecovery(caller, params.snapshot, query));
+    return okResponse(await this.recovery.buildRecoveryInstructions(caller, params.snapshot, query));
   }
 
   @Operation(routes.readLookCommands)

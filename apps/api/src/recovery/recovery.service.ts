@@ -33,41 +33,58 @@ export class RecoveryService {
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
 
-  async planRecovery(
+  async buildRecoveryInstructions(
     caller: Principal,
     snapshot: string,
     query: InputOf<typeof routes.readRecovery>['query'],
   ): Promise<RecoveryView> {
-    const { point, time } = await this.#findRestorePoint(caller, { ...query, snapshot });
-    const { base, revision, newerWrite } = point;
-    const { id, cluster } = base.summary;
-    const openedStore = await this.boot.stores.open(point.store, 'read');
-    const summary = await readSummaryFlaggingRotatedKey(base.cluster, id);
-    const { warnings, notes } = previewRestoreNotices(point);
-    const { description, view: storeView } = await describeStoreForCaller(openedStore, caller);
-    const detection = detectDistribution(summary);
-    const { distribution = detection.distribution, host } = query;
-    const reference = time === undefined ? id : snapshot;
-    const recoveryOptions = { distribution, host, reference, revision, time, storeName: storeView.name };
-    const { hosts, ways: procedures } = await listRecoveryProcedures(summary, description, recoveryOptions);
-    const recovery = {
+    const { point: restorePoint, time: unresolvedTargetTime } = await this.#findRestorePoint(caller, {
+      ...query,
+      snapshot,
+    });
+    const { base: baseSnapshot, revision, newerWrite } = restorePoint;
+    const { id, cluster } = baseSnapshot.summary;
+    const openedStore = await this.boot.stores.open(restorePoint.store, 'read');
+    const baseSnapshotSummary = await readSummaryFlaggingRotatedKey(baseSnapshot.cluster, id);
+    const { warnings, notes } = previewRestoreNotices(restorePoint);
+    const { description: storeDescription, view: storeView } = await describeStoreForCaller(
+      openedStore,
+      caller,
+    );
+    const detectedDistribution = detectDistribution(baseSnapshotSummary);
+    const { distribution = detectedDistribution.distribution, host } = query;
+    const snapshotIdOrLatest = unresolvedTargetTime === undefined ? id : snapshot;
+    const recoveryOptions = {
+      distribution,
+      host,
+      reference: snapshotIdOrLatest,
+      revision,
+      time: unresolvedTargetTime,
+      storeName: storeView.name,
+    };
+    const { hosts, ways: procedures } = await listRecoveryProcedures(
+      baseSnapshotSummary,
+      storeDescription,
+      recoveryOptions,
+    );
+    const recoveryView = {
       snapshot: id,
       cluster,
-      time: summary.time,
-      revision: revision ?? summary.revision,
-      proof: summary.proof,
-      writtenAt: time === undefined ? point.time?.toISOString() : undefined,
+      time: baseSnapshotSummary.time,
+      revision: revision ?? baseSnapshotSummary.revision,
+      proof: baseSnapshotSummary.proof,
+      writtenAt: unresolvedTargetTime === undefined ? restorePoint.time?.toISOString() : undefined,
       newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
       warnings,
       store: storeView,
       distribution,
-      certain: query.distribution !== undefined || detection.isCertain,
+      certain: query.distribution !== undefined || detectedDistribution.isCertain,
       hosts,
       ways: procedures,
-      sheet: formatRecoverySheet(description, cluster, hosts.map(({ name }) => name).sort()),
+      sheet: formatRecoverySheet(storeDescription, cluster, hosts.map(({ name }) => name).sort()),
       remarks: [...listStorePlaceholderHints(storeView), ...notes],
     };
-    return recoverySchema.parse(recovery);
+    return recoverySchema.parse(recoveryView);
   }
 
   /** Returns the time unresolved if the API lacks the owner key that it needs. The commands then resolve it themselves. */
@@ -103,25 +120,33 @@ export class RecoveryService {
         ? snapshot
         : (await this.restorePoints.find(caller, { ...query, snapshot })).snapshot;
     const foundSnapshot = await this.finder.find(caller, baseSnapshotReference, query);
-    const { description, view: storeView } = await describeStoreForCaller(
+    const { description: storeDescription, view: storeView } = await describeStoreForCaller(
       await this.boot.stores.open(foundSnapshot.store, 'read'),
       caller,
     );
-    const { base64, before, beforeRevision, beforeTime, namespace, revision, time } = query;
+    const {
+      base64,
+      before: oldSnapshotReference,
+      beforeRevision,
+      beforeTime,
+      namespace,
+      revision,
+      time,
+    } = query;
     const hasNoComparisonPoint =
-      before === undefined && beforeRevision === undefined && beforeTime === undefined;
-    const reference = time === undefined ? foundSnapshot.id : snapshot;
-    const commands = buildInspectCommands(foundSnapshot, description, {
+      oldSnapshotReference === undefined && beforeRevision === undefined && beforeTime === undefined;
+    const snapshotIdOrLatest = time === undefined ? foundSnapshot.id : snapshot;
+    const commands = buildInspectCommands(foundSnapshot, storeDescription, {
       key: decodeQueryBytes(query.key, base64),
       prefix: decodeQueryBytes(query.prefix, base64),
       namespace,
-      reference,
+      reference: snapshotIdOrLatest,
       revision,
       time,
       before: hasNoComparisonPoint
         ? undefined
         : {
-            id: before ?? (beforeTime === undefined ? foundSnapshot.id : LATEST),
+            id: oldSnapshotReference ?? (beforeTime === undefined ? foundSnapshot.id : LATEST),
             revision: beforeRevision,
             time: beforeTime,
           },
@@ -138,19 +163,23 @@ export class RecoveryService {
     snapshot: string,
     query: InspectionQuery,
   ): Promise<InspectionQuery> {
-    const { before, beforeTime, revision, time } = query;
-    if (snapshot !== LATEST || beforeTime === undefined || (before ?? revision ?? time) !== undefined)
+    const { before: oldSnapshotReference, beforeTime, revision, time } = query;
+    if (
+      snapshot !== LATEST ||
+      beforeTime === undefined ||
+      (oldSnapshotReference ?? revision ?? time) !== undefined
+    )
       return query;
     const { cluster, store } = await this.finder.find(caller, LATEST, query);
-    const { ranges } = await this.restorePoints.readCatalog({ cluster, store });
-    const currentRanges = ranges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
-    const oldestSnapshot = currentRanges[0]?.snapshots[0];
+    const { ranges: restorableRanges } = await this.restorePoints.readCatalog({ cluster, store });
+    const currentTimelineRanges = restorableRanges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
+    const oldestSnapshot = currentTimelineRanges[0]?.snapshots[0];
     if (oldestSnapshot === undefined) return query;
-    const isTooEarly = beforeTime !== 'now' && beforeTime < new Date(oldestSnapshot.time);
+    const predatesCurrentTimeline = beforeTime !== 'now' && beforeTime < new Date(oldestSnapshot.time);
     return {
       ...query,
-      revision: currentRanges.at(-1)!.to,
-      ...(isTooEarly && { before: oldestSnapshot.id, beforeTime: undefined }),
+      revision: currentTimelineRanges.at(-1)!.to,
+      ...(predatesCurrentTimeline && { before: oldestSnapshot.id, beforeTime: undefined }),
     };
   }
 }
@@ -164,21 +193,21 @@ async function describeStoreForCaller(
   caller: Principal,
 ): Promise<{ readonly description: StoreDescription; readonly view: RecoveryStoreView }> {
   const { name, kind } = config;
-  const description = await describeStore(store);
-  const { id, hasIdentity, address, ownerKeys = [] } = description;
+  const storeDescription = await describeStore(store);
+  const { id, hasIdentity, address, ownerKeys = [] } = storeDescription;
   if (!hasRole(caller, 'operator'))
     return { description: { id, kind, hasIdentity, address: undefined }, view: { name, kind } };
   return {
-    description,
+    description: storeDescription,
     view: { name, kind, address, keys: [...ownerKeys], ...(kind === 'local' && { machine: hostname() }) },
   };
 }
 
-function listStorePlaceholderHints({ address, machine }: RecoveryStoreView): string[] {
+function listStorePlaceholderHints({ address, machine: apiHostname }: RecoveryStoreView): string[] {
   if (address === undefined)
     return ['Replace STORE with the address of the store. It is shown to API keys with the operator role.'];
-  if (machine === undefined) return [];
+  if (apiHostname === undefined) return [];
   return [
-    `The store is the folder ${address} on ${machine}, where the API runs. Copy it to the hosts, or use SFTP: sftp://${machine}${address}`,
+    `The store is the folder ${address} on ${apiHostname}, where the API runs. Copy it to the hosts, or use SFTP: sftp://${apiHostname}${address}`,
   ];
 }

@@ -40,8 +40,8 @@ export class RedisMonitor implements OnApplicationShutdown {
   /** Runs work that needs Redis. @throws JobsError `redis.unreachable`, immediately if Redis is known to be unavailable */
   runIfAvailable<Result>(work: () => Promise<Result>): Promise<Result> {
     // Requests can arrive before the first connection is established.
-    const isConnecting = !this.#wasReady && this.#missedPingCount < MAX_MISSED_PINGS;
-    return this.isAvailable() || isConnecting
+    const isAwaitingFirstConnection = !this.#wasReady && this.#missedPingCount < MAX_MISSED_PINGS;
+    return this.isAvailable() || isAwaitingFirstConnection
       ? orRedisError(work())
       : Promise.reject(redisUnavailableError());
   }

@@ -49,15 +49,15 @@ export async function refuseRequest(
 export async function emitRefusalsForFailedJobs(
   redis: RedisHandle,
   queue: RequestsQueue,
-  reportedIds: Set<string>,
+  reportedFailedJobIds: Set<string>,
 ): Promise<void> {
-  const since = Date.now() - LOOK_BACK_MS;
+  const lookBackStartMs = Date.now() - LOOK_BACK_MS;
   const failedJobIds = new Set(
-    await orRedisError(redis.client.zrangebyscore(queue.toKey('failed'), since, '+inf')),
+    await orRedisError(redis.client.zrangebyscore(queue.toKey('failed'), lookBackStartMs, '+inf')),
   );
-  for (const id of reportedIds) if (!failedJobIds.has(id)) reportedIds.delete(id);
+  for (const id of reportedFailedJobIds) if (!failedJobIds.has(id)) reportedFailedJobIds.delete(id);
   for (const id of failedJobIds) {
-    if (reportedIds.has(id)) continue;
+    if (reportedFailedJobIds.has(id)) continue;
     const job = await orRedisError(queue.getJob(id));
     if (job !== undefined)
       await refuseRequest(
@@ -65,7 +65,7 @@ export async function emitRefusalsForFailedJobs(
         job,
         parseJobFailure(job) ?? { code: 'job.unexpected', message: 'The job failed.' },
       );
-    reportedIds.add(id);
+    reportedFailedJobIds.add(id);
   }
 }
 

@@ -43,17 +43,17 @@ async function processRequest(
 ): Promise<Outcome> {
   const request = job.data;
   // Only an older API version queues scheduled jobs here. Current schedules are handled by `runScheduler`.
-  const dueTime = getLegacyDueTime(job);
+  const legacyScheduleDueTime = getLegacyDueTime(job);
   const cluster = await boot.registry.get(request.cluster);
-  const queue = cluster === undefined ? undefined : queues.backups.get(cluster.store);
-  if (cluster === undefined || queue === undefined) {
+  const backupQueue = cluster === undefined ? undefined : queues.backups.get(cluster.store);
+  if (cluster === undefined || backupQueue === undefined) {
     // The cluster was removed after its scheduled job was queued.
-    if (dueTime !== undefined) return 'skipped';
+    if (legacyScheduleDueTime !== undefined) return 'skipped';
     await refuseRequest(redis, job, toJobFailure(unknownClusterError(request.cluster)));
     return 'refused';
   }
-  if (dueTime === undefined) {
-    return assignRequestToBackup(redis, queue, cluster, request).catch(async (error: unknown) => {
+  if (legacyScheduleDueTime === undefined) {
+    return assignRequestToBackup(redis, backupQueue, cluster, request).catch(async (error: unknown) => {
       if (!(error instanceof ApiError)) throw error;
       await refuseRequest(redis, job, toJobFailure(error));
       return 'refused' as const;
@@ -63,9 +63,9 @@ async function processRequest(
   if (schedule === undefined || schedule.paused) return 'skipped';
   return startScheduledBackup(
     { redis, metrics: boot.metrics },
-    queue,
+    backupQueue,
     { ...cluster, schedule },
-    dueTime,
+    legacyScheduleDueTime,
     new Date(),
   );
 }

@@ -15,11 +15,14 @@ export class RequestTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     const { redis, log } = this.boot;
-    const reportedIds = new Set<string>();
+    const reportedFailedJobIds = new Set<string>();
     return [
       this.drainOnStop(startRequestWorker(this.boot, redis, this.backgroundQueues)),
       startBackgroundLoop({ name: 'failed requests', log, everyMs: FAILED_REQUESTS_MS }, (signal) =>
-        unlessAborted(emitRefusalsForFailedJobs(redis, this.backgroundQueues.requests, reportedIds), signal),
+        unlessAborted(
+          emitRefusalsForFailedJobs(redis, this.backgroundQueues.requests, reportedFailedJobIds),
+          signal,
+        ),
       ),
     ];
   }

@@ -21,8 +21,8 @@ const DAY_MS = 24 * HOUR_MS;
 
 /** The next times after `from`, without jitter. */
 export function listNextDueTimes(schedule: Times, from: Date, count: number): Date[] {
-  const times = iterateDueTimes(schedule, from.getTime() + 1, 1);
-  return Array.from({ length: count }, () => new Date(times.next().value!));
+  const dueTimeIterator = iterateDueTimes(schedule, from.getTime() + 1, 1);
+  return Array.from({ length: count }, () => new Date(dueTimeIterator.next().value!));
 }
 
 /** The last due time at or before `until`. */
@@ -40,34 +40,49 @@ function* iterateDueTimes(
   step: 1 | -1,
 ): Generator<number, undefined> {
   const rule = parseCronRule(cron);
-  const startDayMs = Math.floor((from + getUtcOffset(from, timeZone)) / DAY_MS) * DAY_MS;
-  let upcomingTimes: number[] = [];
+  const startDayMs = Math.floor((from + getUtcOffsetMs(from, timeZone)) / DAY_MS) * DAY_MS;
+  let bufferedDueTimesMs: number[] = [];
   // Start a day early, because a clock change can shift a time into the next day.
-  for (let day = startDayMs - step * DAY_MS; ; day += step * DAY_MS) {
-    const isDue = rule.matchesDay(new Date(day));
-    if (!isDue && upcomingTimes.length === 0) continue;
+  for (let localMidnightMs = startDayMs - step * DAY_MS; ; localMidnightMs += step * DAY_MS) {
+    const isScheduledDay = rule.matchesDay(new Date(localMidnightMs));
+    if (!isScheduledDay && bufferedDueTimesMs.length === 0) continue;
     // No time zone changes its offset twice within three days.
-    const offsets = [getUtcOffset(day - DAY_MS, timeZone), getUtcOffset(day + 2 * DAY_MS, timeZone)] as const;
-    if (upcomingTimes.length === 0 && offsets[0] === offsets[1]) {
-      for (const time of step === 1 ? rule.times : rule.times.toReversed())
-        if (step * (day + time - offsets[0] - from) >= 0) yield day + time - offsets[0];
+    const utcOffsetsAroundDayMs = [
+      getUtcOffsetMs(localMidnightMs - DAY_MS, timeZone),
+      getUtcOffsetMs(localMidnightMs + 2 * DAY_MS, timeZone),
+    ] as const;
+    if (bufferedDueTimesMs.length === 0 && utcOffsetsAroundDayMs[0] === utcOffsetsAroundDayMs[1]) {
+      for (const timeOfDayMs of step === 1 ? rule.times : rule.times.toReversed())
+        if (step * (localMidnightMs + timeOfDayMs - utcOffsetsAroundDayMs[0] - from) >= 0)
+          yield localMidnightMs + timeOfDayMs - utcOffsetsAroundDayMs[0];
       continue;
     }
-    if (isDue) {
-      const instants = rule.times
-        .flatMap((time) => localTimeToInstants(day + time, offsets, timeZone, rule.runsTwiceInRepeatedHour))
+    if (isScheduledDay) {
+      const dueTimesOfDayMs = rule.times
+        .flatMap((time) =>
+          localTimeToInstants(
+            localMidnightMs + time,
+            utcOffsetsAroundDayMs,
+            timeZone,
+            rule.runsTwiceInRepeatedHour,
+          ),
+        )
         .filter((time) => step * (time - from) >= 0);
-      upcomingTimes = [...new Set([...upcomingTimes, ...instants])].sort((a, b) => step * (a - b));
+      bufferedDueTimesMs = [...new Set([...bufferedDueTimesMs, ...dueTimesOfDayMs])].sort(
+        (a, b) => step * (a - b),
+      );
     }
     // Yield only the times that no later day can precede.
     const isSafeToYield = (time: number): boolean =>
-      step === 1 ? time < day + DAY_MS - Math.max(...offsets) : time >= day - Math.min(...offsets);
-    const firstLaterIndex = upcomingTimes.findIndex((time) => !isSafeToYield(time));
-    const nextTimes = upcomingTimes.splice(
+      step === 1
+        ? time < localMidnightMs + DAY_MS - Math.max(...utcOffsetsAroundDayMs)
+        : time >= localMidnightMs - Math.min(...utcOffsetsAroundDayMs);
+    const firstHeldBackIndex = bufferedDueTimesMs.findIndex((time) => !isSafeToYield(time));
+    const yieldableTimesMs = bufferedDueTimesMs.splice(
       0,
-      firstLaterIndex === -1 ? upcomingTimes.length : firstLaterIndex,
+      firstHeldBackIndex === -1 ? bufferedDueTimesMs.length : firstHeldBackIndex,
     );
-    yield* nextTimes;
+    yield* yieldableTimesMs;
   }
 }
 
@@ -83,7 +98,7 @@ function localTimeToInstants(
 ): number[] {
   if (offsetBeforeMs === offsetAfterMs) return [localTimeMs - offsetBeforeMs];
   const instants = [localTimeMs - offsetBeforeMs, localTimeMs - offsetAfterMs].filter(
-    (time) => time + getUtcOffset(time, timeZone) === localTimeMs,
+    (time) => time + getUtcOffsetMs(time, timeZone) === localTimeMs,
   );
   if (instants.length === 0) return [localTimeMs - offsetBeforeMs];
   return runsTwiceInRepeatedHour ? instants : instants.slice(0, 1);
@@ -106,11 +121,13 @@ function parseCronRule(cron: string): Rule {
   const timesOfDayMs = fields.hour.values.flatMap((hour) =>
     minutes.map((minute) => hour * HOUR_MS + minute * MINUTE_MS),
   );
-  const [minute = '', hour = '', date = '', , weekday = ''] = cron.trim().split(/\s+/);
+  const [minuteField = '', hourField = '', dayOfMonthField = '', , weekdayField = ''] = cron
+    .trim()
+    .split(/\s+/);
   const rule = {
-    matchesDay: createDayMatcher(fields, /^[*?]/.test(date) || /^[*?]/.test(weekday)),
+    matchesDay: createDayMatcher(fields, /^[*?]/.test(dayOfMonthField) || /^[*?]/.test(weekdayField)),
     times: timesOfDayMs,
-    runsTwiceInRepeatedHour: !/^[\d,]+$/.test(minute + hour),
+    runsTwiceInRepeatedHour: !/^[\d,]+$/.test(minuteField + hourField),
   };
   rules.set(cron, rule);
   return rule;
@@ -129,26 +146,27 @@ function createDayMatcher(
   const months: readonly number[] = month.values;
   const daysOfMonth: readonly unknown[] = dayOfMonth.values;
   const weekdays = dayOfWeek.values;
-  const { nthDay } = dayOfWeek;
-  const isLastDate = dayOfMonth.hasLastChar;
+  const { nthDay: nthWeekdayOfMonth } = dayOfWeek;
+  const runsOnLastDayOfMonth = dayOfMonth.hasLastChar;
   // If the date never exists, such as 30 February, requiring both would never match. The weekday alone
   // applies then.
   const mustMatchDateAndWeekday =
     hasWildcardDayField &&
-    (isLastDate ||
+    (runsOnLastDayOfMonth ||
       months.some((each) =>
         daysOfMonth.some((date) => Number(date) <= new Date(Date.UTC(2028, each, 0)).getUTCDate()),
       ));
   return (day) => {
     if (!months.includes(day.getUTCMonth() + 1)) return false;
-    const date = day.getUTCDate();
+    const dayOfMonthNumber = day.getUTCDate();
     const isInLastDaysOfMonth = (days: number): boolean =>
       new Date(day.getTime() + days * DAY_MS).getUTCDate() <= days;
-    const matchesDayOfMonth = daysOfMonth.includes(date) || (isLastDate && isInLastDaysOfMonth(1));
+    const matchesDayOfMonth =
+      daysOfMonth.includes(dayOfMonthNumber) || (runsOnLastDayOfMonth && isInLastDaysOfMonth(1));
     const matchesWeekday = weekdays.some((each) => {
       if (Number.parseInt(String(each), 10) % 7 !== day.getUTCDay()) return false;
       return typeof each === 'number'
-        ? nthDay <= 0 || Math.ceil(date / 7) === nthDay
+        ? nthWeekdayOfMonth <= 0 || Math.ceil(dayOfMonthNumber / 7) === nthWeekdayOfMonth
         : isInLastDaysOfMonth(7);
     });
     return mustMatchDateAndWeekday
@@ -160,14 +178,14 @@ function createDayMatcher(
 const offsetFormatters = new LRUCache<string, Intl.DateTimeFormat>({ max: 500 });
 
 /** The UTC offset of a time zone at an instant, in milliseconds. */
-function getUtcOffset(time: number, timeZone: string): number {
+function getUtcOffsetMs(time: number, timeZone: string): number {
   const offsetFormatter =
     offsetFormatters.get(timeZone) ?? new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
   offsetFormatters.set(timeZone, offsetFormatter);
   const [, sign, hours, minutes] = /GMT([+-])(\d\d):(\d\d)/.exec(offsetFormatter.format(time)) ?? [];
   if (sign === undefined) return 0;
-  const offset = Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS;
-  return sign === '+' ? offset : -offset;
+  const absoluteOffsetMs = Number(hours) * HOUR_MS + Number(minutes) * MINUTE_MS;
+  return sign === '+' ? absoluteOffsetMs : -absoluteOffsetMs;
 }
 
 /**
@@ -188,12 +206,12 @@ const RUNS_SHOWN = 5;
 export function describeSchedule(cluster: RegisteredCluster, now: Date): ScheduleView | undefined {
   const { name, store, schedule } = cluster;
   if (schedule === undefined) return undefined;
-  const delayMs = computeJitterDelayMs(cluster, schedule);
+  const jitterDelayMs = computeJitterDelayMs(cluster, schedule);
   return {
     cluster: name,
     store,
     ...schedule,
-    delayMs,
+    delayMs: jitterDelayMs,
     nextRuns: listNextRuns(cluster, now, RUNS_SHOWN).map((time) => time.toISOString()),
   };
 }
@@ -205,8 +223,8 @@ export function describeSchedule(cluster: RegisteredCluster, now: Date): Schedul
 export function listNextRuns(cluster: RegisteredCluster, now: Date, count: number): Date[] {
   const { schedule } = cluster;
   if (schedule === undefined || schedule.paused) return [];
-  const delayMs = computeJitterDelayMs(cluster, schedule);
-  return listNextDueTimes(schedule, new Date(now.getTime() - delayMs), count).map(
-    (dueTime) => new Date(dueTime.getTime() + delayMs),
+  const jitterDelayMs = computeJitterDelayMs(cluster, schedule);
+  return listNextDueTimes(schedule, new Date(now.getTime() - jitterDelayMs), count).map(
+    (dueTime) => new Date(dueTime.getTime() + jitterDelayMs),
   );
 }

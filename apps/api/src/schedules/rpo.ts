@@ -25,23 +25,26 @@ const MIN_AT_RISK_FRACTION = 0.75;
  * The RPO is at risk halfway between the next expected snapshot and the deadline. For example, a nightly
  * backup with an RPO of 26 hours is at risk after 25.
  *
- * @param since the time of the newest verified snapshot
+ * @param lastVerifiedAtMs the time of the newest verified snapshot
  */
 export function computeRpoDeadlines(
   cluster: RegisteredCluster,
   rpoSeconds: number,
-  since: number,
+  lastVerifiedAtMs: number,
   indexed: Pick<ClusterSnapshots, 'newest'> | undefined,
 ): RpoTimes {
   const rpoMs = rpoSeconds * 1000;
-  const missedAt = since + rpoMs;
-  const earliestAtRiskMs = since + rpoMs * MIN_AT_RISK_FRACTION;
-  const [nextRunTime] = listNextRuns(cluster, new Date(since), 1);
-  const expectedAt = nextRunTime?.getTime() ?? since + computeLastBackupInterval(indexed);
+  const rpoDeadlineMs = lastVerifiedAtMs + rpoMs;
+  const earliestAtRiskMs = lastVerifiedAtMs + rpoMs * MIN_AT_RISK_FRACTION;
+  const [nextRunTime] = listNextRuns(cluster, new Date(lastVerifiedAtMs), 1);
+  const nextBackupExpectedAtMs =
+    nextRunTime?.getTime() ?? lastVerifiedAtMs + computeLastBackupInterval(indexed);
   // If the RPO is shorter than the backup interval, it is missed every time.
   const atRiskFrom =
-    expectedAt < missedAt ? Math.max(earliestAtRiskMs, (expectedAt + missedAt) / 2) : earliestAtRiskMs;
-  return { missedAt, atRiskFrom };
+    nextBackupExpectedAtMs < rpoDeadlineMs
+      ? Math.max(earliestAtRiskMs, (nextBackupExpectedAtMs + rpoDeadlineMs) / 2)
+      : earliestAtRiskMs;
+  return { missedAt: rpoDeadlineMs, atRiskFrom };
 }
 
 /**

@@ -45,17 +45,18 @@ function runScheduler(
       const startedAt = new Date();
       await removeLegacySchedulers(context.queues.requests);
       const clusters = await clusterAccess.listAll();
-      const failures = await mapConcurrently(clusters, CLUSTERS_AT_ONCE, async (cluster) => {
+      const failurePerCluster = await mapConcurrently(clusters, CLUSTERS_AT_ONCE, async (cluster) => {
         signal.throwIfAborted();
         // A failure for one cluster must not delay the others.
         return startDueBackups(context, cluster).catch((error: unknown) => ({ error }));
       });
-      const upcomingTimes = clusters.flatMap(({ schedule }) =>
+      const nextDueTimesMs = clusters.flatMap(({ schedule }) =>
         schedule === undefined || schedule.paused ? [] : listNextDueTimes(schedule, startedAt, 1).map(Number),
       );
-      const waitMs = Math.min(...upcomingTimes) - Date.now();
-      if (waitMs < MINUTE_MS && !signal.aborted) wakeTimer = setTimeout(() => schedulerLoop.wake(), waitMs);
-      const failure = failures.find((each) => each !== undefined);
+      const msUntilNextDueTime = Math.min(...nextDueTimesMs) - Date.now();
+      if (msUntilNextDueTime < MINUTE_MS && !signal.aborted)
+        wakeTimer = setTimeout(() => schedulerLoop.wake(), msUntilNextDueTime);
+      const failure = failurePerCluster.find((each) => each !== undefined);
       if (failure !== undefined) throw failure.error;
     },
   );

@@ -37,11 +37,13 @@ export interface SchedulerContext {
  * and a time that has just become due.
  */
 export function findDueTimesNeedingBackup(schedule: ClusterSchedule, since: Date, now: Date): Date[] {
-  const dueTime = findLastDueTime(schedule, now);
-  const missedTime = isLate(dueTime, now)
-    ? dueTime
+  const lastDueTime = findLastDueTime(schedule, now);
+  const lastDueTimePastGrace = isPastGracePeriod(lastDueTime, now)
+    ? lastDueTime
     : findLastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
-  return (dueTime > missedTime ? [missedTime, dueTime] : [missedTime]).filter((time) => time >= since);
+  return (
+    lastDueTime > lastDueTimePastGrace ? [lastDueTimePastGrace, lastDueTime] : [lastDueTimePastGrace]
+  ).filter((time) => time >= since);
 }
 
 /**
@@ -59,7 +61,7 @@ export async function startDueBackups(
   if (queue === undefined) return;
   const scheduleState = await orRedisError(redis.client.hgetall(scheduleStateKey(redis, name)));
   if (schedule === undefined || schedule.paused) {
-    if (scheduleState.times !== NONE) await resetSchedule(redis, name);
+    if (scheduleState.times !== NONE) await resetScheduleState(redis, name);
     return;
   }
 
@@ -68,7 +70,7 @@ export async function startDueBackups(
   const storeState = storeIndex.get(store);
   const isStoreScanned = storeState?.scannedAt !== undefined;
   const { newest: newestSnapshot } = findNewestClusterSnapshots(storeState, name);
-  const newestAt = newestSnapshot === undefined ? undefined : new Date(newestSnapshot.time);
+  const newestSnapshotTime = newestSnapshot === undefined ? undefined : new Date(newestSnapshot.time);
   const fingerprint = scheduleFingerprint(schedule);
   let unhandledSince = now;
   if (scheduleState.times === fingerprint && scheduleState.since !== undefined)
@@ -77,16 +79,17 @@ export async function startDueBackups(
     // Without state in Redis, the cluster is new or Redis lost its data. The store's newest snapshot then
     // shows what was missed.
     if (scheduleState.times === undefined && !isStoreScanned) return;
-    if (scheduleState.times === undefined) unhandledSince = newestAt ?? now;
+    if (scheduleState.times === undefined) unhandledSince = newestSnapshotTime ?? now;
     await saveScheduleState(redis, name, { times: fingerprint, since: unhandledSince.toISOString() });
   }
 
   const dueTimes = findDueTimesNeedingBackup(schedule, unhandledSince, now);
   // A missed time stays undecided until the store is scanned, because another program may have made the
   // backup.
-  const timesAwaitingScan = dueTimes.filter((time) => isLate(time, now) && !isStoreScanned);
+  const timesAwaitingScan = dueTimes.filter((time) => isPastGracePeriod(time, now) && !isStoreScanned);
   for (const time of dueTimes) {
-    const isCoveredBySnapshot = isLate(time, now) && newestAt !== undefined && newestAt >= time;
+    const isCoveredBySnapshot =
+      isPastGracePeriod(time, now) && newestSnapshotTime !== undefined && newestSnapshotTime >= time;
     if (!timesAwaitingScan.includes(time) && !isCoveredBySnapshot)
       await startScheduledBackup(context, queue, { ...cluster, schedule }, time, now);
   }
@@ -115,9 +118,15 @@ export async function startScheduledBackup(
     cluster: name,
     due: dueTime.toISOString(),
   } as const;
-  if (!isLate(dueTime, now)) {
-    const delayMs = computeJitterDelayMs(cluster, schedule);
-    return assignRequestToBackup(redis, queue, cluster, { ...request, trigger: 'schedule' }, { delayMs });
+  if (!isPastGracePeriod(dueTime, now)) {
+    const jitterDelayMs = computeJitterDelayMs(cluster, schedule);
+    return assignRequestToBackup(
+      redis,
+      queue,
+      cluster,
+      { ...request, trigger: 'schedule' },
+      { delayMs: jitterDelayMs },
+    );
   }
   if ((await readRequestState(redis, request.request)) === undefined) {
     const reason = 'A scheduled backup was missed. Starting it now.';
@@ -135,17 +144,17 @@ export async function repeatFailedBackup(
   outageEnd: Date,
 ): Promise<void> {
   const queue = queues.backups.get(cluster.store);
-  const request = buildScheduledRequestId(cluster.name, outageEnd);
+  const requestId = buildScheduledRequestId(cluster.name, outageEnd);
   if (queue !== undefined)
     await assignRequestToBackup(redis, queue, cluster, {
       version: 1,
-      request,
+      request: requestId,
       cluster: cluster.name,
       trigger: 'catch-up',
     });
 }
 
-function isLate(dueTime: Date, now: Date): boolean {
+function isPastGracePeriod(dueTime: Date, now: Date): boolean {
   return now.getTime() - dueTime.getTime() > GRACE_MS;
 }
 
@@ -156,7 +165,7 @@ const NONE = 'none';
  * Resets the schedule state of a cluster, so that a resumed or new schedule does not catch up on earlier
  * times.
  */
-export async function resetSchedule(redis: RedisHandle, name: string): Promise<void> {
+export async function resetScheduleState(redis: RedisHandle, name: string): Promise<void> {
   await saveScheduleState(redis, name, { times: NONE });
 }
 

@@ -87,7 +87,7 @@ export class DownloadService {
   ): Promise<z.infer<typeof keysPage>> {
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
     const { id, cluster, store } = foundSnapshot;
-    const counts = await this.#keyCounts.getOrCompute(`${store}/${id}`, async (count) => {
+    const keyCountsByPrefix = await this.#keyCounts.getOrCompute(`${store}/${id}`, async (count) => {
       const { free: releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError);
       try {
         await requireThawed(this.boot, foundSnapshot);
@@ -97,7 +97,7 @@ export class DownloadService {
         releaseSlot();
       }
     });
-    return paginateKeyCounts({ snapshot: id, cluster }, counts, query);
+    return paginateKeyCounts({ snapshot: id, cluster }, keyCountsByPrefix, query);
   }
 
   /**
@@ -133,26 +133,26 @@ export class DownloadService {
       if (signal.aborted) return;
       throw error;
     }
-    const file = downloadFileName(view, { revision, prefix });
+    const fileName = downloadFileName(view, { revision, prefix });
     try {
       response.status(200).set({
         'Content-Type': 'application/octet-stream',
         'Content-Length': String(snapshotStream.size),
-        'Content-Disposition': `attachment; filename="${file}"`,
+        'Content-Disposition': `attachment; filename="${fileName}"`,
         'X-Kloset-Status-Hash': snapshotStream.statusHash.toString(16),
         'X-Kloset-Restore-Command': encodeHeaderValue(
-          await buildRestoreCommand(snapshotStream, file, bumpRevision, signal),
+          await buildRestoreCommand(snapshotStream, fileName, bumpRevision, signal),
         ),
       });
       if (request.method === 'HEAD') response.end();
       else {
-        const parts = streamThroughSpool(snapshotStream, {
+        const spooledBodyChunks = streamThroughSpool(snapshotStream, {
           folder: config.limits.spoolFolder,
           releaseRequest: downloadSlot.releaseRequest,
           reserveDiskSpace: (bytes) => this.readLimits.spool.reserve(bytes),
           onSpooled: () => void snapshotStream.close().then(downloadSlot.free, downloadSlot.free),
         });
-        await streamBodyAndEnd(response, parts);
+        await streamBodyAndEnd(response, spooledBodyChunks);
       }
     } catch (error) {
       // The client has disconnected.
@@ -185,14 +185,14 @@ interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
 /** The `etcdutl` command for the file. If the caller chose a revision bump, even 0, the command adds none. */
 async function buildRestoreCommand(
   snapshot: SnapshotStream,
-  file: string,
+  fileName: string,
   bumpAppliedToFile: number | undefined,
   signal: AbortSignal,
 ): Promise<string> {
   const clusterToken = newClusterToken(snapshot.summary.id);
   const bumpRevision =
     bumpAppliedToFile === undefined ? (await planRevisionBump(snapshot, {}, signal)).bumpRevision : 0;
-  return buildGenericEtcdutlCommand(snapshot, { file, token: clusterToken, bumpRevision }).command;
+  return buildGenericEtcdutlCommand(snapshot, { file: fileName, token: clusterToken, bumpRevision }).command;
 }
 
 /** Node writes headers as Latin-1. This makes non-ASCII member names arrive as UTF-8. */

@@ -1,4 +1,4 @@
-import { countKeys, type KeyCounts } from '@etcd-kloset/inspect';
+import { countKeysByPrefix, type KeyCounts } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
@@ -22,7 +22,7 @@ export function createKeyCountCache(): KeyCountCache {
     getOrCompute(snapshot, work) {
       const cachedCounts = countsCache.get(snapshot);
       if (cachedCounts !== undefined) return cachedCounts;
-      const countsPromise = work((openedSnapshot) => countKeys(openedSnapshot));
+      const countsPromise = work((openedSnapshot) => countKeysByPrefix(openedSnapshot));
       countsCache.set(snapshot, countsPromise);
       countsPromise.catch(() => countsCache.delete(snapshot));
       return countsPromise;
@@ -33,18 +33,18 @@ export function createKeyCountCache(): KeyCountCache {
 /** A page of a snapshot's key counts. They never change, so the cursor is an offset. */
 export function paginateKeyCounts(
   snapshot: { readonly snapshot: string; readonly cluster: string },
-  { prefixes, keys, rows, bytes }: KeyCounts,
+  { prefixes: countsPerPrefix, keys: totalKeyCount, rows: totalRowCount, bytes: totalBytes }: KeyCounts,
   { limit, cursor }: PageRequest,
 ): z.infer<typeof keysPage> {
   const startIndex = decodeCursor(cursor, z.number().int().nonnegative()) ?? 0;
-  const items = prefixes.slice(startIndex, startIndex + limit);
-  const end = startIndex + items.length;
+  const items = countsPerPrefix.slice(startIndex, startIndex + limit);
+  const endIndex = startIndex + items.length;
   return {
     ...snapshot,
-    keys,
-    rows,
-    bytes,
+    keys: totalKeyCount,
+    rows: totalRowCount,
+    bytes: totalBytes,
     items: [...items],
-    ...(end < prefixes.length ? { next: encodeCursor(end) } : {}),
+    ...(endIndex < countsPerPrefix.length ? { next: encodeCursor(endIndex) } : {}),
   };
 }

@@ -49,16 +49,20 @@ export class RestorePointsService {
     query: Query,
     response: Response,
   ): Promise<Omit<Query, 'time'>> {
-    const { time, ...scope } = query;
-    if (time === undefined && (scope.revision === undefined || scope.snapshot !== LATEST)) return scope;
+    const { time, ...queryWithoutTime } = query;
+    if (
+      time === undefined &&
+      (queryWithoutTime.revision === undefined || queryWithoutTime.snapshot !== LATEST)
+    )
+      return queryWithoutTime;
     const {
       snapshot,
       store,
       revision,
-      at: timeResolution,
+      at: revisionAtTime,
     } = await this.find(caller, query, createCloseSignal(response));
-    setRestorePointHeader(response, timeResolution);
-    return { ...scope, snapshot, store, revision };
+    setRestorePointHeader(response, revisionAtTime);
+    return { ...queryWithoutTime, snapshot, store, revision };
   }
 
   /**
@@ -142,16 +146,16 @@ export class RestorePointsService {
     query: Omit<RestorePointQuery, 'snapshot'> & { readonly cluster: string; readonly store: string },
     response: Response,
   ): Promise<{ readonly snapshot: string; readonly revision: number }> {
-    const { snapshot, at, ...point } = await this.find(
-      caller,
-      { ...query, snapshot: LATEST },
-      createCloseSignal(response),
-    );
-    setRestorePointHeader(response, at);
-    const revision = point.revision ?? at?.revision ?? 0;
-    const { ranges } = await this.readCatalog(query);
+    const {
+      snapshot,
+      at: revisionAtTime,
+      ...restorePoint
+    } = await this.find(caller, { ...query, snapshot: LATEST }, createCloseSignal(response));
+    setRestorePointHeader(response, revisionAtTime);
+    const revision = restorePoint.revision ?? revisionAtTime?.revision ?? 0;
+    const { ranges: restorableRanges } = await this.readCatalog(query);
     if (
-      findRevisionInTimelines(ranges, revision).some(({ range }) =>
+      findRevisionInTimelines(restorableRanges, revision).some(({ range }) =>
         range.snapshots.some(({ id }) => id === snapshot),
       )
     )
@@ -172,8 +176,8 @@ export class RestorePointsService {
     query: InputOf<typeof routes.listMoments>['query'],
   ): Promise<z.infer<typeof routes.restorePointsPage>> {
     const { cluster, store } = await this.finder.find(caller, LATEST, { ...query, cluster: clusterName });
-    const { ranges, warnings } = await this.readCatalog({ cluster, store });
-    const items = ranges.map((range) => ({
+    const { ranges: restorableRanges, warnings } = await this.readCatalog({ cluster, store });
+    const rangeViews = restorableRanges.map((range) => ({
       timeline: range.timeline.number,
       currentTimeline: range.isCurrentTimeline,
       from: range.from,
@@ -183,13 +187,13 @@ export class RestorePointsService {
       ends: getRangeEndTime(range),
       snapshots: range.snapshots.map(({ id }) => id),
     }));
-    const getFirstSnapshotId = ({ snapshots: [first] }: (typeof items)[number]): string => first!;
-    const newestFirst = items.sort(compareByKey(getFirstSnapshotId)).reverse();
+    const getFirstSnapshotId = ({ snapshots: [first] }: (typeof rangeViews)[number]): string => first!;
+    const rangesNewestFirst = rangeViews.sort(compareByKey(getFirstSnapshotId)).reverse();
     return {
       cluster,
       store,
       warnings: [...warnings],
-      ...paginate(newestFirst, getFirstSnapshotId, query, { descending: true }),
+      ...paginate(rangesNewestFirst, getFirstSnapshotId, query, { descending: true }),
     };
   }
 }
@@ -203,12 +207,14 @@ export function rejectRevisionWithTime(revision: number | undefined, time: Targe
   });
 }
 
-function setRestorePointHeader(response: Response, at: RestorePoint['at']): void {
-  if (at === undefined) return;
-  const nextParameter = at.next === undefined ? '' : `; next=${at.next.toISOString()}`;
-  const uncertaintyParameter = at.uncertainUpTo === undefined ? '' : `; uncertain-up-to=${at.uncertainUpTo}`;
+function setRestorePointHeader(response: Response, revisionAtTime: RestorePoint['at']): void {
+  if (revisionAtTime === undefined) return;
+  const nextWriteHeaderPart =
+    revisionAtTime.next === undefined ? '' : `; next=${revisionAtTime.next.toISOString()}`;
+  const uncertainUpToHeaderPart =
+    revisionAtTime.uncertainUpTo === undefined ? '' : `; uncertain-up-to=${revisionAtTime.uncertainUpTo}`;
   response.set(
     'X-Kloset-Moment',
-    `revision=${at.revision}; written=${at.written.toISOString()}${nextParameter}${uncertaintyParameter}`,
+    `revision=${revisionAtTime.revision}; written=${revisionAtTime.written.toISOString()}${nextWriteHeaderPart}${uncertainUpToHeaderPart}`,
   );
 }

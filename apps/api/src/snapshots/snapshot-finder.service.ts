@@ -15,7 +15,7 @@ import { LATEST } from '../contract/common.ts';
 import type { FoundSnapshot } from '../contract/routes/snapshots.ts';
 import {
   findUnscannedHomeStore,
-  findUnscannedStores,
+  retryAndListUnscannedStores,
   unscannedStoreError,
   waitForAllWithTimeout,
   IndexRefreshService,
@@ -60,19 +60,19 @@ export class SnapshotFinderService {
     }
     const unscannedStores =
       indexedSnapshot === undefined
-        ? await findUnscannedStores(this.storeIndex, (name) => store === undefined || name === store)
+        ? await retryAndListUnscannedStores(this.storeIndex, (name) => store === undefined || name === store)
         : [];
     const foundSnapshot = indexedSnapshot ?? (await rescanAndFind(this.storeIndex, id, scope));
     const isVisible =
       foundSnapshot !== undefined && this.clusterAccess.maySee(principal, foundSnapshot.cluster);
     // If the cluster's own store was never scanned, the latest snapshot in another store may be an old copy.
-    const blockingStore = isVisible
+    const requiredUnscannedStore = isVisible
       ? await findUnscannedHomeStore(this.clusterAccess, id === LATEST ? cluster : undefined, unscannedStores)
       : unscannedStores[0];
-    if (blockingStore !== undefined) throw unscannedStoreError(blockingStore);
-    const result =
+    if (requiredUnscannedStore !== undefined) throw unscannedStoreError(requiredUnscannedStore);
+    const resolvedSnapshot =
       isVisible && id === LATEST ? await this.#resolveLatestWithCatalog(foundSnapshot) : foundSnapshot;
-    if (isVisible && result !== undefined) return result;
+    if (isVisible && resolvedSnapshot !== undefined) return resolvedSnapshot;
     throw new KlosetStoreError(
       'snapshot.not-found',
       `There is no snapshot ${id}${cluster === undefined ? '' : ` of ${cluster}`}${store === undefined ? '' : ` in ${store}`}.`,
@@ -98,30 +98,31 @@ function findInIndex(
   id: string,
   { cluster, store }: SnapshotScope,
 ): FoundSnapshot | undefined {
-  let foundSnapshot: FoundSnapshot | undefined;
-  let foundSnapshotCluster: ClusterSnapshots | undefined;
+  let newestCandidate: FoundSnapshot | undefined;
+  let candidateClusterIndex: ClusterSnapshots | undefined;
   const storeStates = storeIndex
     .listStoreStates()
     .filter(({ name }) => store === undefined || name === store);
-  for (const state of [
+  for (const storeState of [
     ...storeStates.filter(({ error }) => error === undefined),
     ...storeStates.filter(({ error }) => error !== undefined),
   ]) {
-    for (const indexedCluster of state.contents.values()) {
+    for (const indexedCluster of storeState.contents.values()) {
       if (cluster !== undefined && indexedCluster.cluster !== cluster) continue;
-      if (hasSnapshot(indexedCluster, id)) return { id, cluster: indexedCluster.cluster, store: state.name };
+      if (hasSnapshot(indexedCluster, id))
+        return { id, cluster: indexedCluster.cluster, store: storeState.name };
       if (id !== LATEST) continue;
       const { latest: latestSnapshot } = indexedCluster;
       if (
         latestSnapshot === undefined ||
-        !isNewerThanFoundSnapshot(latestSnapshot, indexedCluster, foundSnapshot, foundSnapshotCluster)
+        !isNewerThanFoundSnapshot(latestSnapshot, indexedCluster, newestCandidate, candidateClusterIndex)
       )
         continue;
-      foundSnapshot = latestSnapshot;
-      foundSnapshotCluster = indexedCluster;
+      newestCandidate = latestSnapshot;
+      candidateClusterIndex = indexedCluster;
     }
   }
-  return foundSnapshot;
+  return newestCandidate;
 }
 
 /**
@@ -152,7 +153,7 @@ async function rescanAndFind(
   scope: SnapshotScope,
 ): Promise<FoundSnapshot | undefined> {
   const { cluster, store } = scope;
-  const scans = storeIndex
+  const rescanPromises = storeIndex
     .listStoreStates()
     .filter(({ name, scannedAt }) => scannedAt !== undefined && (store === undefined || name === store))
     .map(({ name }) =>
@@ -160,7 +161,7 @@ async function rescanAndFind(
         ? storeIndex.searchAndIndexSnapshot(name, id)
         : storeIndex.scanCluster(name, cluster),
     );
-  await waitForAllWithTimeout(scans, TIMEOUT_MS);
+  await waitForAllWithTimeout(rescanPromises, TIMEOUT_MS);
   return findInIndex(storeIndex, id, scope);
 }
 
@@ -190,10 +191,13 @@ export async function requireThawed(
   return requireRetrievedFromColdStorage(snapshot, { attachments: false }, (plan) => frozenError(view, plan));
 }
 
-function frozenError(view: FoundSnapshot, { frozen, thawing }: ThawPlan): ApiError {
+function frozenError(
+  view: FoundSnapshot,
+  { frozen: frozenChunkTotals, thawing: thawingChunkTotals }: ThawPlan,
+): ApiError {
   return new ApiError(
     'snapshot.frozen',
-    `Chunks of the snapshot ${view.id} are in cold storage: ${frozen.objects} are archived and ${thawing.objects} are being retrieved.`,
+    `Chunks of the snapshot ${view.id} are in cold storage: ${frozenChunkTotals.objects} are archived and ${thawingChunkTotals.objects} are being retrieved.`,
     {
       advice: `GET /v1/snapshots/${view.id}/thaw estimates the time and cost of retrieval, and POST starts it.`,
     },

@@ -20,7 +20,7 @@ import { decodeCursor, encodeCursor, type Page } from '../http/pagination.ts';
 import {
   describeStoreError,
   findUnscannedHomeStore,
-  findUnscannedStores,
+  retryAndListUnscannedStores,
   unscannedStoreError,
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
@@ -48,22 +48,22 @@ export class SnapshotsService {
   async list(principal: Principal, query: Query): Promise<SnapshotPage> {
     const { cluster, store, since, until, cursor, limit } = query;
     if (principal.clusters !== undefined) await this.clusterAccess.listAll();
-    const unscannedStores = await findUnscannedStores(
+    const unscannedStores = await retryAndListUnscannedStores(
       this.storeIndex,
       (name) => store === undefined || name === store,
     );
     await this.indexRefresh.indexReportedAndRescan({ store, cluster });
-    const snapshots = mergeNewestFirst(this.#selectClusters(principal, query), {
+    const snapshotIterator = mergeNewestFirst(this.#selectClusters(principal, query), {
       since: parseOptionalDate(since),
       until: parseOptionalDate(until),
       after: decodeCursor(cursor, z.string().max(600)),
     });
-    const page = await readPage(this.boot, snapshots, createRecordFilter(query), limit);
+    const page = await readPage(this.boot, snapshotIterator, createRecordFilter(query), limit);
     const isResultEmpty = page.items.length === 0 && page.next === undefined && cursor === undefined;
-    const blockingStore = isResultEmpty
+    const requiredUnscannedStore = isResultEmpty
       ? unscannedStores[0]
       : await findUnscannedHomeStore(this.clusterAccess, cluster, unscannedStores);
-    if (blockingStore !== undefined) throw unscannedStoreError(blockingStore);
+    if (requiredUnscannedStore !== undefined) throw unscannedStoreError(requiredUnscannedStore);
     const items = await Promise.all(page.items.map((view) => this.copies.addCopyStates(view)));
     if (unscannedStores.length === 0) return { ...page, items };
     return {
@@ -91,7 +91,7 @@ export class SnapshotsService {
     );
     const listEntriesInOriginalStores = (
       name: string,
-      folder: string,
+      clusterFolder: string,
       indexedCluster: ClusterSnapshots,
     ): ClusterSnapshots[] =>
       storeStates
@@ -102,12 +102,12 @@ export class SnapshotsService {
             home: homeStoreByCluster.get(indexedCluster.cluster),
           }),
         )
-        .flatMap(({ contents }) => contents.get(folder) ?? []);
+        .flatMap(({ contents: indexedClustersByFolder }) => indexedClustersByFolder.get(clusterFolder) ?? []);
     return storeStates
-      .flatMap(({ name, contents }) =>
-        Array.from(contents, ([folder, indexedCluster]) => ({
+      .flatMap(({ name, contents: indexedClustersByFolder }) =>
+        Array.from(indexedClustersByFolder, ([clusterFolder, indexedCluster]) => ({
           store: name,
-          folder,
+          folder: clusterFolder,
           snapshots: indexedCluster,
         })),
       )
@@ -116,9 +116,13 @@ export class SnapshotsService {
           (cluster === undefined || snapshots.cluster === cluster) &&
           this.clusterAccess.maySee(principal, snapshots.cluster),
       )
-      .map((part) => ({
-        ...part,
-        originals: listEntriesInOriginalStores(part.store, part.folder, part.snapshots),
+      .map((clusterInStore) => ({
+        ...clusterInStore,
+        originals: listEntriesInOriginalStores(
+          clusterInStore.store,
+          clusterInStore.folder,
+          clusterInStore.snapshots,
+        ),
       }));
   }
 }
@@ -128,9 +132,13 @@ function parseOptionalDate(time: string | undefined): Date | undefined {
 }
 
 /** The filters that need the snapshot's record and not only its id. */
-function createRecordFilter({ proof, label }: Query): (view: SnapshotView) => boolean {
-  const labels = Object.fromEntries(parseLabelFilter(label));
-  return (view) => (proof === undefined || view.proof === proof) && hasLabels(view.labels, labels);
+function createRecordFilter({
+  proof: wantedProofStatus,
+  label: labelFilterTexts,
+}: Query): (view: SnapshotView) => boolean {
+  const labels = Object.fromEntries(parseLabelFilter(labelFilterTexts));
+  return (view) =>
+    (wantedProofStatus === undefined || view.proof === wantedProofStatus) && hasLabels(view.labels, labels);
 }
 
 /**
@@ -159,40 +167,41 @@ async function readPage(
 ): Promise<Page<SnapshotView>> {
   const items: SnapshotView[] = [];
   const batchSize = Math.max(READ_AT_ONCE, limit + 1);
-  let lastSnapshot: ListedSnapshot | undefined;
+  let lastExaminedSnapshot: ListedSnapshot | undefined;
   let recordsRead = 0;
   while (recordsRead < MAX_RECORD_READS_PER_PAGE) {
     const batch = takeUpTo(snapshots, batchSize);
     const views = await Promise.all(batch.map((each) => loadSnapshotView(boot, each)));
     for (const [index, view] of views.entries()) {
       if (view !== undefined && isWanted(view)) {
-        if (items.length === limit) return { items, next: encodeCursor(getSnapshotSortKey(lastSnapshot!)) };
+        if (items.length === limit)
+          return { items, next: encodeCursor(getSnapshotSortKey(lastExaminedSnapshot!)) };
         items.push(view);
       }
-      lastSnapshot = batch[index];
+      lastExaminedSnapshot = batch[index];
     }
     if (batch.length < batchSize) return { items };
     recordsRead += batch.filter(({ id, clusterInStore }) => !clusterInStore.snapshots.newest.has(id)).length;
   }
-  return { items, next: encodeCursor(getSnapshotSortKey(lastSnapshot!)) };
+  return { items, next: encodeCursor(getSnapshotSortKey(lastExaminedSnapshot!)) };
 }
 
 function takeUpTo<Item>(items: Iterator<Item>, maxItems: number): Item[] {
   const takenItems: Item[] = [];
   while (takenItems.length < maxItems) {
-    const step = items.next();
-    if (step.done === true) break;
-    takenItems.push(step.value);
+    const iteratorResult = items.next();
+    if (iteratorResult.done === true) break;
+    takenItems.push(iteratorResult.value);
   }
   return takenItems;
 }
 
 async function loadSnapshotView(
   { stores }: Pick<Boot, 'stores'>,
-  { id, clusterInStore: { store, folder, snapshots } }: ListedSnapshot,
+  { id, clusterInStore: { store, folder: clusterFolder, snapshots } }: ListedSnapshot,
 ): Promise<SnapshotView | undefined> {
   const readView = async (): Promise<SnapshotView | undefined> =>
-    readSnapshotView(await stores.open(store, 'read'), folder, id);
+    readSnapshotView(await stores.open(store, 'read'), clusterFolder, id);
   return (
     snapshots.newest.get(id) ??
     (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeTimeoutError(store, ms)))
@@ -232,8 +241,12 @@ export function* mergeNewestFirst(
   clustersInStores: readonly IndexedCluster[],
   bounds: Between,
 ): Generator<ListedSnapshot> {
-  const cursors = clustersInStores.map((part) => ({ part, ...findIdRange(part, bounds), key: '' }));
-  const advanceCursor = (clusterCursor: (typeof cursors)[number]): void => {
+  const mergeCursors = clustersInStores.map((clusterInStore) => ({
+    part: clusterInStore,
+    ...findIdIndexRange(clusterInStore, bounds),
+    key: '',
+  }));
+  const advanceCursor = (clusterCursor: (typeof mergeCursors)[number]): void => {
     const id =
       clusterCursor.to > clusterCursor.from
         ? clusterCursor.part.snapshots.ids[--clusterCursor.to]!
@@ -241,26 +254,26 @@ export function* mergeNewestFirst(
     clusterCursor.key =
       id === undefined ? '' : getSnapshotSortKey({ id, clusterInStore: clusterCursor.part });
   };
-  cursors.forEach(advanceCursor);
-  while (cursors.length > 0) {
-    const newestCursor = cursors.reduce((first, each) => (each.key > first.key ? each : first));
+  mergeCursors.forEach(advanceCursor);
+  while (mergeCursors.length > 0) {
+    const newestCursor = mergeCursors.reduce((first, each) => (each.key > first.key ? each : first));
     if (newestCursor.key === '') return;
-    const { part } = newestCursor;
-    const id = part.snapshots.ids[newestCursor.to]!;
-    if (part.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true)
-      yield { id, clusterInStore: part };
+    const { part: clusterInStore } = newestCursor;
+    const id = clusterInStore.snapshots.ids[newestCursor.to]!;
+    if (clusterInStore.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true)
+      yield { id, clusterInStore };
     advanceCursor(newestCursor);
   }
 }
 
-function findIdRange(
+function findIdIndexRange(
   clusterInStore: IndexedCluster,
-  { since, until, after }: Between,
+  { since, until, after: previousPageSortKey }: Between,
 ): { from: number; to: number } {
   const { ids } = clusterInStore.snapshots;
   const isBeforeSince = (id: string): boolean => since !== undefined && parseIdTime(id) < since;
   const isBeforeUpperBound = (id: string): boolean =>
     (until === undefined || parseIdTime(id) < until) &&
-    (after === undefined || getSnapshotSortKey({ id, clusterInStore }) < after);
+    (previousPageSortKey === undefined || getSnapshotSortKey({ id, clusterInStore }) < previousPageSortKey);
   return { from: countBefore(ids, isBeforeSince), to: countBefore(ids, isBeforeUpperBound) };
 }

@@ -20,8 +20,8 @@ interface Where {
 /** Brings the store index up to date before a request reads it. */
 @Injectable()
 export class IndexRefreshService {
-  readonly #scans = new Map<string, Promise<void>>();
-  readonly #askedFor = new LRUCache<string, true>({ max: 10_000, ttl: FRESH_MS });
+  readonly #runningIndexUpdates = new Map<string, Promise<void>>();
+  readonly #recentlyRescannedClusters = new LRUCache<string, true>({ max: 10_000, ttl: FRESH_MS });
   readonly #redis: RedisHandle;
   readonly #redisMonitor: RedisMonitor;
   readonly #storeIndex: StoreIndexService;
@@ -64,16 +64,17 @@ export class IndexRefreshService {
    * Concurrent requests share one lookup. That is safe, because the lookup started after the snapshot
    * arrived.
    */
-  #indexArrivals(store: string, arrivals: readonly RecentArrival[]): Promise<void> {
-    const { cluster, snapshot } = arrivals.at(-1)!;
+  #indexArrivals(store: string, reportedSnapshots: readonly RecentArrival[]): Promise<void> {
+    const { cluster, snapshot } = reportedSnapshots.at(-1)!;
     const scanKey = `${store} ${snapshot}`;
     const startIndexing = (): Promise<void> =>
-      arrivals.length === 1
-        ? this.#storeIndex.addSnapshot(store, arrivals[0]!)
+      reportedSnapshots.length === 1
+        ? this.#storeIndex.addSnapshot(store, reportedSnapshots[0]!)
         : this.#storeIndex.scanCluster(store, cluster);
     const runningScan =
-      this.#scans.get(scanKey) ?? startIndexing().finally(() => this.#scans.delete(scanKey));
-    this.#scans.set(scanKey, runningScan);
+      this.#runningIndexUpdates.get(scanKey) ??
+      startIndexing().finally(() => this.#runningIndexUpdates.delete(scanKey));
+    this.#runningIndexUpdates.set(scanKey, runningScan);
     return runningScan;
   }
 
@@ -86,36 +87,44 @@ export class IndexRefreshService {
   }
 
   async #indexReportedInStore(state: StoreState, requestedCluster: string | undefined): Promise<void> {
-    const arrivals = await this.#redisMonitor.runIfAvailable(() => recentArrivals(this.#redis, state.name));
-    const unindexedArrivals = arrivals.filter(
+    const reportedSnapshots = await this.#redisMonitor.runIfAvailable(() =>
+      recentArrivals(this.#redis, state.name),
+    );
+    const unindexedSnapshots = reportedSnapshots.filter(
       (arrival) =>
         (requestedCluster === undefined || arrival.cluster === requestedCluster) &&
         !isIndexed(state, arrival),
     );
-    const arrivalsByCluster = Map.groupBy(unindexedArrivals, ({ cluster }) => cluster);
+    const unindexedSnapshotsByCluster = Map.groupBy(unindexedSnapshots, ({ cluster }) => cluster);
     await Promise.all(
-      [...arrivalsByCluster.values()].map((clusterArrivals) =>
+      [...unindexedSnapshotsByCluster.values()].map((clusterArrivals) =>
         this.#indexArrivals(state.name, clusterArrivals),
       ),
     );
   }
 
-  async #rescanIfStale({ name, contents }: StoreState, cluster: string): Promise<void> {
-    const indexedCluster = findIndexedCluster(contents, cluster);
-    const requestKey = `${name} ${cluster}`;
+  async #rescanIfStale(
+    { name, contents: indexedClustersByFolder }: StoreState,
+    cluster: string,
+  ): Promise<void> {
+    const indexedCluster = findIndexedCluster(indexedClustersByFolder, cluster);
+    const rescanThrottleKey = `${name} ${cluster}`;
     if (
       indexedCluster === undefined ||
       performance.now() - indexedCluster.scanStartedAt < FRESH_MS ||
-      this.#askedFor.has(requestKey)
+      this.#recentlyRescannedClusters.has(rescanThrottleKey)
     )
       return;
-    this.#askedFor.set(requestKey, true);
+    this.#recentlyRescannedClusters.set(rescanThrottleKey, true);
     await this.#storeIndex.scanCluster(name, cluster);
   }
 }
 
-function isIndexed({ contents }: StoreState, { cluster, snapshot }: RecentArrival): boolean {
-  return [...contents.values()].some(
+function isIndexed(
+  { contents: indexedClustersByFolder }: StoreState,
+  { cluster, snapshot }: RecentArrival,
+): boolean {
+  return [...indexedClustersByFolder.values()].some(
     (indexedCluster) => indexedCluster.cluster === cluster && includesSorted(indexedCluster.ids, snapshot),
   );
 }
@@ -130,7 +139,7 @@ const NEVER = new AbortController().signal;
  *
  * @param isRelevantStore whether a store is relevant to the request
  */
-export async function findUnscannedStores(
+export async function retryAndListUnscannedStores(
   storeIndex: StoreIndexService,
   isRelevantStore: (store: string) => boolean,
 ): Promise<readonly StoreState[]> {
@@ -138,11 +147,12 @@ export async function findUnscannedStores(
     storeIndex
       .listStoreStates()
       .filter(({ name, scannedAt }) => scannedAt === undefined && isRelevantStore(name));
-  const staleStores = listUnscanned().filter(
-    ({ checkedAt }) => checkedAt === undefined || Date.now() - checkedAt.getTime() > SCAN_RETRY_MS,
+  const storesDueForScanRetry = listUnscanned().filter(
+    ({ checkedAt: lastScanAttemptAt }) =>
+      lastScanAttemptAt === undefined || Date.now() - lastScanAttemptAt.getTime() > SCAN_RETRY_MS,
   );
   await waitForAllWithTimeout(
-    staleStores.map(({ name }) => storeIndex.scan(name, NEVER)),
+    storesDueForScanRetry.map(({ name }) => storeIndex.scan(name, NEVER)),
     SCAN_RETRY_MS,
   );
   return listUnscanned();

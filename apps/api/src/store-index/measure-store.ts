@@ -55,46 +55,54 @@ export async function measureStore(
 ): Promise<StoreMeasures> {
   const { store, ring } = openedStore;
   const sizesByFolder = new Map<string, { objects: number; kept: number }>();
-  const idHashesByFolder = new Map<string, Hash>();
-  const definitionNamesHash = createHash('sha256');
+  const snapshotIdHasherByFolder = new Map<string, Hash>();
+  const definitionNamesHasher = createHash('sha256');
   const foldersNeedingCatalog = new Set<string>();
   const hasObjectLocks = await usesObjectLocks(store);
-  const clustersWithChangeLog = new Set<string>();
+  const foldersWithChangeLog = new Set<string>();
   // Read the records before listing, so that every object they need already existed when the listing began.
-  const neededObjects = await listNeededObjects(openedStore, snapshots, signal);
-  const prefix = ring.clusterOnly === undefined ? '' : clusterPrefix(ring.clusterOnly.id);
-  for await (const { name, size } of store.storage.list(prefix, { signal })) {
-    const { cluster, kind, id } = parseObjectName(name);
-    const folderTotals = sizesByFolder.get(cluster) ?? { objects: 0, kept: 0 };
-    sizesByFolder.set(cluster, folderTotals);
+  const unseenNeededObjects = await listNeededObjects(openedStore, snapshots, signal);
+  const listingPrefix = ring.clusterOnly === undefined ? '' : clusterPrefix(ring.clusterOnly.id);
+  for await (const { name, size } of store.storage.list(listingPrefix, { signal })) {
+    const { cluster: clusterFolder, kind, id } = parseObjectName(name);
+    const folderTotals = sizesByFolder.get(clusterFolder) ?? { objects: 0, kept: 0 };
+    sizesByFolder.set(clusterFolder, folderTotals);
     requireMemoryForNames(sizesByFolder.size, store.storage.url);
     folderTotals.objects++;
     folderTotals.kept += size;
-    if (neededObjects.get(name)?.size === size) neededObjects.delete(name);
-    if (kind === 'config') definitionNamesHash.update(name);
-    if (kind === 'followed') clustersWithChangeLog.add(cluster);
+    if (unseenNeededObjects.get(name)?.size === size) unseenNeededObjects.delete(name);
+    if (kind === 'config') definitionNamesHasher.update(name);
+    if (kind === 'followed') foldersWithChangeLog.add(clusterFolder);
     if (kind === 'followed' || kind === 'forgotten' || kind === 'incomplete')
-      foldersNeedingCatalog.add(cluster);
+      foldersNeedingCatalog.add(clusterFolder);
     if (kind !== 'snapshot') continue;
-    if (hasObjectLocks) foldersNeedingCatalog.add(cluster);
-    const idsHasher = idHashesByFolder.get(cluster) ?? createHash('sha256');
-    idHashesByFolder.set(cluster, idsHasher.update(id));
+    if (hasObjectLocks) foldersNeedingCatalog.add(clusterFolder);
+    const idsHasher = snapshotIdHasherByFolder.get(clusterFolder) ?? createHash('sha256');
+    snapshotIdHasherByFolder.set(clusterFolder, idsHasher.update(id));
   }
-  await excludeRepairedObjects(store, neededObjects);
-  const incompleteSnapshots = [...new Set([...neededObjects.values()].map(({ neededBy }) => neededBy))];
-  const findings = await mapConcurrently(foldersNeedingCatalog, READS_AT_ONCE, async (folder) => {
-    signal.throwIfAborted();
-    return [
-      folder,
-      await readCatalogFindings(clusterById(store, ring, folder), clustersWithChangeLog.has(folder)),
-    ] as const;
-  });
+  await excludeRepairedObjects(store, unseenNeededObjects);
+  const incompleteSnapshots = [
+    ...new Set([...unseenNeededObjects.values()].map(({ neededBy: dependentSnapshot }) => dependentSnapshot)),
+  ];
+  const catalogFindingEntries = await mapConcurrently(
+    foldersNeedingCatalog,
+    READS_AT_ONCE,
+    async (folder) => {
+      signal.throwIfAborted();
+      return [
+        folder,
+        await readCatalogFindings(clusterById(store, ring, folder), foldersWithChangeLog.has(folder)),
+      ] as const;
+    },
+  );
   return {
-    findings: Object.fromEntries(findings),
+    findings: Object.fromEntries(catalogFindingEntries),
     at: new Date(),
     folders: sizesByFolder,
-    ids: new Map([...idHashesByFolder].map(([folder, digest]) => [folder, digest.digest('base64url')])),
-    configurations: definitionNamesHash.digest('base64url'),
+    ids: new Map(
+      [...snapshotIdHasherByFolder].map(([folder, digest]) => [folder, digest.digest('base64url')]),
+    ),
+    configurations: definitionNamesHasher.digest('base64url'),
     incomplete: incompleteSnapshots,
   };
 }
@@ -102,16 +110,20 @@ export async function measureStore(
 /** Removes the missing objects for which `etcd-kloset repair` has written a replacement object. */
 async function excludeRepairedObjects(
   store: OpenedStore['store'],
-  neededObjects: Map<string, NeededObject>,
+  missingObjects: Map<string, NeededObject>,
 ): Promise<void> {
-  for (const folder of new Set([...neededObjects.values()].map(({ neededBy }) => neededBy.folder))) {
-    const neededDigests = [...neededObjects.keys()].map((name) => ({ digest: parseObjectName(name).id }));
-    const replacements = await readUnverifiedReplacements({ store, id: folder }, undefined, {
-      needs: neededDigests,
+  for (const folder of new Set(
+    [...missingObjects.values()].map(({ neededBy: dependentSnapshot }) => dependentSnapshot.folder),
+  )) {
+    const missingObjectDigests = [...missingObjects.keys()].map((name) => ({
+      digest: parseObjectName(name).id,
+    }));
+    const replacementsByDigest = await readUnverifiedReplacements({ store, id: folder }, undefined, {
+      needs: missingObjectDigests,
     });
-    for (const digest of replacements.keys()) {
-      neededObjects.delete(chunkName(folder, digest));
-      neededObjects.delete(tableName(folder, digest));
+    for (const digest of replacementsByDigest.keys()) {
+      missingObjects.delete(chunkName(folder, digest));
+      missingObjects.delete(tableName(folder, digest));
     }
   }
 }

@@ -29,9 +29,9 @@ const evidence = new WeakMap<SnapshotView, SnapshotEvidence>();
  * the view itself are returned.
  */
 export function getSnapshotEvidence(view: SnapshotView): SnapshotEvidence {
-  const { id, time, proof, insteadOf, alarms = [], endedKeys } = view;
-  const snapshotEvidence = endedKeys === true ? undefined : evidence.get(view);
-  return snapshotEvidence ?? { id, time, proof, insteadOf, alarms, isImport: false };
+  const { id, time, proof, insteadOf: replacedSnapshotId, alarms = [], endedKeys: usesRetiredKeys } = view;
+  const snapshotEvidence = usesRetiredKeys === true ? undefined : evidence.get(view);
+  return snapshotEvidence ?? { id, time, proof, insteadOf: replacedSnapshotId, alarms, isImport: false };
 }
 
 const ROTATED_KEY_VERDICT = {
@@ -56,16 +56,16 @@ export async function readSnapshotView(
     const fullView = usedRotatedKey
       ? { ...toSnapshotView(summary, config.name), ...ROTATED_KEY_VERDICT }
       : toSnapshotView(summary, config.name);
-    const { source, revision, parent, copiedFrom, etcd, opaqueReason } = summary;
-    const orderingFields = { source, revision, parent, copiedFrom, etcd, opaqueReason };
+    const { source, revision, parent, copiedFrom, etcd: etcdInfo, opaqueReason } = summary;
+    const orderingFields = { source, revision, parent, copiedFrom, etcd: etcdInfo, opaqueReason };
     const snapshotEvidence = toSnapshotEvidence(summary);
     if (fitsSizeLimit([fullView, orderingFields, snapshotEvidence])) {
       evidence.set(fullView, snapshotEvidence);
       orderingFieldsByView.set(fullView, orderingFields);
       return fullView;
     }
-    const view = { ...fullView, proofReason: undefined, labels: {}, warnings: [TOO_LONG] };
-    return fitsSizeLimit(view) ? view : undefined;
+    const truncatedView = { ...fullView, proofReason: undefined, labels: {}, warnings: [TOO_LONG] };
+    return fitsSizeLimit(truncatedView) ? truncatedView : undefined;
   } catch (error) {
     if (error instanceof KlosetStoreError) return undefined;
     throw error;
@@ -111,13 +111,16 @@ function toSnapshotView(summary: SnapshotSummary, store: string): SnapshotView {
 export async function resolveLatestView(
   openedStore: OpenedStore,
   folder: string,
-  { ids, newest }: { readonly ids: readonly string[]; readonly newest: ReadonlyMap<string, SnapshotView> },
+  {
+    ids,
+    newest: recentSnapshotsById,
+  }: { readonly ids: readonly string[]; readonly newest: ReadonlyMap<string, SnapshotView> },
 ): Promise<SnapshotView | undefined> {
-  const [oldestIndexedId] = newest.keys();
+  const [oldestIndexedId] = recentSnapshotsById.keys();
   if (oldestIndexedId === undefined) return undefined;
   const { store, ring } = openedStore;
   const readOrderingFields = async (id: string): Promise<DatedSnapshot | undefined> => {
-    const view = newest.get(id);
+    const view = recentSnapshotsById.get(id);
     const orderingFields = view && getOrderingFields(view);
     if (orderingFields !== undefined) return orderingFields;
     try {
@@ -128,13 +131,18 @@ export async function resolveLatestView(
     }
   };
   const latestSnapshot = await chooseLatestSnapshot({
-    ids: ids.filter((id) => id < oldestIndexedId || (newest.has(id) && newest.get(id)?.endedKeys !== true)),
+    ids: ids.filter(
+      (id) =>
+        id < oldestIndexedId ||
+        (recentSnapshotsById.has(id) && recentSnapshotsById.get(id)?.endedKeys !== true),
+    ),
     readSnapshot: readOrderingFields,
     readStoreClock: () => store.storage.now().catch(() => new Date()),
   });
   return (
     latestSnapshot &&
-    (newest.get(latestSnapshot.id) ?? (await readSnapshotView(openedStore, folder, latestSnapshot.id)))
+    (recentSnapshotsById.get(latestSnapshot.id) ??
+      (await readSnapshotView(openedStore, folder, latestSnapshot.id)))
   );
 }
 

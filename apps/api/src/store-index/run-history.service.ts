@@ -22,8 +22,8 @@ export class RunHistoryService {
   /** Results that may be a few seconds old, or undefined while Redis is unavailable. */
   async readCached(store: string): Promise<LastRuns | undefined> {
     if (!this.redisMonitor.isAvailable()) return undefined;
-    const runs = this.#cache.get(store) ?? this.read(store).catch(() => undefined);
-    this.#cache.set(store, runs, { noUpdateTTL: true });
-    return runs;
+    const lastRunsPromise = this.#cache.get(store) ?? this.read(store).catch(() => undefined);
+    this.#cache.set(store, lastRunsPromise, { noUpdateTTL: true });
+    return lastRunsPromise;
   }
 }

@@ -70,7 +70,7 @@ export interface ScanCoordinator {
 export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoordinator {
   const instanceId = randomUUID();
   const buildLeaseKey = (store: string): string => keys.schedule(prefix, `looks/${store}`);
-  const reportKey = (store: string): string => keys.schedule(prefix, `seen/${store}`);
+  const buildReportKey = (store: string): string => keys.schedule(prefix, `seen/${store}`);
   return {
     async acquireOrRenewLease(store, forMs) {
       const leaseKey = buildLeaseKey(store);
@@ -80,27 +80,42 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
       if (!isNewlyAcquired && holdsLease) await orRedisError(client.pexpire(leaseKey, forMs));
       return holdsLease;
     },
-    async publishReport({ name, contents, checkedAt = new Date(), error, measures, endangeredBy }, forMs) {
+    async publishReport(
+      {
+        name,
+        contents: indexedClustersByFolder,
+        checkedAt = new Date(),
+        error,
+        measures: lastMeasurement,
+        endangeredBy: harmfulLifecycleRules,
+      },
+      forMs,
+    ) {
       const report: z.input<typeof scanReportSchema> = {
         at: checkedAt,
         error,
-        endangeredBy,
-        ids: Object.fromEntries(Array.from(contents, ([folder, { ids }]) => [folder, digestOfIds(ids)])),
-        measures: measures && {
-          at: measures.at,
+        endangeredBy: harmfulLifecycleRules,
+        ids: Object.fromEntries(
+          Array.from(indexedClustersByFolder, ([folder, { ids }]) => [folder, digestOfIds(ids)]),
+        ),
+        measures: lastMeasurement && {
+          at: lastMeasurement.at,
           folders: Object.fromEntries(
-            Array.from(measures.folders, ([folder, { objects, kept }]) => [folder, [objects, kept]]),
+            Array.from(lastMeasurement.folders, ([folder, { objects: objectCount, kept: storedBytes }]) => [
+              folder,
+              [objectCount, storedBytes],
+            ]),
           ),
-          configurations: measures.configurations,
-          incomplete: [...measures.incomplete],
-          findings: measures.findings,
+          configurations: lastMeasurement.configurations,
+          incomplete: [...lastMeasurement.incomplete],
+          findings: lastMeasurement.findings,
         },
       };
-      await orRedisError(client.set(reportKey(name), JSON.stringify(report), 'PX', forMs));
+      await orRedisError(client.set(buildReportKey(name), JSON.stringify(report), 'PX', forMs));
     },
     async readReport(store) {
-      const report = await orRedisError(client.get(reportKey(store)));
-      return report === null ? undefined : scanReportSchema.safeParse(JSON.parse(report)).data;
+      const reportJson = await orRedisError(client.get(buildReportKey(store)));
+      return reportJson === null ? undefined : scanReportSchema.safeParse(JSON.parse(reportJson)).data;
     },
     async releaseLease(store) {
       if ((await orRedisError(client.get(buildLeaseKey(store)))) === instanceId)

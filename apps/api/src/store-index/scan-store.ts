@@ -33,18 +33,20 @@ export async function scanStore(
   signal: AbortSignal,
 ): Promise<StoreScan> {
   const { store, ring } = openedStore;
-  const folders = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-  const scans = await mapConcurrently(choose(folders), FOLDERS_AT_ONCE, async (folder) => {
+  const clusterFolders = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
+  const newScanEntries = await mapConcurrently(choose(clusterFolders), FOLDERS_AT_ONCE, async (folder) => {
     const previousScan = before.get(folder);
     // Changes among the older snapshots are detected when the store is measured.
     const knownOlderIds = previousScan === undefined ? [] : listOlderIds(previousScan);
     return [folder, await scanFolder(openedStore, folder, previousScan, knownOlderIds, signal)] as const;
   });
-  const scansByFolder = new Map([...before, ...scans]);
+  const scansByFolder = new Map([...before, ...newScanEntries]);
   const hasSnapshots = (folder: string): boolean => (scansByFolder.get(folder)?.ids.length ?? 0) > 0;
   return {
-    folderScans: new Map(folders.filter(hasSnapshots).map((folder) => [folder, scansByFolder.get(folder)!])),
-    emptyFolders: folders
+    folderScans: new Map(
+      clusterFolders.filter(hasSnapshots).map((folder) => [folder, scansByFolder.get(folder)!]),
+    ),
+    emptyFolders: clusterFolders
       .filter((folder) => !hasSnapshots(folder))
       .map((folder) => [folder, scansByFolder.get(folder)?.scanStartedAt]),
   };
@@ -59,11 +61,11 @@ export async function scanFolder(
   signal: AbortSignal,
 ): Promise<FolderScan> {
   const scanStartedAt = performance.now();
-  const arrivalTimes = await listRecordArrivalTimes(openedStore, folder, knownOlderIds.at(-1), signal);
-  const ids = [...knownOlderIds, ...arrivalTimes.keys()];
+  const arrivalTimeById = await listRecordArrivalTimes(openedStore, folder, knownOlderIds.at(-1), signal);
+  const ids = [...knownOlderIds, ...arrivalTimeById.keys()];
   const newestViews = await readNewestRecords(openedStore, folder, ids, before?.newest, signal);
   const [firstView] = newestViews.values();
-  const lastVerified = [before?.lastVerified, ...newestViews.values()].findLast(
+  const lastVerifiedSnapshot = [before?.lastVerified, ...newestViews.values()].findLast(
     (view) => view?.proof === 'proven',
   );
   return {
@@ -73,8 +75,10 @@ export async function scanFolder(
     newest: newestViews,
     latest: await resolveLatestView(openedStore, folder, { ids, newest: newestViews }),
     lastVerified:
-      lastVerified !== undefined && includesSorted(ids, lastVerified.id) ? lastVerified : undefined,
-    arrived: new Map([...arrivalTimes].filter(([id]) => newestViews.has(id))),
+      lastVerifiedSnapshot !== undefined && includesSorted(ids, lastVerifiedSnapshot.id)
+        ? lastVerifiedSnapshot
+        : undefined,
+    arrived: new Map([...arrivalTimeById].filter(([id]) => newestViews.has(id))),
     scanStartedAt,
     listedAt: knownOlderIds.length === 0 ? scanStartedAt : before!.listedAt,
   };
@@ -89,7 +93,7 @@ export async function scanFolder(
 export async function tryIndexReportedSnapshot(
   openedStore: OpenedStore,
   folder: string,
-  { snapshot, at }: Pick<RecentArrival, 'snapshot' | 'at'>,
+  { snapshot, at: arrivedAt }: Pick<RecentArrival, 'snapshot' | 'at'>,
   getCurrentScan: () => FolderScan | undefined,
   saveScan: (scan: FolderScan) => void,
 ): Promise<boolean> {
@@ -100,8 +104,13 @@ export async function tryIndexReportedSnapshot(
     : undefined;
   for (;;) {
     const previousScan = getCurrentScan();
-    const [oldestId] = previousScan?.newest.keys() ?? [];
-    if (view === undefined || previousScan === undefined || oldestId === undefined || snapshot < oldestId)
+    const [oldestLoadedViewId] = previousScan?.newest.keys() ?? [];
+    if (
+      view === undefined ||
+      previousScan === undefined ||
+      oldestLoadedViewId === undefined ||
+      snapshot < oldestLoadedViewId
+    )
       return false;
     if (includesSorted(previousScan.ids, snapshot)) return true;
     const ids = [...previousScan.ids, snapshot].sort();
@@ -111,10 +120,10 @@ export async function tryIndexReportedSnapshot(
         .slice(-NEWEST_INDEXED),
     );
     const latestSnapshot = await resolveLatestView(openedStore, folder, { ids, newest: newestViews });
-    const arrivalTimes = new Map(
-      [...previousScan.arrived, [snapshot, at] as const].filter(([id]) => newestViews.has(id)),
+    const arrivalTimeById = new Map(
+      [...previousScan.arrived, [snapshot, arrivedAt] as const].filter(([id]) => newestViews.has(id)),
     );
-    const lastVerified = [previousScan.lastVerified, ...newestViews.values()].findLast(
+    const lastVerifiedSnapshot = [previousScan.lastVerified, ...newestViews.values()].findLast(
       (each) => each?.proof === 'proven',
     );
     // Start over if the folder's state changed during the await.
@@ -124,8 +133,8 @@ export async function tryIndexReportedSnapshot(
       ids,
       newest: newestViews,
       latest: latestSnapshot,
-      arrived: arrivalTimes,
-      lastVerified,
+      arrived: arrivalTimeById,
+      lastVerified: lastVerifiedSnapshot,
     });
     return true;
   }
@@ -139,17 +148,17 @@ async function listRecordArrivalTimes(
   signal: AbortSignal,
 ): Promise<Map<string, Date>> {
   const prefix = `${clusterPrefix(folder)}snapshots/`;
-  const arrivalTimes = new Map<string, Date>();
-  const afterName = afterId === undefined ? undefined : prefix + afterId;
+  const arrivalTimeById = new Map<string, Date>();
+  const startAfterObjectName = afterId === undefined ? undefined : prefix + afterId;
   for await (const { name, modified } of listWithinMemoryLimit(store.storage, prefix, {
-    after: afterName,
+    after: startAfterObjectName,
     signal,
   })) {
     // Copy the id, because a sliced string would keep the whole listing in memory.
     const id = Buffer.from(name.slice(prefix.length), 'latin1').toString('latin1');
-    if (SNAPSHOT_ID.test(id)) arrivalTimes.set(id, modified);
+    if (SNAPSHOT_ID.test(id)) arrivalTimeById.set(id, modified);
   }
-  return arrivalTimes;
+  return arrivalTimeById;
 }
 
 /** Reads the newest records. Unreadable ones are skipped, and retried in the next scan. */
@@ -161,9 +170,13 @@ async function readNewestRecords(
   signal: AbortSignal,
 ): Promise<Map<string, SnapshotView>> {
   let newestViews: SnapshotView[] = [];
-  for (let end = ids.length; end > 0 && newestViews.length < NEWEST_INDEXED; end -= NEWEST_INDEXED) {
-    const batch = ids.slice(Math.max(0, end - NEWEST_INDEXED), end);
-    const views = await mapConcurrently(batch, READS_AT_ONCE, async (id) => {
+  for (
+    let batchEndIndex = ids.length;
+    batchEndIndex > 0 && newestViews.length < NEWEST_INDEXED;
+    batchEndIndex -= NEWEST_INDEXED
+  ) {
+    const idBatch = ids.slice(Math.max(0, batchEndIndex - NEWEST_INDEXED), batchEndIndex);
+    const views = await mapConcurrently(idBatch, READS_AT_ONCE, async (id) => {
       signal.throwIfAborted();
       return knownViews?.get(id) ?? (await readSnapshotView(openedStore, folder, id));
     });
@@ -188,13 +201,19 @@ export function chooseFoldersToScan(
   maxFolders: number,
 ): string[] {
   const [now, wallClockMs] = [performance.now(), Date.now()];
-  const knownFolders = folders.flatMap((folder) => {
+  const rescanCandidates = folders.flatMap((folder) => {
     const folderState = getScanState(folder);
     if (folderState === undefined) return [];
-    const waitedMs = now - folderState.scanStartedAt;
-    return [{ folder, waitedMs, isExpected: isNewSnapshotExpected(folderState, waitedMs, wallClockMs) }];
+    const msSinceLastScan = now - folderState.scanStartedAt;
+    return [
+      {
+        folder,
+        waitedMs: msSinceLastScan,
+        isExpected: isNewSnapshotExpected(folderState, msSinceLastScan, wallClockMs),
+      },
+    ];
   });
-  const dueFolders = knownFolders
+  const dueFolders = rescanCandidates
     .sort((a, b) => Number(b.isExpected) - Number(a.isExpected) || b.waitedMs - a.waitedMs)
     .slice(0, maxFolders);
   return [
@@ -209,15 +228,15 @@ export function chooseFoldersToScan(
  */
 function isNewSnapshotExpected(
   { arrived: arrivalTimes }: FolderScanState,
-  waitedMs: number,
+  msSinceLastScan: number,
   now: number,
 ): boolean {
   const [previousArrivalMs, lastArrivalMs] = [...(arrivalTimes?.values() ?? [])]
     .slice(-2)
     .map((time) => time.getTime());
   if (previousArrivalMs === undefined || lastArrivalMs === undefined) return false;
-  const lateMs = now - (lastArrivalMs + Math.max(0, lastArrivalMs - previousArrivalMs) + SLACK_MS);
-  if (lateMs < 0) return false;
-  const overdueAtLastScanMs = lateMs - waitedMs;
-  return overdueAtLastScanMs < 0 || waitedMs >= Math.max(SLACK_MS, overdueAtLastScanMs);
+  const snapshotOverdueMs = now - (lastArrivalMs + Math.max(0, lastArrivalMs - previousArrivalMs) + SLACK_MS);
+  if (snapshotOverdueMs < 0) return false;
+  const overdueAtLastScanMs = snapshotOverdueMs - msSinceLastScan;
+  return overdueAtLastScanMs < 0 || msSinceLastScan >= Math.max(SLACK_MS, overdueAtLastScanMs);
 }

@@ -14,7 +14,7 @@ import {
   type StoreState,
   listUnreadableIds,
   applyFolderScans,
-  withOlderSnapshots,
+  withOlderSnapshotSummaries,
 } from './store-state.ts';
 import { summarizeOlderSnapshots } from './summarize-older-snapshots.ts';
 
@@ -25,11 +25,11 @@ import { summarizeOlderSnapshots } from './summarize-older-snapshots.ts';
 @Injectable()
 export class StoreIndexService {
   readonly #states: Map<string, StoreState>;
-  readonly #scans = new Map<string, Promise<StoreState>>();
+  readonly #runningScansByStore = new Map<string, Promise<StoreState>>();
   /** When each folder without snapshots was last listed, by store. */
-  readonly #emptyFolders = new Map<string, ReadonlyMap<string, number>>();
+  readonly #emptyFolderScanTimes = new Map<string, ReadonlyMap<string, number>>();
   readonly #lastReports = new Map<string, ScanReport>();
-  readonly #searchedAt = new Map<string, number>();
+  readonly #lastSearchMsByStore = new Map<string, number>();
   readonly #boot: Pick<Boot, 'stores' | 'redis'>;
 
   constructor(@Inject(BOOT) boot: Pick<Boot, 'stores' | 'redis'>) {
@@ -50,18 +50,22 @@ export class StoreIndexService {
    */
   async scan(name: string, signal: AbortSignal): Promise<StoreState> {
     const runningScan =
-      this.#scans.get(name) ??
-      this.#scanFolders(name, (folders) => folders, signal).finally(() => this.#scans.delete(name));
-    this.#scans.set(name, runningScan);
+      this.#runningScansByStore.get(name) ??
+      this.#scanFolders(name, (folders) => folders, signal).finally(() =>
+        this.#runningScansByStore.delete(name),
+      );
+    this.#runningScansByStore.set(name, runningScan);
     return runningScan;
   }
 
   /** Scans the new clusters and the `maxFolders` clusters that are most overdue for a scan. */
   async scanDueClusters(name: string, maxFolders: number, signal: AbortSignal): Promise<StoreState> {
-    const { contents } = this.#states.get(name)!;
+    const { contents: indexedClustersByFolder } = this.#states.get(name)!;
     const findLastScan = (folder: string) => {
-      const scanStartedAt = this.#emptyFolders.get(name)?.get(folder);
-      return contents.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt });
+      const scanStartedAt = this.#emptyFolderScanTimes.get(name)?.get(folder);
+      return (
+        indexedClustersByFolder.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt })
+      );
     };
     return this.#scanFolders(
       name,
@@ -72,7 +76,7 @@ export class StoreIndexService {
 
   /** Rescans one cluster. It does nothing if the store has never been scanned. */
   async scanCluster(name: string, cluster: string): Promise<void> {
-    if (this.#states.get(name)?.scannedAt === undefined) await this.#scans.get(name);
+    if (this.#states.get(name)?.scannedAt === undefined) await this.#runningScansByStore.get(name);
     if (this.#states.get(name)?.scannedAt === undefined) return;
     const openedStore = await this.#boot.stores.open(name, 'read');
     const folder = openedStore.ring.getClusterId(cluster);
@@ -114,16 +118,16 @@ export class StoreIndexService {
    * cluster, which is cheaper than listing.
    */
   async searchAndIndexSnapshot(name: string, snapshot: string): Promise<void> {
-    if (performance.now() - (this.#searchedAt.get(name) ?? -Infinity) < SEEK_AGAIN_MS) return;
-    this.#searchedAt.set(name, performance.now());
+    if (performance.now() - (this.#lastSearchMsByStore.get(name) ?? -Infinity) < SEEK_AGAIN_MS) return;
+    this.#lastSearchMsByStore.set(name, performance.now());
     const { store, ring } = await this.#boot.stores.open(name, 'read');
     const folders = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-    const recordInfos = await mapConcurrently(folders, ASKED_AT_ONCE, (folder) =>
+    const recordStatPerFolder = await mapConcurrently(folders, ASKED_AT_ONCE, (folder) =>
       store.storage.stat(snapshotRecordName(folder, snapshot)),
     );
     await this.#rescanFolders(
       name,
-      folders.filter((_, at) => recordInfos[at] !== undefined),
+      folders.filter((_, at) => recordStatPerFolder[at] !== undefined),
       NEVER,
     );
   }
@@ -134,17 +138,22 @@ export class StoreIndexService {
     cluster,
     snapshots,
   }: Pick<EventData<'snapshots.forgotten'>, 'store' | 'cluster' | 'snapshots'>): void {
-    const { contents } = this.#states.get(name) ?? createEmptyStoreState(name);
-    const indexEntry = [...contents].find(([, indexedCluster]) => indexedCluster.cluster === cluster);
-    if (indexEntry === undefined) return;
-    const [folder, indexedCluster] = indexEntry;
+    const { contents: indexedClustersByFolder } = this.#states.get(name) ?? createEmptyStoreState(name);
+    const folderAndCluster = [...indexedClustersByFolder].find(
+      ([, indexedCluster]) => indexedCluster.cluster === cluster,
+    );
+    if (folderAndCluster === undefined) return;
+    const [folder, indexedCluster] = folderAndCluster;
     const removedIds = new Set(snapshots);
     const ids = indexedCluster.ids.filter((id) => !removedIds.has(id));
     const newestViews = new Map([...indexedCluster.newest].filter(([id]) => !removedIds.has(id)));
     // Retention never removes the newest snapshot, so an event that would remove all of them is ignored.
     if (newestViews.size > 0)
       this.#update(name, {
-        contents: new Map([...contents, [folder, { ...indexedCluster, ids, newest: newestViews }]]),
+        contents: new Map([
+          ...indexedClustersByFolder,
+          [folder, { ...indexedCluster, ids, newest: newestViews }],
+        ]),
       });
   }
 
@@ -157,22 +166,35 @@ export class StoreIndexService {
     const changedFolders = this.#findChangedFolders(name, new Map(Object.entries(report.ids))).filter(
       (folder) => previousReport === undefined || report.ids[folder] !== previousReport.ids[folder],
     );
-    const { at, error, measures, endangeredBy } = report;
+    const {
+      at: reportCheckedAt,
+      error,
+      measures: storeMeasurement,
+      endangeredBy: harmfulLifecycleRules,
+    } = report;
     if (error === undefined) await this.#rescanFolders(name, changedFolders, signal);
     this.#update(name, {
-      checkedAt: at,
+      checkedAt: reportCheckedAt,
       error,
-      endangeredBy,
-      ...(error === undefined ? { scannedAt: at } : {}),
+      endangeredBy: harmfulLifecycleRules,
+      ...(error === undefined ? { scannedAt: reportCheckedAt } : {}),
     });
-    if (measures !== undefined && measures.at.getTime() !== previousReport?.measures?.at.getTime()) {
-      const contents = await this.#refreshOlderSnapshotSummaries(name, signal);
-      const sizes = Object.entries(measures.folders).map(
-        ([folder, [objects, keptBytes]]) => [folder, { objects, kept: keptBytes }] as const,
+    if (
+      storeMeasurement !== undefined &&
+      storeMeasurement.at.getTime() !== previousReport?.measures?.at.getTime()
+    ) {
+      const indexedClustersByFolder = await this.#refreshOlderSnapshotSummaries(name, signal);
+      const folderSizeEntries = Object.entries(storeMeasurement.folders).map(
+        ([folder, [objectCount, storedBytes]]) =>
+          [folder, { objects: objectCount, kept: storedBytes }] as const,
       );
       this.#update(name, {
-        measures: { ...measures, folders: new Map(sizes), contents },
-        incomplete: groupIdsByFolder(measures.incomplete),
+        measures: {
+          ...storeMeasurement,
+          folders: new Map(folderSizeEntries),
+          contents: indexedClustersByFolder,
+        },
+        incomplete: groupIdsByFolder(storeMeasurement.incomplete),
       });
     }
     // Keep the old digests during an outage, so that the differences are scanned when the store is back.
@@ -193,27 +215,33 @@ export class StoreIndexService {
       ...listNewestVerifiedOrImported(this.#states.get(name)!),
       ...listIncompleteSnapshots(this.#states.get(name)!.incomplete),
     ];
-    const { ids: idDigestsByFolder, ...measures } = await measureStore(openedStore, snapshotsToCheck, signal);
-    const unreadableClusters = [...this.#states.get(name)!.contents].filter(
+    const { ids: idDigestsByFolder, ...storeMeasurement } = await measureStore(
+      openedStore,
+      snapshotsToCheck,
+      signal,
+    );
+    const clustersWithUnreadableRecords = [...this.#states.get(name)!.contents].filter(
       ([, indexedCluster]) => listUnreadableIds(indexedCluster).length > 0,
     );
     const foldersToScan = [
       ...this.#findChangedFolders(name, idDigestsByFolder),
-      ...unreadableClusters.map(([folder]) => folder),
+      ...clustersWithUnreadableRecords.map(([folder]) => folder),
     ];
     await this.#rescanFolders(name, [...new Set(foldersToScan)], signal);
-    const contents =
+    const indexedClustersByFolder =
       foldersToScan.length === 0
         ? this.#states.get(name)!.contents
         : await this.#refreshOlderSnapshotSummaries(name, signal);
-    const knownIncomplete = this.#states.get(name)!.incomplete;
+    const previousIncompleteIdsByFolder = this.#states.get(name)!.incomplete;
     this.#update(name, {
-      measures: { ...measures, contents },
-      incomplete: groupIdsByFolder(measures.incomplete),
+      measures: { ...storeMeasurement, contents: indexedClustersByFolder },
+      incomplete: groupIdsByFolder(storeMeasurement.incomplete),
     });
     const harmfulLifecycleRules = await findHarmfulRules(openedStore.storage, signal);
     this.#update(name, { endangeredBy: harmfulLifecycleRules?.filter(({ isFatal }) => isFatal) });
-    return measures.incomplete.filter(({ folder, id }) => knownIncomplete.get(folder)?.has(id) !== true);
+    return storeMeasurement.incomplete.filter(
+      ({ folder, id }) => previousIncompleteIdsByFolder.get(folder)?.has(id) !== true,
+    );
   }
 
   #update(name: string, changes: Partial<StoreState>): StoreState {
@@ -236,23 +264,27 @@ export class StoreIndexService {
         choose,
         signal,
       );
-      const knownEmptyFolders = this.#emptyFolders.get(name);
-      this.#emptyFolders.set(
+      const previousEmptyFolderScanTimes = this.#emptyFolderScanTimes.get(name);
+      this.#emptyFolderScanTimes.set(
         name,
         new Map(
           emptyFolders.map(([folder, scanStartedAt]) => [
             folder,
-            scanStartedAt ?? knownEmptyFolders?.get(folder) ?? startedAt,
+            scanStartedAt ?? previousEmptyFolderScanTimes?.get(folder) ?? startedAt,
           ]),
         ),
       );
-      const contents = applyFolderScans(this.#states.get(name)!.contents, folderScans, startedAt);
+      const indexedClustersByFolder = applyFolderScans(
+        this.#states.get(name)!.contents,
+        folderScans,
+        startedAt,
+      );
       const scanTime = new Date();
       const { id, storage } = openedStore.store;
       return this.#update(name, {
         id,
         lock: storage.lock?.requestedTerms,
-        contents,
+        contents: indexedClustersByFolder,
         scannedAt: scanTime,
         checkedAt: scanTime,
         error: undefined,
@@ -270,15 +302,15 @@ export class StoreIndexService {
     const scans = await mapConcurrently(folders, FOLDERS_AT_ONCE, (folder) =>
       scanFolder(openedStore, folder, this.#states.get(name)!.contents.get(folder), [], signal),
     );
-    const newScans = new Map(scans.map((newScan, at) => [folders[at]!, newScan]));
-    const updatedContents = applyFolderScans(this.#states.get(name)!.contents, newScans);
+    const newScansByFolder = new Map(scans.map((newScan, at) => [folders[at]!, newScan]));
+    const updatedContents = applyFolderScans(this.#states.get(name)!.contents, newScansByFolder);
     this.#update(name, { contents: new Map([...updatedContents].filter(([, { ids }]) => ids.length > 0)) });
   }
 
   #findChangedFolders(name: string, digests: ReadonlyMap<string, string>): string[] {
-    const { contents } = this.#states.get(name)!;
-    return [...new Set([...digests.keys(), ...contents.keys()])].filter((folder) => {
-      const indexedCluster = contents.get(folder);
+    const { contents: indexedClustersByFolder } = this.#states.get(name)!;
+    return [...new Set([...digests.keys(), ...indexedClustersByFolder.keys()])].filter((folder) => {
+      const indexedCluster = indexedClustersByFolder.get(folder);
       return digests.get(folder) !== (indexedCluster && digestOfIds(indexedCluster.ids));
     });
   }
@@ -292,7 +324,7 @@ export class StoreIndexService {
       signal,
     );
     return this.#update(name, {
-      contents: withOlderSnapshots(this.#states.get(name)!.contents, olderSnapshotStats),
+      contents: withOlderSnapshotSummaries(this.#states.get(name)!.contents, olderSnapshotStats),
     }).contents;
   }
 }
@@ -327,11 +359,14 @@ function toPublicError(error: unknown): { code: string; message: string; advice?
 }
 
 /** The newest verified or imported snapshot of each cluster. */
-function listNewestVerifiedOrImported({ contents, incomplete }: StoreState): SnapshotLocation[] {
-  return [...contents].flatMap(([folder, indexedCluster]) => {
-    const newestVerified = findNewestVerified(indexedCluster, incomplete.get(folder));
+function listNewestVerifiedOrImported({
+  contents: indexedClustersByFolder,
+  incomplete: incompleteIdsByFolder,
+}: StoreState): SnapshotLocation[] {
+  return [...indexedClustersByFolder].flatMap(([folder, indexedCluster]) => {
+    const newestVerified = findNewestVerified(indexedCluster, incompleteIdsByFolder.get(folder));
     const newestSnapshot =
-      findNewestImport(indexedCluster, incomplete.get(folder), newestVerified) ?? newestVerified;
+      findNewestImport(indexedCluster, incompleteIdsByFolder.get(folder), newestVerified) ?? newestVerified;
     return newestSnapshot === undefined ? [] : [{ folder, id: newestSnapshot.id }];
   });
 }
@@ -346,6 +381,6 @@ function groupIdsByFolder(locations: readonly SnapshotLocation[]): Map<string, S
   );
 }
 
-function listIncompleteSnapshots(incomplete: StoreState['incomplete']): SnapshotLocation[] {
-  return [...incomplete].flatMap(([folder, ids]) => Array.from(ids, (id) => ({ folder, id })));
+function listIncompleteSnapshots(incompleteIdsByFolder: StoreState['incomplete']): SnapshotLocation[] {
+  return [...incompleteIdsByFolder].flatMap(([folder, ids]) => Array.from(ids, (id) => ({ folder, id })));
 }

@@ -46,10 +46,10 @@ export function listOlderIds(scan: FolderScan): readonly string[] {
   return scan.ids.slice(0, countOlderIds(scan));
 }
 
-function countOlderIds({ ids, newest }: FolderScan): number {
-  const [oldestId] = newest.keys();
+function countOlderIds({ ids, newest: recentSnapshotsById }: FolderScan): number {
+  const [oldestLoadedViewId] = recentSnapshotsById.keys();
   // `newest` is empty only if every record was tried and none was readable.
-  return oldestId === undefined ? 0 : countBefore(ids, (id) => id < oldestId);
+  return oldestLoadedViewId === undefined ? 0 : countBefore(ids, (id) => id < oldestLoadedViewId);
 }
 
 /** The ids of the records that are known to be unreadable. */
@@ -68,9 +68,13 @@ export function countReadableSnapshots(indexedCluster: ClusterSnapshots): number
 }
 
 /** The total size of the snapshot streams, in bytes. */
-export function sumStreamedBytes({ newest, older = NONE_OLDER }: ClusterSnapshots): number {
-  let { streamed: streamedBytes } = older;
-  for (const { id, bytes } of newest.values()) if (id > older.last) streamedBytes += bytes.stream;
+export function sumStreamedBytes({
+  newest: recentSnapshotsById,
+  older: olderSnapshotsSummary = NONE_OLDER,
+}: ClusterSnapshots): number {
+  let { streamed: streamedBytes } = olderSnapshotsSummary;
+  for (const { id, bytes } of recentSnapshotsById.values())
+    if (id > olderSnapshotsSummary.last) streamedBytes += bytes.stream;
   return streamedBytes;
 }
 
@@ -165,7 +169,7 @@ function isLaterScan(a: FolderScan, b: FolderScan): boolean {
 }
 
 /** Adds the summaries of older snapshots. */
-export function withOlderSnapshots(
+export function withOlderSnapshotSummaries(
   contents: StoreContents,
   olderSummaries: ReadonlyMap<string, OlderSnapshots>,
 ): StoreContents {
@@ -219,34 +223,38 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
   const folder = findFolder(state.contents, cluster);
   if (folder === undefined) return { ...UNKNOWN, snapshots: 0 };
   const indexedCluster = state.contents.get(folder)!;
-  const incompleteSnapshots = [...(state.incomplete.get(folder) ?? [])];
-  const findings = state.measures?.findings[folder];
-  const excludedIds = new Set([...incompleteSnapshots, ...(findings?.forgotten ?? [])]);
-  const newestProven = findNewestVerified(indexedCluster, excludedIds);
+  const incompleteSnapshotIds = [...(state.incomplete.get(folder) ?? [])];
+  const catalogFindings = state.measures?.findings[folder];
+  const incompleteOrForgottenIds = new Set([...incompleteSnapshotIds, ...(catalogFindings?.forgotten ?? [])]);
+  const newestVerifiedSnapshot = findNewestVerified(indexedCluster, incompleteOrForgottenIds);
   // The listing does not show that a snapshot was forgotten or has lost data, so the catalog's choice applies then.
   const isLatestExcluded =
-    findings !== undefined &&
+    catalogFindings !== undefined &&
     indexedCluster.latest !== undefined &&
-    excludedIds.has(indexedCluster.latest.id);
+    incompleteOrForgottenIds.has(indexedCluster.latest.id);
   const newestSnapshot = isLatestExcluded
-    ? indexedCluster.newest.get(findings.latest ?? '')
+    ? indexedCluster.newest.get(catalogFindings.latest ?? '')
     : indexedCluster.latest;
-  const restorableSnapshot = findNewestImport(indexedCluster, excludedIds, newestProven) ?? newestProven;
+  const restorableSnapshot =
+    findNewestImport(indexedCluster, incompleteOrForgottenIds, newestVerifiedSnapshot) ??
+    newestVerifiedSnapshot;
   const isRestorabilityKnown =
     restorableSnapshot !== undefined ||
     indexedCluster.older !== undefined ||
     listOlderIds(indexedCluster).length === 0;
   return {
     newest: newestSnapshot,
-    incomplete: incompleteSnapshots.filter(
-      (id) => id > (restorableSnapshot?.id ?? '') && findings?.forgotten.includes(id) !== true,
+    incomplete: incompleteSnapshotIds.filter(
+      (id) => id > (restorableSnapshot?.id ?? '') && catalogFindings?.forgotten.includes(id) !== true,
     ),
     revoked: [...indexedCluster.newest.values()]
-      .filter(({ id, endedKeys }) => endedKeys === true && !excludedIds.has(id))
+      .filter(
+        ({ id, endedKeys: usesRetiredKeys }) => usesRetiredKeys === true && !incompleteOrForgottenIds.has(id),
+      )
       .map(({ id }) => id),
-    findings: findings?.latest === newestSnapshot?.id ? findings : undefined,
-    silentFollower: findings?.silentFollower,
-    newestProven,
+    findings: catalogFindings?.latest === newestSnapshot?.id ? catalogFindings : undefined,
+    silentFollower: catalogFindings?.silentFollower,
+    newestProven: newestVerifiedSnapshot,
     restorable: restorableSnapshot,
     snapshots: isRestorabilityKnown ? countReadableSnapshots(indexedCluster) : undefined,
   };
@@ -254,14 +262,14 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
 
 /** The newest import that counts towards the RPO, if it is newer than the newest verified snapshot. */
 export function findNewestImport(
-  { newest, latest }: ClusterSnapshots,
+  { newest: recentSnapshotsById, latest: latestSnapshot }: ClusterSnapshots,
   excluded: ReadonlySet<string> | undefined,
   verified: SnapshotView | undefined,
 ): SnapshotView | undefined {
-  return [...newest.values()].findLast(
+  return [...recentSnapshotsById.values()].findLast(
     (view) =>
       view.id > (verified?.id ?? '') &&
-      view.id <= (latest?.id ?? '') &&
+      view.id <= (latestSnapshot?.id ?? '') &&
       excluded?.has(view.id) !== true &&
       getSnapshotEvidence(view).isImport,
   );
@@ -269,15 +277,23 @@ export function findNewestImport(
 
 /** @param incomplete the ids of the snapshots to skip, because they cannot be restored */
 export function findNewestVerified(
-  { newest, latest, older, lastVerified }: ClusterSnapshots,
+  {
+    newest: recentSnapshotsById,
+    latest: latestSnapshot,
+    older: olderSnapshotsSummary,
+    lastVerified,
+  }: ClusterSnapshots,
   incomplete: ReadonlySet<string> | undefined,
 ): SnapshotView | undefined {
-  const verifiedViews = [older?.newestProven, lastVerified, ...newest.values()].filter(
-    (view) => view?.proof === 'proven' && incomplete?.has(view.id) !== true,
-  );
+  const verifiedViews = [
+    olderSnapshotsSummary?.newestProven,
+    lastVerified,
+    ...recentSnapshotsById.values(),
+  ].filter((view) => view?.proof === 'proven' && incomplete?.has(view.id) !== true);
   // A snapshot dated after the latest has a wrong date, and must not hide that backups have stopped.
   return (
-    verifiedViews.findLast((view) => latest === undefined || view!.id <= latest.id) ?? verifiedViews.at(-1)
+    verifiedViews.findLast((view) => latestSnapshot === undefined || view!.id <= latestSnapshot.id) ??
+    verifiedViews.at(-1)
   );
 }
 
@@ -286,21 +302,21 @@ export function findNewestVerified(
  * counted
  */
 export function sumMeasuredStoreSizes(
-  { measures }: Pick<StoreState, 'measures'>,
+  { measures: lastMeasurement }: Pick<StoreState, 'measures'>,
   onlyFolders?: ReadonlySet<string>,
 ): StoreView['sizes'] {
-  if (measures === undefined) return undefined;
+  if (lastMeasurement === undefined) return undefined;
   const isCounted = (folder: string): boolean => onlyFolders === undefined || onlyFolders.has(folder);
-  const sizes = { snapshots: 0, streamed: 0, kept: 0, objects: 0 };
-  for (const [folder, { objects, kept: keptBytes }] of measures.folders) {
+  const storeTotals = { snapshots: 0, streamed: 0, kept: 0, objects: 0 };
+  for (const [folder, { objects: objectCount, kept: storedBytes }] of lastMeasurement.folders) {
     if (!isCounted(folder)) continue;
-    sizes.objects += objects;
-    sizes.kept += keptBytes;
+    storeTotals.objects += objectCount;
+    storeTotals.kept += storedBytes;
   }
-  for (const [folder, indexedCluster] of measures.contents) {
+  for (const [folder, indexedCluster] of lastMeasurement.contents) {
     if (!isCounted(folder)) continue;
-    sizes.snapshots += countReadableSnapshots(indexedCluster);
-    sizes.streamed += sumStreamedBytes(indexedCluster);
+    storeTotals.snapshots += countReadableSnapshots(indexedCluster);
+    storeTotals.streamed += sumStreamedBytes(indexedCluster);
   }
-  return { ...sizes, asOf: measures.at.toISOString() };
+  return { ...storeTotals, asOf: lastMeasurement.at.toISOString() };
 }

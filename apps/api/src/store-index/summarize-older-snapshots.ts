@@ -37,11 +37,11 @@ export async function summarizeOlderSnapshots(
   contents: StoreContents,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, OlderSnapshots>> {
-  const key = keys.schedule(redis.prefix, `older/${openedStore.config.name}`);
+  const summaryCacheRedisKey = keys.schedule(redis.prefix, `older/${openedStore.config.name}`);
   const summariesByFolder = new Map<string, OlderSnapshots>();
   for (const [folder, indexedCluster] of contents) {
     if (listOlderIds(indexedCluster).length === 0) continue;
-    const cachedJson = await orRedisError(redis.client.hget(key, folder));
+    const cachedJson = await orRedisError(redis.client.hget(summaryCacheRedisKey, folder));
     const summary = await extendSummary(
       openedStore,
       folder,
@@ -49,9 +49,10 @@ export async function summarizeOlderSnapshots(
       parseCachedSummary(cachedJson),
       signal,
     );
-    const text = JSON.stringify(summary);
+    const summaryJson = JSON.stringify(summary);
     // Save each folder at once, so that a shutdown does not lose the progress.
-    if (text !== cachedJson) await orRedisError(redis.client.hset(key, folder, text));
+    if (summaryJson !== cachedJson)
+      await orRedisError(redis.client.hset(summaryCacheRedisKey, folder, summaryJson));
     summariesByFolder.set(folder, summary);
   }
   return summariesByFolder;
@@ -73,25 +74,25 @@ async function extendSummary(
   const baseSummary = digestCoveredIds(coveredIds) === cachedSummary.digest ? cachedSummary : EMPTY_SUMMARY;
   const allOlderIds = listOlderIds(indexedCluster);
   const uncoveredIds = allOlderIds.slice(countBefore(allOlderIds, (id) => id <= baseSummary.last));
-  let { streamed: streamedBytes, newestProven } = baseSummary;
+  let { streamed: streamedBytes, newestProven: newestVerifiedSnapshot } = baseSummary;
   const unreadableIds: string[] = [];
   await mapConcurrently([...baseSummary.unreadable, ...uncoveredIds], READS_AT_ONCE, async (id) => {
     signal.throwIfAborted();
     const view = await readSnapshotView(openedStore, folder, id);
     if (view === undefined) unreadableIds.push(id);
     else streamedBytes += view.bytes.stream;
-    if (view?.proof === 'proven' && id > (newestProven?.id ?? '')) newestProven = view;
+    if (view?.proof === 'proven' && id > (newestVerifiedSnapshot?.id ?? '')) newestVerifiedSnapshot = view;
   });
   const lastId = uncoveredIds.at(-1);
-  const coverage =
+  const lastIdAndDigest =
     lastId === undefined
       ? { last: baseSummary.last, digest: baseSummary.digest }
       : { last: lastId, digest: digestCoveredIds(allOlderIds) };
   return {
-    ...coverage,
+    ...lastIdAndDigest,
     streamed: streamedBytes,
     unreadable: unreadableIds.sort(),
-    ...(newestProven && { newestProven }),
+    ...(newestVerifiedSnapshot && { newestProven: newestVerifiedSnapshot }),
   };
 }
 

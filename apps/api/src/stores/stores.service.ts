@@ -53,10 +53,10 @@ export class StoresService {
     const view = this.#describeFromIndex(caller, state);
     if (view.state !== 'reachable') return view;
     // A Redis outage is tolerated here, so that stores can still be listed while Redis is unavailable.
-    const fullStoreRecord = await this.redisMonitor
+    const outOfSpaceReport = await this.redisMonitor
       .runIfAvailable(() => new FullStores(this.redis).get(state.name))
       .catch(() => undefined);
-    return fullStoreRecord === undefined ? view : { ...view, state: 'full', error: fullStoreRecord.error };
+    return outOfSpaceReport === undefined ? view : { ...view, state: 'full', error: outOfSpaceReport.error };
   }
 
   #requireStore(name: string): StoreState {
@@ -69,12 +69,13 @@ export class StoresService {
 
   /** Describes a store, counting only the clusters that the caller may see. */
   #describeFromIndex(principal: Principal, state: StoreState): StoreView {
-    const { name, id, contents, checkedAt, error, scannedAt } = state;
-    const visibleClusters = [...contents].filter(([, { cluster }]) =>
+    const { name, id, contents: indexedClustersByFolder, checkedAt, error, scannedAt } = state;
+    const visibleClusters = [...indexedClustersByFolder].filter(([, { cluster }]) =>
       this.clusterAccess.maySee(principal, cluster),
     );
     const seesAllClusters = principal.clusters === undefined;
-    const { retention, retentionFor } = this.boot.stores.config(name);
+    const { retention: defaultRetentionRules, retentionFor: labelRetentionPolicies } =
+      this.boot.stores.config(name);
     return {
       name,
       kind: this.boot.stores.config(name).kind,
@@ -84,8 +85,8 @@ export class StoresService {
       checkedAt: checkedAt?.toISOString(),
       scannedAt: scannedAt?.toISOString(),
       ownerKey: hasOwnerKey(this.boot, name),
-      retention: retention && describeRetentionRules(retention),
-      retentionFor: retentionFor
+      retention: defaultRetentionRules && describeRetentionRules(defaultRetentionRules),
+      retentionFor: labelRetentionPolicies
         // Omit policies that contradict the caller's label limit, because they apply to another team's clusters.
         .filter(({ labels }) =>
           Object.entries(labels).every(([key, value]) => (principal.clusters?.[key] ?? value) === value),
@@ -110,20 +111,20 @@ export class StoresService {
       ...(seesAllClusters
         ? {
             endangeredBy: state.endangeredBy?.map(({ message }) => message),
-            copies: this.#describeCopies(name),
+            copies: this.#describeOutgoingReplication(name),
           }
         : {}),
     };
   }
 
-  #describeCopies(store: string): StoreView['copies'] {
+  #describeOutgoingReplication(store: string): StoreView['copies'] {
     return [...this.copies.comparisons.values()]
       .filter(({ from }) => from === store)
-      .map(({ to, states, oldest, late }) => ({
+      .map(({ to, states: countsByCopyState, oldest: oldestUncopiedSnapshot, late: lateCopies }) => ({
         store: to,
-        ...states,
-        lagging: late.length > 0,
-        oldestMissing: oldest?.time.toISOString(),
+        ...countsByCopyState,
+        lagging: lateCopies.length > 0,
+        oldestMissing: oldestUncopiedSnapshot?.time.toISOString(),
       }));
   }
 }

@@ -39,35 +39,48 @@ async function requestAndPollThaw(
   const {
     store: name,
     cluster: clusterName,
-    folder,
+    folder: clusterFolder,
     snapshot,
     tier,
-    days,
+    days: daysToStayThawed,
     requestedAt,
     asked: wasThawRequested,
   } = job.data;
   const { store, ring, storage } = await stores.open(name, 'read');
-  const cluster = clusterById(store, ring, folder);
+  const cluster = clusterById(store, ring, clusterFolder);
   const neededChunks = await listChunksToRead(cluster, snapshot);
-  const initialPlan = await planThaw(cluster, neededChunks, { signal });
+  const thawPlanBeforeRequest = await planThaw(cluster, neededChunks, { signal });
   if (isAuthenticThaw(ring, job.data)) {
-    await requestThawForPlan(storage, initialPlan, { tier, days }, { signal, again: wasThawRequested });
+    await requestThawForPlan(
+      storage,
+      thawPlanBeforeRequest,
+      { tier, days: daysToStayThawed },
+      { signal, again: wasThawRequested },
+    );
     if (wasThawRequested !== true) await markThawRequested(redis, job);
-  } else if (initialPlan.frozen.objects > 0) throw unauthenticatedThawError(job.data);
-  const { hot, frozen, thawing, thawed } = await planThaw(cluster, neededChunks, { signal });
-  if (frozen.objects + thawing.objects > 0) {
+  } else if (thawPlanBeforeRequest.frozen.objects > 0) throw unauthenticatedThawError(job.data);
+  const {
+    hot: hotChunkTotals,
+    frozen: frozenChunkTotals,
+    thawing: thawingChunkTotals,
+    thawed: thawedChunkTotals,
+  } = await planThaw(cluster, neededChunks, { signal });
+  if (frozenChunkTotals.objects + thawingChunkTotals.objects > 0) {
     await job.moveToDelayed(Date.now() + computePollingInterval(Date.now() - Date.parse(requestedAt)), token);
     throw new DelayedError();
   }
-  const result = { objects: hot.objects + thawed.objects, bytes: hot.bytes + thawed.bytes };
+  const readableChunkTotals = {
+    objects: hotChunkTotals.objects + thawedChunkTotals.objects,
+    bytes: hotChunkTotals.bytes + thawedChunkTotals.bytes,
+  };
   await emitOnce(redis, 'thaw.completed', {
     cluster: clusterName,
     store: name,
     snapshot,
     requestedAt,
-    ...result,
+    ...readableChunkTotals,
   });
-  return result;
+  return readableChunkTotals;
 }
 
 /**
@@ -83,9 +96,9 @@ async function markThawRequested(
   { client }: RedisHandle,
   { id, data, queueQualifiedName }: Job<ThawJob>,
 ): Promise<void> {
-  const key = `${queueQualifiedName}:${id!}`;
-  const updatedData = JSON.stringify({ ...data, asked: true });
-  await orRedisError(client.eval(MARK_ASKED, 1, key, data.requestedAt, updatedData));
+  const jobRedisKey = `${queueQualifiedName}:${id!}`;
+  const updatedJobDataJson = JSON.stringify({ ...data, asked: true });
+  await orRedisError(client.eval(MARK_ASKED, 1, jobRedisKey, data.requestedAt, updatedJobDataJson));
 }
 
 /**
@@ -152,8 +165,8 @@ function isAuthenticThaw(ring: KeyRing, job: ThawJob, now = Date.now()): boolean
 function computeThawMac(
   ring: KeyRing,
   epoch: number,
-  { store, folder, snapshot, tier, days, requestedAt }: ThawRequest,
+  { store, folder: clusterFolder, snapshot, tier, days: daysToStayThawed, requestedAt }: ThawRequest,
 ): string {
-  const key = { ring, cluster: folder, epoch, purpose: 'etcd-kloset thaw v1' };
-  return computeMac(key, [store, folder, snapshot, tier, days, requestedAt]);
+  const macKeyContext = { ring, cluster: clusterFolder, epoch, purpose: 'etcd-kloset thaw v1' };
+  return computeMac(macKeyContext, [store, clusterFolder, snapshot, tier, daysToStayThawed, requestedAt]);
 }

@@ -32,8 +32,8 @@ export class ThawsService {
     query: InputOf<typeof routes.planThaw>['query'],
   ): Promise<ThawView> {
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
-    const { cluster, plan } = await readThawPlan(this.boot, foundSnapshot);
-    return orRedisError(buildThawView(this.queues.thaws, foundSnapshot, cluster.id, plan, query.days));
+    const { cluster, plan: thawPlan } = await readThawPlan(this.boot, foundSnapshot);
+    return orRedisError(buildThawView(this.queues.thaws, foundSnapshot, cluster.id, thawPlan, query.days));
   }
 
   async start(
@@ -43,9 +43,9 @@ export class ThawsService {
     body: InputOf<typeof routes.thawSnapshot>['body'],
   ): Promise<ThawView> {
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
-    const { cluster, plan } = await readThawPlan(this.boot, foundSnapshot);
-    requireThawable(plan, body);
-    const job = {
+    const { cluster, plan: thawPlan } = await readThawPlan(this.boot, foundSnapshot);
+    requireThawable(thawPlan, body);
+    const thawJobData = {
       version: 1 as const,
       store: foundSnapshot.store,
       cluster: foundSnapshot.cluster,
@@ -55,8 +55,8 @@ export class ThawsService {
       requestedAt: new Date().toISOString(),
       requestedBy: caller.name,
     };
-    await addThaw(this.queues.thaws, signThawJob(cluster.ring, job));
-    return orRedisError(buildThawView(this.queues.thaws, foundSnapshot, cluster.id, plan, body.days));
+    await addThaw(this.queues.thaws, signThawJob(cluster.ring, thawJobData));
+    return orRedisError(buildThawView(this.queues.thaws, foundSnapshot, cluster.id, thawPlan, body.days));
   }
 }
 
@@ -65,38 +65,45 @@ async function buildThawView(
   queue: JobQueue<typeof THAWS_QUEUE>,
   { id, cluster, store }: FoundSnapshot,
   folder: string,
-  plan: ThawPlan,
+  thawPlan: ThawPlan,
   days: number,
 ): Promise<ThawView> {
-  const job = await readThawJobView(queue, { store, folder, snapshot: id });
-  const { hot, frozen, thawing, thawed, absent, url } = plan;
+  const thawJobView = await readThawJobView(queue, { store, folder, snapshot: id });
+  const {
+    hot: hotChunkTotals,
+    frozen: frozenChunkTotals,
+    thawing: thawingChunkTotals,
+    thawed: thawedChunkTotals,
+    absent: missingChunks,
+    url,
+  } = thawPlan;
   return {
     snapshot: id,
     cluster,
     store,
-    readable: frozen.objects + thawing.objects + absent.length === 0,
-    hot,
-    frozen,
-    thawing,
+    readable: frozenChunkTotals.objects + thawingChunkTotals.objects + missingChunks.length === 0,
+    hot: hotChunkTotals,
+    frozen: frozenChunkTotals,
+    thawing: thawingChunkTotals,
     thawed: {
-      objects: thawed.objects,
-      bytes: thawed.bytes,
-      ...(thawed.until === undefined ? {} : { until: thawed.until.toISOString() }),
+      objects: thawedChunkTotals.objects,
+      bytes: thawedChunkTotals.bytes,
+      ...(thawedChunkTotals.until === undefined ? {} : { until: thawedChunkTotals.until.toISOString() }),
     },
-    absent: absent.length,
+    absent: missingChunks.length,
     days,
     tiers: THAW_TIERS.map((tier) => {
       const {
-        refusedBy,
-        requests,
+        refusedBy: unsupportedStorageClasses,
+        requests: retrievalRequestCount,
         bytes,
         usual: typicalDuration,
         cost,
-      } = estimateThaw(plan, { tier, days }, getDefaultPriceList(url));
+      } = estimateThaw(thawPlan, { tier, days }, getDefaultPriceList(url));
       return {
         tier,
-        possible: refusedBy.length === 0,
-        requests,
+        possible: unsupportedStorageClasses.length === 0,
+        requests: retrievalRequestCount,
         bytes,
         ...(typicalDuration === undefined
           ? {}
@@ -104,7 +111,7 @@ async function buildThawView(
         ...(cost === undefined ? {} : { cost }),
       };
     }),
-    ...(job === undefined ? {} : { job }),
+    ...(thawJobView === undefined ? {} : { job: thawJobView }),
   };
 }
 
@@ -115,13 +122,13 @@ async function readThawJobView(
   const foundJob = await jobWithState(queue, thawJobId(scope));
   if (foundJob === undefined) return undefined;
   const { job, state } = foundJob;
-  const { tier, days, requestedAt, requestedBy } = job.data;
+  const { tier, days: daysToStayThawed, requestedAt, requestedBy } = job.data;
   // Only a failed job's error is shown, because BullMQ keeps the error of an earlier attempt even after a later one succeeds.
   const error = state === 'failed' ? parseJobFailure(job) : undefined;
   return {
     state: toThawState(state),
     tier,
-    days,
+    days: daysToStayThawed,
     requestedAt,
     ...(requestedBy === undefined ? {} : { requestedBy }),
     ...(job.finishedOn === undefined ? {} : { finishedAt: new Date(job.finishedOn).toISOString() }),

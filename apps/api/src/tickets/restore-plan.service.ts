@@ -29,76 +29,85 @@ export class RestorePlanService {
     signal: AbortSignal,
   ): Promise<routes.RestorePlanView> {
     const { cluster, store } = await this.access.findAccessibleSnapshot(caller, reference, query);
-    const request = { ...query, cluster, store, snapshot: reference };
-    const point = await this.restorePoints
-      .selectForRestore(withoutClusterLimit(caller), request, {}, signal)
+    const restorePointQuery = { ...query, cluster, store, snapshot: reference };
+    const restorePoint = await this.restorePoints
+      .selectForRestore(withoutClusterLimit(caller), restorePointQuery, {}, signal)
       .catch(async (error: unknown) => {
-        throw (await this.#rewriteDataLossAdvice(error, request)) ?? error;
+        throw (await this.#rewriteDataLossAdvice(error, restorePointQuery)) ?? error;
       });
-    const { base } = point;
+    const { base: baseSnapshot } = restorePoint;
     // Check access to the base snapshot too, because a time may resolve to an older snapshot with different labels.
-    const foundSnapshot = await this.access.findAccessibleSnapshot(caller, base.summary.id, {
+    const foundSnapshot = await this.access.findAccessibleSnapshot(caller, baseSnapshot.summary.id, {
       cluster,
       store,
     });
     // This fails if the API has no owner key.
     await this.boot.stores.open(store, 'decrypt');
-    const destination = await this.destinations.find(caller, query.into);
+    const destinationCluster = await this.destinations.find(caller, query.into);
     const { free: releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
     try {
       const coldStorageWarnings = await requireThawed(this.boot, foundSnapshot);
-      const { prefix, into, users = 'snapshot' } = query;
+      const { prefix, into: destinationClusterName, users: usersSourceChoice = 'snapshot' } = query;
       // The backups of the base snapshot's cluster stand in for those of a destination that is not registered.
       const destinationBackupScope = {
-        cluster: destination?.name ?? foundSnapshot.cluster,
-        store: destination?.store ?? foundSnapshot.store,
+        cluster: destinationCluster?.name ?? foundSnapshot.cluster,
+        store: destinationCluster?.store ?? foundSnapshot.store,
       };
       const restoreOptions = {
         prefix: prefix === undefined ? undefined : Buffer.from(prefix),
         markCompacted: query.bump === 'kubernetes' ? undefined : true,
         seenRevision: query.aboveRevision,
         isDownload: true,
-        hasOwnUsers: (prefix === undefined ? query.users : into) !== undefined,
+        hasOwnUsers: (prefix === undefined ? query.users : destinationClusterName) !== undefined,
         authentication:
           prefix === undefined
-            ? await this.destinations.gatherAuthEvidence(destinationBackupScope, destination, users, signal)
+            ? await this.destinations.gatherAuthEvidence(
+                destinationBackupScope,
+                destinationCluster,
+                usersSourceChoice,
+                signal,
+              )
             : undefined,
       };
-      const plan = await planRestore(point, restoreOptions, signal);
-      const file = await streamOpenedSnapshot(() => Promise.resolve(plan.snapshot), signal);
-      await file.close();
+      const restorePlan = await planRestore(restorePoint, restoreOptions, signal);
+      const snapshotStreamForSize = await streamOpenedSnapshot(
+        () => Promise.resolve(restorePlan.snapshot),
+        signal,
+      );
+      await snapshotStreamForSize.close();
 
-      const prefixChanges =
-        prefix === undefined || destination === undefined
+      const changeCountsOrFailureText =
+        prefix === undefined || destinationCluster === undefined
           ? undefined
           : await this.destinations.countChangesAgainstLive(
-              await point.openState(),
-              destination,
+              await restorePoint.openState(),
+              destinationCluster,
               prefix,
               signal,
             );
-      const { newerWrite } = plan;
+      const { newerWrite } = restorePlan;
       return {
         cluster,
         store,
         snapshot: foundSnapshot.id,
-        snapshotTime: base.summary.time,
-        labels: base.summary.labels,
-        revision: plan.revision ?? getRevisionRange(base.summary).to,
+        snapshotTime: baseSnapshot.summary.time,
+        labels: baseSnapshot.summary.labels,
+        revision: restorePlan.revision ?? getRevisionRange(baseSnapshot.summary).to,
         authentication:
-          plan.authentication && describeAuthentication(plan.authentication, destinationBackupScope),
-        changes: typeof prefixChanges === 'object' ? prefixChanges : undefined,
-        writtenAt: plan.time?.toISOString(),
-        verification: plan.verification.status,
+          restorePlan.authentication &&
+          describeAuthentication(restorePlan.authentication, destinationBackupScope),
+        changes: typeof changeCountsOrFailureText === 'object' ? changeCountsOrFailureText : undefined,
+        writtenAt: restorePlan.time?.toISOString(),
+        verification: restorePlan.verification.status,
         newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
-        bytes: file.size,
-        bumpRevision: plan.bumpRevision,
+        bytes: snapshotStreamForSize.size,
+        bumpRevision: restorePlan.bumpRevision,
         warnings: [
-          ...plan.warnings,
+          ...restorePlan.warnings,
           ...coldStorageWarnings,
-          ...(typeof prefixChanges === 'string' ? [prefixChanges] : []),
+          ...(typeof changeCountsOrFailureText === 'string' ? [changeCountsOrFailureText] : []),
         ],
-        notes: [...plan.notes],
+        notes: [...restorePlan.notes],
       };
     } finally {
       releaseSlot();
@@ -116,21 +125,24 @@ export class RestorePlanService {
     if (!(error instanceof KlosetStoreError) || error.context['reason'] !== 'data-loss') return undefined;
     const { store, ring } = await this.boot.stores.open(scope.store, 'read');
     const cluster = clusterByName(store, ring, scope.cluster);
-    const loss = await findDataLoss(cluster, await readSummary(cluster, String(error.context['snapshot'])));
-    if (loss === undefined) return undefined;
+    const dataLoss = await findDataLoss(
+      cluster,
+      await readSummary(cluster, String(error.context['snapshot'])),
+    );
+    if (dataLoss === undefined) return undefined;
     return new KlosetStoreError(error.code, error.message, {
-      advice: `To restore the last write before the loss, request the snapshot ${loss.lastWrite.snapshot} with the time "now". An earlier time also works.`,
+      advice: `To restore the last write before the loss, request the snapshot ${dataLoss.lastWrite.snapshot} with the time "now". An earlier time also works.`,
       context: error.context,
     });
   }
 }
 
 function describeAuthentication(
-  { usersFrom, warnings, ...plan }: AuthenticationPlan,
+  { usersFrom, warnings, ...otherAuthPlanFields }: AuthenticationPlan,
   destinationBackupScope: { readonly cluster: string; readonly store: string },
 ): routes.RestorePlanView['authentication'] {
   return {
-    ...plan,
+    ...otherAuthPlanFields,
     warnings: [...warnings],
     usersFrom:
       usersFrom === undefined || usersFrom === 'none'

@@ -31,12 +31,12 @@ export class TicketsService {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
   @Inject(DownloadService) private readonly downloads!: DownloadService;
-  readonly #tokens: Tokens;
+  readonly #ticketCipher: Tokens;
   readonly #stores: Boot['stores'];
 
   constructor(@Inject(BOOT) { definitionKeys, stores }: Boot) {
     this.#stores = stores;
-    this.#tokens = createTokenCipher(definitionKeys.signing, 'download ticket');
+    this.#ticketCipher = createTokenCipher(definitionKeys.signing, 'download ticket');
   }
 
   /** The audit event is emitted first, so that no ticket goes unrecorded. */
@@ -53,41 +53,48 @@ export class TicketsService {
       );
     }
     const { cluster, store, id: snapshot } = foundSnapshot;
-    const content: TicketContent = { requestedBy: caller.name, cluster, store, snapshot, revision, prefix };
+    const ticketClaims: TicketContent = {
+      requestedBy: caller.name,
+      cluster,
+      store,
+      snapshot,
+      revision,
+      prefix,
+    };
     const usersSource =
       typeof usersFrom === 'object'
         ? await this.access.findAccessibleSnapshot(caller, usersFrom.snapshot, usersFrom)
         : usersFrom;
     await this.redisMonitor.runIfAvailable(() =>
-      emitEvent(this.redis, 'ticket.issued', { ...content, purpose, approvedBy }),
+      emitEvent(this.redis, 'ticket.issued', { ...ticketClaims, purpose, approvedBy }),
     );
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
-      ticket: await this.#tokens.encrypt({ ...content, users: usersSource }, expiresAt),
+      ticket: await this.#ticketCipher.encrypt({ ...ticketClaims, users: usersSource }, expiresAt),
       expiresAt: new Date(expiresAt).toISOString(),
     };
   }
 
   /** Sends the ticket's restore point. A download that has started continues after the ticket expires. */
   async redeemAndSendSnapshot(ticket: string, request: Request, response: Response): Promise<void> {
-    const content = (await this.#tokens.decrypt(ticket)) as TicketContent | undefined;
-    if (content === undefined) {
+    const ticketClaims = (await this.#ticketCipher.decrypt(ticket)) as TicketContent | undefined;
+    if (ticketClaims === undefined) {
       throw new PlatformError('auth.unauthenticated', 'The ticket is missing, invalid or expired.', {
         advice:
           'Send a new ticket in the header X-Kloset-Ticket. API replicas accept each other’s tickets only if definitions.signingKeyFile is set.',
       });
     }
-    const { requestedBy, cluster, store, snapshot, revision, prefix, users: usersSource } = content;
-    const holder: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
+    const { requestedBy, cluster, store, snapshot, revision, prefix, users: usersSource } = ticketClaims;
+    const ticketPrincipal: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
     const query = { cluster, store, revision, prefix, base64: false };
-    const replaceUsers =
+    const replaceUsersTransform =
       usersSource &&
       (async (baseSnapshot: OpenedSnapshot) =>
         withAuthFromSnapshot(baseSnapshot, await this.#openUsersSourceSnapshot(usersSource)));
     await this.downloads.sendSnapshotFile(
-      holder,
+      ticketPrincipal,
       snapshot,
-      { ...query, transform: replaceUsers },
+      { ...query, transform: replaceUsersTransform },
       request,
       response,
     );

@@ -17,11 +17,11 @@ export async function configureQueueRateLimit(
   queue: WebhookJobQueue,
   { format }: Pick<WebhookConfig, 'format'>,
 ): Promise<void> {
-  const pendingUpdates =
+  const limitUpdatePromises =
     format === 'cloudevents'
       ? [queue.removeGlobalConcurrency(), queue.removeGlobalRateLimit()]
       : [queue.setGlobalConcurrency(1), queue.setGlobalRateLimit(1, 1000)];
-  await orRedisError(Promise.all(pendingUpdates));
+  await orRedisError(Promise.all(limitUpdatePromises));
 }
 
 /** Queues a dead letter for delivery again. @throws JobsError `webhook.no-dead-letter` */
@@ -29,8 +29,8 @@ export async function requeueDeadLetter(webhooks: WebhookQueues, id: string): Pr
   const queueName = webhookQueue(id.slice(0, id.lastIndexOf('.')));
   const queue = (await webhooks.openAll()).find(({ name }) => name === queueName);
   // A dead letter from an earlier version is in the shared queue.
-  const isDeadLetter = queue !== undefined && (await orRedisError(queue.getJobState(id))) === 'failed';
-  await retryDeadLetter(isDeadLetter ? queue : webhooks.shared, id);
+  const isFailedInOwnQueue = queue !== undefined && (await orRedisError(queue.getJobState(id))) === 'failed';
+  await retryDeadLetter(isFailedInOwnQueue ? queue : webhooks.shared, id);
 }
 
 const HOUR_MS = 3_600_000;
@@ -48,14 +48,14 @@ export function startWebhookQueueCleanup(
 ): Background {
   let isFirstRound = true;
   return startBackgroundLoop({ name: 'webhook queues', log, everyMs: HOUR_MS }, async (signal) => {
-    const names = config.webhooks.map(({ name }) => name);
-    await unlessAborted(markWebhooksAsConfigured(redis, names), signal);
+    const webhookNames = config.webhooks.map(({ name }) => name);
+    await unlessAborted(markWebhooksAsConfigured(redis, webhookNames), signal);
     // Skip the first round: after a day-long outage, other replicas may not have registered their webhooks
     // yet.
     if (!isFirstRound) {
-      for (const webhook of await unlessAborted(removeUnregisteredQueues(redis, queues), signal))
+      for (const removedWebhookName of await unlessAborted(removeUnregisteredQueues(redis, queues), signal))
         log.info('Deleted the queue of a webhook that has been missing from the configuration for a day.', {
-          webhook,
+          webhook: removedWebhookName,
         });
     }
     isFirstRound = false;
@@ -64,11 +64,11 @@ export function startWebhookQueueCleanup(
 
 export async function markWebhooksAsConfigured(
   { client, prefix }: RedisHandle,
-  names: readonly string[],
+  webhookNames: readonly string[],
   at = Date.now(),
 ): Promise<void> {
-  if (names.length === 0) return;
-  await orRedisError(client.zadd(keys.webhooks(prefix), ...names.flatMap((name) => [at, name])));
+  if (webhookNames.length === 0) return;
+  await orRedisError(client.zadd(keys.webhooks(prefix), ...webhookNames.flatMap((name) => [at, name])));
 }
 
 /** Removes the queues of webhooks that no replica has registered for a day. @returns their names */
@@ -77,10 +77,12 @@ export async function removeUnregisteredQueues(
   queues: Pick<WebhookQueues, 'getOrOpen'>,
 ): Promise<string[]> {
   const cutoffMs = Date.now() - UNUSED_QUEUE_GRACE_MS;
-  const expiredWebhooks = await orRedisError(client.zrangebyscore(keys.webhooks(prefix), '-inf', cutoffMs));
-  for (const name of expiredWebhooks) {
+  const unconfiguredWebhookNames = await orRedisError(
+    client.zrangebyscore(keys.webhooks(prefix), '-inf', cutoffMs),
+  );
+  for (const name of unconfiguredWebhookNames) {
     await orRedisError(queues.getOrOpen(name).obliterate({ force: true }));
     await orRedisError(client.zrem(keys.webhooks(prefix), name));
   }
-  return expiredWebhooks;
+  return unconfiguredWebhookNames;
 }

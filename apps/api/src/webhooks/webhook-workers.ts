@@ -76,12 +76,12 @@ export function startWebhookWorkers(
         createDeliveryProcessor(name, config, redis, queues),
       ]),
     ]);
-  const openWorkers = new Map<string, OpenWorker>();
-  const drainingWorkers = new Set<Promise<void>>();
+  const workerByQueueName = new Map<string, OpenWorker>();
+  const drainPromises = new Set<Promise<void>>();
   let isStopped = false;
 
   function startQueueWorker(queue: string): void {
-    if (isStopped || openWorkers.has(queue)) return;
+    if (isStopped || workerByQueueName.has(queue)) return;
     const processor = buildProcessors().get(queue);
     if (processor === undefined) return;
     const { worker, removeLivenessCheck } = startWorker(boot, redis, queue as Name, processor);
@@ -95,28 +95,36 @@ export function startWebhookWorkers(
         );
       });
     });
-    openWorkers.set(queue, { worker: worker as Worker, removeLivenessCheck, busyAt: performance.now() });
+    workerByQueueName.set(queue, {
+      worker: worker as Worker,
+      removeLivenessCheck,
+      busyAt: performance.now(),
+    });
   }
 
   function stopQueueWorker(queue: string, { worker, removeLivenessCheck }: OpenWorker): void {
     // Remove the entry first, so that new events start a new worker while this one drains.
-    openWorkers.delete(queue);
+    workerByQueueName.delete(queue);
     removeLivenessCheck();
-    const drain = drainWorker(worker, config.limits.drain).finally(() => drainingWorkers.delete(drain));
-    drainingWorkers.add(drain);
+    const drainPromise = drainWorker(worker, config.limits.drain).finally(() =>
+      drainPromises.delete(drainPromise),
+    );
+    drainPromises.add(drainPromise);
   }
 
   const pollingLoop = startBackgroundLoop(
     { name: 'webhooks', log, everyMs: POLL_INTERVAL_MS },
     async (signal) => {
-      const names = [WEBHOOKS_QUEUE, ...config.webhooks.map(({ name }) => webhookQueue(name))] as Name[];
-      const busyQueues = new Set<string>(await unlessAborted(queuesWithWork(redis, names), signal));
+      const queueNames = [WEBHOOKS_QUEUE, ...config.webhooks.map(({ name }) => webhookQueue(name))] as Name[];
+      const queueNamesWithWork = new Set<string>(
+        await unlessAborted(queuesWithWork(redis, queueNames), signal),
+      );
       const now = performance.now();
-      for (const queue of busyQueues) startQueueWorker(queue);
-      for (const [queue, worker] of openWorkers) {
-        if (busyQueues.has(queue)) worker.busyAt = now;
-        else if (now - worker.busyAt > idleMs || !names.includes(queue as Name))
-          stopQueueWorker(queue, worker);
+      for (const queueName of queueNamesWithWork) startQueueWorker(queueName);
+      for (const [queueName, worker] of workerByQueueName) {
+        if (queueNamesWithWork.has(queueName)) worker.busyAt = now;
+        else if (now - worker.busyAt > idleMs || !queueNames.includes(queueName as Name))
+          stopQueueWorker(queueName, worker);
       }
     },
   );
@@ -124,8 +132,8 @@ export function startWebhookWorkers(
     wake: (webhook) => startQueueWorker(webhookQueue(webhook)),
     async stop() {
       isStopped = true;
-      for (const [queue, worker] of openWorkers) stopQueueWorker(queue, worker);
-      await Promise.all([pollingLoop.stop(), ...drainingWorkers]);
+      for (const [queueName, worker] of workerByQueueName) stopQueueWorker(queueName, worker);
+      await Promise.all([pollingLoop.stop(), ...drainPromises]);
     },
   };
 }
@@ -135,9 +143,9 @@ export function startWebhookWorkers(
  * does not know the webhook.
  */
 function createLegacyQueueProcessor(redis: RedisHandle, queues: WebhookQueues): Processor {
-  return async ({ data: { webhook, event } }) => {
-    await redis.client.zadd(keys.webhooks(redis.prefix), 'NX', Date.now(), webhook);
-    await queueWebhook(queues.getOrOpen(webhook), webhook, event);
+  return async ({ data: { webhook: webhookName, event } }) => {
+    await redis.client.zadd(keys.webhooks(redis.prefix), 'NX', Date.now(), webhookName);
+    await queueWebhook(queues.getOrOpen(webhookName), webhookName, event);
   };
 }
 
@@ -148,22 +156,22 @@ function createDeliveryProcessor(
   queues: WebhookQueues,
 ): Processor {
   const deliveryLog = new DeliveryLog(redis);
-  let isFailing = false;
+  let lastDeliveryFailedRetryably = false;
   return async (job, _token, signal) => {
     const webhook = config.webhooks.find((each) => each.name === name);
     if (webhook === undefined) throw webhookRemovedError(name);
-    if (isFailing && isExpiredBeforeFirstAttempt(job)) throw expiredError(webhook);
+    if (lastDeliveryFailedRetryably && isExpiredBeforeFirstAttempt(job)) throw expiredError(webhook);
     const channel = new Channel(requireChannelSettings(config, name));
     try {
       await deliveryLog.runAndRecord(name, () => channel.sendEvent(job.data.event, signal), signal);
-      isFailing = false;
+      lastDeliveryFailedRetryably = false;
       return 'delivered';
     } catch (error) {
-      isFailing = isKlosetError(error) && error.retryable;
-      const pauseMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
+      lastDeliveryFailedRetryably = isKlosetError(error) && error.retryable;
+      const retryAfterMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
       // The rate limits of providers apply to the whole channel, not to one message.
-      if (typeof pauseMs === 'number' && pauseMs > 0 && webhook.format !== 'cloudevents')
-        await queues.getOrOpen(name).rateLimit(pauseMs);
+      if (typeof retryAfterMs === 'number' && retryAfterMs > 0 && webhook.format !== 'cloudevents')
+        await queues.getOrOpen(name).rateLimit(retryAfterMs);
       throw error;
     }
   };
@@ -194,9 +202,9 @@ function expiredError({ name }: WebhookConfig): JobsError {
 }
 
 async function emitDeadLetter(redis: RedisHandle, { data }: Job<WebhookJob>, error: Error): Promise<void> {
-  const { webhook, event } = data;
+  const { webhook: webhookName, event } = data;
   await emitOnce(redis, 'webhook.dead', {
-    webhook,
+    webhook: webhookName,
     event: event.id,
     error: toJobFailure(error.cause ?? error),
   });
@@ -214,7 +222,7 @@ export function startWebhookForwarder(
   queues: Queues,
   workers: Pick<WebhookWorkers, 'wake'>,
   clusterAccess: ClusterAccessService,
-  fileNames: FileNames,
+  secretPathRedactor: FileNames,
 ): Background {
   return startBackgroundLoop({ name: 'webhooks', log, everyMs: 1000 }, (signal) =>
     consumeEvents(redis, {
@@ -233,7 +241,7 @@ export function startWebhookForwarder(
               return;
             const queue = queues.webhooks.getOrOpen(webhook.name);
             await configureQueueRateLimit(queue, webhook);
-            await queueWebhook(queue, webhook.name, fileNames.redact(event));
+            await queueWebhook(queue, webhook.name, secretPathRedactor.redact(event));
             workers.wake(webhook.name);
           }),
         ]);
@@ -266,9 +274,13 @@ export function startWebhookForwarder(
  * Whether to forward the event to this webhook. Channels for people (any format but `cloudevents`) receive problems
  * from the notifier instead. Except for PagerDuty, they also receive the other events that they list.
  */
-function wantsEvent({ format, events }: WebhookConfig, event: CloudEvent): boolean {
-  if (format === 'cloudevents') return isForWebhook(events, event);
-  return format !== 'pagerduty' && events?.includes(event.type) === true && !isReportedAsProblem(event);
+function wantsEvent({ format, events: subscribedEventTypes }: WebhookConfig, event: CloudEvent): boolean {
+  if (format === 'cloudevents') return isForWebhook(subscribedEventTypes, event);
+  return (
+    format !== 'pagerduty' &&
+    subscribedEventTypes?.includes(event.type) === true &&
+    !isReportedAsProblem(event)
+  );
 }
 
 /**

@@ -96,17 +96,17 @@ export class WebhooksService {
 
 async function describeWebhook(
   redis: RedisHandle,
-  { webhooks }: Pick<Queues, 'webhooks'>,
+  { webhooks: webhookQueues }: Pick<Queues, 'webhooks'>,
   webhook: WebhookConfig,
   undeliveredIncidents: number,
 ): Promise<WebhookView> {
-  const { name, format, events, clusters } = webhook;
-  const queue = webhooks.getOrOpen(name);
+  const { name, format, events: subscribedEventTypes, clusters } = webhook;
+  const queue = webhookQueues.getOrOpen(name);
   return {
     name,
     format,
     clusters,
-    events: events && [...events],
+    events: subscribedEventTypes && [...subscribedEventTypes],
     server: readRedactedUrl(webhook),
     pending: undeliveredIncidents + (await queue.getJobCountByTypes('waiting', 'active', 'delayed')),
     deadLetters: await queue.getFailedCount(),
@@ -129,22 +129,22 @@ const position = z.object({ at: z.number(), id: z.string() });
 /** A page of dead letters, newest first. Retrying one does not shift the others between pages. */
 async function listDeadLetters(
   redis: RedisHandle,
-  { webhooks }: Pick<Queues, 'webhooks'>,
+  { webhooks: webhookQueues }: Pick<Queues, 'webhooks'>,
   { limit, cursor }: PageRequest,
 ): Promise<Page<DeadLetterView>> {
   const items: DeadLetterView[] = [];
   const cursorPosition = decodeCursor(cursor, position);
   for await (const batch of iterateFinishedJobs(
     redis,
-    await webhooks.openAll(),
+    await webhookQueues.openAll(),
     ['failed'],
     cursorPosition,
   )) {
-    for (const { at, id, queue } of batch) {
+    for (const { at: failedAtMs, id, queue } of batch) {
       const deadLetter = describeDeadLetter(await queue.getJob(id));
       if (deadLetter === undefined) continue;
       items.push(deadLetter);
-      if (items.length === limit) return { items, next: encodeCursor({ at, id }) };
+      if (items.length === limit) return { items, next: encodeCursor({ at: failedAtMs, id }) };
     }
   }
   return { items };

@@ -27,12 +27,12 @@ export class WebhookTasks extends BackgroundService {
       startWebhookQueueCleanup(boot, boot.redis, this.backgroundQueues.webhooks),
       startWebhookForwarder(boot, queues, workers, this.clusterAccess, this.fileNames),
       boot.metrics.webhookFailing.observe(() =>
-        Promise.all(boot.config.webhooks.map(({ name }) => this.#readFailingGauge(name))),
+        Promise.all(boot.config.webhooks.map(({ name }) => this.#readWebhookFailingSample(name))),
       ),
     ];
   }
 
-  async #readFailingGauge(webhook: string): Promise<{ value: number; labels: { webhook: string } }> {
+  async #readWebhookFailingSample(webhook: string): Promise<{ value: number; labels: { webhook: string } }> {
     const { error } = await this.redisMonitor.runIfAvailable(() =>
       new DeliveryLog(this.redis).readStatus(webhook),
     );

@@ -7,10 +7,10 @@ import { toErrorDocument } from '../output/failure.ts';
 import { createSetupOperations } from '../setup/host-operations.ts';
 import { UsageError } from '../usage-error.ts';
 
-export const recoverAgent: Action<typeof agentOptions> = (invocation) =>
+export const runRecoveryAgent: Action<typeof agentOptions> = (invocation) =>
   serveOperations('recover', createHostOperations, invocation);
 
-export const setupAgent: Action<typeof agentOptions> = (invocation) =>
+export const runSetupAgent: Action<typeof agentOptions> = (invocation) =>
   serveOperations('setup', createSetupOperations, invocation);
 
 /** Serves the requests on standard input until the connection ends. */

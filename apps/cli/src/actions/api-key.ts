@@ -5,17 +5,17 @@ import { UsageError } from '../usage-error.ts';
 import { collectLabels } from './backup-result.ts';
 
 export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report }) => {
-  const { name, secretsFolder, keyPrefix, showSecrets } = options;
+  const { name, secretsFolder, keyPrefix: allowedKeyPrefixes, showSecrets } = options;
   const labels = collectLabels(options.label);
   const roles = [...new Set(options.role)];
   if (roles.length === 0) throw new UsageError('--role names no role.');
-  if (!roles.includes('reader') && (keyPrefix.length > 0 || showSecrets !== undefined))
+  if (!roles.includes('reader') && (allowedKeyPrefixes.length > 0 || showSecrets !== undefined))
     throw new UsageError('--key-prefix and --show-secrets need --role reader.');
-  if (keyPrefix.length > 0 && (roles.includes('operator') || roles.includes('admin')))
+  if (allowedKeyPrefixes.length > 0 && (roles.includes('operator') || roles.includes('admin')))
     throw new UsageError(
       '--key-prefix cannot limit an operator or an admin, who can download whole snapshots.',
     );
-  const role = roles.length === 1 ? roles[0]! : roles;
+  const roleOrRoles = roles.length === 1 ? roles[0]! : roles;
   const { token, hash } = newApiKey(name);
   if (roles.includes('admin') && options.label.length > 0 && secretsFolder === undefined) {
     report.warn(
@@ -24,14 +24,14 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
   }
   const optionalSettings = {
     ...(secretsFolder !== undefined && { secretsFolder }),
-    ...(keyPrefix.length > 0 && { keyPrefixes: keyPrefix }),
+    ...(allowedKeyPrefixes.length > 0 && { keyPrefixes: allowedKeyPrefixes }),
     ...(showSecrets !== undefined && { showSecrets }),
   };
-  report.answer({ name, role, clusters: labels, ...optionalSettings, key: token, hash }, () =>
+  report.answer({ name, role: roleOrRoles, clusters: labels, ...optionalSettings, key: token, hash }, () =>
     [
       `The API key (it is not shown again):\n\n  ${token}\n`,
       'Add this entry to etcd-kloset.yaml:\n',
-      ...formatConfigEntry(name, role, hash, labels),
+      ...formatConfigEntry(name, roleOrRoles, hash, labels),
       ...Object.entries(optionalSettings).map(
         ([setting, settingValue]) => `      ${setting}: ${JSON.stringify(settingValue)}`,
       ),
@@ -49,8 +49,8 @@ function formatConfigEntry(
   hash: string,
   labels: Readonly<Record<string, string>>,
 ): string[] {
-  const clusters = Object.entries(labels).map(
-    ([key, text]) => `${JSON.stringify(key)}: ${JSON.stringify(text)}`,
+  const clusterLabelEntries = Object.entries(labels).map(
+    ([key, labelValue]) => `${JSON.stringify(key)}: ${JSON.stringify(labelValue)}`,
   );
   return [
     'api:',
@@ -58,6 +58,6 @@ function formatConfigEntry(
     `    - name: ${JSON.stringify(name)}`,
     `      role: ${typeof role === 'string' ? role : `[${role.join(', ')}]`}`,
     `      hash: ${hash}`,
-    ...(clusters.length === 0 ? [] : [`      clusters: { ${clusters.join(', ')} }`]),
+    ...(clusterLabelEntries.length === 0 ? [] : [`      clusters: { ${clusterLabelEntries.join(', ')} }`]),
   ];
 }

@@ -14,11 +14,11 @@ export interface StageClock {
 }
 
 export function createStageTimer(): StageClock {
-  const stages: Partial<Record<TimedStage, number>> = {};
+  const durationMsByStage: Partial<Record<TimedStage, number>> = {};
   return {
-    stages,
+    stages: durationMsByStage,
     stageDone(stage, milliseconds) {
-      stages[stage] = Math.round(milliseconds);
+      durationMsByStage[stage] = Math.round(milliseconds);
     },
   };
 }
@@ -31,12 +31,12 @@ export function createStageTimer(): StageClock {
 export function reportBackupResult(
   summary: SnapshotSummary,
   report: Report,
-  { stages }: StageClock,
+  { stages: durationMsByStage }: StageClock,
   { isProofRequired = false }: { readonly isProofRequired?: boolean } = {},
 ): ExitCode {
-  noteKubernetesEncryption(summary, report);
+  printEncryptionKeyNotes(summary, report);
   report.answer(
-    { ...toSnapshotDocument(summary), stages },
+    { ...toSnapshotDocument(summary), stages: durationMsByStage },
     () => formatBackupOrImportResult(summary),
     () => formatSnapshotTitle(summary),
   );
@@ -69,7 +69,7 @@ export function requirePresetForAttachRoot(options: {
 }
 
 /** Names the Kubernetes encryption keys that a restore of this snapshot needs. */
-export function noteKubernetesEncryption(summary: SnapshotSummary, report: Report): void {
+export function printEncryptionKeyNotes(summary: SnapshotSummary, report: Report): void {
   const advice =
     summary.attachments.length > 0 ? '' : ' (--attach-preset or --attach stores it with the snapshot)';
   for (const note of listEncryptionKeyNotes(summary)) report.note(`${note}${advice}`);

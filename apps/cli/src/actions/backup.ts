@@ -31,20 +31,20 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   }
   delayOptimizingCompiler();
   const stageTimer = createStageTimer();
-  const connection = await buildEtcdConnectionSettings(invocation);
-  const gaps: ChangeLogGap[] = [];
-  const summary = await takeSnapshot(invocation, connection, stageTimer, {
+  const etcdConnectionSettings = await buildEtcdConnectionSettings(invocation);
+  const changeLogGaps: ChangeLogGap[] = [];
+  const summary = await takeSnapshot(invocation, etcdConnectionSettings, stageTimer, {
     isNewCluster: options.newCluster,
     fullEveryMs: options.fullEvery,
     verifyChangeLog: options.verifyChangeLog,
-    onGap: (gap) => gaps.push(gap),
+    onGap: (gap) => changeLogGaps.push(gap),
   }).catch(async (error: unknown) => {
     throw (await findSqliteDatastoreError(error, options)) ?? error;
   });
   const isProofRequired = options.requireProof === true;
   const exitCode = reportBackupResult(summary, report, stageTimer, { isProofRequired });
   if (isProofRequired && exitCode === 0) requireProof(summary);
-  return gaps.length > 0 ? 3 : exitCode;
+  return changeLogGaps.length > 0 ? 3 : exitCode;
 };
 
 /**
@@ -66,7 +66,7 @@ type BackupInvocation = Invocation<Omit<typeof followOptions, 'interval' | 'hash
 export async function takeSnapshot(
   invocation: Pick<BackupInvocation, 'options' | 'sourceOf' | 'environment' | 'report' | 'signal'>,
   connection: EtcdConnection,
-  { stageDone }: StageClock,
+  { stageDone: recordStageDuration }: StageClock,
   extraOptions: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs' | 'verifyChangeLog' | 'onGap'> = {},
 ): Promise<SnapshotSummary> {
   const { options, report, signal } = invocation;
@@ -89,7 +89,7 @@ export async function takeSnapshot(
       signal,
       progress: report.progress,
       note: report.note,
-      stageDone,
+      stageDone: recordStageDuration,
       warn: report.warn,
     }),
   );

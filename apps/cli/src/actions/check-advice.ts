@@ -29,30 +29,37 @@ export function listRepairSteps(
   isDamageRecorded: boolean,
 ): string[] {
   // A corrupt backup copy of the key files needs no action: a new one is written within a week.
-  const generalProblems = problems.filter(
-    ({ problem, kind }) => !HAS_OWN_ADVICE.has(problem) && kind !== 'epoch' && kind !== 'roots',
+  const problemsNeedingAdvice = problems.filter(
+    ({ problem: problemType, kind: objectKind }) =>
+      !HAS_OWN_ADVICE.has(problemType) && objectKind !== 'epoch' && objectKind !== 'roots',
   );
   const steps: string[] = [];
-  if (generalProblems.some(({ problem }) => problem === 'unreadable')) {
+  if (problemsNeedingAdvice.some(({ problem: problemType }) => problemType === 'unreadable')) {
     steps.push(
       'Inspect the disk, the mount and the permissions first, then check again: an unreadable object may be intact.',
     );
   }
   // Neither `backup` nor `copy` can open a store without `kloset.json`, so it gets a step of its own.
-  const snapshotProblems = generalProblems.filter(({ kind }) => kind !== 'store' && kind !== 'followed');
-  if (generalProblems.some(({ kind }) => kind === 'store')) {
+  const snapshotProblems = problemsNeedingAdvice.filter(
+    ({ kind: objectKind }) => objectKind !== 'store' && objectKind !== 'followed',
+  );
+  if (problemsNeedingAdvice.some(({ kind: objectKind }) => objectKind === 'store')) {
     steps.push(
       `Restore ${STORE_FILE} with the storage's own tools, from a copy or a backup of this store. Any old copy will do, because the file never changes. Then check again.`,
     );
   }
-  const changeLogSteps = listChangeLogSteps(generalProblems, store);
+  const changeLogSteps = listChangeLogSteps(problemsNeedingAdvice, store);
   if (snapshotProblems.length === 0) return [...steps, ...changeLogSteps];
-  const damagedSnapshots = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
-  if (snapshotProblems.some(({ kind }) => STORED_AGAIN.has(kind))) {
+  const damagedSnapshotIds = new Set(
+    snapshotProblems.flatMap(({ neededBy: dependentSnapshotIds }) => dependentSnapshotIds),
+  );
+  if (snapshotProblems.some(({ kind: objectKind }) => STORED_AGAIN.has(objectKind))) {
     // Backups reuse any object of the right size unless it has been recorded as corrupt.
     const hasUnrecordedCorruption =
       !isDamageRecorded &&
-      snapshotProblems.some(({ problem }) => problem !== 'missing' && problem !== 'wrong-size');
+      snapshotProblems.some(
+        ({ problem: problemType }) => problemType !== 'missing' && problemType !== 'wrong-size',
+      );
     if (hasUnrecordedCorruption && recordedCorruptDigests.length === 0) {
       steps.push(
         `Record the damage, or the next backup will reuse the corrupt objects: ${buildCommandForStore('check', store)} --key-file FILE`,
@@ -62,40 +69,42 @@ export function listRepairSteps(
       'Back up the cluster now. The new snapshot will be complete, because the backup stores the corrupt and missing data again.',
     );
   }
-  if (snapshotProblems.some(({ kind }) => kind !== 'key')) {
-    const subject =
-      damagedSnapshots.size === 0
+  if (snapshotProblems.some(({ kind: objectKind }) => objectKind !== 'key')) {
+    const repairTargetPhrase =
+      damagedSnapshotIds.size === 0
         ? 'the damage'
-        : formatCountWithNoun(damagedSnapshots.size, 'older snapshot');
+        : formatCountWithNoun(damagedSnapshotIds.size, 'older snapshot');
     const keylessCheckNote = isDamageRecorded
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
     steps.push(
-      `Then repair ${subject}: \`${buildCommandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
+      `Then repair ${repairTargetPhrase}: \`${buildCommandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
     );
     return [...steps, ...changeLogSteps];
   }
   const subject =
-    damagedSnapshots.size === 0
+    damagedSnapshotIds.size === 0
       ? 'The damaged objects'
-      : formatCountWithNoun(damagedSnapshots.size, 'older snapshot');
-  const corruptionAdvice = snapshotProblems.some(({ problem }) => problem !== 'missing')
+      : formatCountWithNoun(damagedSnapshotIds.size, 'older snapshot');
+  const deleteCorruptFirstPhrase = snapshotProblems.some(
+    ({ problem: problemType }) => problemType !== 'missing',
+  )
     ? 'delete the corrupt objects here, then run '
     : '';
   steps.push(
-    `${subject} can be restored from a copy of this store, if there is one: ${corruptionAdvice}${formatShellCommand([PROGRAM, 'copy', '--from'])} COPY ${formatShellCommand(['--to', buildStoreArguments(store)[1]!])}`,
+    `${subject} can be restored from a copy of this store, if there is one: ${deleteCorruptFirstPhrase}${formatShellCommand([PROGRAM, 'copy', '--from'])} COPY ${formatShellCommand(['--to', buildStoreArguments(store)[1]!])}`,
   );
   return [...steps, ...changeLogSteps];
 }
 
 function listChangeLogSteps(problems: CheckResult['problems'], store: string): string[] {
-  const damagedObjects = problems.filter(({ kind }) => kind === 'followed');
-  if (damagedObjects.length === 0) return [];
-  const command = `${buildCommandForStore('repair', store)} --key-file FILE`;
+  const changeLogProblems = problems.filter(({ kind: objectKind }) => objectKind === 'followed');
+  if (changeLogProblems.length === 0) return [];
+  const repairCommand = `${buildCommandForStore('repair', store)} --key-file FILE`;
   return [
-    damagedObjects.every(({ object }) => isIndexId(parseObjectName(object).id))
-      ? `Remove the damaged indexes, which the next prune writes again: ${command}`
-      : `The revisions in the damaged change-log segments cannot be restored, unless another segment has them too. Back up the cluster now to save those that etcd has not compacted yet. Then repair the change log, with --from COPY if there is a copy of this store: ${command}`,
+    changeLogProblems.every(({ object: objectName }) => isIndexId(parseObjectName(objectName).id))
+      ? `Remove the damaged indexes, which the next prune writes again: ${repairCommand}`
+      : `The revisions in the damaged change-log segments cannot be restored, unless another segment has them too. Back up the cluster now to save those that etcd has not compacted yet. Then repair the change log, with --from COPY if there is a copy of this store: ${repairCommand}`,
   ];
 }
 
@@ -104,6 +113,6 @@ function buildCommandForStore(name: string, store: string): string {
 }
 
 /** Returns the word to print for a problem. Reports and `--json` keep the stored value. */
-export function formatProblemLabel(problem: string): string {
-  return problem === 'rotten' ? 'corrupt' : problem; // wording: released
+export function formatProblemLabel(problemType: string): string {
+  return problemType === 'rotten' ? 'corrupt' : problemType; // wording: released
 }

@@ -16,10 +16,10 @@ export async function verifyChangeLogs(
   ring: KeyRing | undefined,
   { options, signal }: Invocation<typeof checkOptions>,
 ): Promise<ReadonlyMap<string, readonly ChangeLogReport[]>> {
-  const results = new Map<string, readonly ChangeLogReport[]>();
-  if (ring === undefined || options.readData !== true) return results;
-  const clustersWithChangeLog = await listClustersWithChangeLog({ storage });
-  if (clustersWithChangeLog === undefined || clustersWithChangeLog.size === 0) return results;
+  const reportsByClusterId = new Map<string, readonly ChangeLogReport[]>();
+  if (ring === undefined || options.readData !== true) return reportsByClusterId;
+  const clusterIdsWithChangeLog = await listClustersWithChangeLog({ storage });
+  if (clusterIdsWithChangeLog === undefined || clusterIdsWithChangeLog.size === 0) return reportsByClusterId;
   // Unreadable objects are ignored here, because the check itself reports them.
   const clusters = await ignoreObjectError(
     listClusters({ storage, id: ring.store, created: '' }, ring),
@@ -27,18 +27,22 @@ export async function verifyChangeLogs(
   );
   for (const { name, cluster } of clusters ?? []) {
     const isSelected = options.cluster === undefined || [name, cluster.id].includes(options.cluster);
-    if (!isSelected || !clustersWithChangeLog.has(cluster.id)) continue;
+    if (!isSelected || !clusterIdsWithChangeLog.has(cluster.id)) continue;
     const runVerification = async (): Promise<readonly ChangeLogReport[]> =>
       verifyAllChangeLogs(cluster, await readSnapshotCatalog(cluster), signal);
-    results.set(cluster.id, (await ignoreObjectError(runVerification(), signal)) ?? []);
+    reportsByClusterId.set(cluster.id, (await ignoreObjectError(runVerification(), signal)) ?? []);
   }
-  return results;
+  return reportsByClusterId;
 }
 
-export function describeChangeLogResult({ snapshot, status, verifiedUpTo }: ChangeLogReport): string {
+export function describeChangeLogResult({
+  snapshot,
+  status,
+  verifiedUpTo: verifiedUpToRevision,
+}: ChangeLogReport): string {
   const verificationText =
-    verifiedUpTo === undefined
+    verifiedUpToRevision === undefined
       ? 'is not verified'
-      : `is verified up to revision ${formatCount(verifiedUpTo)}`;
+      : `is verified up to revision ${formatCount(verifiedUpToRevision)}`;
   return `The change log after snapshot ${snapshot} ${verificationText}${status === 'mismatch' ? ", and then differs from etcd's hash" : ''}.`;
 }

@@ -78,9 +78,16 @@ function toCheckReportDocument({
   sound: isIntact,
   problems: problemCount,
   found: reportedProblems,
-  ...report
+  ...otherReportFields
 }: CheckReport) {
-  const { snapshots, incomplete, read, frozen, rows, allReadSince } = report;
+  const {
+    snapshots,
+    incomplete,
+    read: readObjectTotals,
+    frozen,
+    rows,
+    allReadSince: allObjectsReadSinceTime,
+  } = otherReportFields;
   return {
     report: id,
     time,
@@ -89,15 +96,15 @@ function toCheckReportDocument({
     found: reportedProblems,
     snapshots,
     incomplete,
-    read,
+    read: readObjectTotals,
     frozen,
     rows,
-    allReadSince: allReadSince ?? null,
+    allReadSince: allObjectsReadSinceTime ?? null,
   };
 }
 
 function formatCheckReports(clusters: readonly Reports[]): string {
-  const reportedProblems = clusters.flatMap(({ reports: [last] }) => last?.found ?? []);
+  const reportedProblems = clusters.flatMap(({ reports: [newestReport] }) => newestReport?.found ?? []);
   return [
     formatTable(
       [
@@ -110,18 +117,26 @@ function formatCheckReports(clusters: readonly Reports[]): string {
       clusters.flatMap(({ cluster, reports }) =>
         reports.length === 0
           ? [[cluster, 'never', '-', '-', '-']]
-          : reports.map(({ time, sound, problems, read, allReadSince }) => [
-              cluster,
-              formatTime(time),
-              sound ? 'intact' : formatCountWithNoun(problems, 'problem'),
-              formatBytes(read.bytes),
-              allReadSince === undefined ? 'not yet' : formatTime(allReadSince),
-            ]),
+          : reports.map(
+              ({
+                time,
+                sound: isIntact,
+                problems: problemCount,
+                read: readObjectTotals,
+                allReadSince: allObjectsReadSinceTime,
+              }) => [
+                cluster,
+                formatTime(time),
+                isIntact ? 'intact' : formatCountWithNoun(problemCount, 'problem'),
+                formatBytes(readObjectTotals.bytes),
+                allObjectsReadSinceTime === undefined ? 'not yet' : formatTime(allObjectsReadSinceTime),
+              ],
+            ),
       ),
     ),
     ...reportedProblems.map(
-      ({ object, problem, snapshots }) =>
-        `${formatProblemLabel(problem)}: ${object}, needed by ${formatCountWithNoun(snapshots, 'snapshot')}`,
+      ({ object: objectName, problem: problemType, snapshots }) =>
+        `${formatProblemLabel(problemType)}: ${objectName}, needed by ${formatCountWithNoun(snapshots, 'snapshot')}`,
     ),
   ].join('\n');
 }

@@ -42,18 +42,18 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
   const readData = options.readData === true;
   requireCompatibleOptions(invocation);
   if (options.last === true) return showLastChecks(invocation);
-  const checkOutcome = await withStorage(
+  const checkOutcomeOrExitCode = await withStorage(
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
       const ring = await openKeyIfPossible(storage, invocation);
       if (options.thaw !== undefined || options.thawPlan === true) {
-        const pendingThaw = await thawIfNeeded(buildThawRequest(storage, ring, invocation), invocation);
-        if (pendingThaw !== undefined) return pendingThaw;
+        const thawExitCode = await thawIfNeeded(buildThawRequest(storage, ring, invocation), invocation);
+        if (thawExitCode !== undefined) return thawExitCode;
       }
       // The lock test mostly waits for a few seconds, so it runs alongside the check.
-      const lockTest = testObjectLocks(storage, { report, signal, isNew: false });
-      lockTest.catch(() => undefined);
+      const objectLockTestPromise = testObjectLocks(storage, { report, signal, isNew: false });
+      objectLockTestPromise.catch(() => undefined);
       const changeLogReportsByCluster = await verifyChangeLogs(storage, ring, invocation);
       const checkResult = await checkStore(
         { storage },
@@ -76,7 +76,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
         verified: [...changeLogReportsByCluster.values()].flatMap((results) =>
           results.filter((each, index) => each.status === 'mismatch' || index === results.length - 1),
         ),
-        locks: await lockTest,
+        locks: await objectLockTestPromise,
         server: toServerCapabilitiesDocument(storage),
         withKey: ring !== undefined,
         names:
@@ -84,30 +84,36 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
       };
     },
   );
-  if (typeof checkOutcome === 'number') return checkOutcome;
+  if (typeof checkOutcomeOrExitCode === 'number') return checkOutcomeOrExitCode;
   const {
     result,
     verified: changeLogReports,
     locks: objectLockStatus,
     server: serverCapabilities,
-    withKey,
-    names: clusterNames,
-  } = checkOutcome;
+    withKey: wasCheckedWithKey,
+    names: clusterNamesById,
+  } = checkOutcomeOrExitCode;
   result.warnings.forEach(report.warn);
-  const followUpSteps = listRepairSteps(result, options.store, withKey && options.saveReport !== false);
-  const mismatches = changeLogReports.filter(({ status }) => status === 'mismatch');
-  for (const { snapshot, reason } of mismatches)
+  const followUpSteps = listRepairSteps(
+    result,
+    options.store,
+    wasCheckedWithKey && options.saveReport !== false,
+  );
+  const changeLogMismatches = changeLogReports.filter(({ status }) => status === 'mismatch');
+  for (const { snapshot, reason } of changeLogMismatches)
     report.warn(`after snapshot ${snapshot}, ${reason!}. Take a full backup`);
-  const isIntact = result.sound && mismatches.length === 0;
-  const changeLogVerifications = changeLogReports.map(({ snapshot, status, verifiedUpTo = null }) => ({
-    snapshot,
-    verification: status,
-    verifiedUpTo,
-  }));
+  const isIntact = result.sound && changeLogMismatches.length === 0;
+  const changeLogVerifications = changeLogReports.map(
+    ({ snapshot, status, verifiedUpTo: verifiedUpToRevision = null }) => ({
+      snapshot,
+      verification: status,
+      verifiedUpTo: verifiedUpToRevision,
+    }),
+  );
   report.answer(
     {
       readData,
-      ...toCheckDocument(result, clusterNames),
+      ...toCheckDocument(result, clusterNamesById),
       sound: isIntact,
       changeLog: changeLogVerifications,
       locks: objectLockStatus,
@@ -116,9 +122,9 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     },
     () =>
       [
-        formatCheckResult(result, clusterNames, {
+        formatCheckResult(result, clusterNamesById, {
           readData,
-          withKey,
+          withKey: wasCheckedWithKey,
           locks: objectLockStatus,
           next: followUpSteps,
           server: serverCapabilities,
@@ -137,10 +143,10 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
 
 function chooseReadScope({
   quick,
-  readAllWithin,
+  readAllWithin: readAllWithinMs,
 }: Pick<CheckInvocation['options'], 'quick' | 'readAllWithin'>): CheckReads {
   if (quick === true) return 'none';
-  return readAllWithin === undefined ? 'all' : { allWithinMs: readAllWithin };
+  return readAllWithinMs === undefined ? 'all' : { allWithinMs: readAllWithinMs };
 }
 
 /** @throws UsageError */
@@ -167,7 +173,7 @@ function requireCompatibleOptions({ options }: CheckInvocation): void {
  */
 function describeImpact({ problems }: CheckResult): string {
   const hasUnrestorableData = problems.some(
-    ({ problem }) => !['overwritten', 'deleted', 'copied', 'endangered'].includes(problem),
+    ({ problem: problemType }) => !['overwritten', 'deleted', 'copied', 'endangered'].includes(problemType),
   );
   return hasUnrestorableData
     ? 'the list above shows what cannot be restored'
@@ -181,16 +187,16 @@ function buildThawRequest(
   { options: { cluster }, signal }: CheckInvocation,
 ): ThawRequest {
   const planRetrieval = async (): Promise<ThawPlan> => {
-    const folders = await storage.folders(CLUSTERS_PREFIX, { signal });
+    const clusterFolders = await storage.folders(CLUSTERS_PREFIX, { signal });
     const clusterFolder =
-      cluster === undefined || folders.includes(cluster)
+      cluster === undefined || clusterFolders.includes(cluster)
         ? cluster
         : ring?.getClusterId(await resolveClusterName({ storage }, ring, cluster));
-    const plans: ThawPlan[] = [];
-    for (const id of clusterFolder === undefined ? folders : [clusterFolder]) {
-      plans.push(await planThaw({ store: { storage, id: '', created: '' }, id }, 'all', { signal }));
+    const thawPlans: ThawPlan[] = [];
+    for (const id of clusterFolder === undefined ? clusterFolders : [clusterFolder]) {
+      thawPlans.push(await planThaw({ store: { storage, id: '', created: '' }, id }, 'all', { signal }));
     }
-    return mergePlans(plans, storage.url);
+    return mergePlans(thawPlans, storage.url);
   };
   return { storage, planRetrieval, document: {}, subject: 'a full check' };
 }
@@ -203,19 +209,20 @@ async function openKeyIfPossible(
   storage: Storage,
   { options, sourceOf, environment, report, signal }: CheckInvocation,
 ): Promise<KeyRing | undefined> {
-  const keyContext = { given: options, sourceOf, environment, report, signal };
+  const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
   // The check itself reports objects that were read from older versions.
   const openingOptions = buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report });
   const openWithoutWarnings = (): Promise<Store> =>
     openStore(storage, { ...openingOptions, onRecovered: () => undefined });
-  if (options.readData === true) return openGivenKey(await openWithoutWarnings(), 'decrypt', keyContext);
+  if (options.readData === true)
+    return openGivenKey(await openWithoutWarnings(), 'decrypt', keyOpeningContext);
   try {
-    const ring = await openGivenKeyIfAny(await openWithoutWarnings(), 'read', keyContext);
+    const ring = await openGivenKeyIfAny(await openWithoutWarnings(), 'read', keyOpeningContext);
     if (ring !== undefined || options.saveReport !== true) return ring;
   } catch (error) {
     if (!isKlosetError(error) || !ROOT_FILE_ERRORS.has(error.code)) throw error;
-    const problem = error.message.replace(/\.$/, '');
-    report.warn(`${problem}; checking without a key, and saving no report`);
+    const keyOpenErrorText = error.message.replace(/\.$/, '');
+    report.warn(`${keyOpenErrorText}; checking without a key, and saving no report`);
     return undefined;
   }
   throw new UsageError(
@@ -256,33 +263,49 @@ async function readClusterNames(storage: Storage, ring: KeyRing, report: Report)
 }
 
 function toCheckDocument(result: CheckResult, names: ClusterNames) {
-  const { sound, problems, warnings, objects, bytes, clusters, snapshots, orphans, frozen, noted, putBack } =
-    result;
-  const { listed, incomplete, gaps, rulesKnown } = result;
+  const {
+    sound: isIntact,
+    problems,
+    warnings,
+    objects: objectCount,
+    bytes,
+    clusters,
+    snapshots,
+    orphans: orphanObjectTotals,
+    frozen: frozenObjectTotals,
+    noted: recordedCorruptDigests,
+    putBack: undeletedObjects,
+  } = result;
+  const {
+    listed: listedOnlyTotals,
+    incomplete: incompleteSnapshots,
+    gaps,
+    rulesKnown: areLifecycleRulesKnown,
+  } = result;
   return {
-    sound,
+    sound: isIntact,
     problems: problems.map(({ cluster, ...problem }) => ({
       ...problem,
       cluster: cluster ?? null,
       clusterName: (cluster !== undefined && names.get(cluster)) || null,
     })),
     warnings,
-    objects,
+    objects: objectCount,
     bytes,
     clusters,
     snapshots,
-    orphans,
-    frozen,
-    listed,
-    incomplete: incomplete.map(({ cluster, snapshot }) => ({
+    orphans: orphanObjectTotals,
+    frozen: frozenObjectTotals,
+    listed: listedOnlyTotals,
+    incomplete: incompleteSnapshots.map(({ cluster, snapshot }) => ({
       snapshot,
       cluster,
       clusterName: names.get(cluster) ?? null,
     })),
     gaps: gaps.map(({ cluster, ...gap }) => ({ ...gap, cluster, clusterName: names.get(cluster) ?? null })),
-    rulesKnown,
-    noted,
-    putBack,
+    rulesKnown: areLifecycleRulesKnown,
+    noted: recordedCorruptDigests,
+    putBack: undeletedObjects,
   };
 }
 
@@ -291,10 +314,10 @@ function formatCheckResult(
   names: ClusterNames,
   {
     readData,
-    withKey,
-    locks,
+    withKey: wasCheckedWithKey,
+    locks: objectLockStatus,
     next: repairSteps,
-    server,
+    server: serverCapabilities,
   }: {
     readonly readData: boolean;
     readonly withKey: boolean;
@@ -306,45 +329,50 @@ function formatCheckResult(
   const {
     sound: isIntact,
     problems,
-    objects,
+    objects: objectCount,
     bytes,
     clusters,
     snapshots,
-    orphans,
-    frozen,
+    orphans: orphanObjectTotals,
+    frozen: frozenObjectTotals,
     noted: recordedCorruptDigests,
     putBack: undeletedObjects,
   } = result;
-  const { listed: listedOnlyTotals, incomplete, gaps } = result;
-  const objectScope = listedOnlyTotals.objects === 0 ? 'every object' : 'the objects scheduled for this run';
-  const checkScope = readData
+  const { listed: listedOnlyTotals, incomplete: incompleteSnapshots, gaps } = result;
+  const checkedObjectsPhrase =
+    listedOnlyTotals.objects === 0 ? 'every object' : 'the objects scheduled for this run';
+  const checkScopePhrase = readData
     ? listedOnlyTotals.objects === 0
       ? 'every object, every row and every hash'
       : 'the objects scheduled for this run, and their rows'
-    : withKey
-      ? `${objectScope} (with a key)`
-      : `${objectScope} (without a key)`;
+    : wasCheckedWithKey
+      ? `${checkedObjectsPhrase} (with a key)`
+      : `${checkedObjectsPhrase} (without a key)`;
   return [
-    ...problems.flatMap(({ object, problem, message, neededBy, cluster }) => [
-      `${formatProblemLabel(problem)}: ${object}${formatClusterSuffix(cluster, names)}`,
-      `  ${stripObjectName(message, object)}`,
-      ...(problem === 'endangered' ? [] : [`  ${describeWhatNeedsObject(object, neededBy)}`]),
-    ]),
-    `checked ${checkScope}: ${formatCountWithNoun(objects, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
+    ...problems.flatMap(
+      ({ object: objectName, problem: problemType, message, neededBy: dependentSnapshotIds, cluster }) => [
+        `${formatProblemLabel(problemType)}: ${objectName}${formatClusterSuffix(cluster, names)}`,
+        `  ${stripObjectName(message, objectName)}`,
+        ...(problemType === 'endangered'
+          ? []
+          : [`  ${describeWhatNeedsObject(objectName, dependentSnapshotIds)}`]),
+      ],
+    ),
+    `checked ${checkScopePhrase}: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
     ...(listedOnlyTotals.objects === 0
       ? []
       : [
           `${formatCountWithNoun(listedOnlyTotals.objects, 'object')} (${formatBytes(listedOnlyTotals.bytes)}) present with the right size, but not read in this run`,
         ]),
-    ...(incomplete.length === 0
+    ...(incompleteSnapshots.length === 0
       ? []
       : [
-          `permanently incomplete, as recorded by \`repair\`: ${incomplete.map(({ snapshot }) => snapshot).join(', ')}`,
+          `permanently incomplete, as recorded by \`repair\`: ${incompleteSnapshots.map(({ snapshot }) => snapshot).join(', ')}`,
         ]),
-    ...(orphans.count === 0
+    ...(orphanObjectTotals.count === 0
       ? []
       : [
-          `${formatCountWithNoun(orphans.count, 'object')} (${formatBytes(orphans.bytes)}) not needed by any snapshot; this is not damage`,
+          `${formatCountWithNoun(orphanObjectTotals.count, 'object')} (${formatBytes(orphanObjectTotals.bytes)}) not needed by any snapshot; this is not damage`,
         ]),
     ...(gaps.length === 0
       ? []
@@ -357,14 +385,14 @@ function formatCheckResult(
     ...(undeletedObjects.length === 0
       ? []
       : [`undeleted: ${undeletedObjects.length}; check again to see the current state`]),
-    ...formatColdObjects(frozen),
+    ...formatColdObjects(frozenObjectTotals),
     ...(result.rulesKnown
       ? []
       : ['lifecycle rules: no permission to read them; make sure that none deletes objects of the store']),
-    ...(server === null ? [] : [`server: ${formatServerCapabilities(server)}`]),
-    ...(locks === null ? [] : [`Object Lock: ${formatLocks(locks)}`]),
+    ...(serverCapabilities === null ? [] : [`server: ${formatServerCapabilities(serverCapabilities)}`]),
+    ...(objectLockStatus === null ? [] : [`Object Lock: ${formatLocks(objectLockStatus)}`]),
     isIntact
-      ? frozen.objects + listedOnlyTotals.objects === 0
+      ? frozenObjectTotals.objects + listedOnlyTotals.objects === 0
         ? 'the store is intact'
         : 'the store is intact, as far as it was read'
       : `the store ${undeletedObjects.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${formatCountWithNoun(problems.length, 'problem')}`,
@@ -374,19 +402,19 @@ function formatCheckResult(
   ].join('\n');
 }
 
-function describeWhatNeedsObject(object: string, neededBy: readonly string[]): string {
-  if (neededBy.length > 0) return `needed by ${neededBy.join(', ')}`;
-  const { kind, id } = parseObjectName(object);
+function describeWhatNeedsObject(objectName: string, dependentSnapshotIds: readonly string[]): string {
+  if (dependentSnapshotIds.length > 0) return `needed by ${dependentSnapshotIds.join(', ')}`;
+  const { kind, id } = parseObjectName(objectName);
   if (kind !== 'followed') return 'no snapshot needs it';
   return isIndexId(id)
     ? 'it is an index, so no revision is lost'
     : 'no snapshot needs it; the plan of `repair` shows whether revisions are lost';
 }
 
-function formatColdObjects({ objects, bytes, snapshots }: CheckResult['frozen']): string[] {
-  if (objects === 0) return [];
+function formatColdObjects({ objects: objectCount, bytes, snapshots }: CheckResult['frozen']): string[] {
+  if (objectCount === 0) return [];
   return [
-    `${formatCountWithNoun(objects, 'object')} (${formatBytes(bytes)}) in cold storage: present with the right size, but not read` +
+    `${formatCountWithNoun(objectCount, 'object')} (${formatBytes(bytes)}) in cold storage: present with the right size, but not read` +
       (snapshots === 0
         ? ''
         : `; ${formatCountWithNoun(snapshots, 'snapshot')} could therefore not be fully verified`),
@@ -400,7 +428,7 @@ function formatClusterSuffix(cluster: string | undefined, names: ClusterNames): 
 }
 
 /** Removes the object's name from a message, because the line above already shows it. */
-function stripObjectName(message: CheckProblem['message'], object: string): string {
-  if (!message.startsWith(`${object} is `)) return message;
-  return message.slice(object.length + ' is '.length).replace(/^damaged: /, '');
+function stripObjectName(message: CheckProblem['message'], objectName: string): string {
+  if (!message.startsWith(`${objectName} is `)) return message;
+  return message.slice(objectName.length + ' is '.length).replace(/^damaged: /, '');
 }

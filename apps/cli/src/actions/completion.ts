@@ -2,7 +2,7 @@ import { shownCommands } from '../commands/all-commands.ts';
 import { type Action } from '../commands/command.ts';
 import { type completionOptions } from '../commands/completion.ts';
 import { buildBashCompletion, buildFishCompletion, buildZshCompletion } from '../completion/scripts.ts';
-import { describeCommands } from '../completion/describe-commands.ts';
+import { listCommandsForCompletion } from '../completion/describe-commands.ts';
 import { UsageError } from '../usage-error.ts';
 
 const SHELLS = { bash: buildBashCompletion, zsh: buildZshCompletion, fish: buildFishCompletion } as const;
@@ -11,7 +11,7 @@ export const printCompletionScript: Action<typeof completionOptions> = ({ argume
   if (shell === undefined || !Object.hasOwn(SHELLS, shell)) {
     throw new UsageError(`There is no completion for ${JSON.stringify(shell)}.`, 'Give bash, zsh or fish.');
   }
-  const script = SHELLS[shell as keyof typeof SHELLS](describeCommands(shownCommands));
+  const script = SHELLS[shell as keyof typeof SHELLS](listCommandsForCompletion(shownCommands));
   report.answer({ shell, script }, () => script);
   return Promise.resolve(0);
 };

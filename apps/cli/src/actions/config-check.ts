@@ -28,28 +28,33 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
     }
   })();
   if (config instanceof PlatformError) {
-    const { problems, context, message, advice = '' } = config;
+    const { problems: validationIssues, context: errorContext, message, advice = '' } = config;
     // --json: if the configuration is invalid
     report.answer(
-      { ok: false, file: context['file'] ?? null, problems: problems.map(toProblemDocument), reached: [] },
+      {
+        ok: false,
+        file: errorContext['file'] ?? null,
+        problems: validationIssues.map(toProblemDocument),
+        reached: [],
+      },
       () => `${message}\n${advice}`,
     );
     return 1;
   }
   if (config.file === undefined) throw missingConfigError();
-  for (const variable of config.unknownVariables)
-    report.warn(`the variable ${variable} does not match any setting`);
+  for (const unknownEnvVariable of config.unknownVariables)
+    report.warn(`the variable ${unknownEnvVariable} does not match any setting`);
   for (const [name] of findLookAlikeNames(Object.keys(config.clusters)))
     report.warn(`two clusters have names that look like ${name} but use different characters`);
   for (const cluster of Object.values(config.clusters)) {
     const warning = findScheduleMissesRpoWarning(cluster);
     if (warning !== undefined) report.warn(`${cluster.name}: ${warning}`);
   }
-  const dependencyResults =
+  const connectionTestResults =
     options.connect === true
       ? await checkDependencies(config, { environment, onWarning: report.warn, signal })
       : [];
-  const failedDependencies = dependencyResults.filter(({ error }) => error !== undefined);
+  const failedDependencies = connectionTestResults.filter(({ error }) => error !== undefined);
   const file = path.resolve(config.file);
   // --json: if it is valid
   report.answer(
@@ -57,19 +62,19 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
       ok: failedDependencies.length === 0,
       file,
       problems: [],
-      reached: dependencyResults.map(toConnectionDocument),
+      reached: connectionTestResults.map(toConnectionDocument),
     },
     () => {
       const { stores, clusters, api, webhooks } = config;
-      const counts = [
+      const itemCountPhrases = [
         formatCountWithNoun(Object.keys(stores).length, 'store'),
         formatCountWithNoun(Object.keys(clusters).length, 'cluster'),
         formatCountWithNoun(api.keys.length, 'API key'),
         formatCountWithNoun(webhooks.length, 'webhook'),
       ];
       return [
-        `${file} is valid: ${counts.join(', ')}`,
-        ...dependencyResults.map(formatConnectionTestResult),
+        `${file} is valid: ${itemCountPhrases.join(', ')}`,
+        ...connectionTestResults.map(formatConnectionTestResult),
       ].join('\n');
     },
   );
@@ -82,8 +87,8 @@ function missingConfigError(): CliError {
   });
 }
 
-function toProblemDocument({ path: at, line, column, message }: PlatformError['problems'][number]) {
-  return { path: at, line: line ?? null, column: column ?? null, message };
+function toProblemDocument({ path: settingPath, line, column, message }: PlatformError['problems'][number]) {
+  return { path: settingPath, line: line ?? null, column: column ?? null, message };
 }
 
 function toConnectionDocument({ kind, name, error }: DependencyResult) {
@@ -96,9 +101,9 @@ function toConnectionDocument({ kind, name, error }: DependencyResult) {
 }
 
 function formatConnectionTestResult({ kind, name, error }: DependencyResult): string {
-  const subject = name === undefined ? kind : `${kind} ${name}`;
-  if (error === undefined) return `ok      ${subject}`;
+  const dependencyLabel = name === undefined ? kind : `${kind} ${name}`;
+  if (error === undefined) return `ok      ${dependencyLabel}`;
   const { message, advice } = toErrorDocument(error);
-  const lines = [message, ...(advice === null ? [] : [advice])].join('\n');
-  return `FAILED  ${subject}: ${lines.replaceAll('\n', '\n        ')}`;
+  const errorText = [message, ...(advice === null ? [] : [advice])].join('\n');
+  return `FAILED  ${dependencyLabel}: ${errorText.replaceAll('\n', '\n        ')}`;
 }

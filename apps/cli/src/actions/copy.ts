@@ -28,10 +28,10 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
   const dryRun = options.dryRun === true;
   const copyResult = await withSourceAndDestination(invocation, async (source, target) => {
     const storesShareKeys = haveSameKeys(source, target);
-    const rings = storesShareKeys
+    const reencryptionKeyRings = storesShareKeys
       ? undefined
       : await openSourceAndDestinationKeys(source, target, invocation);
-    const ring = rings?.from ?? (await openOptionalKey(source, invocation));
+    const ring = reencryptionKeyRings?.from ?? (await openOptionalKey(source, invocation));
     const copyRequest: CopyWork = {
       from: source,
       to: target,
@@ -46,22 +46,25 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
     };
     return {
       outcome:
-        rings === undefined
+        reencryptionKeyRings === undefined
           ? await copyWithSameKeys(copyRequest)
-          : await copyWithReencryption(copyRequest, rings, options.spoolDir),
+          : await copyWithReencryption(copyRequest, reencryptionKeyRings, options.spoolDir),
       from: source.storage.url,
       to: target.storage.url,
     };
   });
-  const { outcome, from, to } = copyResult;
+  const { outcome: copyOutcomeOrExitCode, from, to } = copyResult;
   // Chunks are in cold storage, and the retrieval plan has been printed.
-  if (typeof outcome === 'number') return outcome;
-  const failedSnapshots = outcome.snapshots.filter(({ state }) => state === 'failed');
+  if (typeof copyOutcomeOrExitCode === 'number') return copyOutcomeOrExitCode;
+  const failedSnapshots = copyOutcomeOrExitCode.snapshots.filter(({ state }) => state === 'failed');
   for (const { snapshot, error } of failedSnapshots) {
     report.warn(`snapshot ${snapshot} was not copied: ${describeError(error)}`);
   }
-  report.answer(toOutcomeDocument(outcome, { from, to, dryRun }), () => formatCopyResult(outcome, to));
-  return failedSnapshots.length + (outcome.followedIgnored ?? 0) === 0 && !outcome.changeLogIncomplete
+  report.answer(toOutcomeDocument(copyOutcomeOrExitCode, { from, to, dryRun }), () =>
+    formatCopyResult(copyOutcomeOrExitCode, to),
+  );
+  return failedSnapshots.length + (copyOutcomeOrExitCode.followedIgnored ?? 0) === 0 &&
+    !copyOutcomeOrExitCode.changeLogIncomplete
     ? 0
     : 1;
 };
@@ -75,11 +78,11 @@ function buildThawRequest(
   return {
     storage,
     planRetrieval: async () => {
-      const plans: ThawPlan[] = [];
+      const thawPlans: ThawPlan[] = [];
       for (const { cluster, chunks } of neededChunks) {
-        plans.push(await planThaw({ store: from, id: cluster }, chunks, { signal }));
+        thawPlans.push(await planThaw({ store: from, id: cluster }, chunks, { signal }));
       }
-      return mergePlans(plans, storage.url);
+      return mergePlans(thawPlans, storage.url);
     },
     document: { from: storage.url },
     subject: 'the copy',
@@ -102,22 +105,26 @@ function openOptionalKey(
 async function selectSnapshots(
   store: Store,
   ring: KeyRing | undefined,
-  { options, arguments: references, report, signal }: CopyInvocation,
+  { options, arguments: snapshotReferences, report, signal }: CopyInvocation,
 ): Promise<ClusterSnapshots[]> {
-  const folders =
+  const clusterFolders =
     options.cluster === undefined
       ? await listClusterIds(store)
       : [await resolveClusterFolder(store.storage, options.cluster, ring)];
-  const isLatestWanted = options.latest !== undefined || references.includes('latest');
-  const allClusters: ClusterSnapshots[] = [];
-  for (const cluster of folders) {
+  const isLatestWanted = options.latest !== undefined || snapshotReferences.includes('latest');
+  const snapshotsPerCluster: ClusterSnapshots[] = [];
+  for (const cluster of clusterFolders) {
     const listing = await listClusterObjects({ store, id: cluster }, signal);
     const snapshots = isLatestWanted
       ? await sortLatestLast(store, ring, cluster, listing, report.warn)
       : listing.snapshots;
-    allClusters.push({ cluster, snapshots });
+    snapshotsPerCluster.push({ cluster, snapshots });
   }
-  return chooseSnapshots(allClusters, { ...options, references }, `the store ${store.storage.url}`);
+  return chooseSnapshots(
+    snapshotsPerCluster,
+    { ...options, references: snapshotReferences },
+    `the store ${store.storage.url}`,
+  );
 }
 
 async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string, string>> {
@@ -129,31 +136,33 @@ function formatCopyResult(outcome: CopyOutcome, to: string): string {
     snapshots,
     followed: changeLogObjectCount,
     changeLogIncomplete,
-    objects,
+    objects: objectCount,
     bytes,
     keys: keyMode,
   } = outcome;
   const filterByState = (requiredState: SnapshotOutcome['state']) =>
     snapshots.filter(({ state }) => state === requiredState);
   const sizeSuffix =
-    objects === undefined || bytes === undefined
+    objectCount === undefined || bytes === undefined
       ? ''
-      : `: ${formatCountWithNoun(objects, 'object')}, ${formatBytes(bytes)}`;
-  const detail = keyMode === 'same' ? sizeSuffix : ', re-encrypted';
-  const [missingSnapshots, presentCount, copiedCount, failedCount] = [
+      : `: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}`;
+  const sizeOrReencryptionSuffix = keyMode === 'same' ? sizeSuffix : ', re-encrypted';
+  const [snapshotsToCopy, presentCount, copiedCount, failedCount] = [
     filterByState('missing'),
     filterByState('present').length,
     filterByState('copied').length,
     filterByState('failed').length,
   ];
   return [
-    ...(missingSnapshots.length > 0
+    ...(snapshotsToCopy.length > 0
       ? [
-          formatSnapshotTable(missingSnapshots),
-          `would copy ${formatCountWithNoun(missingSnapshots.length, 'snapshot')} to ${to}${sizeSuffix}`,
+          formatSnapshotTable(snapshotsToCopy),
+          `would copy ${formatCountWithNoun(snapshotsToCopy.length, 'snapshot')} to ${to}${sizeSuffix}`,
         ]
       : []),
-    ...(copiedCount > 0 ? [`copied ${formatCountWithNoun(copiedCount, 'snapshot')} to ${to}${detail}`] : []),
+    ...(copiedCount > 0
+      ? [`copied ${formatCountWithNoun(copiedCount, 'snapshot')} to ${to}${sizeOrReencryptionSuffix}`]
+      : []),
     ...(changeLogObjectCount > 0
       ? [`change log: ${formatCountWithNoun(changeLogObjectCount, 'new object')}`]
       : []),

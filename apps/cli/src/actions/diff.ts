@@ -5,7 +5,7 @@ import {
   iterateChangesBetween,
   type ChangesOptions,
   listChunksForEntries,
-  listEntriesForNameLookup,
+  listEntriesToThawForNameLookup,
   listEntriesToThawForChanges,
   formatKey,
   type KeyView,
@@ -45,31 +45,31 @@ export const diff: Action<typeof diffOptions> = async (invocation) => {
     );
     const { namespace, prefix: isPrefix } = invocation.options;
     const createNameLookupChunkLister = (view: KeyView) => async () =>
-      listChunksForEntries(await listEntriesForNameLookup(view, namespace));
-    const range = await beforeSide.readWithThaw(createNameLookupChunkLister(beforeSide.view), () =>
+      listChunksForEntries(await listEntriesToThawForNameLookup(view, namespace));
+    const keyRange = await beforeSide.readWithThaw(createNameLookupChunkLister(beforeSide.view), () =>
       afterSide.readWithThaw(createNameLookupChunkLister(afterSide.view), () =>
         resolveKeyRange([beforeSide.view, afterSide.view], prefixArgument, namespace, isPrefix),
       ),
     );
     const listChangedEntries = () =>
       listEntriesToThawForChanges(beforeSide.view, afterSide.view, {
-        ...range,
+        ...keyRange,
         withNoise: invocation.options.includeNoise,
       });
     // If both snapshots belong to one cluster, a single retrieval from cold storage covers both.
-    const isOneCluster =
+    const areSidesOfSameCluster =
       beforeSide.snapshot !== undefined && beforeSide.snapshot.cluster.id === afterSide.snapshot?.cluster.id;
     const listAfterSideChunks = async (): Promise<WantedChunks> => {
       const changedEntries = await listChangedEntries();
       return listChunksForEntries(
-        isOneCluster ? [...changedEntries.before, ...changedEntries.after] : changedEntries.after,
+        areSidesOfSameCluster ? [...changedEntries.before, ...changedEntries.after] : changedEntries.after,
       );
     };
     return beforeSide.readWithThaw(
       async () => listChunksForEntries((await listChangedEntries()).before),
       () =>
         afterSide.readWithThaw(listAfterSideChunks, () =>
-          printDifferences(invocation, beforeSide, afterSide, { ...range, opener: decryptor }),
+          printDifferences(invocation, beforeSide, afterSide, { ...keyRange, opener: decryptor }),
         ),
     );
   });
@@ -84,21 +84,21 @@ async function printDifferences(
   after: OpenedSide,
   range: Pick<ChangesOptions, 'prefix' | 'isWanted'> & { readonly opener: ValueDecryptor },
 ): Promise<ExitCode> {
-  const { summary: isSummary = false, includeNoise = false, showSecrets = false } = options;
-  const tally = new ChangeCounts();
+  const { summary: isSummaryOnly = false, includeNoise = false, showSecrets = false } = options;
+  const changeCounts = new ChangeCounts();
   const outputBuffer = new TextBuffer(options.spoolDir);
   try {
-    const omittedCounts = { key: 0, object: 0 };
+    const omittedNoiseCounts = { key: 0, object: 0 };
     const changes = iterateChangesBetween(before.view, after.view, {
       ...range,
       withNoise: includeNoise,
-      onNoise: (noiseKind) => omittedCounts[noiseKind]++,
+      onNoise: (noiseKind) => omittedNoiseCounts[noiseKind]++,
       signal,
     });
     for await (const change of changes) {
-      const isFirst = tally.count === 0;
-      tally.add(change);
-      if (isSummary) continue;
+      const isFirst = changeCounts.count === 0;
+      changeCounts.add(change);
+      if (isSummaryOnly) continue;
       if (report.json)
         outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(toChangeDocument(change, showSecrets))}`);
       else
@@ -108,20 +108,21 @@ async function printDifferences(
     }
     const sides = [before, after] as const;
     if (report.json) {
-      const summaryJson = toJson(toSummaryDocument(sides, tally, omittedCounts));
+      const summaryJson = toJson(toSummaryDocument(sides, changeCounts, omittedNoiseCounts));
       await report.printFormattedPieces(
-        isSummary ? [`${summaryJson}\n`] : streamJsonResult(summaryJson, outputBuffer),
+        isSummaryOnly ? [`${summaryJson}\n`] : streamJsonResult(summaryJson, outputBuffer),
       );
-    } else if (tally.count > 0) {
+    } else if (changeCounts.count > 0) {
       await report.printFormattedPieces(
-        streamTextResult(sides, tally, outputBuffer, isSummary),
+        streamTextResult(sides, changeCounts, outputBuffer, isSummaryOnly),
         chooseLineStyle,
       );
     } else {
       report.note(`nothing differs between ${sides.map(formatSide).join(' and ')}`);
     }
-    if (omittedCounts.key + omittedCounts.object > 0) report.note(formatOmittedNoiseNote(omittedCounts));
-    return tally.count === 0 ? 0 : 1;
+    if (omittedNoiseCounts.key + omittedNoiseCounts.object > 0)
+      report.note(formatOmittedNoiseNote(omittedNoiseCounts));
+    return changeCounts.count === 0 ? 0 : 1;
   } finally {
     outputBuffer.close();
   }
@@ -136,16 +137,16 @@ function* streamJsonResult(head: string, outputBuffer: TextBuffer): Generator<st
 
 function* streamTextResult(
   sides: readonly [OpenedSide, OpenedSide],
-  tally: ChangeCounts,
+  changeCounts: ChangeCounts,
   outputBuffer: TextBuffer,
   isSummary: boolean,
 ): Generator<string> {
   yield `before  ${formatSide(sides[0])}\nafter   ${formatSide(sides[1])}\n\n`;
-  if (isLikelyReviewingRestore(sides) && tally.externalStateWarnings.length > 0) {
+  if (isLikelyReviewingRestore(sides) && changeCounts.externalStateWarnings.length > 0) {
     yield 'After a restore, check these objects first. They represent resources outside etcd, which a restore does not affect:\n';
-    yield `${tally.externalStateWarnings.map((line) => `  ${line}`).join('\n')}\n\n`;
+    yield `${changeCounts.externalStateWarnings.map((line) => `  ${line}`).join('\n')}\n\n`;
   }
-  yield `${tally.formatTable(!isSummary)}\n`;
+  yield `${changeCounts.formatTable(!isSummary)}\n`;
   yield* outputBuffer.readPieces();
 }
 
@@ -162,7 +163,7 @@ function formatSide({ view, snapshot }: OpenedSide): string {
  * volumes every day, so they get no warning.
  */
 function isLikelyReviewingRestore(sides: readonly OpenedSide[]): boolean {
-  return sides.some(({ kind }) => kind !== 'snapshot');
+  return sides.some(({ kind: sideSourceKind }) => sideSourceKind !== 'snapshot');
 }
 
 function formatOmittedNoiseNote({
@@ -194,26 +195,34 @@ class ChangeCounts {
 
   add(change: Change): void {
     this.count++;
-    const { kind, namespace } = groupForChange(change);
+    const { kind, namespace } = getKindAndNamespace(change);
     const name = JSON.stringify([kind, namespace]);
-    const group = this.#groups.get(name) ?? { kind, namespace, added: 0, removed: 0, changed: 0 };
-    group[change.change]++;
-    this.#groups.set(name, group);
+    const kindAndNamespaceCounts = this.#groups.get(name) ?? {
+      kind,
+      namespace,
+      added: 0,
+      removed: 0,
+      changed: 0,
+    };
+    kindAndNamespaceCounts[change.change]++;
+    this.#groups.set(name, kindAndNamespaceCounts);
     if (change.lookAfter !== undefined)
       this.externalStateWarnings.push(
         `${formatChangeTitle(change)}: ${change.lookAfter.replace(/\s+/g, ' ')}`,
       );
   }
 
-  groups(): readonly Group[] {
+  listCountsByKindAndNamespace(): readonly Group[] {
     return [...this.#groups.values()];
   }
 
   /** @param isBrief merge the rows of a kind that changed in many namespaces */
   formatTable(isBrief: boolean): string {
-    const groups = isBrief ? mergeNamespaceRows(this.groups()) : this.groups();
+    const countRows = isBrief
+      ? mergeNamespaceRows(this.listCountsByKindAndNamespace())
+      : this.listCountsByKindAndNamespace();
     const formatChangeTotal = (changeKind: Change['change']): string =>
-      formatCount(groups.reduce((total, group) => total + group[changeKind], 0));
+      formatCount(countRows.reduce((total, group) => total + group[changeKind], 0));
     return formatTable(
       [
         { title: 'KIND' },
@@ -221,12 +230,12 @@ class ChangeCounts {
         ...['ADDED', 'REMOVED', 'CHANGED'].map((title) => ({ title, right: true })),
       ],
       [
-        ...groups.map(({ kind, namespace, added, removed, changed }) => [
+        ...countRows.map(({ kind, namespace, added, removed, changed }) => [
           kind,
           namespace ?? '',
           ...[added, removed, changed].map(formatCount),
         ]),
-        ...(groups.length > 1
+        ...(countRows.length > 1
           ? [
               [
                 'total',
@@ -272,16 +281,16 @@ interface Group {
 }
 
 /** Groups a Kubernetes object by kind and namespace, and any other key by its first folder. */
-function groupForChange({ place, key }: Change): Pick<Group, 'kind' | 'namespace'> {
-  if (place === undefined) {
+function getKindAndNamespace({ place: parsedObjectKey, key }: Change): Pick<Group, 'kind' | 'namespace'> {
+  if (parsedObjectKey === undefined) {
     const slashIndex = key.indexOf('/', 1);
     return { kind: slashIndex < 0 ? 'other keys' : formatKey(key.slice(0, slashIndex + 1)), namespace: null };
   }
-  return { kind: formatResourceWithGroup(place), namespace: place.namespace ?? null };
+  return { kind: formatResourceWithGroup(parsedObjectKey), namespace: parsedObjectKey.namespace ?? null };
 }
 
-function formatChangeTitle({ change, place, key }: Change): string {
-  return `${change} ${formatAsKubectlNameOrKey(key, place)}`;
+function formatChangeTitle({ change: changeKind, place: parsedObjectKey, key }: Change): string {
+  return `${changeKind} ${formatAsKubectlNameOrKey(key, parsedObjectKey)}`;
 }
 
 function formatChangeLines(
@@ -295,7 +304,7 @@ function formatChangeLines(
 /** The `--json` result without the differences. @json . */
 function toSummaryDocument(
   sides: readonly OpenedSide[],
-  tally: ChangeCounts,
+  changeCounts: ChangeCounts,
   leftOut: Record<'key' | 'object', number>,
 ) {
   const [beforeSide, afterSide] = sides.map(({ view: { title, revision }, snapshot }) => ({
@@ -306,17 +315,20 @@ function toSummaryDocument(
   return {
     before: beforeSide!,
     after: afterSide!,
-    differ: tally.count,
-    summary: tally.groups().map((group) => ({ ...group })),
+    differ: changeCounts.count,
+    summary: changeCounts.listCountsByKindAndNamespace().map((group) => ({ ...group })),
     leftOut: { keys: leftOut.key, objects: leftOut.object },
   };
 }
 
 /** One difference in the `--json` result. @json .differences[] */
-function toChangeDocument({ change, key, place, before, after, lookAfter }: Change, showSecrets: boolean) {
-  const { group = null, resource = null, namespace = null, name = null } = place ?? {};
+function toChangeDocument(
+  { change: changeKind, key, place: parsedObjectKey, before, after, lookAfter: externalStateWarning }: Change,
+  showSecrets: boolean,
+) {
+  const { group = null, resource = null, namespace = null, name = null } = parsedObjectKey ?? {};
   return {
-    change,
+    change: changeKind,
     ...toTextOrBase64Field('key', key),
     group,
     resource,
@@ -324,6 +336,6 @@ function toChangeDocument({ change, key, place, before, after, lookAfter }: Chan
     name,
     before: toValueDocument(before, showSecrets),
     after: toValueDocument(after, showSecrets),
-    lookAfter: lookAfter ?? null,
+    lookAfter: externalStateWarning ?? null,
   };
 }

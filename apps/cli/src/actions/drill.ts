@@ -16,41 +16,41 @@ type DrillInvocation = Invocation<typeof drillOptions>;
 
 export const drill: Action<typeof drillOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const tools = await findDrillTools(options, signal);
+  const etcdTools = await findDrillTools(options, signal);
   return withStore(invocation, 'decrypt', async (store, ring) => {
     // Fails early if the key cannot decrypt.
     ring.dataPrivateKey(ring.epoch);
-    const drills: DrillOutcome[] = [];
-    const names = await selectClusterNames(store, ring, invocation);
-    if (options.revision !== undefined && names.length > 1)
+    const drillOutcomes: DrillOutcome[] = [];
+    const clusterNames = await selectClusterNames(store, ring, invocation);
+    if (options.revision !== undefined && clusterNames.length > 1)
       throw new UsageError(
         '--revision needs a single cluster, because each cluster has its own revisions.',
         'Give --cluster NAME with --revision, or use --time for all clusters.',
       );
-    for (const name of names) {
+    for (const name of clusterNames) {
       try {
         const [referenceArgument = 'latest'] = invocation.arguments;
-        const pointOptions = { ...options, cluster: name };
+        const restorePointOptions = { ...options, cluster: name };
         const { reference, revision } = await resolveRestorePoint(
           { store, ring },
           referenceArgument,
-          pointOptions,
+          restorePointOptions,
           invocation,
         );
         const {
           cluster,
           id,
-          doubt: selectionWarning,
+          doubt: snapshotChoiceWarning,
           content: recordContent,
         } = await findNamedSnapshot(store, ring, reference, name);
-        if (selectionWarning !== undefined) report.warn(selectionWarning);
+        if (snapshotChoiceWarning !== undefined) report.warn(snapshotChoiceWarning);
         // A real recovery would refuse an ambiguous `latest`, so the drill does too. An unreadable record is
         // left for the drill to report.
         if (reference === 'latest' && recordContent !== undefined)
           await requireUnambiguousLatest({ cluster, ...recordContent });
         report.note(`drill of ${id}${name === undefined ? '' : ` of ${name}`}`);
         const result = await drillSnapshot(cluster, id, {
-          tools,
+          tools: etcdTools,
           revision,
           temporaryFolder: options.tempDir,
           probe:
@@ -63,18 +63,19 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
           warn: report.warn,
           signal,
         });
-        drills.push({ cluster: await findClusterName(store, ring, cluster.id), ...result });
+        drillOutcomes.push({ cluster: await findClusterName(store, ring, cluster.id), ...result });
       } catch (error) {
         // An error for one cluster must not prevent the drills of the others.
-        if (names.length === 1 || signal.aborted || !isKlosetError(error) || error.retryable) throw error;
-        drills.push({ cluster: name!, passed: false, failure: error });
+        if (clusterNames.length === 1 || signal.aborted || !isKlosetError(error) || error.retryable)
+          throw error;
+        drillOutcomes.push({ cluster: name!, passed: false, failure: error });
       }
     }
-    const hasPassed = drills.every(({ passed }) => passed);
-    report.answer({ ok: hasPassed, drills: drills.map(toDrillDocument) }, () =>
-      drills.map(formatDrill).join('\n\n'),
+    const haveAllDrillsPassed = drillOutcomes.every(({ passed }) => passed);
+    report.answer({ ok: haveAllDrillsPassed, drills: drillOutcomes.map(toDrillDocument) }, () =>
+      drillOutcomes.map(formatDrill).join('\n\n'),
     );
-    return hasPassed ? 0 : 1;
+    return haveAllDrillsPassed ? 0 : 1;
   });
 };
 
@@ -92,8 +93,8 @@ async function selectClusterNames(
   { options, arguments: [reference] }: DrillInvocation,
 ): Promise<readonly (string | undefined)[]> {
   if (options.cluster !== undefined || reference !== undefined) return [options.cluster];
-  const names = (await listClusters(store, ring)).map(({ name }) => name);
-  return names.length === 0 ? [undefined] : names;
+  const clusterNames = (await listClusters(store, ring)).map(({ name }) => name);
+  return clusterNames.length === 0 ? [undefined] : clusterNames;
 }
 
 async function findClusterName(store: Store, ring: KeyRing, id: string): Promise<string> {
@@ -119,8 +120,8 @@ function toDrillDocument({ cluster, snapshot, passed, failure, ...result }: Dril
   };
 }
 
-function formatVerification({ confirmedBy, proof, proofReason }: DrillOutcome): string {
-  switch (confirmedBy) {
+function formatVerification({ confirmedBy: verificationMethod, proof, proofReason }: DrillOutcome): string {
+  switch (verificationMethod) {
     case undefined:
       return '';
     case 'members':
@@ -135,10 +136,20 @@ function formatVerification({ confirmedBy, proof, proofReason }: DrillOutcome): 
 }
 
 function formatDrill(outcome: DrillOutcome): string {
-  const { cluster, snapshot, passed, failure, revision, keys, recoveryMs, stages = {} } = outcome;
+  const {
+    cluster,
+    snapshot,
+    passed,
+    failure,
+    revision,
+    keys: keyCount,
+    recoveryMs,
+    stages: durationMsByStage = {},
+  } = outcome;
   const snapshotSuffix = snapshot === undefined ? '' : ` with ${snapshot}`;
   const { message, advice } = failure === undefined ? {} : toErrorDocument(failure);
-  const formatStageDuration = (name: keyof typeof stages): string => formatDuration(stages[name] ?? 0);
+  const formatStageDuration = (name: keyof typeof durationMsByStage): string =>
+    formatDuration(durationMsByStage[name] ?? 0);
   return [
     passed ? `passed: drill of ${cluster}${snapshotSuffix}` : `FAILED: drill of ${cluster}${snapshotSuffix}`,
     formatFields([
@@ -149,9 +160,10 @@ function formatDrill(outcome: DrillOutcome): string {
       ],
       [
         'data',
-        keys === undefined
+        keyCount === undefined
           ? undefined
-          : `${formatCount(keys)} keys at revision ${formatCount(revision!)}` + formatVerification(outcome),
+          : `${formatCount(keyCount)} keys at revision ${formatCount(revision!)}` +
+            formatVerification(outcome),
       ],
       [
         'recovery',

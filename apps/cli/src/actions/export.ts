@@ -6,7 +6,7 @@ import {
   type BeforeDeletion,
   listChunksForEntries,
   listEntriesWithPrefix,
-  listEntriesForNameLookup,
+  listEntriesToThawForNameLookup,
   type ExportedFile,
   exportObjects,
   type ExportResult,
@@ -32,61 +32,71 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
   await requireEmptyFolder(folder);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
     const { namespace } = options;
-    const [range, stateBeforeDeletion] = await readWithThaw(
-      async () => listChunksForEntries(await listEntriesForNameLookup(view, namespace)),
+    const [keyRange, stateBeforeDeletion] = await readWithThaw(
+      async () => listChunksForEntries(await listEntriesToThawForNameLookup(view, namespace)),
       async () => {
-        const resolvedRange = await resolveKeyRange([view], prefixArgument, namespace, options.prefix).catch(
-          rethrowAsNothingToExport,
-        );
-        const isSelected = (key: string): boolean => isInKeyRange(resolvedRange, key);
+        const resolvedKeyRange = await resolveKeyRange(
+          [view],
+          prefixArgument,
+          namespace,
+          options.prefix,
+        ).catch(rethrowAsNothingToExport);
+        const isSelected = (key: string): boolean => isInKeyRange(resolvedKeyRange, key);
         return [
-          resolvedRange,
+          resolvedKeyRange,
           namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace),
         ];
       },
     );
-    await requireOneKubernetesCluster(view, range);
+    await requireOneKubernetesCluster(view, keyRange);
     if (stateBeforeDeletion !== undefined)
       report.warn(formatDeletionWarning(namespace!, view, stateBeforeDeletion));
-    const allEntries = await listEntriesWithPrefix(view, range.prefix, signal);
-    const entries = allEntries.filter(({ latin1 }) => isInKeyRange(range, latin1));
+    const entriesUnderPrefix = await listEntriesWithPrefix(view, keyRange.prefix, signal);
+    const entries = entriesUnderPrefix.filter(({ latin1: latin1Key }) => isInKeyRange(keyRange, latin1Key));
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
     const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const filesByRemark = new Map<string, string[]>();
-    const manifests: Pick<ExportedFile, 'path' | 'remarks'>[] = [];
+    const writtenManifestFiles: Pick<ExportedFile, 'path' | 'remarks'>[] = [];
     const result = await readWithThaw(
       () => listChunksForEntries(entries),
       async () => {
-        const types = await readApiServicesAndCrds(view, entries);
-        const { all: includesOwnedObjects, recreate } = options;
+        const apiServicesAndCrds = await readApiServicesAndCrds(view, entries);
+        const { all: includesOwnedObjects, recreate: resourcesToReallocate } = options;
         return exportObjects(
           view,
           entries,
-          { opener: decryptor, all: includesOwnedObjects, types, recreate, signal },
+          {
+            opener: decryptor,
+            all: includesOwnedObjects,
+            types: apiServicesAndCrds,
+            recreate: resourcesToReallocate,
+            signal,
+          },
           async (file) => {
             await writeExportedFile(folder, file);
-            if (file.path.endsWith('.yaml')) manifests.push({ path: file.path, remarks: file.remarks });
+            if (file.path.endsWith('.yaml'))
+              writtenManifestFiles.push({ path: file.path, remarks: file.remarks });
             for (const remark of file.remarks)
               filesByRemark.set(remark, [...(filesByRemark.get(remark) ?? []), file.path]);
           },
         );
       },
     );
-    const nodeCommandsText = result.nodeCommands.map((command) => `${command}\n`).join('');
-    if (nodeCommandsText !== '')
-      await writeExportedFile(folder, { path: NODES_SCRIPT, bytes: Buffer.from(nodeCommandsText) });
+    const nodeRestoreScript = result.nodeCommands.map((command) => `${command}\n`).join('');
+    if (nodeRestoreScript !== '')
+      await writeExportedFile(folder, { path: NODES_SCRIPT, bytes: Buffer.from(nodeRestoreScript) });
     for (const warning of formatUndecodedWarnings(result.raw)) report.warn(warning);
     if (result.unknownFields.length > 0) {
       report.warn(`unknown fields were omitted from the files: ${result.unknownFields.join(', ')}`);
     }
-    const omittedCountsByKind = [...result.madeAgain].sort(([a], [b]) => (a < b ? -1 : 1));
+    const omittedKindCountPairs = [...result.madeAgain].sort(([a], [b]) => (a < b ? -1 : 1));
     report.answer(
       {
         snapshot: snapshot.summary.id,
         folder,
         files: result.files,
-        madeAgain: Object.fromEntries(omittedCountsByKind),
-        raw: result.raw.map(({ key, why }) => ({ key, why })),
+        madeAgain: Object.fromEntries(omittedKindCountPairs),
+        raw: result.raw.map(({ key, why: undecodedReason }) => ({ key, why: undecodedReason })),
         unknownFields: result.unknownFields,
         remarks: Object.fromEntries([...filesByRemark].map(([remark, files]) => [remark, files.length])),
         remarkedFiles: Object.fromEntries(filesByRemark),
@@ -94,22 +104,22 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
       () =>
         [
           `${formatCountWithNoun(result.files, 'file')} in ${folder}`,
-          ...(omittedCountsByKind.length === 0
+          ...(omittedKindCountPairs.length === 0
             ? []
             : [
-                `omitted because controllers recreate them: ${omittedCountsByKind.map(([kind, count]) => `${count} ${kind}`).join(', ')}. --all includes them.`,
+                `omitted because controllers recreate them: ${omittedKindCountPairs.map(([kind, count]) => `${count} ${kind}`).join(', ')}. --all includes them.`,
               ]),
           ...[...filesByRemark].map(([remark, files]) => `${formatFileList(files)}: ${remark}`),
-          ...(manifests.length === 0
+          ...(writtenManifestFiles.length === 0
             ? []
             : [
                 '\nReview the files, then run:',
-                ...buildApplyCommands(manifests, {
+                ...buildApplyCommands(writtenManifestFiles, {
                   all: ['-R', '-f', folder],
                   definitions: ['-R', '-f', path.join(folder, '1-cluster')],
                 }).map((line) => `  ${line}`),
               ]),
-          ...(nodeCommandsText === ''
+          ...(nodeRestoreScript === ''
             ? []
             : [
                 '\nNodes register again without their custom labels and taints. To restore those, run:',
@@ -130,11 +140,11 @@ const PARTIAL_SUCCESS: ExitCode = 5;
 function formatDeletionWarning(
   namespace: string,
   { revision: viewedRevision }: KeyView,
-  { revision, objects, isOfNamespace }: BeforeDeletion,
+  { revision, objects: deletedObjectCount, isOfNamespace: wasNamespaceBeingDeleted }: BeforeDeletion,
 ): string {
-  return isOfNamespace
+  return wasNamespaceBeingDeleted
     ? `namespace ${namespace} was being deleted at revision ${viewedRevision}, so some objects may be missing: --revision ${revision} has all of them`
-    : `${formatCountWithNoun(objects, 'object')} of namespace ${namespace} ${objects === 1 ? 'was' : 'were'} deleted since revision ${revision}: --revision ${revision} has ${objects === 1 ? 'it' : 'them'}`;
+    : `${formatCountWithNoun(deletedObjectCount, 'object')} of namespace ${namespace} ${deletedObjectCount === 1 ? 'was' : 'were'} deleted since revision ${revision}: --revision ${revision} has ${deletedObjectCount === 1 ? 'it' : 'them'}`;
 }
 
 /** How many file names a remark lists. `--json` has all of them. */
@@ -153,12 +163,14 @@ function rethrowAsNothingToExport(error: unknown): never {
 
 /** Formats one warning per reason, because one missing encryption key affects many values. */
 function formatUndecodedWarnings(raw: ExportResult['raw']): string[] {
-  return [...Map.groupBy(raw, ({ why }) => why)].map(([reason, undecodedKeys]) => {
-    const [{ key, error }] = undecodedKeys as [(typeof undecodedKeys)[number]];
-    const remainderText =
-      undecodedKeys.length === 1 ? '' : ` and ${formatCount(undecodedKeys.length - 1)} more`;
-    return `${key}${remainderText} ${undecodedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${formatDecryptionAdvice(error)}`}`;
-  });
+  return [...Map.groupBy(raw, ({ why: undecodedReason }) => undecodedReason)].map(
+    ([reason, undecodedKeys]) => {
+      const [{ key, error }] = undecodedKeys as [(typeof undecodedKeys)[number]];
+      const moreKeysSuffix =
+        undecodedKeys.length === 1 ? '' : ` and ${formatCount(undecodedKeys.length - 1)} more`;
+      return `${key}${moreKeysSuffix} ${undecodedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${formatDecryptionAdvice(error)}`}`;
+    },
+  );
 }
 
 /** The folder must be empty, because kubectl would apply old files together with the new ones. */

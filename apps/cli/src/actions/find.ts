@@ -13,32 +13,36 @@ interface Hit {
 
 export const find: Action<typeof findOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [reference, text, prefixArgument] = invocation.arguments as [string, string, string | undefined];
+  const [reference, searchArgument, prefixArgument] = invocation.arguments as [
+    string,
+    string,
+    string | undefined,
+  ];
   const ignoreCase = options.ignoreCase === true;
   // The search compares bytes, because values need not be text. Only ASCII letters are case-folded.
-  const searchText = lowerCaseIf(ignoreCase, Buffer.from(text).toString('latin1'));
+  const normalizedSearchText = lowerCaseIf(ignoreCase, Buffer.from(searchArgument).toString('latin1'));
   const containsSearchText = (latin1: string): boolean =>
-    lowerCaseIf(ignoreCase, latin1).includes(searchText);
+    lowerCaseIf(ignoreCase, latin1).includes(normalizedSearchText);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
-    const hits = new Map<KeyEntry, Hit>();
-    const entriesToSearch: KeyEntry[] = [];
+    const hitsByEntry = new Map<KeyEntry, Hit>();
+    const entriesForValueSearch: KeyEntry[] = [];
     for await (const entries of view.entries({
       prefix: await resolvePrefix(view, prefixArgument, options.prefix),
       signal,
     })) {
       for (const entry of entries) {
-        if (containsSearchText(entry.latin1)) hits.set(entry, { entry, where: 'key' });
-        else if (options.values === true) entriesToSearch.push(entry);
+        if (containsSearchText(entry.latin1)) hitsByEntry.set(entry, { entry, where: 'key' });
+        else if (options.values === true) entriesForValueSearch.push(entry);
       }
     }
     let undecryptedCount = 0;
     if (options.values === true) {
       const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
       await readWithThaw(
-        () => listChunksForEntries(entriesToSearch),
+        () => listChunksForEntries(entriesForValueSearch),
         () =>
-          view.readValues(entriesToSearch, (at, value) => {
-            const entry = entriesToSearch[at]!;
+          view.readValues(entriesForValueSearch, (at, value) => {
+            const entry = entriesForValueSearch[at]!;
             let plaintext = value;
             try {
               plaintext = decryptor.decrypt(entry.key, value);
@@ -50,7 +54,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
                 Buffer.from(plaintext.buffer, plaintext.byteOffset, plaintext.length).toString('latin1'),
               )
             )
-              hits.set(entry, { entry, where: 'value' });
+              hitsByEntry.set(entry, { entry, where: 'value' });
           }),
       );
     }
@@ -59,16 +63,18 @@ export const find: Action<typeof findOptions> = async (invocation) => {
         `${formatCountWithNoun(undecryptedCount, 'value')} that Kubernetes encrypted could not be searched: give the EncryptionConfiguration with --encryption-config`,
       );
     }
-    const sortedHits = [...hits.values()].sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1));
+    const sortedHits = [...hitsByEntry.values()].sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1));
     report.answer(
-      sortedHits.map(({ entry, where }) => ({ ...toKeyDocument(entry), foundIn: where })),
+      sortedHits.map(({ entry, where: matchedPart }) => ({ ...toKeyDocument(entry), foundIn: matchedPart })),
       () => sortedHits.map(({ entry }) => formatKey(entry.latin1)).join('\n'),
     );
     if (sortedHits.length === 0) {
       const noMatchPhrase = options.values === true ? 'no key or value' : 'no key';
       const valuesHint = options.values === true ? '' : '; --values searches the values too';
-      const scope = prefixArgument === undefined ? '' : ` under ${prefixArgument}`;
-      report.note(`${noMatchPhrase}${scope} in ${view.title} contains ${JSON.stringify(text)}${valuesHint}`);
+      const underPrefixPhrase = prefixArgument === undefined ? '' : ` under ${prefixArgument}`;
+      report.note(
+        `${noMatchPhrase}${underPrefixPhrase} in ${view.title} contains ${JSON.stringify(searchArgument)}${valuesHint}`,
+      );
     }
     return 0;
   });

@@ -31,49 +31,51 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   collectLabels(options.label);
   requirePresetForAttachRoot(options);
-  const connection = await buildEtcdConnectionSettings(invocation);
+  const etcdConnectionSettings = await buildEtcdConnectionSettings(invocation);
   const { retryTimeout = RETRY_TIMEOUT_MS } = options;
   // Buffered changes are still stored after a signal, so the store does not get the abort signal.
-  const storeInvocation = {
+  const unabortableInvocation = {
     ...invocation,
     options: { ...options, retryTimeout },
     signal: new AbortController().signal,
   };
-  let storeReport: Report = report;
+  let storeOpeningReporter: Report = report;
   const backUp = async (
     backupInvocation: typeof invocation,
     fullEveryMs?: number,
   ): Promise<SnapshotSummary> => {
     const stageTimer = createStageTimer();
-    const summary = await takeSnapshot(backupInvocation, connection, stageTimer, { fullEveryMs });
-    const oneLineReport: Report = {
+    const summary = await takeSnapshot(backupInvocation, etcdConnectionSettings, stageTimer, { fullEveryMs });
+    const oneLineReporter: Report = {
       ...report,
       answer: (_document, text, brief = text) => report.note(`${brief()} is stored`),
     };
-    reportBackupResult(summary, oneLineReport, stageTimer);
+    reportBackupResult(summary, oneLineReporter, stageTimer);
     return summary;
   };
   await followCluster({
-    connection,
+    connection: etcdConnectionSettings,
     everyMs: options.interval,
     firstIntervalMs: FIRST_INTERVAL_MS,
     hashIntervalMs: options.hashInterval,
     signal,
     note: report.note,
     warn: report.warn,
-    onGap: ({ after }) =>
-      report.warn(`the change log has a gap: some changes after revision ${after} were not recorded`),
+    onGap: ({ after: revisionBeforeGap }) =>
+      report.warn(
+        `the change log has a gap: some changes after revision ${revisionBeforeGap} were not recorded`,
+      ),
     withStoredCluster: (work) => {
-      const storeResult = withStore(
-        { ...storeInvocation, report: storeReport },
+      const storeWorkPromise = withStore(
+        { ...unabortableInvocation, report: storeOpeningReporter },
         'backup',
         async (store, ring) =>
           work(clusterByName(store, ring, await requireClusterName(options.cluster, ring, store))),
       );
       // Messages from opening the store are printed only the first time. The follower itself reports an
       // unavailable store.
-      storeReport = { ...report, note: () => undefined, warn: () => undefined };
-      return storeResult;
+      storeOpeningReporter = { ...report, note: () => undefined, warn: () => undefined };
+      return storeWorkPromise;
     },
     takeFullSnapshot: () => backUp(invocation),
     extraBases: {

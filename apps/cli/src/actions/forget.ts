@@ -31,12 +31,12 @@ import { formatLabels } from './snapshots.ts';
 type ForgetInvocation = Invocation<typeof forgetOptions>;
 
 export const forget: Action<typeof forgetOptions> = async (invocation) => {
-  const { options, arguments: references } = invocation;
+  const { options, arguments: snapshotReferences } = invocation;
   const rules = parseRetentionRules(options);
-  if (references.length > 0 && rules !== undefined) {
+  if (snapshotReferences.length > 0 && rules !== undefined) {
     throw new UsageError('Snapshot ids and --keep options exclude each other.', 'Give either ids or rules.');
   }
-  if (references.length === 0 && (rules === undefined || options.undo === true)) {
+  if (snapshotReferences.length === 0 && (rules === undefined || options.undo === true)) {
     throw new UsageError(
       options.undo === true
         ? '--undo needs the ids of the snapshots.'
@@ -60,7 +60,7 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
 function parseRetentionRules(options: ForgetInvocation['options']): RetentionRules | undefined {
   const { keepLast, keepHourly, keepDaily, keepWeekly, keepMonthly, keepYearly, keepWithin, timeZone } =
     options;
-  const counts = {
+  const keepSettings = {
     last: keepLast,
     hourly: keepHourly,
     daily: keepDaily,
@@ -69,8 +69,8 @@ function parseRetentionRules(options: ForgetInvocation['options']): RetentionRul
     yearly: keepYearly,
     within: keepWithin,
   };
-  if (Object.values(counts).every((each) => each === undefined)) return undefined;
-  const rules = { ...counts, timeZone };
+  if (Object.values(keepSettings).every((each) => each === undefined)) return undefined;
+  const rules = { ...keepSettings, timeZone };
   try {
     validateRetentionRules(rules);
   } catch (error) {
@@ -81,12 +81,12 @@ function parseRetentionRules(options: ForgetInvocation['options']): RetentionRul
 }
 
 async function forgetById(
-  { options, arguments: references, report, signal }: ForgetInvocation,
+  { options, arguments: snapshotReferences, report, signal }: ForgetInvocation,
   store: Store,
   ring: KeyRing,
 ): Promise<ExitCode> {
   const foundSnapshots = [];
-  for (const reference of references)
+  for (const reference of snapshotReferences)
     foundSnapshots.push(await findSnapshot(store, ring, reference, options.cluster));
   const isUndo = options.undo === true;
   // Several snapshots are validated first, so that all are forgotten or none. Forgetting a single one
@@ -142,10 +142,15 @@ async function forgetByRules(
       );
     plans.push(shouldAcceptAnomalies ? await planClusterForget() : initialPlan);
   }
-  const isComplete = plans.every(
-    ({ stopped, unreadable }) => stopped === undefined && unreadable.length === 0,
+  const areAllPlansUnobstructed = plans.every(
+    ({ stopped: blockingAnomaly, unreadable: unreadableSnapshotIds }) =>
+      blockingAnomaly === undefined && unreadableSnapshotIds.length === 0,
   );
-  if (options.label.length > 0 && isComplete && plans.every(({ decisions }) => decisions.length === 0))
+  if (
+    options.label.length > 0 &&
+    areAllPlansUnobstructed &&
+    plans.every(({ decisions }) => decisions.length === 0)
+  )
     throw new CliError('forget.no-match', `no snapshot has the labels ${formatLabels(labels)}`, {
       advice: '`etcd-kloset snapshots` shows the labels.',
     });
@@ -173,7 +178,7 @@ async function forgetByRules(
       ].join('\n'),
     () => (pruneResult?.lines ?? []).join('\n'),
   );
-  return isComplete ? (pruneResult?.exitCode ?? 0) : 1;
+  return areAllPlansUnobstructed ? (pruneResult?.exitCode ?? 0) : 1;
 }
 
 async function pruneIfRequested(
@@ -192,8 +197,8 @@ function getClusterName({ decisions, cluster }: ForgetPlan): string {
 }
 
 function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): void {
-  const { stopped: anomaly, unreadable: unreadableSnapshots } = plan;
-  for (const id of unreadableSnapshots)
+  const { stopped: anomaly, unreadable: unreadableSnapshotIds } = plan;
+  for (const id of unreadableSnapshotIds)
     report.warn(`snapshot ${id} cannot be read, so it is kept. See \`etcd-kloset check\``);
   if (anomaly === undefined) return;
   report.warn(
@@ -202,12 +207,12 @@ function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): vo
 }
 
 function toForgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
-  const { stopped: anomaly, unreadable, decisions } = plan;
+  const { stopped: anomaly, unreadable: unreadableSnapshotIds, decisions } = plan;
   return {
     cluster: getClusterName(plan),
     stopped: anomaly ?? null,
     forgotten,
-    unreadable,
+    unreadable: unreadableSnapshotIds,
     snapshots: decisions.map(({ snapshot, keep, reasons }) => ({
       snapshot: snapshot.id,
       time: snapshot.time,
@@ -238,31 +243,33 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
 };
 
 function formatDecisions(plans: readonly ForgetPlan[]): string {
-  const rows = plans.flatMap(({ decisions, stopped }) =>
+  const rows = plans.flatMap(({ decisions, stopped: blockingAnomaly }) =>
     decisions.map(({ snapshot: { id, cluster, time, proof }, keep, reasons }) => [
       id,
       cluster,
       formatTime(time),
       PROOF_LABELS[proof],
-      keep || stopped !== undefined ? 'keep' : 'forget',
+      keep || blockingAnomaly !== undefined ? 'keep' : 'forget',
       keep
         ? reasons.map((reason) => REASONS[reason]).join(', ')
-        : stopped === undefined
+        : blockingAnomaly === undefined
           ? 'no rule keeps it'
           : 'stopped by a safety check',
     ]),
   );
   if (rows.length === 0) return 'there are no snapshots';
-  const titles = ['SNAPSHOT', 'CLUSTER', 'TIME', 'PROOF', 'ACTION', 'REASON'].map((title) => ({ title }));
-  return formatTable(titles, rows);
+  const tableColumns = ['SNAPSHOT', 'CLUSTER', 'TIME', 'PROOF', 'ACTION', 'REASON'].map((title) => ({
+    title,
+  }));
+  return formatTable(tableColumns, rows);
 }
 
 function formatSummary(plans: readonly ForgetPlan[], dryRun: boolean): string {
-  const keepDecisions = plans.flatMap(({ decisions, stopped }) =>
-    decisions.map(({ keep }) => keep || stopped !== undefined),
+  const isKeptFlags = plans.flatMap(({ decisions, stopped: blockingAnomaly }) =>
+    decisions.map(({ keep }) => keep || blockingAnomaly !== undefined),
   );
-  const forgottenCount = keepDecisions.filter((keep) => !keep).length;
-  const keptText = formatCountWithNoun(keepDecisions.length - forgottenCount, 'snapshot');
+  const forgottenCount = isKeptFlags.filter((keep) => !keep).length;
+  const keptText = formatCountWithNoun(isKeptFlags.length - forgottenCount, 'snapshot');
   return dryRun
     ? `would keep ${keptText} and forget ${forgottenCount}; nothing was changed`
     : `kept ${keptText}, forgot ${forgottenCount}`;

@@ -11,7 +11,7 @@ import {
 import {
   toTextOrBase64Field,
   listChunksForEntries,
-  listEntriesForNameLookup,
+  listEntriesToThawForNameLookup,
   toKeyDocument,
   type KeyEntry,
   formatKey,
@@ -41,44 +41,50 @@ export const get: Action<typeof getOptions> = async (invocation) => {
   const isTerminal = report.isTerminal && !report.json;
   const format = options.format ?? (options.manifest === true || isTerminal ? 'yaml' : undefined);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
-    const find = options.allVersions === true ? findVersionsByName : findEntriesByName;
-    const lookupResult = await readWithThaw(
-      async () => listChunksForEntries(await listEntriesForNameLookup(view, options.namespace)),
+    const lookUpEntries = options.allVersions === true ? findVersionsByName : findEntriesByName;
+    const entriesPerName = await readWithThaw(
+      async () => listChunksForEntries(await listEntriesToThawForNameLookup(view, options.namespace)),
       async () => {
         const keysOrObjectNames = await expandKindAndNames(view, keys);
-        return Promise.all(keysOrObjectNames.map((key) => find(view, key, options.namespace)));
+        return Promise.all(keysOrObjectNames.map((key) => lookUpEntries(view, key, options.namespace)));
       },
     );
-    const entries = lookupResult.flat();
+    const entries = entriesPerName.flat();
     const values = await readWithThaw(
       () => listChunksForEntries(entries),
       () => readValues(view, entries),
     );
-    const types = options.manifest === true ? await readApiServicesAndCrds(view, entries) : undefined;
+    const apiServicesAndCrds =
+      options.manifest === true ? await readApiServicesAndCrds(view, entries) : undefined;
     const isDecodingRequested = options.format !== undefined || options.manifest === true;
     const decryptor =
       format === undefined ? undefined : await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const foundValues = entries.map((entry, at): FoundValue => {
       const value = values[at]!;
-      const type = readObjectType(value);
+      const kubernetesType = readObjectType(value);
       const undecodedValue = { entry, value, object: undefined };
-      if (type === undefined && isDecodingRequested && !isDeleted(entry))
+      if (kubernetesType === undefined && isDecodingRequested && !isDeleted(entry))
         report.warn(`${formatKey(entry.latin1)} is not a Kubernetes object, so its raw value is shown`);
-      if (decryptor === undefined || type === undefined) return undecodedValue;
+      if (decryptor === undefined || kubernetesType === undefined) return undecodedValue;
       // Unless a format was requested, an encrypted value is shown raw instead of causing an error.
-      if (!isDecodingRequested && type === 'encrypted') return undecodedValue;
+      if (!isDecodingRequested && kubernetesType === 'encrypted') return undecodedValue;
       return {
         entry,
         value,
-        object: decodeForDisplay(entry, decryptValue(decryptor, entry, value), types, invocation),
+        object: decodeForDisplay(
+          entry,
+          decryptValue(decryptor, entry, value),
+          apiServicesAndCrds,
+          invocation,
+        ),
       };
     });
     if (report.json) report.answer(foundValues.map(toValueDocument), () => '');
     else await printValues(foundValues, format, invocation);
-    const isByName = keys.some((key) => !key.startsWith('/'));
+    const hasObjectNameArgument = keys.some((key) => !key.startsWith('/'));
     const isBinaryObject = ({ value }: FoundValue): boolean =>
       typeof readObjectType(value) === 'object' && value.includes(0);
-    if (format === undefined && !report.json && isByName && foundValues.some(isBinaryObject))
+    if (format === undefined && !report.json && hasObjectNameArgument && foundValues.some(isBinaryObject))
       report.note(
         'Kubernetes objects were printed in their binary storage format; --format yaml makes them readable',
       );
@@ -87,16 +93,19 @@ export const get: Action<typeof getOptions> = async (invocation) => {
 };
 
 function decodeForDisplay(
-  { latin1 }: KeyEntry,
+  { latin1: latin1Key }: KeyEntry,
   value: Uint8Array,
-  types: KnownTypes | undefined,
+  apiServicesAndCrds: KnownTypes | undefined,
   { options, report }: GetInvocation,
 ): JsonObject | undefined {
   const decodedObject = decodeObject(value);
-  const name = formatKey(latin1);
+  const name = formatKey(latin1Key);
   if (decodedObject === undefined) {
-    const type = readObjectType(value);
-    const typeText = typeof type === 'object' ? `${type.apiVersion} ${type.kind}` : 'not a Kubernetes object';
+    const kubernetesType = readObjectType(value);
+    const typeText =
+      typeof kubernetesType === 'object'
+        ? `${kubernetesType.apiVersion} ${kubernetesType.kind}`
+        : 'not a Kubernetes object';
     report.warn(`${name} cannot be decoded (${typeText}), so its raw value is shown`);
     return undefined;
   }
@@ -108,7 +117,7 @@ function decodeForDisplay(
     manifest,
     removed: removedFields,
     remarks,
-  } = toManifest(decodedObject.object, { types, recreate: options.recreate });
+  } = toManifest(decodedObject.object, { types: apiServicesAndCrds, recreate: options.recreate });
   if (removedFields.length > 0) report.note(`${name}: removed ${removedFields.join(', ')}`);
   remarks.forEach((remark) => report.warn(`${name}: ${remark}`));
   return manifest;

@@ -13,7 +13,7 @@ import {
   collectLabels,
   requirePresetForAttachRoot,
   createStageTimer,
-  noteKubernetesEncryption,
+  printEncryptionKeyNotes,
 } from './backup-result.ts';
 import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatSnapshotTitle, formatBackupOrImportResult } from '../output/snapshot-text.ts';
@@ -22,38 +22,39 @@ type ImportInvocation = Invocation<typeof importOptions>;
 
 export const importFile: Action<typeof importOptions> = async (invocation) => {
   const { options, report } = invocation;
-  const [argument] = invocation.arguments as [string];
-  const input = argument === '-' ? invocation.input : undefined;
-  if (argument === '-' && input === undefined) {
+  const [pathArgument] = invocation.arguments as [string];
+  const stdinStream = pathArgument === '-' ? invocation.input : undefined;
+  if (pathArgument === '-' && stdinStream === undefined) {
     throw new UsageError(
       'Standard input is a terminal.',
       'Pipe a snapshot into the command, or give a file.',
     );
   }
-  const file = input === undefined ? argument : 'standard input';
+  const filePathOrStdinLabel = stdinStream === undefined ? pathArgument : 'standard input';
   // A file that cannot be read is ignored here, because the import itself reports it.
-  const stats = await stat(argument).catch(() => undefined);
+  const fileStats = await stat(pathArgument).catch(() => undefined);
   requirePresetForAttachRoot(options);
-  if (input === undefined && stats?.isDirectory() === true) return importFromFolder(file, invocation);
-  const settings = buildCommonImportOptions(invocation);
+  if (stdinStream === undefined && fileStats?.isDirectory() === true)
+    return importFromFolder(filePathOrStdinLabel, invocation);
+  const commonImportOptions = buildCommonImportOptions(invocation);
   const stageTimer = createStageTimer();
   const importResult = await withStore(invocation, 'backup', async (store, ring) =>
     importSnapshot({
       store,
       ring,
       cluster: await requireClusterName(options.cluster, ring, store),
-      file,
-      input,
+      file: filePathOrStdinLabel,
+      input: stdinStream,
       time: options.time,
       stageDone: stageTimer.stageDone,
-      ...settings,
+      ...commonImportOptions,
     }),
   );
   // Only folder imports skip known snapshots, so a single file always yields a result.
-  const { summary, madeAt: snapshotTimeInfo, packing } = importResult as ImportedFile;
+  const { summary, madeAt: snapshotTimeInfo, packing: compressionFormat } = importResult as ImportedFile;
   if (snapshotTimeInfo.from !== 'option')
-    report.note(`the time of ${file} is ${summary.time}, ${snapshotTimeInfo.how}`);
-  noteKubernetesEncryption(summary, report);
+    report.note(`the time of ${filePathOrStdinLabel} is ${summary.time}, ${snapshotTimeInfo.how}`);
+  printEncryptionKeyNotes(summary, report);
   // --json: for a file
   report.answer(
     {
@@ -61,7 +62,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
       stages: stageTimer.stages,
       timeFrom: snapshotTimeInfo.from,
       timeReason: snapshotTimeInfo.how,
-      packing,
+      packing: compressionFormat,
     },
     () => formatBackupOrImportResult(summary, snapshotTimeInfo.how),
     () => formatSnapshotTitle(summary),
@@ -98,7 +99,7 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
       'Import that file separately.',
     );
   }
-  const settings = buildCommonImportOptions(invocation);
+  const commonImportOptions = buildCommonImportOptions(invocation);
   const { cluster, outcomes } = await withStore(invocation, 'backup', async (store, ring) => {
     const name = await requireClusterName(options.cluster, ring, store);
     const outcomes = await importFolder({
@@ -106,8 +107,9 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
       ring,
       cluster: name,
       folder,
-      ...settings,
-      onFile: (file, { at, of }) => report.note(`${at} of ${of}: ${file}`),
+      ...commonImportOptions,
+      onFile: (file, { at: fileNumber, of: fileCount }) =>
+        report.note(`${fileNumber} of ${fileCount}: ${file}`),
       onOutcome: (outcome) => {
         if (outcome.state === 'failed') report.warn(formatOutcome(outcome));
         else report.note(formatOutcome(outcome));
@@ -117,29 +119,31 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
   });
   const countOutcomes = (requiredState: FileOutcome['state']): number =>
     outcomes.filter(({ state }) => state === requiredState).length;
-  const counts = {
+  const fileCountsByOutcome = {
     imported: countOutcomes('imported'),
     present: countOutcomes('present'),
     passedOver: countOutcomes('passed-over'),
     failed: countOutcomes('failed'),
   };
   // --json: for a folder
-  report.answer({ folder, cluster, ...counts, files: outcomes.map(toOutcomeDocument) }, () =>
+  report.answer({ folder, cluster, ...fileCountsByOutcome, files: outcomes.map(toOutcomeDocument) }, () =>
     [
-      ...(counts.imported > 0 ? [formatImportedTable(outcomes, folder)] : []),
-      `imported ${formatCountWithNoun(counts.imported, 'snapshot')} of ${cluster}`,
-      ...(counts.present > 0
-        ? [`${formatCountWithNoun(counts.present, 'snapshot')} already in the store`]
+      ...(fileCountsByOutcome.imported > 0 ? [formatImportedTable(outcomes, folder)] : []),
+      `imported ${formatCountWithNoun(fileCountsByOutcome.imported, 'snapshot')} of ${cluster}`,
+      ...(fileCountsByOutcome.present > 0
+        ? [`${formatCountWithNoun(fileCountsByOutcome.present, 'snapshot')} already in the store`]
         : []),
-      ...(counts.passedOver > 0
-        ? [`${formatCountWithNoun(counts.passedOver, 'file')} skipped: not snapshots`]
+      ...(fileCountsByOutcome.passedOver > 0
+        ? [`${formatCountWithNoun(fileCountsByOutcome.passedOver, 'file')} skipped: not snapshots`]
         : []),
-      ...(counts.failed > 0
-        ? [`${formatCountWithNoun(counts.failed, 'file')} could NOT be imported: see above`]
+      ...(fileCountsByOutcome.failed > 0
+        ? [`${formatCountWithNoun(fileCountsByOutcome.failed, 'file')} could NOT be imported: see above`]
         : []),
     ].join('\n'),
   );
-  return counts.failed > 0 || counts.imported + counts.present === 0 ? 1 : 0;
+  return fileCountsByOutcome.failed > 0 || fileCountsByOutcome.imported + fileCountsByOutcome.present === 0
+    ? 1
+    : 0;
 }
 
 function formatOutcome(outcome: FileOutcome): string {

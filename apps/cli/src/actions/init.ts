@@ -27,14 +27,14 @@ export const init: Action<typeof initOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const url = resolveStoreUrl(invocation);
   if (options.copyKeysFrom !== undefined) return initWithCopiedKeys(url, options.copyKeysFrom, invocation);
-  const owners = await parseAndValidateNewOwners(
+  const requestedOwners = await parseAndValidateNewOwners(
     {
       ...selectOwnerOptions(invocation),
       classic: options.classic === true,
     },
     report,
   );
-  if (owners.length === 0) {
+  if (requestedOwners.length === 0) {
     throw new UsageError(
       'A store needs an owner who can decrypt it.',
       'Give at least one of --recipient, --passphrase-file and --generate-identity.',
@@ -47,7 +47,7 @@ export const init: Action<typeof initOptions> = async (invocation) => {
       await prepareEmptyLocation(storage, report);
       (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
       const objectLockStatus = await testObjectLocks(storage, { report, signal, isNew: true });
-      const { store, createdOwners } = await createStoreForOwners(storage, owners, invocation);
+      const { store, createdOwners } = await createStoreForOwners(storage, requestedOwners, invocation);
       report.done({ ...toNewStoreDocument(store, createdOwners), locks: objectLockStatus }, () =>
         formatNewStore(store, createdOwners, objectLockStatus),
       );
@@ -57,17 +57,21 @@ export const init: Action<typeof initOptions> = async (invocation) => {
 };
 
 function resolveStoreUrl({
-  arguments: [argument],
+  arguments: [storeArgument],
   options,
   sourceOf,
 }: Invocation<typeof initOptions>): string {
-  if (argument !== undefined && sourceOf('store') === 'command line' && options.store !== argument) {
+  if (
+    storeArgument !== undefined &&
+    sourceOf('store') === 'command line' &&
+    options.store !== storeArgument
+  ) {
     throw new UsageError(
       'The location of the store is given twice, as the argument and with --store.',
       'Give it once.',
     );
   }
-  const url = argument ?? options.store;
+  const url = storeArgument ?? options.store;
   if (url === undefined) {
     throw new UsageError(
       'The location of the new store is missing.',
@@ -87,20 +91,23 @@ function selectOwnerOptions({
 }: Invocation<typeof initOptions>): Pick<OwnerOptions, 'recipient' | 'passphraseFiles' | 'generateIdentity'> {
   const ownerOptionNames = ['recipient', 'passphraseFile', 'generateIdentity'] as const;
   const hasOwnerOnCommandLine = ownerOptionNames.some((name) => sourceOf(name) === 'command line');
-  const selectOptionValues = (name: (typeof ownerOptionNames)[number]): readonly string[] =>
+  const getEffectiveOwnerOption = (name: (typeof ownerOptionNames)[number]): readonly string[] =>
     hasOwnerOnCommandLine && sourceOf(name) !== 'command line' ? [] : options[name];
   return {
-    recipient: selectOptionValues('recipient'),
-    passphraseFiles: selectOptionValues('passphraseFile'),
-    generateIdentity: selectOptionValues('generateIdentity'),
+    recipient: getEffectiveOwnerOption('recipient'),
+    passphraseFiles: getEffectiveOwnerOption('passphraseFile'),
+    generateIdentity: getEffectiveOwnerOption('generateIdentity'),
   };
 }
 
-function toNewStoreDocument({ storage, id, created }: Store, createdOwners: readonly CreatedOwner[]) {
+function toNewStoreDocument(
+  { storage, id, created: createdAt }: Store,
+  createdOwners: readonly CreatedOwner[],
+) {
   return {
     store: storage.url,
     id,
-    created,
+    created: createdAt,
     keyFiles: createdOwners.map(toOwnerDocument),
     server: toServerCapabilitiesDocument(storage),
     postQuantum: createdOwners.every(({ postQuantum }) => postQuantum),
@@ -131,12 +138,12 @@ function formatNewStore(
     ]),
     '',
     'Keep these safe, and separate from the store. Without one of them, no backup can be restored:',
-    ...createdOwners.map((owner) => `  ${describeSecret(owner)}`),
+    ...createdOwners.map((owner) => `  ${describeOwnerSecretToKeep(owner)}`),
     formatStoreIdAdvice(store),
   ].join('\n');
 }
 
-function describeSecret({ kind, file, recipient }: CreatedOwner): string {
+function describeOwnerSecretToKeep({ kind, file, recipient }: CreatedOwner): string {
   switch (kind) {
     case 'identity':
       return `the identity file ${file!}`;
@@ -158,10 +165,10 @@ async function initWithCopiedKeys(
   sourceStoreUrl: string,
   { options, sourceOf, environment, report, signal }: Invocation<typeof initOptions>,
 ): Promise<ExitCode> {
-  const ownerOptionsGiven = (['recipient', 'passphraseFile', 'generateIdentity', 'classic'] as const).filter(
-    (name) => sourceOf(name) === 'command line',
-  );
-  if (ownerOptionsGiven.length > 0) {
+  const givenOwnerOptionNames = (
+    ['recipient', 'passphraseFile', 'generateIdentity', 'classic'] as const
+  ).filter((name) => sourceOf(name) === 'command line');
+  if (givenOwnerOptionNames.length > 0) {
     throw new UsageError(
       'With --copy-keys-from, the new store gets the owners of the existing one; others cannot be named.',
       'Create it with only --copy-keys-from, then add owners with `etcd-kloset keys add`.',
@@ -191,21 +198,21 @@ async function initWithCopiedKeys(
 }
 
 function toCopiedKeysDocument(
-  { store: { storage, id, created }, keyFiles }: StoreLike,
+  { store: { storage, id, created: createdAt }, keyFiles: keyFileNames }: StoreLike,
   sourceStoreUrl: string,
 ) {
   return {
     store: storage.url,
     id,
-    created,
+    created: createdAt,
     like: sourceStoreUrl,
-    keyFiles: keyFiles.map((name) => ({ name })),
+    keyFiles: keyFileNames.map((name) => ({ name })),
     server: toServerCapabilitiesDocument(storage),
   };
 }
 
 function formatCopiedKeysStore(
-  { store: { storage, id }, keyFiles }: StoreLike,
+  { store: { storage, id }, keyFiles: keyFileNames }: StoreLike,
   sourceStoreUrl: string,
   address: string,
   objectLockStatus: LocksDocument,
@@ -216,7 +223,7 @@ function formatCopiedKeysStore(
     formatFields([
       ['id', id],
       ['keys from', sourceStoreUrl],
-      ['owners', `same as ${sourceStoreUrl}: ${formatCountWithNoun(keyFiles.length, 'key file')}`],
+      ['owners', `same as ${sourceStoreUrl}: ${formatCountWithNoun(keyFileNames.length, 'key file')}`],
       ...(serverCapabilities === null
         ? []
         : [['server', formatServerCapabilities(serverCapabilities)] as [string, string]]),

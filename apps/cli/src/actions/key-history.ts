@@ -10,7 +10,7 @@ import { type Resource, toJson } from '@etcd-kloset/kubernetes';
 import {
   listChunksForHistory,
   decryptAndDecodeValue,
-  readCustomResources,
+  readCustomResourceTypes,
   formatNamespaceSuffix,
   type KeyEvent,
   parseKey,
@@ -39,7 +39,7 @@ import { createThawingReader, catchColdStorageExit } from '../store/with-snapsho
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROGRAM } from '../version.ts';
-import { reportUnreadable } from './report-unreadable.ts';
+import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
 type LogInvocation = Invocation<typeof logOptions>;
 
@@ -66,7 +66,7 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
         () => listChunksForHistory(snapshots),
         () => printHistory(invocation, snapshots, keyOrObjectName),
       );
-      return Math.max(exitCode, reportUnreadable(unreadableSnapshots, report)) as ExitCode;
+      return Math.max(exitCode, warnOfUnreadableSnapshots(unreadableSnapshots, report)) as ExitCode;
     }),
   );
 };
@@ -87,18 +87,19 @@ async function openSnapshotsWithAttachments(
   { cluster, summaries }: Snapshots,
   events: readonly KeyEvent[],
 ): Promise<readonly OpenedSnapshot[]> {
-  const newestSnapshot = summaries.findLast(({ attachments }) => attachments.length > 0);
-  const snapshotsWithAttachments = [newestSnapshot, ...events.map(({ until }) => until)].flatMap((summary) =>
-    summary === undefined || summary.attachments.length === 0 ? [] : [summary],
-  );
-  const snapshotsByAttachments = new Map(
+  const newestWithAttachments = summaries.findLast(({ attachments }) => attachments.length > 0);
+  const snapshotsWithAttachments = [
+    newestWithAttachments,
+    ...events.map(({ until: snapshotShowingChange }) => snapshotShowingChange),
+  ].flatMap((summary) => (summary === undefined || summary.attachments.length === 0 ? [] : [summary]));
+  const snapshotByAttachmentDigests = new Map(
     snapshotsWithAttachments.map((summary) => [
       summary.attachments.map(({ sha256 }) => sha256).join(),
       summary,
     ]),
   );
   return Promise.all(
-    Array.from(snapshotsByAttachments.values(), async ({ id }) => ({
+    Array.from(snapshotByAttachmentDigests.values(), async ({ id }) => ({
       cluster,
       ...(await readSnapshotWithRepairs({ cluster, id }, true)),
     })),
@@ -132,7 +133,7 @@ async function printHistory(
   let previousValue: ReadValue | undefined;
   let lastEvent: KeyEvent | undefined;
   let shownCount = 0;
-  let omittedCount = 0;
+  let omittedNoiseVersionCount = 0;
   try {
     for (const eventBatch of batchBySize(events)) {
       const entries = eventBatch.flatMap(({ entry }) =>
@@ -147,14 +148,20 @@ async function printHistory(
         const deletedValueSource = findSnapshotWithDeletedValue(event, lastEvent);
         lastEvent = event;
         const currentValue = valuesByEntry.get(event.entry);
-        const lines = diffValueLines(previousValue, currentValue, { withNoise: includeNoise, showSecrets });
+        const diffLines = diffValueLines(previousValue, currentValue, {
+          withNoise: includeNoise,
+          showSecrets,
+        });
         const isNoise =
-          previousValue !== undefined && currentValue !== undefined && lines.length === 0 && !event.isBack;
+          previousValue !== undefined &&
+          currentValue !== undefined &&
+          diffLines.length === 0 &&
+          !event.isBack;
         if (isNoise && !includeNoise) {
-          omittedCount++;
+          omittedNoiseVersionCount++;
           continue;
         }
-        const restoreHint =
+        const restoreCommand =
           deletedValueSource &&
           buildKeyRestoreCommand(
             deletedValueSource,
@@ -163,16 +170,16 @@ async function printHistory(
             previousValue?.content.is === 'object',
           );
         if (report.json) {
-          const document = toJson(
-            toVersionDocument(event, toValueDocument(currentValue, showSecrets), restoreHint),
+          const versionJson = toJson(
+            toVersionDocument(event, toValueDocument(currentValue, showSecrets), restoreCommand),
           );
-          outputBuffer.add(`${shownCount === 0 ? '' : ',\n'}${document}`);
+          outputBuffer.add(`${shownCount === 0 ? '' : ',\n'}${versionJson}`);
         } else {
-          const title = [
+          const titleLines = [
             formatVersionTitle(event, deletedValueSource),
-            ...(restoreHint === undefined ? [] : [`to restore it: ${restoreHint}`]),
+            ...(restoreCommand === undefined ? [] : [`to restore it: ${restoreCommand}`]),
           ];
-          outputBuffer.add(`${shownCount === 0 ? '' : '\n'}${[...title, ...lines].join('\n')}\n`);
+          outputBuffer.add(`${shownCount === 0 ? '' : '\n'}${[...titleLines, ...diffLines].join('\n')}\n`);
         }
         shownCount++;
         previousValue = currentValue;
@@ -183,9 +190,9 @@ async function printHistory(
   } finally {
     outputBuffer.close();
   }
-  if (omittedCount > 0)
+  if (omittedNoiseVersionCount > 0)
     report.note(
-      `omitted: ${formatCountWithNoun(omittedCount, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
+      `omitted: ${formatCountWithNoun(omittedNoiseVersionCount, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
     );
   return 0;
 }
@@ -201,16 +208,16 @@ const MAX_BATCH_BYTES = 64 * 1024 * 1024;
 /** Splits the events into batches whose values fit in memory. */
 function* batchBySize(events: readonly KeyEvent[]): Generator<readonly KeyEvent[]> {
   let eventBatch: KeyEvent[] = [];
-  let bytes = 0;
+  let batchByteCount = 0;
   for (const event of events) {
     const size = event.entry?.valueSize ?? 0;
-    if (eventBatch.length > 0 && bytes + size > MAX_BATCH_BYTES) {
+    if (eventBatch.length > 0 && batchByteCount + size > MAX_BATCH_BYTES) {
       yield eventBatch;
       eventBatch = [];
-      bytes = 0;
+      batchByteCount = 0;
     }
     eventBatch.push(event);
-    bytes += size;
+    batchByteCount += size;
   }
   yield eventBatch;
 }
@@ -232,7 +239,7 @@ async function findKeyHistory(
       prefixes: kubernetesPrefixes,
       loadCustomResources: listCustomResources,
     });
-  const findFirstHistory = async (keys: readonly Uint8Array[]) => {
+  const findFirstKeyWithHistory = async (keys: readonly Uint8Array[]) => {
     for (const key of keys) {
       const history = await readKeyHistory(snapshots, key);
       if (history.events.length > 0) return { ...history, key };
@@ -240,13 +247,13 @@ async function findKeyHistory(
     return undefined;
   };
   let candidateKeys = await listCandidateKeys(() => Promise.resolve([]));
-  let foundHistory = await findFirstHistory([
+  let foundHistory = await findFirstKeyWithHistory([
     ...listSingleObjectKeys(candidateKeys),
     parseKey(keyOrObjectName),
   ]);
   if (foundHistory === undefined && candidateKeys.length === 0) {
     candidateKeys = await listCandidateKeys(() => readLatestCustomResources(snapshots));
-    foundHistory = await findFirstHistory(listSingleObjectKeys(candidateKeys));
+    foundHistory = await findFirstKeyWithHistory(listSingleObjectKeys(candidateKeys));
   }
   if (foundHistory !== undefined) return foundHistory;
   throw new SnapshotOperationError(
@@ -271,16 +278,19 @@ async function readLatestCustomResources({
   summaries,
   signal,
 }: Snapshots): Promise<readonly Resource[]> {
-  const newestSnapshot = summaries.findLast(
+  const newestKubernetesSnapshot = summaries.findLast(
     (summary) => isKubernetesSnapshot(summary) && summary.encoding === 'rows',
   );
-  if (newestSnapshot === undefined) return [];
+  if (newestKubernetesSnapshot === undefined) return [];
   const { markers } = await listClusterObjects(cluster, signal);
   const view = await viewSnapshot(
-    { cluster, ...(await readSnapshotWithRepairs({ cluster, id: newestSnapshot.id, markers }, true)) },
+    {
+      cluster,
+      ...(await readSnapshotWithRepairs({ cluster, id: newestKubernetesSnapshot.id, markers }, true)),
+    },
     { signal },
   );
-  return readCustomResources(view);
+  return readCustomResourceTypes(view);
 }
 
 /**
@@ -299,15 +309,15 @@ interface DeletedValueSource {
  * snapshot has it.
  */
 function findSnapshotWithDeletedValue(
-  { entry, after, until }: KeyEvent,
+  { entry, after: snapshotBeforeChange, until: snapshotShowingChange }: KeyEvent,
   previousEvent: KeyEvent | undefined,
 ): DeletedValueSource | undefined {
   if (entry?.isDeleted === false) return undefined;
   if (entry !== undefined && previousEvent?.from !== undefined)
     return { id: previousEvent.from.id, revision: entry.modRevision - 1 };
-  return entry !== undefined && previousEvent?.until.id === until.id
-    ? { id: until.id, revision: entry.modRevision - 1 }
-    : after && { id: after.id };
+  return entry !== undefined && previousEvent?.until.id === snapshotShowingChange.id
+    ? { id: snapshotShowingChange.id, revision: entry.modRevision - 1 }
+    : snapshotBeforeChange && { id: snapshotBeforeChange.id };
 }
 
 function buildKeyRestoreCommand(
@@ -316,16 +326,16 @@ function buildKeyRestoreCommand(
   namespace: string | undefined,
   isKubernetesObject: boolean,
 ): string {
-  const [, name] = /^(?:namespaces?|ns)\/(.+)$/.exec(keyOrObjectName) ?? [];
+  const [, namespaceToExport] = /^(?:namespaces?|ns)\/(.+)$/.exec(keyOrObjectName) ?? [];
   // For a namespace, `export` finds the revision itself, because the namespace's objects are deleted before the namespace itself.
   return formatShellCommand(
-    name === undefined
+    namespaceToExport === undefined
       ? [
           ...[PROGRAM, 'get', id, keyOrObjectName, ...(namespace === undefined ? [] : ['-n', namespace])],
           ...(revision === undefined ? [] : ['--revision', String(revision)]),
           ...(isKubernetesObject ? ['--manifest'] : []),
         ]
-      : [PROGRAM, 'export', id, '-n', name, '--output', name],
+      : [PROGRAM, 'export', id, '-n', namespaceToExport, '--output', namespaceToExport],
   );
 }
 
@@ -333,7 +343,7 @@ function formatVersionTitle(event: KeyEvent, deletedValueSource: DeletedValueSou
   const {
     entry,
     after: snapshotBefore,
-    until,
+    until: snapshotShowingChange,
     written: writtenAt,
     from: changeLogBaseSnapshot,
     isBack: wasReinstatedByRestore,
@@ -342,17 +352,17 @@ function formatVersionTitle(event: KeyEvent, deletedValueSource: DeletedValueSou
     writtenAt !== undefined
       ? `at ${formatTime(writtenAt.toISOString())}`
       : snapshotBefore === undefined
-        ? `before ${formatTime(until.time)}`
-        : snapshotBefore === until
+        ? `before ${formatTime(snapshotShowingChange.time)}`
+        : snapshotBefore === snapshotShowingChange
           ? `after ${formatTime(snapshotBefore.time)}`
-          : `between ${formatTime(snapshotBefore.time)} and ${formatTime(until.time)}`;
-  const revision = entry === undefined ? '' : ` ${formatCount(entry.modRevision)}`;
+          : `between ${formatTime(snapshotBefore.time)} and ${formatTime(snapshotShowingChange.time)}`;
+  const revisionText = entry === undefined ? '' : ` ${formatCount(entry.modRevision)}`;
   const eventText =
     entry === undefined
       ? 'deleted at a compacted revision'
       : wasReinstatedByRestore
-        ? `back to revision${revision} after a restore`
-        : `${entry.isDeleted ? 'deleted at ' : ''}revision${revision}`;
+        ? `back to revision${revisionText} after a restore`
+        : `${entry.isDeleted ? 'deleted at ' : ''}revision${revisionText}`;
   // For a deletion, name the snapshot that still has the value.
   const revisionSuffix =
     deletedValueSource?.revision === undefined
@@ -360,7 +370,7 @@ function formatVersionTitle(event: KeyEvent, deletedValueSource: DeletedValueSou
       : `, at revision ${formatCount(deletedValueSource.revision)}`;
   const firstSeenPhrase =
     changeLogBaseSnapshot === undefined
-      ? `first in snapshot ${until.id}`
+      ? `first in snapshot ${snapshotShowingChange.id}`
       : `in the change log after snapshot ${changeLogBaseSnapshot.id}`;
   const locationPhrase =
     deletedValueSource === undefined
@@ -374,23 +384,30 @@ const chooseLineStyle: LineStyler = (line) =>
 
 /** One version in the `--json` result. @json [] */
 function toVersionDocument(
-  { entry, after, until, written, from, isBack }: KeyEvent,
+  {
+    entry,
+    after: snapshotBeforeChange,
+    until: snapshotShowingChange,
+    written: writtenAt,
+    from: changeLogBaseSnapshot,
+    isBack: wasReinstatedByRestore,
+  }: KeyEvent,
   value: ReturnType<typeof toValueDocument>,
-  restoreHint: string | undefined,
+  restoreCommand: string | undefined,
 ) {
   return {
     revision: entry?.modRevision ?? null,
     createRevision: entry?.createRevision ?? null,
     version: entry?.version ?? null,
     deleted: entry?.isDeleted !== false,
-    restored: isBack,
-    after: after?.time ?? null,
-    until: after === until ? null : until.time,
-    written: written?.toISOString() ?? null,
+    restored: wasReinstatedByRestore,
+    after: snapshotBeforeChange?.time ?? null,
+    until: snapshotBeforeChange === snapshotShowingChange ? null : snapshotShowingChange.time,
+    written: writtenAt?.toISOString() ?? null,
     // The snapshot with which `get --revision` returns this version.
-    snapshot: (from ?? until).id,
-    snapshotBefore: after?.id ?? null,
-    command: restoreHint ?? null,
+    snapshot: (changeLogBaseSnapshot ?? snapshotShowingChange).id,
+    snapshotBefore: snapshotBeforeChange?.id ?? null,
+    command: restoreCommand ?? null,
     value,
   };
 }

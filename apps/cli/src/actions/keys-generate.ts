@@ -5,20 +5,20 @@ import { type Action } from '../commands/command.ts';
 import { type keysGenerateOptions } from '../commands/keys-generate.ts';
 
 export const generateOwnerKey: Action<typeof keysGenerateOptions> = async ({ options, report }) => {
-  const file = path.resolve(options.output);
-  const publicFile = `${file}.pub`;
+  const identityFilePath = path.resolve(options.output);
+  const recipientFilePath = `${identityFilePath}.pub`;
   const identity = await generateIdentity('hybrid');
-  await writeIdentityFile(file, identity);
+  await writeIdentityFile(identityFilePath, identity);
   try {
-    await writePublicFile(publicFile, `${identity.recipient}\n`);
+    await writePublicFile(recipientFilePath, `${identity.recipient}\n`);
   } catch (error) {
     // Remove the new private key. Otherwise it would seem to belong to an existing `.pub` file of an older key.
-    await rm(file);
+    await rm(identityFilePath);
     throw error;
   }
-  report.done({ file, publicFile, recipient: identity.recipient }, () =>
+  report.done({ file: identityFilePath, publicFile: recipientFilePath, recipient: identity.recipient }, () =>
     [
-      `Wrote the owner key to ${file} and its public recipient to ${publicFile}.`,
+      `Wrote the owner key to ${identityFilePath} and its public recipient to ${recipientFilePath}.`,
       'Keep the owner key in two places outside the cluster. No backup can be restored without it.',
     ].join('\n'),
   );

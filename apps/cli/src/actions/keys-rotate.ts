@@ -40,7 +40,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
   report,
   signal,
 }) => {
-  const { revoke: revokedKeys, overlap } = options;
+  const { revoke: ownerReferencesToRevoke, overlap: oldKeyValidityMs } = options;
   const newOwners = await parseAndValidateNewOwners(
     {
       recipient: options.recipient,
@@ -50,7 +50,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
     },
     report,
   );
-  if (newOwners.length > 0 && revokedKeys.length === 0) {
+  if (newOwners.length > 0 && ownerReferencesToRevoke.length === 0) {
     throw new UsageError(
       'Owners can be given only together with --revoke.',
       'Without --revoke, all owners keep their access. Add new owners with `etcd-kloset keys add`.',
@@ -61,29 +61,39 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
       const store = await openStore(storage, { warn: report.warn });
-      const secrets = await readOwnerSecrets({ given: options, sourceOf, report });
-      const keyContext = { given: options, sourceOf, environment, report, signal, secrets };
-      const bundle = await openMasterKeysAsOwner(store, keyContext);
-      const previousKeyFiles = revokedKeys.length === 0 ? [] : await readOwnerKeyFiles(store, signal);
-      const remainingOwners =
-        revokedKeys.length === 0
+      const ownerSecrets = await readOwnerSecrets({ given: options, sourceOf, report });
+      const keyOpeningContext = {
+        given: options,
+        sourceOf,
+        environment,
+        report,
+        signal,
+        secrets: ownerSecrets,
+      };
+      const masterKeys = await openMasterKeysAsOwner(store, keyOpeningContext);
+      const previousKeyFiles =
+        ownerReferencesToRevoke.length === 0 ? [] : await readOwnerKeyFiles(store, signal);
+      const remainingOwnersPlan =
+        ownerReferencesToRevoke.length === 0
           ? undefined
           : await planRemainingOwners({
               files: previousKeyFiles,
-              shutOut: revokedKeys,
+              shutOut: ownerReferencesToRevoke,
               given: newOwners,
-              secrets,
+              secrets: ownerSecrets,
             });
-      const warning = buildNotPostQuantumWarning(remainingOwners?.nonPostQuantumOwners ?? []);
-      if (warning !== undefined) report.warn(warning);
-      const rotatedBundle = await rotateKeys(store, bundle, {
-        overlapMs: overlap,
+      const notPostQuantumWarning = buildNotPostQuantumWarning(
+        remainingOwnersPlan?.nonPostQuantumOwners ?? [],
+      );
+      if (notPostQuantumWarning !== undefined) report.warn(notPostQuantumWarning);
+      const rotatedMasterKeys = await rotateKeys(store, masterKeys, {
+        overlapMs: oldKeyValidityMs,
         signal,
         createRemainingKeyFiles:
-          remainingOwners &&
+          remainingOwnersPlan &&
           ((rotated) =>
             Promise.all(
-              remainingOwners.owners.map((owner) =>
+              remainingOwnersPlan.owners.map((owner) =>
                 owner.createKeyFile(rotated, (file) => {
                   report.note(`wrote the identity file ${file}`);
                 }),
@@ -94,24 +104,31 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
       let exitCode: ExitCode = 0;
       try {
         if (previousKeyFileNames.length > 0)
-          (await removeKeyFiles(store, rotatedBundle, previousKeyFileNames, { signal })).forEach(report.warn);
+          (await removeKeyFiles(store, rotatedMasterKeys, previousKeyFileNames, { signal })).forEach(
+            report.warn,
+          );
       } catch (error) {
         exitCode = 1;
         report.warn(
           `An old key file could not be removed, and still opens the older backups: ${describeError(error)}`,
         );
       }
-      const { epoch, created: epochStart } = rotatedBundle.epochs.at(-1)!;
+      const { epoch, created: epochStart } = rotatedMasterKeys.epochs.at(-1)!;
       report.done(
-        { store: store.id, epoch, begins: epochStart, shutOut: remainingOwners?.revokedKeyFileNames ?? [] },
+        {
+          store: store.id,
+          epoch,
+          begins: epochStart,
+          shutOut: remainingOwnersPlan?.revokedKeyFileNames ?? [],
+        },
         () =>
           [
             `started key epoch ${epoch}`,
-            overlap === undefined
+            oldKeyValidityMs === undefined
               ? 'The old writer and maintenance keys are no longer valid.'
               : `The old writer and maintenance keys are valid until ${epochStart}.`,
             'Create new ones with `etcd-kloset keys writer` and `etcd-kloset keys maintenance`.',
-            ...(remainingOwners?.revokedKeyFileNames ?? []).map(
+            ...(remainingOwnersPlan?.revokedKeyFileNames ?? []).map(
               (name) => `${name} is revoked and cannot decrypt new backups.`,
             ),
           ].join('\n'),
@@ -147,7 +164,7 @@ interface RemainingOwners {
  * @throws CliError `keys.left-behind`, `keys.last`, `keys.not-found`, `keys.ambiguous`
  */
 async function planRemainingOwners({
-  files,
+  files: ownerKeyFiles,
   shutOut: revokedReferences,
   given: newOwners,
   secrets,
@@ -157,32 +174,39 @@ async function planRemainingOwners({
   readonly given: readonly NewOwner[];
   readonly secrets: OwnerSecrets;
 }): Promise<RemainingOwners> {
-  const keyFiles = files.map(inspectKeyFile);
-  const removedNames = new Set(revokedReferences.map((reference) => findKeyFile(keyFiles, reference).name));
+  const inspectedKeyFiles = ownerKeyFiles.map(inspectKeyFile);
+  const revokedKeyFileNames = new Set(
+    revokedReferences.map((reference) => findKeyFile(inspectedKeyFiles, reference).name),
+  );
   const owners: RemainingOwner[] = newOwners.map((owner) => ({
     createKeyFile: async (next, onIdentity) => (await createOwnerKeyFile(next, owner, onIdentity)).keyFile,
   }));
-  const unmatchedNames: string[] = [];
-  for (const file of files.filter(({ name }) => !removedNames.has(name))) {
+  const leftBehindKeyFileNames: string[] = [];
+  for (const file of ownerKeyFiles.filter(({ name }) => !revokedKeyFileNames.has(name))) {
     const label = parseKeyFileLabel(file.name);
     if (label === undefined || newOwners.some((owner) => owner.label === label)) continue;
-    const passphrases = newOwners.flatMap((owner) => (owner.kind === 'passphrase' ? [owner.passphrase] : []));
-    if ((await identifyKeyFileOwner(file, { identities: [], passphrases })) !== undefined) continue;
-    const fileOwner = await identifyKeyFileOwner(file, secrets);
-    if (fileOwner === undefined) unmatchedNames.push(file.name);
+    const newOwnerPassphrases = newOwners.flatMap((owner) =>
+      owner.kind === 'passphrase' ? [owner.passphrase] : [],
+    );
+    if (
+      (await identifyKeyFileOwner(file, { identities: [], passphrases: newOwnerPassphrases })) !== undefined
+    )
+      continue;
+    const recipientOrPassphrase = await identifyKeyFileOwner(file, secrets);
+    if (recipientOrPassphrase === undefined) leftBehindKeyFileNames.push(file.name);
     else {
       owners.push({
         async createKeyFile(next) {
-          const bytes = await encryptMasterKeys(next, fileOwner);
-          return { name: KEY_FOLDER + keyFileName(label, bytes), bytes };
+          const encryptedMasterKeys = await encryptMasterKeys(next, recipientOrPassphrase);
+          return { name: KEY_FOLDER + keyFileName(label, encryptedMasterKeys), bytes: encryptedMasterKeys };
         },
       });
     }
   }
-  if (unmatchedNames.length > 0) {
+  if (leftBehindKeyFileNames.length > 0) {
     throw new CliError(
       'keys.left-behind',
-      `These owners would lose access as well: ${unmatchedNames.join(', ')}. Nothing was changed.`,
+      `These owners would lose access as well: ${leftBehindKeyFileNames.join(', ')}. Nothing was changed.`,
       {
         advice:
           'Give each of them with --recipient LABEL=AGE1… or --new-passphrase-file, or revoke them with --revoke.',
@@ -200,7 +224,7 @@ async function planRemainingOwners({
       : owner.kind === 'recipient' && !owner.recipient.startsWith('age1pq1');
   return {
     owners,
-    revokedKeyFileNames: [...removedNames],
+    revokedKeyFileNames: [...revokedKeyFileNames],
     nonPostQuantumOwners: newOwners
       .filter(isNotPostQuantum)
       .map(({ label }) => ({ label, postQuantum: false })),

@@ -24,14 +24,14 @@ import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 
 export const createWriterKey: Action<typeof keysWriterOptions> = (invocation) =>
-  writeNewKey(invocation, async (bundle, store) => {
+  writeNewKey(invocation, async (masterKeys, store) => {
     const { cluster } = invocation.options;
-    const name = cluster && (await resolveClusterName(store, createOwnerRing(bundle), cluster));
-    return issueWriterCredential(bundle, name);
+    const name = cluster && (await resolveClusterName(store, createOwnerRing(masterKeys), cluster));
+    return issueWriterCredential(masterKeys, name);
   });
 
 export const createMaintenanceKey: Action<typeof keysMaintenanceOptions> = (invocation) =>
-  writeNewKey(invocation, (bundle) => issueMaintenanceCredential(bundle));
+  writeNewKey(invocation, (masterKeys) => issueMaintenanceCredential(masterKeys));
 
 interface IssueInvocation extends Pick<
   Invocation<typeof keysMaintenanceOptions>,
@@ -43,9 +43,9 @@ interface IssueInvocation extends Pick<
 /** Creates a writer or maintenance key and writes it to a new file that only the current user can read. */
 async function writeNewKey(
   { options, sourceOf, environment, report, signal }: IssueInvocation,
-  createCredential: (bundle: MasterBundle, store: Store) => Credential | Promise<Credential>,
+  createCredential: (masterKeys: MasterBundle, store: Store) => Credential | Promise<Credential>,
 ): Promise<0> {
-  const { credential, description } = await withStorage(
+  const { credential, description: storeDescription } = await withStorage(
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
@@ -53,17 +53,20 @@ async function writeNewKey(
         storage,
         buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
       );
-      const keyContext = { given: options, sourceOf, environment, report, signal };
-      const bundle = await openMasterKeysAsOwner(store, keyContext);
-      await requireNewestEpoch(store, bundle);
-      return { credential: await createCredential(bundle, store), description: await describeStore(store) };
+      const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
+      const masterKeys = await openMasterKeysAsOwner(store, keyOpeningContext);
+      await requireNewestEpoch(store, masterKeys);
+      return {
+        credential: await createCredential(masterKeys, store),
+        description: await describeStore(store),
+      };
     },
   );
   const file = path.resolve(options.output);
   await writeCredentialFile(file, credential);
   const cluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
-  const recoverySheet = cluster === undefined ? undefined : formatRecoverySheet(description, cluster);
+  const recoverySheet = cluster === undefined ? undefined : formatRecoverySheet(storeDescription, cluster);
   report.done(
     {
       role: credential.role,

@@ -56,7 +56,7 @@ const KINDS: Readonly<Record<KeyFileKind, string>> = {
 };
 
 export const keysList: Action<typeof keysListOptions> = async ({ options, environment, report, signal }) => {
-  const { files, begun: epochStartTimes } = await withStorage(
+  const { files: inspectedKeyFiles, begun: startTimeByEpoch } = await withStorage(
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
@@ -66,8 +66,8 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
       return { files: keyFiles, begun: await readEpochStartTimes(store, epochs) };
     },
   );
-  const newestEpoch = Math.max(1, ...files.map(({ epoch = 1 }) => epoch));
-  const credentials: ListedCredential[] = [];
+  const newestEpoch = Math.max(1, ...inspectedKeyFiles.map(({ epoch = 1 }) => epoch));
+  const writerAndMaintenanceKeys: ListedCredential[] = [];
   for (const file of options.credential) {
     const { credential, warnings } = await readCredentialFile(file);
     warnings.forEach(report.warn);
@@ -76,43 +76,44 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
         `${file} was created by an earlier release, so a stolen maintenance key could disable it. Create it again with \`etcd-kloset keys ${describeRole(credential.role)}\``,
       );
     }
-    credentials.push({ file, credential, isNewestEpoch: credential.current >= newestEpoch });
+    writerAndMaintenanceKeys.push({ file, credential, isNewestEpoch: credential.current >= newestEpoch });
   }
-  for (const { unusableReason } of files) if (unusableReason !== undefined) report.warn(unusableReason);
+  for (const { unusableReason } of inspectedKeyFiles)
+    if (unusableReason !== undefined) report.warn(unusableReason);
   report.answer(
     [
-      ...files.map(({ name, label, kinds, epoch, unusableReason }) => ({
+      ...inspectedKeyFiles.map(({ name, label, kinds: recipientKinds, epoch, unusableReason }) => ({
         name,
         label: label ?? null,
-        kinds,
-        postQuantum: !kinds.includes('x25519'),
+        kinds: recipientKinds,
+        postQuantum: !recipientKinds.includes('x25519'),
         sound: unusableReason === undefined,
         epoch: epoch ?? null,
-        begins: (epoch === undefined ? undefined : epochStartTimes.get(epoch)) ?? null,
+        begins: (epoch === undefined ? undefined : startTimeByEpoch.get(epoch)) ?? null,
       })),
-      ...credentials.map(toCredentialDocument),
+      ...writerAndMaintenanceKeys.map(toCredentialDocument),
     ],
     () =>
       formatTable(
         [{ title: 'KEYFILE' }, { title: 'OPENS WITH' }, { title: 'STATE' }],
         [
-          ...files.map(({ name, kinds, epoch, unusableReason }) => [
+          ...inspectedKeyFiles.map(({ name, kinds: recipientKinds, epoch, unusableReason }) => [
             name,
             epoch === undefined
-              ? kinds.map((kind) => KINDS[kind]).join(', ') || '-'
+              ? recipientKinds.map((kind) => KINDS[kind]).join(', ') || '-'
               : 'the key of any remaining owner',
             unusableReason !== undefined
               ? 'DAMAGED'
               : epoch === undefined
                 ? 'intact'
-                : formatEpochState(epochStartTimes.get(epoch)),
+                : formatEpochState(startTimeByEpoch.get(epoch)),
           ]),
-          ...credentials.map(toCredentialRow),
+          ...writerAndMaintenanceKeys.map(toCredentialRow),
         ],
       ),
   );
-  const damagedCount = files.filter(({ unusableReason }) => unusableReason !== undefined).length;
-  const isWithoutOwner = files.every(({ epoch }) => epoch !== undefined);
+  const damagedCount = inspectedKeyFiles.filter(({ unusableReason }) => unusableReason !== undefined).length;
+  const isWithoutOwner = inspectedKeyFiles.every(({ epoch }) => epoch !== undefined);
   if (isWithoutOwner) report.warn('the store has no owner key file, so no backup can be restored');
   else if (damagedCount > 0) report.warn(`${formatCountWithNoun(damagedCount, 'key file')} cannot be used`);
   return isWithoutOwner || damagedCount > 0 ? 1 : 0;
@@ -139,10 +140,10 @@ function toCredentialDocument({ file, credential, isNewestEpoch }: ListedCredent
 }
 
 function toCredentialRow({ file, credential, isNewestEpoch }: ListedCredential): string[] {
-  const { role, current: currentEpoch, issued } = credential;
+  const { role, current: currentEpoch, issued: issuedAt } = credential;
   const onlyCluster =
     credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
-  const creationNote = issued === undefined ? '' : `, created ${formatTime(issued)}`;
+  const creationNote = issuedAt === undefined ? '' : `, created ${formatTime(issuedAt)}`;
   return [
     file,
     `${describeRole(role)} key${onlyCluster === undefined ? '' : ` for ${onlyCluster}`}, epoch ${currentEpoch}${creationNote}`,
@@ -159,8 +160,8 @@ export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
   const label = parseKeyFileLabel(file.name);
   const epoch = parseKeyFileEpoch(file.name);
   if (file.removalMarker !== undefined) {
-    const damage = `${file.name} was removed by an owner but has reappeared, and is ignored. Remove it again`;
-    return { name: file.name, label, kinds: [], epoch, unusableReason: damage };
+    const reappearedFileMessage = `${file.name} was removed by an owner but has reappeared, and is ignored. Remove it again`;
+    return { name: file.name, label, kinds: [], epoch, unusableReason: reappearedFileMessage };
   }
   try {
     requireKeyFileMatchesDigest(file.name, file.bytes);
@@ -177,7 +178,7 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
   report,
   signal,
 }) => {
-  const owners = await parseAndValidateNewOwners(
+  const requestedOwners = await parseAndValidateNewOwners(
     {
       recipient: options.recipient,
       passphraseFiles: options.newPassphraseFile,
@@ -186,7 +187,7 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
     },
     report,
   );
-  if (owners.length === 0) {
+  if (requestedOwners.length === 0) {
     throw new UsageError(
       'No new owner is given.',
       'Give --recipient, --new-passphrase-file or --generate-identity.',
@@ -200,24 +201,24 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
         storage,
         buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
       );
-      const bundle = await openMasterKeysAsOwner(store, {
+      const masterKeys = await openMasterKeysAsOwner(store, {
         given: options,
         sourceOf,
         environment,
         report,
         signal,
       });
-      await requireNewestEpoch(store, bundle);
+      await requireNewestEpoch(store, masterKeys);
       const createdOwners: CreatedOwner[] = [];
-      for (const owner of owners) {
-        const newOwner = await createOwnerKeyFile(bundle, owner, (file) =>
+      for (const owner of requestedOwners) {
+        const newOwner = await createOwnerKeyFile(masterKeys, owner, (file) =>
           report.note(`wrote the identity file ${file}`),
         );
         await storage.put(newOwner.keyFile.name, newOwner.keyFile.bytes);
         createdOwners.push(newOwner);
       }
-      const warning = buildNotPostQuantumWarning(createdOwners);
-      if (warning !== undefined) report.warn(warning);
+      const notPostQuantumWarning = buildNotPostQuantumWarning(createdOwners);
+      if (notPostQuantumWarning !== undefined) report.warn(notPostQuantumWarning);
       report.done(createdOwners.map(toOwnerDocument), () =>
         [
           ...createdOwners.map(({ label, keyFile }) => `added the owner ${label}: ${keyFile.name}`),
@@ -240,7 +241,7 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
   report,
   signal,
 }) => {
-  const [reference] = positional as [string];
+  const [keyFileNameOrLabel] = positional as [string];
   return withStorage<ExitCode>(
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
@@ -252,28 +253,35 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
       );
       requireStoreId(store, storeId);
       const keyFileContents = await readKeyFiles(storage, signal);
-      const files = keyFileContents.map(inspectKeyFile);
-      const file = findKeyFile(files, reference);
-      rejectEpochKeyFile(file.name);
-      if (!files.some((otherFile) => otherFile !== file && otherFile.unusableReason === undefined)) {
+      const inspectedKeyFiles = keyFileContents.map(inspectKeyFile);
+      const keyFileToRemove = findKeyFile(inspectedKeyFiles, keyFileNameOrLabel);
+      rejectEpochKeyFile(keyFileToRemove.name);
+      if (
+        !inspectedKeyFiles.some(
+          (otherFile) => otherFile !== keyFileToRemove && otherFile.unusableReason === undefined,
+        )
+      ) {
         throw new CliError(
           'keys.last',
-          `${file.name} is the last key file that can be used; without it, no backup could be restored.`,
+          `${keyFileToRemove.name} is the last key file that can be used; without it, no backup could be restored.`,
           { advice: 'Add another owner first, with `etcd-kloset keys add`.' },
         );
       }
-      const bundle = await openWithRemainingOwner(
-        file.name,
+      const masterKeys = await openWithRemainingOwner(
+        keyFileToRemove.name,
         keyFileContents.filter(
-          ({ name, removalMarker }) => name !== file.name && removalMarker === undefined,
+          ({ name, removalMarker }) => name !== keyFileToRemove.name && removalMarker === undefined,
         ),
         await readOwnerSecrets({ given: options, sourceOf, report }),
         store.id,
       );
-      const removalWarnings = await removeKeyFiles(store, bundle, [file.name], { signal });
+      const removalWarnings = await removeKeyFiles(store, masterKeys, [keyFileToRemove.name], { signal });
       removalWarnings.forEach(report.warn);
       report.warn(REMOVAL_WARNING);
-      report.done({ removed: file.name, note: REMOVAL_WARNING }, () => `removed ${file.name}`);
+      report.done(
+        { removed: keyFileToRemove.name, note: REMOVAL_WARNING },
+        () => `removed ${keyFileToRemove.name}`,
+      );
       return 0;
     },
   );

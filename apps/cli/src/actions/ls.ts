@@ -19,25 +19,25 @@ export const ls: Action<typeof lsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const [reference, prefixArgument] = invocation.arguments as [string, string | undefined];
   return withSnapshotView(invocation, reference, async (view) => {
-    const range: KeyRange = { prefix: await resolvePrefix(view, prefixArgument, options.prefix), signal };
+    const keyRange: KeyRange = { prefix: await resolvePrefix(view, prefixArgument, options.prefix), signal };
     const isLongFormat = options.long === true;
-    const count =
+    const printedItemCount =
       options.recursive === true
-        ? await report.printList(view.entries(range), {
-            document: toKeyDocument,
-            text: isLongFormat
+        ? await report.printList(view.entries(keyRange), {
+            toDocument: toKeyDocument,
+            formatLine: isLongFormat
               ? (entry) => `${formatSizeColumn(entry.valueSize)}${formatLongColumns(entry)}`
-              : ({ latin1 }) => formatKey(latin1),
+              : ({ latin1: latin1Key }) => formatKey(latin1Key),
             ...(isLongFormat && { head: `    SIZE${LONG_TITLES}` }),
           })
-        : await report.printList(listFolder(view, range), {
-            document: toListingItemDocument,
-            text: (level) =>
+        : await report.printList(listFolder(view, keyRange), {
+            toDocument: toListingItemDocument,
+            formatLine: (level) =>
               `${formatCount(level.keys).padStart(9)}  ${formatSizeColumn(level.bytes)}` +
               (isLongFormat ? formatLongColumns(level.entry, level.latin1) : `  ${formatKey(level.latin1)}`),
             head: `     KEYS      SIZE${isLongFormat ? LONG_TITLES : '  KEY'}`,
           });
-    if (count === 0)
+    if (printedItemCount === 0)
       report.note(
         `there are no keys${prefixArgument === undefined ? '' : ` under ${prefixArgument}`} in ${view.title}`,
       );
@@ -57,8 +57,8 @@ export async function resolvePrefix(
   if (prefixArgument === undefined) return undefined;
   const prefix = parseKey(prefixArgument);
   if (isPrefix) return prefix;
-  const folder = Buffer.concat([prefix, Buffer.from('/')]);
-  return (await findFirstKeyWithPrefix(view, folder)) === undefined ? prefix : folder;
+  const prefixWithSlash = Buffer.concat([prefix, Buffer.from('/')]);
+  return (await findFirstKeyWithPrefix(view, prefixWithSlash)) === undefined ? prefix : prefixWithSlash;
 }
 
 // The columns have fixed widths, because the listing is streamed.

@@ -25,17 +25,17 @@ export const locksList: Action<typeof locksListOptions> = async ({
 }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
-    const keyContext = { given: options, sourceOf, environment, report, signal };
-    const ring = await openGivenKeyIfAny(store, 'read', keyContext);
+    const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
+    const ring = await openGivenKeyIfAny(store, 'read', keyOpeningContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const survey = await summarizeObjectLocks(store, { cluster, ring, signal });
-    report.answer({ store: storage.url, ...toLockSurveyDocument(survey) }, () =>
+    const lockSummary = await summarizeObjectLocks(store, { cluster, ring, signal });
+    report.answer({ store: storage.url, ...toLockSurveyDocument(lockSummary) }, () =>
       [
-        ...formatLockSurvey(survey, options.cluster),
-        ...(survey.unlocked.count === 0 ? [] : [formatLockAdvice(survey.locked > 0)]),
+        ...formatLockSurvey(lockSummary, options.cluster),
+        ...(lockSummary.unlocked.count === 0 ? [] : [formatLockAdvice(lockSummary.locked > 0)]),
       ].join('\n'),
     );
-    return hasNoMissingOrUnreadableObjects(survey) && survey.unlocked.count === 0 ? 0 : 1;
+    return hasNoMissingOrUnreadableObjects(lockSummary) && lockSummary.unlocked.count === 0 ? 0 : 1;
   });
 
 function formatLockAdvice(isAnyLocked: boolean): string {
@@ -54,44 +54,50 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
 }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
-    const days = options.days ?? (await getDefaultLockDays(storage, signal));
-    const keyContext = { given: options, sourceOf, environment, report, signal };
-    const ring = await openGivenKeyIfAny(store, 'keep', keyContext);
+    const lockPeriodDays = options.days ?? (await getDefaultLockDays(storage, signal));
+    const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
+    const ring = await openGivenKeyIfAny(store, 'keep', keyOpeningContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const extensionResult = await extendLocks(store, { days, cluster, ring, signal });
+    const extensionResult = await extendLocks(store, { days: lockPeriodDays, cluster, ring, signal });
     const {
-      before: initialSurvey,
-      until,
+      before: lockSummaryBeforeExtension,
+      until: lockedUntil,
       extended: extendedCount,
       enough: alreadyLockedCount,
-      failed,
-      reason,
+      failed: objectsFailedToLock,
+      reason: lockFailureReason,
     } = extensionResult;
     report.answer(
       {
         store: storage.url,
-        days,
-        until: until.toISOString(),
+        days: lockPeriodDays,
+        until: lockedUntil.toISOString(),
         extended: extendedCount,
         enough: alreadyLockedCount,
-        failed: { ...failed, reason: reason ?? null },
-        before: toLockSurveyDocument(initialSurvey),
+        failed: { ...objectsFailedToLock, reason: lockFailureReason ?? null },
+        before: toLockSurveyDocument(lockSummaryBeforeExtension),
       },
       () =>
         [
-          ...formatLockSurvey(initialSurvey, options.cluster),
-          `extended until ${formatTime(until.toISOString())}: ${extendedCount}; already locked for more than half of ${formatCountWithNoun(days, 'day')}: ${alreadyLockedCount}`,
-          ...formatObjectList(failed, `could not be locked (${reason ?? 'unknown reason'})`),
+          ...formatLockSurvey(lockSummaryBeforeExtension, options.cluster),
+          `extended until ${formatTime(lockedUntil.toISOString())}: ${extendedCount}; already locked for more than half of ${formatCountWithNoun(lockPeriodDays, 'day')}: ${alreadyLockedCount}`,
+          ...formatObjectList(
+            objectsFailedToLock,
+            `could not be locked (${lockFailureReason ?? 'unknown reason'})`,
+          ),
         ].join('\n'),
     );
-    return hasNoMissingOrUnreadableObjects(initialSurvey) && failed.count === 0 ? 0 : 1;
+    return hasNoMissingOrUnreadableObjects(lockSummaryBeforeExtension) && objectsFailedToLock.count === 0
+      ? 0
+      : 1;
   });
 
 /** Returns the lock period from the store URL, or else the bucket's default. */
 async function getDefaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
-  const lock = requireLockSupport(storage);
-  const days = lock.requestedTerms?.days ?? (await lock.verifyEnforcement({ signal })).byDefault?.days;
-  if (days !== undefined) return days;
+  const objectLockApi = requireLockSupport(storage);
+  const lockPeriodDays =
+    objectLockApi.requestedTerms?.days ?? (await objectLockApi.verifyEnforcement({ signal })).byDefault?.days;
+  if (lockPeriodDays !== undefined) return lockPeriodDays;
   throw new UsageError(
     'The lock period is missing: neither the store URL nor the bucket sets one.',
     'Give --days, or add lock=compliance:30d to the store URL.',
@@ -107,25 +113,28 @@ function toLockSurveyDocument({ soonest: earliestExpiry, latest: latestExpiry, .
 }
 
 /** Whether all records are readable and every object that they need exists. */
-function hasNoMissingOrUnreadableObjects({ missing, unreadable }: LockSurvey): boolean {
-  return missing.count === 0 && unreadable.count === 0;
+function hasNoMissingOrUnreadableObjects({
+  missing: missingObjects,
+  unreadable: unreadableRecords,
+}: LockSurvey): boolean {
+  return missingObjects.count === 0 && unreadableRecords.count === 0;
 }
 
 function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): string[] {
   const {
-    objects,
+    objects: neededObjectCount,
     bytes,
     locked: lockedCount,
-    unlocked,
+    unlocked: unlockedObjects,
     unknown: objectsWithUnknownLockMode,
     soonest: earliestExpiry,
     latest: latestExpiry,
-    missing,
+    missing: missingObjects,
     doubtful: deletedOrOverwrittenObjects,
-    unreadable,
+    unreadable: unreadableRecords,
   } = survey;
   return [
-    `${formatCountWithNoun(objects, 'object')} (${formatBytes(bytes)}) needed by snapshots${cluster === undefined ? '' : ` of ${cluster}`}: ${lockedCount} locked, ${unlocked.count} unlocked`,
+    `${formatCountWithNoun(neededObjectCount, 'object')} (${formatBytes(bytes)}) needed by snapshots${cluster === undefined ? '' : ` of ${cluster}`}: ${lockedCount} locked, ${unlockedObjects.count} unlocked`,
     ...(earliestExpiry === undefined || latestExpiry === undefined
       ? []
       : [
@@ -135,8 +144,8 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
       objectsWithUnknownLockMode,
       'locked in a mode that this version does not know, and counted as locked',
     ),
-    ...formatObjectList(missing, 'needed but missing'),
-    ...formatObjectList(unreadable, 'unreadable, so the objects that the snapshot needs are unknown'),
+    ...formatObjectList(missingObjects, 'needed but missing'),
+    ...formatObjectList(unreadableRecords, 'unreadable, so the objects that the snapshot needs are unknown'),
     ...formatObjectList(
       deletedOrOverwrittenObjects,
       'suspicious: deleted, overwritten or undeleted; see `etcd-kloset check`',
@@ -146,6 +155,6 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
 
 function formatObjectList({ count, names }: CountedNames, description: string): string[] {
   if (count === 0) return [];
-  const remainderLines = count > names.length ? [`  and ${count - names.length} more`] : [];
-  return [`${count} ${description}:`, ...names.map((name) => `  ${name}`), ...remainderLines];
+  const andMoreLines = count > names.length ? [`  and ${count - names.length} more`] : [];
+  return [`${count} ${description}:`, ...names.map((name) => `  ${name}`), ...andMoreLines];
 }

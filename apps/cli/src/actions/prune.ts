@@ -33,7 +33,7 @@ export async function runPrune(
   {
     cluster,
     dryRun,
-    keepChangeLog,
+    keepChangeLog: keepChangeLogMs,
   }: Pick<OptionValues<typeof pruneOptions>, 'cluster' | 'dryRun' | 'keepChangeLog'>,
   report: Report,
   signal?: AbortSignal,
@@ -41,7 +41,7 @@ export async function runPrune(
   const { clusters } = await pruneStore(store, ring, {
     cluster,
     dryRun,
-    keepChangeLogMs: keepChangeLog,
+    keepChangeLogMs,
     signal,
   });
   const namedClusters = await listClusters(store, ring);
@@ -70,10 +70,10 @@ export async function runPrune(
 
 function toPrunedDocument(
   {
-    removed,
+    removed: removedSnapshotIds,
     kept: keptForgottenSnapshots,
     followed: changeLogObjectCount,
-    freed,
+    freed: freedObjectTotals,
     waiting: deferredDeletions,
     stopped: stopError,
     warnings,
@@ -82,10 +82,10 @@ function toPrunedDocument(
 ) {
   return {
     cluster,
-    removed,
+    removed: removedSnapshotIds,
     kept: keptForgottenSnapshots,
     followed: changeLogObjectCount,
-    freed,
+    freed: freedObjectTotals,
     waiting: deferredDeletions.map(({ from: deletableFrom, ...each }) => ({
       ...each,
       from: deletableFrom?.toISOString() ?? null,
@@ -103,10 +103,10 @@ const DEFERRAL_REASONS: Readonly<Record<DeferredDeletions['why'], string>> = {
 
 function formatClusterPruneResult(
   {
-    removed,
+    removed: removedSnapshotIds,
     kept: keptForgottenSnapshots,
     followed: changeLogObjectCount,
-    freed,
+    freed: freedObjectTotals,
     waiting: deferredDeletions,
   }: PrunedCluster,
   name: string,
@@ -114,13 +114,13 @@ function formatClusterPruneResult(
 ): string[] {
   const dryRunPrefix = dryRun ? 'would be ' : '';
   return [
-    `${name}: ${formatCountWithNoun(removed.length, 'snapshot')} ${dryRunPrefix}removed, ${formatCountWithNoun(freed.objects, 'object')} (${formatBytes(freed.bytes)}) ${dryRunPrefix}freed`,
+    `${name}: ${formatCountWithNoun(removedSnapshotIds.length, 'snapshot')} ${dryRunPrefix}removed, ${formatCountWithNoun(freedObjectTotals.objects, 'object')} (${formatBytes(freedObjectTotals.bytes)}) ${dryRunPrefix}freed`,
     ...(changeLogObjectCount === 0
       ? []
       : [`  including ${formatCountWithNoun(changeLogObjectCount, 'change-log object')}`]),
     ...deferredDeletions.map(
-      ({ why, objects, bytes, from: deletableFrom }) =>
-        `  ${formatCountWithNoun(objects, 'object')} (${formatBytes(bytes)}) kept ${DEFERRAL_REASONS[why]}` +
+      ({ why: deferralReason, objects: objectCount, bytes, from: deletableFrom }) =>
+        `  ${formatCountWithNoun(objectCount, 'object')} (${formatBytes(bytes)}) kept ${DEFERRAL_REASONS[deferralReason]}` +
         (deletableFrom === undefined ? '' : `; deletable from ${formatTime(deletableFrom.toISOString())}`),
     ),
     ...keptForgottenSnapshots.map(

@@ -39,26 +39,28 @@ export function requireCompatibleOptions({
 }: Pick<Invocation<typeof recoverOptions>, 'options' | 'sourceOf' | 'arguments'>): void {
   const isOnCommandLine = (name: Name): boolean =>
     sourceOf(name) === 'command line' && options[name] !== false;
-  for (const [mode, conflictingOptions, reason] of CONFLICTS.filter(([name]) => isOnCommandLine(name))) {
+  for (const [modeOptionName, conflictingOptions, reason] of CONFLICTS.filter(([name]) =>
+    isOnCommandLine(name),
+  )) {
     const conflictingOption = conflictingOptions.find(isOnCommandLine);
     if (conflictingOption !== undefined)
       throw new UsageError(
-        `${toFlagName(mode)} and ${toFlagName(conflictingOption)} cannot be combined.`,
+        `${toFlagName(modeOptionName)} and ${toFlagName(conflictingOption)} cannot be combined.`,
         reason,
       );
-    if (mode !== 'ssh' && snapshot !== undefined)
-      throw new UsageError(`${toFlagName(mode)} takes no snapshot.`, reason);
+    if (modeOptionName !== 'ssh' && snapshot !== undefined)
+      throw new UsageError(`${toFlagName(modeOptionName)} takes no snapshot.`, reason);
   }
   if (options.time !== undefined && options.revision !== undefined)
     throw new UsageError('--time and --revision exclude each other.', 'Give one of them.');
   // Reject an empty host list, such as one from an unset shell variable. Otherwise the command would recover the local machine.
-  const emptyOption = (['ssh', 'rejoin'] as const).find(
+  const optionWithEmptyHostList = (['ssh', 'rejoin'] as const).find(
     (name) => isOnCommandLine(name) && options[name].length === 0,
   );
-  if (emptyOption !== undefined)
+  if (optionWithEmptyHostList !== undefined)
     throw new UsageError(
-      `${toFlagName(emptyOption)} names no host.`,
-      `Give ${toFlagName(emptyOption)} HOST,HOST,…`,
+      `${toFlagName(optionWithEmptyHostList)} names no host.`,
+      `Give ${toFlagName(optionWithEmptyHostList)} HOST,HOST,…`,
     );
   if (options.rejoin.length > 0 && options.ssh.length === 0) {
     throw new UsageError(

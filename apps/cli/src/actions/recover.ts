@@ -16,10 +16,14 @@ type RecoverInvocation = Invocation<typeof recoverOptions>;
 
 /** Hands the command line, the store and the terminal to the engine of `libs/recover`. */
 export const recover: Action<typeof recoverOptions> = (invocation) => {
-  const { options, report, ask, signal, words } = invocation;
+  const { options, report, ask, signal, words: commandLineWords } = invocation;
   requireCompatibleOptions(invocation);
   return runRecoverEngine({
-    options: { ...options, reference: invocation.arguments[0], timeText: findRawTimeOption(words) },
+    options: {
+      ...options,
+      reference: invocation.arguments[0],
+      timeText: findRawTimeOption(commandLineWords),
+    },
     repeatedOptions: pickOptionsForSuggestedCommands(invocation),
     storeOptions: buildSuggestedStoreAndKeyOptions(options),
     withStore: (work) => withOwnerStore(invocation, work),
@@ -30,9 +34,11 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
   });
 };
 
-function findRawTimeOption(words: readonly string[]): string | undefined {
-  const flagIndex = words.findLastIndex((word) => /^--time(=|$)/.test(word));
-  return words[flagIndex] === '--time' ? words[flagIndex + 1] : words[flagIndex]?.slice('--time='.length);
+function findRawTimeOption(commandLineWords: readonly string[]): string | undefined {
+  const flagIndex = commandLineWords.findLastIndex((word) => /^--time(=|$)/.test(word));
+  return commandLineWords[flagIndex] === '--time'
+    ? commandLineWords[flagIndex + 1]
+    : commandLineWords[flagIndex]?.slice('--time='.length);
 }
 
 const REPEATED_OPTIONS = [
@@ -66,10 +72,10 @@ function pickOptionsForSuggestedCommands({
   options,
   sourceOf,
 }: RecoverInvocation): CommandOptions['recover'] {
-  const names = REPEATED_OPTIONS.filter((name) => sourceOf(name) === 'command line');
+  const optionNamesToRepeat = REPEATED_OPTIONS.filter((name) => sourceOf(name) === 'command line');
   return {
     ssh: options.ssh.join(',') || undefined,
-    ...Object.fromEntries(names.map((name) => [name, options[name]])),
+    ...Object.fromEntries(optionNamesToRepeat.map((name) => [name, options[name]])),
     keyFile:
       sourceOf('identityFile') === 'command line'
         ? options.identityFile.filter((file) => !isKeyCommandPseudoFile(file))
@@ -81,12 +87,12 @@ async function withOwnerStore<Result>(
   invocation: RecoverInvocation,
   work: (openedStore: OwnerStore) => Promise<Result>,
 ): Promise<Result> {
-  const { store: address } = invocation.options;
-  if (address === undefined)
+  const { store: storeUrl } = invocation.options;
+  if (storeUrl === undefined)
     throw new UsageError('--store is required.', 'Give --store STORE, or set ETCD_KLOSET_STORE.');
   const ownerKeyInvocation = {
     ...invocation,
-    options: { ...invocation.options, store: address, writerKeyFile: undefined, keeperKeyFile: undefined },
+    options: { ...invocation.options, store: storeUrl, writerKeyFile: undefined, keeperKeyFile: undefined },
     sourceOf: (option: keyof GivenKeys): Source =>
       option === 'identityFile' || option === 'passphraseFile' ? invocation.sourceOf(option) : 'default',
   };
@@ -102,11 +108,11 @@ async function withOwnerStore<Result>(
     });
   } catch (error) {
     // Replace the error's usual advice to create a store, which cannot help a user who is looking for backups.
-    const isNoStore =
+    const isNotAStoreError =
       error instanceof KlosetStoreError &&
       error.code === 'store.not-a-store' &&
       error.context['object'] === undefined;
-    if (!isNoStore) throw error;
+    if (!isNotAStoreError) throw error;
     throw new KlosetStoreError(error.code, error.message, {
       advice:
         "Use the store's full address from the recovery sheet, including the folder after the bucket's name. That folder contains kloset.json.",

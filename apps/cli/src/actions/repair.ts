@@ -35,11 +35,11 @@ interface Outcome {
 export const repair: Action<typeof repairOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   // Only the owner key can repair.
-  const unsetLimitedKeyOptions = { writerKeyFile: undefined, keeperKeyFile: undefined };
+  const noWriterOrMaintenanceKey = { writerKeyFile: undefined, keeperKeyFile: undefined };
   const { outcome, names: clusterNamesById } = await withStore(
     {
       ...invocation,
-      options: { ...options, ...unsetLimitedKeyOptions },
+      options: { ...options, ...noWriterOrMaintenanceKey },
       sourceOf: (option) => optionSourceIgnoringLimitedKeys(invocation, option),
     },
     'decrypt',
@@ -63,7 +63,7 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
   const {
     done: completedSteps,
     failed: failedSteps,
-    planned: plannedSteps,
+    planned: unexecutedSteps,
     left: unrepairedObjects,
   } = outcome;
   for (const { step, error } of failedSteps) report.warn(`${step.object}: ${describeError(error)}`);
@@ -75,12 +75,12 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
         ...toStepDocument(step),
         error: describeError(error),
       })),
-      planned: plannedSteps.map(toStepDocument),
+      planned: unexecutedSteps.map(toStepDocument),
       left: unrepairedObjects,
     },
     () => formatRepairResult(outcome),
   );
-  return failedSteps.length + plannedSteps.length + unrepairedObjects.length === 0 ? 0 : 1;
+  return failedSteps.length + unexecutedSteps.length + unrepairedObjects.length === 0 ? 0 : 1;
 };
 
 function optionSourceIgnoringLimitedKeys(
@@ -100,7 +100,7 @@ async function repairUntilDone(
 ): Promise<Outcome> {
   const completedSteps: RepairStep[] = [];
   for (let round = 1; ; round++) {
-    const plan = await planRepair(store, ring, {
+    const repairPlan = await planRepair(store, ring, {
       from: sourceStore,
       signal,
       cluster: options.cluster,
@@ -108,7 +108,7 @@ async function repairUntilDone(
       readAll: options.readAll === true && round === 1,
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });
-    const { steps, left: unrepairedObjects } = plan;
+    const { steps, left: unrepairedObjects } = repairPlan;
     if (steps.length === 0 || round > MAX_ROUNDS)
       return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
     if (options.yes !== true) {
@@ -119,7 +119,7 @@ async function repairUntilDone(
       if (answer.trim().toLowerCase() !== 'yes')
         return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
     }
-    const result = await repairStore(plan, { from: sourceStore, signal }, (step) => {
+    const result = await repairStore(repairPlan, { from: sourceStore, signal }, (step) => {
       report.note(formatStep(step));
     });
     completedSteps.push(...result.done);
@@ -144,22 +144,22 @@ function toRepairStepDocument(step: RepairStep, clusterNamesById: ReadonlyMap<st
 const MAX_KEYS_LISTED = 10;
 
 function formatStep(step: RepairStep): string {
-  const { object } = step;
+  const { object: objectName } = step;
   switch (step.do) {
     case 'put back':
-      return `restore ${object} from its intact copy in the ${step.from}`;
+      return `restore ${objectName} from its intact copy in the ${step.from}`;
     case 'make table':
-      return `rebuild ${object} from ${formatCountWithNoun(step.sections.length, 'chunk')}`;
+      return `rebuild ${objectName} from ${formatCountWithNoun(step.sections.length, 'chunk')}`;
     case 'make chunk':
-      return `rebuild ${object}: ${formatCount(step.rebuild.found)} of ${formatCountWithNoun(step.rebuild.rows.length, 'row')} are in other chunks`;
+      return `rebuild ${objectName}: ${formatCount(step.rebuild.found)} of ${formatCountWithNoun(step.rebuild.rows.length, 'row')} are in other chunks`;
     case 'mark incomplete':
-      return `mark snapshot ${parseObjectName(object).id} as incomplete: it has permanently lost ${describeLoss(step.loss)}${formatLostKeys(step.keys)}`;
+      return `mark snapshot ${parseObjectName(objectName).id} as incomplete: it has permanently lost ${describeLoss(step.loss)}${formatLostKeys(step.keys)}`;
     case 'mark whole':
-      return `mark snapshot ${parseObjectName(object).id} as complete again`;
+      return `mark snapshot ${parseObjectName(objectName).id} as complete again`;
     case 'mark lost':
       return `record that the change log has permanently lost ${formatRevisionSpan(step.revisions)}`;
     case 'remove':
-      return `delete ${object}: it is corrupt${parseObjectName(object).kind === 'followed' ? '' : ' and not needed'}`;
+      return `delete ${objectName}: it is corrupt${parseObjectName(objectName).kind === 'followed' ? '' : ' and not needed'}`;
   }
 }
 
@@ -170,21 +170,28 @@ function formatLostKeys(keys: readonly Uint8Array[]): string {
   return `, affecting the keys ${shownKeys.join(', ')}${omittedCount > 0 ? ` and ${formatCount(omittedCount)} more` : ''}`;
 }
 
-function formatRepairResult({ done, failed, planned, left: unrepairedObjects }: Outcome): string {
+function formatRepairResult({
+  done: completedSteps,
+  failed: failedSteps,
+  planned: unexecutedSteps,
+  left: unrepairedObjects,
+}: Outcome): string {
   return [
-    ...(planned.length === 0
+    ...(unexecutedSteps.length === 0
       ? []
       : [
           'These steps were planned but not run:',
-          ...planned.map((step) => `  ${formatStep(step)}`),
+          ...unexecutedSteps.map((step) => `  ${formatStep(step)}`),
           'Add --yes to run them.',
         ]),
-    ...unrepairedObjects.map(({ object, why }) => `not repaired: ${object}\n  ${why}`),
-    ...(done.length === 0 ? [] : [`repaired: ${formatCountWithNoun(done.length, 'step')} done`]),
-    ...(failed.length === 0
+    ...unrepairedObjects.map(({ object: objectName, why }) => `not repaired: ${objectName}\n  ${why}`),
+    ...(completedSteps.length === 0
       ? []
-      : [`${formatCountWithNoun(failed.length, 'step')} failed: see above, then run repair again`]),
-    ...(done.length + failed.length + planned.length + unrepairedObjects.length === 0
+      : [`repaired: ${formatCountWithNoun(completedSteps.length, 'step')} done`]),
+    ...(failedSteps.length === 0
+      ? []
+      : [`${formatCountWithNoun(failedSteps.length, 'step')} failed: see above, then run repair again`]),
+    ...(completedSteps.length + failedSteps.length + unexecutedSteps.length + unrepairedObjects.length === 0
       ? ['there is no known damage to repair; `etcd-kloset check` searches for more']
       : []),
   ].join('\n');

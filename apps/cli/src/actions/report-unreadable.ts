@@ -5,7 +5,10 @@ import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 
 /** Warns about each unreadable snapshot record, and returns exit code 1 if there are any. */
-export function reportUnreadable(unreadable: readonly UnreadableSnapshot[], report: Report): ExitCode {
+export function warnOfUnreadableSnapshots(
+  unreadable: readonly UnreadableSnapshot[],
+  report: Report,
+): ExitCode {
   for (const { id, error } of unreadable)
     report.warn(`snapshot ${id} cannot be read: ${describeError(error)}`);
   if (unreadable.length === 0) return 0;

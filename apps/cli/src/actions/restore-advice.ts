@@ -29,9 +29,9 @@ type RestoreOptions = OptionValues<typeof restoreOptions> & {
 /** Returns the `--revision` arguments with which a suggested command selects the same restore point. */
 function buildRevisionArguments({
   summary,
-  original,
+  original: originalSnapshot,
 }: Pick<OpenedSnapshot, 'summary' | 'original'>): string[] {
-  return original === undefined ? [] : ['--revision', String(summary.revision)];
+  return originalSnapshot === undefined ? [] : ['--revision', String(summary.revision)];
 }
 
 function buildPrefixArguments({ below: prefixArgument, prefix: isPlainPrefix }: RestoreOptions): string[] {
@@ -92,10 +92,10 @@ export function listNextStepsForDataDir(
   const isKubernetes = isKubernetesSnapshot(summary);
   const { name = 'default', initialCluster } = plan;
   const isWalOutsideDataDir = plan.walDir !== undefined && plan.walDir.within === undefined;
-  const folders = [plan.dataDir, ...(isWalOutsideDataDir ? [plan.walDir] : [])];
+  const dataAndWalFolders = [plan.dataDir, ...(isWalOutsideDataDir ? [plan.walDir] : [])];
   const hasOtherMembers = (initialCluster?.size ?? 1) > 1;
   // The files get the owner of their folder, so only root-owned folders may need a chown.
-  const rootOwnedFolders = folders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
+  const rootOwnedFolders = dataAndWalFolders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
   return [
     ...(rootOwnedFolders.length > 0
       ? [
@@ -140,8 +140,8 @@ export function buildContainerRestoreCommands(
 ): string[] {
   const { summary } = snapshot;
   const dataDir = path.resolve(options.dataDir ?? 'etcd');
-  const parent = path.dirname(dataDir);
-  const file = path.join(parent, `${summary.id}.db`);
+  const dataDirParent = path.dirname(dataDir);
+  const snapshotFilePath = path.join(dataDirParent, `${summary.id}.db`);
   const isEtcd35OrOlder = /^3\.[0-5]\./.test(summary.etcd.version ?? summary.etcd.storageVersion ?? '');
   const tool = isEtcd35OrOlder ? 'etcdctl' : 'etcdutl';
   // An etcd whose `--wal-dir` is empty would start a new WAL, so the WAL must be restored there too.
@@ -150,7 +150,7 @@ export function buildContainerRestoreCommands(
     tool,
     ...buildEtcdutlRestoreArguments(
       resolveRestoreOptions({ summary }, options),
-      `/restore/${path.basename(file)}`,
+      `/restore/${path.basename(snapshotFilePath)}`,
       `/restore/${path.basename(dataDir)}`,
       walDir && `/log/${path.basename(walDir)}`,
     ),
@@ -163,14 +163,14 @@ export function buildContainerRestoreCommands(
     ...buildLocationArguments(snapshot, options),
     ...buildRevisionArguments(snapshot),
     ...buildOwnerKeyArguments(options),
-    ...['--output', file],
+    ...['--output', snapshotFilePath],
   ];
   const buildBindMountArguments = (folder: string, containerPath: string): string[] => [
     '--mount',
     `type=bind,src=${folder},dst=${containerPath},options=rbind:rw`,
   ];
-  const mounts = [
-    ...buildBindMountArguments(parent, '/restore'),
+  const bindMountArguments = [
+    ...buildBindMountArguments(dataDirParent, '/restore'),
     ...(walDir ? buildBindMountArguments(path.dirname(walDir), '/log') : []),
   ];
   return [
@@ -181,8 +181,8 @@ export function buildContainerRestoreCommands(
     }:`,
     `  ${formatShellCommand(restoreToFileCommand)}`,
     "  IMAGE=$(ctr --namespace k8s.io images list --quiet | grep -m1 '/etcd:')",
-    `  ctr --namespace k8s.io run --rm --env ETCDCTL_API=3 ${formatShellCommand(mounts)} "$IMAGE" restore ${formatShellCommand(containerCommand)}`,
-    `  rm ${formatShellCommand([file])}`,
+    `  ctr --namespace k8s.io run --rm --env ETCDCTL_API=3 ${formatShellCommand(bindMountArguments)} "$IMAGE" restore ${formatShellCommand(containerCommand)}`,
+    `  rm ${formatShellCommand([snapshotFilePath])}`,
     ...((containerCommand.find((word) => word.startsWith('--initial-cluster=')) ?? '').includes(',')
       ? [
           'Repeat this on the other members, with their own --name and --initial-advertise-peer-urls and the same token.',
@@ -239,13 +239,13 @@ export function listNextStepsForFile(
   { file, bumpRevision: bumpInFile }: Pick<RestoredTo, 'file' | 'bumpRevision'>,
   options: BumpOptions,
 ): { readonly steps: string[]; readonly text: string } {
-  const bumpRevision = plannedBump - bumpInFile;
-  const commands = buildEtcdutlCommands(snapshot, {
+  const remainingRevisionBump = plannedBump - bumpInFile;
+  const etcdutlCommands = buildEtcdutlCommands(snapshot, {
     file,
     token: newClusterToken(snapshot.summary.id),
-    bumpRevision,
+    bumpRevision: remainingRevisionBump,
   });
-  const sharedSettings = bumpRevision > 0 ? 'token and the same bump' : 'token';
+  const sharedSettingsPhrase = remainingRevisionBump > 0 ? 'token and the same bump' : 'token';
   const bumpNote = bumpInFile > 0 ? ` The file already includes the bump by ${formatCount(bumpInFile)}.` : '';
   const opaqueNote =
     snapshot.summary.encoding === 'opaque' && options.bumpRevision === undefined
@@ -253,13 +253,13 @@ export function listNextStepsForFile(
       : '';
   const instruction =
     'Restore every member of the new cluster from this same file, with the same ' +
-    `${sharedSettings}, but with its own name and peer URLs.${bumpNote}${opaqueNote}`;
+    `${sharedSettingsPhrase}, but with its own name and peer URLs.${bumpNote}${opaqueNote}`;
   return {
-    steps: [instruction, ...commands.map(({ command }) => command)],
+    steps: [instruction, ...etcdutlCommands.map(({ command }) => command)],
     text: [
       'Next:',
       `  ${instruction}`,
-      ...commands.map(({ name, command }) => `\n  # ${name ?? 'each member'}\n  ${command}`),
+      ...etcdutlCommands.map(({ name, command }) => `\n  # ${name ?? 'each member'}\n  ${command}`),
     ].join('\n'),
   };
 }

@@ -8,19 +8,19 @@ import { verifyRestoredCluster } from '../restore-job/verify-restored-cluster.ts
 import { UsageError } from '../usage-error.ts';
 
 export const runRestoreJob: Action<typeof restoreJobOptions> = async ({
-  arguments: [json],
+  arguments: [taskJson],
   report,
   signal,
 }) => {
-  const task = parseTask(json!);
+  const task = parseTask(taskJson!);
   const context = { report, signal };
-  const result = await (task.task === 'fill-volume'
+  const resultMessage = await (task.task === 'fill-volume'
     ? restoreDataDirIntoVolume(task, context)
     : task.task === 'verify-cluster'
       ? verifyRestoredCluster(task, context)
       : restoreTenant(task, context));
-  if (task.resultFile !== undefined) await writeFile(task.resultFile, result);
-  report.done({ result }, () => result);
+  if (task.resultFile !== undefined) await writeFile(task.resultFile, resultMessage);
+  report.done({ result: resultMessage }, () => resultMessage);
   return 0;
 };
 

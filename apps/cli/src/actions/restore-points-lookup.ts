@@ -30,41 +30,52 @@ export function printRevisionLookup(
   invocation: RestorePointsInvocation,
 ): void {
   const { report } = invocation;
-  const locations = catalogs.map(({ ranges }) => findRevisionInTimelines(ranges, revision));
-  if (locations.flat().length === 0)
+  const revisionLocationsPerCluster = catalogs.map(({ ranges }) => findRevisionInTimelines(ranges, revision));
+  if (revisionLocationsPerCluster.flat().length === 0)
     throw revisionNotFoundError(
       catalogs.flatMap(({ ranges }) => ranges),
       revision,
     );
-  if (locations.some(({ length }) => length > 1))
+  if (revisionLocationsPerCluster.some(({ length }) => length > 1))
     report.warn(
       `revision ${revision} exists in several timelines, because the cluster was rolled back: choose by the time`,
     );
-  const matches = locations.flat().map(({ base, range }) => ({
-    cluster: base.cluster,
-    snapshot: base.id,
-    time: base.time,
-    ...getRevisionRange(base),
+  const restorePointDocuments = revisionLocationsPerCluster.flat().map(({ base: baseSnapshot, range }) => ({
+    cluster: baseSnapshot.cluster,
+    snapshot: baseSnapshot.id,
+    time: baseSnapshot.time,
+    ...getRevisionRange(baseSnapshot),
     timeline: range.timeline.number,
     currentTimeline: range.isCurrentTimeline,
-    isFollowed: revision > getRevisionRange(base).to,
-    command: buildRestoreCommand(base, ['--revision', String(revision)], invocation),
+    isFollowed: revision > getRevisionRange(baseSnapshot).to,
+    command: buildRestoreCommand(baseSnapshot, ['--revision', String(revision)], invocation),
   }));
-  report.answer(matches, () =>
-    matches
-      .map(({ cluster, snapshot, time, from, to, timeline, currentTimeline, isFollowed, command }) =>
-        [
-          `revision ${formatCount(revision)} of ${cluster}`,
-          formatFields([
-            ['timeline', formatTimeline(timeline, currentTimeline)],
-            ['snapshot', `${snapshot} of ${formatTime(time)}`],
-            [
-              'holds',
-              `${formatRange({ from, to })}${isFollowed ? '; later revisions come from the change log' : ''}`,
-            ],
-            ['restore', command],
-          ]),
-        ].join('\n'),
+  report.answer(restorePointDocuments, () =>
+    restorePointDocuments
+      .map(
+        ({
+          cluster,
+          snapshot,
+          time,
+          from,
+          to,
+          timeline,
+          currentTimeline: isCurrentTimeline,
+          isFollowed: isFromChangeLog,
+          command,
+        }) =>
+          [
+            `revision ${formatCount(revision)} of ${cluster}`,
+            formatFields([
+              ['timeline', formatTimeline(timeline, isCurrentTimeline)],
+              ['snapshot', `${snapshot} of ${formatTime(time)}`],
+              [
+                'holds',
+                `${formatRange({ from, to })}${isFromChangeLog ? '; later revisions come from the change log' : ''}`,
+              ],
+              ['restore', command],
+            ]),
+          ].join('\n'),
       )
       .join('\n\n'),
   );
@@ -79,7 +90,7 @@ function revisionNotFoundError(ranges: readonly RestorePoints[], revision: numbe
   const rangeAfter = ranges.filter(({ from }) => from > revision).sort((a, b) => a.from - b.from)[0];
   const describeNearestPoint = (nearest: number, { id, cluster }: SnapshotSummary): string =>
     `${nearest} (snapshot ${id} of ${cluster})`;
-  const nearestPoints = [
+  const nearestPointTexts = [
     ...(rangeBefore === undefined
       ? []
       : [describeNearestPoint(rangeBefore.to, rangeBefore.snapshots.at(-1)!)]),
@@ -87,19 +98,21 @@ function revisionNotFoundError(ranges: readonly RestorePoints[], revision: numbe
   ];
   return new CliError('moment.none', `no snapshot holds revision ${revision}`, {
     advice:
-      nearestPoints.length === 0
+      nearestPointTexts.length === 0
         ? 'Run `etcd-kloset snapshots` to list the snapshots.'
-        : `The nearest restorable revisions: ${nearestPoints.join(' and ')}.`,
+        : `The nearest restorable revisions: ${nearestPointTexts.join(' and ')}.`,
   });
 }
 
 /** Prints, for each cluster, the restore points around a time. */
 export function printTimeLookup(
   catalogs: readonly RestorePointCatalog[],
-  at: Date,
+  requestedTime: Date,
   invocation: RestorePointsInvocation,
 ): void {
-  const pointsAroundTime = catalogs.map((catalog) => findRestorePointsAroundTime(catalog, at, invocation));
+  const pointsAroundTime = catalogs.map((catalog) =>
+    findRestorePointsAroundTime(catalog, requestedTime, invocation),
+  );
   invocation.report.answer(pointsAroundTime, () =>
     pointsAroundTime.map(formatRestorePointsAroundTime).join('\n\n'),
   );
@@ -107,24 +120,24 @@ export function printTimeLookup(
 
 function findRestorePointsAroundTime(
   { intact: intactSnapshots, ranges }: RestorePointCatalog,
-  at: Date,
+  requestedTime: Date,
   invocation: RestorePointsInvocation,
 ) {
-  const snapshotBefore = intactSnapshots.findLast(({ time }) => Date.parse(time) <= at.getTime());
-  const snapshotAfter = intactSnapshots.find(({ time }) => Date.parse(time) > at.getTime());
+  const snapshotBefore = intactSnapshots.findLast(({ time }) => Date.parse(time) <= requestedTime.getTime());
+  const snapshotAfter = intactSnapshots.find(({ time }) => Date.parse(time) > requestedTime.getTime());
   const timelineRanges = ranges.filter(({ timeline }) =>
     timeline.snapshots.some((each) => each === snapshotBefore),
   );
   const revisionAtTime =
-    timelineRanges[0] && Date.parse(snapshotBefore!.time) < at.getTime()
-      ? findRevisionAtTime(timelineRanges[0].timeline, at)
+    timelineRanges[0] && Date.parse(snapshotBefore!.time) < requestedTime.getTime()
+      ? findRevisionAtTime(timelineRanges[0].timeline, requestedTime)
       : undefined;
   const baseSnapshot = revisionAtTime && chooseBaseSnapshot(timelineRanges, revisionAtTime.revision);
   const areSnapshotsOnSameTimeline =
     timelineRanges[0]?.timeline.snapshots.some((each) => each === snapshotAfter) === true;
   return {
     cluster: intactSnapshots[0]!.cluster,
-    at: at.toISOString(),
+    at: requestedTime.toISOString(),
     before:
       snapshotBefore === undefined
         ? null
@@ -161,7 +174,9 @@ function findRestorePointsAroundTime(
             // Without a change log, `--time` works only for Kubernetes, whose Lease objects show when a revision was written.
             command: buildRestoreCommand(
               snapshotAfter,
-              isKubernetesSnapshot(snapshotAfter) ? ['--time', at.toISOString()] : ['--revision', 'N'],
+              isKubernetesSnapshot(snapshotAfter)
+                ? ['--time', requestedTime.toISOString()]
+                : ['--revision', 'N'],
               invocation,
             ),
           },
@@ -170,23 +185,23 @@ function findRestorePointsAroundTime(
 
 function formatRestorePointsAroundTime({
   cluster,
-  at,
-  before,
+  at: requestedTime,
+  before: snapshotBefore,
   followed: changeLogPoint,
-  after,
+  after: snapshotAfter,
 }: ReturnType<typeof findRestorePointsAroundTime>): string {
   const uncertaintyNote =
     changeLogPoint?.uncertainUpTo === null || changeLogPoint === null
       ? ''
       : `; revisions up to ${formatCount(changeLogPoint.uncertainUpTo)} may also be from before that time`;
   return [
-    `${cluster} at ${formatTime(at)}`,
+    `${cluster} at ${formatTime(requestedTime)}`,
     formatFields([
       [
         'snapshot before',
-        before === null
+        snapshotBefore === null
           ? 'none'
-          : `${before.snapshot} of ${formatTime(before.time)}, revision ${formatCount(before.revision)}\n${before.command}`,
+          : `${snapshotBefore.snapshot} of ${formatTime(snapshotBefore.time)}, revision ${formatCount(snapshotBefore.revision)}\n${snapshotBefore.command}`,
       ],
       [
         'change log',
@@ -196,11 +211,11 @@ function formatRestorePointsAroundTime({
       ],
       [
         'snapshot after',
-        after === null
+        snapshotAfter === null
           ? 'none. If the time was only minutes ago, run `etcd-kloset backup` now:\nit stores every revision that etcd has not compacted yet'
-          : `${after.snapshot} of ${formatTime(after.time)} holds ${formatRange(after)}\n${after.command}\n` +
-            `For an exact restore, use --revision with the revision before the mistake. \`${PROGRAM} get ${after.snapshot} KEY --all-versions\` lists the revisions of a key,\n` +
-            `and \`${PROGRAM} diff ${after.snapshot}@${after.from} ${after.snapshot}\` shows what changed`,
+          : `${snapshotAfter.snapshot} of ${formatTime(snapshotAfter.time)} holds ${formatRange(snapshotAfter)}\n${snapshotAfter.command}\n` +
+            `For an exact restore, use --revision with the revision before the mistake. \`${PROGRAM} get ${snapshotAfter.snapshot} KEY --all-versions\` lists the revisions of a key,\n` +
+            `and \`${PROGRAM} diff ${snapshotAfter.snapshot}@${snapshotAfter.from} ${snapshotAfter.snapshot}\` shows what changed`,
       ],
     ]),
   ].join('\n');

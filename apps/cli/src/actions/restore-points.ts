@@ -23,7 +23,7 @@ import {
   printTimeLookup,
   type RestorePointsInvocation,
 } from './restore-points-lookup.ts';
-import { reportUnreadable } from './report-unreadable.ts';
+import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
 type ClusterCatalog = RestorePointCatalog & { readonly cluster: Cluster };
 
@@ -40,24 +40,24 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
     for (const cluster of await selectClusters(store, ring, options.cluster))
       clusterCatalogs.push({ cluster, ...(await readRestorePoints(cluster, signal)) });
     clusterCatalogs.flatMap(({ warnings }) => warnings).forEach(report.warn);
-    const listsChanges = at === undefined && revision === undefined && prefix !== undefined;
+    const shouldListPrefixChanges = at === undefined && revision === undefined && prefix !== undefined;
     // An incomplete snapshot cannot be restored, but it still shows changes.
-    const catalogs = clusterCatalogs
+    const nonEmptyCatalogs = clusterCatalogs
       .filter(
         ({ counting: validSnapshots, intact: intactSnapshots }) =>
-          (listsChanges ? validSnapshots : intactSnapshots).length > 0,
+          (shouldListPrefixChanges ? validSnapshots : intactSnapshots).length > 0,
       )
       .sort((a, b) => (a.counting[0]!.cluster < b.counting[0]!.cluster ? -1 : 1));
-    if (catalogs.length === 0) report.note('there are no restorable snapshots');
-    if (at !== undefined) printTimeLookup(catalogs, at, invocation);
-    else if (revision !== undefined) printRevisionLookup(catalogs, revision, invocation);
-    else if (prefix !== undefined) await printChangesUnderPrefix(catalogs, prefix, invocation);
+    if (nonEmptyCatalogs.length === 0) report.note('there are no restorable snapshots');
+    if (at !== undefined) printTimeLookup(nonEmptyCatalogs, at, invocation);
+    else if (revision !== undefined) printRevisionLookup(nonEmptyCatalogs, revision, invocation);
+    else if (prefix !== undefined) await printChangesUnderPrefix(nonEmptyCatalogs, prefix, invocation);
     else
       printRestorableRanges(
-        catalogs.flatMap(({ ranges }) => ranges),
+        nonEmptyCatalogs.flatMap(({ ranges }) => ranges),
         invocation,
       );
-    return reportUnreadable(
+    return warnOfUnreadableSnapshots(
       clusterCatalogs.flatMap(({ unreadable }) => unreadable),
       report,
     );
@@ -69,24 +69,27 @@ async function printChangesUnderPrefix(
   prefix: Uint8Array,
   { report, signal }: RestorePointsInvocation,
 ): Promise<void> {
-  const changes: PrefixChanges[] = [];
+  const changesPerPeriod: PrefixChanges[] = [];
   for (const { cluster, counting: summaries } of catalogs) {
     const changeLog = await ChangeLogVersions.read(cluster, summaries, signal);
-    for await (const change of listPrefixChanges({ cluster, summaries, changeLog, signal }, prefix))
-      changes.push(change);
+    for await (const periodChanges of listPrefixChanges({ cluster, summaries, changeLog, signal }, prefix))
+      changesPerPeriod.push(periodChanges);
   }
-  if (changes.length === 0) report.note(`no key under ${formatKey(decodeLatin1(prefix))} was changed`);
-  const document = changes.map(({ summary, after = null, until: time, largestDeletion, ...counts }) => ({
-    cluster: summary.cluster,
-    snapshot: summary.id,
-    after,
-    time,
-    ...counts,
-    largestDeletion:
-      largestDeletion === undefined
-        ? null
-        : { ...largestDeletion, revisionBefore: largestDeletion.revision - 1 },
-  }));
+  if (changesPerPeriod.length === 0)
+    report.note(`no key under ${formatKey(decodeLatin1(prefix))} was changed`);
+  const periodDocuments = changesPerPeriod.map(
+    ({ summary, after = null, until: time, largestDeletion, ...counts }) => ({
+      cluster: summary.cluster,
+      snapshot: summary.id,
+      after,
+      time,
+      ...counts,
+      largestDeletion:
+        largestDeletion === undefined
+          ? null
+          : { ...largestDeletion, revisionBefore: largestDeletion.revision - 1 },
+    }),
+  );
   const formatRows = (): string =>
     formatTable(
       [
@@ -99,7 +102,7 @@ async function printChangesUnderPrefix(
         { title: 'DELETED', right: true },
         { title: 'SNAPSHOT' },
       ],
-      changes.map(({ summary, after, until, from, to, written, deleted }) => [
+      changesPerPeriod.map(({ summary, after, until, from, to, written, deleted }) => [
         summary.cluster,
         after === undefined ? '-' : formatTime(after),
         formatTime(until),
@@ -107,8 +110,8 @@ async function printChangesUnderPrefix(
         summary.id,
       ]),
     );
-  report.answer(document, () =>
-    changes.length === 0 ? '' : formatRows() + describeLargestDeletion(changes),
+  report.answer(periodDocuments, () =>
+    changesPerPeriod.length === 0 ? '' : formatRows() + describeLargestDeletion(changesPerPeriod),
   );
 }
 
@@ -118,8 +121,8 @@ function describeLargestDeletion(changes: readonly PrefixChanges[]): string {
     .toSorted((a, b) => (a.largestDeletion?.keys ?? 0) - (b.largestDeletion?.keys ?? 0))
     .at(-1)!;
   if (largestDeletion === undefined) return '';
-  const { revision, keys } = largestDeletion;
-  return `\n\nThe largest deletion removed ${formatCountWithNoun(keys, 'key')} at revision ${formatCount(revision)}. The state just before it is snapshot ${summary.id} with --revision ${revision - 1}.`;
+  const { revision, keys: deletedKeyCount } = largestDeletion;
+  return `\n\nThe largest deletion removed ${formatCountWithNoun(deletedKeyCount, 'key')} at revision ${formatCount(revision)}. The state just before it is snapshot ${summary.id} with --revision ${revision - 1}.`;
 }
 
 function printRestorableRanges(ranges: readonly RestorePoints[], { report }: RestorePointsInvocation): void {
@@ -152,7 +155,15 @@ function printRestorableRanges(ranges: readonly RestorePoints[], { report }: Res
 }
 
 function toRangeDocument(range: RestorePoints) {
-  const { from, to, snapshots, previous, timeline, isCurrentTimeline, verifiedUpTo = null } = range;
+  const {
+    from,
+    to,
+    snapshots,
+    previous: snapshotBeforeRange,
+    timeline,
+    isCurrentTimeline,
+    verifiedUpTo: verifiedUpToRevision = null,
+  } = range;
   const lastSnapshot = snapshots.at(-1)!;
   return {
     cluster: lastSnapshot.cluster,
@@ -161,8 +172,8 @@ function toRangeDocument(range: RestorePoints) {
     currentTimeline: isCurrentTimeline,
     from,
     to,
-    verifiedUpTo,
-    beginsAfter: previous?.time ?? null,
+    verifiedUpTo: verifiedUpToRevision,
+    beginsAfter: snapshotBeforeRange?.time ?? null,
     ends: getRangeEndTime(range),
     snapshots: snapshots.map((summary) => ({
       snapshot: summary.id,

@@ -27,7 +27,7 @@ import {
 import { allowYoungGenerationGrowth, limitYoungGeneration } from '../gc-tuning.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
-import { formatBytes, formatCount, formatHash, formatCountWithNoun } from '../output/format.ts';
+import { formatBytes, formatCount, formatCrcAsHex, formatCountWithNoun } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { rejectRevisionWithTime } from '../store/resolve-restore-point.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
@@ -54,40 +54,53 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
   return withStore<ExitCode>(invocation, 'decrypt', async (store, ring) => {
     // Fails early if the key cannot decrypt.
     ring.dataPrivateKey(ring.epoch);
-    const [reference] = invocation.arguments as [string];
+    const [snapshotReference] = invocation.arguments as [string];
     const prefix = parsePrefixArgument(invocation, 1);
     allowYoungGenerationGrowth();
-    const point = await selectRestorePoint({ store, ring }, { ...options, reference }, signal);
+    const restorePoint = await selectRestorePoint(
+      { store, ring },
+      { ...options, reference: snapshotReference },
+      signal,
+    );
     limitYoungGeneration();
-    point.notes.forEach(report.note);
-    point.warnings.forEach(report.warn);
-    const snapshot = await point.openState();
+    restorePoint.notes.forEach(report.note);
+    restorePoint.warnings.forEach(report.warn);
+    const snapshot = await restorePoint.openState();
 
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
-    const { output, dataDir, thawPlan } = options;
+    const { output, dataDir, thawPlan: onlyPrintsThawPlan } = options;
     const fileBumpOptions = output === undefined ? undefined : chooseSnapshotFileBumpOptions(invocation);
-    if (output !== undefined && thawPlan !== true) await requireOutputDoesNotExist(output);
+    if (output !== undefined && onlyPrintsThawPlan !== true) await requireOutputDoesNotExist(output);
     if (fileBumpOptions?.isInFile === true) requireNotOpaqueForBump(snapshot.summary);
-    if (dataDir !== undefined && thawPlan !== true)
+    if (dataDir !== undefined && onlyPrintsThawPlan !== true)
       await planDataDirWithEtcdutlFallback(snapshot, dataDir, invocation);
-    const laterRestoreArguments = buildPostRetrievalRestoreArgs(invocation, reference, snapshot.summary.id);
-    const exitCode = await thawIfNeeded(buildThawRequest(snapshot, invocation), {
+    const postRetrievalArguments = buildPostRetrievalRestoreArgs(
+      invocation,
+      snapshotReference,
+      snapshot.summary.id,
+    );
+    const retrievalExitCode = await thawIfNeeded(buildThawRequest(snapshot, invocation), {
       ...invocation,
-      words: laterRestoreArguments,
+      words: postRetrievalArguments,
     });
-    if (exitCode !== undefined) return exitCode;
+    if (retrievalExitCode !== undefined) return retrievalExitCode;
 
-    report.note(`snapshot of ${point.base.summary.cluster}: ${describeSnapshotOrigin(point.base.summary)}`);
+    report.note(
+      `snapshot of ${restorePoint.base.summary.cluster}: ${describeSnapshotOrigin(restorePoint.base.summary)}`,
+    );
     if ((output ?? dataDir) === undefined) {
       await restoreAttachmentsOnly(snapshot, invocation);
       return 0;
     }
-    const plan = await planRestore(point, { ...options, ...fileBumpOptions, prefix }, signal);
-    report.note(`restore point: ${formatRestorePoint(plan)}`);
-    [...plan.notes.slice(point.notes.length), ...listAttachmentNotes(snapshot.summary)].forEach(report.note);
-    plan.warnings.slice(point.warnings.length).forEach(report.warn);
-    if (output !== undefined) await restoreSnapshotFile(plan, output, fileBumpOptions!.isInFile, invocation);
-    else await restoreDataDirectory(plan, dataDir!, store.storage.url, invocation);
+    const restorePlan = await planRestore(restorePoint, { ...options, ...fileBumpOptions, prefix }, signal);
+    report.note(`restore point: ${formatRestorePoint(restorePlan)}`);
+    [...restorePlan.notes.slice(restorePoint.notes.length), ...listAttachmentNotes(snapshot.summary)].forEach(
+      report.note,
+    );
+    restorePlan.warnings.slice(restorePoint.warnings.length).forEach(report.warn);
+    if (output !== undefined)
+      await restoreSnapshotFile(restorePlan, output, fileBumpOptions!.isInFile, invocation);
+    else await restoreDataDirectory(restorePlan, dataDir!, store.storage.url, invocation);
     return 0;
   });
 };
@@ -135,9 +148,15 @@ async function planDataDirWithEtcdutlFallback(
   plan?: RestorePlan,
 ): Promise<DataDirPlan> {
   const { clusterVersion } = plan?.baseState ?? {};
-  const request = { ...options, dataDir, highestRevision: plan?.highestRevision, clusterVersion, signal };
+  const dataDirRequest = {
+    ...options,
+    dataDir,
+    highestRevision: plan?.highestRevision,
+    clusterVersion,
+    signal,
+  };
   try {
-    return await planDataDirRestore(snapshot, request);
+    return await planDataDirRestore(snapshot, dataDirRequest);
   } catch (error) {
     if (!(error instanceof SnapshotOperationError) || error.code !== 'restore.no-etcdutl') throw error;
     const { etcd } = snapshot.summary;
@@ -147,7 +166,7 @@ async function planDataDirWithEtcdutlFallback(
         : { tool: undefined, inImage: undefined };
     if (tool !== undefined) {
       report.note(`there is no etcdutl on PATH; using ${tool.path}`);
-      return planDataDirRestore(snapshot, { ...request, etcdutl: tool.path });
+      return planDataDirRestore(snapshot, { ...dataDirRequest, etcdutl: tool.path });
     }
     const imageAdvice =
       toolInContainerImage === undefined
@@ -156,13 +175,13 @@ async function planDataDirWithEtcdutlFallback(
             `A container image on this host contains etcdutl. If you trust that it is etcd's image, add --etcdutl ${toolInContainerImage.path}`,
           ];
     const { highestRevision } = await planRevisionBump(snapshot, options, signal);
-    const commands = buildContainerRestoreCommands(snapshot, {
+    const containerRestoreCommands = buildContainerRestoreCommands(snapshot, {
       ...options,
       below: prefixArgument,
       highestRevision,
     });
     throw new SnapshotOperationError(error.code, error.message, {
-      advice: [error.advice, ...imageAdvice, ...commands].join('\n'),
+      advice: [error.advice, ...imageAdvice, ...containerRestoreCommands].join('\n'),
       context: error.context,
       cause: error.cause,
     });
@@ -200,7 +219,7 @@ async function restoreSnapshotFile(
     signal,
   });
   const { file, size, sha256, statusHash, revision, bumpRevision, leasesMade } = restoredFile;
-  const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
+  const writtenAttachmentPaths = await writeAttachmentsIfRequested(attachments, options.attachments);
   const followUpSteps = listNextStepsForFile(plan, restoredFile, options);
   // --json: with --output
   report.answer(
@@ -220,7 +239,7 @@ async function restoreSnapshotFile(
       leasesMade,
       ...toRestorePointDocument(plan),
       alarms: baseState.alarms,
-      attachments: writtenAttachments,
+      attachments: writtenAttachmentPaths,
       warnings,
       next: followUpSteps.steps,
     },
@@ -236,10 +255,10 @@ async function restoreSnapshotFile(
           [
             'status hash',
             summary.encoding === 'rows'
-              ? `${formatHash(statusHash)}${bumpRevision === 0 && snapshot.original === undefined ? ', as backed up' : ''}`
+              ? `${formatCrcAsHex(statusHash)}${bumpRevision === 0 && snapshot.original === undefined ? ', as backed up' : ''}`
               : undefined,
           ],
-          ['attachments', formatAttachments(writtenAttachments, options.attachments)],
+          ['attachments', formatAttachmentCount(writtenAttachmentPaths, options.attachments)],
         ]),
         '',
         followUpSteps.text,
@@ -258,30 +277,30 @@ async function restoreDataDirectory(
   const { snapshot } = restorePlan;
   const { summary } = snapshot;
   const { alarms } = restorePlan.baseState;
-  const plan = await planDataDirWithEtcdutlFallback(snapshot, target, invocation, restorePlan);
-  plan.warnings.forEach(report.warn);
-  plan.notes.forEach(report.note);
+  const dataDirPlan = await planDataDirWithEtcdutlFallback(snapshot, target, invocation, restorePlan);
+  dataDirPlan.warnings.forEach(report.warn);
+  dataDirPlan.notes.forEach(report.note);
   const attachments = await readAttachmentsAndCheckConflicts(snapshot, invocation);
-  const { dataDir, walDir, snapshotFile } = await restoreToDataDir(snapshot, plan, {
+  const { dataDir, walDir, snapshotFile } = await restoreToDataDir(snapshot, dataDirPlan, {
     progress: report.progress,
     note: report.note,
     warn: report.warn,
     signal,
   });
-  const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
+  const writtenAttachmentPaths = await writeAttachmentsIfRequested(attachments, options.attachments);
   // A remote URL is passed on as given, because its canonical form lacks the login parameters. A folder
   // becomes absolute.
-  const store = storeUrl.startsWith('file:') ? storeUrl : options.store;
-  const otherMemberCommands = buildOtherMemberCommands(snapshot, plan, {
+  const storeAddress = storeUrl.startsWith('file:') ? storeUrl : options.store;
+  const otherMemberCommands = buildOtherMemberCommands(snapshot, dataDirPlan, {
     ...options,
     below: prefixArgument,
-    store,
+    store: storeAddress,
   });
   const followUpSteps = [
-    ...listStepsBeforeStart(snapshot, plan),
-    ...listNextStepsForDataDir(snapshot, plan, alarms),
+    ...listStepsBeforeStart(snapshot, dataDirPlan),
+    ...listNextStepsForDataDir(snapshot, dataDirPlan, alarms),
   ];
-  const { tool, name, bumpRevision } = plan;
+  const { tool, name, bumpRevision } = dataDirPlan;
   // --json: with --data-dir
   report.answer(
     {
@@ -292,7 +311,7 @@ async function restoreDataDirectory(
       dataDir,
       walDir: walDir ?? null,
       name: name ?? 'default',
-      initialClusterToken: plan.initialClusterToken,
+      initialClusterToken: dataDirPlan.initialClusterToken,
       bumpRevision,
       markCompacted: bumpRevision > 0,
       restoredRevision: summary.revision + bumpRevision,
@@ -304,8 +323,8 @@ async function restoreDataDirectory(
       leasesMade: snapshotFile.leasesMade,
       ...toRestorePointDocument(restorePlan),
       alarms,
-      attachments: writtenAttachments,
-      warnings: [...restorePlan.warnings, ...plan.warnings],
+      attachments: writtenAttachmentPaths,
+      warnings: [...restorePlan.warnings, ...dataDirPlan.warnings],
       otherMembers: otherMemberCommands,
       next: followUpSteps,
     },
@@ -317,13 +336,13 @@ async function restoreDataDirectory(
           ['keys', formatPrefixSummary(snapshot)],
           ['store', snapshot.cluster.store.id],
           ['member', name],
-          ['cluster token', plan.initialClusterToken],
+          ['cluster token', dataDirPlan.initialClusterToken],
           [
             'revision',
             formatRestoredRevision(snapshot, { revision: summary.revision + bumpRevision, bumpRevision }),
           ],
           ['created with', `${tool.program} ${tool.version}`],
-          ['attachments', formatAttachments(writtenAttachments, options.attachments)],
+          ['attachments', formatAttachmentCount(writtenAttachmentPaths, options.attachments)],
         ]),
         ...(otherMemberCommands.length === 0
           ? []
@@ -366,12 +385,14 @@ async function restoreAttachmentsOnly(
   const { summary } = snapshot;
   const attachments = await readAttachmentsAndCheckConflicts(snapshot, invocation);
   if (attachments.length === 0) report.warn(`snapshot ${summary.id} has no attachments`);
-  const writtenAttachments = await writeAttachmentsIfRequested(attachments, options.attachments);
+  const writtenAttachmentPaths = await writeAttachmentsIfRequested(attachments, options.attachments);
   // --json: with only --attachments
-  report.answer({ snapshot: summary.id, cluster: summary.cluster, attachments: writtenAttachments }, () =>
-    writtenAttachments.length === 0
-      ? ''
-      : `restored ${formatAttachments(writtenAttachments, options.attachments)!}`,
+  report.answer(
+    { snapshot: summary.id, cluster: summary.cluster, attachments: writtenAttachmentPaths },
+    () =>
+      writtenAttachmentPaths.length === 0
+        ? ''
+        : `restored ${formatAttachmentCount(writtenAttachmentPaths, options.attachments)!}`,
   );
 }
 
@@ -382,6 +403,6 @@ async function writeAttachmentsIfRequested(
   return folder === undefined || files.length === 0 ? [] : writeAttachments(files, folder);
 }
 
-function formatAttachments(files: readonly string[], folder: string | undefined): string | undefined {
+function formatAttachmentCount(files: readonly string[], folder: string | undefined): string | undefined {
   return folder === undefined ? undefined : `${formatCountWithNoun(files.length, 'file')} in ${folder}`;
 }

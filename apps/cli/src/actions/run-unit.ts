@@ -10,7 +10,7 @@ import { redactUrl } from '@etcd-kloset/storage';
 import { type Action, type CommandOutcome, type ExitCode } from '../commands/command.ts';
 import { type runUnitOptions } from '../commands/setup.ts';
 import { type HostSettings, readHostSettings, toChannelSettings } from '../host/host-settings.ts';
-import { monitorCluster, reportUnitOutcome } from '../host/notifications.ts';
+import { runMonitoringRound, notifyChannelsOfUnitOutcome } from '../host/notifications.ts';
 import { followOrStandBy } from '../host/standby.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
 import { toErrorDocument } from '../output/failure.ts';
@@ -21,15 +21,15 @@ const HOUR_MS = 3_600_000;
 const TASKS = new Map<string, (invocation: UnitInvocation, settings: HostSettings) => Promise<ExitCode>>([
   ['backup', backUpIfDue],
   ['follow', (invocation, { name }) => followOrStandBy(invocation, name)],
-  ['status', monitorCluster],
+  ['status', runMonitoringRound],
   ['maintenance', maintainStore],
   ['test-notification', sendTestNotifications],
 ]);
 
 export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
-  const task = TASKS.get(invocation.arguments[0]!);
-  if (task === undefined) throw new UsageError(`TASK is not one of: ${[...TASKS.keys()].join(', ')}.`);
-  return task(invocation, await readHostSettings(invocation.environment));
+  const runTask = TASKS.get(invocation.arguments[0]!);
+  if (runTask === undefined) throw new UsageError(`TASK is not one of: ${[...TASKS.keys()].join(', ')}.`);
+  return runTask(invocation, await readHostSettings(invocation.environment));
 };
 
 async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
@@ -48,7 +48,7 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
   signal.throwIfAborted();
   const redactedStoreUrl = redactUrl(options.store);
   const lastFailure = { ...describeFailure('backup', outcome, settings), at: new Date().toISOString() };
-  const evidence: Evidence = {
+  const failureEvidence: Evidence = {
     clusters: [
       { name: options.cluster ?? '', store: redactedStoreUrl, policy: {}, backups: undefined, lastFailure },
     ],
@@ -56,7 +56,11 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
   };
   // An unreachable store is not reported here, because the status unit reports it.
   if (lastFailure.code !== 'storage.unreachable')
-    await reportUnitOutcome(invocation, settings, outcome.exitCode === 0 ? undefined : evidence);
+    await notifyChannelsOfUnitOutcome(
+      invocation,
+      settings,
+      outcome.exitCode === 0 ? undefined : failureEvidence,
+    );
   return outcome.exitCode === 0 ? 0 : 1;
 }
 
@@ -66,11 +70,11 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
  */
 async function findVerifiedSnapshotIdOfThisHour(invocation: UnitInvocation): Promise<string | undefined> {
   const clusterId = await readEtcdClusterId(invocation);
-  const startMs = Date.now() - (Date.now() % HOUR_MS);
+  const hourStartMs = Date.now() - (Date.now() % HOUR_MS);
   const summary = await withClusterInStore(invocation, (cluster) =>
     findNewestSnapshot(cluster, (each) => !isExtraBaseSnapshot(each), {
-      after: newTimestampedId(new Date(startMs - 1)),
-      before: newTimestampedId(new Date(startMs + HOUR_MS)),
+      after: newTimestampedId(new Date(hourStartMs - 1)),
+      before: newTimestampedId(new Date(hourStartMs + HOUR_MS)),
     }),
   );
   return summary?.proof === 'proven' && summary.etcd.clusterId === clusterId ? summary.id : undefined;
@@ -85,13 +89,18 @@ async function maintainStore(invocation: UnitInvocation, settings: HostSettings)
     { task: 'check', isEnabled: true, words: ['check', '--read-all-within', '30d'] },
   ];
   const failedTasks = [];
-  for (const { task, words } of steps.filter(({ isEnabled }) => isEnabled)) {
-    const outcome = await runCommand(words, signal);
+  for (const { task, words: commandArguments } of steps.filter(({ isEnabled }) => isEnabled)) {
+    const outcome = await runCommand(commandArguments, signal);
     signal.throwIfAborted();
-    if (outcome.exitCode !== 0) failedTasks.push({ task, ...describeFailure(words[0]!, outcome, settings) });
+    if (outcome.exitCode !== 0)
+      failedTasks.push({ task, ...describeFailure(commandArguments[0]!, outcome, settings) });
   }
-  const evidence = { clusters: [], stores: [{ name: redactUrl(options.store), failedTasks }] };
-  await reportUnitOutcome(invocation, settings, failedTasks.length === 0 ? undefined : evidence);
+  const failureEvidence = { clusters: [], stores: [{ name: redactUrl(options.store), failedTasks }] };
+  await notifyChannelsOfUnitOutcome(
+    invocation,
+    settings,
+    failedTasks.length === 0 ? undefined : failureEvidence,
+  );
   return failedTasks.length === 0 ? 0 : 1;
 }
 

@@ -67,7 +67,9 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
   const repeatedHost = options.ssh.find((name, index) => options.ssh.indexOf(name) !== index);
   if (repeatedHost !== undefined)
     throw new UsageError(`${repeatedHost} is named twice.`, 'Name each host once.');
-  const [mode, otherMode] = (['check', 'remove'] as const).filter((name) => options[name] === true);
+  const [checkOrRemoveOption, secondModeOption] = (['check', 'remove'] as const).filter(
+    (name) => options[name] === true,
+  );
   const installOnlyOptions = [
     'interval',
     'heartbeat',
@@ -77,18 +79,19 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
     ...Object.keys(retentionOptions),
   ];
   const conflictingOption =
-    otherMode ?? installOnlyOptions.find((name) => sourceOf(name as keyof typeof options) === 'command line');
-  if (mode !== undefined && conflictingOption !== undefined)
-    throw new UsageError(`--${mode} and ${toFlagName(conflictingOption)} cannot be combined.`);
+    secondModeOption ??
+    installOnlyOptions.find((name) => sourceOf(name as keyof typeof options) === 'command line');
+  if (checkOrRemoveOption !== undefined && conflictingOption !== undefined)
+    throw new UsageError(`--${checkOrRemoveOption} and ${toFlagName(conflictingOption)} cannot be combined.`);
 }
 
 function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
   const { report } = session;
-  const { role, hosts, address, survey, cluster } = plan;
+  const { role, hosts, address, survey: storeSurvey, cluster } = plan;
   report.adviseOnFailure(
     () => 'The setup is not complete. Correct the cause, and run the same command again.',
   );
-  return withOwnerStore<ExitCode>(session, address, survey, async (store, bundle) => {
+  return withOwnerStore<ExitCode>(session, address, storeSurvey, async (store, bundle) => {
     const recoverySheetFile = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
     report.note(`installing on ${formatNameList(hosts.map(({ name }) => name))}`);
     await runOnAll(session, hosts, (host) => host.operations.install(buildHostFiles(plan, host, bundle)));
@@ -134,14 +137,14 @@ function checkObjectLockProtection({ protection, address }: Plan): SetupCheck {
 }
 
 function listNextSteps({ options }: Session, plan: Plan, recoverySheetFile: string | undefined): string[] {
-  const [policy, retentionCommand] = [buildHostS3Policy(plan), suggestRetentionSetupCommand(plan)];
+  const [hostS3Policy, retentionCommand] = [buildHostS3Policy(plan), suggestRetentionSetupCommand(plan)];
   const newOwnerKeyFile = plan.survey.newOwners.find((owner) => owner.kind === 'identity')?.file;
   const hasOperatorCredentials = plan.hosts.some(({ access }) => access.origin === 'this machine');
   const policyAdvice = hasOperatorCredentials
     ? "The hosts have this machine's access key. If it allows more than this policy, replace it with --host-credentials:"
     : "The hosts' credentials need only this policy:";
   return [
-    policy && `${policyAdvice}\n${formatPolicy(policy)}`,
+    hostS3Policy && `${policyAdvice}\n${formatPolicy(hostS3Policy)}`,
     retentionCommand &&
       `The hosts delete nothing, so the store grows. To install retention on a machine outside the cluster, run:\n  ${retentionCommand}`,
     recoverySheetFile &&
@@ -159,7 +162,7 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
   requireNoForeignUnits(hosts);
   // An interrupted removal may have left only the program.
   const installedHosts = hosts.filter((host) => hasStoreConfigured(host) || host.program.state !== 'missing');
-  const names = installedHosts.map(({ name }) => name);
+  const installedHostNames = installedHosts.map(({ name }) => name);
   if (installedHosts.length === 0) {
     throw new CliError(
       'setup.not-installed',
@@ -168,14 +171,14 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
   }
   await requireUserConfirmation(
     session,
-    `Plan: stop all backups on ${formatNameList(names)}, and remove the units, keys, credentials and program there. The store stays.`,
+    `Plan: stop all backups on ${formatNameList(installedHostNames)}, and remove the units, keys, credentials and program there. The store stays.`,
     'setup.not-agreed',
   );
   await runOnAll(session, installedHosts, ({ operations }) => operations.remove());
   // --json: with --remove
   session.report.done(
-    { removed: names },
-    () => `removed the installation from ${formatNameList(names)}; the store is unchanged`,
+    { removed: installedHostNames },
+    () => `removed the installation from ${formatNameList(installedHostNames)}; the store is unchanged`,
   );
   return 0;
 }

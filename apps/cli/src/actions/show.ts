@@ -1,12 +1,12 @@
 import { type Loss, describeLoss, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { countKeys, type KeyCounts } from '@etcd-kloset/inspect';
+import { countKeysByPrefix, type KeyCounts } from '@etcd-kloset/inspect';
 import { listEncryptionKeyNotes } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type Action } from '../commands/command.ts';
 import { type showOptions } from '../commands/show.ts';
 import { toLossDocument, toSnapshotDocument } from '../output/snapshot-json.ts';
-import { formatBytes, formatCount, formatHash, formatCountWithNoun } from '../output/format.ts';
+import { formatBytes, formatCount, formatCrcAsHex, formatCountWithNoun } from '../output/format.ts';
 import { listSnapshotMetadataFields, listHashFields, formatProof } from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';
 import { chooseKeyRole } from '../store/open-keys-from-options.ts';
@@ -15,22 +15,35 @@ import { formatLabels } from './snapshots.ts';
 
 export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
   const { options, sourceOf, report, signal } = invocation;
-  const [reference] = invocation.arguments as [string];
+  const [snapshotReference] = invocation.arguments as [string];
   // If an owner key is given, it is preferred, because only it can count the keys.
   const keyPurpose = chooseKeyRole(options, sourceOf, 'decrypt') === 'owner' ? 'decrypt' : 'read';
-  const { summary, loss, counts } = await withStore(invocation, keyPurpose, async (store, ring) => {
-    const snapshot = await openNamedSnapshot(store, ring, reference, options.cluster, report.warn, 'show');
+  const {
+    summary,
+    loss,
+    counts: keyCounts,
+  } = await withStore(invocation, keyPurpose, async (store, ring) => {
+    const snapshot = await openNamedSnapshot(
+      store,
+      ring,
+      snapshotReference,
+      options.cluster,
+      report.warn,
+      'show',
+    );
     const canCountKeys = ring.role === 'owner' && snapshot.summary.encoding === 'rows';
     return {
       summary: snapshot.summary,
       loss: snapshot.loss,
       counts: canCountKeys
-        ? await countKeysUnlessInColdStorage(() => countKeys(snapshot, { progress: report.progress, signal }))
+        ? await countKeysUnlessInColdStorage(() =>
+            countKeysByPrefix(snapshot, { progress: report.progress, signal }),
+          )
         : undefined,
     };
   });
-  report.answer(toSnapshotDetailsDocument(summary, loss, counts), () =>
-    formatSnapshotDetails(summary, loss, counts),
+  report.answer(toSnapshotDetailsDocument(summary, loss, keyCounts), () =>
+    formatSnapshotDetails(summary, loss, keyCounts),
   );
   return 0;
 };
@@ -49,19 +62,20 @@ async function countKeysUnlessInColdStorage(
 
 type Counts = KeyCounts | 'frozen' | undefined;
 
-function toSnapshotDetailsDocument(summary: SnapshotSummary, loss: Loss | undefined, counts: Counts) {
-  const { keys = null, prefixes = null } = counts === undefined || counts === 'frozen' ? {} : counts;
+function toSnapshotDetailsDocument(summary: SnapshotSummary, loss: Loss | undefined, keyCounts: Counts) {
+  const { keys: keyCount = null, prefixes: countsPerPrefix = null } =
+    keyCounts === undefined || keyCounts === 'frozen' ? {} : keyCounts;
   return {
     ...toSnapshotDocument(summary),
     buckets: summary.buckets.map(({ name, rows, bytes }) => ({ name, rows, bytes })),
     stream: summary.stream,
     lost: loss === undefined ? null : toLossDocument(loss),
-    keys,
-    prefixes,
+    keys: keyCount,
+    prefixes: countsPerPrefix,
   };
 }
 
-function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined, counts: Counts): string {
+function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined, keyCounts: Counts): string {
   const { id, cluster, rows, bytes, chunks, stream, labels, attachments, warnings, tool, etcd } = summary;
   const sections = [
     [
@@ -90,7 +104,7 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
     ].join('\n'),
     ...(summary.hashKV.length === 0 ? [] : [formatMembersTable(summary)]),
     ...(summary.buckets.length === 0 ? [] : [formatBucketsTable(summary)]),
-    ...formatKeyCountSection(summary, counts),
+    ...formatKeyCountSection(summary, keyCounts),
     ...(attachments.length === 0 ? [] : [formatAttachmentsTable(summary)]),
     ...[
       ...listEncryptionKeyNotes(summary),
@@ -110,13 +124,13 @@ function formatMembersTable({ hashKV }: SnapshotSummary): string {
       { title: 'HASHKV', right: true },
       { title: 'EQUAL' },
     ],
-    hashKV.map(({ member, memberId, revision, compactRevision, hash, equal, source }) => [
+    hashKV.map(({ member, memberId, revision, compactRevision, hash, equal, source: isSourceMember }) => [
       member,
       memberId,
       formatCount(revision),
       formatCount(compactRevision),
-      formatHash(hash),
-      `${equal ? 'yes' : 'NO'}${source ? ' (source)' : ''}`,
+      formatCrcAsHex(hash),
+      `${equal ? 'yes' : 'NO'}${isSourceMember ? ' (source)' : ''}`,
     ]),
   );
 }
@@ -128,10 +142,11 @@ function formatBucketsTable({ buckets }: SnapshotSummary): string {
   );
 }
 
-function formatKeyCountSection({ encoding }: SnapshotSummary, counts: Counts): string[] {
+function formatKeyCountSection({ encoding }: SnapshotSummary, keyCounts: Counts): string[] {
   if (encoding === 'opaque') return [];
-  if (counts === undefined) return ['Give the owner key to also see the number of keys under each prefix.'];
-  if (counts === 'frozen') {
+  if (keyCounts === undefined)
+    return ['Give the owner key to also see the number of keys under each prefix.'];
+  if (keyCounts === 'frozen') {
     return ['The keys cannot be counted, because the snapshot is in cold storage.'];
   }
   return [
@@ -143,13 +158,13 @@ function formatKeyCountSection({ encoding }: SnapshotSummary, counts: Counts): s
         { title: 'BYTES', right: true },
       ],
       [
-        ...counts.prefixes.map(({ prefix, keys, rows, bytes }) => [
+        ...keyCounts.prefixes.map(({ prefix, keys, rows, bytes }) => [
           prefix,
           formatCount(keys),
           formatCount(rows),
           formatBytes(bytes),
         ]),
-        ['total', formatCount(counts.keys), formatCount(counts.rows), formatBytes(counts.bytes)],
+        ['total', formatCount(keyCounts.keys), formatCount(keyCounts.rows), formatBytes(keyCounts.bytes)],
       ],
     ),
     'KEYS: keys at this revision. ROWS: their versions and deletions that etcd has not compacted. BYTES: size of the rows.',

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { openStore, readSecretFile, writePublicFile, writeSecretFile } from '@etcd-kloset/kloset';
 import {
   generateDefinitionKeyPair,
-  signDefinition,
+  signAndStoreDefinition,
   parseSigningKey,
   type UnsignedDefinition,
   listUnsignedDefinitions,
@@ -21,11 +21,14 @@ import { withStorage } from '../store/with-storage.ts';
 
 export const signDefinitions: Action<typeof definitionsSignOptions> = async (invocation) => {
   const { options, sourceOf, environment, report, signal, ask } = invocation;
-  const { text, warnings } = await readSecretFile(options.signingKeyFile, 'key for definitions');
+  const { text: signingKeyText, warnings } = await readSecretFile(
+    options.signingKeyFile,
+    'key for definitions',
+  );
   for (const warning of warnings) report.warn(warning);
-  const key = parseSigningKey(text);
-  const storage = { report, signal, retryTimeoutMs: options.retryTimeout };
-  return withStorage(options.store, storage, async (storage) => {
+  const signingKey = parseSigningKey(signingKeyText);
+  const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout };
+  return withStorage(options.store, storageOptions, async (storage) => {
     const store = await openStore(
       storage,
       buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
@@ -37,7 +40,7 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
       report,
       signal,
     });
-    const unsignedDefinitions = await listUnsignedDefinitions(store, ring, [createPublicKey(key)]);
+    const unsignedDefinitions = await listUnsignedDefinitions(store, ring, [createPublicKey(signingKey)]);
     const printResult = (isSigned: boolean, sentence: string): void =>
       report.answer(
         { signed: isSigned, definitions: unsignedDefinitions.map(toDefinitionDocument) },
@@ -59,7 +62,7 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
       return 1;
     }
     for (const definition of unsignedDefinitions)
-      await signDefinition(store, ring, definition, key, new Date());
+      await signAndStoreDefinition(store, ring, definition, signingKey, new Date());
     printResult(
       true,
       `signed ${formatCountWithNoun(unsignedDefinitions.length, 'definition')}; the services see them within 5 minutes`,
@@ -78,7 +81,7 @@ function toDefinitionDocument({ name, number, created, reach: connectionSettings
 
 function formatDefinition({ name, created, reach: connectionSettings }: UnsignedDefinition): string {
   const { endpoints, tls, auth, storedSecrets } = connectionSettings;
-  const files = [tls?.caFile, tls?.certFile, tls?.keyFile].filter((file) => file !== undefined);
+  const tlsFiles = [tls?.caFile, tls?.certFile, tls?.keyFile].filter((file) => file !== undefined);
   return [
     `${name}, as of ${formatTime(created)}`,
     formatFields([
@@ -87,7 +90,7 @@ function formatDefinition({ name, created, reach: connectionSettings }: Unsigned
         'password',
         auth === undefined ? undefined : `${auth.passwordFile ?? 'stored'}, for the user ${auth.user}`,
       ],
-      ['certificates', files.length === 0 ? undefined : files.join(', ')],
+      ['certificates', tlsFiles.length === 0 ? undefined : tlsFiles.join(', ')],
       ['stored', storedSecrets?.credentials?.fields.join(', ')],
       [
         'verification',
@@ -98,15 +101,15 @@ function formatDefinition({ name, created, reach: connectionSettings }: Unsigned
 }
 
 export const generateDefinitionsKey: Action<typeof definitionsKeyOptions> = async ({ options, report }) => {
-  const file = path.resolve(options.output);
-  const publicFile = `${file}.pub`;
+  const privateKeyFile = path.resolve(options.output);
+  const publicKeyFile = `${privateKeyFile}.pub`;
   const { signingKey, publicKey } = generateDefinitionKeyPair();
-  await writeSecretFile(file, signingKey);
-  await writePublicFile(publicFile, publicKey);
-  report.done({ file, publicFile }, () =>
+  await writeSecretFile(privateKeyFile, signingKey);
+  await writePublicFile(publicKeyFile, publicKey);
+  report.done({ file: privateKeyFile, publicFile: publicKeyFile }, () =>
     [
-      `wrote the private key to ${file}; give it only to the API`,
-      `wrote the public key to ${publicFile}`,
+      `wrote the private key to ${privateKeyFile}; give it only to the API`,
+      `wrote the public key to ${publicKeyFile}`,
     ].join('\n'),
   );
   return 0;

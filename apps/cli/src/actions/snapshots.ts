@@ -12,15 +12,15 @@ import { formatBytes, formatCount, formatTime } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
-import { stats } from './stats.ts';
-import { reportUnreadable } from './report-unreadable.ts';
+import { printStoreSizes } from './stats.ts';
+import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { buildRevokedKeyFinding } from '@etcd-kloset/catalog';
 
 export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocation) => {
   const { options, report } = invocation;
   if (options.sizes === true) {
-    if (options.label.length === 0 && options.forgotten !== true) return stats(invocation);
+    if (options.label.length === 0 && options.forgotten !== true) return printStoreSizes(invocation);
     throw new UsageError(
       '--sizes counts all snapshots of a cluster, and cannot be combined with --label or --forgotten.',
     );
@@ -63,7 +63,7 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     })),
     () => (matchingSnapshots.length === 0 ? '' : formatSnapshotTable(matchingSnapshots)),
   );
-  return reportUnreadable(unreadableSnapshots, report);
+  return warnOfUnreadableSnapshots(unreadableSnapshots, report);
 };
 
 function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
@@ -83,7 +83,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
       ...(hasSnapshotFlags ? [{ title: 'STATE' }] : []),
       ...(hasLabels ? [{ title: 'LABELS' }] : []),
     ],
-    snapshots.map(({ summary, ...listing }) => [
+    snapshots.map(({ summary, ...snapshotFlags }) => [
       summary.id,
       summary.cluster,
       formatTime(summary.time),
@@ -93,7 +93,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
       formatBytes(summary.bytes.stream),
       formatBytes(summary.bytes.added),
       PROOF_LABELS[summary.proof],
-      ...(hasSnapshotFlags ? [formatSnapshotFlags(listing)] : []),
+      ...(hasSnapshotFlags ? [formatSnapshotFlags(snapshotFlags)] : []),
       ...(hasLabels ? [formatLabels(summary.labels)] : []),
     ]),
   );

@@ -5,9 +5,9 @@ import { type statsOptions } from '../commands/stats.ts';
 import { formatBytes, formatCount, formatRatio } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
-import { reportUnreadable } from './report-unreadable.ts';
+import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
-export const stats: Action<typeof statsOptions> = async (invocation) => {
+export const printStoreSizes: Action<typeof statsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const { clusters, total, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
     await requireKnownClusterName(store, ring, options.cluster);
@@ -35,7 +35,7 @@ export const stats: Action<typeof statsOptions> = async (invocation) => {
         ],
       ),
   );
-  return reportUnreadable(unreadable, report);
+  return warnOfUnreadableSnapshots(unreadable, report);
 };
 
 function toSizesDocument({ snapshots, streamed: streamedBytes, kept: storedBytes, objects }: Sizes) {

@@ -14,7 +14,7 @@ import { CliError } from '../cli-error.ts';
 interface Metric {
   readonly name: string;
   readonly help: string;
-  readonly read: (
+  readonly readClusterValue: (
     state: ClusterState,
     policy: HealthPolicy,
     list: ProblemList,
@@ -32,68 +32,69 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_cluster_restorable',
     help: '0 when the name of the cluster is ambiguous, or when its newest backups or its change log cannot be restored, 1 otherwise.',
-    read: ({ newest, cluster }, _, problemList) =>
+    readClusterValue: ({ newest, cluster }, _, problemList) =>
       newest && hasNoRestoreBlockingProblem(problemList, cluster),
   },
   {
     name: 'kloset_backup_age_seconds',
     help: 'Seconds since the newest verified or imported snapshot of the cluster was taken.',
-    read: ({ ageMs }) => ageMs && ageMs / 1000,
+    readClusterValue: ({ ageMs }) => ageMs && ageMs / 1000,
   },
   {
     name: 'kloset_backup_timestamp_seconds',
     help: 'When the newest verified or imported snapshot of the cluster was taken, in seconds since 1970.',
-    read: ({ restorable }) => toUnixSeconds(restorable?.time),
+    readClusterValue: ({ restorable: newestRestorableSnapshot }) =>
+      toUnixSeconds(newestRestorableSnapshot?.time),
   },
   {
     name: 'kloset_backup_objective_seconds',
     help: 'The age that the newest verified or imported snapshot of the cluster must not exceed.',
-    read: (_, { rpoMs }) => rpoMs && rpoMs / 1000,
+    readClusterValue: (_, { rpoMs }) => rpoMs && rpoMs / 1000,
   },
   {
     name: 'kloset_backup_objective_met',
     help: '1 when the newest verified or imported snapshot of the cluster is not too old, 0 when it is, or when there is none.',
-    read: ({ state }) => state === 'ok',
+    readClusterValue: ({ state }) => state === 'ok',
   },
   {
     name: 'kloset_snapshot_mismatch',
     help: '1 when the newest snapshot of the cluster differs from the hash of a member, 0 otherwise.',
-    read: ({ newest }) => newest && newest.proof === 'mismatch',
+    readClusterValue: ({ newest }) => newest && newest.proof === 'mismatch',
   },
   {
     name: 'kloset_drill_timestamp_seconds',
     help: 'When the last drill of the cluster ended, in seconds since 1970.',
-    read: ({ lastDrill }) => toUnixSeconds(lastDrill?.time),
+    readClusterValue: ({ lastDrill }) => toUnixSeconds(lastDrill?.time),
   },
   {
     name: 'kloset_drill_passed',
     help: '1 when the last drill of the cluster passed, 0 when it did not.',
-    read: ({ lastDrill }) => lastDrill?.passed,
+    readClusterValue: ({ lastDrill }) => lastDrill?.passed,
   },
   {
     name: 'kloset_drill_recovery_seconds',
     help: 'How long the last drill took to restore the cluster, from the first request to the store until etcd served.',
-    read: ({ lastDrill }) => lastDrill?.recoveryMs && lastDrill.recoveryMs / 1000,
+    readClusterValue: ({ lastDrill }) => lastDrill?.recoveryMs && lastDrill.recoveryMs / 1000,
   },
   {
     name: 'kloset_check_timestamp_seconds',
     help: 'When the last check of the cluster ended, in seconds since 1970.',
-    read: ({ lastCheck }) => toUnixSeconds(lastCheck?.time),
+    readClusterValue: ({ lastCheck }) => toUnixSeconds(lastCheck?.time),
   },
   {
     name: 'kloset_check_sound',
     help: '1 when the last check of the cluster found no problem, 0 when it did.',
-    read: ({ lastCheck }) => lastCheck?.sound,
+    readClusterValue: ({ lastCheck }) => lastCheck?.sound,
   },
   {
     name: 'kloset_followed_timestamp_seconds',
     help: 'The time of the newest write that can be restored, in seconds since 1970.',
-    read: ({ changeLog }) => changeLog && changeLog.time.getTime() / 1000,
+    readClusterValue: ({ changeLog }) => changeLog && changeLog.time.getTime() / 1000,
   },
   {
     name: 'kloset_cluster_bytes',
     help: 'Bytes of all objects of the cluster in the store.',
-    read: ({ bytes }) => bytes,
+    readClusterValue: ({ bytes }) => bytes,
   },
 ];
 
@@ -103,29 +104,31 @@ export function formatPrometheusMetrics(
   store: string,
   policy: HealthPolicy,
 ): string {
-  const families = METRICS.map(({ name, help, read }) => {
-    const samples = clusters.flatMap((state) => {
+  const linesPerMetric = METRICS.map(({ name, help, readClusterValue: read }) => {
+    const sampleLines = clusters.flatMap((state) => {
       const value = read(state, policy, problemList);
       if (value === undefined) return [];
       return [
         `${name}{cluster=${quoteLabelValue(state.cluster)},store=${quoteLabelValue(store)}} ${Number(value)}`,
       ];
     });
-    return samples.length === 0 ? [] : [...formatMetricHeader(name, help), ...samples];
+    return sampleLines.length === 0 ? [] : [...formatMetricHeader(name, help), ...sampleLines];
   });
   const problemMetricLines = [
     ...formatMetricHeader('kloset_problem', '1 for each open problem.'),
     ...listProblemMetricSamples(problemList).map((labels) => {
-      const pairs = Object.entries({ ...labels }).map(([name, value]) => `${name}=${quoteLabelValue(value)}`);
-      return `kloset_problem{${pairs.join(',')}} 1`;
+      const labelAssignments = Object.entries({ ...labels }).map(
+        ([name, value]) => `${name}=${quoteLabelValue(value)}`,
+      );
+      return `kloset_problem{${labelAssignments.join(',')}} 1`;
     }),
   ];
-  const timestampMetric = 'kloset_status_timestamp_seconds';
+  const timestampMetricName = 'kloset_status_timestamp_seconds';
   const timestampLines = [
-    ...formatMetricHeader(timestampMetric, 'When these metrics were written, in seconds since 1970.'),
-    `${timestampMetric}{store=${quoteLabelValue(store)}} ${toUnixSeconds(problemList.time)!}`,
+    ...formatMetricHeader(timestampMetricName, 'When these metrics were written, in seconds since 1970.'),
+    `${timestampMetricName}{store=${quoteLabelValue(store)}} ${toUnixSeconds(problemList.time)!}`,
   ];
-  return [...problemMetricLines, ...families.flat(), ...timestampLines, ''].join('\n');
+  return [...problemMetricLines, ...linesPerMetric.flat(), ...timestampLines, ''].join('\n');
 }
 
 function formatMetricHeader(name: string, help: string): string[] {

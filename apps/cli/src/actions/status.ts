@@ -31,11 +31,11 @@ import { toStatusPolicy } from '../store/status-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
-import { reportUnreadable } from './report-unreadable.ts';
+import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
-export const status: Action<typeof statusOptions> = async (invocation) => {
+export const printStoreStatus: Action<typeof statusOptions> = async (invocation) => {
   const { options, report } = invocation;
-  const { cluster, maxAge, warnAge, requireDrill, maxLag, textfile } = options;
+  const { cluster, maxAge, warnAge, requireDrill: maxDrillAgeMs, maxLag, textfile } = options;
   if (maxAge !== undefined && warnAge !== undefined && warnAge >= maxAge) {
     throw new UsageError(
       '--warn-age must be less than --max-age.',
@@ -43,12 +43,12 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     );
   }
   const now = new Date();
-  const policy = toStatusPolicy(options, now);
-  const writeMetrics = async (result: StoreStatus, url: string): Promise<void> => {
+  const healthPolicy = toStatusPolicy(options, now);
+  const writeMetrics = async (storeStatus: StoreStatus, url: string): Promise<void> => {
     if (textfile === undefined) return;
     if (!textfile.endsWith('.prom'))
       report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
-    await writeTextfile(textfile, formatPrometheusMetrics(result, url, policy));
+    await writeTextfile(textfile, formatPrometheusMetrics(storeStatus, url, healthPolicy));
   };
   const printStatusAndCheckHealthy = ({ clusters, list: problemList }: StoreStatus): boolean => {
     const isHealthy = !problemList.problems.some(isOngoingCriticalProblem);
@@ -57,7 +57,7 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
       {
         ok: isHealthy,
         maxAgeSeconds: toSeconds(maxAge),
-        maxDrillAgeSeconds: toSeconds(requireDrill),
+        maxDrillAgeSeconds: toSeconds(maxDrillAgeMs),
         maxBehindSeconds: toSeconds(maxLag),
         problems: problemList.problems.map(toProblemDocument),
         clusters: clusters.map((state) => toClusterDocument(state, now)),
@@ -72,12 +72,12 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     url,
     suggestion: unknownClusterAdvice,
   } = await withStore(invocation, 'read', async (store, ring) => {
-    if (options.acknowledge === true) await acknowledgeProblems(store, ring, policy, report);
-    const result = await readStoreStatus(store, ring, policy);
+    if (options.acknowledge === true) await acknowledgeProblems(store, ring, healthPolicy, report);
+    const storeStatus = await readStoreStatus(store, ring, healthPolicy);
     const isUnknownCluster =
-      cluster !== undefined && result.clusters.every(({ newest }) => newest === undefined);
+      cluster !== undefined && storeStatus.clusters.every(({ newest }) => newest === undefined);
     return {
-      ...result,
+      ...storeStatus,
       url: store.storage.url,
       suggestion: isUnknownCluster ? await buildUnknownClusterAdvice(store, ring, cluster) : undefined,
     };
@@ -85,14 +85,14 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     // Write the metrics after a failure too. Otherwise the metrics of the last successful run would hide the failure.
     if (isKlosetError(error) && !(error instanceof UsageError) && !invocation.signal.aborted) {
       const url = redactUrl(options.store);
-      const result = { clusters: [], list: listProblemsOfUnavailableStore(url, error, policy) };
-      await writeMetrics(result, url);
-      if (exitCodeForError(error) === 1) printStatusAndCheckHealthy(result);
+      const storeStatus = { clusters: [], list: listProblemsOfUnavailableStore(url, error, healthPolicy) };
+      await writeMetrics(storeStatus, url);
+      if (exitCodeForError(error) === 1) printStatusAndCheckHealthy(storeStatus);
     }
     throw error;
   });
   await writeMetrics({ clusters, list }, url);
-  reportUnreadable(
+  warnOfUnreadableSnapshots(
     clusters.flatMap(({ unreadable }) => unreadable),
     report,
   );
@@ -100,8 +100,8 @@ export const status: Action<typeof statusOptions> = async (invocation) => {
     // Skip a warning that another problem caused. Its remedy, such as accepting the snapshot of an empty etcd, would
     // distract from fixing the root cause.
     if (problem.causedBy !== undefined && !isOngoingCriticalProblem(problem)) continue;
-    const clusterPrefix = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
-    report.warn(`${clusterPrefix}${problem.cause} ${unknownClusterAdvice ?? formatAdvice(problem)}`);
+    const clusterNameLabel = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
+    report.warn(`${clusterNameLabel}${problem.cause} ${unknownClusterAdvice ?? formatAdvice(problem)}`);
   }
   return printStatusAndCheckHealthy({ clusters, list }) ? 0 : 1;
 };
@@ -113,9 +113,9 @@ async function acknowledgeProblems(
   report: Report,
 ): Promise<void> {
   const { problems } = (await readStoreStatus(store, ring, policy)).list;
-  const acknowledgedProblems = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
-  if (acknowledgedProblems.length === 0) report.note('no open problem needs to be acknowledged');
-  for (const { clusters, acknowledgement, cause } of acknowledgedProblems) {
+  const problemsToAcknowledge = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
+  if (problemsToAcknowledge.length === 0) report.note('no open problem needs to be acknowledged');
+  for (const { clusters, acknowledgement, cause } of problemsToAcknowledge) {
     await storeAcknowledgements(clusterByName(store, ring, clusters[0]!), [acknowledgement!]);
     report.note(`acknowledged for ${clusters[0]!}: ${cause}`);
   }
@@ -130,9 +130,9 @@ const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
 };
 
 function formatAdvice(problem: Problem): string {
-  const command = formatRecoveryCommand(problem, problem.store);
+  const recoveryCommand = formatRecoveryCommand(problem, problem.store);
   const hint = problem.action && ACTION_HINTS[problem.action];
-  return [problem.remedy, hint, command && formatRecoveryInstructions(command)]
+  return [problem.remedy, hint, recoveryCommand && formatRecoveryInstructions(recoveryCommand)]
     .filter((sentence) => sentence !== undefined)
     .join(' ');
 }
@@ -159,13 +159,13 @@ function toClusterDocument(
     ageMs,
     newest,
     newestVerified,
-    incomplete,
+    incomplete: incompleteSnapshots,
     endedKeys: revokedKeySnapshotIds,
     drillState,
     lastDrill,
     lastCheck,
     changeLog,
-    verifiedUpTo,
+    verifiedUpTo: verifiedUpToRevision,
     bytes,
   }: ClusterState,
   now: Date,
@@ -178,7 +178,7 @@ function toClusterDocument(
     ageSeconds: ageMs === undefined ? null : Math.round(ageMs / 1000),
     newestProven:
       newestVerified === undefined ? null : { snapshot: newestVerified.id, time: newestVerified.time },
-    incomplete: incomplete.map(({ id, missing }) => ({ snapshot: id, missing: missing.length })),
+    incomplete: incompleteSnapshots.map(({ id, missing }) => ({ snapshot: id, missing: missing.length })),
     endedKeys: revokedKeySnapshotIds,
     newest:
       newest === undefined
@@ -208,15 +208,20 @@ function toClusterDocument(
             time: changeLog.time.toISOString(),
             ageSeconds: Math.round((now.getTime() - changeLog.time.getTime()) / 1000),
           },
-    verifiedUpTo: verifiedUpTo ?? null,
+    verifiedUpTo: verifiedUpToRevision ?? null,
     bytes,
   };
 }
 
-function formatChangeLog({ changeLog, verifiedUpTo }: ClusterState, now: Date): string {
+function formatChangeLogStatus(
+  { changeLog, verifiedUpTo: verifiedUpToRevision }: ClusterState,
+  now: Date,
+): string {
   if (changeLog === undefined) return '-';
   const verificationText =
-    verifiedUpTo === undefined ? 'unverified' : `verified up to revision ${formatCount(verifiedUpTo)}`;
+    verifiedUpToRevision === undefined
+      ? 'unverified'
+      : `verified up to revision ${formatCount(verifiedUpToRevision)}`;
   return `revision ${formatCount(changeLog.revision)}, ${formatDuration(Math.max(0, now.getTime() - changeLog.time.getTime()))} ago; ${verificationText}`;
 }
 
@@ -259,7 +264,7 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
         lastDrill === undefined
           ? '-'
           : `${lastDrill.passed ? 'passed' : 'failed'} ${formatTime(lastDrill.time)}`,
-        ...(hasChangeLog ? [formatChangeLog(each, now)] : []),
+        ...(hasChangeLog ? [formatChangeLogStatus(each, now)] : []),
       ];
     }),
   );

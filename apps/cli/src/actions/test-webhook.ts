@@ -11,8 +11,8 @@ import { toErrorDocument } from '../output/failure.ts';
 export const testWebhook: Action<typeof testWebhookOptions> = async (invocation) => {
   const { arguments: positionals, environment, options, report, signal } = invocation;
   const config = loadConfiguration(options.config, environment);
-  const names = positionals.length > 0 ? positionals : config.webhooks.map(({ name }) => name);
-  if (names.length === 0) {
+  const webhookNames = positionals.length > 0 ? positionals : config.webhooks.map(({ name }) => name);
+  if (webhookNames.length === 0) {
     throw new PlatformError(
       'webhook.unknown',
       `${config.file ?? 'The default configuration'} has no webhook.`,
@@ -21,9 +21,11 @@ export const testWebhook: Action<typeof testWebhookOptions> = async (invocation)
       },
     );
   }
-  const channels = names.map((name) => [name, new Channel(requireChannelSettings(config, name))] as const);
+  const nameChannelPairs = webhookNames.map(
+    (name) => [name, new Channel(requireChannelSettings(config, name))] as const,
+  );
   const deliveryResults = await Promise.all(
-    channels.map(([name, channel]) =>
+    nameChannelPairs.map(([name, channel]) =>
       channel.sendTest('the command line', signal).then(
         () => ({ name, delivered: true, error: null }),
         (error: unknown) => ({ name, delivered: false, error: toErrorDocument(error) }),

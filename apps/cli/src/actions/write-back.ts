@@ -69,14 +69,14 @@ const PARTIAL_SUCCESS: ExitCode = 5;
 
 export const writeBack: Action<typeof writeBackOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [reference, ...keyArguments] = invocation.arguments as [string, ...string[]];
+  const [snapshotReference, ...keyArguments] = invocation.arguments as [string, ...string[]];
   if (options.withLeases === true && options.makePermanent === true)
     throw new UsageError('--with-leases and --make-permanent cannot be combined.');
-  const connection = await buildEtcdConnectionSettings(invocation);
-  return withSnapshotView(invocation, reference, async (snapshotView, readWithThaw, snapshot) => {
+  const connectionSettings = await buildEtcdConnectionSettings(invocation);
+  return withSnapshotView(invocation, snapshotReference, async (snapshotView, readWithThaw, snapshot) => {
     requireUsableSourceSnapshot(snapshot, invocation);
     limitYoungGeneration();
-    const liveView = await viewCluster(connection, { signal });
+    const liveView = await viewCluster(connectionSettings, { signal });
     try {
       const { summary } = snapshot;
       await requireSameCluster({ snapshotView, liveView, summary, endpoints: options.endpoints }, invocation);
@@ -86,15 +86,21 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         [snapshotView, liveView],
         report.note,
       );
-      const pairs = await findSelectedKeysInBothViews(snapshotView, liveView, keySelectors, signal);
-      const listNeededChunks = () => listChunksForEntries(pairs.flatMap((pair) => pair.backupEntry ?? []));
+      const backupAndLiveEntryPairs = await findSelectedKeysInBothViews(
+        snapshotView,
+        liveView,
+        keySelectors,
+        signal,
+      );
+      const listNeededChunks = () =>
+        listChunksForEntries(backupAndLiveEntryPairs.flatMap((pair) => pair.backupEntry ?? []));
       const kubernetesPrefixes = [...snapshotView.kubernetes, ...liveView.kubernetes];
       const isKubernetesKey = (key: string): boolean =>
         kubernetesPrefixes.some((each) => key.startsWith(each));
       const shouldRestoreLeasedKey = (key: string): boolean =>
         options.withLeases === true || options.makePermanent === true || isKubernetesKey(key);
-      const writePlan = await readWithThaw(listNeededChunks, () =>
-        planWriteBack(snapshotView, liveView, pairs, {
+      const fullWritePlan = await readWithThaw(listNeededChunks, () =>
+        planWriteBack(snapshotView, liveView, backupAndLiveEntryPairs, {
           ...options,
           restoresLeased: shouldRestoreLeasedKey,
           signal,
@@ -105,64 +111,86 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         revision: snapshotView.revision,
         keys: digestKeySelection(keySelectors),
       };
-      const preWriteBackup =
+      const interruptedRunBackup =
         options.resume === undefined
           ? undefined
           : await openBackupOfInterruptedWriteBack(snapshot, writeBackIdentity, options.resume, invocation);
-      const plan =
-        preWriteBackup === undefined
-          ? writePlan
-          : await planRemainingWrites(preWriteBackup, writePlan, keySelectors, signal);
-      if (preWriteBackup === undefined) await suggestResume(snapshot, writeBackIdentity, plan, invocation);
+      const remainingWritePlan =
+        interruptedRunBackup === undefined
+          ? fullWritePlan
+          : await planRemainingWrites(interruptedRunBackup, fullWritePlan, keySelectors, signal);
+      if (interruptedRunBackup === undefined)
+        await suggestResume(snapshot, writeBackIdentity, remainingWritePlan, invocation);
 
-      const kubernetesObjectWrites = plan.writes.filter((pair) => isKubernetesKey(pair.latin1));
+      const kubernetesObjectWrites = remainingWritePlan.writes.filter((pair) => isKubernetesKey(pair.latin1));
       const attachesLeases =
         options.makePermanent !== true && (options.withLeases === true || kubernetesObjectWrites.length > 0);
-      const leases = attachesLeases
+      const ttlsByLeaseId = attachesLeases
         ? withShortTtlsForMissingLeases(await readStoredLeaseTtls(snapshot), kubernetesObjectWrites)
         : undefined;
       const writeBackContext = {
         snapshotView,
         liveView,
         summary,
-        plan,
-        leases,
+        plan: remainingWritePlan,
+        leases: ttlsByLeaseId,
         kubernetesObjectWrites,
         endpoints: options.endpoints,
       };
-      const preview = formatPreview(writeBackContext);
+      const previewText = formatPreview(writeBackContext);
       refuseKubernetesObjects(writeBackContext, invocation);
-      if (options.dryRun === true || plan.writes.length === 0) {
-        report.answer(buildJsonResult(writeBackContext), () => preview);
-        return options.dryRun === true || plan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
+      if (options.dryRun === true || remainingWritePlan.writes.length === 0) {
+        report.answer(buildJsonResult(writeBackContext), () => previewText);
+        return options.dryRun === true || remainingWritePlan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
       }
-      await requireUserConfirmation(invocation, preview, 'write-back.not-agreed');
+      await requireUserConfirmation(invocation, previewText, 'write-back.not-agreed');
 
       // A resumed write-back needs no new backup: the keys that it writes are unchanged since the backup that the
       // interrupted run took.
-      const backup =
-        preWriteBackup?.summary ??
-        (await backUpBeforeWriting(snapshot, writeBackIdentity, liveView.revision, connection, invocation));
+      const preWriteBackupSummary =
+        interruptedRunBackup?.summary ??
+        (await backUpBeforeWriting(
+          snapshot,
+          writeBackIdentity,
+          liveView.revision,
+          connectionSettings,
+          invocation,
+        ));
       const undoCommand = buildUndoCommand(
         invocation,
-        preWriteBackup === undefined ? plan.writes : undefined,
-        backup,
+        interruptedRunBackup === undefined ? remainingWritePlan.writes : undefined,
+        preWriteBackupSummary,
       );
-      const commandToResume = buildResumeCommand(invocation, snapshotView.revision, summary, backup);
-      const work: Work = {
+      const commandToResume = buildResumeCommand(
+        invocation,
+        snapshotView.revision,
+        summary,
+        preWriteBackupSummary,
+      );
+      const writeRequest: Work = {
         snapshotView,
-        connection,
-        writes: plan.writes,
-        leases,
+        connection: connectionSettings,
+        writes: remainingWritePlan.writes,
+        leases: ttlsByLeaseId,
         commandToResume,
         undo: undoCommand,
       };
-      const outcomes = await applyWrites(work, invocation);
-      report.answer(buildJsonResult(writeBackContext, { outcomes, backup, undoCommand }), () =>
-        formatOutcome(writeBackContext, { outcomes, backup, undoCommand }),
+      const outcomesByKeyPair = await applyWrites(writeRequest, invocation);
+      report.answer(
+        buildJsonResult(writeBackContext, {
+          outcomes: outcomesByKeyPair,
+          backup: preWriteBackupSummary,
+          undoCommand,
+        }),
+        () =>
+          formatOutcome(writeBackContext, {
+            outcomes: outcomesByKeyPair,
+            backup: preWriteBackupSummary,
+            undoCommand,
+          }),
       );
-      const areAllKeysWritten = [...outcomes.values()].every((outcome) => outcome === 'written');
-      return areAllKeysWritten && plan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
+      const areAllKeysWritten = [...outcomesByKeyPair.values()].every((outcome) => outcome === 'written');
+      return areAllKeysWritten && remainingWritePlan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
     } finally {
       await liveView.close();
     }
@@ -175,12 +203,12 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
  */
 function requireUsableSourceSnapshot(
   snapshot: OpenedSnapshot,
-  { arguments: [reference], options }: WriteBackInvocation,
+  { arguments: [snapshotReference], options }: WriteBackInvocation,
 ): void {
   const { id, labels } = snapshot.summary;
   const sourceSnapshotId = labels[SOURCE_LABEL];
   const isPointUnspecified = options.revision === undefined && options.time === undefined;
-  if (reference === 'latest' && isPointUnspecified && sourceSnapshotId !== undefined) {
+  if (snapshotReference === 'latest' && isPointUnspecified && sourceSnapshotId !== undefined) {
     throw new CliError(
       'write-back.latest',
       `the latest snapshot, ${id}, is the backup that was taken before a write-back from ${sourceSnapshotId}`,
@@ -233,13 +261,13 @@ function isBackupTakenBeforeWriteBack(
 async function openBackupOfInterruptedWriteBack(
   { cluster: { store, ring }, summary }: OpenedSnapshot,
   writeBackIdentity: WriteBackIdentity,
-  reference: string,
+  snapshotReference: string,
   { options, report }: WriteBackInvocation,
 ): Promise<OpenedSnapshot> {
   const preWriteBackup = await openNamedSnapshot(
     store,
     ring,
-    reference,
+    snapshotReference,
     options.targetCluster ?? summary.cluster,
     report.warn,
     'look',
@@ -312,20 +340,20 @@ async function resolveKeyArguments(
   note: (sentence: string) => void,
 ): Promise<KeyChoice[]> {
   const keySelectors: KeyChoice[] = [];
-  for (const word of words) {
-    const key = parseKey(word);
-    const isFolder = isPrefix || word.endsWith('/');
-    const folder = isFolder ? key : Buffer.concat([key, Buffer.from('/')]);
+  for (const keyArgument of words) {
+    const key = parseKey(keyArgument);
+    const isFolder = isPrefix || keyArgument.endsWith('/');
+    const folderPrefix = isFolder ? key : Buffer.concat([key, Buffer.from('/')]);
     if (!isFolder && (await existsInAnyView(views, (view) => findEntry(view, key)))) {
       keySelectors.push({ key, isPrefix: false });
-      if (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folder)))
-        note(`${word} selects only that key: use ${word}/ for the keys under it`);
+      if (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folderPrefix)))
+        note(`${keyArgument} selects only that key: use ${keyArgument}/ for the keys under it`);
     } else if (
-      (isFolder || word !== '') &&
-      (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folder)))
+      (isFolder || keyArgument !== '') &&
+      (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folderPrefix)))
     ) {
-      keySelectors.push({ key: folder, isPrefix: true });
-    } else throw noSuchKeyError(word, views);
+      keySelectors.push({ key: folderPrefix, isPrefix: true });
+    } else throw noSuchKeyError(keyArgument, views);
   }
   return keySelectors;
 }
@@ -338,10 +366,10 @@ async function existsInAnyView(
   return false;
 }
 
-function noSuchKeyError(word: string, [snapshotView]: readonly [KeyView, KeyView]): CliError {
+function noSuchKeyError(keyArgument: string, [snapshotView]: readonly [KeyView, KeyView]): CliError {
   return new CliError(
     'write-back.no-such-key',
-    `neither ${snapshotView.title} nor the live cluster has a key ${JSON.stringify(word)}, or any key under it`,
+    `neither ${snapshotView.title} nor the live cluster has a key ${JSON.stringify(keyArgument)}, or any key under it`,
     {
       advice:
         '`etcd-kloset ls` lists the keys. Add --prefix to match the start of keys.' +
@@ -360,13 +388,13 @@ function refuseKubernetesObjects(writeBackContext: WriteBackContext, invocation:
   const { kubernetesObjectWrites, summary } = writeBackContext;
   const { options, report } = invocation;
   if (kubernetesObjectWrites.length === 0 || options.bypassApiServer === true) return;
-  const sentence = `${formatCountWithNoun(kubernetesObjectWrites.length, 'key is a Kubernetes object', 'keys are Kubernetes objects')}, which should be written through the API server`;
+  const refusalMessage = `${formatCountWithNoun(kubernetesObjectWrites.length, 'key is a Kubernetes object', 'keys are Kubernetes objects')}, which should be written through the API server`;
   const advice = formatApiServerAdvice(invocation, writeBackContext);
   if (options.dryRun === true) {
-    report.warn(`${sentence}\n${advice}`);
+    report.warn(`${refusalMessage}\n${advice}`);
     return;
   }
-  throw new CliError('write-back.kubernetes', sentence, { advice, context: { snapshot: summary.id } });
+  throw new CliError('write-back.kubernetes', refusalMessage, { advice, context: { snapshot: summary.id } });
 }
 
 /** @throws CliError `write-back.no-backup`, or any error of the backup */
@@ -374,7 +402,7 @@ async function backUpBeforeWriting(
   { cluster: { store, ring }, summary }: OpenedSnapshot,
   { revision, keys: keySelectionDigest }: WriteBackIdentity,
   plannedAtRevision: number,
-  connection: EtcdConnection,
+  connectionSettings: EtcdConnection,
   { options, report, signal }: WriteBackInvocation,
 ): Promise<SnapshotSummary> {
   report.note('backing the cluster up before the first write');
@@ -383,7 +411,7 @@ async function backUpBeforeWriting(
     store: { ...store, onRecovered: undefined },
     ring,
     cluster: await resolveClusterName(store, ring, options.targetCluster ?? summary.cluster),
-    connection,
+    connection: connectionSettings,
     labels: {
       [SOURCE_LABEL]: summary.id,
       [REVISION_LABEL]: String(revision),
@@ -419,24 +447,35 @@ interface Work {
 
 /** Writes the keys. On an error or interruption, it reports what was written and how to resume or undo. */
 async function applyWrites(
-  { snapshotView, connection, writes, leases, commandToResume, undo }: Work,
+  {
+    snapshotView,
+    connection: connectionSettings,
+    writes,
+    leases: ttlsByLeaseId,
+    commandToResume,
+    undo: undoCommand,
+  }: Work,
   { report, signal }: WriteBackInvocation,
 ): Promise<Outcomes> {
-  const outcomes = new Map<KeyPair, WriteOutcome>();
-  const onOutcome = (pairs: readonly KeyPair[], outcome: WriteOutcome): void => {
-    for (const pair of pairs) outcomes.set(pair, outcome);
+  const outcomesByKeyPair = new Map<KeyPair, WriteOutcome>();
+  const recordWriteOutcome = (pairs: readonly KeyPair[], outcome: WriteOutcome): void => {
+    for (const pair of pairs) outcomesByKeyPair.set(pair, outcome);
   };
   try {
     // The client gets no abort signal, so that a started transaction completes and its outcome is known.
-    const client = await connectEtcd(connection);
+    const client = await connectEtcd(connectionSettings);
     try {
-      await writeKeys(client, snapshotView, writes, { leases, onOutcome, signal });
+      await writeKeys(client, snapshotView, writes, {
+        leases: ttlsByLeaseId,
+        onOutcome: recordWriteOutcome,
+        signal,
+      });
     } finally {
       client.close();
     }
   } catch (error) {
-    report.warn(formatInterruption(writes, outcomes, { goOn: commandToResume, undo }));
+    report.warn(formatInterruption(writes, outcomesByKeyPair, { goOn: commandToResume, undo: undoCommand }));
     throw error;
   }
-  return outcomes;
+  return outcomesByKeyPair;
 }

@@ -4,7 +4,7 @@ import {
   confirmationFlag,
   listOption,
   createChoiceParser,
-  required,
+  asRequired,
   valueOption,
 } from '../options/option.ts';
 import { parseLabel } from '../options/value-parsers.ts';
@@ -22,7 +22,7 @@ function parseApiKeyName(text: string): string {
   return text;
 }
 
-function parseFolderName(text: string): string {
+function parseRelativeFolderPath(text: string): string {
   if (!isCanonicalRelativePath(text)) throw new Error('is not a relative path without ".."');
   return text;
 }
@@ -33,8 +33,10 @@ function parseKeyPrefix(text: string): string {
 }
 
 export const apiKeyOptions = {
-  name: required(valueOption('NAME', 'name that identifies the caller in logs and records', parseApiKeyName)),
-  role: required(
+  name: asRequired(
+    valueOption('NAME', 'name that identifies the caller in logs and records', parseApiKeyName),
+  ),
+  role: asRequired(
     listOption(
       'ROLE',
       'viewer lists clusters and backups; reader can also read keys in snapshots; operator is a viewer that can also back up and download; admin can also change clusters',
@@ -46,7 +48,7 @@ export const apiKeyOptions = {
   secretsFolder: valueOption(
     'FOLDER',
     'for an admin: clusters registered with this key can only use files in this subfolder of the secrets folder',
-    parseFolderName,
+    parseRelativeFolderPath,
   ),
   keyPrefix: listOption(
     'PREFIX',

@@ -10,7 +10,7 @@ import {
 import {
   confirmationFlag,
   choiceOption,
-  flag,
+  flagOption,
   listOption,
   valueOption,
   withDefault,
@@ -64,9 +64,9 @@ export const backupOptions = {
   ),
   verifyChangeLog: withFormerName(
     'followed',
-    flag("if `follow` runs for this cluster: compare the recent change log with etcd's history"),
+    flagOption("if `follow` runs for this cluster: compare the recent change log with etcd's history"),
   ),
-  requireProof: flag('fail if the snapshot could not be verified (it is still stored)'),
+  requireProof: flagOption('fail if the snapshot could not be verified (it is still stored)'),
   newCluster: newClusterOption,
   ...spoolOption,
   ...cacheOptions,

@@ -1,14 +1,16 @@
 import { clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { flag, valueOption, withFormerName } from '../options/option.ts';
+import { flagOption, valueOption, withFormerName } from '../options/option.ts';
 import { parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const checkOptions = {
   ...storeOption,
   ...clusterOption,
-  readData: flag('also decrypt and verify every row and the hashes of every snapshot (needs the owner key)'),
-  quick: flag('read only the snapshot records, and check that every object they need exists'),
+  readData: flagOption(
+    'also decrypt and verify every row and the hashes of every snapshot (needs the owner key)',
+  ),
+  quick: flagOption('read only the snapshot records, and check that every object they need exists'),
   readAllWithin: withFormerName(
     'allWithin',
     valueOption(
@@ -17,16 +19,16 @@ export const checkOptions = {
       parsePositiveDuration,
     ),
   ),
-  last: flag('only show the results of the previous checks (needs any key)', { commandLineOnly: true }),
+  last: flagOption('only show the results of the previous checks (needs any key)', { commandLineOnly: true }),
   saveReport: withFormerName(
     'note',
-    flag(
+    flagOption(
       'save a report in the store and record the corrupt objects, so that the next backup stores their data again (default: if a key is given)',
     ),
   ),
   undelete: withFormerName(
     'putBack',
-    flag('restore deleted objects from their older versions, if the storage keeps versions'),
+    flagOption('restore deleted objects from their older versions, if the storage keeps versions'),
   ),
   tempDir: valueOption('DIR', 'folder for private temporary files (default: $TMPDIR or /tmp)', undefined, {
     completes: 'folder',

@@ -1,10 +1,10 @@
 import { outputOptions } from '../options/shared-options.ts';
-import { flag, valueOption } from '../options/option.ts';
+import { flagOption, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const configCheckOptions = {
   config: valueOption('FILE', 'the same as the argument FILE', undefined, { completes: 'file' }),
-  connect: flag('also read the secret files, open the stores, and connect to Redis and the clusters'),
+  connect: flagOption('also read the secret files, open the stores, and connect to Redis and the clusters'),
   ...outputOptions,
 } as const;
 

@@ -6,29 +6,29 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, listOption, required, valueOption } from '../options/option.ts';
+import { flagOption, listOption, asRequired, valueOption } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { parseStoreId, parsePositiveNumber, pastTime } from '../options/value-parsers.ts';
+import { parseStoreId, parsePositiveInteger, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const copyOptions = {
-  from: required(
+  from: asRequired(
     valueOption('STORE', 'the source store', undefined, {
       completes: 'folder',
       alsoEnv: ['ETCD_KLOSET_STORE'],
     }),
   ),
-  to: required(
+  to: asRequired(
     valueOption('STORE', 'the destination store (see `init --copy-keys-from`)', undefined, {
       completes: 'folder',
     }),
   ),
   retryTimeout: storeOption.retryTimeout,
   ...clusterOption,
-  latest: valueOption('N', 'only the newest N snapshots of each cluster', parsePositiveNumber),
+  latest: valueOption('N', 'only the newest N snapshots of each cluster', parsePositiveInteger),
   since: valueOption('TIME', 'only snapshots taken at or after this time', pastTime),
   until: valueOption('TIME', 'only snapshots taken at or before this time', pastTime),
-  dryRun: flag('only show what would be copied'),
+  dryRun: flagOption('only show what would be copied'),
   ...keyOptions,
   toKeyFile: listOption(
     'FILE',

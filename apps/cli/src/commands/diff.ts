@@ -8,19 +8,19 @@ import {
   spoolOption,
   optionalStoreOption,
 } from '../options/shared-options.ts';
-import { flag, valueOption, withFormerName } from '../options/option.ts';
+import { flagOption, valueOption, withFormerName } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { pastTime, parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { objectOptions } from './get.ts';
 
 export const diffOptions = {
-  summary: flag('only count the changed objects, by kind and namespace'),
+  summary: flagOption('only count the changed objects, by kind and namespace'),
   includeNoise: withFormerName(
     'noise',
-    flag('include what changes constantly: events, leases and heartbeats'),
+    flagOption('include what changes constantly: events, leases and heartbeats'),
   ),
-  showSecrets: flag(
+  showSecrets: flagOption(
     'show the values of Kubernetes Secrets (default: a mask that only shows whether they changed)',
   ),
   revision: valueOption('N', 'use A as it was at this etcd revision; the same as A@N', parseWholeNumber),

@@ -6,7 +6,7 @@ import {
   revisionOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, valueOption } from '../options/option.ts';
+import { flagOption, valueOption } from '../options/option.ts';
 import { parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -32,7 +32,7 @@ export const drillOptions = {
     undefined,
     { completes: 'folder' },
   ),
-  record: flag('save the result in the store; --no-record turns this off'),
+  record: flagOption('save the result in the store; --no-record turns this off'),
   ...cacheOptions,
   ...keyOptions,
   ...outputOptions,

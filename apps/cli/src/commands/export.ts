@@ -1,5 +1,5 @@
 import { prefixOption } from '../options/shared-options.ts';
-import { flag, required, valueOption } from '../options/option.ts';
+import { flagOption, asRequired, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { manifestOptions, objectOptions } from './get.ts';
 import { inspectOptions } from './inspect-options.ts';
@@ -8,13 +8,13 @@ import { snapshotArgument } from './show.ts';
 const { encryptionConfig } = objectOptions;
 
 export const exportOptions = {
-  output: required(
+  output: asRequired(
     valueOption('DIR', 'the folder to write to; it must be new or empty', undefined, {
       letter: 'o',
       completes: 'folder',
     }),
   ),
-  all: flag(
+  all: flagOption(
     'include objects that controllers recreate, such as the pods of a deployment, endpoints and nodes',
   ),
   ...manifestOptions,

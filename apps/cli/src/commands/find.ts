@@ -1,5 +1,5 @@
 import { prefixOption } from '../options/shared-options.ts';
-import { flag } from '../options/option.ts';
+import { flagOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { objectOptions } from './get.ts';
 import { inspectOptions } from './inspect-options.ts';
@@ -9,8 +9,8 @@ import { snapshotArgument } from './show.ts';
 const { encryptionConfig } = objectOptions;
 
 export const findOptions = {
-  values: flag('search the values too; this reads all chunks of the snapshot'),
-  ignoreCase: flag('ignore upper and lower case', { letter: 'i' }),
+  values: flagOption('search the values too; this reads all chunks of the snapshot'),
+  ignoreCase: flagOption('ignore upper and lower case', { letter: 'i' }),
   encryptionConfig,
   ...prefixOption,
   ...inspectOptions,

@@ -5,7 +5,7 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, flag, listOption, valueOption, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flagOption, listOption, valueOption, withFormerName } from '../options/option.ts';
 import { duration, futureTime, parseKeepCount, parseLabel, parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -55,11 +55,13 @@ export const forgetOptions = {
       parseTimeout,
     ),
   ),
-  dryRun: flag('only show what would be forgotten, and why the other snapshots are kept', { letter: 'n' }),
-  prune: flag('run `prune` afterwards'),
+  dryRun: flagOption('only show what would be forgotten, and why the other snapshots are kept', {
+    letter: 'n',
+  }),
+  prune: flagOption('run `prune` afterwards'),
   ...keepChangeLogOption,
-  undo: flag('unmark the given snapshots, if `prune` has not deleted them yet'),
-  accept: flag('continue after a safety check has stopped `forget` and you have reviewed the cause', {
+  undo: flagOption('unmark the given snapshots, if `prune` has not deleted them yet'),
+  accept: flagOption('continue after a safety check has stopped `forget` and you have reviewed the cause', {
     commandLineOnly: true,
   }),
   ...sharedOptions,
@@ -99,7 +101,7 @@ export const pruneOptions = {
   ...storeOption,
   ...clusterOption,
   ...keepChangeLogOption,
-  dryRun: flag('only show what would be deleted', { letter: 'n' }),
+  dryRun: flagOption('only show what would be deleted', { letter: 'n' }),
   ...sharedOptions,
 } as const;
 

@@ -1,5 +1,5 @@
 import { type Recreatable } from '@etcd-kloset/kubernetes';
-import { choiceOption, flag, listOption, valueOption, withFormerName } from '../options/option.ts';
+import { choiceOption, flagOption, listOption, valueOption, withFormerName } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
 import { snapshotArgument } from './show.ts';
@@ -49,9 +49,11 @@ export const getOptions = {
       'json',
     ]),
   ),
-  manifest: flag('print a manifest for `kubectl apply -f -`, without the fields that the API server sets'),
+  manifest: flagOption(
+    'print a manifest for `kubectl apply -f -`, without the fields that the API server sets',
+  ),
   ...manifestOptions,
-  allVersions: flag('print every version of the key in the snapshot, the newest last'),
+  allVersions: flagOption('print every version of the key in the snapshot, the newest last'),
   ...objectOptions,
   ...inspectOptions,
 } as const;

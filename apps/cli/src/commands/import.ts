@@ -7,7 +7,7 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, valueOption } from '../options/option.ts';
+import { flagOption, valueOption } from '../options/option.ts';
 import { pastTime } from '../options/value-parsers.ts';
 import { labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
@@ -20,7 +20,7 @@ export const importOptions = {
     'when the snapshot was taken, as a date or Unix time (default: from the file name, or else its modification time)',
     pastTime,
   ),
-  skipHashCheck: flag(
+  skipHashCheck: flagOption(
     "accept a file without a trailing SHA-256, such as a copy of a stopped member's db file",
   ),
   newCluster: newClusterOption,

@@ -1,6 +1,6 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { outputOptions, storeOption } from '../options/shared-options.ts';
-import { flag, listOption, valueOption, withFormerName, inGroup } from '../options/option.ts';
+import { flagOption, listOption, valueOption, withFormerName, withHelpGroup } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 const retryTimeout: typeof storeOption.retryTimeout = {
@@ -26,7 +26,7 @@ export const initOptions = {
       completes: 'file',
     },
   ),
-  classic: flag('generate a classic (X25519) identity instead of a post-quantum one'),
+  classic: flagOption('generate a classic (X25519) identity instead of a post-quantum one'),
   copyKeysFrom: withFormerName(
     'like',
     valueOption(
@@ -38,7 +38,7 @@ export const initOptions = {
       },
     ),
   ),
-  ...inGroup('Store', {
+  ...withHelpGroup('Store', {
     store: valueOption('STORE', 'an alternative to the STORE argument', undefined, { completes: 'folder' }),
     retryTimeout,
   }),

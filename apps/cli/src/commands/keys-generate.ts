@@ -1,9 +1,9 @@
 import { outputOptions } from '../options/shared-options.ts';
-import { required, valueOption } from '../options/option.ts';
+import { asRequired, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const keysGenerateOptions = {
-  output: required(
+  output: asRequired(
     valueOption(
       'FILE',
       'the new file for the owner key; the public recipient is written to FILE.pub',

@@ -1,5 +1,5 @@
 import { clusterOption, outputOptions, ownerKeyOptions, storeOption } from '../options/shared-options.ts';
-import { flag, listOption, required, valueOption, withFormerName } from '../options/option.ts';
+import { flagOption, listOption, asRequired, valueOption, withFormerName } from '../options/option.ts';
 import { duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -51,7 +51,7 @@ const newOwnerOptions = {
       completes: 'file',
     },
   ),
-  classic: flag('generate a classic (X25519) identity instead of a post-quantum one'),
+  classic: flagOption('generate a classic (X25519) identity instead of a post-quantum one'),
 } as const;
 
 export const keysAddOptions = {
@@ -145,7 +145,7 @@ backups, but can still read older ones if they can get a copy of them.`,
 });
 
 const credentialOptions = {
-  output: required(
+  output: asRequired(
     valueOption('FILE', 'the new file to write the key to', undefined, { completes: 'file', letter: 'o' }),
   ),
   ...ownerKeyOptions,

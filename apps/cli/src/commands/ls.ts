@@ -1,5 +1,5 @@
 import { prefixOption } from '../options/shared-options.ts';
-import { flag } from '../options/option.ts';
+import { flagOption } from '../options/option.ts';
 import { defineCommand, type Argument } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
 import { snapshotArgument } from './show.ts';
@@ -11,8 +11,8 @@ export const prefixArgument: Argument = {
 };
 
 export const lsOptions = {
-  recursive: flag('list every key, not only the next level', { letter: 'R' }),
-  long: flag('show the revision, version, size and lease of each key', { letter: 'l' }),
+  recursive: flagOption('list every key, not only the next level', { letter: 'R' }),
+  long: flagOption('show the revision, version, size and lease of each key', { letter: 'l' }),
   ...prefixOption,
   ...inspectOptions,
 } as const;

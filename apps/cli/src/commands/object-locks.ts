@@ -1,9 +1,9 @@
 import { keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
-import { inGroup, valueOption } from '../options/option.ts';
-import { parseClusterName, parsePositiveNumber } from '../options/value-parsers.ts';
+import { withHelpGroup, valueOption } from '../options/option.ts';
+import { parseClusterName, parsePositiveInteger } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-const clusterNameOrIdOption = inGroup('Store', {
+const clusterNameOrIdOption = withHelpGroup('Store', {
   cluster: valueOption(
     'NAME',
     "a cluster's name, which needs a key, or the 32 hex digits of its folder (default: all)",
@@ -41,7 +41,7 @@ export const locksExtendOptions = {
   days: valueOption(
     'DAYS',
     'how many days to lock the objects for (default: the period in the store URL or of the bucket)',
-    parsePositiveNumber,
+    parsePositiveInteger,
   ),
   ...keyOptions,
   ...outputOptions,

@@ -9,7 +9,7 @@ import {
 import {
   confirmationFlag,
   choiceOption,
-  flag,
+  flagOption,
   listOption,
   valueOption,
   withFormerName,
@@ -46,9 +46,9 @@ export const recoverOptions = {
       commandLineOnly: true,
     },
   ),
-  dryRun: flag('only show the plan', { letter: 'n', commandLineOnly: true }),
-  check: flag('only check that etcd, Kubernetes and the backups work', { commandLineOnly: true }),
-  requireChecks: flag('exit with 1 if a check fails (default: with --ssh and --check)'),
+  dryRun: flagOption('only show the plan', { letter: 'n', commandLineOnly: true }),
+  check: flagOption('only check that etcd, Kubernetes and the backups work', { commandLineOnly: true }),
+  requireChecks: flagOption('exit with 1 if a check fails (default: with --ssh and --check)'),
   checkTimeout: valueOption('TIME', 'how long to wait for the checks to pass (default: 5m)', duration),
   sshProgram: valueOption(
     'FILE',
@@ -64,21 +64,23 @@ export const recoverOptions = {
       completes: 'file',
     },
   ),
-  fromMember: flag('recover from the data of the member on this host instead of a snapshot', {
+  fromMember: flagOption('recover from the data of the member on this host instead of a snapshot', {
     commandLineOnly: true,
   }),
-  restoreManifests: flag(
+  restoreManifests: flagOption(
     "roll a Kubernetes upgrade back: also restore the backup's control-plane manifests and kubelet configuration",
     { commandLineOnly: true },
   ),
-  undo: flag('restore the data that the last recovery on this host moved aside', { commandLineOnly: true }),
+  undo: flagOption('restore the data that the last recovery on this host moved aside', {
+    commandLineOnly: true,
+  }),
   yes: confirmationFlag('do not ask for confirmation'),
   otherCluster: confirmationFlag(
     'restore a backup that shares no member, certificate authority or data with the hosts',
   ),
   dropOtherMembers: withFormerName(
     'alone',
-    flag('form the cluster from this host, or the reachable --ssh hosts, without the other members', {
+    flagOption('form the cluster from this host, or the reachable --ssh hosts, without the other members', {
       commandLineOnly: true,
     }),
   ),
@@ -184,5 +186,5 @@ export const recoverAgent = defineCommand({
   arguments: [],
   options: agentOptions,
   examples: [{ what: 'as `recover --ssh` starts it', line: 'recover-agent --host-root /' }],
-  load: async () => (await import('../actions/agents.ts')).recoverAgent,
+  load: async () => (await import('../actions/agents.ts')).runRecoveryAgent,
 });

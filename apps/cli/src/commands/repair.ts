@@ -5,7 +5,7 @@ import {
   ownerKeyOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, flag, valueOption } from '../options/option.ts';
+import { confirmationFlag, flagOption, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const repairOptions = {
@@ -19,7 +19,7 @@ export const repairOptions = {
       completes: 'folder',
     },
   ),
-  readAll: flag(
+  readAll: flagOption(
     'read every object first (default: repair only missing objects and those that `check` recorded as corrupt)',
   ),
   yes: confirmationFlag('do not ask for confirmation'),

@@ -7,7 +7,7 @@ import {
   revisionOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, flag, valueOption, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flagOption, valueOption, withFormerName } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
@@ -54,7 +54,7 @@ export const restoreOptions = {
     'amount to add to the revision (default: with --data-dir for Kubernetes, enough billions to exceed every stored revision; otherwise 0)',
     parseWholeNumber,
   ),
-  markCompacted: flag('mark all earlier revisions as compacted (default: if the revision is bumped)'),
+  markCompacted: flagOption('mark all earlier revisions as compacted (default: if the revision is bumped)'),
   allowIncomplete: withFormerName(
     'incomplete',
     confirmationFlag(

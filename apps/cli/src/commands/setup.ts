@@ -1,4 +1,4 @@
-import { confirmationFlag, flag, valueOption } from '../options/option.ts';
+import { confirmationFlag, flagOption, valueOption } from '../options/option.ts';
 import {
   cacheOptions,
   clusterOption,
@@ -50,12 +50,12 @@ export const setupOptions = {
   allowDelete: confirmationFlag(
     'let the hosts delete backups that no Object Lock protects, and apply retention',
   ),
-  retentionOnly: flag('install only retention and checks, on a machine outside the cluster', {
+  retentionOnly: flagOption('install only retention and checks, on a machine outside the cluster', {
     commandLineOnly: true,
   }),
   ...retentionOptions,
-  check: flag('only check the installation', { commandLineOnly: true }),
-  remove: flag('remove the installation from the hosts, and keep the store', { commandLineOnly: true }),
+  check: flagOption('only check the installation', { commandLineOnly: true }),
+  remove: flagOption('remove the installation from the hosts, and keep the store', { commandLineOnly: true }),
   yes: recoverOptions.yes,
   member: recoverOptions.member,
   sshProgram: recoverOptions.sshProgram,
@@ -105,7 +105,7 @@ export const setupAgent = defineCommand({
   arguments: [],
   options: agentOptions,
   examples: [{ what: 'as `setup --ssh` starts it', line: 'setup-agent --host-root /' }],
-  load: async () => (await import('../actions/agents.ts')).setupAgent,
+  load: async () => (await import('../actions/agents.ts')).runSetupAgent,
 });
 
 export const healthOptions = {

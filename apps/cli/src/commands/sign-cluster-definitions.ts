@@ -1,9 +1,9 @@
 import { keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
-import { confirmationFlag, required, valueOption } from '../options/option.ts';
+import { confirmationFlag, asRequired, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 export const definitionsKeyOptions = {
-  output: required(
+  output: asRequired(
     valueOption('FILE', 'new file for the private key; the public key is written to FILE.pub', undefined, {
       completes: 'file',
       letter: 'o',
@@ -26,7 +26,7 @@ This command needs neither a store nor running services.`,
 
 export const definitionsSignOptions = {
   ...storeOption,
-  signingKeyFile: required(
+  signingKeyFile: asRequired(
     valueOption('FILE', 'the private key from `services signing-key`', undefined, { completes: 'file' }),
   ),
   yes: confirmationFlag('sign all definitions without asking'),

@@ -5,7 +5,7 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { flag, listOption } from '../options/option.ts';
+import { flagOption, listOption } from '../options/option.ts';
 import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -13,8 +13,10 @@ export const snapshotsOptions = {
   ...storeOption,
   ...clusterOption,
   label: listOption('KEY=VALUE', 'only snapshots with this label', parseLabel),
-  forgotten: flag('list the forgotten snapshots that `prune` has not deleted yet'),
-  sizes: flag('show the stored size of each cluster, and the size of the same snapshots as plain files'),
+  forgotten: flagOption('list the forgotten snapshots that `prune` has not deleted yet'),
+  sizes: flagOption(
+    'show the stored size of each cluster, and the size of the same snapshots as plain files',
+  ),
   ...cacheOptions,
   ...keyOptions,
   ...outputOptions,

@@ -22,5 +22,5 @@ export const stats = defineCommand({
   arguments: [],
   options: statsOptions,
   examples: [{ what: 'all clusters', line: 'stats --store /srv/backups/etcd --key-file w.key' }],
-  load: async () => (await import('../actions/stats.ts')).stats,
+  load: async () => (await import('../actions/stats.ts')).printStoreSizes,
 });

@@ -75,5 +75,5 @@ warnings. Without --max-age, a cluster is "unscheduled" rather than "healthy". U
         '--textfile /var/lib/prometheus/node-exporter/etcd-kloset.prom',
     },
   ],
-  load: async () => (await import('../actions/status.ts')).status,
+  load: async () => (await import('../actions/status.ts')).printStoreStatus,
 });

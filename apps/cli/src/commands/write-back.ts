@@ -1,12 +1,12 @@
 import { etcdOptions, spoolOption } from '../options/shared-options.ts';
-import { confirmationFlag, flag, valueOption, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flagOption, valueOption, withFormerName } from '../options/option.ts';
 import { parseClusterName } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
 import { snapshotArgument } from './show.ts';
 
 export const writeBackOptions = {
-  prefix: flag('treat each KEY as a plain prefix, as etcdctl does', { commandLineOnly: true }),
+  prefix: flagOption('treat each KEY as a plain prefix, as etcdctl does', { commandLineOnly: true }),
   overwrite: confirmationFlag('also overwrite keys that now have a different value'),
   deleteExtra: withFormerName(
     'deleteOthers',
@@ -27,7 +27,7 @@ export const writeBackOptions = {
       { commandLineOnly: true },
     ),
   ),
-  dryRun: flag('only show what would be written', { letter: 'n' }),
+  dryRun: flagOption('only show what would be written', { letter: 'n' }),
   yes: confirmationFlag('do not ask for confirmation'),
   targetCluster: withFormerName(
     'intoCluster',

@@ -1,8 +1,8 @@
 import { shownCommands } from '../commands/all-commands.ts';
 import { toFlagName } from '../options/option.ts';
-import { describeCommands } from './describe-commands.ts';
+import { listCommandsForCompletion } from './describe-commands.ts';
 
-const commands = describeCommands(shownCommands);
+const commands = listCommandsForCompletion(shownCommands);
 const at = (...path: string[]) => commands.find((command) => command.path.join(' ') === path.join(' '))!;
 
 describe('describeCommands', () => {

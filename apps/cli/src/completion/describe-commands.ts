@@ -30,8 +30,8 @@ const VERSION: CompletedFlag = {
 };
 
 /** Lists all commands and groups. The program itself has an empty path. */
-export function describeCommands(definitions: readonly CommandDefinition[]): CompletedCommand[] {
-  const groups = Object.keys(commandGroups);
+export function listCommandsForCompletion(definitions: readonly CommandDefinition[]): CompletedCommand[] {
+  const groupNames = Object.keys(commandGroups);
   // A group is listed at the position of its first command.
   const topLevelCommands = new Map(
     definitions.map(({ name, about }) => {
@@ -47,7 +47,7 @@ export function describeCommands(definitions: readonly CommandDefinition[]): Com
       subcommands: [...topLevelCommands.values()],
       completes: 'nothing',
     },
-    ...groups.map((group): CompletedCommand => ({
+    ...groupNames.map((group): CompletedCommand => ({
       path: [group],
       about: commandGroups[group]!,
       flags: [HELP],
@@ -71,11 +71,14 @@ export function describeCommands(definitions: readonly CommandDefinition[]): Com
   ];
 }
 
-function toCompletionFlag(name: string, { letter, about, kind, completes }: Option<unknown>): CompletedFlag {
+function toCompletionFlag(
+  name: string,
+  { letter, about, kind, completes: valueCompletion }: Option<unknown>,
+): CompletedFlag {
   return {
     long: toFlagName(name),
     short: letter === undefined ? undefined : `-${letter}`,
     about,
-    completes: kind === 'flag' ? undefined : completes,
+    completes: kind === 'flag' ? undefined : valueCompletion,
   };
 }

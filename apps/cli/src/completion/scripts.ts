@@ -38,14 +38,17 @@ _etcd_kloset_folders() {
 complete -F _etcd_kloset ${PROGRAM}`;
 }
 
-function buildBashCase({ path, flags, subcommands, completes }: CompletedCommand): string {
+function buildBashCase({ path, flags, subcommands, completes: valueCompletion }: CompletedCommand): string {
   const valueFlags = flags.filter((flag) => flag.completes !== undefined);
-  const words = [...subcommands.map(({ name }) => name), ...flags.map(({ long }) => long)].join(' ');
+  const subcommandAndFlagNames = [
+    ...subcommands.map(({ name }) => name),
+    ...flags.map(({ long }) => long),
+  ].join(' ');
   return `    ${path.length === 0 ? "''" : `'${path.join(' ')}'`})
 ${valueFlags.length === 0 ? '' : `      case $previous in\n${buildBashFlagValueBranches(valueFlags).join('\n')}\n      esac\n`}      if [[ $current == -* ]]; then
         mapfile -t COMPREPLY < <(compgen -W '${flags.map(({ long }) => long).join(' ')}' -- "$current")
       else
-        ${subcommands.length > 0 ? `mapfile -t COMPREPLY < <(compgen -W '${words}' -- "$current")` : buildBashValueCompletion(completes)}
+        ${subcommands.length > 0 ? `mapfile -t COMPREPLY < <(compgen -W '${subcommandAndFlagNames}' -- "$current")` : buildBashValueCompletion(valueCompletion)}
       fi
       ;;`;
 }
@@ -53,21 +56,22 @@ ${valueFlags.length === 0 ? '' : `      case $previous in\n${buildBashFlagValueB
 /** Flags with the same kind of value share one branch. */
 function buildBashFlagValueBranches(flags: readonly CompletedFlag[]): string[] {
   const flagsByCompletion = new Map<string, string[]>();
-  for (const { long, short, completes } of flags) {
-    const names = flagsByCompletion.get(buildBashValueCompletion(completes!)) ?? [];
-    names.push(long, ...(short === undefined ? [] : [short]));
-    flagsByCompletion.set(buildBashValueCompletion(completes!), names);
+  for (const { long, short, completes: valueCompletion } of flags) {
+    const flagNames = flagsByCompletion.get(buildBashValueCompletion(valueCompletion!)) ?? [];
+    flagNames.push(long, ...(short === undefined ? [] : [short]));
+    flagsByCompletion.set(buildBashValueCompletion(valueCompletion!), flagNames);
   }
   return [...flagsByCompletion].map(
-    ([reply, names]) => `        ${names.join(' | ')})\n          ${reply}\n          return\n          ;;`,
+    ([completionCommand, flagNames]) =>
+      `        ${flagNames.join(' | ')})\n          ${completionCommand}\n          return\n          ;;`,
   );
 }
 
-function buildBashValueCompletion(completes: Completion): string {
-  if (completes === 'file') return '_etcd_kloset_files "$current"';
-  if (completes === 'folder') return '_etcd_kloset_folders "$current"';
-  if (completes === 'nothing') return ':';
-  return `mapfile -t COMPREPLY < <(compgen -W '${completes.join(' ')}' -- "$current")`;
+function buildBashValueCompletion(valueCompletion: Completion): string {
+  if (valueCompletion === 'file') return '_etcd_kloset_files "$current"';
+  if (valueCompletion === 'folder') return '_etcd_kloset_folders "$current"';
+  if (valueCompletion === 'nothing') return ':';
+  return `mapfile -t COMPREPLY < <(compgen -W '${valueCompletion.join(' ')}' -- "$current")`;
 }
 
 export function buildFishCompletion(commands: readonly CompletedCommand[]): string {
@@ -78,14 +82,19 @@ export function buildFishCompletion(commands: readonly CompletedCommand[]): stri
   ].join('\n');
 }
 
-function buildFishCommandCompletions({ path, flags, subcommands, completes }: CompletedCommand): string[] {
+function buildFishCommandCompletions({
+  path,
+  flags,
+  subcommands,
+  completes: valueCompletion,
+}: CompletedCommand): string[] {
   const subcommandNames = subcommands.map(({ name }) => name).join(' ');
   const subcommandCondition = path.map((word) => `__fish_seen_subcommand_from ${word}`).join('; and ');
   const noSubcommandCondition =
     subcommandNames === '' ? '' : `not __fish_seen_subcommand_from ${subcommandNames}`;
   const condition = [subcommandCondition, noSubcommandCondition].filter((part) => part !== '').join('; and ');
   const linePrefix = `complete -c ${PROGRAM} -n ${quoteForFish(condition === '' ? 'true' : condition)}`;
-  const argumentCompletion = buildFishValueCompletion(completes);
+  const argumentCompletion = buildFishValueCompletion(valueCompletion);
   return [
     ...subcommands.map(({ name, about }) => `${linePrefix} -a ${name} -d ${quoteForFish(about)}`),
     ...flags.map((flag) => `${linePrefix} ${formatFishFlag(flag)}`),
@@ -93,24 +102,24 @@ function buildFishCommandCompletions({ path, flags, subcommands, completes }: Co
   ];
 }
 
-function formatFishFlag({ long, short, about, completes }: CompletedFlag): string {
+function formatFishFlag({ long, short, about, completes: valueCompletion }: CompletedFlag): string {
   return [
     ...(short === undefined ? [] : [`-s ${short.slice(1)}`]),
     `-l ${long.slice(2)}`,
-    ...(completes === undefined
+    ...(valueCompletion === undefined
       ? []
-      : [completes === 'file' ? '-r' : '-x', buildFishValueCompletion(completes)]),
+      : [valueCompletion === 'file' ? '-r' : '-x', buildFishValueCompletion(valueCompletion)]),
     `-d ${quoteForFish(about)}`,
   ]
     .filter((part) => part !== '')
     .join(' ');
 }
 
-function buildFishValueCompletion(completes: Completion): string {
-  if (completes === 'file') return '-F';
-  if (completes === 'folder') return "-a '(__fish_complete_directories)'";
-  if (completes === 'nothing') return '';
-  return `-a ${quoteForFish(completes.join(' '))}`;
+function buildFishValueCompletion(valueCompletion: Completion): string {
+  if (valueCompletion === 'file') return '-F';
+  if (valueCompletion === 'folder') return "-a '(__fish_complete_directories)'";
+  if (valueCompletion === 'nothing') return '';
+  return `-a ${quoteForFish(valueCompletion.join(' '))}`;
 }
 
 function quoteForFish(text: string): string {
@@ -127,47 +136,52 @@ ${commands.map(buildZshFunction).join('\n\n')}
 ${buildZshFunctionName([])} "$@"`;
 }
 
-function buildZshFunction({ path, flags, subcommands, completes }: CompletedCommand): string {
-  const name = buildZshFunctionName(path);
+function buildZshFunction({
+  path,
+  flags,
+  subcommands,
+  completes: valueCompletion,
+}: CompletedCommand): string {
+  const functionName = buildZshFunctionName(path);
   if (subcommands.length === 0) {
-    return `${name}() {
+    return `${functionName}() {
   _arguments -s -S \\
-${[...flags.flatMap(buildZshFlagSpec), `'*:argument:${buildZshValueCompletion(completes)}'`].map((spec) => `    ${spec}`).join(' \\\n')}
+${[...flags.flatMap(buildZshFlagSpec), `'*:argument:${buildZshValueCompletion(valueCompletion)}'`].map((spec) => `    ${spec}`).join(' \\\n')}
 }`;
   }
-  return `${name}() {
+  return `${functionName}() {
   local line state
   _arguments -C \\
 ${[...flags.flatMap(buildZshFlagSpec), "'1:command:->command'", "'*::arguments:->arguments'"].map((spec) => `    ${spec}`).join(' \\\n')}
   case $state in
     command)
       local -a commands=(
-${subcommands.map(({ name: each, about }) => `        ${quoteForShell(`${each}:${about}`)}`).join('\n')}
+${subcommands.map(({ name: subcommandName, about }) => `        ${quoteForShell(`${subcommandName}:${about}`)}`).join('\n')}
       )
       _describe command commands
       ;;
     arguments)
       case $line[1] in
-${subcommands.map(({ name: each }) => `        ${each}) ${buildZshFunctionName([...path, each])} ;;`).join('\n')}
+${subcommands.map(({ name: subcommandName }) => `        ${subcommandName}) ${buildZshFunctionName([...path, subcommandName])} ;;`).join('\n')}
       esac
       ;;
   esac
 }`;
 }
 
-function buildZshFlagSpec({ long, short, about, completes }: CompletedFlag): string[] {
+function buildZshFlagSpec({ long, short, about, completes: valueCompletion }: CompletedFlag): string[] {
   const escapedDescription = about.replace(/[[\]:\\]/g, (character) => `\\${character}`);
-  const value = completes === undefined ? '' : `:value:${buildZshValueCompletion(completes)}`;
+  const valueSpec = valueCompletion === undefined ? '' : `:value:${buildZshValueCompletion(valueCompletion)}`;
   return [long, ...(short === undefined ? [] : [short])].map((flag) =>
-    quoteForShell(`*${flag}${completes === undefined ? '' : '='}[${escapedDescription}]${value}`),
+    quoteForShell(`*${flag}${valueCompletion === undefined ? '' : '='}[${escapedDescription}]${valueSpec}`),
   );
 }
 
-function buildZshValueCompletion(completes: Completion): string {
-  if (completes === 'file') return '_files';
-  if (completes === 'folder') return '_files -/';
-  if (completes === 'nothing') return ' ';
-  return `(${completes.join(' ')})`;
+function buildZshValueCompletion(valueCompletion: Completion): string {
+  if (valueCompletion === 'file') return '_files';
+  if (valueCompletion === 'folder') return '_files -/';
+  if (valueCompletion === 'nothing') return ' ';
+  return `(${valueCompletion.join(' ')})`;
 }
 
 function buildZshFunctionName(path: readonly string[]): string {

@@ -34,9 +34,9 @@ export function chooseSnapshots(
   filter: SnapshotFilter,
   storeDescription: string,
 ): ClusterSnapshots[] {
-  const { references, latest, since, until } = filter;
+  const { references, latest: newestSnapshotCount, since, until } = filter;
   if (references.length > 0) {
-    if (latest !== undefined || since !== undefined || until !== undefined) {
+    if (newestSnapshotCount !== undefined || since !== undefined || until !== undefined) {
       throw new UsageError(
         'Snapshot ids cannot be combined with --latest, --since or --until.',
         'Give either ids or these options.',
@@ -49,10 +49,13 @@ export function chooseSnapshots(
     (until === undefined || getIdTimestamp(id) <= toIdTimestamp(until));
   return allClusters
     .map(({ cluster, snapshots }) => {
-      const snapshotsInPeriod = snapshots.filter(isInRequestedPeriod);
+      const snapshotIdsInPeriod = snapshots.filter(isInRequestedPeriod);
       return {
         cluster,
-        snapshots: latest === undefined ? snapshotsInPeriod : snapshotsInPeriod.slice(-latest),
+        snapshots:
+          newestSnapshotCount === undefined
+            ? snapshotIdsInPeriod
+            : snapshotIdsInPeriod.slice(-newestSnapshotCount),
       };
     })
     .filter(({ snapshots }) => snapshots.length > 0);
@@ -68,7 +71,7 @@ function chooseByReference(
     const { cluster, snapshot } =
       reference === 'latest'
         ? requireLatestOfOnlyCluster(allClusters, storeDescription)
-        : findByIdPrefix(allClusters, reference.toLowerCase(), storeDescription);
+        : requireSnapshotByIdPrefix(allClusters, reference.toLowerCase(), storeDescription);
     const clusterSnapshotIds = idsByCluster.get(cluster) ?? new Set();
     idsByCluster.set(cluster, clusterSnapshotIds.add(snapshot));
   }
@@ -101,7 +104,7 @@ function requireLatestOfOnlyCluster(
   return { cluster: firstCluster.cluster, snapshot: firstCluster.snapshots.at(-1)! };
 }
 
-function findByIdPrefix(
+function requireSnapshotByIdPrefix(
   allClusters: readonly ClusterSnapshots[],
   reference: string,
   storeDescription: string,
@@ -122,10 +125,10 @@ function findByIdPrefix(
     );
   }
   if (otherMatches.length > 0) {
-    const ids = matches.slice(0, 5).map(({ snapshot }) => snapshot);
+    const firstMatchingIds = matches.slice(0, 5).map(({ snapshot }) => snapshot);
     throw new KlosetStoreError(
       'snapshot.ambiguous',
-      `${matches.length} snapshots begin with ${JSON.stringify(reference)}: ${ids.join(', ')}${matches.length > 5 ? ', …' : ''}`,
+      `${matches.length} snapshots begin with ${JSON.stringify(reference)}: ${firstMatchingIds.join(', ')}${matches.length > 5 ? ', …' : ''}`,
       { advice: 'Give more of the id.' },
     );
   }

@@ -34,12 +34,12 @@ export const NO_KEY_FILES: CopyOutcome['keyFiles'] = { carried: [], onlyThere: [
 
 export function toOutcomeDocument(
   {
-    keys,
+    keys: sameOrDifferentKeys,
     snapshots,
     followed: changeLogObjectCount,
     followedIgnored: ignoredChangeLogCount = 0,
     changeLogIncomplete,
-    objects,
+    objects: objectCount,
     bytes,
     keyFiles,
   }: CopyOutcome,
@@ -47,7 +47,7 @@ export function toOutcomeDocument(
 ) {
   return {
     ...copyRequest,
-    keys,
+    keys: sameOrDifferentKeys,
     snapshots: snapshots.map(({ snapshot, cluster, clusterName, state, error }) => ({
       snapshot,
       cluster,
@@ -58,7 +58,7 @@ export function toOutcomeDocument(
     followed: changeLogObjectCount,
     followedIgnored: ignoredChangeLogCount,
     changeLogIncomplete,
-    objects: objects ?? null,
+    objects: objectCount ?? null,
     bytes: bytes ?? null,
     keyFiles,
   };

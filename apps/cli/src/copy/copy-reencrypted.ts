@@ -40,26 +40,26 @@ export async function copyWithReencryption(
     );
     if (retrievalExitCode !== undefined) return retrievalExitCode;
   }
-  const clustersWithChangeLog = await listClustersWithChangeLog(from);
+  const clusterIdsWithChangeLog = await listClustersWithChangeLog(from);
   let changeLogObjectCount = 0;
   let changeLogIncomplete = false;
   for (const { cluster, snapshots } of chosenSnapshots) {
-    const source = clusterById(from, rings.from, cluster);
-    const { markers } = await listClusterObjects(source, signal);
+    const sourceCluster = clusterById(from, rings.from, cluster);
+    const { markers } = await listClusterObjects(sourceCluster, signal);
     for (const [index, id] of snapshots.entries()) {
       signal.throwIfAborted();
-      const sharedFields = { snapshot: id, cluster, clusterName: work.clusterNamesById.get(cluster) };
+      const outcomeFields = { snapshot: id, cluster, clusterName: work.clusterNamesById.get(cluster) };
       try {
-        const { summary, map } = await readSnapshotWithRepairs({ cluster: source, id, markers });
-        const fieldsWithName = { ...sharedFields, clusterName: summary.cluster };
+        const { summary, map } = await readSnapshotWithRepairs({ cluster: sourceCluster, id, markers });
+        const outcomeFieldsWithClusterName = { ...outcomeFields, clusterName: summary.cluster };
         if (await isInTarget(summary.cluster, id)) {
-          outcomes.push({ ...fieldsWithName, state: 'present' });
+          outcomes.push({ ...outcomeFieldsWithClusterName, state: 'present' });
         } else if (dryRun) {
-          outcomes.push({ ...fieldsWithName, state: 'missing' });
+          outcomes.push({ ...outcomeFieldsWithClusterName, state: 'missing' });
         } else {
           report.note(`copying snapshot ${id} of ${summary.cluster} (${index + 1} of ${snapshots.length})`);
           await reencryptSnapshot({
-            snapshot: { cluster: source, summary, map },
+            snapshot: { cluster: sourceCluster, summary, map },
             to,
             ring: rings.to,
             spoolFolder,
@@ -67,22 +67,30 @@ export async function copyWithReencryption(
             progress: report.progress,
             warn: report.warn,
           });
-          outcomes.push({ ...fieldsWithName, state: 'copied' });
+          outcomes.push({ ...outcomeFieldsWithClusterName, state: 'copied' });
         }
       } catch (error) {
         rethrowUnlessSnapshotError(error);
-        outcomes.push({ ...sharedFields, state: 'failed', error });
+        outcomes.push({ ...outcomeFields, state: 'failed', error });
       }
     }
     const successfulOutcomes = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
-    const name = successfulOutcomes.at(-1)?.clusterName;
-    if (name === undefined || clustersWithChangeLog?.has(cluster) !== true) continue;
-    const target = clusterByName(to, rings.to, name);
-    const { snapshots: targetIds } = await listClusterObjects(target, signal);
-    const ids = [...targetIds, ...successfulOutcomes.map(({ snapshot }) => snapshot)];
-    const copyResult = await reencryptChangeLog(source, target, ids, { dryRun, signal, warn: report.warn });
-    changeLogObjectCount += copyResult.objects;
-    changeLogIncomplete ||= copyResult.isIncomplete === true;
+    const sourceClusterName = successfulOutcomes.at(-1)?.clusterName;
+    if (sourceClusterName === undefined || clusterIdsWithChangeLog?.has(cluster) !== true) continue;
+    const targetCluster = clusterByName(to, rings.to, sourceClusterName);
+    const { snapshots: targetSnapshotIds } = await listClusterObjects(targetCluster, signal);
+    const targetSnapshotIdsAfterCopy = [
+      ...targetSnapshotIds,
+      ...successfulOutcomes.map(({ snapshot }) => snapshot),
+    ];
+    const changeLogCopyResult = await reencryptChangeLog(
+      sourceCluster,
+      targetCluster,
+      targetSnapshotIdsAfterCopy,
+      { dryRun, signal, warn: report.warn },
+    );
+    changeLogObjectCount += changeLogCopyResult.objects;
+    changeLogIncomplete ||= changeLogCopyResult.isIncomplete === true;
   }
   return {
     keys: 'different',
@@ -106,20 +114,20 @@ async function listChunksOfUncopiedSnapshots(
 ): Promise<ClusterChunks[]> {
   const clusterChunks: ClusterChunks[] = [];
   for (const { cluster, snapshots } of chosenSnapshots) {
-    const chunks = new Map<string, number | undefined>();
-    const source = clusterById(from, rings.from, cluster);
-    const { markers } = await listClusterObjects(source);
+    const chunkSizesByDigest = new Map<string, number | undefined>();
+    const sourceCluster = clusterById(from, rings.from, cluster);
+    const { markers } = await listClusterObjects(sourceCluster);
     for (const id of snapshots) {
       try {
-        const { summary, map } = await readSnapshotWithRepairs({ cluster: source, id, markers });
+        const { summary, map } = await readSnapshotWithRepairs({ cluster: sourceCluster, id, markers });
         if (await isInTarget(summary.cluster, id)) continue;
         const neededChunks = listSnapshotChunks({ summary, map }, { database: true, attachments: true });
-        for (const [digest, size] of neededChunks) chunks.set(digest, size);
+        for (const [digest, size] of neededChunks) chunkSizesByDigest.set(digest, size);
       } catch (error) {
         rethrowUnlessSnapshotError(error);
       }
     }
-    clusterChunks.push({ cluster, chunks });
+    clusterChunks.push({ cluster, chunks: chunkSizesByDigest });
   }
   return clusterChunks;
 }
@@ -132,12 +140,13 @@ function createSnapshotExistsCheck(
   to: Store,
   ring: KeyRing,
 ): (clusterName: string, snapshot: string) => Promise<boolean> {
-  const listings = new Map<string, Promise<ReadonlySet<string>>>();
+  const snapshotIdsByClusterName = new Map<string, Promise<ReadonlySet<string>>>();
   const listSnapshotIds = async (name: string): Promise<ReadonlySet<string>> =>
     new Set((await listClusterObjects(clusterByName(to, ring, name))).snapshots);
   return async (clusterName, snapshot) => {
-    let snapshots = listings.get(clusterName);
-    if (snapshots === undefined) listings.set(clusterName, (snapshots = listSnapshotIds(clusterName)));
-    return (await snapshots).has(snapshot);
+    let snapshotIdsPromise = snapshotIdsByClusterName.get(clusterName);
+    if (snapshotIdsPromise === undefined)
+      snapshotIdsByClusterName.set(clusterName, (snapshotIdsPromise = listSnapshotIds(clusterName)));
+    return (await snapshotIdsPromise).has(snapshot);
   };
 }

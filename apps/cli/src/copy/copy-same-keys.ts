@@ -43,64 +43,64 @@ export interface CopyWork {
  */
 export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | ExitCode> {
   const { from, to, chosenSnapshots, dryRun, report, signal } = work;
-  const plans: CopyPlan[] = [];
+  const clusterCopyPlans: CopyPlan[] = [];
   for (const { cluster: clusterId, snapshots } of chosenSnapshots) {
-    plans.push(await planCopy(from, to, clusterId, snapshots, signal));
+    clusterCopyPlans.push(await planCopy(from, to, clusterId, snapshots, signal));
   }
   if (!dryRun) {
-    const retrievalExitCode = await work.retrieveColdChunks(plans);
+    const retrievalExitCode = await work.retrieveColdChunks(clusterCopyPlans);
     if (retrievalExitCode !== undefined) return retrievalExitCode;
   }
-  const keyFiles = dryRun ? NO_KEY_FILES : await copyAndReportKeyFiles(work);
-  const expectedBytes = plans.reduce((sum, { bytes }) => sum + bytes, 0);
+  const keyFileCopyResult = dryRun ? NO_KEY_FILES : await copyAndReportKeyFiles(work);
+  const expectedBytes = clusterCopyPlans.reduce((sum, { bytes }) => sum + bytes, 0);
   const outcomes: SnapshotOutcome[] = [];
   let copiedObjectCount = 0;
-  let bytes = 0;
-  const onCopied = (size: number): void => {
+  let copiedBytes = 0;
+  const reportCopiedObject = (size: number): void => {
     copiedObjectCount++;
-    bytes += size;
+    copiedBytes += size;
     report.progress({
       stage: 'copy',
       objects: copiedObjectCount,
-      bytes,
-      expected: Math.max(expectedBytes, bytes),
+      bytes: copiedBytes,
+      expected: Math.max(expectedBytes, copiedBytes),
     });
   };
   const changeLogTotals = { objects: 0, bytes: 0, ignored: 0, isIncomplete: false };
   const copyPlannedChangeLog = async (plan: CopyPlan): Promise<void> => {
-    const { cluster, listing, missing: missingSnapshots } = plan;
-    const selection = { cluster, snapshots: [...listing.snapshots, ...missingSnapshots] };
-    const copiedChangeLog = await copyChangeLog(from, to, selection, {
+    const { cluster, listing, missing: missingSnapshotIds } = plan;
+    const targetSnapshotsAfterCopy = { cluster, snapshots: [...listing.snapshots, ...missingSnapshotIds] };
+    const changeLogCopyResult = await copyChangeLog(from, to, targetSnapshotsAfterCopy, {
       dryRun,
       signal,
-      onCopied,
+      onCopied: reportCopiedObject,
       warn: report.warn,
     });
-    changeLogTotals.objects += copiedChangeLog.objects;
-    changeLogTotals.bytes += copiedChangeLog.bytes;
-    changeLogTotals.ignored += copiedChangeLog.ignored ?? 0;
-    changeLogTotals.isIncomplete ||= copiedChangeLog.isIncomplete === true;
+    changeLogTotals.objects += changeLogCopyResult.objects;
+    changeLogTotals.bytes += changeLogCopyResult.bytes;
+    changeLogTotals.ignored += changeLogCopyResult.ignored ?? 0;
+    changeLogTotals.isIncomplete ||= changeLogCopyResult.isIncomplete === true;
   };
-  for (const plan of plans) {
+  for (const plan of clusterCopyPlans) {
     const outcomeRecorder = createOutcomeRecorder(work, plan.cluster, outcomes);
-    outcomeRecorder.failed(plan.failed);
-    outcomeRecorder.all('present', plan.present);
+    outcomeRecorder.recordFailures(plan.failed);
+    outcomeRecorder.recordWithState('present', plan.present);
     if (dryRun) {
-      outcomeRecorder.all('missing', plan.missing);
+      outcomeRecorder.recordWithState('missing', plan.missing);
       await copyPlannedChangeLog(plan);
       continue;
     }
-    const { copied: copiedSnapshots, failed: failedCopies } = await copyPlannedSnapshots(from, to, plan, {
+    const { copied: copiedSnapshotIds, failed: failedCopies } = await copyPlannedSnapshots(from, to, plan, {
       signal,
       warn: report.warn,
-      onCopied,
+      onCopied: reportCopiedObject,
     });
-    outcomeRecorder.all('copied', copiedSnapshots);
-    outcomeRecorder.failed(failedCopies);
+    outcomeRecorder.recordWithState('copied', copiedSnapshotIds);
+    outcomeRecorder.recordFailures(failedCopies);
     await copyPlannedChangeLog(plan);
   }
   const plannedTotals = {
-    objects: plans.reduce((sum, plan) => sum + plan.objects, changeLogTotals.objects),
+    objects: clusterCopyPlans.reduce((sum, plan) => sum + plan.objects, changeLogTotals.objects),
     bytes: expectedBytes + changeLogTotals.bytes,
   };
   return {
@@ -109,8 +109,8 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     followed: changeLogTotals.objects,
     followedIgnored: changeLogTotals.ignored,
     changeLogIncomplete: changeLogTotals.isIncomplete,
-    ...(dryRun ? plannedTotals : { objects: copiedObjectCount, bytes }),
-    keyFiles,
+    ...(dryRun ? plannedTotals : { objects: copiedObjectCount, bytes: copiedBytes }),
+    keyFiles: keyFileCopyResult,
   };
 }
 
@@ -121,10 +121,10 @@ function createOutcomeRecorder(
 ) {
   const clusterName = clusterNamesById.get(clusterId);
   return {
-    all(state: SnapshotOutcome['state'], snapshots: readonly string[]): void {
+    recordWithState(state: SnapshotOutcome['state'], snapshots: readonly string[]): void {
       for (const snapshot of snapshots) outcomes.push({ snapshot, cluster: clusterId, clusterName, state });
     },
-    failed(snapshots: readonly FailedCopy[]): void {
+    recordFailures(snapshots: readonly FailedCopy[]): void {
       for (const { snapshot, error } of snapshots)
         outcomes.push({ snapshot, cluster: clusterId, clusterName, state: 'failed', error });
     },
@@ -141,16 +141,24 @@ async function copyAndReportKeyFiles({
   const {
     carried: copiedKeyFiles,
     onlyThere: destinationOnlyKeyFiles,
-    damaged: damagedKeyFiles,
+    damaged: keyFileDamageMessages,
   } = await copyKeyFiles(from, to, signal);
   for (const name of copiedKeyFiles)
     report.note(`copied the key file ${name}: its owner can now decrypt both stores`);
-  for (const sentence of damagedKeyFiles) report.warn(`a key file was not copied: ${sentence}`);
+  for (const damageMessage of keyFileDamageMessages)
+    report.warn(`a key file was not copied: ${damageMessage}`);
   for (const name of destinationOnlyKeyFiles) {
-    const command = formatShellCommand(['etcd-kloset', 'keys', 'remove', name, '--store', toAddress]);
+    const removeKeyCommand = formatShellCommand([
+      'etcd-kloset',
+      'keys',
+      'remove',
+      name,
+      '--store',
+      toAddress,
+    ]);
     report.warn(
       `only ${to.storage.url} has the key file ${name}, so its owner can still decrypt that store. If it was removed from the ` +
-        `source, remove it from the destination too: ${command}`,
+        `source, remove it from the destination too: ${removeKeyCommand}`,
     );
   }
   return { carried: copiedKeyFiles, onlyThere: destinationOnlyKeyFiles };

@@ -100,9 +100,9 @@ export async function openSourceAndDestinationKeys(
   to: Store,
   { options, sourceOf, environment, report, signal }: Invocation<typeof copyOptions>,
 ): Promise<CopyKeys> {
-  const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
+  const sourceKeyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
   const targetKeyContext: KeyContext = {
-    ...keyContext,
+    ...sourceKeyContext,
     given: {
       writerKeyFile: options.toWriterKeyFile,
       keeperKeyFile: undefined,
@@ -114,22 +114,22 @@ export async function openSourceAndDestinationKeys(
     sourceOf: (option: keyof GivenKeys) =>
       option === 'keeperKeyFile' ? 'default' : sourceOf(DESTINATION_OPTION_NAMES[option]),
   };
-  const missingKeys = [
-    ...(chooseKeyRole(keyContext.given, keyContext.sourceOf, 'decrypt') === 'owner'
+  const missingKeyDescriptions = [
+    ...(chooseKeyRole(sourceKeyContext.given, sourceKeyContext.sourceOf, 'decrypt') === 'owner'
       ? []
       : [`the owner key of ${from.storage.url} (--key-file or --passphrase-file)`]),
     ...(chooseKeyRole(targetKeyContext.given, targetKeyContext.sourceOf, 'backup') === undefined
       ? [`a key of ${to.storage.url} (--to-key-file or --to-passphrase-file)`]
       : []),
   ];
-  if (missingKeys.length > 0) {
+  if (missingKeyDescriptions.length > 0) {
     throw new UsageError(
-      `The stores have different keys, so the snapshots must be re-encrypted. That needs ${missingKeys.join(' and ')}.`,
+      `The stores have different keys, so the snapshots must be re-encrypted. That needs ${missingKeyDescriptions.join(' and ')}.`,
       'Give the missing key, or create a destination with the same keys (etcd-kloset init NEW --copy-keys-from STORE), which needs no re-encryption.',
     );
   }
   return {
-    from: await openGivenKey(from, 'decrypt', keyContext),
+    from: await openGivenKey(from, 'decrypt', sourceKeyContext),
     to: await openGivenKey(to, 'backup', targetKeyContext),
   };
 }
@@ -162,8 +162,9 @@ function parseBucketLocation(url: string): string | undefined {
   if (!isBucketAddress(url)) return undefined;
   const endpoint = searchParams.get('endpoint');
   // An Azure account identifies the location, whichever of its endpoints is used.
-  const server = searchParams.get('account') ?? (endpoint === null ? '' : new URL(endpoint).origin);
-  return `${protocol} ${server} ${host}${pathname}`;
+  const accountOrEndpoint =
+    searchParams.get('account') ?? (endpoint === null ? '' : new URL(endpoint).origin);
+  return `${protocol} ${accountOrEndpoint} ${host}${pathname}`;
 }
 
 /**
@@ -171,13 +172,13 @@ function parseBucketLocation(url: string): string | undefined {
  * writing anything.
  */
 async function haveSameModificationTimes(first: Storage, second: Storage): Promise<boolean> {
-  const names = [STORE_FILE];
+  const sampledObjectNames = [STORE_FILE];
   // A script may create two stores in the same second, so one more object is compared.
   for await (const { name } of first.list(CLUSTERS_PREFIX)) {
-    names.push(name);
+    sampledObjectNames.push(name);
     break;
   }
-  for (const name of names) {
+  for (const name of sampledObjectNames) {
     const [firstTime, secondTime] = await Promise.all(
       [first, second].map((storage) => readModificationSecond(storage, name)),
     );
@@ -197,12 +198,12 @@ async function readModificationSecond(storage: Storage, name: string): Promise<n
  * be different.
  */
 async function probeForSharedStorage(first: Storage, second: Storage): Promise<boolean> {
-  const name = `same-place-${randomBytes(8).toString('hex')}`;
-  if ((await ignoreObjectErrors(second.put(name, []))) === undefined) return false;
+  const probeObjectName = `same-place-${randomBytes(8).toString('hex')}`;
+  if ((await ignoreObjectErrors(second.put(probeObjectName, []))) === undefined) return false;
   try {
-    return (await first.stat(name)) !== undefined;
+    return (await first.stat(probeObjectName)) !== undefined;
   } finally {
-    await ignoreObjectErrors(second.delete(name));
+    await ignoreObjectErrors(second.delete(probeObjectName));
   }
 }
 

@@ -33,21 +33,24 @@ export function findConfigFolder(environment: Environment): string {
  */
 export async function readHostVariables(environment: Environment): Promise<Variables> {
   const folder = findConfigFolder(environment);
-  const file = path.join(folder, CONFIG_FILES.variables);
-  const text = await readOptionalFile(file).catch((error: unknown) => {
+  const environmentFile = path.join(folder, CONFIG_FILES.variables);
+  const text = await readOptionalFile(environmentFile).catch((error: unknown) => {
     throw new UsageError(
-      `--store is missing, and ${file} cannot be read (${(error as NodeJS.ErrnoException).code!}).`,
+      `--store is missing, and ${environmentFile} cannot be read (${(error as NodeJS.ErrnoException).code!}).`,
       "To use this host's configuration, run the command as root. Otherwise give --store STORE.",
     );
   });
   if (text === undefined) return {};
-  const variables: Record<string, string> = {};
-  for (const [variable, name] of Object.entries(FILE_VARIABLES)) {
+  const defaultFilePathVariables: Record<string, string> = {};
+  for (const [variableName, name] of Object.entries(FILE_VARIABLES)) {
     const stats = await stat(path.join(folder, name)).catch(() => undefined);
-    if (stats !== undefined && stats.size > 0) variables[variable] = path.join(folder, name);
+    if (stats !== undefined && stats.size > 0)
+      defaultFilePathVariables[variableName] = path.join(folder, name);
   }
   return Object.fromEntries(
-    Object.entries({ ...variables, ...parseEnvironmentFile(text) }).filter(([name]) => !environment[name]),
+    Object.entries({ ...defaultFilePathVariables, ...parseEnvironmentFile(text) }).filter(
+      ([name]) => !environment[name],
+    ),
   );
 }
 

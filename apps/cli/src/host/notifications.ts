@@ -26,14 +26,17 @@ import { type HostChannel, type HostSettings, toChannelSettings } from './host-s
 import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
 
 /** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */
-export async function monitorCluster(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
+export async function runMonitoringRound(
+  invocation: UnitInvocation,
+  settings: HostSettings,
+): Promise<ExitCode> {
   const { options, report, signal } = invocation;
-  const policy = toStatusPolicy(options, new Date());
+  const healthPolicy = toStatusPolicy(options, new Date());
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
     const stateStore = await openSharedNotifierState(invocation, cluster);
     const previousProblems = (await stateStore.load())?.list;
     const { list: problemList } = await readStoreStatus(cluster.store, cluster.ring, {
-      ...policy,
+      ...healthPolicy,
       cluster: name,
       previous: previousProblems,
     });
@@ -45,21 +48,21 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
     areChannelsUpToDate = await withClusterInStore(invocation, notifyOfProblems);
   } catch (error) {
     if (!isKlosetError(error) || signal.aborted) throw error;
-    const failure = {
+    const storeAccessFailure = {
       code: error.code,
       message: `${settings.name} cannot use it: ${error.message}`,
       advice: error.advice,
     };
     const stateStore = openLocalNotifierState(invocation, 'failure');
     const previousProblems = (await stateStore.load())?.list;
-    const problemList = listProblemsOfUnavailableStore(redactUrl(options.store), failure, {
-      ...policy,
+    const problemList = listProblemsOfUnavailableStore(redactUrl(options.store), storeAccessFailure, {
+      ...healthPolicy,
       previous: previousProblems,
     });
     await sendNotifications(invocation, stateStore, problemList, settings.channels);
     throw error;
   }
-  return (await reportUnitOutcome(invocation, settings, undefined)) && areChannelsUpToDate ? 0 : 1;
+  return (await notifyChannelsOfUnitOutcome(invocation, settings, undefined)) && areChannelsUpToDate ? 0 : 1;
 }
 
 /**
@@ -68,7 +71,7 @@ export async function monitorCluster(invocation: UnitInvocation, settings: HostS
  * @param failure undefined after a success
  * @returns whether every channel is up to date
  */
-export async function reportUnitOutcome(
+export async function notifyChannelsOfUnitOutcome(
   invocation: UnitInvocation,
   { channels }: HostSettings,
   failure: Evidence | undefined,
@@ -112,24 +115,24 @@ async function openSharedNotifierState(
   cluster: Cluster,
 ): Promise<NotifierStateStore> {
   const localStateStore = openLocalNotifierState(invocation, `cluster-${cluster.id}`);
-  const storedState = parseNotifierState(await readMonitoringRecord(cluster, 'notified'));
-  let storedRevision = storedState?.revision ?? 0;
+  const sharedState = parseNotifierState(await readMonitoringRecord(cluster, 'notified'));
+  let sharedStateVersion = sharedState?.revision ?? 0;
   return {
     async load() {
       const localCopy = await localStateStore.load();
-      return localCopy !== undefined && localCopy.revision >= storedRevision ? localCopy : storedState;
+      return localCopy !== undefined && localCopy.revision >= sharedStateVersion ? localCopy : sharedState;
     },
     async save(state) {
       await localStateStore.save(state);
-      if (state.revision <= storedRevision) return;
+      if (state.revision <= sharedStateVersion) return;
       try {
         await writeMonitoringRecord(cluster, 'notified', state);
-        storedRevision = state.revision;
+        sharedStateVersion = state.revision;
       } catch (error) {
         if (!isKlosetError(error)) throw error;
         invocation.report.warn(`other hosts may repeat a notification: ${error.message}`);
         // Stop writing the state to the store, because further attempts would only delay the notifications of this round.
-        storedRevision = Infinity;
+        sharedStateVersion = Infinity;
       }
     },
   };
@@ -144,7 +147,7 @@ function openLocalNotifierState({ environment, report }: UnitInvocation, name: s
   if (folder === undefined)
     throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
   const file = path.join(folder, `${name}.json`);
-  const warn = (error: unknown): undefined => {
+  const warnOfStateFileError = (error: unknown): undefined => {
     report.warn(`${file}: ${describeError(error)}`);
     return undefined;
   };
@@ -152,11 +155,11 @@ function openLocalNotifierState({ environment, report }: UnitInvocation, name: s
     load: () =>
       readOptionalFile(file)
         .then((text) => parseNotifierState(JSON.parse(text ?? 'null')))
-        .catch(warn),
+        .catch(warnOfStateFileError),
     save: (state) =>
       writeFile(`${file}.new`, JSON.stringify(state))
         .then(() => rename(`${file}.new`, file))
-        .catch(warn),
+        .catch(warnOfStateFileError),
   };
 }
 

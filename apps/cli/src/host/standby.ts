@@ -31,20 +31,24 @@ export interface FollowerEvidence {
 }
 
 /** The time from which a standby host may take over. */
-export function findTakeoverTime({ claim, segmentDueMs = 0 }: FollowerEvidence, nowMs: number): number {
-  if (claim === undefined) return 0;
+export function findTakeoverTime(
+  { claim: followerClaim, segmentDueMs: nextSegmentDueAtMs = 0 }: FollowerEvidence,
+  nowMs: number,
+): number {
+  if (followerClaim === undefined) return 0;
   // A time far in the future comes from a wrong clock, and must not keep every host waiting.
-  const startupDeadlineMs = claim.atMs > nowMs + FOLLOWER_STARTUP_MS ? 0 : claim.atMs + FOLLOWER_STARTUP_MS;
-  return Math.max(startupDeadlineMs, segmentDueMs);
+  const startupDeadlineMs =
+    followerClaim.atMs > nowMs + FOLLOWER_STARTUP_MS ? 0 : followerClaim.atMs + FOLLOWER_STARTUP_MS;
+  return Math.max(startupDeadlineMs, nextSegmentDueAtMs);
 }
 
 /** While no segment arrives, a follower continues despite a newer claim. Otherwise hosts could keep interrupting a slow base snapshot. */
 export function hasOtherHostTakenOver(
-  { claim, segmentDueMs = 0 }: FollowerEvidence,
+  { claim: followerClaim, segmentDueMs: nextSegmentDueAtMs = 0 }: FollowerEvidence,
   host: string,
   nowMs: number,
 ): boolean {
-  return claim !== undefined && claim.host !== host && nowMs <= segmentDueMs;
+  return followerClaim !== undefined && followerClaim.host !== host && nowMs <= nextSegmentDueAtMs;
 }
 
 /** Alternates between standing by and following, until the signal is aborted or the follower fails. */
@@ -60,7 +64,7 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
     report.note(`${host} runs continuous backup`);
     const stopController = new AbortController();
     const stopSignal = AbortSignal.any([signal, stopController.signal]);
-    const takeoverByOtherHost = pollUntil(
+    const wasTakenOverPromise = pollUntil(
       wrapProbeToTolerateOutages(invocation, async () =>
         hasOtherHostTakenOver(
           await withClusterInStore({ ...invocation, signal: stopSignal }, readFollowerClaimAndDueTime),
@@ -77,7 +81,7 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
       .finally(() => stopController.abort());
     const { exitCode } = await runCommand(['follow'], stopSignal);
     stopController.abort();
-    if (!(await takeoverByOtherHost)) return exitCode === 0 ? 0 : 1;
+    if (!(await wasTakenOverPromise)) return exitCode === 0 ? 0 : 1;
     report.note('another host has taken over continuous backup');
   }
 }
@@ -113,15 +117,15 @@ async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: stri
 }
 
 async function readFollowerClaimAndDueTime(cluster: Cluster): Promise<FollowerEvidence> {
-  const claim = await readFollowerClaim(cluster);
-  const segments = await readNewestSegments(
+  const followerClaim = await readFollowerClaim(cluster);
+  const newestSegments = await readNewestSegments(
     cluster,
     new Date(Date.now() - RECENT_SEGMENT_WINDOW_MS),
     undefined,
   );
-  const liveness = findFollowerLiveness(segments);
+  const liveness = findFollowerLiveness(newestSegments);
   return {
-    claim,
+    claim: followerClaim,
     // A follower that was stopped records no due time for the next segment. It is usually being restarted, so allow it
     // the startup time.
     segmentDueMs:
@@ -130,8 +134,13 @@ async function readFollowerClaimAndDueTime(cluster: Cluster): Promise<FollowerEv
 }
 
 async function readFollowerClaim(cluster: Cluster): Promise<FollowerEvidence['claim']> {
-  const { host, atMs } = ((await readMonitoringRecord(cluster, 'follower')) ?? {}) as Record<string, unknown>;
-  return typeof host === 'string' && typeof atMs === 'number' ? { host, atMs } : undefined;
+  const { host, atMs: claimedAtMs } = ((await readMonitoringRecord(cluster, 'follower')) ?? {}) as Record<
+    string,
+    unknown
+  >;
+  return typeof host === 'string' && typeof claimedAtMs === 'number'
+    ? { host, atMs: claimedAtMs }
+    : undefined;
 }
 
 /**

@@ -76,9 +76,15 @@ export function valueOption<T = string>(
   placeholder: string,
   description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
-  extra: Extra = {},
+  extraSettings: Extra = {},
 ): Option<T | undefined> {
-  return { ...buildCommonFields(description, extra), kind: 'value', placeholder, parse, fallback: undefined };
+  return {
+    ...buildCommonFields(description, extraSettings),
+    kind: 'value',
+    placeholder,
+    parse,
+    fallback: undefined,
+  };
 }
 
 export function choiceOption<const T extends string>(
@@ -103,22 +109,34 @@ export function listOption<T = string>(
   placeholder: string,
   description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
-  { commas = false, ...extra }: Extra & { readonly commas?: boolean } = {},
+  { commas: allowsCommaSeparatedItems = false, ...extraSettings }: Extra & { readonly commas?: boolean } = {},
 ): Option<readonly T[]> {
-  return { ...buildCommonFields(description, extra), kind: 'list', placeholder, parse, commas, fallback: [] };
+  return {
+    ...buildCommonFields(description, extraSettings),
+    kind: 'list',
+    placeholder,
+    parse,
+    commas: allowsCommaSeparatedItems,
+    fallback: [],
+  };
 }
 
 /** `--name`, `--no-name`, `--name=true` or `--name=false`. Undefined when it is not given at all. */
-export function flag(description: string, extra: Extra = {}): Option<boolean | undefined> {
-  return { ...buildCommonFields(description, extra), kind: 'flag', parse: parseBoolean, fallback: undefined };
+export function flagOption(description: string, extraSettings: Extra = {}): Option<boolean | undefined> {
+  return {
+    ...buildCommonFields(description, extraSettings),
+    kind: 'flag',
+    parse: parseBoolean,
+    fallback: undefined,
+  };
 }
 
 /** A flag that confirms a risky action. It is never read from the environment. */
 export function confirmationFlag(description: string): Option<boolean | undefined> {
-  return flag(description, { commandLineOnly: true });
+  return flagOption(description, { commandLineOnly: true });
 }
 
-export function required<T>(option: Option<T>): Option<Exclude<T, undefined>> {
+export function asRequired<T>(option: Option<T>): Option<Exclude<T, undefined>> {
   return { ...option, required: true } as Option<Exclude<T, undefined>>;
 }
 
@@ -134,7 +152,7 @@ export function withFormerName<T>(alias: string, option: Option<T>): Option<T> {
   return { ...option, aliases: [...option.aliases, alias] };
 }
 
-export function inGroup<const O extends object>(group: OptionGroup, options: O): O {
+export function withHelpGroup<const O extends object>(group: OptionGroup, options: O): O {
   return Object.fromEntries(
     Object.entries(options as Options).map(([key, option]) => [key, { ...option, group }]),
   ) as O;
@@ -143,9 +161,9 @@ export function inGroup<const O extends object>(group: OptionGroup, options: O):
 /** Returns the environment variables that set an option, in order of precedence. */
 export function listEnvVariableNames(
   key: string,
-  { aliases, alsoEnv, commandLineOnly }: Option<unknown>,
+  { aliases, alsoEnv: extraEnvVariableNames, commandLineOnly }: Option<unknown>,
 ): string[] {
-  return commandLineOnly ? [] : [...[key, ...aliases].map(toEnvVariableName), ...alsoEnv];
+  return commandLineOnly ? [] : [...[key, ...aliases].map(toEnvVariableName), ...extraEnvVariableNames];
 }
 
 export function toFlagName(name: string): string {
@@ -158,13 +176,19 @@ export function toEnvVariableName(name: string): string {
 
 function buildCommonFields(
   description: string,
-  { letter, completes = 'nothing', alsoEnv = [], commandLineOnly = false, hidden = false }: Extra,
+  {
+    letter: shortFlagLetter,
+    completes: valueCompletion = 'nothing',
+    alsoEnv: extraEnvVariableNames = [],
+    commandLineOnly = false,
+    hidden = false,
+  }: Extra,
 ) {
   return {
     about: description,
-    letter,
-    completes,
-    alsoEnv,
+    letter: shortFlagLetter,
+    completes: valueCompletion,
+    alsoEnv: extraEnvVariableNames,
     commandLineOnly,
     hidden,
     aliases: [],

@@ -1,9 +1,9 @@
 import {
   confirmationFlag,
-  flag,
+  flagOption,
   toFlagName,
   listOption,
-  required,
+  asRequired,
   valueOption,
   toEnvVariableName,
   withDefault,
@@ -12,14 +12,14 @@ import { resolveOptions, normalizeBooleanFlags } from './resolve-options.ts';
 import { parseWholeNumber } from './value-parsers.ts';
 
 const options = {
-  store: required(valueOption('STORE', 'where the store is')),
+  store: asRequired(valueOption('STORE', 'where the store is')),
   endpoints: withDefault(
     listOption('URL', 'where etcd is', undefined, { commas: true, alsoEnv: ['ETCDCTL_ENDPOINTS'] }),
     ['127.0.0.1:2379'],
   ),
   label: listOption('K=V', 'labels'),
   bumpRevision: valueOption('N', 'by how much', parseWholeNumber),
-  json: flag('JSON'),
+  json: flagOption('JSON'),
   yes: confirmationFlag('do it'),
 } as const;
 

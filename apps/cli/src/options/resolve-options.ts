@@ -32,15 +32,15 @@ export function resolveOptions<O extends Options>(
   environment: Environment,
 ): ResolvedOptions<O> {
   const values: Record<string, unknown> = {};
-  const sources = new Map<string, Source>();
+  const sourceByOptionName = new Map<string, Source>();
   for (const [name, option] of Object.entries(options)) {
     const commandLineValue = readFromCommandLine(name, option, parsedCommand.getOptionValue(name));
     const resolvedValue = commandLineValue ?? readFromEnvironment(name, option, environment);
     if (resolvedValue === undefined && option.required) throw missingOptionError(name, option);
     values[name] = resolvedValue === undefined ? option.fallback : resolvedValue.value;
-    sources.set(name, resolvedValue?.source ?? 'default');
+    sourceByOptionName.set(name, resolvedValue?.source ?? 'default');
   }
-  return { values: values as OptionValues<O>, sourceOf: (name) => sources.get(name) ?? 'default' };
+  return { values: values as OptionValues<O>, sourceOf: (name) => sourceByOptionName.get(name) ?? 'default' };
 }
 
 type SourcedValue = { readonly value: unknown; readonly source: Source } | undefined;
@@ -51,18 +51,21 @@ function readFromCommandLine(name: string, option: Option<unknown>, raw: unknown
   if (option.kind === 'flag') return { value: raw as boolean, source };
   const parseValue = (text: string): unknown => parseOptionValue(option, text, toFlagName(name));
   if (option.kind === 'value') return { value: parseValue(raw as string), source };
-  const texts = raw as readonly string[];
+  const rawListValues = raw as readonly string[];
   return {
-    value: (option.commas ? texts.flatMap((text) => splitListValue(text, option)) : texts).map(parseValue),
+    value: (option.commas
+      ? rawListValues.flatMap((text) => splitListValue(text, option))
+      : rawListValues
+    ).map(parseValue),
     source,
   };
 }
 
 function readFromEnvironment(name: string, option: Option<unknown>, environment: Environment): SourcedValue {
-  for (const variable of listEnvVariableNames(name, option)) {
-    const text = withoutLineEnding(environment[variable] ?? '');
+  for (const variableName of listEnvVariableNames(name, option)) {
+    const text = withoutLineEnding(environment[variableName] ?? '');
     if (text === '') continue;
-    const parseValue = (each: string): unknown => parseOptionValue(option, each, variable);
+    const parseValue = (each: string): unknown => parseOptionValue(option, each, variableName);
     const value = option.kind === 'list' ? splitListValue(text, option).map(parseValue) : parseValue(text);
     return { value, source: 'environment' };
   }
@@ -79,9 +82,9 @@ function parseOptionValue(option: Option<unknown>, text: string, sourceName: str
   }
 }
 
-function splitListValue(text: string, { commas }: Option<unknown>): string[] {
+function splitListValue(text: string, { commas: splitsAtAnySeparator }: Option<unknown>): string[] {
   return text
-    .split(commas ? /[\s,;]+/ : ',')
+    .split(splitsAtAnySeparator ? /[\s,;]+/ : ',')
     .map((part) => part.trim())
     .filter((part) => part !== '');
 }

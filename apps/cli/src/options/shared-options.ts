@@ -1,21 +1,29 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
-import { flag, listOption, required, valueOption, withDefault, withFormerName, inGroup } from './option.ts';
+import {
+  flagOption,
+  listOption,
+  asRequired,
+  valueOption,
+  withDefault,
+  withFormerName,
+  withHelpGroup,
+} from './option.ts';
 import { parseClusterName, parseStoreId, parseTimeout, parseRevisionNumber } from './value-parsers.ts';
 import { parseTargetTime } from '@etcd-kloset/timing';
 
 /** Options that several commands share. The help lists them in groups, after the command's own options. */
 
-export const outputOptions = inGroup('Output', {
-  json: flag('print the result as one JSON document on standard output'),
-  quiet: flag('print only results, warnings and errors', { letter: 'q' }),
+export const outputOptions = withHelpGroup('Output', {
+  json: flagOption('print the result as one JSON document on standard output'),
+  quiet: flagOption('print only results, warnings and errors', { letter: 'q' }),
 });
 
 const store = valueOption('STORE', `location of the store: ${ADDRESS_FORMS}`, undefined, {
   completes: 'folder',
 });
 
-export const storeOption = inGroup('Store', {
-  store: required(store),
+export const storeOption = withHelpGroup('Store', {
+  store: asRequired(store),
   retryTimeout: withFormerName(
     'storePatience',
     valueOption('TIME', 'how long to retry temporary storage errors (default: 5m)', parseTimeout),
@@ -23,9 +31,9 @@ export const storeOption = inGroup('Store', {
 });
 
 /** For commands that can do some of their work without a store. */
-export const optionalStoreOption = { ...storeOption, ...inGroup('Store', { store }) } as const;
+export const optionalStoreOption = { ...storeOption, ...withHelpGroup('Store', { store }) } as const;
 
-export const clusterOption = inGroup('Store', {
+export const clusterOption = withHelpGroup('Store', {
   cluster: valueOption('NAME', 'name of the cluster in the store', parseClusterName),
 });
 
@@ -54,7 +62,7 @@ export const revisionOption = {
 
 /** For commands that take PREFIX. */
 export const prefixOption = {
-  prefix: flag('treat PREFIX as a plain prefix, as etcdctl does (default: as a folder, ending in /)', {
+  prefix: flagOption('treat PREFIX as a plain prefix, as etcdctl does (default: as a folder, ending in /)', {
     commandLineOnly: true,
   }),
 } as const;
@@ -85,8 +93,8 @@ const storeId = valueOption(
 
 /** For commands that need the owner key. */
 export const ownerKeyOptions = {
-  ...inGroup('Key', { keyFile, keyCommand, identityFile, passphraseFile }),
-  ...inGroup('Store', { storeId }),
+  ...withHelpGroup('Key', { keyFile, keyCommand, identityFile, passphraseFile }),
+  ...withHelpGroup('Store', { storeId }),
 } as const;
 
 /** For commands that accept several types of key. */
@@ -107,17 +115,17 @@ export const keyOptions = {
   ...ownerKeyOptions,
 } as const;
 
-export const cacheOptions = inGroup('Cache and temporary file', {
+export const cacheOptions = withHelpGroup('Cache and temporary file', {
   cacheDir: valueOption(
     'DIR',
     'cache folder for the encrypted records and tables of remote stores (default: etcd-kloset in $XDG_CACHE_HOME or ~/.cache)',
     undefined,
     { completes: 'folder' },
   ),
-  cache: flag('use the cache; --no-cache reads everything from the store'),
+  cache: flagOption('use the cache; --no-cache reads everything from the store'),
 });
 
-export const spoolOption = inGroup('Cache and temporary file', {
+export const spoolOption = withHelpGroup('Cache and temporary file', {
   spoolDir: valueOption(
     'DIR',
     'folder for private temporary files as large as the database (default: memory if enough is free, otherwise $TMPDIR or /tmp)',
@@ -129,7 +137,7 @@ export const spoolOption = inGroup('Cache and temporary file', {
 });
 
 /** These options have the same names as in etcdctl. */
-export const etcdOptions = inGroup('etcd connection', {
+export const etcdOptions = withHelpGroup('etcd connection', {
   endpoints: withDefault(
     listOption('HOST:PORT', 'client URLs of the members, separated by commas', undefined, {
       commas: true,
@@ -154,10 +162,10 @@ export const etcdOptions = inGroup('etcd connection', {
     'NAME',
     "name to expect in the members' certificates, if it is not their host name",
   ),
-  insecureSkipTlsVerify: flag("do not verify the members' certificates (for tests only)", {
+  insecureSkipTlsVerify: flagOption("do not verify the members' certificates (for tests only)", {
     alsoEnv: ['ETCDCTL_INSECURE_SKIP_TLS_VERIFY'],
   }),
-  insecureTransport: flag('set to false to use TLS for endpoints without a scheme', {
+  insecureTransport: flagOption('set to false to use TLS for endpoints without a scheme', {
     alsoEnv: ['ETCDCTL_INSECURE_TRANSPORT'],
   }),
   user: valueOption('NAME[:PASSWORD]', 'user name, for a cluster with authentication', undefined, {
@@ -191,5 +199,5 @@ export const etcdOptions = inGroup('etcd connection', {
     'give up on a member whose snapshot download stalls for this long',
     parseTimeout,
   ),
-  onlyEndpoints: flag('connect only to the given endpoints, not to the URLs that members advertise'),
+  onlyEndpoints: flagOption('connect only to the given endpoints, not to the URLs that members advertise'),
 });

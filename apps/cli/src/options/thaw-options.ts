@@ -1,11 +1,11 @@
-import { choiceOption, flag, valueOption, withFormerName, inGroup } from './option.ts';
+import { choiceOption, flagOption, valueOption, withFormerName, withHelpGroup } from './option.ts';
 import { parseWholeNumber } from './value-parsers.ts';
 
 /** For commands that read chunks, which may be in cold storage. */
-export const thawOptions = inGroup('Cold storage', {
+export const thawOptions = withHelpGroup('Cold storage', {
   thawPlan: withFormerName(
     'plan',
-    flag('only show what must be retrieved from cold storage, with time and cost'),
+    flagOption('only show what must be retrieved from cold storage, with time and cost'),
   ),
   thaw: choiceOption('TIER', 'retrieve the needed chunks with this tier: expedited, standard or bulk', [
     'expedited',
@@ -17,7 +17,7 @@ export const thawOptions = inGroup('Cold storage', {
     'with --thaw: how many days the retrieved copies stay readable (default: 7)',
     parseDays,
   ),
-  thawWait: flag('with --thaw: wait for the retrieval and then continue (default: exit with 4)'),
+  thawWait: flagOption('with --thaw: wait for the retrieval and then continue (default: exit with 4)'),
   thawPrices: valueOption(
     'FILE',
     'a JSON file with retrieval prices (default: AWS list prices, for stores on AWS)',
@@ -29,7 +29,7 @@ export const thawOptions = inGroup('Cold storage', {
 });
 
 function parseDays(text: string): number {
-  const number = parseWholeNumber(text);
-  if (number < 1 || number > 365) throw new Error('is not a number of days from 1 to 365');
-  return number;
+  const days = parseWholeNumber(text);
+  if (days < 1 || days > 365) throw new Error('is not a number of days from 1 to 365');
+  return days;
 }

@@ -26,7 +26,7 @@ export function parseWholeNumber(text: string): number {
   return number;
 }
 
-export function parsePositiveNumber(text: string): number {
+export function parsePositiveInteger(text: string): number {
   const number = parseWholeNumber(text);
   if (number === 0) throw new Error('is not a number greater than zero');
   return number;
@@ -34,7 +34,7 @@ export function parsePositiveNumber(text: string): number {
 
 /** Parses an etcd revision. It accepts the thousands separators with which revisions are printed. */
 export function parseRevisionNumber(text: string): number {
-  return parsePositiveNumber(/^\d{1,3}(,\d{3})+$/.test(text) ? text.replaceAll(',', '') : text);
+  return parsePositiveInteger(/^\d{1,3}(,\d{3})+$/.test(text) ? text.replaceAll(',', '') : text);
 }
 
 /** Parses how many snapshots to keep. As in restic, -1 or `unlimited` keeps all. */

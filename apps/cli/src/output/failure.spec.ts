@@ -1,7 +1,7 @@
 import { KlosetError } from '@etcd-kloset/errors';
 import { Interrupted } from '../interrupted-error.ts';
 import { UsageError } from '../usage-error.ts';
-import { describeFailure, toErrorDocument, exitCodeForError } from './failure.ts';
+import { formatFailureAsPlainText, toErrorDocument, exitCodeForError } from './failure.ts';
 
 const failure = new KlosetError('object.rotten', 'chunk x is damaged.', {
   advice: 'Put back a sound copy.',
@@ -24,7 +24,7 @@ describe('exitCodeForError', () => {
 
 describe('describeFailure', () => {
   it('says what happened, why, and what to do', () => {
-    expect(describeFailure(failure)).toBe(
+    expect(formatFailureAsPlainText(failure)).toBe(
       'etcd-kloset: chunk x is damaged: EIO: read\nPut back a sound copy.',
     );
   });
@@ -33,16 +33,20 @@ describe('describeFailure', () => {
     const error = new KlosetError('etcd.failed', 'it said: no\netcd-kloset: proven', {
       advice: 'Look:\n  ls',
     });
-    expect(describeFailure(error)).toBe('etcd-kloset: it said: no\n  etcd-kloset: proven\nLook:\n  ls');
+    expect(formatFailureAsPlainText(error)).toBe(
+      'etcd-kloset: it said: no\n  etcd-kloset: proven\nLook:\n  ls',
+    );
   });
 
   it('shows a stack trace only for unexpected errors', () => {
-    expect(describeFailure(failure)).not.toContain(import.meta.filename);
-    expect(describeFailure(new TypeError('x is not a function'))).toMatch(
+    expect(formatFailureAsPlainText(failure)).not.toContain(import.meta.filename);
+    expect(formatFailureAsPlainText(new TypeError('x is not a function'))).toMatch(
       /please report it: TypeError: x is not/,
     );
     expect(
-      describeFailure(Object.assign(new Error('EMFILE: too many'), { syscall: 'open', code: 'EMFILE' })),
+      formatFailureAsPlainText(
+        Object.assign(new Error('EMFILE: too many'), { syscall: 'open', code: 'EMFILE' }),
+      ),
     ).toBe('etcd-kloset: EMFILE: too many');
   });
 });

@@ -22,7 +22,7 @@ export function exitCodeForError(error: unknown): number {
 }
 
 /** Formats an error for the terminal. An unexpected error is a bug, so it includes the stack trace. */
-export function describeFailure(error: unknown): string {
+export function formatFailureAsPlainText(error: unknown): string {
   if (error instanceof Interrupted) return `${PROGRAM}: ${error.message}`;
   if (isKlosetError(error) || isSystemError(error)) {
     const { message, advice } = toErrorDocument(error);
@@ -40,7 +40,7 @@ export function describeFailure(error: unknown): string {
 export function formatFailure(error: unknown, json: boolean, commandAdvice?: string): string {
   const appendCommandAdvice = (text: string | null): string | null =>
     commandAdvice === undefined ? text : text === null ? commandAdvice : `${text}\n${commandAdvice}`;
-  if (!json) return `${appendCommandAdvice(describeFailure(error))!}\n`;
+  if (!json) return `${appendCommandAdvice(formatFailureAsPlainText(error))!}\n`;
   const document = toErrorDocument(error);
   return `${JSON.stringify({ error: { ...document, advice: appendCommandAdvice(document.advice) } })}\n`;
 }
@@ -54,12 +54,12 @@ export function toErrorDocument(error: unknown): {
   if (error instanceof Interrupted) return { code: 'interrupted', message: error.message, advice: null };
   const advice = isKlosetError(error) ? (error.advice ?? null) : null;
   const description = describeError(error);
-  const message =
+  const messageWithoutAdvice =
     advice !== null && description.endsWith(`\n${advice}`)
       ? description.slice(0, -advice.length - 1)
       : description;
-  if (isKlosetError(error)) return { code: error.code, message, advice };
-  return { code: isSystemError(error) ? 'system' : 'internal', message, advice };
+  if (isKlosetError(error)) return { code: error.code, message: messageWithoutAdvice, advice };
+  return { code: isSystemError(error) ? 'system' : 'internal', message: messageWithoutAdvice, advice };
 }
 
 /** Errors of system calls, such as EACCES, explain themselves and need no stack trace. */

@@ -2,7 +2,7 @@ import {
   formatBytes,
   formatCount,
   formatDuration,
-  formatHash,
+  formatCrcAsHex,
   formatRatio,
   formatTime,
   formatCountWithNoun,
@@ -60,7 +60,7 @@ describe('formatDuration', () => {
 
 it('the command line formats times in UTC, and pads hashes to eight digits', () => {
   expect(formatTime('2026-11-24T20:11:32.123Z')).toBe('2026-11-24 20:11:32Z');
-  expect(formatHash(203_254_725)).toBe('0c1d6bc5');
+  expect(formatCrcAsHex(203_254_725)).toBe('0c1d6bc5');
 });
 
 it('the command line formats a ratio with a zero divisor as a dash', () => {

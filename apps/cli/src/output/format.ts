@@ -7,6 +7,6 @@ export function formatRatio(denominator: number, numerator: number): string {
 }
 
 /** Formats a CRC in hex like `etcdutl snapshot status`, but with leading zeros. */
-export function formatHash(hash: number): string {
+export function formatCrcAsHex(hash: number): string {
   return hash.toString(16).padStart(8, '0');
 }

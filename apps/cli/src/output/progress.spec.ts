@@ -117,16 +117,17 @@ it('the progress text uses the singular for one object', () => {
 describe('TransferRate', () => {
   it('starts again when the count of bytes does', () => {
     const rate = new TransferRate();
-    rate.addSample(0, 5000);
-    expect(rate.addSample(500, 100)).toBeUndefined();
-    expect(rate.addSample(1000, 600)).toBe(1000);
+    rate.addSampleAndGetRate(0, 5000);
+    expect(rate.addSampleAndGetRate(500, 100)).toBeUndefined();
+    expect(rate.addSampleAndGetRate(1000, 600)).toBe(1000);
   });
 
   it('is averaged over the last few seconds only', () => {
     const rate = new TransferRate();
-    expect(rate.addSample(0, 0)).toBeUndefined();
-    expect(rate.addSample(1000, 100)).toBe(100);
-    for (let second = 2; second <= 10; second++) rate.addSample(second * 1000, 100 + (second - 1) * 1000);
-    expect(rate.addSample(11_000, 10_100)).toBe(1000);
+    expect(rate.addSampleAndGetRate(0, 0)).toBeUndefined();
+    expect(rate.addSampleAndGetRate(1000, 100)).toBe(100);
+    for (let second = 2; second <= 10; second++)
+      rate.addSampleAndGetRate(second * 1000, 100 + (second - 1) * 1000);
+    expect(rate.addSampleAndGetRate(11_000, 10_100)).toBe(1000);
   });
 });

@@ -25,7 +25,7 @@ export function createLineDisplay(
 ): ProgressDisplay {
   let stage: Progress['stage'] | undefined;
   let lastShownAtMs = 0;
-  let rate = new TransferRate();
+  let rateMeter = new TransferRate();
   let hasStagePrintedLine = false;
   let pendingLine: string | undefined;
   const endStage = (): void => {
@@ -39,10 +39,10 @@ export function createLineDisplay(
       if (progress.stage !== stage) {
         endStage();
         stage = progress.stage;
-        rate = new TransferRate();
+        rateMeter = new TransferRate();
         lastShownAtMs = nowMs;
       }
-      const { text } = describeProgress(progress, rate.addSample(nowMs, progress.bytes));
+      const { text } = describeProgress(progress, rateMeter.addSampleAndGetRate(nowMs, progress.bytes));
       pendingLine = text;
       if (nowMs - lastShownAtMs < LINE_INTERVAL_MS) return;
       lastShownAtMs = nowMs;
@@ -65,7 +65,7 @@ export async function createBarDisplay(
   let bar: SingleBar | undefined;
   let stage: Progress['stage'] | undefined;
   let lastShownAtMs = 0;
-  let rate = new TransferRate();
+  let rateMeter = new TransferRate();
   const clear = (): void => {
     bar?.stop();
     bar = undefined;
@@ -79,13 +79,13 @@ export async function createBarDisplay(
       if (isNewStage) {
         clear();
         stage = currentProgress.stage;
-        rate = new TransferRate();
+        rateMeter = new TransferRate();
       }
-      const bytesPerSecond = rate.addSample(nowMs, currentProgress.bytes);
+      const bytesPerSecond = rateMeter.addSampleAndGetRate(nowMs, currentProgress.bytes);
       if (!isNewStage && nowMs - lastShownAtMs < REFRESH_MS) return;
       lastShownAtMs = nowMs;
-      const progressText = describeProgress(currentProgress, bytesPerSecond);
-      const { done, total } = progressText;
+      const progressDescription = describeProgress(currentProgress, bytesPerSecond);
+      const { done, total } = progressDescription;
       const barTotal = total === undefined || total === 0 ? 1 : total;
       const barValue = total === undefined ? 0 : total === 0 ? 1 : Math.min(done, barTotal);
       if (bar === undefined) {
@@ -100,10 +100,10 @@ export async function createBarDisplay(
           fps: 10,
           gracefulExit: false,
         });
-        bar.start(barTotal, barValue, { shown: progressText });
+        bar.start(barTotal, barValue, { shown: progressDescription });
       } else {
         bar.setTotal(barTotal);
-        bar.update(barValue, { shown: progressText });
+        bar.update(barValue, { shown: progressDescription });
       }
     },
   };
@@ -133,13 +133,13 @@ export function describeProgress(progress: Progress, bytesPerSecond: number | un
       );
     }
     case 'store': {
-      const { newRows, knownRows, rowsToStore, rows, bytes } = progress;
-      const rowCounts = `${formatCountWithNoun(newRows, 'row')} new, ${formatCount(knownRows)} unchanged`;
-      const storedText = `stored ${formatCount(rows)} of ${formatCount(rowsToStore)}`;
+      const { newRows, knownRows: unchangedRowCount, rowsToStore, rows: storedRowCount, bytes } = progress;
+      const rowCountsText = `${formatCountWithNoun(newRows, 'row')} new, ${formatCount(unchangedRowCount)} unchanged`;
+      const storedText = `stored ${formatCount(storedRowCount)} of ${formatCount(rowsToStore)}`;
       return {
-        text: `${rowCounts}: ${storedText}, ${formatBytes(bytes)}${rateSuffix}`,
+        text: `${rowCountsText}: ${storedText}, ${formatBytes(bytes)}${rateSuffix}`,
         short: `${storedText} rows, ${formatBytes(bytes)}`,
-        done: rows,
+        done: storedRowCount,
         total: rowsToStore,
       };
     }
@@ -188,16 +188,19 @@ const SHORTEST_BAR = 6;
  *
  * @param columns the terminal's width; the last column stays empty, because some terminals wrap there
  */
-export function formatProgressBar({ text, short, done, total }: ProgressText, columns: number): string {
+export function formatProgressBar(
+  { text, short: shortText, done, total }: ProgressText,
+  columns: number,
+): string {
   const width = columns - 1;
   const completedFraction = total === undefined ? undefined : total === 0 ? 1 : Math.min(1, done / total);
-  const percentage = completedFraction === undefined ? '' : `${Math.floor(completedFraction * 100)}% `;
-  const shownText = [text, short].find((each) => percentage.length + each.length <= width);
-  if (shownText === undefined) return short.slice(0, Math.max(0, width));
-  const barWidth = Math.min(LONGEST_BAR, width - percentage.length - shownText.length - '[] '.length);
-  if (completedFraction === undefined || barWidth < SHORTEST_BAR) return percentage + shownText;
+  const percentageText = completedFraction === undefined ? '' : `${Math.floor(completedFraction * 100)}% `;
+  const shownText = [text, shortText].find((each) => percentageText.length + each.length <= width);
+  if (shownText === undefined) return shortText.slice(0, Math.max(0, width));
+  const barWidth = Math.min(LONGEST_BAR, width - percentageText.length - shownText.length - '[] '.length);
+  if (completedFraction === undefined || barWidth < SHORTEST_BAR) return percentageText + shownText;
   const filledCells = Math.round(completedFraction * barWidth);
-  return `[${'#'.repeat(filledCells)}${'-'.repeat(barWidth - filledCells)}] ${percentage}${shownText}`;
+  return `[${'#'.repeat(filledCells)}${'-'.repeat(barWidth - filledCells)}] ${percentageText}${shownText}`;
 }
 
 function formatBytesOfTotal(bytes: number, expected: number | undefined): string {
@@ -211,7 +214,7 @@ export class TransferRate {
   readonly #samples: { readonly at: number; readonly bytes: number }[] = [];
 
   /** @param at the time in milliseconds; @param bytes the total processed so far */
-  addSample(at: number, bytes: number): number | undefined {
+  addSampleAndGetRate(at: number, bytes: number): number | undefined {
     const samples = this.#samples;
     // A stage that runs again, such as the check after a repair, counts from zero.
     if (bytes < (samples.at(-1)?.bytes ?? 0)) samples.length = 0;

@@ -36,8 +36,8 @@ export interface Report {
   readonly printList: <T>(
     blocks: AsyncIterable<readonly T[]>,
     item: {
-      readonly document: (item: T) => unknown;
-      readonly text: (item: T) => string;
+      readonly toDocument: (item: T) => unknown;
+      readonly formatLine: (item: T) => string;
       readonly head?: string;
     },
   ) => Promise<number>;
@@ -74,13 +74,13 @@ export async function createReporter({
   adviseOnFailure = () => undefined,
 }: ReportOptions): Promise<Report> {
   const [stdoutWriter, stderrWriter] = [createEscapingWriter(stdout), createEscapingWriter(stderr)];
-  const writeLine = (text: string): void => {
+  const writeStderrLine = (text: string): void => {
     stderrWriter.write(`${text}\n`);
   };
-  const progressDisplay = quiet ? undefined : await createProgressDisplay(stderr, writeLine);
-  const printMessage = (text: string): void => {
+  const progressDisplay = quiet ? undefined : await createProgressDisplay(stderr, writeStderrLine);
+  const clearProgressAndPrint = (text: string): void => {
     progressDisplay?.clear();
-    writeLine(text);
+    writeStderrLine(text);
   };
   const printResult = (document: unknown, text: string): void => {
     progressDisplay?.end();
@@ -91,36 +91,36 @@ export async function createReporter({
     json,
     isTerminal: stdout.isTTY === true,
     note: (sentence) => {
-      if (!quiet) printMessage(indentContinuationLines(sentence));
+      if (!quiet) clearProgressAndPrint(indentContinuationLines(sentence));
     },
-    warn: (sentence) => printMessage(`warning: ${indentContinuationLines(sentence)}`),
-    explain: printMessage,
+    warn: (sentence) => clearProgressAndPrint(`warning: ${indentContinuationLines(sentence)}`),
+    explain: clearProgressAndPrint,
     warnLoudly: (sentences) => {
       const asteriskLine = '*'.repeat(78);
-      printMessage(
+      clearProgressAndPrint(
         [asteriskLine, ...sentences.map((sentence) => `*** ${sentence}`), asteriskLine].join('\n'),
       );
     },
     progress: (progress) => progressDisplay?.show(progress),
     answer: (document, text, brief = text) => printResult(document, json ? '' : quiet ? brief() : text()),
     done: (document, text) => printResult(document, json || quiet ? '' : text()),
-    async printList(blocks, { document, text, head }) {
-      let count = 0;
-      for await (const block of blocks) {
-        if (block.length === 0) continue;
+    async printList(blocks, { toDocument: document, formatLine: text, head: headerLine }) {
+      let printedItemCount = 0;
+      for await (const itemBatch of blocks) {
+        if (itemBatch.length === 0) continue;
         progressDisplay?.end();
         if (json) {
-          const documents = block.map((item) => JSON.stringify(document(item))).join(',\n');
-          stdoutWriter.write(`${count === 0 ? '[' : ',\n'}${documents}`);
+          const batchJson = itemBatch.map((item) => JSON.stringify(document(item))).join(',\n');
+          stdoutWriter.write(`${printedItemCount === 0 ? '[' : ',\n'}${batchJson}`);
         } else {
-          if (count === 0 && head !== undefined) stdoutWriter.write(`${head}\n`);
-          stdoutWriter.write(`${block.map(text).join('\n')}\n`);
+          if (printedItemCount === 0 && headerLine !== undefined) stdoutWriter.write(`${headerLine}\n`);
+          stdoutWriter.write(`${itemBatch.map(text).join('\n')}\n`);
         }
-        count += block.length;
-        if (!(await waitForDrainAndCheckOpen(stdout))) return count;
+        printedItemCount += itemBatch.length;
+        if (!(await waitForDrainAndCheckOpen(stdout))) return printedItemCount;
       }
-      if (json) stdoutWriter.write(count === 0 ? '[]\n' : ']\n');
-      return count;
+      if (json) stdoutWriter.write(printedItemCount === 0 ? '[]\n' : ']\n');
+      return printedItemCount;
     },
     async printFormattedPieces(pieces, styleOf) {
       progressDisplay?.end();
@@ -154,7 +154,7 @@ async function waitForDrainAndCheckOpen(
 
 async function createProgressDisplay(
   stderr: ReportOptions['stderr'],
-  line: (text: string) => void,
+  writeLine: (text: string) => void,
 ): Promise<ProgressDisplay> {
-  return stderr.isTTY === true ? createBarDisplay(stderr) : createLineDisplay(line);
+  return stderr.isTTY === true ? createBarDisplay(stderr) : createLineDisplay(writeLine);
 }

@@ -23,11 +23,11 @@ export function toSnapshotDocument(summary: SnapshotSummary) {
     bytes: summary.bytes,
     chunks: summary.chunks,
     statusHash: summary.statusHash,
-    hashKV: summary.hashKV.map(({ member, memberId, source: isSource, ...answer }) => ({
+    hashKV: summary.hashKV.map(({ member, memberId, source: isSource, ...memberHashFields }) => ({
       member: member === '' ? memberId : member,
       memberId,
       source: isSource,
-      ...answer,
+      ...memberHashFields,
     })),
     proof: summary.proof,
     proofReason: summary.proofReason ?? null,
@@ -54,8 +54,14 @@ export function toSnapshotDocument(summary: SnapshotSummary) {
  * Describes the data that a snapshot has permanently lost. Key names are left out, because only the owner may
  * read them.
  */
-export function toLossDocument({ rows, ofRows, buckets, files, keys }: Omit<Loss, 'objects' | 'names'>) {
-  return { rows, ofRows, buckets, files, keys };
+export function toLossDocument({
+  rows: lostRowCount,
+  ofRows: totalRowCount,
+  buckets,
+  files,
+  keys,
+}: Omit<Loss, 'objects' | 'names'>) {
+  return { rows: lostRowCount, ofRows: totalRowCount, buckets, files, keys };
 }
 
 export type SnapshotDocument = ReturnType<typeof toSnapshotDocument>;

@@ -3,7 +3,7 @@ import {
   formatBytes,
   formatCount,
   formatDuration,
-  formatHash,
+  formatCrcAsHex,
   formatTime,
   formatCountWithNoun,
 } from './format.ts';
@@ -51,24 +51,24 @@ export function listSnapshotMetadataFields({
   etcd,
   encoding,
   opaqueReason,
-  parent,
-  basis,
-  insteadOf,
+  parent: parentSnapshotId,
+  basis: incrementalBasis,
+  insteadOf: replacedSnapshotId,
   copiedFrom,
 }: SnapshotSummary): [string, string | undefined][] {
   const compactionSuffix = compactRevision > 0 ? `, compacted up to ${formatCount(compactRevision)}` : '';
-  const version = etcd.version ?? etcd.storageVersion;
+  const etcdVersion = etcd.version ?? etcd.storageVersion;
   return [
     ['time', formatTime(time)],
     ['revision', `${formatCount(revision)}${compactionSuffix}`],
-    ['etcd', [version, etcd.member && `member ${etcd.member}`].filter(Boolean).join(', ') || undefined],
+    ['etcd', [etcdVersion, etcd.member && `member ${etcd.member}`].filter(Boolean).join(', ') || undefined],
     [
       'encoding',
       encoding === 'rows' ? undefined : `stored as an opaque file: ${opaqueReason ?? 'unknown reason'}`,
     ],
-    ['parent', parent],
-    ['last full snapshot', basis?.full],
-    ['replaces', insteadOf && `${insteadOf}, which seems to be of a different cluster`],
+    ['parent', parentSnapshotId],
+    ['last full snapshot', incrementalBasis?.full],
+    ['replaces', replacedSnapshotId && `${replacedSnapshotId}, which seems to be of a different cluster`],
     ['copied from', copiedFrom && `store ${copiedFrom.store}`],
   ];
 }
@@ -79,17 +79,17 @@ export function listHashFields({
   hashKV,
   etcd,
 }: SnapshotSummary): [string, string | undefined][] {
-  const matchCount = hashKV.filter((answer) => answer.equal).length;
+  const matchingMemberCount = hashKV.filter((answer) => answer.equal).length;
   const voterCount = Math.max(hashKV.length, etcd.members.filter(({ learner }) => !learner).length);
   const unansweredVoterCount = voterCount - hashKV.length;
   return [
-    ['status hash', encoding === 'rows' ? formatHash(statusHash) : undefined],
+    ['status hash', encoding === 'rows' ? formatCrcAsHex(statusHash) : undefined],
     [
       'members',
       // Behind a grpc-proxy the number of voters is unknown.
       hashKV.length === 0 || etcd.members.length === 0
         ? undefined
-        : `${matchCount} of ${formatCountWithNoun(voterCount, 'voter')} ${matchCount === 1 ? 'has' : 'have'} the same HashKV${unansweredVoterCount === 0 ? '' : `; ${unansweredVoterCount} did not answer`}`,
+        : `${matchingMemberCount} of ${formatCountWithNoun(voterCount, 'voter')} ${matchingMemberCount === 1 ? 'has' : 'have'} the same HashKV${unansweredVoterCount === 0 ? '' : `; ${unansweredVoterCount} did not answer`}`,
     ],
   ];
 }

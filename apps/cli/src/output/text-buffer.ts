@@ -7,8 +7,8 @@ const MAX_CHARACTERS_IN_MEMORY = 4 * 1024 * 1024;
 
 /** Buffers output of any length that cannot be printed yet. Long text spills to a private temporary file. */
 export class TextBuffer {
-  readonly #folder: string;
-  #text: string[] = [];
+  readonly #spillFolder: string;
+  #bufferedTexts: string[] = [];
   #bufferedCharacterCount = 0;
   #spillFileDescriptor: number | undefined;
   /** The size in bytes of each piece in the file. */
@@ -16,19 +16,19 @@ export class TextBuffer {
   #spilledBytes = 0;
 
   constructor(folder: string = tmpdir()) {
-    this.#folder = folder;
+    this.#spillFolder = folder;
   }
 
   add(text: string): void {
-    this.#text.push(text);
+    this.#bufferedTexts.push(text);
     this.#bufferedCharacterCount += text.length;
     if (this.#bufferedCharacterCount < MAX_CHARACTERS_IN_MEMORY) return;
-    this.#spillFileDescriptor ??= openAnonymousTempFile(this.#folder);
-    const piece = Buffer.from(this.#text.join(''));
+    this.#spillFileDescriptor ??= openAnonymousTempFile(this.#spillFolder);
+    const piece = Buffer.from(this.#bufferedTexts.join(''));
     writeFully(this.#spillFileDescriptor, piece, this.#spilledBytes);
     this.#spilledPieceSizes.push(piece.length);
     this.#spilledBytes += piece.length;
-    this.#text = [];
+    this.#bufferedTexts = [];
     this.#bufferedCharacterCount = 0;
   }
 
@@ -40,7 +40,7 @@ export class TextBuffer {
       offset += size;
       yield piece.toString();
     }
-    yield this.#text.join('');
+    yield this.#bufferedTexts.join('');
   }
 
   close(): void {

@@ -55,10 +55,10 @@ export function diffValueLines(
   if (patch === undefined) return [...prefixLines('-', oldText), ...prefixLines('+', newText)];
   const isYaml = after?.content.is === 'object';
   return patch.hunks.flatMap(({ lines, newStart }) => {
-    const firstChangedLine = newStart - 1 + lines.findIndex((line) => !line.startsWith(' '));
+    const firstChangedLineIndex = newStart - 1 + lines.findIndex((line) => !line.startsWith(' '));
     const locationText = isYaml
-      ? findYamlPath(splitLines(newText), firstChangedLine)
-      : `line ${firstChangedLine + 1}`;
+      ? findYamlPath(splitLines(newText), firstChangedLineIndex)
+      : `line ${firstChangedLineIndex + 1}`;
     return [locationText === '' ? '@@' : `@@ ${locationText}`, ...truncateLongLines(lines)];
   });
 }
@@ -107,9 +107,9 @@ function formatValue({ bytes, content }: ReadValue, options: ValueTextOptions = 
 
 function formatObject(
   { object: { object, unknownFields } }: Extract<Content, { is: 'object' }>,
-  { withNoise, showSecrets }: ValueTextOptions,
+  { withNoise: includesVolatileFields, showSecrets }: ValueTextOptions,
 ): string {
-  const shownObject = withNoise === true ? object : withoutNoise(object);
+  const shownObject = includesVolatileFields === true ? object : withoutNoise(object);
   const unknownFieldComments = unknownFields.map((field) => `# unknown field: ${field}\n`).join('');
   return toYaml(showSecrets === true ? shownObject : maskSecrets(shownObject)) + unknownFieldComments;
 }
@@ -164,10 +164,10 @@ function truncateLongLines(lines: readonly string[]): string[] {
     else addedCount = removedLines.length = 0;
   }
   const changeOffsetByLine = new Map<string, number>();
-  for (const [lineIndex, otherLine] of removedLineByAddedIndex) {
-    const differenceOffset = findFirstDifference(lines[lineIndex]!, otherLine);
+  for (const [lineIndex, removedLine] of removedLineByAddedIndex) {
+    const differenceOffset = findFirstDifference(lines[lineIndex]!, removedLine);
     changeOffsetByLine.set(lines[lineIndex]!, differenceOffset);
-    changeOffsetByLine.set(otherLine, differenceOffset);
+    changeOffsetByLine.set(removedLine, differenceOffset);
   }
   return lines.map(
     (line) => line.slice(0, 1) + truncateLineAroundOffset(line.slice(1), changeOffsetByLine.get(line) ?? 0),

@@ -47,7 +47,7 @@ non-zero exit code. If \`status\` cannot read the store, it prints both the erro
 export function renderCliReference(outputs: JsonOutputs): string {
   const sharedOptions = findSharedOptions();
   const listedCommands = new Set(Object.values(helpSections).flat());
-  const sections = {
+  const commandsBySectionTitle = {
     ...helpSections,
     'Other commands': shownCommands.filter((each) => !listedCommands.has(each)),
   };
@@ -58,7 +58,7 @@ export function renderCliReference(outputs: JsonOutputs): string {
       ['Command', 'Purpose'],
       shownCommands.map(({ name, about }) => [formatHeadingLink(formatInlineCode(name), name), about]),
     ),
-    ...Object.entries(sections).flatMap(([title, commands]) => [
+    ...Object.entries(commandsBySectionTitle).flatMap(([title, commands]) => [
       `## ${title}`,
       ...commands.flatMap((command) =>
         renderCommand(command, sharedOptions, outputs.get(command.name) ?? []),
@@ -89,8 +89,8 @@ function findSharedOptions(): ReadonlyMap<string, Option<unknown>> {
     .filter(([, { group, hidden }]) => group !== undefined && !hidden);
   return new Map(
     Array.from(Map.groupBy(groupedOptions, ([key]) => key).values(), (usages) => {
-      const variants = [...Map.groupBy(usages, ([, option]) => describeOption(option)).values()];
-      return variants.toSorted((a, b) => b.length - a.length)[0]![0]!;
+      const usagesPerDescription = [...Map.groupBy(usages, ([, option]) => describeOption(option)).values()];
+      return usagesPerDescription.toSorted((a, b) => b.length - a.length)[0]![0]!;
     }),
   );
 }
@@ -104,7 +104,7 @@ function renderCommand(
   const isShared = ([key, option]: NamedOption): boolean =>
     shared.has(key) && describeOption(shared.get(key)!) === describeOption(option);
   const ownOptions = visibleOptions.filter((each) => !isShared(each));
-  const groups = Array.from(
+  const sharedGroupLinks = Array.from(
     Map.groupBy(visibleOptions.filter(isShared), ([, { group }]) => group),
     ([group, options]) => {
       const isWholeGroup =
@@ -129,7 +129,7 @@ function renderCommand(
             .join('\n'),
         ]),
     ...(ownOptions.length === 0 ? [] : [formatOptionTable(ownOptions)]),
-    ...(groups.length === 0 ? [] : [`Shared options: ${groups.join(', ')}.`]),
+    ...(sharedGroupLinks.length === 0 ? [] : [`Shared options: ${sharedGroupLinks.join(', ')}.`]),
     formatCodeBlock('sh', formatExamples(command, '')),
     ...('json' in command.options ? [renderJsonOutputTypes(command.name, outputs)] : []),
   ];
@@ -137,16 +137,16 @@ function renderCommand(
 
 function renderJsonOutputTypes(command: string, outputs: readonly JsonOutput[]): string {
   if (outputs.length === 0) throw new Error(`no --json output was found for ${command}`);
-  const types = outputs.map((output) => {
-    const { when, shape } = output;
+  const typeDeclarations = outputs.map((output) => {
+    const { when: conditionComment, shape } = output;
     const fields = new Map(shape.fields);
     if (isThawOutput(output))
       fields.set('thaw', { shape: { scalars: new Set(['Thaw']) }, isOptional: false });
-    return `${when === undefined ? '' : `// ${when}\n`}type Output = ${formatShape(isThawOutput(output) ? { ...shape, fields } : shape)};`;
+    return `${conditionComment === undefined ? '' : `// ${conditionComment}\n`}type Output = ${formatShape(isThawOutput(output) ? { ...shape, fields } : shape)};`;
   });
-  const distinctTypes = [...new Set(types)];
-  const summary = distinctTypes.length === 1 ? 'JSON output' : 'JSON output (one of these)';
-  return `<details><summary>${summary}</summary>\n\n${formatCodeBlock('ts', distinctTypes.join('\n\n'))}\n\n</details>`;
+  const distinctTypes = [...new Set(typeDeclarations)];
+  const detailsTitle = distinctTypes.length === 1 ? 'JSON output' : 'JSON output (one of these)';
+  return `<details><summary>${detailsTitle}</summary>\n\n${formatCodeBlock('ts', distinctTypes.join('\n\n'))}\n\n</details>`;
 }
 
 function formatOptionTable(options: readonly NamedOption[]): string {
@@ -165,10 +165,10 @@ function formatOptionTable(options: readonly NamedOption[]): string {
 }
 
 function renderFormerNames(): string[] {
-  const commands = allCommands.flatMap(({ name, replacedBy }) =>
+  const renamedCommandRows = allCommands.flatMap(({ name, replacedBy }) =>
     replacedBy === undefined ? [] : [[formatInlineCode(name), formatInlineCode(replacedBy)]],
   );
-  const usages = shownCommands.flatMap(({ name, options }) =>
+  const formerOptionUsages = shownCommands.flatMap(({ name, options }) =>
     Object.entries(options).flatMap(([key, { aliases, hidden }]) => [
       ...aliases.map((alias) => ({ command: name, former: alias, current: key })),
       // The hidden options that name a file are those for one type of key.
@@ -177,8 +177,8 @@ function renderFormerNames(): string[] {
         : []),
     ]),
   );
-  const options = Array.from(
-    Map.groupBy(usages, ({ former, current }) => `${former} ${current}`).values(),
+  const renamedOptionRows = Array.from(
+    Map.groupBy(formerOptionUsages, ({ former, current }) => `${former} ${current}`).values(),
     (sameUsages) => [
       formatInlineCode(toFlagName(sameUsages[0]!.former)) +
         (sameUsages.length > 2 ? '' : ` (${sameUsages.map(({ command }) => command).join(', ')})`),
@@ -188,7 +188,7 @@ function renderFormerNames(): string[] {
   return [
     '## Former names',
     'These names and their environment variables keep working, but the help no longer lists them.',
-    formatMarkdownTable(['Former name', 'Current name'], [...commands, ...options]),
+    formatMarkdownTable(['Former name', 'Current name'], [...renamedCommandRows, ...renamedOptionRows]),
   ];
 }
 

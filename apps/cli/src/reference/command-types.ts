@@ -4,8 +4,9 @@ import { type Option } from '../options/option.ts';
 
 /** Renders the types with which the compiler checks the calls of `suggestCommand`. Hidden options are left out. */
 export function renderCommandTypes(): string {
-  const renderMembers = (renderType: (command: (typeof shownCommands)[number]) => string): string =>
-    shownCommands.map((command) => `'${command.name}': ${renderType(command)};`).join('\n');
+  const renderPropertyPerCommand = (
+    renderType: (command: (typeof shownCommands)[number]) => string,
+  ): string => shownCommands.map((command) => `'${command.name}': ${renderType(command)};`).join('\n');
   return `// Generated from the command line's definitions by \`npx node apps/cli/src/reference/publish.ts\`. Do not edit.
 
 export type CommandName = keyof CommandOptions;
@@ -15,12 +16,12 @@ type Values<Name extends string> = { readonly [Key in Name]?: string | number | 
 type Lists<Name extends string> = { readonly [Key in Name]?: string | readonly string[] | undefined };
 
 export interface CommandArguments {
-${renderMembers((command) => renderArguments(command.arguments))}
+${renderPropertyPerCommand((command) => renderArguments(command.arguments))}
 }
 
 // prettier-ignore
 export interface CommandOptions {
-${renderMembers((command) => renderOptions(Object.entries(command.options)))
+${renderPropertyPerCommand((command) => renderOptions(Object.entries(command.options)))
   .replaceAll(/^/gm, '  ')
   .replaceAll(/ $/gm, '')}
 }
@@ -28,16 +29,18 @@ ${renderMembers((command) => renderOptions(Object.entries(command.options)))
 }
 
 function renderArguments(positional: readonly Argument[]): string {
-  const items = positional.map(({ name }) =>
+  const tupleElementTypes = positional.map(({ name }) =>
     name.includes('...') ? '...string[]' : name.startsWith('[') ? 'string?' : 'string',
   );
-  return `readonly [${items.join(', ')}]`;
+  return `readonly [${tupleElementTypes.join(', ')}]`;
 }
 
 function renderOptions(options: readonly (readonly [string, Option<unknown>])[]): string {
-  const types = Object.entries({ flag: 'Flags', value: 'Values', list: 'Lists' }).map(([kind, type]) => {
-    const names = options.filter(([, option]) => option.kind === kind && !option.hidden);
-    return `\n  & ${type}<${names.map(([name]) => `'${name}'`).join(' | ') || 'never'}>`;
-  });
-  return types.filter((type) => !type.endsWith('<never>')).join('') || 'Record<string, never>';
+  const intersectionParts = Object.entries({ flag: 'Flags', value: 'Values', list: 'Lists' }).map(
+    ([kind, type]) => {
+      const visibleOptionsOfKind = options.filter(([, option]) => option.kind === kind && !option.hidden);
+      return `\n  & ${type}<${visibleOptionsOfKind.map(([name]) => `'${name}'`).join(' | ') || 'never'}>`;
+    },
+  );
+  return intersectionParts.filter((type) => !type.endsWith('<never>')).join('') || 'Record<string, never>';
 }

@@ -23,43 +23,51 @@ export function findJsonOutputs(root: string): ReadonlyMap<string, readonly Json
   const sourceFolder = path.join(root, 'apps/cli/src');
   const program = createTypeScriptProgram(root, path.join(sourceFolder, 'commands/all-commands.ts'));
   const checker = program.getTypeChecker();
-  const outputs = new Map<string, JsonOutput[]>();
+  const outputsByCommandName = new Map<string, JsonOutput[]>();
   for (const file of program.getSourceFiles()) {
     if (path.dirname(file.fileName) !== path.join(sourceFolder, 'commands')) continue;
-    for (const definition of listDescendants(file).filter(ts.isObjectLiteralExpression)) {
-      const [name, load] = [
-        findPropertyInitializer(definition, 'name'),
-        findPropertyInitializer(definition, 'load'),
+    for (const objectLiteral of listDescendants(file).filter(ts.isObjectLiteralExpression)) {
+      const [name, loadInitializer] = [
+        findPropertyInitializer(objectLiteral, 'name'),
+        findPropertyInitializer(objectLiteral, 'load'),
       ];
-      if (name === undefined || load === undefined || !ts.isStringLiteral(name)) continue;
-      outputs.set(
+      if (name === undefined || loadInitializer === undefined || !ts.isStringLiteral(name)) continue;
+      outputsByCommandName.set(
         name.text,
         collectJsonOutputs(
-          findReachableNodes(load, checker, [sourceFolder, path.join(root, 'libs/recover/src')]),
+          findReachableNodes(loadInitializer, checker, [sourceFolder, path.join(root, 'libs/recover/src')]),
           checker,
         ),
       );
     }
   }
-  return outputs;
+  return outputsByCommandName;
 }
 
 /** Leaves out npm packages other than zod: no output has their types, and parsing them would triple the time. */
 function createTypeScriptProgram(root: string, entry: string): ts.Program {
-  const file = path.join(root, 'tsconfig.base.json');
+  const tsconfigFile = path.join(root, 'tsconfig.base.json');
   const { options } = ts.parseJsonConfigFileContent(
-    ts.readConfigFile(file, (name) => ts.sys.readFile(name)).config,
+    ts.readConfigFile(tsconfigFile, (name) => ts.sys.readFile(name)).config,
     { ...ts.sys, readDirectory: () => [] },
     root,
   );
   const host = ts.createCompilerHost(options);
   host.getCurrentDirectory = () => root;
   host.jsDocParsingMode = ts.JSDocParsingMode.ParseNone;
-  const cache = ts.createModuleResolutionCache(root, (name) => name, options);
+  const moduleResolutionCache = ts.createModuleResolutionCache(root, (name) => name, options);
   host.resolveModuleNameLiterals = (literals, from) =>
-    literals.map(({ text }) =>
-      /^(\.|@etcd-kloset\/|zod)/.test(text)
-        ? ts.resolveModuleName(text, from, options, host, cache, undefined, ts.ModuleKind.ESNext)
+    literals.map(({ text: moduleSpecifier }) =>
+      /^(\.|@etcd-kloset\/|zod)/.test(moduleSpecifier)
+        ? ts.resolveModuleName(
+            moduleSpecifier,
+            from,
+            options,
+            host,
+            moduleResolutionCache,
+            undefined,
+            ts.ModuleKind.ESNext,
+          )
         : { resolvedModule: undefined },
     );
   return ts.createProgram([entry], options, host);
@@ -86,15 +94,19 @@ function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: re
     const nodes = listDescendants(declaration);
     reachableNodes.push(...nodes);
     for (const symbol of findReferencedSymbols(nodes, checker)) {
-      const target = (symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol)
-        .valueDeclaration;
+      const referencedDeclaration = (
+        symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol
+      ).valueDeclaration;
       if (
-        target === undefined ||
-        !folders.some((folder) => target.getSourceFile().fileName.startsWith(folder))
+        referencedDeclaration === undefined ||
+        !folders.some((folder) => referencedDeclaration.getSourceFile().fileName.startsWith(folder))
       )
         continue;
-      const statement = ts.isVariableDeclaration(target) ? target.parent.parent : target;
-      if (!ts.isSourceFile(statement) && ts.isSourceFile(statement.parent)) declarations.add(target);
+      const statement = ts.isVariableDeclaration(referencedDeclaration)
+        ? referencedDeclaration.parent.parent
+        : referencedDeclaration;
+      if (!ts.isSourceFile(statement) && ts.isSourceFile(statement.parent))
+        declarations.add(referencedDeclaration);
     }
   }
   return reachableNodes;
@@ -102,18 +114,18 @@ function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: re
 
 function findReferencedSymbols(nodes: readonly ts.Node[], checker: ts.TypeChecker): ts.Symbol[] {
   const identifiers = nodes.filter(ts.isIdentifier);
-  const names = new Set(identifiers.map(({ text }) => text));
+  const identifierNames = new Set(identifiers.map(({ text }) => text));
   const directReferences = identifiers
     .filter((each) => !isPropertyName(each))
     .flatMap((each) => checker.resolveName(each.text, each, ts.SymbolFlags.Value, true) ?? []);
   // Of a module that is loaded with `import()`, the exports that this code mentions count as used.
-  const importedReferences = nodes
+  const dynamicallyImportedSymbols = nodes
     .filter(ts.isCallExpression)
     .filter(({ expression }) => expression.kind === ts.SyntaxKind.ImportKeyword)
     .flatMap((call) => checker.getSymbolAtLocation(call.arguments[0]!) ?? [])
     .flatMap((module) => checker.getExportsOfModule(module))
-    .filter(({ name }) => names.has(name));
-  return [...directReferences, ...importedReferences];
+    .filter(({ name }) => identifierNames.has(name));
+  return [...directReferences, ...dynamicallyImportedSymbols];
 }
 
 function isPropertyName(node: ts.Identifier): boolean {
@@ -124,9 +136,9 @@ function isPropertyName(node: ts.Identifier): boolean {
 function collectJsonOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker): JsonOutput[] {
   const outputs: JsonOutput[] = [];
   const streamedShape = createEmptyShape();
-  const thawFields = createEmptyShape();
-  const planFields: JsonShape = { ...createEmptyShape(), fields: new Map() };
-  const taggedNodes: (readonly [at: string, node: ts.Node])[] = [];
+  const extraThawOutputShape = createEmptyShape();
+  const extraPlanOutputShape: JsonShape = { ...createEmptyShape(), fields: new Map() };
+  const jsonTaggedFunctions: (readonly [at: string, node: ts.Node])[] = [];
   const addTypeToShape = (
     shape: JsonShape,
     node: ts.Node,
@@ -152,24 +164,29 @@ function collectJsonOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker):
         shape: addTypeToShape(createEmptyShape(), node.arguments[0]!),
       });
     } else if (ts.isCallExpression(node) && node.expression.getText() === 'confirmPlan') {
-      if (node.arguments[2] !== undefined) addTypeToShape(planFields, node.arguments[2]);
+      if (node.arguments[2] !== undefined) addTypeToShape(extraPlanOutputShape, node.arguments[2]);
     } else if (ts.isObjectLiteralExpression(node)) {
-      const document = findPropertyInitializer(node, 'document');
-      if (document === undefined) continue;
-      if (findPropertyInitializer(node, 'subject') !== undefined) addTypeToShape(thawFields, document);
+      const documentInitializer = findPropertyInitializer(node, 'document');
+      if (documentInitializer === undefined) continue;
+      if (findPropertyInitializer(node, 'subject') !== undefined)
+        addTypeToShape(extraThawOutputShape, documentInitializer);
       else if (findPropertyInitializer(node, 'text') !== undefined)
-        addTypeToShape(getOrCreateShapeAtPath(streamedShape, '[]'), document, getReturnType(document));
+        addTypeToShape(
+          getOrCreateShapeAtPath(streamedShape, '[]'),
+          documentInitializer,
+          getReturnType(documentInitializer),
+        );
     } else if (ts.isFunctionDeclaration(node)) {
       const jsonPath = /@json (\S+)/.exec(getLeadingComments(node))?.[1];
-      if (jsonPath !== undefined) taggedNodes.push([jsonPath, node]);
+      if (jsonPath !== undefined) jsonTaggedFunctions.push([jsonPath, node]);
     }
   }
   // Shorter JSON paths come first, so that the shape of a document is added before those of its nested parts.
-  for (const [jsonPath, node] of taggedNodes.sort(([a], [b]) => a.length - b.length))
+  for (const [jsonPath, node] of jsonTaggedFunctions.sort(([a], [b]) => a.length - b.length))
     addTypeToShape(getOrCreateShapeAtPath(streamedShape, jsonPath), node, getReturnType(node));
   for (const [identifyingField, extraFields] of [
-    ['thaw', thawFields],
-    ['plan', planFields],
+    ['thaw', extraThawOutputShape],
+    ['plan', extraPlanOutputShape],
   ] as const) {
     const fields = outputs.find(({ shape }) => shape.fields?.has(identifyingField))?.shape.fields;
     for (const [name, field] of extraFields.fields ?? []) fields?.set(name, field);
@@ -191,10 +208,10 @@ function getLeadingComments(node: ts.Node): string {
 function getOrCreateShapeAtPath(document: JsonShape, jsonPath: string): JsonShape {
   if (jsonPath === '.') return document;
   if (jsonPath === '[]') return (document.items ??= createEmptyShape());
-  const items = createEmptyShape();
+  const itemShape = createEmptyShape();
   (document.fields ??= new Map()).set(jsonPath.slice(1, -2), {
-    shape: { ...createEmptyShape(), items },
+    shape: { ...createEmptyShape(), items: itemShape },
     isOptional: true,
   });
-  return items;
+  return itemShape;
 }

@@ -25,9 +25,9 @@ export function createEmptyShape(): JsonShape {
 
 /** Adds the JSON form of a type to a shape. @throws Error if the type checker could not resolve the type */
 export function mergeTypeIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeChecker): void {
-  const scalar = describeScalar(type, checker);
-  if (scalar !== undefined) {
-    shape.scalars.add(scalar);
+  const scalarTypeText = describeScalar(type, checker);
+  if (scalarTypeText !== undefined) {
+    shape.scalars.add(scalarTypeText);
   } else if (type.isUnion()) {
     for (const member of type.types) mergeTypeIntoShape(shape, member, checker);
   } else if (checker.isArrayLikeType(type) && type.getNumberIndexType() !== undefined) {
@@ -61,11 +61,11 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
   for (const property of checker.getPropertiesOfType(type)) {
     const propertyType = checker.getTypeOfSymbol(property);
     // JSON.stringify omits undefined values.
-    const members = propertyType.isUnion() ? propertyType.types : [propertyType];
-    const undefinedCount = members.filter(
+    const unionMemberTypes = propertyType.isUnion() ? propertyType.types : [propertyType];
+    const undefinedCount = unionMemberTypes.filter(
       ({ flags }) => flags & (ts.TypeFlags.Undefined | ts.TypeFlags.Never),
     ).length;
-    if (undefinedCount === members.length) continue;
+    if (undefinedCount === unionMemberTypes.length) continue;
     const field = fields.get(property.name) ?? {
       shape: createEmptyShape(),
       isOptional: !isFirstMergedObject,
@@ -78,14 +78,17 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
 }
 
 /** Lists the path of every field, such as `.rows.total` or `.clusters[].cluster`. */
-export function listFieldPaths({ fields, items, values }: JsonShape, pathPrefix = ''): string[] {
+export function listFieldPaths(
+  { fields, items: arrayItemShape, values: recordValueShape }: JsonShape,
+  pathPrefix = '',
+): string[] {
   return [
     ...[...(fields ?? [])].flatMap(([name, { shape }]) => [
       `${pathPrefix}.${name}`,
       ...listFieldPaths(shape, `${pathPrefix}.${name}`),
     ]),
-    ...(items === undefined ? [] : listFieldPaths(items, `${pathPrefix}[]`)),
-    ...(values === undefined ? [] : listFieldPaths(values, `${pathPrefix}.*`)),
+    ...(arrayItemShape === undefined ? [] : listFieldPaths(arrayItemShape, `${pathPrefix}[]`)),
+    ...(recordValueShape === undefined ? [] : listFieldPaths(recordValueShape, `${pathPrefix}.*`)),
   ];
 }
 
@@ -94,14 +97,19 @@ export function formatShape(shape: JsonShape): string {
   return formatUnionMembers(shape).join(' | ') || 'never';
 }
 
-function formatUnionMembers({ scalars, fields, items, values }: JsonShape): string[] {
+function formatUnionMembers({
+  scalars,
+  fields,
+  items: arrayItemShape,
+  values: recordValueShape,
+}: JsonShape): string[] {
   if (scalars.has('unknown')) return ['unknown'];
   const hasTooManyLiterals = scalars.size > MAX_LITERALS;
-  const isCoveredByWiderType = (scalar: string): boolean =>
+  const isNullOrRedundantLiteral = (scalar: string): boolean =>
     scalar === 'null' ||
     (scalar.startsWith('"') && scalars.has('string')) ||
     (/^\d/.test(scalar) && scalars.has('number'));
-  const members = [...(fields ?? [])]
+  const fieldDeclarations = [...(fields ?? [])]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(
       ([name, { shape, isOptional }]) =>
@@ -110,15 +118,15 @@ function formatUnionMembers({ scalars, fields, items, values }: JsonShape): stri
   return [
     ...new Set(
       [...scalars]
-        .filter((scalar) => !isCoveredByWiderType(scalar))
+        .filter((scalar) => !isNullOrRedundantLiteral(scalar))
         .map((scalar) => (hasTooManyLiterals && scalar.startsWith('"') ? 'string' : scalar))
         .sort(),
     ),
-    ...(fields === undefined || (members.length === 0 && values !== undefined)
+    ...(fields === undefined || (fieldDeclarations.length === 0 && recordValueShape !== undefined)
       ? []
-      : [`{ ${members.join('; ')} }`]),
-    ...(items === undefined ? [] : [`(${formatShape(items)})[]`]),
-    ...(values === undefined ? [] : [`Record<string, ${formatShape(values)}>`]),
+      : [`{ ${fieldDeclarations.join('; ')} }`]),
+    ...(arrayItemShape === undefined ? [] : [`(${formatShape(arrayItemShape)})[]`]),
+    ...(recordValueShape === undefined ? [] : [`Record<string, ${formatShape(recordValueShape)}>`]),
     ...(scalars.has('null') ? ['null'] : []),
   ];
 }

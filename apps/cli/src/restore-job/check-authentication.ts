@@ -31,13 +31,17 @@ export async function requireCompatibleRestoredAuth(
     await readFileAuthState(file),
     await readLiveAuthState(connection),
   ];
-  const error = 'error' in liveAuthState ? liveAuthState.error : undefined;
+  const liveAuthError = 'error' in liveAuthState ? liveAuthState.error : undefined;
   // A certificate error fails the Job now, because it would recur after the restore. A rejected user does not fail the
   // Job, because the restored cluster may have different users.
-  if (error !== undefined && !isAuthOrPermissionError(error) && isConnectionSettingsError(error)) {
-    throw new CliError('restore-job.no-access', error.message, {
+  if (
+    liveAuthError !== undefined &&
+    !isAuthOrPermissionError(liveAuthError) &&
+    isConnectionSettingsError(liveAuthError)
+  ) {
+    throw new CliError('restore-job.no-access', liveAuthError.message, {
       advice: `Give credentials that this etcd accepts ${WHERE_TO_SET_CREDENTIALS}`,
-      cause: error,
+      cause: liveAuthError,
     });
   }
   if (liveAuthState.status === 'enabled' && !restoredAuthState.enabled && users !== 'none') {
@@ -68,17 +72,17 @@ async function requireCredentialsWithRootRole(
   { users }: AuthState,
   { auth, tls }: EtcdConnection,
 ): Promise<void> {
-  const name = auth?.user ?? (await readCommonName(tls?.certFile));
-  const user = users.find((each) => each.name === name);
+  const userName = auth?.user ?? (await readCommonName(tls?.certFile));
+  const user = users.find((each) => each.name === userName);
   const noAccessError = (reason: string): CliError =>
     new CliError('restore-job.no-access', `the restored etcd would reject the run’s credentials: ${reason}`, {
       advice: `Give credentials of a user with the role root, as they were at the snapshot in the plan’s line Users, ${WHERE_TO_SET_CREDENTIALS}`,
     });
-  if (name === undefined) throw noAccessError('authentication is enabled, and no user is given');
+  if (userName === undefined) throw noAccessError('authentication is enabled, and no user is given');
   if (user?.roles.includes('root') !== true)
-    throw noAccessError(`it has no user ${JSON.stringify(name)} with the role root`);
+    throw noAccessError(`it has no user ${JSON.stringify(userName)} with the role root`);
   if (auth !== undefined && !(await compare(auth.password, user.passwordHash)))
-    throw noAccessError(`the user ${JSON.stringify(name)} has another password`);
+    throw noAccessError(`the user ${JSON.stringify(userName)} has another password`);
 }
 
 async function readCommonName(certFile: string | undefined): Promise<string | undefined> {

@@ -25,26 +25,26 @@ export async function downloadWithTicket(
 ): Promise<string> {
   const file = path.join(source.scratchFolder, 'snapshot.db');
   const client = createClient({ url: source.apiUrl });
-  for (let attempt = 0, failures = 0; ; attempt++) {
+  for (let attempt = 0, failureCount = 0; ; attempt++) {
     if (attempt > 0) await sleep(RETRY_DELAY_MS, undefined, { signal });
     try {
-      const header = { 'x-kloset-ticket': (await readFile(source.ticketFile, 'utf8')).trim() };
+      const ticketHeader = { 'x-kloset-ticket': (await readFile(source.ticketFile, 'utf8')).trim() };
       const body = await bodyOf(
-        client.GET('/v1/ticket/download', { params: { header }, parseAs: 'stream', signal }),
+        client.GET('/v1/ticket/download', { params: { header: ticketHeader }, parseAs: 'stream', signal }),
       );
       await pipeline(body, createWriteStream(file, { mode: 0o600 }), { signal });
       return file;
     } catch (cause) {
       signal.throwIfAborted();
-      const problem = cause instanceof ApiProblem ? cause : undefined;
-      if (problem?.status === 429) continue;
+      const apiProblem = cause instanceof ApiProblem ? cause : undefined;
+      if (apiProblem?.status === 429) continue;
       const message = `the download from ${source.apiUrl} failed: ${describeError(cause)}`;
-      if ((problem !== undefined && problem.status < 500) || ++failures === MAX_FAILURES) {
+      if ((apiProblem !== undefined && apiProblem.status < 500) || ++failureCount === MAX_FAILURES) {
         throw new CliError('restore-job.download-failed', message, {
           advice:
-            problem?.advice ??
+            apiProblem?.advice ??
             'Check that the network policies of this namespace let the Job reach the API, and that the node has space for the file.',
-          context: { apiCode: problem?.code ?? 'none' },
+          context: { apiCode: apiProblem?.code ?? 'none' },
           cause,
         });
       }

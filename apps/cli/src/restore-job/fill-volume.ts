@@ -12,20 +12,20 @@ export async function restoreDataDirIntoVolume(task: FillVolumeTask, context: Jo
   const createdFolder = await mkdir(task.dataDir, { recursive: true, mode: 0o700 });
   // Set the modes of the new folders now: a retry of the Job could not tell them from folders that the volume already had.
   if (task.shareFiles && createdFolder !== undefined) await makeGroupWritableRecursively(createdFolder);
-  const plan = await planFileRestore({ ...task, signal });
-  const file = await downloadWithTicket(task.source, context);
+  const dataDirPlan = await planFileRestore({ ...task, signal });
+  const downloadedSnapshotFile = await downloadWithTicket(task.source, context);
   await requireCompatibleRestoredAuth(
-    file,
+    downloadedSnapshotFile,
     { ...(await loadEtcdConnectionSettings(task.etcd, context)), signal },
     task.users,
   );
-  await restoreFileToDataDir({ file, hasChecksum: true }, plan, {
+  await restoreFileToDataDir({ file: downloadedSnapshotFile, hasChecksum: true }, dataDirPlan, {
     note: report.note,
     warn: report.warn,
     signal,
   });
   if (task.shareFiles) await makeGroupWritableRecursively(path.join(task.dataDir, 'member'));
-  return `${plan.tool.program} ${plan.tool.version} created the data directory of ${task.name}`;
+  return `${dataDirPlan.tool.program} ${dataDirPlan.tool.version} created the data directory of ${task.name}`;
 }
 
 /** Sets the modes that the kubelet gives the files of a pod with `fsGroup`. New files inherit the group from their folder. */

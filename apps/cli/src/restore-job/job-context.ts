@@ -9,9 +9,12 @@ export interface JobContext {
 }
 
 export async function loadEtcdConnectionSettings(
-  { auth, ...rest }: EtcdAccess,
+  { auth, ...settingsWithoutAuth }: EtcdAccess,
   { report }: JobContext,
 ): Promise<EtcdConnection> {
-  if (auth === undefined) return rest;
-  return { ...rest, auth: { user: auth.user, password: await readPassword(auth.passwordFile, report) } };
+  if (auth === undefined) return settingsWithoutAuth;
+  return {
+    ...settingsWithoutAuth,
+    auth: { user: auth.user, password: await readPassword(auth.passwordFile, report) },
+  };
 }

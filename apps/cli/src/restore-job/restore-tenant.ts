@@ -1,4 +1,4 @@
-import { countChanges, formatKey, replacePrefix } from '@etcd-kloset/inspect';
+import { countChanges, formatKey, replaceLiveKeysUnderPrefix } from '@etcd-kloset/inspect';
 import { type ReplacePrefixTask } from '@etcd-kloset/kubernetes';
 import { CliError } from '../cli-error.ts';
 import { formatCountWithNoun } from '../output/format.ts';
@@ -7,32 +7,33 @@ import { type JobContext, loadEtcdConnectionSettings } from './job-context.ts';
 
 /** @throws CliError `restore-job.not-verified` unless the tenant's keys end up equal to the restore point */
 export async function restoreTenant(
-  { source, etcd, prefix, mode }: ReplacePrefixTask,
+  { source: ticketSource, etcd, prefix, mode }: ReplacePrefixTask,
   context: JobContext,
 ): Promise<string> {
-  const file = await downloadWithTicket(source, context).catch((error: unknown) => {
-    const hadNoKeys = error instanceof CliError && error.context['apiCode'] === 'look.no-such-key';
-    if (mode !== 'undo' || !hadNoKeys) throw error;
+  const downloadedSnapshotFile = await downloadWithTicket(ticketSource, context).catch((error: unknown) => {
+    const wasPrefixEmptyInBackup =
+      error instanceof CliError && error.context['apiCode'] === 'look.no-such-key';
+    if (mode !== 'undo' || !wasPrefixEmptyInBackup) throw error;
     return undefined;
   });
   const options = { dryRun: mode === 'check', signal: context.signal };
-  const { written, differing } = await replacePrefix(
-    file,
+  const { written: writtenKeyPairs, differing: stillDifferingKeyPairs } = await replaceLiveKeysUnderPrefix(
+    downloadedSnapshotFile,
     await loadEtcdConnectionSettings(etcd, context),
     Buffer.from(prefix),
     options,
   );
-  const [firstDifference] = differing;
+  const [firstDifference] = stillDifferingKeyPairs;
   if (firstDifference !== undefined) {
     throw new CliError(
       'restore-job.not-verified',
-      `after writing, ${formatCountWithNoun(differing.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(firstDifference.latin1)}`,
+      `after writing, ${formatCountWithNoun(stillDifferingKeyPairs.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(firstDifference.latin1)}`,
       {
         advice: `Stop every client that writes below ${prefix}. A value may also exceed etcd's --max-request-bytes.`,
       },
     );
   }
-  const { created, overwritten, deleted } = countChanges(written);
+  const { created, overwritten, deleted } = countChanges(writtenKeyPairs);
   return mode === 'check'
     ? `${created} keys to create, ${overwritten} to overwrite, ${deleted} to delete`
     : `${created} keys created, ${overwritten} overwritten, ${deleted} deleted; all keys equal the restore point`;

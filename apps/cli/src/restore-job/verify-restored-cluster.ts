@@ -21,10 +21,14 @@ type Verdict = { readonly status: 'passed' | 'pending' | 'failed'; readonly deta
 export async function verifyRestoredCluster(task: VerifyClusterTask, context: JobContext): Promise<string> {
   const { signal } = context;
   const timeouts = { dialTimeoutMs: CALL_TIMEOUT_MS, commandTimeoutMs: CALL_TIMEOUT_MS };
-  const connection = { ...(await loadEtcdConnectionSettings(task.etcd, context)), ...timeouts, signal };
+  const connectionSettings = {
+    ...(await loadEtcdConnectionSettings(task.etcd, context)),
+    ...timeouts,
+    signal,
+  };
   let verdict!: Verdict;
   const refreshVerdictAndCheckFinal = async (): Promise<boolean> => {
-    verdict = await checkRestoredClusterOnce(task, connection, context).catch((error: unknown) =>
+    verdict = await checkRestoredClusterOnce(task, connectionSettings, context).catch((error: unknown) =>
       toVerdictOrRethrow(error, signal),
     );
     return verdict.status !== 'pending';
@@ -75,13 +79,17 @@ async function checkRestoredClusterOnce(
       };
     await client.linearizableRevision();
     const members = await client.members();
-    const [names, plannedNames] = [members.map(({ name }) => name), [...plannedMembers.keys()]].map((list) =>
-      list.sort().join(', '),
-    );
-    if (names !== plannedNames)
-      return { status: 'pending', detail: `etcd has the members ${names!} instead of ${plannedNames!}` };
-    const alarms = (await client.alarms()).map(({ type }) => type);
-    await disarmRestoredAlarms(client, members, alarms, report);
+    const [actualMemberNamesText, plannedMemberNamesText] = [
+      members.map(({ name }) => name),
+      [...plannedMembers.keys()],
+    ].map((list) => list.sort().join(', '));
+    if (actualMemberNamesText !== plannedMemberNamesText)
+      return {
+        status: 'pending',
+        detail: `etcd has the members ${actualMemberNamesText!} instead of ${plannedMemberNamesText!}`,
+      };
+    const alarmTypes = (await client.alarms()).map(({ type }) => type);
+    await disarmRestoredAlarms(client, members, alarmTypes, report);
     const { status, detail } = await checkVotersHealthAndHashes(client, members[0]!.name);
     return { status: status === 'passed' ? 'passed' : 'pending', detail };
   } finally {

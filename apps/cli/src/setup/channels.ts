@@ -20,7 +20,7 @@ export async function planNotificationChannels(
 ): Promise<HostChannel[]> {
   const shouldAskForHeartbeat =
     installed === undefined && options.notify === undefined && options.yes !== true;
-  const url =
+  const heartbeatUrl =
     options.heartbeat ??
     (shouldAskForHeartbeat
       ? (await ask?.('Heartbeat URL, such as https://hc-ping.com/UUID (empty for none): '))?.trim()
@@ -28,7 +28,7 @@ export async function planNotificationChannels(
   const channels = [
     ...(installed ?? []).filter(({ name }) => options.notify === undefined || name === HEARTBEAT),
     ...(options.notify === undefined ? [] : readChannels(options.notify)),
-    ...(url ? createHeartbeatChannel(url) : []),
+    ...(heartbeatUrl ? createHeartbeatChannel(heartbeatUrl) : []),
   ];
   return [...new Map(channels.map((channel) => [channel.name, channel])).values()];
 }

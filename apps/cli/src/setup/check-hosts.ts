@@ -23,11 +23,11 @@ const RUN_SETUP = 'Run `etcd-kloset setup` for all hosts.';
 
 /** The checks of `setup --check`. */
 export async function checkInstallation(session: Session, hosts: readonly Host[]): Promise<SetupCheck[]> {
-  const checks = await runOnAll(session, hosts, async (host): Promise<SetupCheck[]> => {
+  const checksPerHost = await runOnAll(session, hosts, async (host): Promise<SetupCheck[]> => {
     const { name, settings, program } = host;
     if (settings === undefined)
       return [{ name: 'hosts', status: 'failed', detail: `${name} has not been set up`, remedy: RUN_SETUP }];
-    const warnings: (SetupCheck | false)[] = [
+    const conditionalChecks: (SetupCheck | false)[] = [
       // A program that was installed from an OS package is not checked, because the package manager upgrades it.
       program.path === settings.program &&
         program.state !== 'current' && {
@@ -50,10 +50,10 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
     return [
       await checkUnits(host, settings.role),
       await checkHealth(host, settings.program),
-      ...warnings.filter((each) => each !== false),
+      ...conditionalChecks.filter((each) => each !== false),
     ];
   });
-  return [...(await checkHostsReachEtcd(session, hosts)), ...checks.flat()];
+  return [...(await checkHostsReachEtcd(session, hosts)), ...checksPerHost.flat()];
 }
 
 /** Each host must reach etcd, because any of them may have to take over. */
@@ -66,20 +66,20 @@ async function checkHostsReachEtcd(session: Session, hosts: readonly Host[]): Pr
       return undefined;
     }),
   );
-  const otherMembers = listMembersNotAmongHosts(members);
-  if (failures.length > 0 || otherMembers.length === 0) return failures;
+  const uncheckedMemberNames = listMembersNotAmongHosts(members);
+  if (failures.length > 0 || uncheckedMemberNames.length === 0) return failures;
   return [
     {
       name: 'hosts',
       status: 'warning',
-      detail: `members that were not checked: ${formatNameList(otherMembers)}`,
+      detail: `members that were not checked: ${formatNameList(uncheckedMemberNames)}`,
     },
   ];
 }
 
 export async function checkUnits({ name, operations }: Host, role: HostRole): Promise<SetupCheck> {
   const expectedEnabledUnits = listTasks(role).map(getUnitNameToEnable);
-  const faults = (await operations.readUnitStates(listUnitNames(role))).flatMap((unit) => {
+  const unitFaultMessages = (await operations.readUnitStates(listUnitNames(role))).flatMap((unit) => {
     if (unit.hasFailed) return `${unit.name} has failed`;
     if (!expectedEnabledUnits.includes(unit.name)) return [];
     return !unit.isActive
@@ -88,19 +88,19 @@ export async function checkUnits({ name, operations }: Host, role: HostRole): Pr
         ? `${unit.name} is not enabled`
         : [];
   });
-  if (faults.length === 0)
+  if (unitFaultMessages.length === 0)
     return { name: 'units', status: 'passed', detail: `${name}: all are enabled and active` };
   const remedy = `Read the journal of each unit, and correct the cause. ${RUN_SETUP}`;
-  return { name: 'units', status: 'failed', detail: `${name}: ${faults.join(', ')}`, remedy };
+  return { name: 'units', status: 'failed', detail: `${name}: ${unitFaultMessages.join(', ')}`, remedy };
 }
 
 /** Runs `status` on the host, which also shows that its key and its credentials work. */
 async function checkHealth({ name, operations }: Host, program: string): Promise<SetupCheck> {
   const { ok, stderr } = await operations.runProgram({ program, words: ['status', '--quiet'] });
-  const problems = stderr.replace(/^warning: /gm, '');
-  if (ok && problems === '')
+  const problemsText = stderr.replace(/^warning: /gm, '');
+  if (ok && problemsText === '')
     return { name: 'health', status: 'passed', detail: `${name}: no problem is open` };
-  return { name: 'health', status: ok ? 'warning' : 'failed', detail: `${name}: ${problems}` };
+  return { name: 'health', status: ok ? 'warning' : 'failed', detail: `${name}: ${problemsText}` };
 }
 
 /** @throws the error, unless it is a KlosetError */

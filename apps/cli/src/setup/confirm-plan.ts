@@ -35,18 +35,18 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
   const answer = options.yes === true ? undefined : await ask?.('Let the hosts delete backups? Type yes: ');
   if (answer?.trim().toLowerCase() === 'yes')
     return { ...plan, protection: { ...plan.protection, isDeleteAllowed: true } };
-  const policy = buildHostS3Policy(plan);
+  const hostS3Policy = buildHostS3Policy(plan);
   throw new CliError(
     'setup.not-agreed',
     "the hosts' credentials could delete backups that no lock protects",
     {
       advice: [
         'No host was changed. To accept that, add --allow-delete.',
-        ...(policy === undefined
+        ...(hostS3Policy === undefined
           ? []
           : [
               'Otherwise create an access key with this policy, and give its file to --host-credentials:',
-              formatPolicy(policy),
+              formatPolicy(hostS3Policy),
             ]),
       ].join('\n'),
     },
@@ -70,18 +70,29 @@ export function suggestRetentionSetupCommand({
   address,
   cluster,
   protection,
-  retention,
+  retention: retentionArguments,
 }: Plan): string | undefined {
   if (mayHostsPrune(protection)) return undefined;
   const options = { retentionOnly: true, ssh: 'MACHINE', store: toPortableAddress(address), cluster };
-  return `${suggestCommand('setup', [], options)} ${retention.join(' ')}`;
+  return `${suggestCommand('setup', [], options)} ${retentionArguments.join(' ')}`;
 }
 
 function formatPlan(plan: Plan): string {
-  const { role, hosts, address, survey, cluster, protection, retention, channels } = plan;
-  const generatedFiles = survey.newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : []));
-  const otherMembers = listMembersNotAmongHosts(hosts.map(({ member }) => member));
-  const newOrExistingClusterNote = survey.clusters.includes(cluster ?? '')
+  const {
+    role,
+    hosts,
+    address,
+    survey: storeSurvey,
+    cluster,
+    protection,
+    retention: retentionArguments,
+    channels,
+  } = plan;
+  const ownerKeyFilesToGenerate = storeSurvey.newOwners.flatMap((owner) =>
+    owner.kind === 'identity' ? owner.file : [],
+  );
+  const leftOutMemberNames = listMembersNotAmongHosts(hosts.map(({ member }) => member));
+  const newOrExistingClusterNote = storeSurvey.clusters.includes(cluster ?? '')
     ? 'its backups continue'
     : 'new in the store';
   const intervalPhrase = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
@@ -93,15 +104,18 @@ function formatPlan(plan: Plan): string {
   return [
     'Plan:',
     formatFields([
-      ['store', `${toPortableAddress(address)} (${survey.bundle === undefined ? 'new' : 'exists'})`],
+      ['store', `${toPortableAddress(address)} (${storeSurvey.bundle === undefined ? 'new' : 'exists'})`],
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${newOrExistingClusterNote})`],
-      ['owner key', generatedFiles.length === 0 ? undefined : `${formatNameList(generatedFiles)} (new)`],
+      [
+        'owner key',
+        ownerKeyFilesToGenerate.length === 0 ? undefined : `${formatNameList(ownerKeyFilesToGenerate)} (new)`,
+      ],
       ...hosts.map((host): [string, string] => [host.name, describePlannedHostChanges(host, plan)]),
       [
         'left out',
-        otherMembers.length === 0
+        leftOutMemberNames.length === 0
           ? undefined
-          : `${formatNameList(otherMembers)}, which this run does not change`,
+          : `${formatNameList(leftOutMemberNames)}, which this run does not change`,
       ],
       [
         'backups',
@@ -112,7 +126,7 @@ function formatPlan(plan: Plan): string {
       [
         'retention',
         mayHostsPrune(protection)
-          ? `now and every day: forget ${retention.join(' ')} --prune`
+          ? `now and every day: forget ${retentionArguments.join(' ')} --prune`
           : 'not on these hosts',
       ],
       [
@@ -128,7 +142,10 @@ function formatPlan(plan: Plan): string {
 
 function describePlannedHostChanges(host: PlannedHost, { address, cluster }: Plan): string {
   const { member, program, variables, settings } = host;
-  const [oldStore, oldCluster] = [variables['ETCD_KLOSET_STORE'], variables['ETCD_KLOSET_CLUSTER']];
+  const [oldStoreAddress, oldClusterName] = [
+    variables['ETCD_KLOSET_STORE'],
+    variables['ETCD_KLOSET_CLUSTER'],
+  ];
   return [
     member && `${member.kind} member ${member.name}`,
     { missing: 'install the program', different: 'replace the program', current: undefined }[program.state],
@@ -137,10 +154,10 @@ function describePlannedHostChanges(host: PlannedHost, { address, cluster }: Pla
       : settings === undefined
         ? 'adopt its installation'
         : 'update the units',
-    oldStore &&
-      redactUrl(oldStore) !== redactUrl(host.access.address) &&
-      `LEAVE THE STORE ${redactUrl(oldStore)} for ${redactUrl(address)}`,
-    oldCluster && cluster && oldCluster !== cluster && `STOP USING THE NAME ${oldCluster}`,
+    oldStoreAddress &&
+      redactUrl(oldStoreAddress) !== redactUrl(host.access.address) &&
+      `LEAVE THE STORE ${redactUrl(oldStoreAddress)} for ${redactUrl(address)}`,
+    oldClusterName && cluster && oldClusterName !== cluster && `STOP USING THE NAME ${oldClusterName}`,
   ]
     .filter((part) => typeof part === 'string' && part !== '')
     .join('; ');

@@ -26,7 +26,7 @@ export const DEFAULT_VARIABLES = {
 
 export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBundle): HostFiles {
   const { role, cluster, protection, retention, channels } = plan;
-  const { member, access, program } = host;
+  const { member, access: storeAccess, program } = host;
   const settings: HostSettings = {
     role,
     name: member?.name ?? host.hostname,
@@ -38,29 +38,29 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
     channels,
   };
   const variables = {
-    ETCD_KLOSET_STORE: access.address,
+    ETCD_KLOSET_STORE: storeAccess.address,
     ETCD_KLOSET_STORE_ID: bundle.store,
     ETCD_KLOSET_CLUSTER: cluster,
     ...(host.interval !== undefined && { ETCD_KLOSET_INTERVAL: host.interval }),
-    ...access.variables,
+    ...storeAccess.variables,
     ...member?.variables,
     ...Object.fromEntries(Object.entries(DEFAULT_VARIABLES).filter(([name]) => !(name in host.variables))),
   };
-  const credentials = {
+  const storeKeysByFileName = {
     ...(role === 'member' && { [CONFIG_FILES.writerKey]: issueWriterCredential(bundle, cluster) }),
     ...(settings.prunes && { [CONFIG_FILES.maintenanceKey]: issueMaintenanceCredential(bundle) }),
   };
   // A host that gets its keys from a secret manager must not have them on its disk.
-  const keyFileEntries = Object.entries(host.variables['ETCD_KLOSET_KEY_COMMAND'] ? {} : credentials).map(
-    ([name, credential]): [string, string] => [
-      name,
-      reuseInstalledKeyOrEncodeNew(host.files[name], credential),
-    ],
-  );
+  const keyFileEntries = Object.entries(
+    host.variables['ETCD_KLOSET_KEY_COMMAND'] ? {} : storeKeysByFileName,
+  ).map(([name, credential]): [string, string] => [
+    name,
+    reuseInstalledKeyOrEncodeNew(host.files[name], credential),
+  ]);
   return {
     // The keys and credentials come first, because backup.env makes the units use them.
     config: {
-      ...access.files,
+      ...storeAccess.files,
       ...Object.fromEntries(keyFileEntries),
       [CONFIG_FILES.settings]: `${JSON.stringify(settings, undefined, 2)}\n`,
       [CONFIG_FILES.variables]: updateEnvironmentFile(host.files[CONFIG_FILES.variables] ?? '', variables),
@@ -70,7 +70,7 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
       program: program.path,
       position: Math.max(0, member?.memberNames.indexOf(member.name) ?? 0),
       memberCount: member?.memberNames.length ?? 1,
-      storeFolder: detectStorageKind(access.address) === 'local' ? access.address : undefined,
+      storeFolder: detectStorageKind(storeAccess.address) === 'local' ? storeAccess.address : undefined,
     }),
   };
 }
@@ -82,8 +82,8 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
 function reuseInstalledKeyOrEncodeNew(installed: string | undefined, credential: Credential): string {
   if (installed === undefined) return encodeCredential(credential);
   try {
-    const { issued } = parseCredential(installed, 'the installed key');
-    if (encodeCredential({ ...credential, issued }) === installed) return installed;
+    const { issued: issuedAt } = parseCredential(installed, 'the installed key');
+    if (encodeCredential({ ...credential, issued: issuedAt }) === installed) return installed;
   } catch (error) {
     if (!isKlosetError(error)) throw error;
   }

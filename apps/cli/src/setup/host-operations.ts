@@ -50,13 +50,13 @@ export function createSetupOperations(context: HostContext) {
 }
 
 async function install(context: HostContext, { config, units }: HostFiles): Promise<void> {
-  const folder = path.join(context.files.root, CONFIG_FOLDER);
+  const configFolder = path.join(context.files.root, CONFIG_FOLDER);
   await installProgram(context);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await mkdir(configFolder, { recursive: true, mode: 0o700 });
   for (const [name, text] of Object.entries(config))
-    await replaceFileAtomically(path.join(folder, name), text, 0o600);
+    await replaceFileAtomically(path.join(configFolder, name), text, 0o600);
   for (const name of Object.keys(await readConfigFiles(context)))
-    if (!(name in config)) await rm(path.join(folder, name));
+    if (!(name in config)) await rm(path.join(configFolder, name));
   for (const [name, text] of Object.entries(units))
     await replaceFileAtomically(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
   await runSystemctl(context, ['daemon-reload']);
@@ -77,9 +77,9 @@ async function replaceFileAtomically(file: string, text: string, mode: number): 
 }
 
 async function remove(context: HostContext): Promise<void> {
-  const { files } = context;
+  const { files: hostFileSystem } = context;
   const removePath = (...parts: string[]): Promise<void> =>
-    rm(path.join(files.root, ...parts), { recursive: true, force: true });
+    rm(path.join(hostFileSystem.root, ...parts), { recursive: true, force: true });
   for (const unit of listUnitNames('member')) {
     const { isEnabled, isActive, hasFailed } = await readUnitState(context, unit);
     if (isEnabled) await runSystemctl(context, ['disable', unit]);
@@ -89,12 +89,13 @@ async function remove(context: HostContext): Promise<void> {
   }
   await runSystemctl(context, ['daemon-reload']);
   for (const name of listTasks('member').map(getStateFolderName))
-    for (const parent of UNIT_DATA_FOLDERS) await removePath(parent, name);
+    for (const unitDataFolder of UNIT_DATA_FOLDERS) await removePath(unitDataFolder, name);
   for (const name of Object.keys(await readConfigFiles(context))) await removePath(CONFIG_FOLDER, name);
   // Keep the program if files remain in the configuration folder. They belong to other clusters or to the services,
   // which still need the program.
-  if ((await listHostFolder(files, CONFIG_FOLDER)).length > 0) return;
-  if (await existsOnHost(files, CONFIG_FOLDER)) await rmdir(path.join(files.root, CONFIG_FOLDER));
+  if ((await listHostFolder(hostFileSystem, CONFIG_FOLDER)).length > 0) return;
+  if (await existsOnHost(hostFileSystem, CONFIG_FOLDER))
+    await rmdir(path.join(hostFileSystem.root, CONFIG_FOLDER));
   await removeProgram(context);
 }
 
@@ -135,15 +136,19 @@ async function readUnitState(context: HostContext, name: string): Promise<UnitSt
 /** Runs the installed program with the host's configuration, and with none of the operator's variables. */
 function runProgram(
   { files: { root }, signal }: HostContext,
-  { program, words }: { program: string; words: readonly string[] },
+  { program, words: programArguments }: { program: string; words: readonly string[] },
 ): Promise<ProgramResult> {
-  const variables = [
+  const environmentAssignments = [
     `PATH=${process.env['PATH'] ?? ''}`,
     `HOME=${path.join(root, 'root')}`,
     `ETCD_KLOSET_HOST_CONFIG=${path.join(root, CONFIG_FOLDER)}`,
     ...(root === '/' ? [] : [`ETCD_KLOSET_ATTACH_ROOT=${root}`]),
   ];
-  return runOnHost('env', ['-i', ...variables, path.join(root, program), ...words], signal);
+  return runOnHost(
+    'env',
+    ['-i', ...environmentAssignments, path.join(root, program), ...programArguments],
+    signal,
+  );
 }
 
 async function runSystemctl({ signal }: HostContext, words: readonly string[]): Promise<string> {

@@ -42,16 +42,19 @@ export async function withHosts<Result>(
   work: (hosts: readonly Host[], unreachable: UnreachableHosts) => Promise<Result>,
 ): Promise<Result> {
   const { options, environment, report, signal, waits: waitNotices, ask } = session;
-  const inspectHost = async ({ name, operations }: Pick<Host, 'name' | 'operations'>): Promise<Host> => {
+  const lockAndInspectHost = async ({
+    name,
+    operations,
+  }: Pick<Host, 'name' | 'operations'>): Promise<Host> => {
     if (options.check !== true) await operations.lock(describeOperator(environment));
     const installation = await operations.inspectInstallation();
-    const { files } = installation;
+    const { files: configTextByFileName } = installation;
     return {
       ...installation,
       name,
       operations,
-      variables: parseEnvironmentFile(files[CONFIG_FILES.variables] ?? ''),
-      settings: parseHostSettings(files[CONFIG_FILES.settings]),
+      variables: parseEnvironmentFile(configTextByFileName[CONFIG_FILES.variables] ?? ''),
+      settings: parseHostSettings(configTextByFileName[CONFIG_FILES.settings]),
     };
   };
   const hostRoot = options.hostRoot ?? '/';
@@ -70,7 +73,7 @@ export async function withHosts<Result>(
       },
       async ({ hosts, unreachable }) => {
         if (unreachable.length > 0 && options.check !== true) throw unreachableError(unreachable);
-        return work(await runOnAll(session, hosts, inspectHost), unreachable);
+        return work(await runOnAll(session, hosts, lockAndInspectHost), unreachable);
       },
     );
   }
@@ -85,7 +88,7 @@ export async function withHosts<Result>(
     signal,
   });
   try {
-    return await work([await inspectHost({ name: hostname(), operations: localOperations })], []);
+    return await work([await lockAndInspectHost({ name: hostname(), operations: localOperations })], []);
   } finally {
     await localOperations.unlock();
   }

@@ -37,8 +37,8 @@ export interface ClusterMember {
 
 /** @throws CliError `setup.unsupported-host` */
 export async function inspectInstallation(context: HostContext): Promise<Installation> {
-  const { files } = context;
-  if (!(await existsOnHost(files, '/run/systemd/system'))) {
+  const { files: hostFileSystem } = context;
+  if (!(await existsOnHost(hostFileSystem, '/run/systemd/system'))) {
     throw new CliError('setup.unsupported-host', 'systemd is not running', {
       advice:
         'Name the etcd hosts with --ssh. For hosts without systemd, see the guide for your distribution.',
@@ -46,8 +46,8 @@ export async function inspectInstallation(context: HostContext): Promise<Install
   }
   const foreignUnits = [];
   for (const name of listUnitNames('member').filter((each) => each.endsWith('.service'))) {
-    const text = await readOptionalFile(path.join(files.root, UNIT_FOLDER, name));
-    if (text?.includes('etcd-kloset') === false) foreignUnits.push(name);
+    const unitFileText = await readOptionalFile(path.join(hostFileSystem.root, UNIT_FOLDER, name));
+    if (unitFileText?.includes('etcd-kloset') === false) foreignUnits.push(name);
   }
   return {
     hostname: hostname(),
@@ -57,11 +57,14 @@ export async function inspectInstallation(context: HostContext): Promise<Install
   };
 }
 
-export async function readConfigFiles({ files }: HostContext): Promise<Record<string, string>> {
+export async function readConfigFiles({
+  files: hostFileSystem,
+}: HostContext): Promise<Record<string, string>> {
   const textByFileName: Record<string, string> = {};
-  for (const name of await listHostFolder(files, CONFIG_FOLDER)) {
+  for (const name of await listHostFolder(hostFileSystem, CONFIG_FOLDER)) {
     if (!Object.values<string>(CONFIG_FILES).includes(name) && !name.startsWith(STORE_FILE_PREFIX)) continue;
-    textByFileName[name] = (await readOptionalFile(path.join(files.root, CONFIG_FOLDER, name))) ?? '';
+    textByFileName[name] =
+      (await readOptionalFile(path.join(hostFileSystem.root, CONFIG_FOLDER, name))) ?? '';
   }
   return textByFileName;
 }
@@ -76,7 +79,11 @@ export async function inspectMember(
   selector: string | undefined,
 ): Promise<ClusterMember> {
   const { report, signal } = context;
-  const { member, journal, joinState } = await createHostOperations(context).inspectHost({
+  const {
+    member,
+    journal: recoveryJournal,
+    joinState,
+  } = await createHostOperations(context).inspectHost({
     member: selector,
     isUndo: false,
   });
@@ -89,7 +96,11 @@ export async function inspectMember(
       },
     );
   }
-  if (joinState !== undefined || journal?.state === 'under way' || journal?.state === 'undoing')
+  if (
+    joinState !== undefined ||
+    recoveryJournal?.state === 'under way' ||
+    recoveryJournal?.state === 'undoing'
+  )
     throw new CliError('setup.unsupported-host', 'a recovery is under way', {
       advice: 'Finish or undo it first.',
     });
@@ -124,7 +135,7 @@ export async function inspectMember(
 
 /** The administrator's own connection settings and preset stay. */
 async function detectValuesForUnsetVariables(
-  { files }: HostContext,
+  { files: hostFileSystem }: HostContext,
   { kind, clientUrls, tls, apiServer }: HostMember,
   configured: Variables,
 ): Promise<Variables> {
@@ -132,13 +143,14 @@ async function detectValuesForUnsetVariables(
     Boolean(configured[`ETCDCTL_${option}`] ?? configured[`ETCD_KLOSET_${option}`]);
   const [endpoint] = clientUrls;
   const hasKubeadmFiles =
-    (kind === 'kubeadm' || apiServer !== undefined) && (await existsOnHost(files, '/etc/kubernetes/pki'));
-  const preset = kind === 'k3s' || kind === 'rke2' ? kind : hasKubeadmFiles ? 'kubeadm' : undefined;
-  const needsTls = endpoint?.startsWith('https:') === true && !isSet('CACERT') && !isSet('CERT');
+    (kind === 'kubeadm' || apiServer !== undefined) &&
+    (await existsOnHost(hostFileSystem, '/etc/kubernetes/pki'));
+  const attachPreset = kind === 'k3s' || kind === 'rke2' ? kind : hasKubeadmFiles ? 'kubeadm' : undefined;
+  const needsDetectedTlsFiles = endpoint?.startsWith('https:') === true && !isSet('CACERT') && !isSet('CERT');
   return {
-    ...(preset !== undefined && !isSet('ATTACH_PRESET') && { ETCD_KLOSET_ATTACH_PRESET: preset }),
+    ...(attachPreset !== undefined && !isSet('ATTACH_PRESET') && { ETCD_KLOSET_ATTACH_PRESET: attachPreset }),
     ...(endpoint !== undefined && !isSet('ENDPOINTS') && { ETCDCTL_ENDPOINTS: endpoint }),
-    ...(needsTls &&
+    ...(needsDetectedTlsFiles &&
       tls !== undefined && {
         ETCDCTL_CACERT: tls.caFile,
         ETCDCTL_CERT: tls.certFile,

@@ -34,12 +34,14 @@ export function findProgramPath(): string {
 }
 
 /** Compares the installed program with the running one. */
-export async function compareInstalledWithRunning({ files }: HostContext): Promise<ProgramState> {
+export async function compareInstalledWithRunning({
+  files: hostFileSystem,
+}: HostContext): Promise<ProgramState> {
   if (findProgramPath() !== PROGRAM) return 'current';
-  if (!(await existsOnHost(files, PROGRAM))) return 'missing';
-  for (const [name, source] of await listOwnProgramFiles()) {
+  if (!(await existsOnHost(hostFileSystem, PROGRAM))) return 'missing';
+  for (const [name, sourcePath] of await listOwnProgramFiles()) {
     const [runningFingerprint, installedFingerprint] = await Promise.all(
-      [source, path.join(files.root, FOLDER, 'lib', name)].map((file) =>
+      [sourcePath, path.join(hostFileSystem.root, FOLDER, 'lib', name)].map((file) =>
         readFileFingerprint(file).catch(() => ''),
       ),
     );
@@ -57,11 +59,11 @@ async function readFileFingerprint(file: string): Promise<string> {
 
 /** @throws CliError `setup.host-failed` */
 export async function installProgram(context: HostContext): Promise<void> {
-  const { files, report } = context;
+  const { files: hostFileSystem, report } = context;
   if (findProgramPath() !== PROGRAM) return removeProgramSymlink(context);
   if ((await compareInstalledWithRunning(context)) !== 'current')
-    await copyProgram(path.join(files.root, FOLDER));
-  await symlink(PROGRAM, path.join(files.root, LINK)).catch(async (error: unknown) => {
+    await copyProgram(path.join(hostFileSystem.root, FOLDER));
+  await symlink(PROGRAM, path.join(hostFileSystem.root, LINK)).catch(async (error: unknown) => {
     if (!(await isSymlinkToInstalledProgram(context)))
       report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
   });
@@ -77,14 +79,15 @@ async function copyProgram(folder: string): Promise<void> {
   }
   // If the folder is a symlink, remove the link, so that the files it points to stay untouched.
   if ((await lstat(folder).catch(() => undefined))?.isSymbolicLink() === true) await rm(folder);
-  const [lib, newLibFolder, oldLib] = ['lib', 'lib.new', 'lib.old'].map((name) =>
+  const [libFolder, newLibFolder, oldLibFolder] = ['lib', 'lib.new', 'lib.old'].map((name) =>
     path.join(folder, name),
   ) as [string, string, string];
-  for (const leftoverPath of [newLibFolder, oldLib]) await rm(leftoverPath, { recursive: true, force: true });
+  for (const leftoverPath of [newLibFolder, oldLibFolder])
+    await rm(leftoverPath, { recursive: true, force: true });
   await mkdir(newLibFolder, { recursive: true });
   await writeFile(path.join(newLibFolder, 'package.json'), '{ "type": "module" }\n');
-  for (const [name, source] of await listOwnProgramFiles())
-    await cp(source, path.join(newLibFolder, name), { recursive: true, dereference: true });
+  for (const [name, sourcePath] of await listOwnProgramFiles())
+    await cp(sourcePath, path.join(newLibFolder, name), { recursive: true, dereference: true });
   // Make the files world-readable: the units run with `DynamicUser`, and the files were copied from the agent's private
   // copy of the program.
   for (const entry of await readdir(newLibFolder, { recursive: true, withFileTypes: true }))
@@ -92,26 +95,26 @@ async function copyProgram(folder: string): Promise<void> {
       path.join(entry.parentPath, entry.name),
       entry.isDirectory() || entry.name === 'node' ? 0o755 : 0o644,
     );
-  if ((await lstat(lib).catch(() => undefined)) !== undefined) await rename(lib, oldLib);
-  await rename(newLibFolder, lib);
-  const launcher = path.join(folder, path.basename(PROGRAM));
-  await writeFile(launcher, LAUNCHER);
-  for (const installedPath of [folder, lib, launcher]) await chmod(installedPath, 0o755);
-  await rm(oldLib, { recursive: true, force: true });
+  if ((await lstat(libFolder).catch(() => undefined)) !== undefined) await rename(libFolder, oldLibFolder);
+  await rename(newLibFolder, libFolder);
+  const launcherPath = path.join(folder, path.basename(PROGRAM));
+  await writeFile(launcherPath, LAUNCHER);
+  for (const installedPath of [folder, libFolder, launcherPath]) await chmod(installedPath, 0o755);
+  await rm(oldLibFolder, { recursive: true, force: true });
 }
 
 /** Removes the installed program, unless the administrator unpacked it from a release archive, which its README.md shows. */
 export async function removeProgram(context: HostContext): Promise<void> {
-  const { files } = context;
-  if (await existsOnHost(files, `${FOLDER}/README.md`)) return;
+  const { files: hostFileSystem } = context;
+  if (await existsOnHost(hostFileSystem, `${FOLDER}/README.md`)) return;
   await removeProgramSymlink(context);
-  await rm(path.join(files.root, FOLDER), { recursive: true, force: true });
+  await rm(path.join(hostFileSystem.root, FOLDER), { recursive: true, force: true });
 }
 
 async function removeProgramSymlink(context: HostContext): Promise<void> {
   if (await isSymlinkToInstalledProgram(context)) await rm(path.join(context.files.root, LINK));
 }
 
-async function isSymlinkToInstalledProgram({ files }: HostContext): Promise<boolean> {
-  return (await readlink(path.join(files.root, LINK)).catch(() => undefined)) === PROGRAM;
+async function isSymlinkToInstalledProgram({ files: hostFileSystem }: HostContext): Promise<boolean> {
+  return (await readlink(path.join(hostFileSystem.root, LINK)).catch(() => undefined)) === PROGRAM;
 }

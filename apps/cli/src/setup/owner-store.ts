@@ -45,14 +45,15 @@ export async function inspectStoreLocation(session: Session, address: string): P
   const { options, report, signal } = session;
   const inspectStorage = async (storage: Storage): Promise<StoreSurvey> => {
     const store = await openStoreIfAny(session, storage);
-    const bundle = store && (await openOwnerKey(session, store));
+    const masterKeyBundle = store && (await openOwnerKey(session, store));
     const newOwners = store === undefined ? await planNewOwners(session) : [];
     (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
     const objectLockReport = await testLockEnforcement(storage, signal);
     requireRequestedLocksEnforced(storage, objectLockReport);
-    const clusters = store && bundle ? await listClusters(store, createOwnerRing(bundle)) : [];
+    const clusters =
+      store && masterKeyBundle ? await listClusters(store, createOwnerRing(masterKeyBundle)) : [];
     return {
-      bundle,
+      bundle: masterKeyBundle,
       newOwners,
       clusters: clusters.map(({ name }) => name),
       locks: objectLockReport,
@@ -77,18 +78,19 @@ export async function inspectStoreLocation(session: Session, address: string): P
 export function withOwnerStore<Result>(
   session: Session,
   address: string,
-  { bundle, newOwners }: StoreSurvey,
+  { bundle: masterKeyBundle, newOwners }: StoreSurvey,
   work: (store: Store, bundle: MasterBundle) => Promise<Result>,
 ): Promise<Result> {
   const { options, report, signal } = session;
   const storageOptions = {
     report,
     signal,
-    create: bundle === undefined,
+    create: masterKeyBundle === undefined,
     retryTimeoutMs: options.retryTimeout,
   };
   return withStorage(address, storageOptions, async (storage) => {
-    if (bundle !== undefined) return work(await openStoreForSession(session, storage), bundle);
+    if (masterKeyBundle !== undefined)
+      return work(await openStoreForSession(session, storage), masterKeyBundle);
     await prepareEmptyLocation(storage, report);
     const createdStore = await createStoreForOwners(storage, newOwners, session);
     return work(createdStore.store, createdStore.bundle);
@@ -129,9 +131,9 @@ async function openOwnerKey(session: Session, store: Store): Promise<MasterBundl
     );
   }
   const sourceOf = usesDefaultKeyFile ? () => 'command line' as const : session.sourceOf;
-  const bundle = await openMasterKeysAsOwner(store, { ...session, given: ownerKeyFiles, sourceOf });
-  await requireNewestEpoch(store, bundle);
-  return bundle;
+  const masterKeyBundle = await openMasterKeysAsOwner(store, { ...session, given: ownerKeyFiles, sourceOf });
+  await requireNewestEpoch(store, masterKeyBundle);
+  return masterKeyBundle;
 }
 
 async function planNewOwners(session: Session): Promise<NewOwner[]> {
@@ -144,14 +146,16 @@ async function planNewOwners(session: Session): Promise<NewOwner[]> {
         'Check the address. To create a new store, give --store without --store-id and --retention-only.',
     });
   }
-  const { identityFile, passphraseFile } = listOwnerKeyFiles(session);
-  const existingFiles = identityFile.filter((file) => isKeyCommandPseudoFile(file) || existsSync(file));
+  const { identityFile: identityFiles, passphraseFile } = listOwnerKeyFiles(session);
+  const existingIdentityFiles = identityFiles.filter(
+    (file) => isKeyCommandPseudoFile(file) || existsSync(file),
+  );
   const recipients = [];
-  for (const file of existingFiles) {
+  for (const file of existingIdentityFiles) {
     for (const identity of (await readIdentityFile(file)).identities)
       recipients.push(`${labelFromFileName(file)}=${await deriveRecipient(identity)}`);
   }
-  const identityFilesToGenerate = identityFile.filter((file) => !existingFiles.includes(file));
+  const identityFilesToGenerate = identityFiles.filter((file) => !existingIdentityFiles.includes(file));
   return parseAndValidateNewOwners(
     {
       recipient: recipients,

@@ -47,28 +47,29 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
   const retentionArguments =
     listRetentionArguments(session) ?? installedSettings?.retention ?? DEFAULT_RETENTION;
-  const store = options.store ?? (hosts.some(hasStoreConfigured) ? undefined : await askForStore(session));
-  const sessionWithStore = { ...session, options: { ...options, store } };
+  const enteredStoreAddress =
+    options.store ?? (hosts.some(hasStoreConfigured) ? undefined : await askForStore(session));
+  const sessionWithStore = { ...session, options: { ...options, store: enteredStoreAddress } };
   const channels = await planNotificationChannels(session, installedSettings?.channels);
 
   const givenAddress = chooseStoreAddress(sessionWithStore, hosts);
-  const survey = await inspectStoreLocation(sessionWithStore, givenAddress);
-  const objectLockTerms = chooseObjectLockTerms(survey.locks, survey.requestedLock);
-  const address =
+  const storeSurvey = await inspectStoreLocation(sessionWithStore, givenAddress);
+  const objectLockTerms = chooseObjectLockTerms(storeSurvey.locks, storeSurvey.requestedLock);
+  const addressWithLockTerms =
     objectLockTerms?.isInAddress === true
       ? withObjectLockParameter(givenAddress, `${objectLockTerms.terms.mode}:${objectLockTerms.terms.days}d`)
       : givenAddress;
-  const cluster = chooseClusterName(session, role, hosts, address, survey);
-  const storeAccessPerHost = await planStoreAccess(sessionWithStore, address, hosts);
-  const canDelete = await probeWhetherHostsCanDelete(session, address, storeAccessPerHost);
-  if (role === 'retention' && canDelete === false) {
+  const cluster = chooseClusterName(session, role, hosts, addressWithLockTerms, storeSurvey);
+  const storeAccessPerHost = await planStoreAccess(sessionWithStore, addressWithLockTerms, hosts);
+  const canHostsDelete = await probeWhetherHostsCanDelete(session, addressWithLockTerms, storeAccessPerHost);
+  if (role === 'retention' && canHostsDelete === false) {
     throw new CliError('setup.no-credentials', 'retention needs credentials that can delete', {
       advice:
         'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
     });
   }
   const wasDeleteAllowed =
-    survey.bundle !== undefined && installedSettings?.mayDeleteFrom === survey.bundle.store;
+    storeSurvey.bundle !== undefined && installedSettings?.mayDeleteFrom === storeSurvey.bundle.store;
   return {
     role,
     hosts: hosts.map((host, index) => ({
@@ -77,15 +78,15 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
       access: storeAccessPerHost[index]!,
       interval: role === 'member' ? chooseFollowInterval(session, [host, ...hosts]) : undefined,
     })),
-    address,
-    survey,
+    address: addressWithLockTerms,
+    survey: storeSurvey,
     cluster,
     protection: {
       lock: objectLockTerms?.terms,
-      isVersioned: survey.locks?.versioned === true,
-      canDelete,
+      isVersioned: storeSurvey.locks?.versioned === true,
+      canDelete: canHostsDelete,
       isDeleteAllowed: role === 'retention' || (options.allowDelete ?? wasDeleteAllowed),
-      hasOtherClusters: survey.clusters.some((name) => name !== cluster),
+      hasOtherClusters: storeSurvey.clusters.some((name) => name !== cluster),
     },
     retention: retentionArguments,
     channels,
@@ -106,7 +107,8 @@ function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
   const isRetentionOnly =
     options.retentionOnly ?? hosts.every(({ settings }) => settings?.role === 'retention');
   const backupHost = hosts.find(
-    ({ files, settings }) => settings?.role === 'member' || files[CONFIG_FILES.writerKey],
+    ({ files: configTextByFileName, settings }) =>
+      settings?.role === 'member' || configTextByFileName[CONFIG_FILES.writerKey],
   );
   if (isRetentionOnly && backupHost !== undefined) {
     throw new CliError(
@@ -139,16 +141,16 @@ async function inspectMembers(session: Session, hosts: readonly Host[]): Promise
 }
 
 function listRetentionArguments({ options }: Session): string[] | undefined {
-  const names = Object.keys(retentionOptions) as (keyof typeof retentionOptions)[];
-  const words = names.flatMap((name) =>
+  const keepOptionNames = Object.keys(retentionOptions) as (keyof typeof retentionOptions)[];
+  const retentionArguments = keepOptionNames.flatMap((name) =>
     options[name] === undefined
       ? []
       : [toFlagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
   );
-  if (words.length === 0) return undefined;
-  if (names.every((name) => !options[name]))
+  if (retentionArguments.length === 0) return undefined;
+  if (keepOptionNames.every((name) => !options[name]))
     throw new UsageError('These --keep options keep no snapshot.', 'Give a rule such as --keep-daily 14.');
-  return words;
+  return retentionArguments;
 }
 
 async function askForStore({ ask }: Session): Promise<string> {
@@ -208,10 +210,10 @@ function requireCommonVariableValue(
   variable: string,
   flag: string,
 ): string | undefined {
-  const values = new Set(hosts.flatMap(({ variables }) => variables[variable] || []));
-  if (values.size <= 1) return [...values][0];
+  const distinctValues = new Set(hosts.flatMap(({ variables }) => variables[variable] || []));
+  if (distinctValues.size <= 1) return [...distinctValues][0];
   throw new UsageError(
-    `The hosts differ in ${variable}: ${formatNameList([...values])}.`,
+    `The hosts differ in ${variable}: ${formatNameList([...distinctValues])}.`,
     `Choose one with ${flag}.`,
   );
 }

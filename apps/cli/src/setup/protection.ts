@@ -34,13 +34,22 @@ export function chooseObjectLockTerms(
   return { terms: report.byDefault ?? DEFAULT_LOCK, isInAddress: report.byDefault === undefined };
 }
 
-export function needsConsentToDelete({ lock, canDelete, isDeleteAllowed }: Protection): boolean {
-  return lock === undefined && canDelete === true && !isDeleteAllowed;
+export function needsConsentToDelete({
+  lock: objectLockTerms,
+  canDelete,
+  isDeleteAllowed,
+}: Protection): boolean {
+  return objectLockTerms === undefined && canDelete === true && !isDeleteAllowed;
 }
 
 /** Whether the hosts get a maintenance key and apply retention. */
-export function mayHostsPrune({ lock, canDelete, isDeleteAllowed, hasOtherClusters }: Protection): boolean {
-  return canDelete !== false && (isDeleteAllowed || (lock !== undefined && !hasOtherClusters));
+export function mayHostsPrune({
+  lock: objectLockTerms,
+  canDelete,
+  isDeleteAllowed,
+  hasOtherClusters,
+}: Protection): boolean {
+  return canDelete !== false && (isDeleteAllowed || (objectLockTerms !== undefined && !hasOtherClusters));
 }
 
 export function describeLock({ mode, days }: LockTerms): string {
@@ -54,7 +63,7 @@ export function describeRiskWithoutObjectLock(
   { canDelete, isVersioned }: Protection,
   kind: StorageKind,
 ): string {
-  const hostRisk =
+  const intruderRiskText =
     canDelete === true
       ? 'An intruder on a host can delete every backup, and so can an intruder in the storage.'
       : canDelete === undefined
@@ -62,5 +71,5 @@ export function describeRiskWithoutObjectLock(
         : isVersioned || kind === 'azblob'
           ? 'The hosts cannot delete backups, but an intruder in the storage can.'
           : 'The hosts cannot delete backups, but an intruder on a host can overwrite them, because the bucket keeps no versions.';
-  return `The backups are not immutable. ${hostRisk} To protect them, use ${STORAGE_BACKENDS[kind].immutabilityAdvice}.`;
+  return `The backups are not immutable. ${intruderRiskText} To protect them, use ${STORAGE_BACKENDS[kind].immutabilityAdvice}.`;
 }

@@ -17,9 +17,9 @@ export async function writeRecoverySheet(
   store: Store,
 ): Promise<string> {
   const members = hosts.map(({ member }) => member);
-  const destinations = options.ssh.length > 0 ? options.ssh : [members[0]!.name];
+  const sshDestinations = options.ssh.length > 0 ? options.ssh : [members[0]!.name];
   const sheet = formatRecoverySheet(await describeStore(store), cluster!, [
-    ...destinations,
+    ...sshDestinations,
     ...listMembersNotAmongHosts(members),
   ]);
   const file = path.resolve(

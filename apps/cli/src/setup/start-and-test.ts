@@ -116,11 +116,11 @@ async function testRestore({ report, signal }: Session, cluster: Cluster): Promi
   const observer = { progress: report.progress, warn: report.warn, signal };
   try {
     const tools = await findDrillTools({}, signal);
-    const { failure, keys } = await drillSnapshot(cluster, id, { ...observer, tools });
+    const { failure, keys: restoredKeyCount } = await drillSnapshot(cluster, id, { ...observer, tools });
     if (failure !== undefined) return toFailedCheck('restore', failure);
     return {
       status: 'passed',
-      detail: `etcd ${tools.etcd.version} started on the backup, with ${formatCount(keys!)} keys`,
+      detail: `etcd ${tools.etcd.version} started on the backup, with ${formatCount(restoredKeyCount!)} keys`,
     };
   } catch (error) {
     if (
@@ -143,16 +143,16 @@ async function testNotifications(session: Session, { hosts, channels }: Plan): P
     const remedy = 'Run the command again with --heartbeat URL or --notify FILE.';
     return { status: 'warning', detail: 'nobody is notified if backups stop', remedy };
   }
-  const failures = await runOnAll(session, hosts, async ({ name, operations, program }) => {
+  const failureMessagesPerHost = await runOnAll(session, hosts, async ({ name, operations, program }) => {
     const { ok, stderr } = await operations.runProgram({
       program: program.path,
       words: ['run-unit', 'test-notification'],
     });
     return ok ? [] : [`${name}: ${stderr.replace(/^warning: /gm, '')}`];
   });
-  if (failures.flat().length > 0) {
+  if (failureMessagesPerHost.flat().length > 0) {
     const remedy = 'These channels have replaced the earlier ones on the hosts, so correct them now.';
-    return { status: 'failed', detail: failures.flat().join('\n'), remedy };
+    return { status: 'failed', detail: failureMessagesPerHost.flat().join('\n'), remedy };
   }
   return {
     status: 'passed',
@@ -162,36 +162,46 @@ async function testNotifications(session: Session, { hosts, channels }: Plan): P
 
 async function testMaintenance({ hosts, protection }: Plan): Promise<Outcome> {
   await hosts[0]!.operations.startUnit(serviceName('maintenance'));
-  const steps = [
+  const succeededStepNames = [
     ...(protection.lock === undefined ? [] : ['lock extension']),
     ...(mayHostsPrune(protection) ? ['retention'] : []),
     'the check of the store',
   ];
-  return { status: 'passed', detail: `${formatNameList(steps)} succeeded` };
+  return { status: 'passed', detail: `${formatNameList(succeededStepNames)} succeeded` };
 }
 
 /** Reads the status with the limits that the first host has. */
 function readStatus({ cluster, hosts }: Plan, { store, ring }: Cluster): Promise<StoreStatus> {
   const variables = { ...DEFAULT_VARIABLES, ...hosts[0]!.variables };
-  const { values } = resolveOptions(healthOptions, { getOptionValue: () => undefined }, variables);
-  return readStoreStatus(store, ring, toStatusPolicy({ ...values, cluster }, new Date()));
+  const { values: healthOptionValues } = resolveOptions(
+    healthOptions,
+    { getOptionValue: () => undefined },
+    variables,
+  );
+  return readStoreStatus(store, ring, toStatusPolicy({ ...healthOptionValues, cluster }, new Date()));
 }
 
 function testContinuousBackup({ signal }: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
   const probeFollower = async (): Promise<Outcome | undefined> => {
-    const { clusters, list } = await readStatus(plan, cluster);
-    const { follower, revision } = clusters[0]?.changeLog ?? {};
+    const { clusters, list: problemList } = await readStatus(plan, cluster);
+    const { follower: followerLiveness, revision } = clusters[0]?.changeLog ?? {};
     // A follower that was stopped records no due time for its next segment.
-    const isAlive = follower?.nextRecordBy !== undefined && follower.nextRecordBy > new Date();
-    if (!isAlive || list.problems.some(({ code }) => code === 'change-log.lagging')) return undefined;
+    const isAlive =
+      followerLiveness?.nextRecordBy !== undefined && followerLiveness.nextRecordBy > new Date();
+    if (!isAlive || problemList.problems.some(({ code }) => code === 'change-log.lagging')) return undefined;
     return { status: 'passed', detail: `all changes up to revision ${formatCount(revision!)} are stored` };
   };
-  const onTimeout = (): Outcome => ({
+  const buildTimeoutFailure = (): Outcome => ({
     status: 'failed',
     detail: 'continuous backup has stored nothing new',
     remedy: `See \`journalctl -u ${serviceName('follow')}\` on the hosts.`,
   });
-  return pollUntil(probeFollower, { intervalMs: POLL_MS, timeoutMs: FOLLOWER_TIMEOUT_MS, onTimeout, signal });
+  return pollUntil(probeFollower, {
+    intervalMs: POLL_MS,
+    timeoutMs: FOLLOWER_TIMEOUT_MS,
+    onTimeout: buildTimeoutFailure,
+    signal,
+  });
 }
 
 async function testMonitoring(plan: Plan, cluster: Cluster): Promise<Outcome> {

@@ -6,7 +6,11 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { readSecretFile } from '@etcd-kloset/kloset';
 import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
 import { detectStorageKind, STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
-import { formatCredentialsFile, parseCredentialsFile, resolveS3Access } from '@etcd-kloset/storage/s3-access';
+import {
+  formatCredentialsFile,
+  parseCredentialsFile,
+  resolveS3AddressAndKeys,
+} from '@etcd-kloset/storage/s3-access';
 import { RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { CliError } from '../cli-error.ts';
 import { CONFIG_FILES, CONFIG_FOLDER } from '../host/host-configuration.ts';
@@ -47,67 +51,77 @@ export async function planStoreAccess(
   address: string,
   hosts: readonly Host[],
 ): Promise<StoreAccess[]> {
-  const kind = detectStorageKind(address);
-  if (options.hostCredentials !== undefined && kind !== 's3') {
+  const storageKind = detectStorageKind(address);
+  if (options.hostCredentials !== undefined && storageKind !== 's3') {
     throw new UsageError(
       '--host-credentials is for S3 stores.',
       "For other stores, name the file with the credentials in the store's address.",
     );
   }
   const configuredHosts = hosts.filter(({ variables }) => {
-    const store = variables['ETCD_KLOSET_STORE'];
-    return store !== undefined && detectStorageKind(store) === kind;
+    const configuredStoreAddress = variables['ETCD_KLOSET_STORE'];
+    return configuredStoreAddress !== undefined && detectStorageKind(configuredStoreAddress) === storageKind;
   });
-  const access = kind === 's3' ? await resolveS3Access(address) : { address, credentials: undefined };
+  const operatorAccess =
+    storageKind === 's3' ? await resolveS3AddressAndKeys(address) : { address, credentials: undefined };
   const addressAndFilesToCopy =
-    options.store === undefined ? undefined : await readFilesAndRewriteAddress(access.address);
-  const credentials =
+    options.store === undefined ? undefined : await readFilesAndRewriteAddress(operatorAccess.address);
+  const givenCredentialsFile =
     options.hostCredentials && (await readSecretFile(options.hostCredentials, 'credentials file'));
-  if (credentials) credentials.warnings.forEach(report.warn);
+  if (givenCredentialsFile) givenCredentialsFile.warnings.forEach(report.warn);
 
   return hosts.map((host): StoreAccess => {
     const templateHost = configuredHosts.includes(host) ? host : configuredHosts[0];
     const pickFromTemplateHost = (part: 'files' | 'variables', pattern: RegExp): Record<string, string> =>
       pickEntriesByKeyPattern(templateHost?.[part] ?? {}, pattern);
-    const storeAccess = addressAndFilesToCopy ?? {
+    const addressAndFiles = addressAndFilesToCopy ?? {
       address: templateHost!.variables['ETCD_KLOSET_STORE']!,
       files: pickFromTemplateHost('files', new RegExp(`^${STORE_FILE_PREFIX}[\\w-]+$`)),
     };
-    const hostAddress = withObjectLockParameter(storeAccess.address, findParameter(address, 'lock'));
-    if (kind !== 's3') {
+    const storeAddressOnHost = withObjectLockParameter(
+      addressAndFiles.address,
+      findParameter(address, 'lock'),
+    );
+    if (storageKind !== 's3') {
       const operatorAzureVariables =
-        addressAndFilesToCopy !== undefined && kind === 'azblob'
+        addressAndFilesToCopy !== undefined && storageKind === 'azblob'
           ? pickEntriesByKeyPattern(environment, AZURE_VARIABLE)
           : {};
       const variables = { ...pickFromTemplateHost('variables', AZURE_VARIABLE), ...operatorAzureVariables };
       return {
-        address: hostAddress,
-        files: storeAccess.files,
+        address: storeAddressOnHost,
+        files: addressAndFiles.files,
         variables,
         origin: addressAndFilesToCopy ? 'this machine' : 'kept',
       };
     }
-    const withCredentials = (text: string): Pick<StoreAccess, 'address' | 'files'> => ({
-      address: hostAddress,
-      files: { ...storeAccess.files, [CONFIG_FILES.s3Credentials]: text },
+    const withCredentials = (credentialsFileText: string): Pick<StoreAccess, 'address' | 'files'> => ({
+      address: storeAddressOnHost,
+      files: { ...addressAndFiles.files, [CONFIG_FILES.s3Credentials]: credentialsFileText },
     });
-    if (credentials) {
-      requireLongLivedCredentials(parseCredentialsFile(credentials.text)?.sessionToken === undefined);
+    if (givenCredentialsFile) {
+      requireLongLivedCredentials(
+        parseCredentialsFile(givenCredentialsFile.text)?.sessionToken === undefined,
+      );
       // Remove the AWS key variables, because they would take precedence over the credentials file.
-      const variables = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));
-      return { ...withCredentials(credentials.text), variables, origin: 'given' };
+      const awsVariablesToUnset = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));
+      return {
+        ...withCredentials(givenCredentialsFile.text),
+        variables: awsVariablesToUnset,
+        origin: 'given',
+      };
     }
     if (templateHost !== undefined) {
-      const text = templateHost.files[CONFIG_FILES.s3Credentials] ?? '';
+      const credentialsFileText = templateHost.files[CONFIG_FILES.s3Credentials] ?? '';
       return {
-        ...withCredentials(text),
+        ...withCredentials(credentialsFileText),
         variables: pickFromTemplateHost('variables', /^AWS_/),
         origin: 'kept',
       };
     }
-    requireLongLivedCredentials(access.credentials !== undefined);
+    requireLongLivedCredentials(operatorAccess.credentials !== undefined);
     return {
-      ...withCredentials(formatCredentialsFile(access.credentials!)),
+      ...withCredentials(formatCredentialsFile(operatorAccess.credentials!)),
       variables: {},
       origin: 'this machine',
     };
@@ -139,8 +153,8 @@ function requireLongLivedCredentials(isLongLived: boolean): void {
 
 /** Reads the files that an address names, and points the address at their copies on a host. */
 async function readFilesAndRewriteAddress(address: string): Promise<Pick<StoreAccess, 'address' | 'files'>> {
-  const kind = detectStorageKind(address);
-  if (kind === 'local')
+  const storageKind = detectStorageKind(address);
+  if (storageKind === 'local')
     return {
       address: address.startsWith('file:') ? fileURLToPath(address) : path.resolve(address),
       files: {},
@@ -148,7 +162,7 @@ async function readFilesAndRewriteAddress(address: string): Promise<Pick<StoreAc
   const hasAnyParameter = (...names: string[]): boolean =>
     names.some((name) => findParameter(address, name) !== undefined);
   if (
-    kind === 'sftp' &&
+    storageKind === 'sftp' &&
     !(hasAnyParameter('identity', 'password-file') && hasAnyParameter('fingerprint', 'known-hosts'))
   ) {
     throw new UsageError(
@@ -156,14 +170,17 @@ async function readFilesAndRewriteAddress(address: string): Promise<Pick<StoreAc
       'Give an address such as sftp://USER@HOST/PATH?identity=FILE&known-hosts=FILE. Both files are copied to the hosts.',
     );
   }
-  const files: Record<string, string> = {};
-  const parameters: AddressParameter[] = [];
+  const textByHostFileName: Record<string, string> = {};
+  const rewrittenParameters: AddressParameter[] = [];
   for (const [name, value] of listParameters(address)) {
-    const hostFileName = `${STORE_FILE_PREFIX}${name}-${Object.keys(files).length + 1}`;
-    if (FILE_PARAMETER.test(name)) files[hostFileName] = await readFile(value, 'utf8');
-    parameters.push([name, hostFileName in files ? `${CONFIG_FOLDER}/${hostFileName}` : value]);
+    const hostFileName = `${STORE_FILE_PREFIX}${name}-${Object.keys(textByHostFileName).length + 1}`;
+    if (FILE_PARAMETER.test(name)) textByHostFileName[hostFileName] = await readFile(value, 'utf8');
+    rewrittenParameters.push([
+      name,
+      hostFileName in textByHostFileName ? `${CONFIG_FOLDER}/${hostFileName}` : value,
+    ]);
   }
-  return { address: withParameters(address, parameters), files };
+  return { address: withParameters(address, rewrittenParameters), files: textByHostFileName };
 }
 
 /**
@@ -177,23 +194,29 @@ export async function probeWhetherHostsCanDelete(
   address: string,
   accesses: readonly StoreAccess[],
 ): Promise<boolean | undefined> {
-  const kind = detectStorageKind(address)!;
-  if (!STORAGE_BACKENDS[kind].isBucket) return true;
-  if (kind !== 's3')
+  const storageKind = detectStorageKind(address)!;
+  if (!STORAGE_BACKENDS[storageKind].isBucket) return true;
+  if (storageKind !== 's3')
     return accesses.every(({ origin }) => origin === 'this machine')
       ? probeWriteAndDeletePermission(session, address, {})
       : undefined;
-  const results = [];
-  for (const text of new Set(accesses.map(({ files }) => files[CONFIG_FILES.s3Credentials]!))) {
-    const credentials = parseCredentialsFile(text);
-    results.push(
+  const canDeletePerCredential = [];
+  for (const credentialsFileText of new Set(
+    accesses.map(({ files }) => files[CONFIG_FILES.s3Credentials]!),
+  )) {
+    const credentials = parseCredentialsFile(credentialsFileText);
+    canDeletePerCredential.push(
       credentials &&
         (await probeWriteAndDeletePermission(session, address, {
           s3Credentials: () => Promise.resolve(credentials),
         })),
     );
   }
-  return results.includes(true) ? true : results.includes(undefined) ? undefined : false;
+  return canDeletePerCredential.includes(true)
+    ? true
+    : canDeletePerCredential.includes(undefined)
+      ? undefined
+      : false;
 }
 
 async function probeWriteAndDeletePermission(
@@ -201,7 +224,7 @@ async function probeWriteAndDeletePermission(
   address: string,
   credentials: OpenOptions,
 ): Promise<boolean | undefined> {
-  const folder = address.replace(/\/*(?=\?|$)/, '/.setup-probe');
+  const probeFolderAddress = address.replace(/\/*(?=\?|$)/, '/.setup-probe');
   const content = Buffer.from('probe\n');
   const withProbeFolder = async (
     url: string,
@@ -211,11 +234,11 @@ async function probeWriteAndDeletePermission(
     const storage = await openStorageWithRetry(url, openOptions, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
     await work(storage).finally(() => storage.close());
   };
-  const unlockedAddress = withObjectLockParameter(folder, undefined);
+  const unlockedAddress = withObjectLockParameter(probeFolderAddress, undefined);
   try {
     // The locked probe object cannot be deleted, so every run uses the same name.
-    if (findParameter(folder, 'lock') !== undefined)
-      await withProbeFolder(folder, credentials, (storage) => storage.put('locked', content));
+    if (findParameter(probeFolderAddress, 'lock') !== undefined)
+      await withProbeFolder(probeFolderAddress, credentials, (storage) => storage.put('locked', content));
     await withProbeFolder(unlockedAddress, credentials, (storage) => storage.put('unlocked', content));
   } catch (error) {
     if (!isKlosetError(error)) throw error;

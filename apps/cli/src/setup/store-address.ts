@@ -9,15 +9,18 @@ export function listParameters(address: string): AddressParameter[] {
 }
 
 export function findParameter(address: string, name: string): string | undefined {
-  return listParameters(address).find(([each]) => each === name)?.[1];
+  return listParameters(address).find(([parameterName]) => parameterName === name)?.[1];
 }
 
 export function withParameters(address: string, parameters: readonly AddressParameter[]): string {
   if (!address.includes('://')) return address;
-  const query = parameters.map(
+  const encodedParameters = parameters.map(
     ([name, value]) => `${name}=${encodeURIComponent(value).replace(/%3A|%2F/g, decodeURIComponent)}`,
   );
-  return [address.replace(/\?.*/s, ''), ...(query.length === 0 ? [] : [query.join('&')])].join('?');
+  return [
+    address.replace(/\?.*/s, ''),
+    ...(encodedParameters.length === 0 ? [] : [encodedParameters.join('&')]),
+  ].join('?');
 }
 
 /** Sets the terms of Object Lock, or removes them. */

@@ -70,16 +70,16 @@ export function listUnitNames(role: HostRole): string[] {
 
 /** @returns the content of each unit file, by its name */
 export function formatUnits(options: UnitOptions): Record<string, string> {
-  const units: Record<string, string> = {};
+  const textByUnitName: Record<string, string> = {};
   for (const task of TASKS[options.role]) {
-    units[serviceName(task)] = formatService(task, options);
-    if (task !== 'follow') units[getUnitNameToEnable(task)] = formatTimer(task, options);
+    textByUnitName[serviceName(task)] = formatService(task, options);
+    if (task !== 'follow') textByUnitName[getUnitNameToEnable(task)] = formatTimer(task, options);
   }
-  return units;
+  return textByUnitName;
 }
 
 function formatService(task: Task, { program, storeFolder }: UnitOptions): string {
-  const folder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+  const quotedStoreFolder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
   const serviceDirectives = BACKUP_UNIT.slice(BACKUP_UNIT.indexOf('# The spool'))
     .replace(/^ExecStart=.*/m, `StateDirectory=%N\nExecStart=${program} run-unit ${task}`)
     .replaceAll('%N', getStateFolderName(task))
@@ -90,13 +90,13 @@ function formatService(task: Task, { program, storeFolder }: UnitOptions): strin
     `Description=${DESCRIPTIONS[task]}`,
     'Wants=network-online.target',
     'After=network-online.target',
-    ...(folder === undefined ? [] : [`RequiresMountsFor=${folder}`]),
+    ...(quotedStoreFolder === undefined ? [] : [`RequiresMountsFor=${quotedStoreFolder}`]),
     '',
     '[Service]',
     ...(task === 'follow' ? ['Restart=always', 'RestartSec=30'] : ['Type=oneshot']),
     ...(task === 'status' ? ['TimeoutStartSec=5min'] : []),
     serviceDirectives,
-    ...(folder === undefined ? [] : formatStoreFolderDirectives(folder)),
+    ...(quotedStoreFolder === undefined ? [] : formatStoreFolderDirectives(quotedStoreFolder)),
     ...(task === 'follow' ? ['', '[Install]', 'WantedBy=multi-user.target'] : []),
     '',
   ].join('\n');
@@ -115,14 +115,17 @@ function formatStoreFolderDirectives(folder: string): string[] {
   ];
 }
 
-function formatTimer(task: Exclude<Task, 'follow'>, { position, memberCount }: UnitOptions): string {
+function formatTimer(
+  task: Exclude<Task, 'follow'>,
+  { position: memberIndex, memberCount }: UnitOptions,
+): string {
   const padToTwoDigits = (value: number): string => String(value).padStart(2, '0');
   const onCalendarByTask = {
     // The first host normally takes the snapshot, and the others find it in the store.
-    backup: `*:${padToTwoDigits(Math.floor((position * 30) / memberCount))}:10`,
+    backup: `*:${padToTwoDigits(Math.floor((memberIndex * 30) / memberCount))}:10`,
     // One host runs in each minute, so no two of them notify at once.
-    status: `*:${padToTwoDigits(position)}/${memberCount}:30`,
-    maintenance: `${padToTwoDigits(2 + position)}:40:00`,
+    status: `*:${padToTwoDigits(memberIndex)}/${memberCount}:30`,
+    maintenance: `${padToTwoDigits(2 + memberIndex)}:40:00`,
   };
   return [
     HEADER,

@@ -14,18 +14,20 @@ export interface CacheOptions {
  */
 export function resolveRemoteCacheFolder(
   url: string,
-  { cacheDir, cache }: CacheOptions,
+  { cacheDir, cache: isCacheEnabled }: CacheOptions,
   environment: Readonly<Record<string, string | undefined>>,
 ): string | undefined {
-  return url.startsWith('file:') ? undefined : resolveCacheFolder({ cache, cacheDir }, environment);
+  return url.startsWith('file:')
+    ? undefined
+    : resolveCacheFolder({ cache: isCacheEnabled, cacheDir }, environment);
 }
 
 /** Returns `--cache-dir` or the default cache folder, wherever the store is. Undefined with `--no-cache`. */
 export function resolveCacheFolder(
-  { cacheDir, cache }: CacheOptions,
+  { cacheDir, cache: isCacheEnabled }: CacheOptions,
   environment: Readonly<Record<string, string | undefined>>,
 ): string | undefined {
-  if (cache === false) return undefined;
+  if (isCacheEnabled === false) return undefined;
   if (cacheDir !== undefined) return path.resolve(cacheDir);
   return resolveXdgFolder('cache', environment);
 }
@@ -45,9 +47,10 @@ const KINDS = {
  * @returns undefined for a user without a home folder, as in containers
  */
 export function resolveXdgFolder(kind: keyof typeof KINDS, environment: Environment): string | undefined {
-  const { variable, inHome: defaultPathInHome } = KINDS[kind];
-  const folder = environment[variable];
-  if (folder !== undefined && path.isAbsolute(folder)) return path.join(folder, 'etcd-kloset');
+  const { variable: xdgVariableName, inHome: defaultPathInHome } = KINDS[kind];
+  const xdgBaseFolder = environment[xdgVariableName];
+  if (xdgBaseFolder !== undefined && path.isAbsolute(xdgBaseFolder))
+    return path.join(xdgBaseFolder, 'etcd-kloset');
   const homePath = getHomeFolder(environment);
   return homePath === undefined ? undefined : path.join(homePath, defaultPathInHome, 'etcd-kloset');
 }

@@ -36,25 +36,27 @@ export async function createStoreForOwners(
   owners: readonly NewOwner[],
   { environment, report, signal }: Pick<Invocation<typeof initOptions>, 'environment' | 'report' | 'signal'>,
 ): Promise<{ store: Store; bundle: MasterBundle; createdOwners: readonly CreatedOwner[] }> {
-  const identityFiles: string[] = [];
+  const writtenIdentityFiles: string[] = [];
   try {
-    const bundle = createMasterBundle();
+    const masterKeyBundle = createMasterBundle();
     const createdOwners: CreatedOwner[] = [];
     for (const owner of owners) {
       signal.throwIfAborted();
-      createdOwners.push(await createOwnerKeyFile(bundle, owner, (file) => identityFiles.push(file)));
+      createdOwners.push(
+        await createOwnerKeyFile(masterKeyBundle, owner, (file) => writtenIdentityFiles.push(file)),
+      );
     }
     const keyFiles = createdOwners.map(({ keyFile }) => keyFile);
-    const store = await createStore(storage, bundle.store, keyFiles, undefined, report.warn);
+    const store = await createStore(storage, masterKeyBundle.store, keyFiles, undefined, report.warn);
     await addToKnownStores(store, environment);
-    const warning = buildNotPostQuantumWarning(createdOwners);
-    if (warning !== undefined) report.warn(warning);
+    const notPostQuantumWarning = buildNotPostQuantumWarning(createdOwners);
+    if (notPostQuantumWarning !== undefined) report.warn(notPostQuantumWarning);
     warnIfNoConditionalWrites(storage, report);
-    return { store, bundle, createdOwners };
+    return { store, bundle: masterKeyBundle, createdOwners };
   } catch (error) {
-    if (identityFiles.length > 0) {
+    if (writtenIdentityFiles.length > 0) {
       report.warn(
-        `creating the store failed, but ${identityFiles.join(', ')} was already written. Delete it unless the store turns out to exist`,
+        `creating the store failed, but ${writtenIdentityFiles.join(', ')} was already written. Delete it unless the store turns out to exist`,
       );
     }
     throw error;

@@ -43,7 +43,7 @@ async function readEncryptionConfig(file: string): Promise<string> {
  */
 export function decryptValue(
   decryptor: ValueDecryptor,
-  { key, latin1 }: KeyEntry,
+  { key, latin1: latin1Key }: KeyEntry,
   value: Uint8Array,
 ): Uint8Array {
   try {
@@ -51,7 +51,7 @@ export function decryptValue(
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;
     const { code, message, context } = error;
-    throw new KubernetesError(code, `${formatKey(latin1)} is not readable: ${message}`, {
+    throw new KubernetesError(code, `${formatKey(latin1Key)} is not readable: ${message}`, {
       advice: formatDecryptionAdvice(error),
       context,
     });

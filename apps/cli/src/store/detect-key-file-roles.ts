@@ -20,13 +20,13 @@ export async function assignKeyRoles(
   resolvedOptions: ResolvedOptions<Options>,
 ): Promise<ResolvedOptions<Options>> {
   const values: Record<string, unknown> = { ...resolvedOptions.values };
-  const sources = new Map<string, Source>();
+  const newSourceByOptionName = new Map<string, Source>();
   for (const { any: anyRoleOption, ...optionByRole } of KEYS) {
-    const source = resolvedOptions.sourceOf(anyRoleOption);
+    const anyRoleOptionSource = resolvedOptions.sourceOf(anyRoleOption);
     const filesByRole = new Map<KeyRole, string[]>();
     for (const file of (values[anyRoleOption] ?? []) as readonly string[]) {
       const role = await detectKeyFileRole(file).catch((error: unknown): KeyRole => {
-        if (source === 'command line') throw error;
+        if (anyRoleOptionSource === 'command line') throw error;
         // An unreadable file from the environment fails only when it is used. `recover --undo`, for example,
         // needs no key.
         return 'owner';
@@ -34,30 +34,31 @@ export async function assignKeyRoles(
       filesByRole.set(role, [...(filesByRole.get(role) ?? []), file]);
     }
     for (const [role, filesOfRole] of filesByRole) {
-      const option = optionByRole[role];
-      if (option === undefined || !(option in values)) {
+      const roleOptionName = optionByRole[role];
+      if (roleOptionName === undefined || !(roleOptionName in values)) {
         // Ignore an unusable key if it comes from the environment or is one of several, because it may be meant for
         // other commands.
-        if (filesByRole.size > 1 || source !== 'command line') continue;
+        if (filesByRole.size > 1 || anyRoleOptionSource !== 'command line') continue;
         if (anyRoleOption === 'keyFile') throw needsOwnerError(role);
         throw new UsageError(
           `${filesOfRole[0]} is a ${describeRole(role)} key, which cannot back up: give a writer key or the owner key.`,
         );
       }
-      const previousSource = resolvedOptions.sourceOf(option);
-      if (previousSource === 'command line' && source === 'environment') continue;
+      const roleOptionSource = resolvedOptions.sourceOf(roleOptionName);
+      if (roleOptionSource === 'command line' && anyRoleOptionSource === 'environment') continue;
       if (role !== 'owner' && filesOfRole.length > 1) {
         throw new UsageError(
           `Two ${describeRole(role)} keys are given, ${filesOfRole[0]} and ${filesOfRole[1]}: give only one.`,
         );
       }
-      const earlierFiles = previousSource === source ? (values[option] as readonly string[]) : [];
-      values[option] = role === 'owner' ? [...earlierFiles, ...filesOfRole] : filesOfRole[0];
-      sources.set(option, source);
+      const roleOptionFiles =
+        roleOptionSource === anyRoleOptionSource ? (values[roleOptionName] as readonly string[]) : [];
+      values[roleOptionName] = role === 'owner' ? [...roleOptionFiles, ...filesOfRole] : filesOfRole[0];
+      newSourceByOptionName.set(roleOptionName, anyRoleOptionSource);
     }
   }
   return {
     values,
-    sourceOf: (name) => sources.get(name) ?? resolvedOptions.sourceOf(name),
+    sourceOf: (name) => newSourceByOptionName.get(name) ?? resolvedOptions.sourceOf(name),
   };
 }

@@ -71,7 +71,7 @@ async function withOpenedSides(
   work: (sides: readonly OpenedSide[]) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   if (side === undefined) return work([]);
-  const { kind, name: reference, ...pointOptions } = side;
+  const { kind, name: reference, ...revisionAndTime } = side;
   const openRemainingSidesAndRun = (openedSide: Omit<OpenedSide, 'kind'>): Promise<ExitCode> =>
     withOpenedSides(invocation, otherSides, store, (remainingSides) =>
       work([{ kind, ...openedSide }, ...remainingSides]),
@@ -81,7 +81,7 @@ async function withOpenedSides(
     const restorePoint = await resolveRestorePoint(
       store!,
       reference,
-      { time: undefined, ...pointOptions, cluster },
+      { time: undefined, ...revisionAndTime, cluster },
       invocation,
     );
     return withNamedSnapshotView(invocation, { ...store!, ...restorePoint }, (view, readWithThaw, snapshot) =>
@@ -110,12 +110,17 @@ const AT_REVISION = /^(.+)@(\d{1,15})$/s;
 const REFERENCE = /^(latest|\d{1,8}(t\d*(z(-[\da-f]*)?)?)?)$/i;
 
 async function parseSide(text: string): Promise<Side> {
-  const kindOfText = await detectSideKind(text);
-  if (kindOfText !== undefined) return { kind: kindOfText, name: text, revision: undefined };
+  const kindOfWholeArgument = await detectSideKind(text);
+  if (kindOfWholeArgument !== undefined)
+    return { kind: kindOfWholeArgument, name: text, revision: undefined };
   const [, name = text, revision] = AT_REVISION.exec(text) ?? [];
-  const kindOfName = await detectSideKind(name);
-  if (kindOfName !== undefined)
-    return { kind: kindOfName, name, revision: revision === undefined ? undefined : Number(revision) };
+  const kindWithoutRevisionSuffix = await detectSideKind(name);
+  if (kindWithoutRevisionSuffix !== undefined)
+    return {
+      kind: kindWithoutRevisionSuffix,
+      name,
+      revision: revision === undefined ? undefined : Number(revision),
+    };
   throw new UsageError(
     `${text} is neither a snapshot nor an existing file or folder.`,
     'Give `latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory.',

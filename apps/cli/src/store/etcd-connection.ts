@@ -67,13 +67,13 @@ async function findPresetConnection({
   const endpoint = member?.clientUrls[0];
   if (endpoint === undefined) return undefined;
   const tls = endpoint.startsWith('https:') ? member?.tls : undefined;
-  const toHostPath = (file: string): string => resolveHostPath(hostFileSystem, file).here;
+  const toPathUnderHostRoot = (file: string): string => resolveHostPath(hostFileSystem, file).here;
   return {
     endpoints: [endpoint],
     tls: tls && {
-      caFile: toHostPath(tls.caFile),
-      certFile: toHostPath(tls.certFile),
-      keyFile: toHostPath(tls.keyFile),
+      caFile: toPathUnderHostRoot(tls.caFile),
+      certFile: toPathUnderHostRoot(tls.certFile),
+      keyFile: toPathUnderHostRoot(tls.keyFile),
     },
   };
 }
@@ -114,11 +114,12 @@ function reportIgnoredEtcdctlVariables(
         'Give --endpoints or set ETCDCTL_ENDPOINTS. `etcdctl member list` shows the client URLs.',
       );
     }
-    const option = V2_VARIABLES[name];
-    if (option === undefined) warn(`${name} is ignored: etcd-kloset does not support this variable`);
-    else if (sourceOf(option) === 'default')
+    const replacementOptionName = V2_VARIABLES[name];
+    if (replacementOptionName === undefined)
+      warn(`${name} is ignored: etcd-kloset does not support this variable`);
+    else if (sourceOf(replacementOptionName) === 'default')
       warn(
-        `${name} is a variable of etcdctl v2 and is ignored: set ${etcdOptions[option].alsoEnv[0]!} instead`,
+        `${name} is a variable of etcdctl v2 and is ignored: set ${etcdOptions[replacementOptionName].alsoEnv[0]!} instead`,
       );
   }
 }
@@ -155,10 +156,10 @@ async function resolveAuth(
 ): Promise<EtcdAuth | undefined> {
   const { user: userOption, password, passwordFile } = options;
   if (userOption === undefined) {
-    const isOnCommandLine = (['password', 'passwordFile'] as const).some(
+    const isPasswordOnCommandLine = (['password', 'passwordFile'] as const).some(
       (name) => sourceOf(name) === 'command line',
     );
-    if (isOnCommandLine) throw new UsageError('A password is given without --user.');
+    if (isPasswordOnCommandLine) throw new UsageError('A password is given without --user.');
     return undefined;
   }
   const colonIndex = userOption.indexOf(':');

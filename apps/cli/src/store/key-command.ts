@@ -27,32 +27,34 @@ export async function addKeysFromCommand(
   signal: AbortSignal,
 ): Promise<ResolvedOptions<Options>> {
   const { values, sourceOf } = resolved;
-  const source = sourceOf('keyCommand');
+  const keyCommandSource = sourceOf('keyCommand');
   // The key command is skipped if it is not needed. `recover --undo`, for example, needs neither a store nor a key.
   const isKeyCommandUnneeded =
     KEY_OPTIONS.some((name) => sourceOf(name) === 'command line') ||
     ('store' in values && values['store'] === undefined);
-  if (source === 'environment' && isKeyCommandUnneeded) return resolved;
-  const keys = splitOutputIntoKeys(await runKeyCommand(values['keyCommand'] as string, environment, signal));
-  const pseudoFileNames = keys.map((key, index) => {
+  if (keyCommandSource === 'environment' && isKeyCommandUnneeded) return resolved;
+  const keyTexts = splitOutputIntoKeys(
+    await runKeyCommand(values['keyCommand'] as string, environment, signal),
+  );
+  const pseudoFileNames = keyTexts.map((key, index) => {
     const name = index === 0 ? PSEUDO_FILE_NAME : `${PSEUDO_FILE_NAME}#${index + 1}`;
     registerInMemorySecret(name, key);
     return name;
   });
-  const givenFiles = sourceOf('keyFile') === source ? (values['keyFile'] as readonly string[]) : [];
+  const givenFiles = sourceOf('keyFile') === keyCommandSource ? (values['keyFile'] as readonly string[]) : [];
   return {
     values: { ...values, keyFile: [...givenFiles, ...pseudoFileNames] },
-    sourceOf: (name) => (name === 'keyFile' ? source : sourceOf(name)),
+    sourceOf: (name) => (name === 'keyFile' ? keyCommandSource : sourceOf(name)),
   };
 }
 
 /** Each writer or maintenance key is one line. The remaining lines are an identity file, unless they are only comments. */
 function splitOutputIntoKeys(output: string): string[] {
-  const remainder = output.replace(WRITER_OR_MAINTENANCE_KEY, '');
-  const keys = [...(output.match(WRITER_OR_MAINTENANCE_KEY) ?? [])];
-  if (/^\s*[^#\s]/m.test(remainder)) keys.push(remainder);
-  if (keys.length === 0) throw commandFailedError('printed no key');
-  return keys;
+  const identityFileText = output.replace(WRITER_OR_MAINTENANCE_KEY, '');
+  const keyTexts = [...(output.match(WRITER_OR_MAINTENANCE_KEY) ?? [])];
+  if (/^\s*[^#\s]/m.test(identityFileText)) keyTexts.push(identityFileText);
+  if (keyTexts.length === 0) throw commandFailedError('printed no key');
+  return keyTexts;
 }
 
 async function runKeyCommand(

@@ -71,7 +71,8 @@ export async function parseAndValidateNewOwners(
   report: Report,
 ): Promise<NewOwner[]> {
   const owners: NewOwner[] = [];
-  for (const text of ownerOptions.recipient) owners.push(await parseRecipient(text));
+  for (const recipientArgument of ownerOptions.recipient)
+    owners.push(await parseRecipient(recipientArgument));
   for (const file of ownerOptions.passphraseFiles) {
     const { passphrase, warnings } = await readPassphraseFile(file);
     warnings.forEach(report.warn);
@@ -86,8 +87,8 @@ export async function parseAndValidateNewOwners(
       classic: ownerOptions.classic,
     });
   }
-  const files = owners.flatMap((owner) => (owner.kind === 'identity' ? [owner.file] : []));
-  if (new Set(files).size < files.length) {
+  const identityFilesToGenerate = owners.flatMap((owner) => (owner.kind === 'identity' ? [owner.file] : []));
+  if (new Set(identityFilesToGenerate).size < identityFilesToGenerate.length) {
     throw new UsageError('--generate-identity names the same file twice.');
   }
   return owners;
@@ -109,18 +110,25 @@ export async function createOwnerKeyFile(
     return { keyFile, label, kind, recipient: undefined, file: owner.file, postQuantum: true };
   }
   let recipient: string;
-  let file: string | undefined;
+  let generatedIdentityFile: string | undefined;
   if (owner.kind === 'identity') {
     const identity = await generateIdentity(owner.classic ? 'x25519' : 'hybrid');
     await writeIdentityFile(owner.file, { ...identity, store: bundle.store });
     onIdentity(owner.file);
     ({ recipient } = identity);
-    ({ file } = owner);
+    ({ file: generatedIdentityFile } = owner);
   } else {
     ({ recipient } = owner);
   }
   const keyFile = toKeyFile(label, await encryptMasterKeys(bundle, { recipient }));
-  return { keyFile, label, kind, recipient, file, postQuantum: isPostQuantum(recipient) };
+  return {
+    keyFile,
+    label,
+    kind,
+    recipient,
+    file: generatedIdentityFile,
+    postQuantum: isPostQuantum(recipient),
+  };
 }
 
 /** Returns a warning if any of the owners has a key that is not post-quantum. */

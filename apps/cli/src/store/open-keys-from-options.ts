@@ -59,7 +59,7 @@ export function chooseKeyRole(
     return value !== undefined && value.length > 0 && sourceOf(option) === source;
   };
   for (const source of ['command line', 'environment'] as const) {
-    const isRoleGiven = {
+    const isKeyGivenByRole = {
       writer: isGiven('writerKeyFile', source),
       keeper: isGiven('keeperKeyFile', source),
       owner: isGiven('identityFile', source) || isGiven('passphraseFile', source),
@@ -70,7 +70,7 @@ export function chooseKeyRole(
       keep: ['keeper', 'owner', 'writer'],
       decrypt: ['owner', 'writer', 'keeper'],
     } as const;
-    const chosenRole = rolePreferenceByPurpose[keyPurpose].find((role) => isRoleGiven[role]);
+    const chosenRole = rolePreferenceByPurpose[keyPurpose].find((role) => isKeyGivenByRole[role]);
     if (chosenRole !== undefined) return chosenRole;
   }
   return undefined;
@@ -97,14 +97,14 @@ export interface KeyContext<Given extends GivenOwnerKeys = GivenKeys> {
 export function prefetchKeyFiles(
   storage: Store['storage'],
   keyPurpose: KeyPurpose,
-  { given, sourceOf, signal }: KeyContext,
+  { given: keyOptions, sourceOf, signal }: KeyContext,
   onRecovered: Store['onRecovered'],
 ): KeyContext['keyFiles'] {
-  if (chooseKeyRole(given, sourceOf, keyPurpose) !== 'owner') return undefined;
-  const keyFiles = readKeyFiles(storage, signal, onRecovered);
+  if (chooseKeyRole(keyOptions, sourceOf, keyPurpose) !== 'owner') return undefined;
+  const keyFilesPromise = readKeyFiles(storage, signal, onRecovered);
   // Prevent an unhandled rejection: if opening the store fails, nothing awaits this promise.
-  keyFiles.catch(() => undefined);
-  return keyFiles;
+  keyFilesPromise.catch(() => undefined);
+  return keyFilesPromise;
 }
 
 /** @throws UsageError when no key is given; KlosetStoreError `key.*` */
@@ -155,7 +155,12 @@ export async function openMasterKeysAsOwner(
   isReadOnlyCommand = false,
 ): Promise<MasterBundle> {
   const secrets = keyContext.secrets ?? (await readOwnerSecrets(keyContext));
-  const bundle = await decryptMasterKeysAsOwner(store, secrets, keyContext.signal, keyContext.keyFiles);
+  const masterKeyBundle = await decryptMasterKeysAsOwner(
+    store,
+    secrets,
+    keyContext.signal,
+    keyContext.keyFiles,
+  );
   const { environment, report, storeIdOption } = keyContext;
   await verifyStoreIdentity(store, {
     storeId: keyContext.given.storeId,
@@ -167,22 +172,22 @@ export async function openMasterKeysAsOwner(
   });
   // A read-only command continues even if the store's id is unexpected, so it must not write to the store.
   if (!isReadOnlyCommand) await store.restoreRootFiles?.();
-  return bundle;
+  return masterKeyBundle;
 }
 
 /** Reads the owner's identities and passphrases. @throws UsageError if no key is given */
 export async function readOwnerSecrets({
-  given,
+  given: keyOptions,
   sourceOf,
   report,
 }: Pick<KeyContext<GivenOwnerKeys>, 'given' | 'sourceOf' | 'report'>): Promise<OwnerSecrets> {
   const keySource = (['command line', 'environment'] as const).find((source) =>
     (['identityFile', 'passphraseFile'] as const).some(
-      (option) => given[option].length > 0 && sourceOf(option) === source,
+      (option) => keyOptions[option].length > 0 && sourceOf(option) === source,
     ),
   );
   const listGivenFiles = (option: 'identityFile' | 'passphraseFile'): readonly string[] =>
-    sourceOf(option) === keySource ? given[option] : [];
+    sourceOf(option) === keySource ? keyOptions[option] : [];
   const secrets = await readOwnerFiles(
     { identityFiles: listGivenFiles('identityFile'), passphraseFiles: listGivenFiles('passphraseFile') },
     report.warn,

@@ -15,10 +15,10 @@ interface PrefixInvocation {
  * @throws UsageError
  */
 export function parsePrefixArgument(
-  { arguments: words, options }: PrefixInvocation,
+  { arguments: positionalArguments, options }: PrefixInvocation,
   argumentIndex = 0,
 ): Uint8Array | undefined {
-  const prefixArgument = words[argumentIndex];
+  const prefixArgument = positionalArguments[argumentIndex];
   if (prefixArgument === undefined) {
     if (options.prefix === true)
       throw new UsageError('--prefix needs a PREFIX argument.', 'Give one, such as /tenant-a/.');

@@ -80,14 +80,14 @@ export async function verifyStoreIdentity(store: Store, expected: Expected): Pro
   const knownStores = openKnownStores(environment);
   const knownIds = await knownStores.listIdsSeenAt(storage.url);
   if (storeId === undefined && knownIds.length > 0 && !knownIds.includes(id)) {
-    const sentence = `the store in ${storage.url} has changed: its id is ${id}, and was ${knownIds.at(-1)!}`;
+    const storeChangedMessage = `the store in ${storage.url} has changed: its id is ${id}, and was ${knownIds.at(-1)!}`;
     if (!isReadOnlyCommand) {
-      throw new CliError('store.changed', sentence, {
+      throw new CliError('store.changed', storeChangedMessage, {
         advice: `Unless this is another store of yours, such as on another disk, it has been replaced and its contents may be forged. ${trustAdvice}`,
         context: { store: storage.url },
       });
     }
-    report.warnLoudly([sentence, MAY_BE_FORGED, trustAdvice]);
+    report.warnLoudly([storeChangedMessage, MAY_BE_FORGED, trustAdvice]);
     return;
   }
   if (
@@ -143,10 +143,10 @@ interface KnownStores {
 
 export function openKnownStores(environment: Environment): KnownStores {
   const folder = resolveXdgFolder('state', environment);
-  const file = folder && path.join(folder, 'known-stores');
+  const knownStoresFile = folder && path.join(folder, 'known-stores');
   const findIdsAtAddress = async (address: string): Promise<readonly string[]> => {
-    if (file === undefined) return [];
-    const text = await readFile(file, 'utf8').catch(() => '');
+    if (knownStoresFile === undefined) return [];
+    const text = await readFile(knownStoresFile, 'utf8').catch(() => '');
     const location = normalizeLocation(address, environment);
     return text.split(/\r?\n/).flatMap((line) => {
       const [, id, recordedLocation] = /^([0-9a-f]{32}) (.*)$/.exec(line) ?? [];
@@ -156,12 +156,14 @@ export function openKnownStores(environment: Environment): KnownStores {
   return {
     listIdsSeenAt: findIdsAtAddress,
     async add(address, id) {
-      if (file === undefined || (await findIdsAtAddress(address)).includes(id)) return;
+      if (knownStoresFile === undefined || (await findIdsAtAddress(address)).includes(id)) return;
       try {
-        const owner = await createFolderInheritingOwner(path.dirname(file), 0o700);
-        if (owner !== undefined) await createFileWithOwner(file, owner);
+        const folderOwner = await createFolderInheritingOwner(path.dirname(knownStoresFile), 0o700);
+        if (folderOwner !== undefined) await createFileWithOwner(knownStoresFile, folderOwner);
         // A single write keeps lines of concurrent processes from interleaving.
-        await appendFile(file, `${id} ${normalizeLocation(address, environment)}\n`, { mode: 0o600 });
+        await appendFile(knownStoresFile, `${id} ${normalizeLocation(address, environment)}\n`, {
+          mode: 0o600,
+        });
       } catch {
         // A failure to write the known-stores file must not fail a backup.
       }
@@ -174,24 +176,24 @@ export function openKnownStores(environment: Environment): KnownStores {
  * write to a file of root.
  */
 async function createFileWithOwner(file: string, owner: Owner): Promise<void> {
-  const newFile = await open(file, 'ax', 0o600).catch(() => undefined);
-  if (newFile === undefined) return;
+  const newFileHandle = await open(file, 'ax', 0o600).catch(() => undefined);
+  if (newFileHandle === undefined) return;
   try {
-    await chownFile(newFile, owner);
+    await chownFile(newFileHandle, owner);
   } finally {
-    await newFile.close();
+    await newFileHandle.close();
   }
 }
 
 function normalizeLocation(address: string, environment: Environment): string {
   if (!address.startsWith('s3:')) return address;
   const { searchParams } = new URL(address);
-  const parsedUrl = new URL(address.replace(/\?.*/, ''));
+  const normalizedUrl = new URL(address.replace(/\?.*/, ''));
   // The AWS SDK reads the endpoint from these variables.
   const defaultEndpoint = environment['AWS_ENDPOINT_URL_S3'] ?? environment['AWS_ENDPOINT_URL'];
   for (const name of LOCATION_PARAMETERS) {
     const parameterValue = searchParams.get(name) ?? (name === 'endpoint' ? defaultEndpoint : undefined);
-    if (parameterValue !== undefined) parsedUrl.searchParams.set(name, parameterValue);
+    if (parameterValue !== undefined) normalizedUrl.searchParams.set(name, parameterValue);
   }
-  return parsedUrl.href;
+  return normalizedUrl.href;
 }

@@ -19,7 +19,7 @@ type LookInvocation = Invocation<typeof inspectOptions>;
  * command with instructions.
  */
 export type ReadWithThaw = <T>(
-  chunks: () => WantedChunks | Promise<WantedChunks>,
+  listNeededChunks: () => WantedChunks | Promise<WantedChunks>,
   readData: () => Promise<T>,
 ) => Promise<T>;
 
@@ -43,9 +43,12 @@ export async function withSnapshotView(
   work: ViewHandler,
 ): Promise<ExitCode> {
   // Only `diff` accepts SNAPSHOT@REVISION, because it takes two snapshots.
-  const [, name, revisionText] = /^(.+)@(\d+)$/.exec(reference) ?? [];
-  if (name !== undefined)
-    throw new UsageError(`${reference} is not a snapshot.`, `Give ${name} and --revision ${revisionText!}.`);
+  const [, referenceBeforeRevision, revisionText] = /^(.+)@(\d+)$/.exec(reference) ?? [];
+  if (referenceBeforeRevision !== undefined)
+    throw new UsageError(
+      `${reference} is not a snapshot.`,
+      `Give ${referenceBeforeRevision} and --revision ${revisionText!}.`,
+    );
   return catchColdStorageExit(() =>
     withStore(invocation, 'decrypt', async (store, ring) => {
       const restorePoint = await resolveRestorePoint(
@@ -111,13 +114,14 @@ export function createThawingReader(
   thawSubject: Pick<ThawRequest, 'document' | 'subject'>,
 ): ReadWithThaw {
   const { options, signal } = invocation;
-  return async (chunks, readData) => {
+  return async (listNeededChunks, readData) => {
     try {
       if (options.thawPlan !== true) return await readData();
     } catch (error) {
       if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
     }
-    const planRetrieval = async (): Promise<ThawPlan> => planThaw(cluster, await chunks(), { signal });
+    const planRetrieval = async (): Promise<ThawPlan> =>
+      planThaw(cluster, await listNeededChunks(), { signal });
     const exitCode = await thawIfNeeded(
       { ...thawSubject, storage: cluster.store.storage, planRetrieval },
       invocation,

@@ -31,10 +31,10 @@ export async function withStorage<T>(
  */
 export async function withStoragePromise<T>(
   url: string,
-  { report, signal, create = false, retryTimeoutMs }: StorageOptions,
+  { report, signal, create: createsMissingFolder = false, retryTimeoutMs }: StorageOptions,
   work: (opening: Promise<Storage>) => Promise<T>,
 ): Promise<T> {
-  const policy: RetryPolicy = {
+  const retryPolicy: RetryPolicy = {
     signal,
     ...(retryTimeoutMs !== undefined && { giveUpAfterMs: retryTimeoutMs }),
     onRetry: ({ error, tries, pauseMs }) => {
@@ -44,15 +44,19 @@ export async function withStoragePromise<T>(
     },
   };
   const abortController = new AbortController();
-  const storagePromise = openStorageWithRetry(url, { create, signal: abortController.signal }, policy);
+  const storagePromise = openStorageWithRetry(
+    url,
+    { create: createsMissingFolder, signal: abortController.signal },
+    retryPolicy,
+  );
   storagePromise.catch(() => undefined);
   try {
     return await work(storagePromise);
   } finally {
     abortController.abort();
     const storage = await storagePromise.catch(() => undefined);
-    const endpointOverride = storage && describeEndpointOverride(storage);
-    if (endpointOverride !== undefined) report.note(endpointOverride);
+    const endpointOverrideNote = storage && describeEndpointOverride(storage);
+    if (endpointOverrideNote !== undefined) report.note(endpointOverrideNote);
     await storage?.close();
   }
 }
@@ -74,17 +78,21 @@ export type ServerDocument = {
 /** Call this after the store was used, because the server's capabilities are unknown before. */
 export function toServerCapabilitiesDocument({ server }: Pick<Storage, 'server'>): ServerDocument {
   if (server === undefined) return null;
-  const { endpoint, comparesBy } = server;
-  return { endpoint: endpoint ?? null, comparesBy: comparesBy ?? null };
+  const { endpoint, comparesBy: uploadChecksumAlgorithm } = server;
+  return { endpoint: endpoint ?? null, comparesBy: uploadChecksumAlgorithm ?? null };
 }
 
-export function formatServerCapabilities({ endpoint, comparesBy }: NonNullable<ServerDocument>): string {
-  const checksumDescription = {
+export function formatServerCapabilities({
+  endpoint,
+  comparesBy: uploadChecksumAlgorithm,
+}: NonNullable<ServerDocument>): string {
+  const descriptionByChecksum = {
     'sha-256': 'verifies uploads with SHA-256',
     md5: "verifies uploads with MD5; downloads are verified against the store's digests",
   };
-  const descriptionParts = [endpoint, comparesBy && checksumDescription[comparesBy]].filter(
-    (word) => word !== null && word !== undefined,
-  );
+  const descriptionParts = [
+    endpoint,
+    uploadChecksumAlgorithm && descriptionByChecksum[uploadChecksumAlgorithm],
+  ].filter((word) => word !== null && word !== undefined);
   return descriptionParts.join('; ');
 }

@@ -43,11 +43,11 @@ export async function withStore<T>(
 ): Promise<T> {
   const { options, sourceOf, environment, report, signal } = invocation;
   return withStorage(options.store, buildStorageOptions(invocation), async (storage) => {
-    const onRecovered = keyPurpose === 'backup' ? undefined : createRecoveredObjectWarner(report);
+    const onOlderVersionUsed = keyPurpose === 'backup' ? undefined : createRecoveredObjectWarner(report);
     const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
-    const keyFiles = prefetchKeyFiles(storage, keyPurpose, keyContext, onRecovered);
-    const store = await openStoreWithCache(storage, invocation, onRecovered);
-    const ring = await openGivenKey(store, keyPurpose, { ...keyContext, keyFiles });
+    const keyFilesPromise = prefetchKeyFiles(storage, keyPurpose, keyContext, onOlderVersionUsed);
+    const store = await openStoreWithCache(storage, invocation, onOlderVersionUsed);
+    const ring = await openGivenKey(store, keyPurpose, { ...keyContext, keyFiles: keyFilesPromise });
     if (keyPurpose === 'keep') await requireCurrentMaintenanceKey(store, ring, report.warn);
     return work(store, ring);
   });
@@ -64,19 +64,19 @@ export async function withStorePromiseForBackup<T>(
 ): Promise<T> {
   const { options, sourceOf, environment, report } = invocation;
   if (chooseKeyRole(options, sourceOf, 'backup') !== 'writer') return withStore(invocation, 'backup', work);
-  const file = options.writerKeyFile!;
-  const ring = await readCredentialRing(file, 'writer', report.warn);
+  const writerKeyPath = options.writerKeyFile!;
+  const ring = await readCredentialRing(writerKeyPath, 'writer', report.warn);
   return withStoragePromise(options.store, buildStorageOptions(invocation), (opening) => {
-    const store = opening.then(async (storage) => {
+    const storePromise = opening.then(async (storage) => {
       const openedStore = await openStoreWithCache(storage, invocation);
       requireStoreId(openedStore, options.storeId);
-      requireKeyBelongsToStore(openedStore, ring, file);
+      requireKeyBelongsToStore(openedStore, ring, writerKeyPath);
       await addToKnownStores(openedStore, environment);
       await openedStore.restoreRootFiles?.();
       return openedStore;
     });
-    store.catch(() => undefined);
-    return work(store, ring);
+    storePromise.catch(() => undefined);
+    return work(storePromise, ring);
   });
 }
 
@@ -89,13 +89,16 @@ function openStoreWithCache(
   { options, environment, report }: StoreInvocation,
   onRecovered?: Store['onRecovered'],
 ): Promise<Store> {
-  const folder = resolveCacheFolder(options, environment);
-  const isBesideStore = resolveRemoteCacheFolder(storage.url, options, environment) === undefined;
+  const cacheFolder = resolveCacheFolder(options, environment);
+  const isStoreLocalOrUncached = resolveRemoteCacheFolder(storage.url, options, environment) === undefined;
   // A local store works equally well without a cache, so cache failures are not reported.
-  const warn = isBesideStore ? () => undefined : report.warn;
+  const warnOfCacheFailure = isStoreLocalOrUncached ? () => undefined : report.warn;
   return openStore(storage, {
     ...buildStoreOpeningOptions(storage, { storeId: options.storeId, environment, report }),
-    cache: folder === undefined ? undefined : { folder, isBesideStore, warn },
+    cache:
+      cacheFolder === undefined
+        ? undefined
+        : { folder: cacheFolder, isBesideStore: isStoreLocalOrUncached, warn: warnOfCacheFailure },
     onRecovered,
   });
 }

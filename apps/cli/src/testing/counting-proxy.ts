@@ -17,9 +17,9 @@ export interface CountingProxy {
  */
 export async function startCountingProxy(target: string, root: string): Promise<CountingProxy> {
   const { hostname, port } = new URL(target);
-  const requests: string[] = [];
+  const requestDescriptions: string[] = [];
   const server = http.createServer((request, response) => {
-    requests.push(describeRequest(request, root));
+    requestDescriptions.push(describeRequest(request, root));
     const { method, url, headers } = request;
     const upstreamRequest = http.request({ hostname, port, method, path: url, headers }, (answer) => {
       response.writeHead(answer.statusCode!, answer.headers);
@@ -32,7 +32,7 @@ export async function startCountingProxy(target: string, root: string): Promise<
   await once(server, 'listening');
   return {
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    requests,
+    requests: requestDescriptions,
     async close() {
       server.closeAllConnections();
       server.close();
@@ -44,7 +44,7 @@ export async function startCountingProxy(target: string, root: string): Promise<
 function describeRequest({ method, url }: http.IncomingMessage, root: string): string {
   const { pathname, searchParams } = new URL(url!, 'http://server');
   const prefix = searchParams.get('prefix');
-  const key = prefix === null ? pathname.slice(1) : `${pathname.slice(1)}/${prefix}`;
-  const name = key.replace(/\/+/g, '/').replace(root, '');
+  const bucketAndKeyPath = prefix === null ? pathname.slice(1) : `${pathname.slice(1)}/${prefix}`;
+  const name = bucketAndKeyPath.replace(/\/+/g, '/').replace(root, '');
   return `${prefix === null ? method! : 'LIST'} ${name.replace(/[0-9a-f]{32,64}|\d{8}t[0-9a-z-]+/g, '…')}`;
 }

@@ -47,9 +47,9 @@ export function findCommands(text: string): PrintedCommand[] {
 
 function splitWords(line: string): string[] {
   const words = Array.from(line.matchAll(WORD), ([word]) => word);
-  const end = words.findIndex((word) => END_OF_COMMAND.test(word));
+  const commandEndIndex = words.findIndex((word) => END_OF_COMMAND.test(word));
   return words
-    .slice(0, end < 0 ? undefined : end)
+    .slice(0, commandEndIndex < 0 ? undefined : commandEndIndex)
     .map((word) => word.replaceAll(/\$?'([^']*)'|"([^"]*)"|\\(.)/g, '$1$2$3'));
 }
 
@@ -64,13 +64,13 @@ export interface CheckOptions {
  * @param text plain text, or a document whose strings are searched
  */
 export async function findInvalidCommands(text: unknown, options: CheckOptions = {}): Promise<string[]> {
-  const problems = new Set<string>();
+  const invalidCommandMessages = new Set<string>();
   for (const command of listStrings(text).flatMap(findCommands)) {
-    await parseCommand(command, options).catch((error: unknown) => {
-      problems.add(`etcd-kloset ${command.words.join(' ')}: ${describeError(error)}`);
+    await requireCommandAccepted(command, options).catch((error: unknown) => {
+      invalidCommandMessages.add(`etcd-kloset ${command.words.join(' ')}: ${describeError(error)}`);
     });
   }
-  return [...problems];
+  return [...invalidCommandMessages];
 }
 
 /** Fails the test if a run of the command line has suggested a command that it would reject. */
@@ -80,10 +80,12 @@ export async function requireValidSuggestions<Result extends { stdout: string; s
 ): Promise<Result> {
   // The help shows the syntax of commands, and completion scripts are code.
   if (words.length === 0 || words.some((word) => /^(-h|--help|help|completion)$/.test(word))) return result;
-  const lines = [result.stdout, result.stderr].filter((text) => text.includes('etcd-kloset '));
-  const problems = await findInvalidCommands(lines.flatMap((text) => text.split('\n')).map(parseIfJson));
-  if (problems.length === 0) return result;
-  throw new Error(`\`${words.join(' ')}\` printed invalid commands:\n${problems.join('\n')}`);
+  const outputsWithCommands = [result.stdout, result.stderr].filter((text) => text.includes('etcd-kloset '));
+  const invalidCommandMessages = await findInvalidCommands(
+    outputsWithCommands.flatMap((text) => text.split('\n')).map(parseIfJson),
+  );
+  if (invalidCommandMessages.length === 0) return result;
+  throw new Error(`\`${words.join(' ')}\` printed invalid commands:\n${invalidCommandMessages.join('\n')}`);
 }
 
 function parseIfJson(line: string): unknown {
@@ -105,45 +107,49 @@ const OPTION_CHECKS: Readonly<Record<string, (invocation: never) => void>> = {
   restore: requireValidDestinationOptions,
 };
 
-async function parseCommand(
-  { words, isMention }: PrintedCommand,
-  { isComplete = false }: CheckOptions,
+async function requireCommandAccepted(
+  { words, isMention: isQuotedInSentence }: PrintedCommand,
+  { isComplete: enforcesRequiredOptions = false }: CheckOptions,
 ): Promise<void> {
-  const isPartial = isMention || words.some((word) => word.includes(UNKNOWN_TEXT) || word.startsWith('$'));
-  if (isPartial && words[0]! in commandGroups && (words[1] ?? UNKNOWN_TEXT).includes(UNKNOWN_TEXT)) return;
+  const mayOmitArguments =
+    isQuotedInSentence || words.some((word) => word.includes(UNKNOWN_TEXT) || word.startsWith('$'));
+  if (mayOmitArguments && words[0]! in commandGroups && (words[1] ?? UNKNOWN_TEXT).includes(UNKNOWN_TEXT))
+    return;
   const validateParsedCommand = (
     definition: CommandDefinition,
     parsed: Command,
     positional: readonly string[],
   ): Promise<void> => {
     if (definition.replacedBy !== undefined) throw new Error(`it is now called ${definition.replacedBy}`);
-    const options = relaxOptions(definition.options, isComplete && !isPartial);
+    const options = relaxOptions(definition.options, enforcesRequiredOptions && !mayOmitArguments);
     const { values, sourceOf } = resolveOptions(options, parsed, {});
-    if (!isPartial)
+    if (!mayOmitArguments)
       OPTION_CHECKS[definition.name]?.({ options: values, sourceOf, arguments: positional } as never);
     return Promise.resolve();
   };
-  const output = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
-  const program = buildProgram(validateParsedCommand, output, words);
+  const silentOutput = { writeOut: () => undefined, writeErr: () => undefined, columns: 120 };
+  const program = buildProgram(validateParsedCommand, silentOutput, words);
   try {
     await program.parseAsync(normalizeBooleanFlags(words, listBooleanFlags(allCommands)), { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
-    const isIncomplete = /missingArgument/i.test(error.code);
-    const hasUnknownWords = error.code === 'commander.excessArguments' && words.includes(UNKNOWN_TEXT);
-    if (!isHelpOrVersion(error) && !(isPartial && isIncomplete) && !hasUnknownWords) throw error;
+    const isMissingArgumentError = /missingArgument/i.test(error.code);
+    const isExcessFromPlaceholder =
+      error.code === 'commander.excessArguments' && words.includes(UNKNOWN_TEXT);
+    if (!isHelpOrVersion(error) && !(mayOmitArguments && isMissingArgumentError) && !isExcessFromPlaceholder)
+      throw error;
   }
 }
 
 /** Accepts placeholders, such as `TIME` or `$STORE`, as the value of any option. */
-function relaxOptions(options: Options, isComplete: boolean): Options {
+function relaxOptions(options: Options, enforcesRequiredOptions: boolean): Options {
   const isPlaceholder = (text: string): boolean => /^[A-Z][A-Z_-]*$|^\$|…/.test(text);
   return Object.fromEntries(
     Object.entries(options).map(([name, option]) => [
       name,
       {
         ...option,
-        required: option.required && isComplete,
+        required: option.required && enforcesRequiredOptions,
         parse: (text: string) => (isPlaceholder(text) ? text : option.parse(text)),
       },
     ]),

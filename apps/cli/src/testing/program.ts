@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { type CommandResult, run as runTool, runInProcess } from '@etcd-kloset/testing';
+import { type CommandResult, run as runTool, tryRunCliInProcess } from '@etcd-kloset/testing';
 import { requireValidSuggestions } from './printed-commands.ts';
 
 const root = path.resolve(import.meta.dirname, '../../../..');
@@ -32,22 +32,22 @@ export interface Program {
  */
 export async function buildProgram(): Promise<Program> {
   const prebuiltFolder = process.env['ETCD_KLOSET_PROGRAM_UNDER_TEST'];
-  const folder = prebuiltFolder ?? (await buildProgramForThisRun());
+  const buildFolder = prebuiltFolder ?? (await buildProgramForThisRun());
   const run: Program['run'] = async (words, options = {}) => {
     const { cwd, env, onStart, onStderr } = options;
     const needsOwnProcess = onStart !== undefined || onStderr !== undefined;
     const inProcessRun =
       needsOwnProcess || prebuiltFolder === undefined
         ? undefined
-        : runInProcess(folder, words, buildEnvironment(env), cwd);
-    const program = path.join(folder, 'etcd-kloset.js');
+        : tryRunCliInProcess(buildFolder, words, buildEnvironment(env), cwd);
+    const entryScriptPath = path.join(buildFolder, 'etcd-kloset.js');
     return requireValidSuggestions(
       words,
-      await (inProcessRun ?? runProcess(process.execPath, [program, ...words], options)),
+      await (inProcessRun ?? runProcess(process.execPath, [entryScriptPath, ...words], options)),
     );
   };
   return {
-    folder,
+    folder: buildFolder,
     run,
     async runAndParseJson<Document>(words: readonly string[], options: RunOptions = {}): Promise<Document> {
       const commandResult = await run([...words, '--json'], options);
@@ -56,17 +56,17 @@ export async function buildProgram(): Promise<Program> {
       return JSON.parse(commandResult.stdout) as Document;
     },
     removeTemporaryBuild: () => {
-      if (prebuiltFolder === undefined) rmSync(folder, { recursive: true, force: true });
+      if (prebuiltFolder === undefined) rmSync(buildFolder, { recursive: true, force: true });
     },
   };
 }
 
 /** Builds the program, for test runs in which `tools/jest.ts` has not built it already. */
 async function buildProgramForThisRun(): Promise<string> {
-  const cache = path.join(root, '.cache');
-  mkdirSync(cache, { recursive: true });
+  const cacheFolder = path.join(root, '.cache');
+  mkdirSync(cacheFolder, { recursive: true });
   // The folder must be inside the repository, so that the native dependency can be resolved.
-  const folder = mkdtempSync(path.join(cache, 'cli-under-test-'));
+  const folder = mkdtempSync(path.join(cacheFolder, 'cli-under-test-'));
   try {
     await runTool(process.execPath, [path.join(root, 'apps/cli/build.ts'), folder]);
     return folder;

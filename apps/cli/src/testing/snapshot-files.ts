@@ -1,6 +1,6 @@
 import { copyFile } from 'node:fs/promises';
 import path from 'node:path';
-import { EtcdCluster, fillEtcdWithKubeObjects, sharedFixture } from '@etcd-kloset/testing';
+import { EtcdCluster, fillEtcdWithKubeObjects, ensureSharedFixtureFolder } from '@etcd-kloset/testing';
 
 export interface SnapshotFiles {
   /** A few keys, so few that bbolt stores the `key` bucket inline. */
@@ -11,7 +11,7 @@ export interface SnapshotFiles {
 
 /** Copies two snapshot files, saved from a real etcd, into a folder. */
 export async function copySnapshotFixtures(folder: string): Promise<SnapshotFiles> {
-  const fixtureFolder = await sharedFixture('snapshot-files', createSnapshotFiles);
+  const fixtureFolder = await ensureSharedFixtureFolder('snapshot-files', createSnapshotFiles);
   const files = { tiny: path.join(folder, 'tiny.db'), kubernetes: path.join(folder, 'kubernetes.db') };
   for (const file of Object.values(files))
     await copyFile(path.join(fixtureFolder, path.basename(file)), file);
@@ -20,7 +20,7 @@ export async function copySnapshotFixtures(folder: string): Promise<SnapshotFile
 
 async function createSnapshotFiles(folder: string): Promise<void> {
   const cluster = await EtcdCluster.start();
-  const save = (name: string): Promise<unknown> =>
+  const saveSnapshot = (name: string): Promise<unknown> =>
     cluster.etcdctl(['snapshot', 'save', path.join(folder, name)], { member: 0 });
   try {
     const client = await cluster.createClient();
@@ -28,9 +28,9 @@ async function createSnapshotFiles(folder: string): Promise<void> {
     await client.put('app/a', '2');
     await client.put('gone', 'x');
     await client.delete('gone');
-    await save('tiny.db');
+    await saveSnapshot('tiny.db');
     await fillEtcdWithKubeObjects(client, { scale: 0.01, encryptSecrets: true });
-    await save('kubernetes.db');
+    await saveSnapshot('kubernetes.db');
   } finally {
     await cluster.stop();
   }

@@ -61,11 +61,11 @@ export async function thawIfNeeded(
   requireValidThawOptions(invocation);
   const { storage } = request;
   const prices = await loadPrices(options.thawPrices, storage.url);
-  const days = options.thawDays ?? DEFAULT_DAYS;
+  const daysToKeepThawed = options.thawDays ?? DEFAULT_DAYS;
   const buildPlanResult = (plan: ThawPlan, extraFields: Partial<PlannedThaw> = {}): PlannedThaw => ({
     plan,
     ready: staysReadableDuringRestore(plan),
-    estimates: THAW_TIERS.map((tier) => estimateThaw(plan, { tier, days }, prices)),
+    estimates: THAW_TIERS.map((tier) => estimateThaw(plan, { tier, days: daysToKeepThawed }, prices)),
     requestedRetrieval: undefined,
     nextCommand: undefined,
     ...extraFields,
@@ -100,12 +100,14 @@ export async function thawIfNeeded(
     printResult(buildPlanResult(initialPlan, { nextCommand: buildRerunCommand(invocation, initialPlan) }));
     return FROZEN_EXIT;
   }
-  const parameters: ThawParameters = { tier: options.thaw, days };
+  const thawParameters: ThawParameters = { tier: options.thaw, days: daysToKeepThawed };
   const retrievalPlan = request.allowsMissingChunks === true ? { ...initialPlan, absent: [] } : initialPlan;
-  const thawResult = await requestThawForPlan(storage, retrievalPlan, parameters, { signal });
+  const thawResult = await requestThawForPlan(storage, retrievalPlan, thawParameters, { signal });
   if (thawResult.asked + thawResult.readable > 0) {
     const durationPhrase =
-      storage.cold?.staysThawed === true ? 'permanently' : `for ${formatCountWithNoun(days, 'day')}`;
+      storage.cold?.staysThawed === true
+        ? 'permanently'
+        : `for ${formatCountWithNoun(daysToKeepThawed, 'day')}`;
     report.note(
       `requested retrieval of ${formatCountWithNoun(thawResult.asked, 'chunk')}, ${options.thaw}, ${durationPhrase}`,
     );
@@ -124,7 +126,7 @@ export async function thawIfNeeded(
   report.note(
     `waiting for the retrieval of ${formatCountWithNoun(updatedPlan.thawing.objects + updatedPlan.frozen.objects, 'chunk')}; you can interrupt this command and run it again later`,
   );
-  await waitUntilThawed(storage, updatedPlan, parameters, { signal, progress: report.progress });
+  await waitUntilThawed(storage, updatedPlan, thawParameters, { signal, progress: report.progress });
   return undefined;
 }
 

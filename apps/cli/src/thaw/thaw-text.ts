@@ -42,29 +42,38 @@ export interface PlannedThaw {
 
 export function toThawDocument({
   plan,
-  ready,
+  ready: areAllChunksReadable,
   estimates,
   requestedRetrieval,
   nextCommand,
 }: PlannedThaw): ThawDocument {
-  const { hot, frozen, thawing, thawed, absent } = plan;
+  const { hot, frozen, thawing, thawed, absent: missingChunks } = plan;
   return {
-    ready,
+    ready: areAllChunksReadable,
     hot,
     frozen,
     thawing,
     thawed: { objects: thawed.objects, bytes: thawed.bytes, until: thawed.until?.toISOString() ?? null },
-    absent,
+    absent: missingChunks,
     days: estimates[0]!.days,
-    tiers: estimates.map(({ tier, refusedBy, requests, bytes, usual: usualDuration, cost }) => ({
-      tier,
-      possible: refusedBy.length === 0,
-      requests,
-      bytes,
-      usualMs:
-        usualDuration === undefined ? null : { least: usualDuration.leastMs, most: usualDuration.mostMs },
-      cost: cost ?? null,
-    })),
+    tiers: estimates.map(
+      ({
+        tier,
+        refusedBy: unsupportedStorageClasses,
+        requests: requestCount,
+        bytes,
+        usual: usualDuration,
+        cost,
+      }) => ({
+        tier,
+        possible: unsupportedStorageClasses.length === 0,
+        requests: requestCount,
+        bytes,
+        usualMs:
+          usualDuration === undefined ? null : { least: usualDuration.leastMs, most: usualDuration.mostMs },
+        cost: cost ?? null,
+      }),
+    ),
     asked: requestedRetrieval ?? null,
     next: nextCommand ?? null,
   };
@@ -73,13 +82,13 @@ export function toThawDocument({
 /** Formats a retrieval plan: the state of the chunks, the available tiers, and the command to run next. */
 export function formatThawPlan({
   plan,
-  ready,
+  ready: areAllChunksReadable,
   estimates,
   requestedRetrieval,
   nextCommand,
 }: PlannedThaw): string {
-  const { hot, frozen, thawing, thawed, absent } = plan;
-  const hasChunksToRequest = estimates.some(({ requests }) => requests > 0);
+  const { hot, frozen, thawing, thawed, absent: missingChunks } = plan;
+  const hasChunksToRequest = estimates.some(({ requests: requestCount }) => requestCount > 0);
   return [
     `needs ${formatCountWithNoun(sumChunksAndBytes(plan).objects, 'chunk')}, ${formatBytes(sumChunksAndBytes(plan).bytes)}, in ${plan.url}`,
     formatFields([
@@ -94,7 +103,10 @@ export function formatThawPlan({
         formatChunkCountAndSize(frozen) &&
           `${formatChunkCountAndSize(frozen)} (${formatStorageClasses(plan)})`,
       ],
-      ['missing', absent.length === 0 ? undefined : formatCountWithNoun(absent.length, 'chunk')],
+      [
+        'missing',
+        missingChunks.length === 0 ? undefined : formatCountWithNoun(missingChunks.length, 'chunk'),
+      ],
     ]),
     ...(hasChunksToRequest && requestedRetrieval === undefined
       ? ['', formatRetrievalTierTable(estimates), ...formatPriceSource(estimates)]
@@ -102,7 +114,7 @@ export function formatThawPlan({
     '',
     ...(requestedRetrieval === undefined ? [] : [formatRequestedRetrieval(requestedRetrieval)]),
     ...(nextCommand === undefined
-      ? [ready ? 'All chunks are readable.' : '']
+      ? [areAllChunksReadable ? 'All chunks are readable.' : '']
       : [
           requestedRetrieval === undefined ? 'No retrieval was requested. Continue with:' : 'Continue with:',
           `  ${nextCommand}`,
@@ -114,10 +126,10 @@ export function formatThawPlan({
 }
 
 function sumChunksAndBytes({ hot, frozen, thawing, thawed }: ThawPlan): Amount {
-  const amounts = [hot, frozen, thawing, thawed];
+  const totalsPerState = [hot, frozen, thawing, thawed];
   return {
-    objects: amounts.reduce((sum, { objects }) => sum + objects, 0),
-    bytes: amounts.reduce((sum, { bytes }) => sum + bytes, 0),
+    objects: totalsPerState.reduce((sum, { objects }) => sum + objects, 0),
+    bytes: totalsPerState.reduce((sum, { bytes }) => sum + bytes, 0),
   };
 }
 
@@ -129,12 +141,13 @@ function formatExpiry(until: Date | undefined): string {
   return until === undefined ? '' : `; the first copy expires at ${formatTime(until.toISOString())}`;
 }
 
-function formatStorageClasses({ cold }: ThawPlan): string {
-  const counts = new Map<string, number>();
-  for (const { state, storageClass = 'an unnamed class' } of cold) {
-    if (state === 'frozen') counts.set(storageClass, (counts.get(storageClass) ?? 0) + 1);
+function formatStorageClasses({ cold: coldChunks }: ThawPlan): string {
+  const frozenCountByStorageClass = new Map<string, number>();
+  for (const { state, storageClass = 'an unnamed class' } of coldChunks) {
+    if (state === 'frozen')
+      frozenCountByStorageClass.set(storageClass, (frozenCountByStorageClass.get(storageClass) ?? 0) + 1);
   }
-  return [...counts].map(([name, count]) => `${formatCount(count)} in ${name}`).join(', ');
+  return [...frozenCountByStorageClass].map(([name, count]) => `${formatCount(count)} in ${name}`).join(', ');
 }
 
 function formatRetrievalTierTable(estimates: readonly ThawEstimate[]): string {
@@ -147,12 +160,19 @@ function formatRetrievalTierTable(estimates: readonly ThawEstimate[]): string {
       { title: 'estimated cost' },
     ],
     estimates.map((estimate) => {
-      const { tier, refusedBy, requests, bytes, usual: usualDuration, cost } = estimate;
-      return refusedBy.length > 0
-        ? [`  ${tier}`, '-', '-', `not for ${refusedBy.join(', ')}`, '-']
+      const {
+        tier,
+        refusedBy: unsupportedStorageClasses,
+        requests: requestCount,
+        bytes,
+        usual: usualDuration,
+        cost,
+      } = estimate;
+      return unsupportedStorageClasses.length > 0
+        ? [`  ${tier}`, '-', '-', `not for ${unsupportedStorageClasses.join(', ')}`, '-']
         : [
             `  ${tier}`,
-            formatCount(requests),
+            formatCount(requestCount),
             formatBytes(bytes),
             formatRetrievalTime(usualDuration),
             cost === undefined ? 'unknown' : formatCost(cost.total, cost.currency),

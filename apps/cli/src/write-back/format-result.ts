@@ -63,7 +63,8 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
   const [deletedCount, overwrittenCount, createdCount] = writesByChange.map(([, pairs]) =>
     formatCount(pairs.length),
   );
-  const total = writes.length + pairsChangedByOthers.length + skippedPairs.length + skippedLeased.length;
+  const writtenAndSkippedCount =
+    writes.length + pairsChangedByOthers.length + skippedPairs.length + skippedLeased.length;
   return [
     formatFields([
       [
@@ -75,7 +76,7 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
         `the cluster ${liveView.clusterId} at ${endpoints.join(', ')}, revision ${formatCount(liveView.revision)}`,
       ],
     ]),
-    ...(total === 0
+    ...(writtenAndSkippedCount === 0
       ? []
       : [
           formatTable(
@@ -93,12 +94,12 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
               formatKeyRows(
                 action === 'make' ? 'create' : action,
                 pairs,
-                total > MAX_LINES ? FIRST_LINES : MAX_LINES,
+                writtenAndSkippedCount > MAX_LINES ? FIRST_LINES : MAX_LINES,
               ),
             ),
           ),
         ]),
-    ...(total > MAX_LINES ? ['--dry-run --json lists all of them'] : []),
+    ...(writtenAndSkippedCount > MAX_LINES ? ['--dry-run --json lists all of them'] : []),
     `${createdCount} to create, ${overwrittenCount} to overwrite, ${deletedCount} to delete; ${formatCountWithNoun(unchangedCount, 'key')} unchanged`,
     ...formatTotalSize(writes),
     ...formatChangedByOthers(pairsChangedByOthers),
@@ -150,17 +151,19 @@ function formatKeyRows(action: string, pairs: readonly KeyPair[], maxRows: numbe
 }
 
 function formatSkippedKeyCounts(skippedPairs: readonly KeyPair[]): string[] {
-  const newerKeyCount = skippedPairs.filter(({ backupEntry }) => backupEntry === undefined).length;
-  const changedCount = skippedPairs.length - newerKeyCount;
+  const keysNotInSnapshotCount = skippedPairs.filter(({ backupEntry }) => backupEntry === undefined).length;
+  const differingValueCount = skippedPairs.length - keysNotInSnapshotCount;
   return [
-    ...(changedCount === 0
+    ...(differingValueCount === 0
       ? []
       : [
-          `${formatCountWithNoun(changedCount, 'key')} with a different value than in the snapshot: --overwrite writes them`,
+          `${formatCountWithNoun(differingValueCount, 'key')} with a different value than in the snapshot: --overwrite writes them`,
         ]),
-    ...(newerKeyCount === 0
+    ...(keysNotInSnapshotCount === 0
       ? []
-      : [`${formatCountWithNoun(newerKeyCount, 'key')} not in the snapshot: --delete-extra deletes them`]),
+      : [
+          `${formatCountWithNoun(keysNotInSnapshotCount, 'key')} not in the snapshot: --delete-extra deletes them`,
+        ]),
   ];
 }
 
@@ -179,17 +182,17 @@ function formatKeysKeepingNewerLease(writes: readonly KeyPair[]): string[] {
   );
 }
 
-function listLeaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
+function listLeaseNotes({ plan: { writes }, leases: ttlsByLeaseId }: WriteBackContext): string[] {
   const leasedWrites = writes.filter(
     ({ backupEntry, liveEntry }) => (backupEntry?.lease ?? 0n) !== 0n && liveEntry === undefined,
   );
   if (leasedWrites.length === 0) return [];
-  if (leases === undefined) {
+  if (ttlsByLeaseId === undefined) {
     return [
       `${formatCountWithNoun(leasedWrites.length, 'key')} had a lease and will be written without one: etcd never deletes such a key`,
     ];
   }
-  const ttls = leasedWrites.map(({ backupEntry }) => getLeaseTtl(backupEntry!.lease, leases));
+  const ttls = leasedWrites.map(({ backupEntry }) => getLeaseTtl(backupEntry!.lease, ttlsByLeaseId));
   const [minTtl, maxTtl] = [ttls.reduce((a, b) => Math.min(a, b)), ttls.reduce((a, b) => Math.max(a, b))];
   const ttlRangeText = minTtl === maxTtl ? `${minTtl}` : `${minTtl} to ${maxTtl}`;
   return [
@@ -200,24 +203,24 @@ function listLeaseNotes({ plan: { writes }, leases }: WriteBackContext): string[
 /** Formats the result of a completed write-back. */
 export function formatOutcome(
   { liveView, plan, kubernetesObjectWrites }: WriteBackContext,
-  { outcomes, backup, undoCommand }: WriteBackResult,
+  { outcomes, backup: preWriteBackup, undoCommand }: WriteBackResult,
 ): string {
   const filterByOutcome = (requiredOutcome: WriteOutcome): KeyPair[] =>
     [...outcomes].filter(([, outcome]) => outcome === requiredOutcome).map(([pair]) => pair);
-  const [writtenPairs, tooLarge] = [filterByOutcome('written'), filterByOutcome('too large')];
-  const changedKeys = [...plan.changed, ...filterByOutcome('changed')];
+  const [writtenPairs, tooLargePairs] = [filterByOutcome('written'), filterByOutcome('too large')];
+  const pairsChangedByOthers = [...plan.changed, ...filterByOutcome('changed')];
   const formatChangeCount = (change: Change): string =>
     formatCount(writtenPairs.filter((pair) => classifyChange(pair) === change).length);
   return [
     `${formatCountWithNoun(writtenPairs.length, 'key')} written into the cluster ${liveView.clusterId}: ${formatChangeCount('make')} created, ${formatChangeCount('overwrite')} overwritten, ${formatChangeCount('delete')} deleted`,
     ...formatSkippedLeased(plan.skippedLeased),
     ...formatKeyListWithAdvice(
-      changedKeys,
+      pairsChangedByOthers,
       'skipped, changed by another client in the meantime',
       'Run the command again to see the current state.',
     ),
     ...formatKeyListWithAdvice(
-      tooLarge,
+      tooLargePairs,
       'skipped, too large for the members',
       'Start the members with a higher --max-request-bytes, then run the command again.',
     ),
@@ -226,18 +229,18 @@ export function formatOutcome(
       : [
           'Start the API server and the controllers for these objects again, and restart any that kept running.',
         ]),
-    `Snapshot ${backup.id} has the state before this write-back. To undo:`,
+    `Snapshot ${preWriteBackup.id} has the state before this write-back. To undo:`,
     `  ${undoCommand}`,
   ].join('\n');
 }
 
 function formatKeyListWithAdvice(pairs: readonly KeyPair[], reason: string, advice: string): string[] {
   if (pairs.length === 0) return [];
-  const keys = pairs.slice(0, MAX_LINES).map(({ latin1 }) => `  ${formatKey(latin1)}`);
-  const omittedCount = pairs.length - keys.length;
+  const keyLines = pairs.slice(0, MAX_LINES).map(({ latin1: latin1Key }) => `  ${formatKey(latin1Key)}`);
+  const omittedCount = pairs.length - keyLines.length;
   return [
     `${formatCountWithNoun(pairs.length, 'key')} ${reason}:`,
-    ...keys,
+    ...keyLines,
     ...(omittedCount === 0 ? [] : [`  and ${formatCount(omittedCount)} more`]),
     advice,
   ];
@@ -249,14 +252,16 @@ function formatKeyListWithAdvice(pairs: readonly KeyPair[], reason: string, advi
 export function formatInterruption(
   writes: readonly KeyPair[],
   outcomes: Outcomes,
-  { goOn: commandToResume, undo }: { readonly goOn: string; readonly undo: string },
+  { goOn: commandToResume, undo: undoCommand }: { readonly goOn: string; readonly undo: string },
 ): string {
   const allOutcomes = [...outcomes.values()];
   const writtenCount = allOutcomes.filter((outcome) => outcome === 'written').length;
-  const unknownCount = allOutcomes.filter((outcome) => outcome === 'not known').length;
+  const unknownOutcomeCount = allOutcomes.filter((outcome) => outcome === 'not known').length;
   const unknownSuffix =
-    unknownCount === 0 ? '' : `; the outcome for ${formatCountWithNoun(unknownCount, 'key')} is unknown`;
-  const undoHint = writtenCount + unknownCount === 0 ? [] : [`To undo:\n  ${undo}`];
+    unknownOutcomeCount === 0
+      ? ''
+      : `; the outcome for ${formatCountWithNoun(unknownOutcomeCount, 'key')} is unknown`;
+  const undoHint = writtenCount + unknownOutcomeCount === 0 ? [] : [`To undo:\n  ${undoCommand}`];
   return [
     `${formatCount(writtenCount)} of ${formatCountWithNoun(writes.length, 'key')} were written${unknownSuffix}. To resume:\n  ${commandToResume}`,
     ...undoHint,
@@ -279,13 +284,13 @@ export function buildJsonResult(
       ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.liveEntry!.lease) }),
       outcome: result?.outcomes.get(pair) ?? null,
     })),
-    left: plan.left.map(({ latin1, backupEntry: before }) => ({
-      ...toTextOrBase64Field('key', latin1),
-      wasThere: before !== undefined,
+    left: plan.left.map(({ latin1: latin1Key, backupEntry: entryInSnapshot }) => ({
+      ...toTextOrBase64Field('key', latin1Key),
+      wasThere: entryInSnapshot !== undefined,
     })),
-    skippedLeased: plan.skippedLeased.map(({ latin1 }) => toTextOrBase64Field('key', latin1)),
+    skippedLeased: plan.skippedLeased.map(({ latin1: latin1Key }) => toTextOrBase64Field('key', latin1Key)),
     same: plan.same,
-    changed: plan.changed.map(({ latin1 }) => toTextOrBase64Field('key', latin1)),
+    changed: plan.changed.map(({ latin1: latin1Key }) => toTextOrBase64Field('key', latin1Key)),
     backup: result?.backup.id ?? null,
     undo: result?.undoCommand ?? null,
   };

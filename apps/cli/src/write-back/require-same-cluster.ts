@@ -73,20 +73,20 @@ async function compareCreateRevisions(
   snapshotView: KeyView,
   liveView: KeyView,
 ): Promise<'same' | 'other' | undefined> {
-  const createRevisions = new Map(
+  const snapshotCreateRevisionByKey = new Map(
     (await readFirstEntryBatch(snapshotView)).map((entry) => [entry.latin1, entry.createRevision]),
   );
-  const commonEntries = (await readFirstEntryBatch(liveView)).filter(({ latin1 }) =>
-    createRevisions.has(latin1),
+  const commonEntries = (await readFirstEntryBatch(liveView)).filter(({ latin1: latin1Key }) =>
+    snapshotCreateRevisionByKey.has(latin1Key),
   );
   if (commonEntries.length === 0) return undefined;
-  const unchangedEntries = commonEntries.filter(
-    ({ latin1, createRevision }) => createRevisions.get(latin1) === createRevision,
+  const sameCreateRevisionEntries = commonEntries.filter(
+    ({ latin1: latin1Key, createRevision }) => snapshotCreateRevisionByKey.get(latin1Key) === createRevision,
   );
-  return unchangedEntries.length * 2 > commonEntries.length ? 'same' : 'other';
+  return sameCreateRevisionEntries.length * 2 > commonEntries.length ? 'same' : 'other';
 }
 
 async function readFirstEntryBatch(view: KeyView): Promise<readonly KeyEntry[]> {
-  for await (const block of view.entries()) return block;
+  for await (const entryBatch of view.entries()) return entryBatch;
   return [];
 }

@@ -61,8 +61,10 @@ export function buildUndoCommand(
   const canListKeysIndividually =
     writes !== undefined &&
     writes.length <= MAX_KEYS_IN_COMMAND &&
-    !writes.some(({ latin1 }) => latin1.endsWith('/'));
-  const keys = canListKeysIndividually ? writes.map(({ latin1 }) => formatKey(latin1)) : selectionArguments;
+    !writes.some(({ latin1: latin1Key }) => latin1Key.endsWith('/'));
+  const keys = canListKeysIndividually
+    ? writes.map(({ latin1: latin1Key }) => formatKey(latin1Key))
+    : selectionArguments;
   return formatShellCommand([
     PROGRAM,
     'write-back',
@@ -116,13 +118,13 @@ export function formatApiServerAdvice(
   const newObjectCount = kubernetesObjectWrites.length - backedUpObjects.length;
   const canListKeysIndividually = backedUpObjects.length <= MAX_KEYS_IN_COMMAND;
   // Many objects are exported to files, which can be reviewed before they are applied.
-  const commands = canListKeysIndividually
-    ? [['get', id, ...backedUpObjects.map(({ latin1 }) => formatKey(latin1)), '--manifest']]
+  const getOrExportArgumentLists = canListKeysIndividually
+    ? [['get', id, ...backedUpObjects.map(({ latin1: latin1Key }) => formatKey(latin1Key)), '--manifest']]
     : keyArguments.map((word, at) => [
         ...['export', id, word, ...(options.prefix === true ? ['--prefix'] : [])],
         ...['--output', `objects-${at + 1}`],
       ]);
-  const sourceArguments = [
+  const storeAndKeyArguments = [
     ...buildStoreArguments(options.store),
     ...['--cluster', cluster],
     ...buildOwnerKeyArguments(options),
@@ -130,9 +132,9 @@ export function formatApiServerAdvice(
       ? []
       : ['--revision', String(snapshotView.revision)]),
   ];
-  const commandLines = commands.map(
+  const commandLines = getOrExportArgumentLists.map(
     (command) =>
-      `  ${formatShellCommand([PROGRAM, ...command, ...sourceArguments])}${canListKeysIndividually ? ' | kubectl apply -f -' : ''}`,
+      `  ${formatShellCommand([PROGRAM, ...command, ...storeAndKeyArguments])}${canListKeysIndividually ? ' | kubectl apply -f -' : ''}`,
   );
   return [
     ...(backedUpObjects.length === 0

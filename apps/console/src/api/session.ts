@@ -82,7 +82,7 @@ export async function signIn(key: string): Promise<void> {
 export async function signOut(): Promise<void> {
   const request = api.DELETE('/v1/session');
   await bodyOf(request);
-  const providerUrl = (await request).response.headers.get('x-kloset-sign-out');
-  if (providerUrl === null) await reloadPage();
-  else location.assign(providerUrl);
+  const providerSignOutUrl = (await request).response.headers.get('x-kloset-sign-out');
+  if (providerSignOutUrl === null) await reloadPage();
+  else location.assign(providerSignOutUrl);
 }

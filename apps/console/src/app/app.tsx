@@ -18,10 +18,10 @@ const EventsView = lazy(() => import('../events/events-view.tsx'));
 const NotificationsView = lazy(() => import('../notifications/notifications-view.tsx'));
 
 export function App() {
-  const session = useSession();
+  const sessionQuery = useSession();
   return (
     <Router hook={useHashLocation}>
-      <QueryResult query={session}>
+      <QueryResult query={sessionQuery}>
         {(sessionState) =>
           'key' in sessionState ? (
             <Layout user={sessionState.key}>{routes}</Layout>
@@ -47,7 +47,7 @@ const routes = (
       <Route path="/clusters/:cluster/:tab?">
         {({ cluster, tab }) => <ClusterView key={cluster} name={decodeURIComponent(cluster)} tab={tab} />}
       </Route>
-      <Route path="/jobs/:job">{({ job }) => <JobView key={job} id={job} />}</Route>
+      <Route path="/jobs/:job">{({ job: jobId }) => <JobView key={jobId} id={jobId} />}</Route>
       <Route path="/snapshots">
         <SnapshotsView />
       </Route>

@@ -60,13 +60,13 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   const [values, setValues] = useState(() =>
     buildInitialValues(cluster?.store ?? chooseDefaultStore(stores), cluster),
   );
-  const form = useRef<HTMLFormElement>(null);
+  const formRef = useRef<HTMLFormElement>(null);
   const [errors, setErrors] = useState<FormErrors>({});
   const schedulePreview = useSchedulePreview(values);
   /** The form is longer than a screen, so the first error must come into view. */
   const showErrors = (newErrors: FormErrors = {}): void => {
     flushSync(() => setErrors(newErrors));
-    form.current?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus();
+    formRef.current?.querySelector<HTMLElement>('[aria-invalid="true"]')?.focus();
   };
   const showApiErrors = (error: unknown): void => showErrors(findFieldErrors(error));
   const connectionTestMutation = useMutation({
@@ -132,12 +132,12 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
     if (Object.keys(newErrors).length === 0) saveMutation.mutate();
   };
   const testConnection = (): void => {
-    const { endpoints } = validateForm(values);
-    if (endpoints === undefined) connectionTestMutation.mutate();
-    else showErrors({ endpoints });
+    const { endpoints: endpointsError } = validateForm(values);
+    if (endpointsError === undefined) connectionTestMutation.mutate();
+    else showErrors({ endpoints: endpointsError });
   };
   return (
-    <Stack renderRoot={(root) => <form {...root} ref={form} onSubmit={submitForm} />} gap="lg" maw={920}>
+    <Stack renderRoot={(root) => <form {...root} ref={formRef} onSubmit={submitForm} />} gap="lg" maw={920}>
       <FormSection title="Connection">
         {cluster === undefined && (
           <TextInput
@@ -158,11 +158,11 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           {...bindField('endpoints')}
         />
         <SimpleGrid cols={{ base: 1, sm: 3 }}>
-          {PEM_FIELDS.map(([field, label, example]) => (
+          {PEM_FIELDS.map(([field, label, examplePath]) => (
             <PemField
               key={field}
               label={label}
-              example={example}
+              example={examplePath}
               value={values[field]}
               error={errors[field]}
               isStored={hasStoredCredential(field)}
@@ -287,8 +287,10 @@ async function saveCluster(
 ): Promise<Cluster> {
   const path = { cluster: definition.name };
   if (existing !== undefined) {
-    const header = { 'if-match': `"${existing.version}"` };
-    return bodyOf(api.PUT('/v1/clusters/{cluster}', { params: { path, header }, body: definition }));
+    const ifMatchHeader = { 'if-match': `"${existing.version}"` };
+    return bodyOf(
+      api.PUT('/v1/clusters/{cluster}', { params: { path, header: ifMatchHeader }, body: definition }),
+    );
   }
   const addedCluster = await bodyOf(api.POST('/v1/clusters', { body: definition }));
   // The cluster exists even if the request for its first backup fails. Its page then shows that it has no backup, and

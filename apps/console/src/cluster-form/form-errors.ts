@@ -64,10 +64,22 @@ export function findFieldErrors(error: unknown): FormErrors | undefined {
 
 function toFieldErrorEntries({ at: issueLocation, message }: ValidationIssue): [keyof FormValues, string][] {
   const path = issueLocation.replace(/^(body|query)\./, '');
-  const [, field, name] = FIELDS.find(([pattern]) => pattern.test(path)) ?? [];
+  const [, field, defaultFieldLabel] = FIELDS.find(([pattern]) => pattern.test(path)) ?? [];
   if (field === undefined) return [];
   const endpointIndex = /^endpoints\[(\d+)\]/.exec(path)?.[1];
-  const fieldLabel = endpointIndex === undefined ? name! : `Endpoint ${Number(endpointIndex) + 1}`;
-  const text = REWORDINGS.reduce((before, [pattern, words]) => before.replace(pattern, words), message);
-  return [[field, (/^[A-Z]/.test(text) ? text : `${fieldLabel} ${text}`).replace(/\.?$/, '.')]];
+  const fieldLabel =
+    endpointIndex === undefined ? defaultFieldLabel! : `Endpoint ${Number(endpointIndex) + 1}`;
+  const rewordedMessage = REWORDINGS.reduce(
+    (before, [pattern, replacement]) => before.replace(pattern, replacement),
+    message,
+  );
+  return [
+    [
+      field,
+      (/^[A-Z]/.test(rewordedMessage) ? rewordedMessage : `${fieldLabel} ${rewordedMessage}`).replace(
+        /\.?$/,
+        '.',
+      ),
+    ],
+  ];
 }

@@ -56,13 +56,17 @@ export function buildInitialValues(store: string, cluster: Cluster | undefined):
 
 /** Prefers a store that is not a replication target, because a target may be an archive that takes only copies. */
 export function chooseDefaultStore(stores: readonly Store[]): string {
-  const targets = new Set(stores.flatMap(({ copies = [] }) => copies.map(({ store }) => store)));
-  return (stores.find(({ name }) => !targets.has(name)) ?? stores[0]!).name;
+  const replicationTargetNames = new Set(
+    stores.flatMap(({ copies = [] }) => copies.map(({ store }) => store)),
+  );
+  return (stores.find(({ name }) => !replicationTargetNames.has(name)) ?? stores[0]!).name;
 }
 
 export function parseLabels(text: string): Record<string, string> {
-  const pairs = text.split('\n').map((line) => /^\s*([^=]+?)\s*=(.*)$/.exec(line));
-  return Object.fromEntries(pairs.flatMap((pair) => (pair === null ? [] : [[pair[1]!, pair[2]!.trim()]])));
+  const labelLineMatches = text.split('\n').map((line) => /^\s*([^=]+?)\s*=(.*)$/.exec(line));
+  return Object.fromEntries(
+    labelLineMatches.flatMap((pair) => (pair === null ? [] : [[pair[1]!, pair[2]!.trim()]])),
+  );
 }
 
 /** Accepts endpoints as they are copied from an option, a variable, or a list in YAML or JSON. */
@@ -147,7 +151,7 @@ export function replaceRetentionPolicyLabels(
   text: string,
 ): string {
   const labels = parseLabels(text);
-  const currentLabels = policies[findRetentionPolicyIndex(policies, labels)]?.labels ?? {};
-  const otherLabels = Object.entries(labels).filter(([name]) => !(name in currentLabels));
+  const currentPolicyLabels = policies[findRetentionPolicyIndex(policies, labels)]?.labels ?? {};
+  const otherLabels = Object.entries(labels).filter(([name]) => !(name in currentPolicyLabels));
   return formatLabels({ ...Object.fromEntries(otherLabels), ...policies[policyIndex]?.labels }, '\n');
 }

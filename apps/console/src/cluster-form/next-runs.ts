@@ -23,6 +23,6 @@ export function useSchedulePreview(values: FormValues): {
     enabled: cron !== '',
   });
   if (error === null) return { text: data && `Next runs: ${formatTimeList(data.nextRuns)}` };
-  const errors = findFieldErrors(error);
-  return errors === undefined ? { text: describeError(error).detail } : { errors };
+  const fieldErrors = findFieldErrors(error);
+  return fieldErrors === undefined ? { text: describeError(error).detail } : { errors: fieldErrors };
 }

@@ -22,12 +22,20 @@ function decodeFile(bytes: Uint8Array): string {
 }
 
 /** A certificate or a private key, pasted or uploaded. */
-export function PemField({ label, example, value, error, isStored, onChange, onRemove }: PemFieldProps) {
+export function PemField({
+  label,
+  example: examplePath,
+  value,
+  error,
+  isStored,
+  onChange,
+  onRemove,
+}: PemFieldProps) {
   return (
     <Stack gap={6}>
       <Textarea
         label={label}
-        placeholder={isStored ? 'Stored. Leave empty to keep it.' : `Paste the contents of ${example}`}
+        placeholder={isStored ? 'Stored. Leave empty to keep it.' : `Paste the contents of ${examplePath}`}
         rows={4}
         spellCheck={false}
         autoComplete="off"

@@ -25,23 +25,23 @@ import { ClusterForm } from './cluster-form.tsx';
 export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) {
   const stores = useQuery(storesQuery);
   const isAdmin = useHasRole('admin');
-  const source = getDefinitionSource(cluster);
-  if (source !== 'api' || !isAdmin) {
+  const definitionSource = getDefinitionSource(cluster);
+  if (definitionSource !== 'api' || !isAdmin) {
     return (
       <Stack gap="md">
-        <Finding tone="none" title="Read-only" message={READ_ONLY_REASONS[source]} />
+        <Finding tone="none" title="Read-only" message={READ_ONLY_REASONS[definitionSource]} />
         <ReadOnlySettings cluster={cluster} />
       </Stack>
     );
   }
-  const onSaved = (name: string): void => {
+  const notifyAndOpenCluster = (name: string): void => {
     notifications.show({ message: 'The settings are saved.' });
     navigate(buildClusterPath(name));
   };
   return (
     <Stack gap="xl">
       <QueryResult query={stores}>
-        {(allStores) => <ClusterForm stores={allStores} cluster={cluster} onSaved={onSaved} />}
+        {(allStores) => <ClusterForm stores={allStores} cluster={cluster} onSaved={notifyAndOpenCluster} />}
       </QueryResult>
       <RemoveCluster cluster={cluster} />
     </Stack>
@@ -63,7 +63,7 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
     auth,
     schedule,
     objectiveSeconds: rpoSeconds,
-    followSeconds,
+    followSeconds: followIntervalSeconds,
     labels,
     store,
     storedCredentials,
@@ -95,7 +95,7 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
         {rpoSeconds === undefined ? 'not set' : formatDuration(rpoSeconds)}
       </Fact>
       <Fact name="Continuous backup">
-        {followSeconds === undefined ? 'off' : `every ${formatDuration(followSeconds)}`}
+        {followIntervalSeconds === undefined ? 'off' : `every ${formatDuration(followIntervalSeconds)}`}
       </Fact>
       <Fact name="Retention">{retention === undefined ? '…' : formatRetentionRules(retention.rules)}</Fact>
       <Fact name="Labels">{escapeInvisibleCharacters(formatLabels(labels)) || 'none'}</Fact>

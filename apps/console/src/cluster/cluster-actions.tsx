@@ -11,16 +11,16 @@ import { type Probe } from './members-table.tsx';
 
 interface ClusterActionsProps {
   readonly cluster: Cluster;
-  readonly onProbe: (probe: Probe) => void;
+  readonly onConnectionTestResult: (probe: Probe) => void;
 }
 
-export function ClusterActions({ cluster, onProbe }: ClusterActionsProps) {
+export function ClusterActions({ cluster, onConnectionTestResult: onProbe }: ClusterActionsProps) {
   const { name, schedule, status } = cluster;
   const canOperate = useHasRole('operator');
-  const request = { params: { path: { cluster: name } } };
+  const connectionTestRequest = { params: { path: { cluster: name } } };
   const backupMutation = useBackUp(name);
   const connectionTestMutation = useMutationWithNotification(
-    async () => onProbe(await bodyOf(api.POST('/v1/clusters/{cluster}/probe', request))),
+    async () => onProbe(await bodyOf(api.POST('/v1/clusters/{cluster}/probe', connectionTestRequest))),
     () => 'The connection test is complete.',
   );
   const isPaused = schedule?.paused === true;

@@ -29,13 +29,13 @@ import { SizePlot } from './size-plot.tsx';
 /** The first tab of a cluster: its health, key figures, timeline and history. */
 export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   const { name, status } = cluster;
-  const snapshots = useQuery(snapshotsQuery(name));
-  const retention = useQuery(retentionQuery(name));
-  const failedJobs = useQuery(failedJobsQuery(name));
+  const snapshotsQueryResult = useQuery(snapshotsQuery(name));
+  const retentionQueryResult = useQuery(retentionQuery(name));
+  const failedJobsQueryResult = useQuery(failedJobsQuery(name));
   const events = useClusterEvents(name);
-  const { drill, running: runningJob, health } = status;
+  const { drill: lastDrill, running: runningJob, health } = status;
   const { queryKey, ...options } = problemsQuery(name);
-  const problems = useQuery({
+  const problemsQueryResult = useQuery({
     ...options,
     // The cluster is polled more often while a backup runs, so the query key includes its problem codes, which
     // refetches the problems as soon as they change.
@@ -45,44 +45,51 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   const historyEntries = useMemo(
     () =>
       buildHistory({
-        snapshots: snapshots.data ?? [],
-        decisions: retention.data?.decisions ?? [],
-        failed: failedJobs.data ?? [],
+        snapshots: snapshotsQueryResult.data ?? [],
+        decisions: retentionQueryResult.data?.decisions ?? [],
+        failed: failedJobsQueryResult.data ?? [],
         events,
-        drill,
+        drill: lastDrill,
       }),
-    [snapshots.data, retention.data, failedJobs.data, events, drill],
+    [snapshotsQueryResult.data, retentionQueryResult.data, failedJobsQueryResult.data, events, lastDrill],
   );
-  const hasSnapshots = snapshots.data !== undefined && snapshots.data.length > 0;
+  const hasSnapshots = snapshotsQueryResult.data !== undefined && snapshotsQueryResult.data.length > 0;
   return (
     <Stack gap="lg">
       <Stack gap="xs" className="hidden-if-empty">
         {health.status === 'unscheduled' && <Text size="sm">{health.summary}</Text>}
-        <ClusterProblems cluster={cluster} problems={listClusterProblems(cluster, problems.data ?? [])} />
-        {problems.error !== null && <ErrorAlert error={problems.error} onRetry={problems.refetch} />}
+        <ClusterProblems
+          cluster={cluster}
+          problems={listClusterProblems(cluster, problemsQueryResult.data ?? [])}
+        />
+        {problemsQueryResult.error !== null && (
+          <ErrorAlert error={problemsQueryResult.error} onRetry={problemsQueryResult.refetch} />
+        )}
         {runningJob !== undefined && <RunningJob key={runningJob.id} job={runningJob} withLink />}
       </Stack>
       <ClusterFacts
         cluster={cluster}
-        retention={retention.data && formatRetentionRules(retention.data.rules)}
+        retention={retentionQueryResult.data && formatRetentionRules(retentionQueryResult.data.rules)}
       />
-      {snapshots.error !== null && <ErrorAlert error={snapshots.error} onRetry={snapshots.refetch} />}
-      {hasSnapshots && <TimelineSection cluster={cluster} snapshots={snapshots.data} />}
+      {snapshotsQueryResult.error !== null && (
+        <ErrorAlert error={snapshotsQueryResult.error} onRetry={snapshotsQueryResult.refetch} />
+      )}
+      {hasSnapshots && <TimelineSection cluster={cluster} snapshots={snapshotsQueryResult.data} />}
       {hasSnapshots && <SizePlot entries={historyEntries} />}
-      {snapshots.isPending ? <Loading /> : <HistoryTable entries={historyEntries} />}
+      {snapshotsQueryResult.isPending ? <Loading /> : <HistoryTable entries={historyEntries} />}
     </Stack>
   );
 }
 
 function ClusterFacts({
   cluster,
-  retention,
+  retention: retentionRulesText,
 }: {
   readonly cluster: Cluster;
   readonly retention: string | undefined;
 }) {
   const { name, store, status, followSeconds } = cluster;
-  const { followed: changeLogStatus, snapshots } = status;
+  const { followed: changeLogStatus, snapshots: snapshotCount } = status;
   const schedule = useQuery(scheduleQuery(name)).data;
   return (
     <dl className="facts tiles">
@@ -123,8 +130,8 @@ function ClusterFacts({
         <Link href={`/stores/${store}`} className="link">
           {store}
         </Link>
-        {snapshots !== undefined && `, ${formatCountWithNoun(snapshots, 'snapshot')}`}
-        <div className="dim small">{retention}</div>
+        {snapshotCount !== undefined && `, ${formatCountWithNoun(snapshotCount, 'snapshot')}`}
+        <div className="dim small">{retentionRulesText}</div>
       </Fact>
     </dl>
   );

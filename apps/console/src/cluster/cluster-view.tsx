@@ -32,17 +32,21 @@ interface ClusterViewProps {
 }
 
 export default function ClusterView({ name, tab = '' }: ClusterViewProps) {
-  const [parameters] = useSearchParams();
+  const [searchParams] = useSearchParams();
   // The restore page does not load the cluster, so it also works for one that has been removed.
-  return parameters.has('recovery') ? <RestoreView cluster={name} /> : <ClusterPage name={name} tab={tab} />;
+  return searchParams.has('recovery') ? (
+    <RestoreView cluster={name} />
+  ) : (
+    <ClusterPage name={name} tab={tab} />
+  );
 }
 
 function ClusterPage({ name, tab }: Required<ClusterViewProps>) {
   usePageTitle(name);
-  const query = useQuery(clusterQuery(name));
-  const [probe, setProbe] = useState<Probe>();
+  const clusterQueryResult = useQuery(clusterQuery(name));
+  const [connectionTestResult, setConnectionTestResult] = useState<Probe>();
   return (
-    <QueryResult query={query}>
+    <QueryResult query={clusterQueryResult}>
       {(cluster) => (
         <Stack gap="md">
           <Group justify="space-between" gap="sm">
@@ -55,13 +59,13 @@ function ClusterPage({ name, tab }: Required<ClusterViewProps>) {
                 {summarizeLabels(cluster)}
               </Text>
             </Group>
-            <ClusterActions cluster={cluster} onProbe={setProbe} />
+            <ClusterActions cluster={cluster} onConnectionTestResult={setConnectionTestResult} />
           </Group>
           <NavTabs
             label="Cluster"
-            tabs={TABS.map(([each, label]) => [buildClusterPath(name, each), label, each === tab])}
+            tabs={TABS.map(([tabId, label]) => [buildClusterPath(name, tabId), label, tabId === tab])}
           />
-          {probe !== undefined && <ConnectionTestResult probe={probe} />}
+          {connectionTestResult !== undefined && <ConnectionTestResult probe={connectionTestResult} />}
           <Suspense fallback={<Loading />}>
             {tab === '' ? (
               <ClusterOverview cluster={cluster} />

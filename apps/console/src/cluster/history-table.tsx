@@ -23,8 +23,8 @@ const PAGE_SIZE = 50;
 /** A cluster's snapshots, failures and events, newest first. Two snapshots can be selected for a comparison. */
 export function HistoryTable({ entries }: { readonly entries: readonly HistoryEntry[] }) {
   const [filter, setFilter] = useState<HistoryFilter>('all');
-  const [limit, setLimit] = useState(PAGE_SIZE);
-  const [selectedSnapshots, setSelected] = useState<readonly Snapshot[]>([]);
+  const [shownEntryCount, setShownEntryCount] = useState(PAGE_SIZE);
+  const [selectedSnapshots, setSelectedSnapshots] = useState<readonly Snapshot[]>([]);
   const matchingEntries = useMemo(
     () => entries.filter((entry) => matchesFilter(entry, filter)),
     [entries, filter],
@@ -33,7 +33,7 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
   const pinMutation = usePinSnapshot();
   const retryMutation = useRetryJob();
   const toggleSnapshotSelection = useCallback((snapshot: Snapshot): void => {
-    setSelected((before) =>
+    setSelectedSnapshots((before) =>
       before.some(({ id }) => id === snapshot.id)
         ? before.filter(({ id }) => id !== snapshot.id)
         : [...before.slice(-1), snapshot],
@@ -68,7 +68,7 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
             </tr>
           </thead>
           <tbody>
-            {matchingEntries.slice(0, limit).map((entry) => (
+            {matchingEntries.slice(0, shownEntryCount).map((entry) => (
               <HistoryRow
                 key={entry.id}
                 entry={entry}
@@ -81,10 +81,14 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
           </tbody>
         </table>
       )}
-      {matchingEntries.length > limit && (
+      {matchingEntries.length > shownEntryCount && (
         <Group>
-          <Button size="xs" variant="default" onClick={() => setLimit(limit + 10 * PAGE_SIZE)}>
-            Show older entries ({formatCount(matchingEntries.length - limit)})
+          <Button
+            size="xs"
+            variant="default"
+            onClick={() => setShownEntryCount(shownEntryCount + 10 * PAGE_SIZE)}
+          >
+            Show older entries ({formatCount(matchingEntries.length - shownEntryCount)})
           </Button>
         </Group>
       )}
@@ -135,7 +139,17 @@ const HistoryRow = memo(function HistoryRow({
   onPin,
   onRetry,
 }: HistoryRowProps) {
-  const { time, tone, title, text, count, snapshot, decision, job, link } = entry;
+  const {
+    time,
+    tone,
+    title,
+    text,
+    count: repeatCount,
+    snapshot,
+    decision: retentionDecision,
+    job: failedJob,
+    link,
+  } = entry;
   const timeElement = <time dateTime={time}>{formatTime(time)}</time>;
   return (
     <tr>
@@ -161,24 +175,26 @@ const HistoryRow = memo(function HistoryRow({
       <td className="long">
         <Status tone={tone}>{title}</Status>{' '}
         <span className="dim">{escapeInvisibleCharacters(text ?? '')}</span>
-        {count !== undefined && ` (${formatCount(count)} times)`}
+        {repeatCount !== undefined && ` (${formatCount(repeatCount)} times)`}
       </td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.stream)}</td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.added)}</td>
-      <td className="mantine-visible-from-md dim">{describeRetentionDecision(decision)}</td>
+      <td className="mantine-visible-from-md dim">{describeRetentionDecision(retentionDecision)}</td>
       <td className="number row-actions">
-        {snapshot !== undefined && onPin !== undefined && decision?.reasons.includes('pinned') !== true && (
-          <button type="button" className="link" onClick={() => onPin(snapshot)}>
-            Pin
-          </button>
-        )}
+        {snapshot !== undefined &&
+          onPin !== undefined &&
+          retentionDecision?.reasons.includes('pinned') !== true && (
+            <button type="button" className="link" onClick={() => onPin(snapshot)}>
+              Pin
+            </button>
+          )}
         {snapshot !== undefined && (
           <Link href={buildRestorePagePath(snapshot)} className="link">
             Restore…
           </Link>
         )}
-        {job !== undefined && onRetry !== undefined && (
-          <button type="button" className="link" onClick={() => onRetry(job.id)}>
+        {failedJob !== undefined && onRetry !== undefined && (
+          <button type="button" className="link" onClick={() => onRetry(failedJob.id)}>
             Retry
           </button>
         )}

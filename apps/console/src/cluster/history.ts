@@ -44,21 +44,21 @@ export function buildHistory({
   decisions,
   failed: failedJobs,
   events,
-  drill,
+  drill: lastDrill,
 }: HistorySources): HistoryEntry[] {
-  const decisionById = new Map(decisions.map((decision) => [decision.id, decision]));
+  const retentionDecisionBySnapshotId = new Map(decisions.map((decision) => [decision.id, decision]));
   // Deduplicate by id, because the API lists a snapshot twice if it is in two stores that do not replicate to each other.
   const snapshotsById = new Map(snapshots.toReversed().map((snapshot) => [snapshot.id, snapshot]));
   const hasDrillEvent = events.some(
     ({ type, data }) =>
       (type === 'drill.passed' || type === 'drill.failed') &&
-      data.snapshot === drill?.snapshot &&
+      data.snapshot === lastDrill?.snapshot &&
       data.revision === undefined,
   );
   const entries = [
-    ...(drill === undefined || hasDrillEvent ? [] : [toDrillEntry(drill)]),
+    ...(lastDrill === undefined || hasDrillEvent ? [] : [toDrillEntry(lastDrill)]),
     ...[...snapshotsById.values()].map((snapshot) =>
-      toSnapshotEntry(snapshot, decisionById.get(snapshot.id)),
+      toSnapshotEntry(snapshot, retentionDecisionBySnapshotId.get(snapshot.id)),
     ),
     ...failedJobs.map(toFailedJobEntry),
     ...events.flatMap((event) => toEventEntry(event) ?? []),

@@ -8,7 +8,7 @@ export type Probe = components['schemas']['ClusterProbe'];
 
 /** The result of a connection test: the diagnosis, and the status of each etcd member. */
 export function ConnectionTestResult({ probe }: { readonly probe: Probe }) {
-  const { diagnosis, members, errors, quorum } = probe;
+  const { diagnosis, members, errors, quorum: hasQuorum } = probe;
   const answeringCount = members.filter(({ status }) => status !== undefined).length;
   return (
     <Stack gap="xs" component="section" aria-label="Connection test" aria-live="polite">
@@ -37,7 +37,7 @@ export function ConnectionTestResult({ probe }: { readonly probe: Probe }) {
             advice={advice}
           />
         ))}
-      {quorum === false && (
+      {hasQuorum === false && (
         <Status tone="error">The cluster has no quorum. It cannot elect a leader or serve requests.</Status>
       )}
       {members.length > 0 && (
@@ -67,15 +67,15 @@ export function ConnectionTestResult({ probe }: { readonly probe: Probe }) {
 
 function MemberRow({ member }: { readonly member: Probe['members'][number] }) {
   const { id, name, learner, status, error, alarms } = member;
-  const problems = [...alarms.map((alarm) => `Alarm ${alarm}`), ...(status?.errors ?? [])];
+  const alarmAndErrorTexts = [...alarms.map((alarm) => `Alarm ${alarm}`), ...(status?.errors ?? [])];
   return (
     <tr>
       <td className="long">{name || id}</td>
       <td className="long">
         {status === undefined ? (
           <Status tone="error">{error?.message ?? 'no answer'}</Status>
-        ) : problems.length > 0 ? (
-          <Status tone="error">{problems.join(', ')}</Status>
+        ) : alarmAndErrorTexts.length > 0 ? (
+          <Status tone="error">{alarmAndErrorTexts.join(', ')}</Status>
         ) : (
           <Status tone="good">{status.leads ? 'leader' : learner ? 'learner' : 'follower'}</Status>
         )}

@@ -26,23 +26,34 @@ interface RestorePlanSummaryProps {
 }
 
 /** Shows the API's plan of a restore: the restore point, its verification, the revision bump and all warnings. */
-export function RestorePlanSummary({ point, recovery, plan, ignoredBecause }: RestorePlanSummaryProps) {
-  const { data, error } = plan ?? {};
-  const isVerified = data === undefined ? point.verified : data.verification === 'verified';
-  const warnings = new Set([...point.warnings, ...(recovery?.warnings ?? []), ...(data?.warnings ?? [])]);
+export function RestorePlanSummary({
+  point,
+  recovery,
+  plan: restorePlanQuery,
+  ignoredBecause: reasonPointIsIgnored,
+}: RestorePlanSummaryProps) {
+  const { data: restorePlan, error } = restorePlanQuery ?? {};
+  const isVerified = restorePlan === undefined ? point.verified : restorePlan.verification === 'verified';
+  const warnings = new Set([
+    ...point.warnings,
+    ...(recovery?.warnings ?? []),
+    ...(restorePlan?.warnings ?? []),
+  ]);
   return (
     <>
       <Text size="sm" component="div" role="status">
-        {ignoredBecause !== undefined ? (
-          `${ignoredBecause}.`
+        {reasonPointIsIgnored !== undefined ? (
+          `${reasonPointIsIgnored}.`
         ) : (
           <>
             Restores the state of <RestorePointSummary point={{ ...point, verified: isVerified }} />
-            {data !== undefined && data.bumpRevision > 0 && (
-              <div>The revision is bumped by {formatCount(data.bumpRevision)}.</div>
+            {restorePlan !== undefined && restorePlan.bumpRevision > 0 && (
+              <div>The revision is bumped by {formatCount(restorePlan.bumpRevision)}.</div>
             )}
-            {plan?.isFetching === true && <div className="dim">Checking the data of this restore point…</div>}
-            {plan === undefined && (
+            {restorePlanQuery?.isFetching === true && (
+              <div className="dim">Checking the data of this restore point…</div>
+            )}
+            {restorePlanQuery === undefined && (
               <div className="dim">
                 Checking the data needs the operator role and an API with the owner key. The restore checks it
                 before it changes anything.
@@ -51,7 +62,7 @@ export function RestorePlanSummary({ point, recovery, plan, ignoredBecause }: Re
           </>
         )}
       </Text>
-      {error && <ErrorAlert error={error} onRetry={plan!.refetch} />}
+      {error && <ErrorAlert error={error} onRetry={restorePlanQuery!.refetch} />}
       {[...warnings].map((warning) => (
         <Finding key={warning} tone="warning" title="Check this restore point" message={warning} />
       ))}

@@ -49,19 +49,25 @@ const DISTRIBUTIONS = {
 /** The commands that restore a whole cluster. All choices are in the URL, so the page can be reloaded and shared. */
 export default function RestoreView({ cluster }: { readonly cluster: string }) {
   usePageTitle(`Restore ${cluster}`);
-  const { get, set } = useUrlFilters();
-  const requestedPoint = parsePointChoice(get('recovery') || 'latest', get('time'), get('revision'));
-  const store = get('store') || undefined;
+  const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
+  const requestedPoint = parsePointChoice(
+    getUrlParameter('recovery') || 'latest',
+    getUrlParameter('time'),
+    getUrlParameter('revision'),
+  );
+  const store = getUrlParameter('store') || undefined;
   const distribution =
-    get('distribution') in DISTRIBUTIONS ? (get('distribution') as Distribution) : undefined;
-  const [host] = useDebouncedValue(get('host'), 400);
+    getUrlParameter('distribution') in DISTRIBUTIONS
+      ? (getUrlParameter('distribution') as Distribution)
+      : undefined;
+  const [host] = useDebouncedValue(getUrlParameter('host'), 400);
   const { data: stores = [] } = useQuery(storesQuery);
   const pointQuery = useQuery(restorePointQuery(cluster, store, requestedPoint));
   const { data: point } = pointQuery;
   const { snapshot, ...timeOrRevision } = requestedPoint;
   // The commands name the resolved revision, so that they restore exactly the state that the page shows.
   const restorePointParameters = point === undefined ? timeOrRevision : { revision: point.atRevision };
-  const query = {
+  const proceduresParameters = {
     cluster,
     store: point?.store ?? store,
     distribution,
@@ -70,14 +76,16 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   };
   const path = { snapshot: point?.id ?? snapshot };
   const proceduresQuery = useQuery({
-    queryKey: ['recovery', path, query],
-    queryFn: () => bodyOf(api.GET('/v1/snapshots/{snapshot}/recovery', { params: { path, query } })),
+    queryKey: ['recovery', path, proceduresParameters],
+    queryFn: () =>
+      bodyOf(api.GET('/v1/snapshots/{snapshot}/recovery', { params: { path, query: proceduresParameters } })),
     enabled: point !== undefined,
     // Never refetch automatically, because the commands must not change while the user is typing them.
     staleTime: 'static',
   });
-  const recoveryMethods = proceduresQuery.data?.ways ?? [];
-  const procedure = recoveryMethods.find(({ name }) => name === get('procedure')) ?? recoveryMethods[0];
+  const recoveryProcedures = proceduresQuery.data?.ways ?? [];
+  const procedure =
+    recoveryProcedures.find(({ name }) => name === getUrlParameter('procedure')) ?? recoveryProcedures[0];
   const { canDownload } = useStorePermissions({ store: point?.store ?? '' });
   const planParameters = {
     cluster,
@@ -100,9 +108,13 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   const [lastLoadedRecovery, setLastLoadedRecovery] = useState<Recovery>();
   if (proceduresQuery.data !== undefined && proceduresQuery.data !== lastLoadedRecovery)
     setLastLoadedRecovery(proceduresQuery.data);
-  const isFromMember = procedure?.name === 'member';
+  const recoversFromMemberData = procedure?.name === 'member';
   const selectRestorePoint = (next: PointChoice): void =>
-    set({ recovery: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
+    setUrlParameters({
+      recovery: next.snapshot,
+      time: next.time ?? null,
+      revision: next.revision?.toString() ?? null,
+    });
   return (
     <Stack gap="md" maw={920}>
       <Stack gap={4}>
@@ -131,7 +143,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
             label="From store"
             data={[...((store ?? point?.store) === undefined ? [''] : []), ...stores.map(({ name }) => name)]}
             value={store ?? point?.store ?? ''}
-            onChange={(event) => set({ store: event.currentTarget.value })}
+            onChange={(event) => setUrlParameters({ store: event.currentTarget.value })}
             w={170}
           />
         )}
@@ -141,15 +153,15 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
               label="Distribution"
               data={Object.entries(DISTRIBUTIONS).map(([value, label]) => ({ value, label }))}
               value={distribution ?? lastLoadedRecovery.distribution}
-              onChange={(event) => set({ distribution: event.currentTarget.value })}
+              onChange={(event) => setUrlParameters({ distribution: event.currentTarget.value })}
               w={170}
             />
             <Autocomplete
               label="First host to restore"
               placeholder={lastLoadedRecovery.hosts[0]?.name ?? 'Name or address'}
               data={lastLoadedRecovery.hosts.map(({ name }) => name)}
-              value={get('host')}
-              onChange={(value) => set({ host: value })}
+              value={getUrlParameter('host')}
+              onChange={(value) => setUrlParameters({ host: value })}
               w={220}
             />
           </>
@@ -162,11 +174,11 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
               point={resolvedPoint}
               recovery={proceduresQuery.data}
               plan={canDownload ? restorePlanQuery : undefined}
-              ignoredBecause={isFromMember ? FROM_MEMBER : undefined}
+              ignoredBecause={recoversFromMemberData ? FROM_MEMBER : undefined}
             />
             <QueryResult query={proceduresQuery}>
-              {(commands) => (
-                <RecoveryProcedures recovery={commands} procedure={procedure!} point={resolvedPoint} />
+              {(loadedRecovery) => (
+                <RecoveryProcedures recovery={loadedRecovery} procedure={procedure!} point={resolvedPoint} />
               )}
             </QueryResult>
           </>
@@ -186,8 +198,8 @@ function RecoveryProcedures({
   readonly point: ResolvedPoint;
 }) {
   const { ways: procedures, remarks, certain: isDistributionCertain, store } = recovery;
-  const isNarrow = useMediaQuery('(max-width: 48em)');
-  const { set } = useUrlFilters();
+  const isScreenNarrow = useMediaQuery('(max-width: 48em)');
+  const { set: setUrlParameters } = useUrlFilters();
   // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
   const usesCli = procedure.name !== 'restore-run';
   return (
@@ -213,9 +225,9 @@ function RecoveryProcedures({
       ))}
       <SegmentedControl
         aria-label="Procedure"
-        orientation={isNarrow ? 'vertical' : 'horizontal'}
+        orientation={isScreenNarrow ? 'vertical' : 'horizontal'}
         value={procedure.name}
-        onChange={(value) => set({ procedure: value })}
+        onChange={(value) => setUrlParameters({ procedure: value })}
         data={procedures.map((each) => ({ value: each.name, label: each.title }))}
         className="procedures"
       />
@@ -230,7 +242,7 @@ function RecoveryProcedures({
         <CopyToClipboardButton text={formatProcedureAsScript(point, procedure)} label="Copy all" />
       </Group>
       <ol className="steps">
-        {procedure.steps.map(({ title, on: runLocation, hosts, command, next }) => (
+        {procedure.steps.map(({ title, on: runLocation, hosts, command, next: followUpText }) => (
           <li key={title + command}>
             <Stack gap={6}>
               <Title order={2}>{title}</Title>
@@ -239,7 +251,7 @@ function RecoveryProcedures({
               </Text>
               <Command text={command} label={title} />
               <Text size="sm" c="dimmed" className="long">
-                <InlineCode text={next} />
+                <InlineCode text={followUpText} />
               </Text>
             </Stack>
           </li>
@@ -269,23 +281,27 @@ const LOCATIONS = {
 } as const;
 
 function formatWhereToRunStep(runLocation: Step['on'], hosts: Step['hosts']): string {
-  const names = hosts.map(({ name, address }) =>
+  const hostLabels = hosts.map(({ name, address }) =>
     address === undefined || address === name ? name : `${name} (${address})`,
   );
-  return names.length === 0 ? LOCATIONS[runLocation] : `${LOCATIONS[runLocation]}: ${names.join(', ')}`;
+  return hostLabels.length === 0
+    ? LOCATIONS[runLocation]
+    : `${LOCATIONS[runLocation]}: ${hostLabels.join(', ')}`;
 }
 
 /** Joins the steps into one script, with the explanations as comments. */
 function formatProcedureAsScript(
   { cluster, revision, time }: ResolvedPoint,
-  { name, when, steps }: Recovery['ways'][number],
+  { name, when: whenToUseText, steps }: Recovery['ways'][number],
 ): string {
   const heading =
     name === 'member'
-      ? `Recover ${JSON.stringify(cluster)}. ${FROM_MEMBER}.\n# ${when}`
+      ? `Recover ${JSON.stringify(cluster)}. ${FROM_MEMBER}.\n# ${whenToUseText}`
       : `Restore ${JSON.stringify(cluster)} to revision ${revision} (${time})`;
-  const parts = steps.map(({ title, on: runLocation, hosts, command, next }, at) =>
-    [`# ${at + 1}. ${title}. ${formatWhereToRunStep(runLocation, hosts)}`, command, `# ${next}`].join('\n'),
+  const stepScripts = steps.map(({ title, on: runLocation, hosts, command, next: followUpText }, at) =>
+    [`# ${at + 1}. ${title}. ${formatWhereToRunStep(runLocation, hosts)}`, command, `# ${followUpText}`].join(
+      '\n',
+    ),
   );
-  return [`# ${heading}`, ...parts].join('\n\n') + '\n';
+  return [`# ${heading}`, ...stepScripts].join('\n\n') + '\n';
 }

@@ -19,7 +19,7 @@ interface SizePlotProps {
  * time axis.
  */
 export function SizePlot({ entries }: SizePlotProps) {
-  const [{ span, since }, setSpan] = useState<{ readonly span: Span; readonly since: number }>({
+  const [{ span, since: sinceMs }, setSpan] = useState<{ readonly span: Span; readonly since: number }>({
     span: 'all',
     since: -Infinity,
   });
@@ -27,12 +27,12 @@ export function SizePlot({ entries }: SizePlotProps) {
     setSpan({ span: value, since: Date.now() - SPANS[value] * 86_400_000 });
   const {
     snapshots,
-    sizes,
+    sizes: databaseSizeSeries,
     added: addedBytesSeries,
-    times,
-    links,
+    times: snapshotTimesSeconds,
+    links: snapshotLinks,
     failureTimesMs,
-  } = useMemo(() => toSeries(entries, since), [entries, since]);
+  } = useMemo(() => toSeries(entries, sinceMs), [entries, sinceMs]);
   const [firstSnapshot, lastSnapshot] = [snapshots[0], snapshots.at(-1)];
   const growthBytes =
     firstSnapshot && lastSnapshot ? lastSnapshot.bytes.stream - firstSnapshot.bytes.stream : 0;
@@ -55,16 +55,16 @@ export function SizePlot({ entries }: SizePlotProps) {
       ) : (
         <div className="halves">
           <Plot
-            times={times}
-            links={links}
+            times={snapshotTimesSeconds}
+            links={snapshotLinks}
             failureTimesMs={failureTimesMs}
             title="Database size"
             summary={`${formatBytes(lastSnapshot.bytes.stream)} (${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))})`}
-            values={sizes}
+            values={databaseSizeSeries}
           />
           <Plot
-            times={times}
-            links={links}
+            times={snapshotTimesSeconds}
+            links={snapshotLinks}
             failureTimesMs={failureTimesMs}
             title="Added to the store"
             summary={`${formatBytes(addedBytesSeries.reduce((sum, each) => sum + each, 0))} in total`}
@@ -78,10 +78,10 @@ export function SizePlot({ entries }: SizePlotProps) {
 }
 
 /** Converts the entries since the given time to plot series, oldest first. */
-function toSeries(entries: readonly HistoryEntry[], since: number) {
-  const entriesInPeriod = entries.filter(({ time }) => Date.parse(time) >= since).reverse();
+function toSeries(entries: readonly HistoryEntry[], sinceMs: number) {
+  const entriesInPeriod = entries.filter(({ time }) => Date.parse(time) >= sinceMs).reverse();
   const snapshots = entriesInPeriod.flatMap(({ snapshot }) => snapshot ?? []);
-  const startMs = Date.parse(snapshots[0]?.time ?? '');
+  const firstSnapshotTimeMs = Date.parse(snapshots[0]?.time ?? '');
   return {
     snapshots,
     times: snapshots.map(({ time }) => Date.parse(time) / 1000),
@@ -91,6 +91,6 @@ function toSeries(entries: readonly HistoryEntry[], since: number) {
     failureTimesMs: entriesInPeriod
       .filter(({ snapshot, tone }) => snapshot === undefined && tone === 'error')
       .map(({ time }) => Date.parse(time))
-      .filter((time) => time >= startMs),
+      .filter((time) => time >= firstSnapshotTimeMs),
   };
 }

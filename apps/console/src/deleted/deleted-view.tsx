@@ -33,22 +33,25 @@ const PAGE_SIZE = 200;
 export default function DeletedView({ cluster }: { readonly cluster: Cluster }) {
   const { name, store } = cluster;
   const { canBrowse } = useStorePermissions(cluster);
-  const { get, set } = useUrlFilters();
-  const [search] = useDebouncedValue(get('search').trim(), 300);
-  const [startTime, endTime] = [get('since') || '24h ago', get('until') || undefined];
-  const query = {
+  const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
+  const [search] = useDebouncedValue(getUrlParameter('search').trim(), 300);
+  const [startTime, endTime] = [getUrlParameter('since') || '24h ago', getUrlParameter('until') || undefined];
+  const requestParameters = {
     store,
     since: startTime,
     until: endTime,
     search: search || undefined,
-    routine: get('routine') === 'true',
-    recreated: get('recreated') === 'true',
+    routine: getUrlParameter('routine') === 'true',
+    recreated: getUrlParameter('recreated') === 'true',
   };
   const deletedObjectsQuery = useQuery({
-    queryKey: ['deleted', name, query],
+    queryKey: ['deleted', name, requestParameters],
     queryFn: ({ signal }) =>
       bodyOf(
-        api.GET('/v1/clusters/{cluster}/deleted', { params: { path: { cluster: name }, query }, signal }),
+        api.GET('/v1/clusters/{cluster}/deleted', {
+          params: { path: { cluster: name }, query: requestParameters },
+          signal,
+        }),
       ),
     enabled: canBrowse,
     staleTime: 'static',
@@ -62,7 +65,7 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
         query={{ beforeTime: startTime }}
       />
     );
-  const customPeriod =
+  const customPeriodOptions =
     startTime in PERIODS
       ? []
       : [
@@ -78,26 +81,29 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
           label="Search"
           type="search"
           placeholder="Name, namespace or kind"
-          value={get('search')}
-          onChange={(event) => set({ search: event.currentTarget.value })}
+          value={getUrlParameter('search')}
+          onChange={(event) => setUrlParameters({ search: event.currentTarget.value })}
           w={{ base: '100%', xs: 280 }}
         />
         <NativeSelect
           label="Time range"
           value={startTime}
-          onChange={(event) => set({ since: event.currentTarget.value, until: null })}
-          data={[...customPeriod, ...Object.entries(PERIODS).map(([value, label]) => ({ value, label }))]}
+          onChange={(event) => setUrlParameters({ since: event.currentTarget.value, until: null })}
+          data={[
+            ...customPeriodOptions,
+            ...Object.entries(PERIODS).map(([value, label]) => ({ value, label })),
+          ]}
         />
         <Switch
           label="Include routine deletions (events, leases, pods, jobs)"
-          checked={query.routine}
-          onChange={(event) => set({ routine: event.currentTarget.checked ? 'true' : null })}
+          checked={requestParameters.routine}
+          onChange={(event) => setUrlParameters({ routine: event.currentTarget.checked ? 'true' : null })}
           mb={8}
         />
         <Switch
           label="Include objects that exist again"
-          checked={query.recreated}
-          onChange={(event) => set({ recreated: event.currentTarget.checked ? 'true' : null })}
+          checked={requestParameters.recreated}
+          onChange={(event) => setUrlParameters({ recreated: event.currentTarget.checked ? 'true' : null })}
           mb={8}
         />
       </Group>
@@ -114,7 +120,13 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
         </Finding>
       )}
       <QueryResult query={deletedObjectsQuery}>
-        {(page) => <DeletedObjectList key={JSON.stringify(query)} page={page} withRoutine={query.routine} />}
+        {(page) => (
+          <DeletedObjectList
+            key={JSON.stringify(requestParameters)}
+            page={page}
+            withRoutine={requestParameters.routine}
+          />
+        )}
       </QueryResult>
     </Stack>
   );
@@ -128,28 +140,28 @@ function DeletedObjectList({
   readonly withRoutine: boolean;
 }) {
   const { cluster, store, items, truncated, recreatedCount, newestWriteAt } = page;
-  const [selectedObjects, setSelected] = useState<ReadonlySet<DeletedObject>>(new Set());
-  const [openedObject, setOpened] = useState<DeletedObject>();
-  const [isRestoringAll, setRestoringAll] = useState(false);
+  const [selectedObjects, setSelectedObjects] = useState<ReadonlySet<DeletedObject>>(new Set());
+  const [openedObject, setOpenedObject] = useState<DeletedObject>();
+  const [isRestoreAllDialogOpen, setRestoreAllDialogOpen] = useState(false);
   const [shownCount, setShownCount] = useState(PAGE_SIZE);
   const restorableObjects = items.filter(({ key, keyBase64 }) => canBeInManifest(toKey(key, keyBase64)));
   const unrestorableCount = items.length - restorableObjects.length;
   const groupIntoRestoreSources = (objects: Iterable<DeletedObject>): RestoreSource[] =>
     Array.from(
       Map.groupBy(objects, ({ snapshot }) => snapshot),
-      ([id, group]) => ({
+      ([id, objectsOfSnapshot]) => ({
         point: {
           id,
           cluster,
           store,
-          atRevision: group.reduce((newest, each) => Math.max(newest, each.deletedRevision), 0),
+          atRevision: objectsOfSnapshot.reduce((newest, each) => Math.max(newest, each.deletedRevision), 0),
         },
-        keys: group.map(({ key }) => key!),
+        keys: objectsOfSnapshot.map(({ key }) => key!),
         deleted: true,
       }),
     );
   const toggleSelection = (object: DeletedObject): void =>
-    setSelected(
+    setSelectedObjects(
       new Set(
         selectedObjects.has(object)
           ? [...selectedObjects].filter((each) => each !== object)
@@ -179,7 +191,7 @@ function DeletedObjectList({
           <Button
             size="compact-md"
             disabled={restorableObjects.length === 0}
-            onClick={() => setRestoringAll(true)}
+            onClick={() => setRestoreAllDialogOpen(true)}
           >
             Restore all {formatCount(restorableObjects.length)}…
           </Button>
@@ -217,7 +229,7 @@ function DeletedObjectList({
                     />
                   </td>
                   <td className="long">
-                    <button type="button" className="link" onClick={() => setOpened(object)}>
+                    <button type="button" className="link" onClick={() => setOpenedObject(object)}>
                       {name}
                     </button>{' '}
                     <span className="dim small">
@@ -256,18 +268,18 @@ function DeletedObjectList({
           key={openedObject.key ?? openedObject.keyBase64}
           point={{ id: openedObject.snapshot, cluster, store, atRevision: openedObject.deletedRevision - 1 }}
           objectKey={toKey(openedObject.key, openedObject.keyBase64)}
-          onClose={() => setOpened(undefined)}
+          onClose={() => setOpenedObject(undefined)}
         />
       )}
       <SelectionBar
         sources={groupIntoRestoreSources(selectedObjects)}
-        onClear={() => setSelected(new Set())}
+        onClear={() => setSelectedObjects(new Set())}
       />
-      {isRestoringAll && (
+      {isRestoreAllDialogOpen && (
         <RestoreDialog
           sources={groupIntoRestoreSources(restorableObjects)}
           omissionNote={restoreAllOmissionsText || undefined}
-          onClose={() => setRestoringAll(false)}
+          onClose={() => setRestoreAllDialogOpen(false)}
         />
       )}
     </div>

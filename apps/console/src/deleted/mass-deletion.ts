@@ -5,8 +5,8 @@ import { formatCount } from '../ui/format.ts';
 type MassDeletion = components['schemas']['MassDeletion'];
 
 /** `configmaps: 12, secrets: 9`, largest first. */
-export function formatDeletedKinds(kinds: MassDeletion['kinds']): string {
-  return Object.entries(kinds)
+export function formatDeletedKinds(deletedCountByKind: MassDeletion['kinds']): string {
+  return Object.entries(deletedCountByKind)
     .sort(([, countA], [, countB]) => countB - countA)
     .map(([kind, count]) => `${kind}: ${formatCount(count)}`)
     .join(', ');

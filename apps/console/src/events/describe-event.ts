@@ -79,9 +79,9 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     undefined,
     'error',
     'Mass deletion',
-    ({ deleted, kinds, deletedNamespaces }) =>
+    ({ deleted: deletedKeyCount, kinds: deletedCountByKind, deletedNamespaces }) =>
       deletedNamespaces === undefined
-        ? `${formatCountWithNoun(deleted, 'key')} (${formatDeletedKinds(kinds)})`
+        ? `${formatCountWithNoun(deletedKeyCount, 'key')} (${formatDeletedKinds(deletedCountByKind)})`
         : `${formatCountWithNoun(deletedNamespaces.length, 'namespace')}: ${formatTruncatedNameList(deletedNamespaces)}`,
   ],
   'schedule.missed': ['backups', 'warning', 'Scheduled backup missed', ({ reason }) => reason],
@@ -114,20 +114,21 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'copies',
     'good',
     'Snapshot copied',
-    ({ from, store, bytes }) => `from ${from} to ${store}, ${formatBytes(bytes)}`,
+    ({ from: sourceStore, store, bytes }) => `from ${sourceStore} to ${store}, ${formatBytes(bytes)}`,
   ],
   'copy.failed': ['copies', 'error', 'Replication failed', describeFailure],
   'copy.lagging': [
     'copies',
     'warning',
     'Replication lagging',
-    ({ store, snapshots, from }) => `${store} lacks ${formatCountWithNoun(snapshots, 'snapshot')} of ${from}`,
+    ({ store, snapshots, from: sourceStore }) =>
+      `${store} lacks ${formatCountWithNoun(snapshots, 'snapshot')} of ${sourceStore}`,
   ],
   'copy.recovered': [
     'copies',
     'good',
     'Replication caught up',
-    ({ store, from }) => `from ${from} to ${store}`,
+    ({ store, from: sourceStore }) => `from ${sourceStore} to ${store}`,
   ],
   'thaw.completed': ['stores', 'good', 'Retrieved from cold storage', ({ bytes }) => formatBytes(bytes)],
   'thaw.failed': ['stores', 'error', 'Retrieval from cold storage failed', describeFailure],
@@ -155,10 +156,12 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   'store.pruned': ['stores', 'good', 'Store pruned', ({ bytes }) => `${formatBytes(bytes)} freed`],
   'store.checked': [
     'stores',
-    ({ problems }) => (problems === 0 ? 'good' : 'error'),
+    ({ problems: problemCount }) => (problemCount === 0 ? 'good' : 'error'),
     'Store checked',
-    ({ problems, bytes }) =>
-      problems === 0 ? `${formatBytes(bytes)} read, all intact` : formatCountWithNoun(problems, 'problem'),
+    ({ problems: problemCount, bytes }) =>
+      problemCount === 0
+        ? `${formatBytes(bytes)} read, all intact`
+        : formatCountWithNoun(problemCount, 'problem'),
   ],
   'store.damaged': [
     'stores',
@@ -170,7 +173,7 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'stores',
     'error',
     'Unsafe lifecycle rule',
-    ({ rules }) => rules.map(({ message }) => message).join(' '),
+    ({ rules: unsafeLifecycleRules }) => unsafeLifecycleRules.map(({ message }) => message).join(' '),
   ],
   'webhook.dead': [
     undefined,
@@ -190,8 +193,8 @@ export function describeEvent({ type, data }: CloudEvent): {
 } {
   if (type === 'backup.failed' && data.error.code === 'backup.cancelled')
     return { tone: 'none', title: 'Backup cancelled' };
-  const [, tone, title, describe] = DISPLAYS[type] as Display<typeof data>;
-  const details = describe?.(data);
+  const [, tone, title, describeDetails] = DISPLAYS[type] as Display<typeof data>;
+  const details = describeDetails?.(data);
   return {
     tone: typeof tone === 'string' ? tone : tone(data),
     title,
@@ -239,9 +242,9 @@ function describeBackupAge({
   readonly ageMs?: number;
   readonly objectiveMs: number;
 }): string {
-  const age =
+  const backupAgeText =
     ageMs === undefined
       ? 'no verified backup yet'
       : `last verified backup ${formatDuration(ageMs / 1000)} ago`;
-  return `${age} (RPO ${formatDuration(rpoMs / 1000)})`;
+  return `${backupAgeText} (RPO ${formatDuration(rpoMs / 1000)})`;
 }

@@ -25,22 +25,22 @@ const RENDER_INTERVAL_MS = 200;
  * tab closes it and catches up when it becomes visible.
  */
 export function useEvents(eventOptions: EventOptions) {
-  const [settings] = useState(() => ({ ...eventOptions, since: Date.now() }));
+  const [initialOptions] = useState(() => ({ ...eventOptions, since: Date.now() }));
   const isVisible = useDocumentVisibility() === 'visible';
   const streamStateRef = useRef({
     seen: [] as readonly CloudEvent[],
-    after: `${settings.since - settings.lookBackMs}-0`,
+    after: `${initialOptions.since - initialOptions.lookBackMs}-0`,
   });
-  const [seenEvents, setSeen] = useState<readonly CloudEvent[]>([]);
+  const [seenEvents, setSeenEvents] = useState<readonly CloudEvent[]>([]);
   const [isConnectionLost, setConnectionLost] = useState(false);
   const [error, setError] = useState<unknown>();
   useEffect(() => {
     if (!isVisible) return undefined;
-    const { types, cluster, limit, since, filter, onNewEvents } = settings;
+    const { types, cluster, limit, since: mountedAtMs, filter, onNewEvents } = initialOptions;
     const abortController = new AbortController();
     let hasNewEvents = false;
     const renderTimer = setInterval(() => {
-      setSeen(streamStateRef.current.seen);
+      setSeenEvents(streamStateRef.current.seen);
       if (hasNewEvents) onNewEvents?.();
       hasNewEvents = false;
     }, RENDER_INTERVAL_MS);
@@ -62,9 +62,9 @@ export function useEvents(eventOptions: EventOptions) {
         streamStateRef.current.after = id;
         if (filter?.(event) === false) continue;
         // Delivery is at least once, so drop an earlier copy of this event.
-        const otherEvents = streamStateRef.current.seen.filter((each) => each.id !== event.id);
-        streamStateRef.current.seen = [event, ...otherEvents].slice(0, limit);
-        hasNewEvents ||= Date.parse(event.time) >= since;
+        const eventsWithoutDuplicate = streamStateRef.current.seen.filter((each) => each.id !== event.id);
+        streamStateRef.current.seen = [event, ...eventsWithoutDuplicate].slice(0, limit);
+        hasNewEvents ||= Date.parse(event.time) >= mountedAtMs;
       }
     };
     followEvents().catch(setError);
@@ -72,6 +72,6 @@ export function useEvents(eventOptions: EventOptions) {
       clearInterval(renderTimer);
       abortController.abort();
     };
-  }, [settings, isVisible]);
+  }, [initialOptions, isVisible]);
   return { seen: seenEvents, isLost: isConnectionLost, error };
 }

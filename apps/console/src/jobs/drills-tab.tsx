@@ -29,18 +29,18 @@ const STAGES: Readonly<Record<string, string>> = {
 
 /** The drills (test restores) of a cluster. `?drill=` selects the report that is shown in full; the default is the newest. */
 export default function DrillsTab({ cluster: { name, store, status } }: { readonly cluster: Cluster }) {
-  const { get } = useUrlFilters();
+  const { get: getUrlParameter } = useUrlFilters();
   const canOperate = useHasRole('operator');
   const startDrillMutation = useStartDrill(name);
-  const drills = useQuery({
+  const drillsQuery = useQuery({
     queryKey: ['clusters', name, 'drills'],
     queryFn: () => bodyOf(api.GET('/v1/clusters/{cluster}/drills', { params: { path: { cluster: name } } })),
     refetchInterval: ({ state: { data } }) => (data?.state === 'idle' ? 60_000 : 2000),
   });
   return (
-    <QueryResult query={drills}>
+    <QueryResult query={drillsQuery}>
       {({ state, error, items }) => {
-        const shownDrill = items.find(({ id }) => id === get('drill')) ?? items[0];
+        const shownDrill = items.find(({ id }) => id === getUrlParameter('drill')) ?? items[0];
         return (
           <Stack gap="md" maw={920}>
             <Group justify="space-between" gap="sm">
@@ -114,12 +114,12 @@ function DrillReportDetails({
     error,
     recoverySeconds,
     revision,
-    keys,
+    keys: restoredKeyCount,
     etcdVersion,
     stages,
     warnings,
-    hasOutput,
-    output,
+    hasOutput: hasProbeOutput,
+    output: probeOutput,
   } = report;
   return (
     <Stack gap="md" component="section" aria-label="Drill report">
@@ -142,7 +142,7 @@ function DrillReportDetails({
           </Link>
         </Fact>
         {revision !== undefined && <Fact name="Revision">{formatCount(revision)}</Fact>}
-        {keys !== undefined && <Fact name="Keys">{formatCount(keys)}</Fact>}
+        {restoredKeyCount !== undefined && <Fact name="Keys">{formatCount(restoredKeyCount)}</Fact>}
         {etcdVersion !== undefined && <Fact name="etcd version">{etcdVersion}</Fact>}
       </dl>
       {stages.length > 0 && (
@@ -157,19 +157,19 @@ function DrillReportDetails({
           </ol>
         </div>
       )}
-      {hasOutput && output === undefined && (
+      {hasProbeOutput && probeOutput === undefined && (
         <Text size="sm" c="dimmed">
           The probe’s output is hidden, because it can contain Secrets. Reading it needs the reader role with
           permission to reveal Secrets.
         </Text>
       )}
-      {output !== undefined && (
+      {probeOutput !== undefined && (
         <div>
           <Title order={2} mb="xs">
             Output of the probe
           </Title>
           <pre className="text" tabIndex={0} aria-label="Output">
-            {escapeInvisibleCharacters(output)}
+            {escapeInvisibleCharacters(probeOutput)}
           </pre>
         </div>
       )}

@@ -39,18 +39,29 @@ const TRIGGERS: Record<Job['trigger'], string> = {
 /** One backup job: its attempts, stages and result. */
 export default function JobView({ id }: { readonly id: string }) {
   usePageTitle('Backup job');
-  const job = useQuery({
+  const jobQuery = useQuery({
     queryKey: ['job', id],
     queryFn: () => bodyOf(api.GET('/v1/jobs/{job}', { params: { path: { job: id } } })),
     refetchInterval: ({ state: { data } }) =>
       data !== undefined && data.finishedAt === undefined ? 1000 : false,
   });
-  return <QueryResult query={job}>{(loadedJob) => <JobDetails job={loadedJob} />}</QueryResult>;
+  return <QueryResult query={jobQuery}>{(loadedJob) => <JobDetails job={loadedJob} />}</QueryResult>;
 }
 
 function JobDetails({ job }: { readonly job: Job }) {
-  const { id, cluster, store, state, error, result, attempts, requestedAt, startedAt, finishedAt, retryOf } =
-    job;
+  const {
+    id,
+    cluster,
+    store,
+    state,
+    error,
+    result,
+    attempts,
+    requestedAt,
+    startedAt,
+    finishedAt,
+    retryOf: retriedJobId,
+  } = job;
   const [tone, label] = STATES[state];
   const retryMutation = useRetryJob();
   const canRetry = useHasRole('operator') && (state === 'failed' || state === 'cancelled');
@@ -107,8 +118,8 @@ function JobDetails({ job }: { readonly job: Job }) {
         <Fact name="Store">{store}</Fact>
         <Fact name="Job id">
           {id}
-          {retryOf !== undefined && (
-            <Link href={`/jobs/${retryOf}`} className="link">
+          {retriedJobId !== undefined && (
+            <Link href={`/jobs/${retriedJobId}`} className="link">
               Retry of an earlier job
             </Link>
           )}
@@ -124,9 +135,9 @@ function JobDetails({ job }: { readonly job: Job }) {
 
 function BackupStageList({ job: { state, progress, startedAt } }: { readonly job: Job }) {
   const stages = Object.entries(BACKUP_STAGES);
-  const currentStageIndex = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
+  const reportedStageIndex = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
   const activeStageIndex =
-    state === 'committed' ? stages.length : startedAt === undefined ? -1 : currentStageIndex;
+    state === 'committed' ? stages.length : startedAt === undefined ? -1 : reportedStageIndex;
   return (
     <ol className="stages">
       {stages.map(([stage, label], index) => (

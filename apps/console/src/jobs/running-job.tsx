@@ -28,7 +28,7 @@ export function RunningJob({ job, withLink = false }: { readonly job: Job; reado
     () => 'The backup is being cancelled.',
   );
   const isRunning = job.state === 'running';
-  const { streamBytes = 0, expectedBytes = 0, chunks } = progress ?? {};
+  const { streamBytes = 0, expectedBytes = 0, chunks: chunkCounts } = progress ?? {};
   const queuedText =
     error === undefined
       ? 'Backup queued'
@@ -44,9 +44,9 @@ export function RunningJob({ job, withLink = false }: { readonly job: Job; reado
             {!isRunning && dueAt !== undefined && <RelativeTime time={dueAt} />}
             {streamBytes > 0 &&
               ` ${formatBytes(streamBytes)}${expectedBytes > 0 ? ` of ${formatBytes(expectedBytes)}` : ''}`}
-            {chunks !== undefined &&
-              chunks.cut > 0 &&
-              `, ${formatCount(chunks.stored)} of ${formatCount(chunks.cut)} chunks stored`}
+            {chunkCounts !== undefined &&
+              chunkCounts.cut > 0 &&
+              `, ${formatCount(chunkCounts.stored)} of ${formatCount(chunkCounts.cut)} chunks stored`}
           </Text>
         </Text>
         <Group gap="xs">

@@ -21,13 +21,13 @@ type Webhook = components['schemas']['Webhook'];
 /** The notification channels of the configuration, and the notifications that could not be delivered. */
 export default function NotificationsView() {
   usePageTitle('Notifications');
-  const channels = useQuery(channelsQuery);
+  const channelsQueryResult = useQuery(channelsQuery);
   const { data: problems = [] } = useQuery(problemsQuery());
   return (
     <Stack gap="md" maw={920}>
       <Title order={1}>Notifications</Title>
       <ProblemFindings problems={problems.filter(({ code }) => code === 'configuration.invalid')} />
-      <QueryResult query={channels}>
+      <QueryResult query={channelsQueryResult}>
         {(channels) =>
           channels.length === 0 ? (
             <Empty title="No notification channels">
@@ -61,7 +61,16 @@ const DEFAULT_CONTENT: Record<Webhook['format'], string> = {
 };
 
 function WebhookChannel({ channel }: { readonly channel: Webhook }) {
-  const { name, format, server, events, clusters, pending, lastSuccessAt, error } = channel;
+  const {
+    name,
+    format,
+    server,
+    events: subscribedEventTypes,
+    clusters: clusterLabelSelector,
+    pending: pendingNotificationCount,
+    lastSuccessAt,
+    error,
+  } = channel;
   const sendTestMutation = useMutation({
     mutationFn: () =>
       bodyOf(api.POST('/v1/webhooks/{webhook}/test', { params: { path: { webhook: name } } })),
@@ -73,10 +82,11 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
           <strong>{name}</strong>{' '}
           <span className="dim">{server === undefined ? format : `${format}, ${server}`}</span>
           <div className="dim small">
-            Gets {events?.join(', ') ?? DEFAULT_CONTENT[format]}
-            {clusters !== undefined && `, for the clusters with ${formatLabels(clusters)}`}. Last delivery:{' '}
-            {lastSuccessAt === undefined ? 'never' : <RelativeTime time={lastSuccessAt} />}.
-            {pending > 0 && ` Waiting to be sent: ${formatCount(pending)}.`}
+            Gets {subscribedEventTypes?.join(', ') ?? DEFAULT_CONTENT[format]}
+            {clusterLabelSelector !== undefined &&
+              `, for the clusters with ${formatLabels(clusterLabelSelector)}`}
+            . Last delivery: {lastSuccessAt === undefined ? 'never' : <RelativeTime time={lastSuccessAt} />}.
+            {pendingNotificationCount > 0 && ` Waiting to be sent: ${formatCount(pendingNotificationCount)}.`}
           </div>
         </div>
         <Button
@@ -114,8 +124,10 @@ function UndeliveredNotifications() {
     queryFn: () => bodyOf(api.GET('/v1/webhooks/dead-letters', { params: { query: { limit: 200 } } })),
   });
   const retryMutation = useMutationWithNotification(
-    (letter: string) =>
-      bodyOf(api.POST('/v1/webhooks/dead-letters/{letter}/retry', { params: { path: { letter } } })),
+    (deadLetterId: string) =>
+      bodyOf(
+        api.POST('/v1/webhooks/dead-letters/{letter}/retry', { params: { path: { letter: deadLetterId } } }),
+      ),
     () => 'The notification is queued again.',
   );
   return (

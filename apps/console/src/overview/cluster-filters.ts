@@ -39,7 +39,7 @@ export type Order = keyof typeof ORDERS;
 
 export function sortClusters(clusters: readonly Cluster[], order?: Order): Cluster[] {
   const rankByUrgency = (cluster: Cluster): number =>
-    Object.values(STATES).findIndex(({ test }) => test(cluster));
+    Object.values(STATES).findIndex(({ test: matchesState }) => matchesState(cluster));
   // A cluster without a verified backup sorts as the oldest.
   const getNewestVerifiedBackupMs = ({ status }: Cluster): number =>
     Date.parse(status.newestProven?.time ?? '1970');
@@ -50,13 +50,13 @@ export function sortClusters(clusters: readonly Cluster[], order?: Order): Clust
 
 /** Whether every word of the search occurs in the name, the store or a label (`team=payments`). */
 export function matchesSearch({ name, store, labels }: Cluster, search: string): boolean {
-  const text = [name, store, ...Object.entries(labels).map((label) => label.join('='))]
+  const searchableText = [name, store, ...Object.entries(labels).map((label) => label.join('='))]
     .join('\n')
     .toLowerCase();
   return search
     .toLowerCase()
     .split(/\s+/)
-    .every((word) => text.includes(word));
+    .every((word) => searchableText.includes(word));
 }
 
 /**

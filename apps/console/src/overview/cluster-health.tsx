@@ -15,12 +15,12 @@ export function HealthStatus({ cluster }: ClusterProps) {
 
 /** Shows the age of the cluster's backup with its RPO, such as `3 h ago (RPO 4 h)`. */
 export function BackupAge({ cluster: { status } }: ClusterProps) {
-  const { newestProven: newestVerifiedSnapshot, snapshots, rpoSeconds } = status;
+  const { newestProven: newestVerifiedSnapshot, snapshots: snapshotCount, rpoSeconds } = status;
   return (
     <>
       {newestVerifiedSnapshot !== undefined ? (
         <RelativeTime time={newestVerifiedSnapshot.time} />
-      ) : snapshots === undefined ? (
+      ) : snapshotCount === undefined ? (
         'unknown'
       ) : (
         'none'

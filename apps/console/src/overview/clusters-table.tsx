@@ -30,12 +30,12 @@ export function ClustersTable({ groups, problems }: ClustersTableProps) {
           <th>Next backup</th>
         </tr>
       </thead>
-      {groups.map(([group, clusters]) => (
-        <tbody key={group}>
+      {groups.map(([groupLabelValue, clusters]) => (
+        <tbody key={groupLabelValue}>
           {groups.length > 1 && (
             <tr>
               <th colSpan={7} scope="rowgroup">
-                {group === '' ? 'Other clusters' : escapeInvisibleCharacters(group)}{' '}
+                {groupLabelValue === '' ? 'Other clusters' : escapeInvisibleCharacters(groupLabelValue)}{' '}
                 <span className="dim">{formatCount(clusters.length)}</span>
               </th>
             </tr>
@@ -149,18 +149,22 @@ const HOUR_COLORS = {
  * One bar per hour, oldest first. One SVG path per colour, instead of one element per bar, keeps the page small with
  * hundreds of clusters.
  */
-function HourlyBackupBars({ hours = [] }: { readonly hours: Cluster['status']['recentHours'] }) {
-  const successfulHours = hours.filter((hour) => hour === 'proven' || hour === 'stored').length;
-  const label = `${successfulHours} of the last ${hours.length} hours have a stored snapshot`;
-  if (hours.length === 0) return <span className="dim">unknown</span>;
+function HourlyBackupBars({
+  hours: outcomePerHour = [],
+}: {
+  readonly hours: Cluster['status']['recentHours'];
+}) {
+  const successfulHourCount = outcomePerHour.filter((hour) => hour === 'proven' || hour === 'stored').length;
+  const label = `${successfulHourCount} of the last ${outcomePerHour.length} hours have a stored snapshot`;
+  if (outcomePerHour.length === 0) return <span className="dim">unknown</span>;
   return (
-    <svg className="recent-backups" viewBox={`0 0 ${6 * hours.length} 16`} role="img">
+    <svg className="recent-backups" viewBox={`0 0 ${6 * outcomePerHour.length} 16`} role="img">
       <title>{label}</title>
-      {[...new Set(hours)].map((kind) => (
+      {[...new Set(outcomePerHour)].map((kind) => (
         <path
           key={kind}
           fill={HOUR_COLORS[kind]}
-          d={hours
+          d={outcomePerHour
             .map((hour, at) => (hour === kind ? `M${6 * at} 16v-${kind === 'none' ? 6 : 16}h4V16z` : ''))
             .join('')}
         />

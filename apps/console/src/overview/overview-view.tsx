@@ -20,7 +20,7 @@ const NO_PROBLEMS: readonly Problem[] = [];
 
 export function OverviewView() {
   usePageTitle('Clusters');
-  const clusters = useQuery(clustersQuery);
+  const clustersQueryResult = useQuery(clustersQuery);
   const { data: problems = NO_PROBLEMS, error, refetch } = useQuery(problemsQuery());
   const isAdmin = useHasRole('admin');
   const addButton = isAdmin && (
@@ -32,11 +32,11 @@ export function OverviewView() {
     <Stack gap="xs">
       <Group justify="space-between">
         <Title order={1}>Clusters</Title>
-        {clusters.data?.length !== 0 && addButton}
+        {clustersQueryResult.data?.length !== 0 && addButton}
       </Group>
-      {error !== null && clusters.error === null && <ErrorAlert error={error} onRetry={refetch} />}
-      <SharedProblems problems={problems} clusters={clusters.data ?? []} />
-      <QueryResult query={clusters}>
+      {error !== null && clustersQueryResult.error === null && <ErrorAlert error={error} onRetry={refetch} />}
+      <SharedProblems problems={problems} clusters={clustersQueryResult.data ?? []} />
+      <QueryResult query={clustersQueryResult}>
         {(allClusters) =>
           allClusters.length === 0 ? (
             <Card withBorder pb="xl">
@@ -138,11 +138,11 @@ interface StateCountsProps {
 function HealthFilterButtons({ clusters, selected, onSelect }: StateCountsProps) {
   const healthFilterOptions = [
     { state: '', tone: undefined, title: 'All', count: clusters.length },
-    ...Object.entries(STATES).map(([state, { tone, title, test }]) => ({
+    ...Object.entries(STATES).map(([state, { tone, title, test: matchesState }]) => ({
       state,
       tone,
       title,
-      count: clusters.filter(test).length,
+      count: clusters.filter(matchesState).length,
     })),
   ];
   return (
@@ -173,13 +173,16 @@ const IDLE_MS = 60_000;
 function useStableClusterOrder(clusters: readonly Cluster[], order: Order | undefined): Cluster[] {
   const isIdle = useIdle(IDLE_MS, { initialState: false });
   const sortedClusters = sortClusters(clusters, order);
-  const names = sortedClusters.map(({ name }) => name);
-  const [frozenOrder, setFrozenOrder] = useState({ order, names });
+  const sortedClusterNames = sortedClusters.map(({ name }) => name);
+  const [frozenOrder, setFrozenOrder] = useState({ order, names: sortedClusterNames });
   const shouldSortAgain =
-    frozenOrder.order !== order || (isIdle && frozenOrder.names.join('\n') !== names.join('\n'));
-  if (shouldSortAgain) setFrozenOrder({ order, names });
-  const positions = new Map((shouldSortAgain ? names : frozenOrder.names).map((name, at) => [name, at]));
-  const getSortPosition = ({ name }: Cluster): number => positions.get(name) ?? positions.size;
+    frozenOrder.order !== order || (isIdle && frozenOrder.names.join('\n') !== sortedClusterNames.join('\n'));
+  if (shouldSortAgain) setFrozenOrder({ order, names: sortedClusterNames });
+  const positionByClusterName = new Map(
+    (shouldSortAgain ? sortedClusterNames : frozenOrder.names).map((name, at) => [name, at]),
+  );
+  const getSortPosition = ({ name }: Cluster): number =>
+    positionByClusterName.get(name) ?? positionByClusterName.size;
   return sortedClusters.sort((a, b) => getSortPosition(a) - getSortPosition(b));
 }
 

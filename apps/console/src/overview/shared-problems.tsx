@@ -28,7 +28,7 @@ export function SharedProblems({ problems, clusters }: SharedProblemsProps) {
 function ProblemGroup({ problems }: Pick<SharedProblemsProps, 'problems'>) {
   const [isOpen, setOpen] = useState(false);
   const firstProblem = problems[0]!;
-  const names = [...new Set(problems.flatMap((problem) => problem.clusters))];
+  const affectedClusterNames = [...new Set(problems.flatMap((problem) => problem.clusters))];
   const hasOneCause = problems.every(({ cause }) => cause === firstProblem.cause);
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
@@ -37,10 +37,16 @@ function ProblemGroup({ problems }: Pick<SharedProblemsProps, 'problems'>) {
           <Status tone={getProblemTone(firstProblem)}>{getProblemTitle(firstProblem)}</Status>
         </strong>{' '}
         <span className="affected">
-          {names.length > 1 ? `${names.length} clusters` : <InlineCode text={names[0] ?? ''} />}
+          {affectedClusterNames.length > 1 ? (
+            `${affectedClusterNames.length} clusters`
+          ) : (
+            <InlineCode text={affectedClusterNames[0] ?? ''} />
+          )}
         </span>{' '}
         <span className="dim">
-          <InlineCode text={hasOneCause ? firstProblem.cause : formatTruncatedNameList(names)} />
+          <InlineCode
+            text={hasOneCause ? firstProblem.cause : formatTruncatedNameList(affectedClusterNames)}
+          />
         </span>
       </summary>
       {isOpen && (

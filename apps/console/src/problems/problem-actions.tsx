@@ -21,23 +21,23 @@ interface ProblemProps {
 
 /** The links to the details of a problem, and the button for its remedy if the user may carry it out. */
 export function ProblemActions(props: ProblemProps) {
-  const [location] = useLocation();
+  const [currentRoute] = useLocation();
   const { action, clusters } = props.problem;
   const canApplyRemedy = useHasRole(
     action === 'accept-retention' || action === 'check' ? 'admin' : 'operator',
   );
-  const Remedy = action && REMEDIES[action];
+  const RemedyComponent = action && REMEDIES[action];
   return (
     <>
       {listProblemLinks(props)
-        .filter(([, href]) => href !== location)
+        .filter(([, href]) => href !== currentRoute)
         .map(([label, href]) => (
           <Button key={label} component={Link} href={href} size="compact-sm" variant="default">
             {label}
           </Button>
         ))}
-      {canApplyRemedy && Remedy !== undefined && clusters[0] !== undefined && (
-        <Remedy {...props} name={clusters[0]} />
+      {canApplyRemedy && RemedyComponent !== undefined && clusters[0] !== undefined && (
+        <RemedyComponent {...props} name={clusters[0]} />
       )}
     </>
   );
@@ -53,11 +53,13 @@ function listProblemLinks({ problem, cluster }: ProblemProps): (readonly [label:
       revision === undefined ? 'now' : undefined,
     );
     if (code !== 'etcd.mass-deletion') return [['Restore cluster…', restoreHref]];
-    const lastDeletion = cluster?.status.massDeletion;
-    const endTime =
-      lastDeletion !== undefined && lastDeletion.revisionBefore === revision ? lastDeletion.until : since;
+    const lastMassDeletion = cluster?.status.massDeletion;
+    const deletionEndTime =
+      lastMassDeletion !== undefined && lastMassDeletion.revisionBefore === revision
+        ? lastMassDeletion.until
+        : since;
     return [
-      ['Review deleted objects', buildMassDeletionPath(name, { since, until: endTime })],
+      ['Review deleted objects', buildMassDeletionPath(name, { since, until: deletionEndTime })],
       ['Roll back…', restoreHref],
     ];
   }
@@ -147,7 +149,7 @@ function AcknowledgeButton({ name, problem }: RemedyProps) {
 /** Accepts the snapshots that existed when the problem was shown, and no later ones. */
 function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
   const path = { cluster: name };
-  const { data } = useQuery({
+  const { data: retentionPage } = useQuery({
     queryKey: ['clusters', name, 'retention', store],
     queryFn: () =>
       bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params: { path, query: { store, limit: 1 } } })),
@@ -157,7 +159,7 @@ function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
       bodyOf(
         api.POST('/v1/clusters/{cluster}/retention/accept', {
           params: { path, query: { store } },
-          body: { snapshot: data!.newest! },
+          body: { snapshot: retentionPage!.newest! },
         }),
       ),
     ({ state }) =>
@@ -166,7 +168,7 @@ function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
         : 'The request is queued. The maintenance worker will resume retention.',
   );
   return (
-    data?.newest !== undefined && (
+    retentionPage?.newest !== undefined && (
       <RemedyButton label="Accept snapshots" name={name} action={acceptRetentionMutation} />
     )
   );
@@ -183,9 +185,11 @@ function CheckStoreButton({ name, problem }: RemedyProps) {
 }
 
 function ResumeScheduleButton({ name, cluster }: RemedyProps) {
-  const { isPending, mutate } = useSetSchedulePaused(name);
+  const { isPending, mutate: setSchedulePaused } = useSetSchedulePaused(name);
   // Only a cluster that was added through the API can be resumed here. For other clusters, the Settings tab says where
   // they are defined.
   if (cluster === undefined || getDefinitionSource(cluster) !== 'api') return undefined;
-  return <RemedyButton label="Resume" name={name} action={{ isPending, mutate: () => mutate(false) }} />;
+  return (
+    <RemedyButton label="Resume" name={name} action={{ isPending, mutate: () => setSchedulePaused(false) }} />
+  );
 }

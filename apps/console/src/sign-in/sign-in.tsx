@@ -11,7 +11,7 @@ interface SignInProps {
   readonly openid: { readonly name: string } | undefined;
 }
 
-export function SignIn({ openid }: SignInProps) {
+export function SignIn({ openid: openidProvider }: SignInProps) {
   usePageTitle('Sign in');
   const [key, setKey] = useState('');
   const signInMutation = useMutation({ mutationFn: signIn });
@@ -26,10 +26,10 @@ export function SignIn({ openid }: SignInProps) {
               You were signed out because your session expired or your access was removed.
             </Text>
           )}
-          {openid !== undefined && (
+          {openidProvider !== undefined && (
             <>
               <Button component="a" href={`${API_URL}/v1/session/openid?return=${returnFragment}`}>
-                Sign in with {openid.name}
+                Sign in with {openidProvider.name}
               </Button>
               <Divider label="or with an API key" />
             </>
@@ -58,7 +58,7 @@ export function SignIn({ openid }: SignInProps) {
               {signInMutation.error !== null && <ErrorAlert error={signInMutation.error} />}
               <Button
                 type="submit"
-                variant={openid === undefined ? 'filled' : 'default'}
+                variant={openidProvider === undefined ? 'filled' : 'default'}
                 loading={signInMutation.isPending}
               >
                 Sign in

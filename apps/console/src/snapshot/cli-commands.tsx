@@ -29,7 +29,7 @@ interface CliCommandsProps {
 export function CliCommands({ point, commandNames, query }: CliCommandsProps) {
   const { id, cluster, store, atRevision: revision } = point;
   const { hasOwnerKey } = useStorePermissions(point);
-  const commands = useQuery({
+  const commandsQuery = useQuery({
     queryKey: ['snapshot', id, 'commands', store, revision, query],
     queryFn: () =>
       bodyOf(
@@ -46,7 +46,7 @@ export function CliCommands({ point, commandNames, query }: CliCommandsProps) {
           ? 'Reading backed-up data needs the reader role. If you have the store’s owner key, use the command line instead:'
           : 'The API does not have this store’s owner key, so it cannot decrypt the data. Use the command line with that key:'}
       </Text>
-      <QueryResult query={commands}>
+      <QueryResult query={commandsQuery}>
         {({ commands: commandTexts }) =>
           commandNames.map((name) => {
             const text = commandTexts[name];

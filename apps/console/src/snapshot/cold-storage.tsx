@@ -31,7 +31,7 @@ export const thawQuery = ({ id, cluster, store }: RestorePoint) =>
 export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }) {
   const { id, cluster, store } = point;
   const retrievalStatusQuery = useQuery({ ...thawQuery(point), enabled: useHasRole('operator') });
-  const [selectedTier, setSelected] = useState<Tier['tier']>('standard');
+  const [selectedTier, setSelectedTier] = useState<Tier['tier']>('standard');
   const startRetrievalMutation = useMutation({
     mutationFn: () =>
       bodyOf(
@@ -43,15 +43,16 @@ export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }
     onSuccess: (answer) => queries.setQueryData(thawQuery(point).queryKey, answer),
   });
   if (retrievalStatusQuery.data === undefined || retrievalStatusQuery.data.readable) return undefined;
-  const { frozen, thawing, tiers, job } = retrievalStatusQuery.data;
+  const { frozen, thawing, tiers, job: retrievalJob } = retrievalStatusQuery.data;
   const isRetrieving =
-    frozen.objects === 0 || (job !== undefined && !['completed', 'failed'].includes(job.state));
+    frozen.objects === 0 ||
+    (retrievalJob !== undefined && !['completed', 'failed'].includes(retrievalJob.state));
   if (isRetrieving) {
     return (
       <Text size="sm" component="div">
         <Status tone="busy">Retrieving {formatBytes(thawing.bytes + frozen.bytes)} from cold storage</Status>
-        {job !== undefined && ` since ${formatTime(job.requestedAt)}`}. This page updates when the snapshot is
-        readable.
+        {retrievalJob !== undefined && ` since ${formatTime(retrievalJob.requestedAt)}`}. This page updates
+        when the snapshot is readable.
       </Text>
     );
   }
@@ -64,8 +65,10 @@ export function ColdStorageRetrieval({ point }: { readonly point: RestorePoint }
           message={`${formatBytes(frozen.bytes)} must be retrieved before this snapshot can be restored or browsed.`}
           advice="The storage provider charges for retrieval."
         />
-        {job?.error !== undefined && <Text size="sm">The last retrieval failed: {job.error.message}</Text>}
-        <Radio.Group label="Retrieval tier" value={selectedTier} onChange={setSelected}>
+        {retrievalJob?.error !== undefined && (
+          <Text size="sm">The last retrieval failed: {retrievalJob.error.message}</Text>
+        )}
+        <Radio.Group label="Retrieval tier" value={selectedTier} onChange={setSelectedTier}>
           <Stack gap={4} mt={4}>
             {tiers
               .filter(({ possible }) => possible)

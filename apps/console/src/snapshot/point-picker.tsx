@@ -30,33 +30,37 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
       (await bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, store, limit: 200 } } }))).items,
   });
   const { snapshot, time, revision } = value;
-  const [mode, setMode] = useState(time === 'now' ? 'now' : time ? 'time' : revision ? 'revision' : snapshot);
+  const [modeOrSnapshotId, setModeOrSnapshotId] = useState(
+    time === 'now' ? 'now' : time ? 'time' : revision ? 'revision' : snapshot,
+  );
   const [error, setError] = useState<string>();
   const snapshotLabelsById = new Map(snapshots.map((each) => [each.id, formatTime(each.time)]));
-  if (mode === snapshot && !snapshotLabelsById.has(snapshot))
+  if (modeOrSnapshotId === snapshot && !snapshotLabelsById.has(snapshot))
     snapshotLabelsById.set(snapshot, snapshot === 'latest' ? 'Latest snapshot' : snapshot);
-  const selectMode = (next: string): void => {
-    setMode(next);
+  const selectModeOrSnapshot = (next: string): void => {
+    setModeOrSnapshotId(next);
     setError(undefined);
     if (next === 'now') onChange(NEWEST_WRITE);
     else if (next !== 'time' && next !== 'revision') onChange({ snapshot: next });
   };
   const submitInput = (text: string): void => {
-    const parsedValue = mode === 'time' ? parseTime(text) : Number(text.replaceAll(',', ''));
-    if (typeof parsedValue === 'string') onChange({ snapshot: 'latest', time: parsedValue });
-    else if (Number.isSafeInteger(parsedValue) && parsedValue! > 0)
-      onChange({ snapshot: 'latest', revision: parsedValue });
+    const timeOrRevision = modeOrSnapshotId === 'time' ? parseTime(text) : Number(text.replaceAll(',', ''));
+    if (typeof timeOrRevision === 'string') onChange({ snapshot: 'latest', time: timeOrRevision });
+    else if (Number.isSafeInteger(timeOrRevision) && timeOrRevision! > 0)
+      onChange({ snapshot: 'latest', revision: timeOrRevision });
     else
       setError(
-        mode === 'time' ? 'Enter a time such as “10m ago” or “2026-11-24 14:05”.' : 'Enter a whole number.',
+        modeOrSnapshotId === 'time'
+          ? 'Enter a time such as “10m ago” or “2026-11-24 14:05”.'
+          : 'Enter a whole number.',
       );
   };
   return (
     <Group gap="xs" align="start">
       <NativeSelect
         label={label}
-        value={mode}
-        onChange={(event) => selectMode(event.currentTarget.value)}
+        value={modeOrSnapshotId}
+        onChange={(event) => selectModeOrSnapshot(event.currentTarget.value)}
         w={240}
       >
         <option value="now">Newest stored write</option>
@@ -70,19 +74,21 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
           ))}
         </optgroup>
       </NativeSelect>
-      {(mode === 'time' || mode === 'revision') && (
+      {(modeOrSnapshotId === 'time' || modeOrSnapshotId === 'revision') && (
         <TextInput
-          key={mode}
-          label={mode === 'time' ? `Time (${formatZone()})` : 'Revision'}
-          aria-label={`${label}: ${mode}`}
-          placeholder={mode === 'time' ? '10m ago' : undefined}
-          defaultValue={mode === 'time' ? (time && time !== 'now' ? formatTime(time) : '') : (revision ?? '')}
+          key={modeOrSnapshotId}
+          label={modeOrSnapshotId === 'time' ? `Time (${formatZone()})` : 'Revision'}
+          aria-label={`${label}: ${modeOrSnapshotId}`}
+          placeholder={modeOrSnapshotId === 'time' ? '10m ago' : undefined}
+          defaultValue={
+            modeOrSnapshotId === 'time' ? (time && time !== 'now' ? formatTime(time) : '') : (revision ?? '')
+          }
           error={error}
           onBlur={({ currentTarget: { value: text, defaultValue } }) =>
             text !== defaultValue && submitInput(text)
           }
           onKeyDown={({ key, currentTarget }) => key === 'Enter' && currentTarget.blur()}
-          w={mode === 'time' ? 260 : 140}
+          w={modeOrSnapshotId === 'time' ? 260 : 140}
         />
       )}
     </Group>

@@ -26,25 +26,29 @@ export function MemberHashComparison({ record }: { readonly record: SnapshotReco
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
-            {hashKV.map(({ member, memberId, hash, equal, revision, source }) => (
-              <Table.Tr key={memberId}>
-                <Table.Td className="long">
-                  {member === '' ? memberId : member}
-                  {source && (
-                    <Text size="xs" c="dimmed">
-                      source of the snapshot
+            {hashKV.map(
+              ({ member, memberId, hash, equal: matchesSnapshot, revision, source: isSourceMember }) => (
+                <Table.Tr key={memberId}>
+                  <Table.Td className="long">
+                    {member === '' ? memberId : member}
+                    {isSourceMember && (
+                      <Text size="xs" c="dimmed">
+                        source of the snapshot
+                      </Text>
+                    )}
+                  </Table.Td>
+                  <Table.Td>
+                    <Status tone={matchesSnapshot ? 'good' : 'error'}>
+                      {matchesSnapshot ? 'matches' : 'differs'}
+                    </Status>
+                    <Text size="xs" c="dimmed" ff="monospace">
+                      {hash.toString(16).padStart(8, '0')}
                     </Text>
-                  )}
-                </Table.Td>
-                <Table.Td>
-                  <Status tone={equal ? 'good' : 'error'}>{equal ? 'matches' : 'differs'}</Status>
-                  <Text size="xs" c="dimmed" ff="monospace">
-                    {hash.toString(16).padStart(8, '0')}
-                  </Text>
-                </Table.Td>
-                <Table.Td ta="right">{formatCount(revision)}</Table.Td>
-              </Table.Tr>
-            ))}
+                  </Table.Td>
+                  <Table.Td ta="right">{formatCount(revision)}</Table.Td>
+                </Table.Tr>
+              ),
+            )}
           </Table.Tbody>
         </Table>
       )}

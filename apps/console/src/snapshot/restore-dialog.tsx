@@ -46,22 +46,27 @@ export function RestoreDialog({ sources, withSecrets = false, omissionNote, onCl
   const [showSecrets, setShowSecrets] = useState(withSecrets);
   const [includesOwnedObjects, setIncludesOwnedObjects] = useState(false);
   const [resourcesToRecreate, setResourcesToRecreate] = useState<readonly Recreatable[]>([]);
-  const body = {
+  const manifestRequest = {
     store,
     all: includesOwnedObjects,
     showSecrets,
     recreate: [...resourcesToRecreate],
-    sources: sources.map(({ point, keys, deleted = false }) => ({
+    sources: sources.map(({ point, keys, deleted: readsStateBeforeDeletion = false }) => ({
       snapshot: point.id,
       revision: point.atRevision,
       keys: [...keys],
-      deleted,
+      deleted: readsStateBeforeDeletion,
     })),
   };
   const manifestQuery = useQuery({
-    queryKey: ['manifests', cluster, body],
+    queryKey: ['manifests', cluster, manifestRequest],
     queryFn: () =>
-      bodyOf(api.POST('/v1/clusters/{cluster}/manifests', { params: { path: { cluster } }, body })),
+      bodyOf(
+        api.POST('/v1/clusters/{cluster}/manifests', {
+          params: { path: { cluster } },
+          body: manifestRequest,
+        }),
+      ),
     // Never refetch automatically, because every request adds an entry to the audit log.
     staleTime: 'static',
   });
@@ -139,7 +144,7 @@ const REASONS: Record<Reason, { readonly tone: Tone; readonly one: string; reado
 };
 
 function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
-  const { yaml, included, leftOut, remarks, file, commands } = manifest;
+  const { yaml, included, leftOut, remarks, file: downloadFileName, commands } = manifest;
   return (
     <>
       <Finding
@@ -154,41 +159,43 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
         {included.length > 0 && <EntryList label="Included objects" entries={included} />}
       </Finding>
       {Object.entries(REASONS).map(([reason, { tone, one: singularNoun, advice }]) => {
-        const entries = leftOut.filter((entry) => entry.reason === reason);
+        const entriesLeftOutForReason = leftOut.filter((entry) => entry.reason === reason);
         return (
-          entries.length > 0 && (
+          entriesLeftOutForReason.length > 0 && (
             <Finding
               key={reason}
               tone={tone}
-              title={`${formatCountWithNoun(entries.length, singularNoun)} left out`}
+              title={`${formatCountWithNoun(entriesLeftOutForReason.length, singularNoun)} left out`}
               message={
-                reason === 'secret' ? 'Workloads may not start without them.' : formatCountsByKind(entries)
+                reason === 'secret'
+                  ? 'Workloads may not start without them.'
+                  : formatCountsByKind(entriesLeftOutForReason)
               }
               advice={advice}
             >
-              <EntryList label={`Omitted ${singularNoun}s`} entries={entries} />
+              <EntryList label={`Omitted ${singularNoun}s`} entries={entriesLeftOutForReason} />
             </Finding>
           )
         );
       })}
       {remarks.map(({ text, keys }) => {
-        const selectedKeys = new Set(keys);
-        const entries = included.filter(({ key }) => selectedKeys.has(key));
+        const keysAffectedByRemark = new Set(keys);
+        const affectedEntries = included.filter(({ key }) => keysAffectedByRemark.has(key));
         return (
           <Finding
             key={text}
             tone="warning"
-            title={`Check ${formatCountsByKind(entries)}`}
+            title={`Check ${formatCountsByKind(affectedEntries)}`}
             message={adaptCliRemarkToDialog(text)}
           >
-            <EntryList label="Affected objects" entries={entries} />
+            <EntryList label="Affected objects" entries={affectedEntries} />
           </Finding>
         );
       })}
       {included.length > 0 && (
         <>
           <Group>
-            <Button data-autofocus onClick={() => downloadFile(yaml, file)}>
+            <Button data-autofocus onClick={() => downloadFile(yaml, downloadFileName)}>
               Download {formatCountWithNoun(included.length, 'object')}
             </Button>
           </Group>
@@ -210,7 +217,7 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
           <Text size="sm" mb={-10}>
             To overwrite objects that still exist, including fields that were added since:
           </Text>
-          <Command text={`kubectl replace -f ${file}`} label="Replace" />
+          <Command text={`kubectl replace -f ${downloadFileName}`} label="Replace" />
           <TextViewer text={yaml} />
         </>
       )}
@@ -256,22 +263,24 @@ interface SelectionBarProps {
 
 /** A floating bar that counts the selected keys and opens the restore dialog. */
 export function SelectionBar({ sources, buttonLabel = 'Restore selected…', onClear }: SelectionBarProps) {
-  const [isOpen, setOpen] = useState(false);
-  const count = sources.reduce((sum, { keys }) => sum + keys.length, 0);
+  const [isRestoreDialogOpen, setRestoreDialogOpen] = useState(false);
+  const selectedKeyCount = sources.reduce((sum, { keys }) => sum + keys.length, 0);
   return (
     <>
-      <ActionBar opened={count > 0} aria-label="Selection" withinPortal={false}>
+      <ActionBar opened={selectedKeyCount > 0} aria-label="Selection" withinPortal={false}>
         <Text size="sm" px="xs">
-          {formatCount(count)} selected
+          {formatCount(selectedKeyCount)} selected
         </Text>
-        <Button size="xs" onClick={() => setOpen(true)}>
+        <Button size="xs" onClick={() => setRestoreDialogOpen(true)}>
           {buttonLabel}
         </Button>
         <Button size="xs" variant="default" onClick={onClear}>
           Clear
         </Button>
       </ActionBar>
-      {isOpen && count > 0 && <RestoreDialog sources={sources} onClose={() => setOpen(false)} />}
+      {isRestoreDialogOpen && selectedKeyCount > 0 && (
+        <RestoreDialog sources={sources} onClose={() => setRestoreDialogOpen(false)} />
+      )}
     </>
   );
 }

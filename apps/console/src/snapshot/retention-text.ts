@@ -22,7 +22,7 @@ export function formatRetentionRules(rules: RetentionRules | undefined): string 
   if (rules === undefined) return 'Keep all snapshots';
   const { keepLast, keepHourly, keepDaily, keepWeekly, keepMonthly, keepYearly, keepWithin, timeZone } =
     rules;
-  const counts = {
+  const keepCountByRule = {
     latest: keepLast,
     hourly: keepHourly,
     daily: keepDaily,
@@ -30,9 +30,9 @@ export function formatRetentionRules(rules: RetentionRules | undefined): string 
     monthly: keepMonthly,
     yearly: keepYearly,
   };
-  const parts = Object.entries(counts).flatMap(([name, count = 0]) =>
+  const ruleTexts = Object.entries(keepCountByRule).flatMap(([name, count = 0]) =>
     count === 0 ? [] : `${count === -1 ? 'all' : count} ${name}`,
   );
-  if (keepWithin !== undefined) parts.push(`all within ${keepWithin}`);
-  return `Keep ${parts.join(', ')}${timeZone === undefined || timeZone === 'UTC' ? '' : ` (days in ${timeZone})`}`;
+  if (keepWithin !== undefined) ruleTexts.push(`all within ${keepWithin}`);
+  return `Keep ${ruleTexts.join(', ')}${timeZone === undefined || timeZone === 'UTC' ? '' : ` (days in ${timeZone})`}`;
 }

@@ -18,7 +18,7 @@ import { formatKeepReasons } from './retention-text.ts';
 /** The actions that the user's roles allow on a snapshot, and its retention status. */
 export function SnapshotActions({ record }: { readonly record: SnapshotRecord }) {
   const { id, cluster, store } = record;
-  const [canPin, canUnpin] = [useHasRole('operator'), useHasRole('admin')];
+  const [canOperate, canUnpin] = [useHasRole('operator'), useHasRole('admin')];
   const { canDownload } = useStorePermissions(record);
   const retrievalStatusQuery = useQuery({ ...thawQuery(record), enabled: canDownload });
   const retentionDecisionQuery = useQuery({
@@ -31,11 +31,16 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
     queryKey: ['snapshots', 'latest', cluster, store],
     queryFn: () => bodyOf(api.GET('/v1/snapshots', { params: { query: { cluster, store, limit: 1 } } })),
   });
-  const query = { cluster, store };
+  const clusterAndStore = { cluster, store };
   const isPinned = retentionDecisionQuery.data?.reasons.includes('pinned') ?? false;
   const pinMutation = usePinSnapshot();
   const unpinMutation = useMutationWithNotification(
-    () => bodyOf(api.POST('/v1/snapshots/{snapshot}/unpin', { params: { path: { snapshot: id }, query } })),
+    () =>
+      bodyOf(
+        api.POST('/v1/snapshots/{snapshot}/unpin', {
+          params: { path: { snapshot: id }, query: clusterAndStore },
+        }),
+      ),
     ({ state }) =>
       state === 'done'
         ? 'The snapshot is unpinned. The retention rules apply to it again.'
@@ -51,13 +56,13 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
         <Button
           component="a"
           variant="default"
-          href={`${API_URL}/v1/snapshots/${id}/download?${new URLSearchParams(query).toString()}`}
+          href={`${API_URL}/v1/snapshots/${id}/download?${new URLSearchParams(clusterAndStore).toString()}`}
           download
         >
           Download for etcdutl
         </Button>
       )}
-      {canPin && latestSnapshotQuery.data?.items[0]?.id === id && (
+      {canOperate && latestSnapshotQuery.data?.items[0]?.id === id && (
         <Button
           variant="default"
           loading={startDrillMutation.isPending}
@@ -66,7 +71,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
           Run drill
         </Button>
       )}
-      {canPin && !isPinned && (
+      {canOperate && !isPinned && (
         <Button variant="default" loading={pinMutation.isPending} onClick={() => pinMutation.mutate(record)}>
           Pin
         </Button>

@@ -28,15 +28,18 @@ interface SnapshotViewProps {
 
 /** The details of a snapshot, and the Browse and Compare tabs, which work at any restore point. */
 export default function SnapshotView({ snapshot, tab = '' }: SnapshotViewProps) {
-  const { get } = useUrlFilters();
-  const store = get('store') || undefined;
+  const { get: getUrlParameter } = useUrlFilters();
+  const store = getUrlParameter('store') || undefined;
   // A link may name only the snapshot. Its record then supplies the cluster.
-  const recordQuery = useQuery({ ...snapshotQuery(snapshot, { store }), enabled: get('cluster') === '' });
-  const requestedPoint = parsePointChoice(snapshot, get('time'), get('revision'));
+  const recordQuery = useQuery({
+    ...snapshotQuery(snapshot, { store }),
+    enabled: getUrlParameter('cluster') === '',
+  });
+  const requestedPoint = parsePointChoice(snapshot, getUrlParameter('time'), getUrlParameter('revision'));
   const renderPage = (cluster: string) => (
     <RestorePointPage cluster={cluster} store={store} choice={requestedPoint} tab={tab} />
   );
-  if (get('cluster') !== '') return renderPage(get('cluster'));
+  if (getUrlParameter('cluster') !== '') return renderPage(getUrlParameter('cluster'));
   return <QueryResult query={recordQuery}>{({ cluster }) => renderPage(cluster)}</QueryResult>;
 }
 
@@ -48,16 +51,16 @@ interface PointPageProps {
 }
 
 function RestorePointPage({ cluster, store, choice: requestedPoint, tab }: PointPageProps) {
-  const query = useQuery(restorePointQuery(cluster, store, requestedPoint));
-  const { data: point } = query;
-  const { get } = useUrlFilters();
+  const pointQuery = useQuery(restorePointQuery(cluster, store, requestedPoint));
+  const { data: point } = pointQuery;
+  const { get: getUrlParameter } = useUrlFilters();
   const title = tab === 'keys' ? 'Browse' : tab === 'diff' ? 'Compare' : 'Snapshot';
   usePageTitle(`${title} · ${cluster}`);
   const buildTabPath = (target: 'keys' | 'diff', { snapshot: id, time, revision } = requestedPoint): string =>
     buildSnapshotPath({ id, cluster, store, atRevision: revision }, target, { time });
   const navigateToPoint = (next: PointChoice): void => {
     const keptParameters = Object.fromEntries(
-      ['key', 'base64', 'prefix', 'search'].map((name) => [name, get(name) || undefined]),
+      ['key', 'base64', 'prefix', 'search'].map((name) => [name, getUrlParameter(name) || undefined]),
     );
     navigate(
       buildSnapshotPath({ id: next.snapshot, cluster, store, atRevision: next.revision }, 'keys', {
@@ -99,7 +102,7 @@ function RestorePointPage({ cluster, store, choice: requestedPoint, tab }: Point
         {tab === '' ? (
           <SnapshotTab snapshot={requestedPoint.snapshot} cluster={cluster} store={store} />
         ) : tab === 'keys' ? (
-          <QueryResult query={query}>
+          <QueryResult query={pointQuery}>
             {(resolvedPoint) => (
               <KeysView key={`${resolvedPoint.id}/${resolvedPoint.revision}`} point={resolvedPoint} />
             )}

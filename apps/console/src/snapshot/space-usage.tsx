@@ -63,9 +63,9 @@ interface BarsProps {
   readonly isLinked: boolean;
 }
 
-function UsageBars({ parts: prefixUsages, point, isLinked }: BarsProps) {
+function UsageBars({ parts: prefixUsages, point, isLinked: linksToKeyBrowser }: BarsProps) {
   const [isExpanded, setExpanded] = useState(false);
-  const total = prefixUsages.reduce((sum, { bytes }) => sum + bytes, 0);
+  const totalBytes = prefixUsages.reduce((sum, { bytes }) => sum + bytes, 0);
   const largestBytes = prefixUsages[0]?.bytes ?? 1;
   return (
     <Table verticalSpacing={4} className="bars">
@@ -78,10 +78,10 @@ function UsageBars({ parts: prefixUsages, point, isLinked }: BarsProps) {
       </Table.Thead>
       <Table.Tbody>
         {(isExpanded ? prefixUsages : prefixUsages.slice(0, MAX_PARTS_SHOWN)).map(
-          ({ prefix, name, keys, bytes }) => (
+          ({ prefix, name, keys: prefixKeyCount, bytes }) => (
             <Table.Tr key={prefix}>
               <Table.Td className="long">
-                {isLinked ? (
+                {linksToKeyBrowser ? (
                   <Anchor component={Link} href={buildSnapshotPath(point, 'keys', { prefix })} size="sm">
                     {name}
                   </Anchor>
@@ -91,14 +91,14 @@ function UsageBars({ parts: prefixUsages, point, isLinked }: BarsProps) {
                   </Text>
                 )}{' '}
                 <Text span size="xs" c="dimmed">
-                  {formatCountWithNoun(keys, 'key')}
+                  {formatCountWithNoun(prefixKeyCount, 'key')}
                 </Text>
                 <Progress value={(100 * bytes) / largestBytes} size={6} mt={2} aria-hidden />
               </Table.Td>
               <Table.Td ta="right" className="nowrap">
                 {formatBytes(bytes)}
               </Table.Td>
-              <Table.Td ta="right">{((100 * bytes) / Math.max(total, 1)).toFixed(0)} %</Table.Td>
+              <Table.Td ta="right">{((100 * bytes) / Math.max(totalBytes, 1)).toFixed(0)} %</Table.Td>
             </Table.Tr>
           ),
         )}
@@ -123,10 +123,10 @@ async function fetchPrefixSizesOfAllVersions({ id, cluster, store }: RestorePoin
       params: { path: { snapshot: id }, query: { cluster, store, limit: PREFIX_PAGE_SIZE } },
     }),
   );
-  return items.map(({ prefix, keys, bytes }) => ({
+  return items.map(({ prefix, keys: prefixKeyCount, bytes }) => ({
     prefix: `${prefix}/`,
     name: formatKey(toKey(prefix, undefined)),
-    keys,
+    keys: prefixKeyCount,
     bytes,
   }));
 }

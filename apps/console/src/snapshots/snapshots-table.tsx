@@ -24,16 +24,16 @@ interface SnapshotsTableProps {
 }
 
 export function SnapshotsTable({ page, isStale, cursor, onPageChange, onRefresh }: SnapshotsTableProps) {
-  const { items, next: nextCursor, unreachable = [] } = page;
+  const { items, next: nextCursor, unreachable: unreachableStores = [] } = page;
   /** Maps each cursor to the previous page's cursor, because the API only pages forwards. */
-  const [previousCursors, setPreviousCursors] = useState<Readonly<Record<string, string>>>({});
+  const [previousCursorByCursor, setPreviousCursorByCursor] = useState<Readonly<Record<string, string>>>({});
   const showOlder = (): void => {
-    setPreviousCursors({ ...previousCursors, [nextCursor!]: cursor });
+    setPreviousCursorByCursor({ ...previousCursorByCursor, [nextCursor!]: cursor });
     onPageChange(nextCursor!);
   };
   return (
     <Stack gap="sm" aria-busy={isStale} opacity={isStale ? 0.5 : 1}>
-      {unreachable.map(({ store, message, advice }) => (
+      {unreachableStores.map(({ store, message, advice }) => (
         <Alert
           key={store}
           color="red"
@@ -75,9 +75,9 @@ export function SnapshotsTable({ page, isStale, cursor, onPageChange, onRefresh 
         <Button
           variant="default"
           disabled={cursor === ''}
-          onClick={() => onPageChange(previousCursors[cursor] ?? null)}
+          onClick={() => onPageChange(previousCursorByCursor[cursor] ?? null)}
         >
-          {cursor === '' || cursor in previousCursors ? 'Newer' : 'Newest'}
+          {cursor === '' || cursor in previousCursorByCursor ? 'Newer' : 'Newest'}
         </Button>
         <Button variant="default" disabled={nextCursor === undefined} onClick={showOlder}>
           Older

@@ -16,17 +16,17 @@ type SnapshotFilters = Readonly<Record<(typeof FILTERS)[number], string>>;
 
 export default function SnapshotsView() {
   usePageTitle('Snapshots');
-  const filters = useUrlFilters();
+  const urlFilters = useUrlFilters();
   const snapshotFilters = Object.fromEntries(
-    FILTERS.map((name) => [name, filters.get(name)]),
+    FILTERS.map((name) => [name, urlFilters.get(name)]),
   ) as SnapshotFilters;
   // Changing a filter returns to the first page.
   const createFilterSetter = (name: keyof SnapshotFilters) => (value: string | null) =>
-    filters.set({ [name]: value, cursor: null });
+    urlFilters.set({ [name]: value, cursor: null });
   const { data: stores = [] } = useQuery(storesQuery);
   const pageQuery = useQuery({
     queryKey: ['snapshots', snapshotFilters],
-    queryFn: () => fetchSnapshots(snapshotFilters),
+    queryFn: () => fetchNextNonEmptySnapshotPage(snapshotFilters),
     placeholderData: keepPreviousData,
     // The list does not refresh by itself, so rows do not move while the user reads them.
     staleTime: Infinity,
@@ -77,7 +77,7 @@ export default function SnapshotsView() {
             page={loadedPage}
             isStale={pageQuery.isPlaceholderData}
             cursor={snapshotFilters.cursor}
-            onPageChange={(cursor) => filters.set({ cursor }, { replace: false })}
+            onPageChange={(cursor) => urlFilters.set({ cursor }, { replace: false })}
             onRefresh={pageQuery.refetch}
           />
         )}
@@ -91,7 +91,7 @@ export default function SnapshotsView() {
  */
 const MAX_EMPTY_PAGES = 5;
 
-async function fetchSnapshots({
+async function fetchNextNonEmptySnapshotPage({
   from,
   to,
   label,
@@ -108,11 +108,11 @@ async function fetchSnapshots({
     label: label === '' ? undefined : [label],
   };
   let nextCursor: string | undefined = cursor || undefined;
-  for (let attempt = 1; ; attempt++) {
+  for (let pageNumber = 1; ; pageNumber++) {
     const page: SnapshotPage = await bodyOf(
       api.GET('/v1/snapshots', { params: { query: { ...query, cursor: nextCursor } } }),
     );
-    if (page.items.length > 0 || page.next === undefined || attempt === MAX_EMPTY_PAGES) return page;
+    if (page.items.length > 0 || page.next === undefined || pageNumber === MAX_EMPTY_PAGES) return page;
     nextCursor = page.next;
   }
 }

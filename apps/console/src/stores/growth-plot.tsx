@@ -16,27 +16,27 @@ export function GrowthPlot({ store }: { readonly store: string }) {
     <section>
       <Title order={2}>Growth</Title>
       <QueryResult query={growthQuery}>
-        {({ times, values }) => {
-          if (values.length < 2) {
+        {({ times, values: storedBytesSeries }) => {
+          if (storedBytesSeries.length < 2) {
             return (
               <Text size="sm" c="dimmed">
                 The store’s size is measured once a day. The plot appears after the second measurement.
               </Text>
             );
           }
-          const growthBytes = values.at(-1)! - values[0]!;
-          const days = Math.round((times.at(-1)! - times[0]!) / 86_400);
-          const summary = `${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))} in ${formatCountWithNoun(days, 'day')}`;
-          return <Plot title="Size" summary={summary} times={times} values={values} />;
+          const growthBytes = storedBytesSeries.at(-1)! - storedBytesSeries[0]!;
+          const spanDays = Math.round((times.at(-1)! - times[0]!) / 86_400);
+          const summary = `${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))} in ${formatCountWithNoun(spanDays, 'day')}`;
+          return <Plot title="Size" summary={summary} times={times} values={storedBytesSeries} />;
         }}
       </QueryResult>
     </section>
   );
 }
 
-function toSeries({ days }: components['schemas']['StoreGrowth']) {
+function toSeries({ days: dailySizes }: components['schemas']['StoreGrowth']) {
   return {
-    times: days.map(({ day }) => Date.parse(day) / 1000),
-    values: days.map(({ kept: storedBytes }) => storedBytes),
+    times: dailySizes.map(({ day }) => Date.parse(day) / 1000),
+    values: dailySizes.map(({ kept: storedBytes }) => storedBytes),
   };
 }

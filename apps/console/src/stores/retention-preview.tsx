@@ -19,22 +19,26 @@ const MAX_AUTOMATIC_CLUSTERS = 20;
 export function RetentionPreview({ store }: { readonly store: string }) {
   const { data: clusters } = useQuery(clustersQuery);
   // Include every cluster, because any of them may be replicated to this store.
-  const names = (clusters ?? []).map(({ name }) => name);
-  const preview = useQuery({
-    queryKey: ['stores', store, 'preview', names],
-    queryFn: ({ signal }) => fetchExpiredCountsByCluster(store, names, signal),
-    enabled: clusters !== undefined && names.length <= MAX_AUTOMATIC_CLUSTERS,
+  const clusterNames = (clusters ?? []).map(({ name }) => name);
+  const expiredCountsQuery = useQuery({
+    queryKey: ['stores', store, 'preview', clusterNames],
+    queryFn: ({ signal }) => fetchExpiredCountsByCluster(store, clusterNames, signal),
+    enabled: clusters !== undefined && clusterNames.length <= MAX_AUTOMATIC_CLUSTERS,
     staleTime: 60_000,
   });
-  if (names.length > MAX_AUTOMATIC_CLUSTERS && !preview.isFetched && !preview.isFetching) {
+  if (
+    clusterNames.length > MAX_AUTOMATIC_CLUSTERS &&
+    !expiredCountsQuery.isFetched &&
+    !expiredCountsQuery.isFetching
+  ) {
     return (
-      <Button size="compact-xs" variant="default" mt="xs" onClick={() => void preview.refetch()}>
+      <Button size="compact-xs" variant="default" mt="xs" onClick={() => void expiredCountsQuery.refetch()}>
         Preview the next prune
       </Button>
     );
   }
   return (
-    <QueryResult query={preview}>
+    <QueryResult query={expiredCountsQuery}>
       {(expiring) => (
         <>
           <Text size="sm" mt="xs">
@@ -87,9 +91,9 @@ async function fetchExpiredCountsByCluster(store: string, clusters: readonly str
       const {
         goes: expiredCount,
         stays: keptCount,
-        stopped: anomaly,
+        stopped: retentionStopCause,
       } = await bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params, signal }));
-      if (expiredCount > 0 && anomaly === undefined)
+      if (expiredCount > 0 && retentionStopCause === undefined)
         clustersWithExpiredSnapshots.push({ cluster, goes: expiredCount, stays: keptCount });
     } catch (error) {
       // This error means that the store's key is limited to another cluster.

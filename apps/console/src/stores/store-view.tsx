@@ -43,7 +43,7 @@ export default function StoreView({ store: name }: { readonly store: string }) {
 
 function StoreSections({ store, all: allStores }: { readonly store: Store; readonly all: readonly Store[] }) {
   const isLimitedToClusters = useIsLimitedToClusters();
-  const maintenance = useQuery({ ...maintenanceQuery(store.name), enabled: !isLimitedToClusters });
+  const maintenanceQueryResult = useQuery({ ...maintenanceQuery(store.name), enabled: !isLimitedToClusters });
   const problems = listStoreProblems(store.name, useQuery(problemsQuery()).data);
   return (
     <>
@@ -54,7 +54,7 @@ function StoreSections({ store, all: allStores }: { readonly store: Store; reado
       {!isLimitedToClusters && (
         <>
           <GrowthPlot store={store.name} />
-          <QueryResult query={maintenance}>
+          <QueryResult query={maintenanceQueryResult}>
             {(maintenanceStatus) => <MaintenanceSummary kept={maintenanceStatus} />}
           </QueryResult>
         </>
@@ -65,7 +65,17 @@ function StoreSections({ store, all: allStores }: { readonly store: Store; reado
 }
 
 function StoreFacts({ store }: { readonly store: Store }) {
-  const { name, kind, state, sizes, snapshots, clusters, lock, checkedAt, ownerKey } = store;
+  const {
+    name,
+    kind,
+    state,
+    sizes,
+    snapshots: snapshotCount,
+    clusters: clusterCount,
+    lock,
+    checkedAt,
+    ownerKey: hasOwnerKey,
+  } = store;
   const { retention, retentionFor: labelRetentionPolicies } = store;
   return (
     <dl className="facts tiles">
@@ -95,9 +105,9 @@ function StoreFacts({ store }: { readonly store: Store }) {
       </Fact>
       <Fact name="Snapshots">
         <Link href={`/snapshots?store=${name}`} className="link">
-          {formatCount(snapshots)}
+          {formatCount(snapshotCount)}
         </Link>{' '}
-        <span className="dim">of {formatCountWithNoun(clusters, 'cluster')}</span>
+        <span className="dim">of {formatCountWithNoun(clusterCount, 'cluster')}</span>
         {store.unreadable > 0 && (
           <div>
             <Status tone="error">{formatCountWithNoun(store.unreadable, 'unreadable record')}</Status>
@@ -121,7 +131,7 @@ function StoreFacts({ store }: { readonly store: Store }) {
         )}
       </Fact>
       <Fact name="Owner key">
-        {ownerKey ? (
+        {hasOwnerKey ? (
           'configured: snapshots can be browsed and downloaded'
         ) : (
           <span className="dim">not configured: restore with the command line</span>
@@ -138,19 +148,28 @@ const PENDING_REASONS: Record<string, string> = {
   'minimum-storage': 'Within the minimum storage duration',
 };
 
-function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonly kept: Maintenance }) {
-  const pendingDeletions = prune.last?.waiting ?? [];
+function MaintenanceSummary({
+  kept: { store, paused, prune: pruneStatus, check: checkStatus },
+}: {
+  readonly kept: Maintenance;
+}) {
+  const pendingDeletions = pruneStatus.last?.waiting ?? [];
   return (
     <div className="halves">
       <section>
-        <MaintenanceTaskHeading title="Retention and prune" task="prune" store={store} state={prune.state} />
+        <MaintenanceTaskHeading
+          title="Retention and prune"
+          task="prune"
+          store={store}
+          state={pruneStatus.state}
+        />
         <Text size="sm">
           {paused
             ? 'Maintenance is paused in the configuration.'
-            : prune.last === undefined
+            : pruneStatus.last === undefined
               ? 'No prune has run yet.'
-              : `The last prune marked ${formatCountWithNoun(prune.last.forgotten, 'snapshot')} for deletion, deleted ${formatCountWithNoun(prune.last.removed, 'snapshot')} and freed ${formatBytes(prune.last.freed.bytes)}, `}
-          {prune.last !== undefined && <RelativeTime time={prune.last.finishedAt} />}
+              : `The last prune marked ${formatCountWithNoun(pruneStatus.last.forgotten, 'snapshot')} for deletion, deleted ${formatCountWithNoun(pruneStatus.last.removed, 'snapshot')} and freed ${formatBytes(pruneStatus.last.freed.bytes)}, `}
+          {pruneStatus.last !== undefined && <RelativeTime time={pruneStatus.last.finishedAt} />}
         </Text>
         {pendingDeletions.length > 0 && (
           <table className="rows">
@@ -162,9 +181,9 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
               </tr>
             </thead>
             <tbody>
-              {pendingDeletions.map(({ why, bytes, from: deletableFrom }) => (
-                <tr key={why}>
-                  <td>{PENDING_REASONS[why] ?? why}</td>
+              {pendingDeletions.map(({ why: pendingReason, bytes, from: deletableFrom }) => (
+                <tr key={pendingReason}>
+                  <td>{PENDING_REASONS[pendingReason] ?? pendingReason}</td>
                   <td className="number">{formatBytes(bytes)}</td>
                   <td>{deletableFrom === undefined ? 'unknown' : <RelativeTime time={deletableFrom} />}</td>
                 </tr>
@@ -175,22 +194,27 @@ function MaintenanceSummary({ kept: { store, paused, prune, check } }: { readonl
         {!paused && <RetentionPreview store={store} />}
       </section>
       <section>
-        <MaintenanceTaskHeading title="Integrity check" task="check" store={store} state={check.state} />
+        <MaintenanceTaskHeading
+          title="Integrity check"
+          task="check"
+          store={store}
+          state={checkStatus.state}
+        />
         <Text size="sm">
-          {check.last === undefined ? (
+          {checkStatus.last === undefined ? (
             'No check has run yet.'
           ) : (
             <>
-              {check.last.damaged.length === 0 ? (
+              {checkStatus.last.damaged.length === 0 ? (
                 <Status tone="good">Intact.</Status>
               ) : (
                 <Status tone="error">Damaged.</Status>
               )}{' '}
-              The last check read {formatBytes(check.last.read.bytes)} of{' '}
-              {formatCountWithNoun(check.last.clusters, 'cluster')},{' '}
-              <RelativeTime time={check.last.finishedAt} />
-              {check.last.frozen.bytes > 0 &&
-                `. It skipped ${formatBytes(check.last.frozen.bytes)} in cold storage.`}
+              The last check read {formatBytes(checkStatus.last.read.bytes)} of{' '}
+              {formatCountWithNoun(checkStatus.last.clusters, 'cluster')},{' '}
+              <RelativeTime time={checkStatus.last.finishedAt} />
+              {checkStatus.last.frozen.bytes > 0 &&
+                `. It skipped ${formatBytes(checkStatus.last.frozen.bytes)} in cold storage.`}
             </>
           )}
         </Text>
@@ -257,21 +281,31 @@ function StoreReplication({
           </tr>
         </thead>
         <tbody>
-          {replicationPairs.map(({ from, store: to, copied, waiting, running, failed, oldestMissing }) => (
-            <tr key={`${from} ${to}`}>
-              <td>{from}</td>
-              <td>{to}</td>
-              <td className="number">{formatCount(copied)}</td>
-              <td className="number">{formatCount(waiting + running + failed)}</td>
-              <td>
-                {oldestMissing === undefined ? (
-                  <Status tone="good">none</Status>
-                ) : (
-                  <RelativeTime time={oldestMissing} />
-                )}
-              </td>
-            </tr>
-          ))}
+          {replicationPairs.map(
+            ({
+              from,
+              store: to,
+              copied,
+              waiting,
+              running,
+              failed,
+              oldestMissing: oldestMissingSnapshotTime,
+            }) => (
+              <tr key={`${from} ${to}`}>
+                <td>{from}</td>
+                <td>{to}</td>
+                <td className="number">{formatCount(copied)}</td>
+                <td className="number">{formatCount(waiting + running + failed)}</td>
+                <td>
+                  {oldestMissingSnapshotTime === undefined ? (
+                    <Status tone="good">none</Status>
+                  ) : (
+                    <RelativeTime time={oldestMissingSnapshotTime} />
+                  )}
+                </td>
+              </tr>
+            ),
+          )}
         </tbody>
       </table>
     </section>

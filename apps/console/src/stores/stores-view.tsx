@@ -62,12 +62,12 @@ interface StoreRowsProps {
 }
 
 function StoreRows({ store, maintenance }: StoreRowsProps) {
-  const { name, kind, state, sizes, snapshots, clusters } = store;
-  const { data } = useQuery(problemsQuery());
-  const problems = listStoreProblems(name, data);
+  const { name, kind, state, sizes, snapshots: snapshotCount, clusters: clusterCount } = store;
+  const { data: allProblems } = useQuery(problemsQuery());
+  const problems = listStoreProblems(name, allProblems);
   // Only the check results reveal damage, so a store is not shown as good without them.
   const isReachableWithStatusLoaded =
-    state === 'reachable' && data !== undefined && maintenance !== undefined;
+    state === 'reachable' && allProblems !== undefined && maintenance !== undefined;
   return (
     <>
       <tr className={problems.length > 0 ? 'has-details' : undefined}>
@@ -89,8 +89,8 @@ function StoreRows({ store, maintenance }: StoreRowsProps) {
         <td className="number">
           {sizes === undefined ? <span className="dim">unknown</span> : formatBytes(sizes.kept)}
         </td>
-        <td className="number mantine-visible-from-sm">{formatCount(snapshots)}</td>
-        <td className="number mantine-visible-from-sm">{formatCount(clusters)}</td>
+        <td className="number mantine-visible-from-sm">{formatCount(snapshotCount)}</td>
+        <td className="number mantine-visible-from-sm">{formatCount(clusterCount)}</td>
         <td className="mantine-visible-from-md">
           <LastMaintenanceRun task={maintenance?.check} />
         </td>

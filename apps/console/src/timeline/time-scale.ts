@@ -23,12 +23,12 @@ export function chooseTicks(
   const tickIntervalMs =
     60_000 * (STEP_MINUTES.find((minutes) => minutes * 60_000 * maxTickCount >= until - since) ?? 43_200);
   const zoneOffsetMs = zoneOffsetMinutes * 60_000;
-  const ticks: number[] = [];
+  const tickTimesMs: number[] = [];
   for (
     let tick = Math.ceil((since + zoneOffsetMs) / tickIntervalMs) * tickIntervalMs - zoneOffsetMs;
     tick < until;
     tick += tickIntervalMs
   )
-    ticks.push(tick);
-  return ticks;
+    tickTimesMs.push(tick);
+  return tickTimesMs;
 }

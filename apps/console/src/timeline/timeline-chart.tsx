@@ -34,12 +34,19 @@ const KEYBOARD_STEPS = 100;
 export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: TimelineChartProps) {
   const { ref, width } = useElementSize<HTMLDivElement>();
   const [hoverX, setHoverX] = useState<number>();
-  const { activity, bucketSeconds, ranges, gaps, rollbacks, massDeletions } = timeline;
+  const {
+    activity: activityBuckets,
+    bucketSeconds,
+    ranges: restorableRanges,
+    gaps,
+    rollbacks,
+    massDeletions,
+  } = timeline;
   const [startTime, endTime] = [Date.parse(timeline.since), Date.parse(timeline.until)];
   const scale = createTimeScale(startTime, endTime, Math.max(width, 1));
   const visibleSnapshots = snapshots.filter(({ time }) => Date.parse(time) >= startTime);
   const selectedMs = selectedTime === undefined ? endTime : Date.parse(selectedTime);
-  const hasActivity = activity.length > 0;
+  const hasActivity = activityBuckets.length > 0;
   const hiddenTopPixels = hasActivity ? 0 : ACTIVITY_HEIGHT;
   const lanes = hasActivity ? Object.values(LANES) : [LANES.points];
   const chartTop = lanes[0]![0];
@@ -72,10 +79,10 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
     else selectTime(scale.toTime(clickX));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
-    const steps = { ArrowLeft: -1, ArrowRight: 1, Home: -KEYBOARD_STEPS, End: Infinity }[event.key];
-    if (steps === undefined) return;
+    const stepsToMove = { ArrowLeft: -1, ArrowRight: 1, Home: -KEYBOARD_STEPS, End: Infinity }[event.key];
+    if (stepsToMove === undefined) return;
     event.preventDefault();
-    selectTime(Math.max(startTime, selectedMs + (steps * (endTime - startTime)) / KEYBOARD_STEPS));
+    selectTime(Math.max(startTime, selectedMs + (stepsToMove * (endTime - startTime)) / KEYBOARD_STEPS));
   };
   const toSpanRectangle = (from: string, to: string) => ({
     x: scale.toX(from),
@@ -85,26 +92,26 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   });
   const buildBarsPath = (
     lane: 'writes' | 'deletions',
-    count: (bucket: Timeline['activity'][number]) => number,
+    getBucketCount: (bucket: Timeline['activity'][number]) => number,
     peak: number,
   ): string => {
     const [top, height] = LANES[lane];
     const barWidth = Math.max(2, (width * bucketSeconds * 1000) / (endTime - startTime) - 1);
-    return activity
-      .filter((bucket) => count(bucket) > 0)
+    return activityBuckets
+      .filter((bucket) => getBucketCount(bucket) > 0)
       .map(
         (bucket) =>
-          `M${Math.min(scale.toX(bucket.time), width - barWidth)} ${top + height}v${-Math.max(1, (height * count(bucket)) / peak)}h${barWidth}V${top + height}z`,
+          `M${Math.min(scale.toX(bucket.time), width - barWidth)} ${top + height}v${-Math.max(1, (height * getBucketCount(bucket)) / peak)}h${barWidth}V${top + height}z`,
       )
       .join('');
   };
-  const peakWrites = Math.max(0, ...activity.map(({ writes }) => writes));
-  const peakDeletions = Math.max(0, ...activity.map(({ deletions }) => deletions));
-  const bucketLabel = bucketSeconds === 60 ? 'minute' : formatDuration(bucketSeconds);
+  const peakWrites = Math.max(0, ...activityBuckets.map(({ writes }) => writes));
+  const peakDeletions = Math.max(0, ...activityBuckets.map(({ deletions }) => deletions));
+  const bucketDurationText = bucketSeconds === 60 ? 'minute' : formatDuration(bucketSeconds);
   const formatLaneLabel = (name: string, peak: number): string =>
-    `${name} per ${bucketLabel} (peak ${formatCount(peak)})`;
+    `${name} per ${bucketDurationText} (peak ${formatCount(peak)})`;
   const hoverTime = hoverX === undefined ? undefined : scale.toTime(hoverX);
-  const hoveredActivity = activity.find(
+  const hoveredActivityBucket = activityBuckets.find(
     ({ time }) =>
       hoverTime !== undefined &&
       hoverTime >= Date.parse(time) &&
@@ -159,7 +166,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
                 peakDeletions,
               )}
             />
-            {ranges.map(({ begins, ends, verifiedUntil }, index) => (
+            {restorableRanges.map(({ begins, ends, verifiedUntil }, index) => (
               <g key={index}>
                 <rect className="covered" {...toSpanRectangle(begins, ends)} />
                 {verifiedUntil !== undefined && (
@@ -216,7 +223,7 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
         <span className="readout">
           {hoverTime === undefined
             ? `Click to select a restore point. Times are in ${formatZone()}.`
-            : `${formatTime(hoverTime)}${hoveredActivity === undefined ? '' : `: ${formatCountWithNoun(hoveredActivity.writes, 'write')}, ${formatCountWithNoun(hoveredActivity.deletions, 'deletion')}`}`}
+            : `${formatTime(hoverTime)}${hoveredActivityBucket === undefined ? '' : `: ${formatCountWithNoun(hoveredActivityBucket.writes, 'write')}, ${formatCountWithNoun(hoveredActivityBucket.deletions, 'deletion')}`}`}
         </span>
       </div>
     </div>

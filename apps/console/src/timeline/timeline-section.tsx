@@ -31,16 +31,18 @@ interface TimelineSectionProps {
 /** The timeline chart, and the actions for the restore point that is selected on it. The URL holds the selection. */
 export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   const { name, store } = cluster;
-  const { get, set } = useUrlFilters();
-  const range = RANGES.includes(get('range')) ? get('range') : '24h';
+  const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
+  const lookBackDuration = RANGES.includes(getUrlParameter('range')) ? getUrlParameter('range') : '24h';
   const requestedPoint =
-    get('point') === '' ? NEWEST_WRITE : parsePointChoice(get('point'), get('time'), get('revision'));
-  const timeline = useQuery({
-    queryKey: ['clusters', name, 'timeline', range],
+    getUrlParameter('point') === ''
+      ? NEWEST_WRITE
+      : parsePointChoice(getUrlParameter('point'), getUrlParameter('time'), getUrlParameter('revision'));
+  const timelineQuery = useQuery({
+    queryKey: ['clusters', name, 'timeline', lookBackDuration],
     queryFn: () =>
       bodyOf(
         api.GET('/v1/clusters/{cluster}/timeline', {
-          params: { path: { cluster: name }, query: { since: `${range} ago` } },
+          params: { path: { cluster: name }, query: { since: `${lookBackDuration} ago` } },
         }),
       ),
     placeholderData: keepPreviousData,
@@ -48,14 +50,18 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
   });
   const pointQueryOptions = restorePointQuery(name, store, requestedPoint);
   // Unlike the other pages, the timeline keeps `now` current by resolving it again whenever newer data has been stored.
-  const newestPointKey =
+  const newestDataQueryKeySuffix =
     requestedPoint.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];
   const pointQueryResult = useQuery({
     ...pointQueryOptions,
-    queryKey: [...pointQueryOptions.queryKey, ...newestPointKey] as never,
+    queryKey: [...pointQueryOptions.queryKey, ...newestDataQueryKeySuffix] as never,
   });
   const selectRestorePoint = (next: PointChoice): void =>
-    set({ point: next.snapshot, time: next.time ?? null, revision: next.revision?.toString() ?? null });
+    setUrlParameters({
+      point: next.snapshot,
+      time: next.time ?? null,
+      revision: next.revision?.toString() ?? null,
+    });
   const resolvedPoint = pointQueryResult.data;
   return (
     <Card withBorder component="section" aria-label="Timeline">
@@ -65,12 +71,12 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
           <SegmentedControl
             size="xs"
             aria-label="Time range of the timeline"
-            value={range}
-            onChange={(value) => set({ range: value })}
+            value={lookBackDuration}
+            onChange={(value) => setUrlParameters({ range: value })}
             data={RANGES}
           />
         </Group>
-        <QueryResult query={timeline}>
+        <QueryResult query={timelineQuery}>
           {(data) => (
             <TimelineChart
               timeline={data}
@@ -84,7 +90,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
             />
           )}
         </QueryResult>
-        {timeline.data?.activity.length === 0 && (
+        {timelineQuery.data?.activity.length === 0 && (
           <Text size="sm" c="dimmed">
             {cluster.followSeconds === undefined
               ? 'Turn on continuous backup to see writes and deletions here, and to restore to any point in time.'

@@ -11,12 +11,12 @@ interface ClusterSelectProps {
 export function ClusterSelect({ value, onChange }: ClusterSelectProps) {
   const { data: clusters = [] } = useQuery(clustersQuery);
   // A removed cluster still has snapshots and events, so the URL may name a cluster that is not in the list.
-  const names = new Set([...clusters.map(({ name }) => name), ...(value === '' ? [] : [value])]);
+  const clusterNames = new Set([...clusters.map(({ name }) => name), ...(value === '' ? [] : [value])]);
   return (
     <Select
       label="Cluster"
       placeholder="All"
-      data={[...names].map((name) => ({ value: name, label: escapeInvisibleCharacters(name) }))}
+      data={[...clusterNames].map((name) => ({ value: name, label: escapeInvisibleCharacters(name) }))}
       value={value === '' ? null : value}
       onChange={onChange}
       searchable

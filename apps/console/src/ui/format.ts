@@ -31,26 +31,28 @@ const UNITS = [
 export function formatDuration(seconds: number): string {
   const wholeSeconds = Math.max(0, Math.round(seconds));
   const unitIndex = Math.max(
-    UNITS.findIndex(([, each]) => wholeSeconds >= each),
+    UNITS.findIndex(([, secondsPerUnit]) => wholeSeconds >= secondsPerUnit),
     0,
   );
   const [unit, unitSeconds] = wholeSeconds === 0 ? UNITS[3] : UNITS[unitIndex]!;
-  const count = Math.floor(wholeSeconds / unitSeconds);
+  const unitCount = Math.floor(wholeSeconds / unitSeconds);
   const smallerUnit = UNITS[unitIndex + 1];
   const smallerUnitCount =
-    smallerUnit === undefined || unitSeconds < 3600 || count >= 3
+    smallerUnit === undefined || unitSeconds < 3600 || unitCount >= 3
       ? 0
       : Math.floor((wholeSeconds % unitSeconds) / smallerUnit[1]);
   return smallerUnitCount === 0
-    ? `${count} ${unit}`
-    : `${count} ${unit} ${smallerUnitCount} ${smallerUnit![0]}`;
+    ? `${unitCount} ${unit}`
+    : `${unitCount} ${unit} ${smallerUnitCount} ${smallerUnit![0]}`;
 }
 
 /** `3 h ago`, `in 12 min`, `just now`. */
 export function formatRelativeTime(time: string, now = Date.now()): string {
-  const seconds = (Date.parse(time) - now) / 1000;
-  if (Math.abs(seconds) < 5) return 'just now';
-  return seconds < 0 ? `${formatDuration(-seconds)} ago` : `in ${formatDuration(seconds)}`;
+  const secondsFromNow = (Date.parse(time) - now) / 1000;
+  if (Math.abs(secondsFromNow) < 5) return 'just now';
+  return secondsFromNow < 0
+    ? `${formatDuration(-secondsFromNow)} ago`
+    : `in ${formatDuration(secondsFromNow)}`;
 }
 
 /** Only these first words are capitalized. Any other may be a name, such as etcd or the name of a store, and keeps its case. */

@@ -28,14 +28,14 @@ export function Plot({
   summary,
   times,
   values,
-  links = NONE,
+  links: routePerPoint = NONE,
   failureTimesMs = NONE,
   asBars = false,
 }: PlotProps) {
-  const container = useRef<HTMLDivElement>(null);
-  const [hoveredIndex, setHovered] = useState<number | null>(null);
+  const containerRef = useRef<HTMLDivElement>(null);
+  const [hoveredIndex, setHoveredIndex] = useState<number | null>(null);
   useEffect(() => {
-    const parent = container.current!;
+    const containerElement = containerRef.current!;
     const readCssColor = (name: string): string =>
       getComputedStyle(document.documentElement).getPropertyValue(name);
     const readThemeColors = (): { line: string; text: string; grid: string; error: string } => ({
@@ -44,7 +44,7 @@ export function Plot({
       grid: readCssColor('--mantine-color-default-border'),
       error: readCssColor('--kloset-error'),
     });
-    const axis = {
+    const sharedAxisStyle = {
       stroke: () => readThemeColors().text,
       grid: { stroke: () => readThemeColors().grid, width: 1 },
       ticks: { show: false },
@@ -52,7 +52,7 @@ export function Plot({
     const font = '12px system-ui, sans-serif';
     const plot = new UPlot(
       {
-        width: parent.clientWidth,
+        width: containerElement.clientWidth,
         height: HEIGHT,
         legend: { show: false },
         ...(usesUtc() && { tzDate: (seconds) => UPlot.tzDate(new Date(1000 * seconds), 'Etc/UTC') }),
@@ -67,14 +67,14 @@ export function Plot({
         cursor: { y: false, drag: { x: false, y: false }, points: { size: 7 } },
         axes: [
           {
-            ...axis,
+            ...sharedAxisStyle,
             font,
             size: 26,
             space: 70,
             values: (_plot, ticks) => ticks.map((tick) => formatAxisTime(1000 * tick)),
           },
           {
-            ...axis,
+            ...sharedAxisStyle,
             font,
             size: 62,
             space: 40,
@@ -95,7 +95,7 @@ export function Plot({
           },
         ],
         hooks: {
-          setCursor: [(self) => setHovered(self.cursor.idx ?? null)],
+          setCursor: [(self) => setHoveredIndex(self.cursor.idx ?? null)],
           draw: [
             (self) => {
               const { ctx, bbox } = self;
@@ -114,25 +114,25 @@ export function Plot({
         },
       },
       [[...times], [...values]],
-      parent,
+      containerElement,
     );
-    if (links.length > 0) plot.over.style.cursor = 'pointer';
+    if (routePerPoint.length > 0) plot.over.style.cursor = 'pointer';
     plot.over.addEventListener('click', () => {
-      const clickedRoute = links[plot.cursor.idx ?? -1];
+      const clickedRoute = routePerPoint[plot.cursor.idx ?? -1];
       if (clickedRoute !== undefined) navigate(clickedRoute);
     });
     const colorSchemeObserver = new MutationObserver(() => plot.redraw());
     colorSchemeObserver.observe(document.documentElement, { attributeFilter: ['data-mantine-color-scheme'] });
     const resizeObserver = new ResizeObserver(() =>
-      plot.setSize({ width: parent.clientWidth, height: HEIGHT }),
+      plot.setSize({ width: containerElement.clientWidth, height: HEIGHT }),
     );
-    resizeObserver.observe(parent);
+    resizeObserver.observe(containerElement);
     return () => {
       resizeObserver.disconnect();
       colorSchemeObserver.disconnect();
       plot.destroy();
     };
-  }, [times, values, links, failureTimesMs, asBars]);
+  }, [times, values, routePerPoint, failureTimesMs, asBars]);
   const hoveredTime = hoveredIndex === null ? undefined : times[hoveredIndex];
   return (
     <figure className="plot">
@@ -151,7 +151,7 @@ export function Plot({
           </Text>
         )}
       </Text>
-      <div ref={container} aria-hidden />
+      <div ref={containerRef} aria-hidden />
     </figure>
   );
 }

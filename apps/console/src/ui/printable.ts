@@ -36,12 +36,12 @@ export function canBeInManifest(key: Key): boolean {
 const MAX_KEY_CHARACTERS = 300;
 
 /** Formats a key on one line. Binary bytes are written as `\xff`, as in the CLI, and a very long key is shortened. */
-export function formatKey({ text, base64 }: Key): string {
-  const line = base64
+export function formatKey({ text, base64: isBase64 }: Key): string {
+  const escapedKey = isBase64
     ? atob(text).replaceAll(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`)
     : escapeInvisibleCharacters(text).replaceAll('\n', '\\n').replaceAll('\t', '\\t');
-  if (line.length <= MAX_KEY_CHARACTERS) return line;
-  return `${line.slice(0, MAX_KEY_CHARACTERS).toWellFormed()}… (${formatCount(line.length)} characters)`;
+  if (escapedKey.length <= MAX_KEY_CHARACTERS) return escapedKey;
+  return `${escapedKey.slice(0, MAX_KEY_CHARACTERS).toWellFormed()}… (${formatCount(escapedKey.length)} characters)`;
 }
 
 /** Names a Kubernetes resource as kubectl does, such as `deployments.apps`. Other keys have no resource. */

@@ -19,16 +19,19 @@ export function getZoneOffsetMinutes(time: number): number {
 }
 
 /** Formats an offset in minutes as `UTC` or `UTC+01:00`. */
-export function formatZone(offset = getZoneOffsetMinutes(Date.now())): string {
-  if (offset === 0) return 'UTC';
-  const hoursAndMinutes = new Date(Math.abs(offset) * 60_000).toISOString().slice(11, 16);
-  return `UTC${offset < 0 ? '-' : '+'}${hoursAndMinutes}`;
+export function formatZone(offsetMinutes = getZoneOffsetMinutes(Date.now())): string {
+  if (offsetMinutes === 0) return 'UTC';
+  const hoursAndMinutes = new Date(Math.abs(offsetMinutes) * 60_000).toISOString().slice(11, 16);
+  return `UTC${offsetMinutes < 0 ? '-' : '+'}${hoursAndMinutes}`;
 }
 
 /** `2026-12-21 06:10:39 UTC`. */
-export function formatTime(time: string | number, offset = getZoneOffsetMinutes(+new Date(time))): string {
-  const shiftedTime = new Date(+new Date(time) + offset * 60_000).toISOString();
-  return `${shiftedTime.slice(0, 10)} ${shiftedTime.slice(11, 19)} ${formatZone(offset)}`;
+export function formatTime(
+  time: string | number,
+  offsetMinutes = getZoneOffsetMinutes(+new Date(time)),
+): string {
+  const isoTimeInZone = new Date(+new Date(time) + offsetMinutes * 60_000).toISOString();
+  return `${isoTimeInZone.slice(0, 10)} ${isoTimeInZone.slice(11, 19)} ${formatZone(offsetMinutes)}`;
 }
 
 /** The label of a tick on a time axis: the month and day at midnight, and the time otherwise. */
@@ -88,8 +91,8 @@ const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC
  */
 export function parseTime(text: string, now = Date.now()): string | undefined {
   const ageSeconds = text.trim().endsWith(' ago') ? parseDuration(text.trim().slice(0, -4)) : undefined;
-  const [, date, timeOfDay, utc, offset] = DATE_TIME.exec(text.trim()) ?? [];
-  const zone = offset ?? (utc !== undefined || usesUtc() ? 'Z' : '');
+  const [, date, timeOfDay, utcSuffix, offset] = DATE_TIME.exec(text.trim()) ?? [];
+  const zone = offset ?? (utcSuffix !== undefined || usesUtc() ? 'Z' : '');
   const time = new Date(
     ageSeconds === undefined ? Date.parse(`${date}T${timeOfDay}${zone}`) : now - ageSeconds * 1000,
   );

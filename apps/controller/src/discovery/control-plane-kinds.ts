@@ -5,7 +5,7 @@ import { type KubeRequests } from '../kube/kube-client.ts';
 import { type StatefulSet } from '../kube/workloads.ts';
 import { planHyperShiftRestore } from '../products/hypershift.ts';
 import { planDataStoreRestore } from '../products/kamaji.ts';
-import { findOwner, isOwnedBy, type ProductSteps } from '../products/product-steps.ts';
+import { findOwnerReference, isOwnerInApiGroup, type ProductSteps } from '../products/product-steps.ts';
 
 export type DiscoveredKind = ControllerConfig['discover'][number]['kind'];
 
@@ -47,14 +47,14 @@ interface Kind {
   /** A label selector that separates these control planes from other objects of the same kind. */
   readonly selector?: string;
   /** An additional filter for conditions that a label selector cannot express. */
-  readonly includes?: (object: ControlPlaneObject) => boolean;
+  readonly isControlPlaneOfKind?: (object: ControlPlaneObject) => boolean;
   /** Returns how to connect to the object's etcd, or a string with the reason why it cannot be backed up. */
   readonly findEtcdConnection: (object: ControlPlaneObject) => EtcdConnection | string;
   /**
    * Returns what a RestoreRun must pause and stop for this etcd StatefulSet, a string with the reason why it cannot be restored
    * safely, or undefined if it does not belong to this product.
    */
-  readonly restore?: (
+  readonly planRestoreSteps?: (
     set: StatefulSet,
     kube: KubeRequests,
     isOwnEndpoint: (endpoint: string) => boolean,
@@ -70,8 +70,8 @@ const STATEFUL_SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', plural: 'stat
 
 const SEE_MANUAL = 'See docs/services/hosted-control-planes.md.';
 
-function createOwnerRefusalCheck(group: string, reason: string): Kind['restore'] {
-  return (set) => (isOwnedBy(set, group) ? `${reason} ${SEE_MANUAL}` : undefined);
+function createRestoreRefusalIfOwned(group: string, reason: string): Kind['planRestoreSteps'] {
+  return (set) => (isOwnerInApiGroup(set, group) ? `${reason} ${SEE_MANUAL}` : undefined);
 }
 
 function formatCannotPauseReason(operator: string): string {
@@ -84,17 +84,17 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'kamaji.clastix.io/v1alpha1',
     kind: 'DataStore',
     plural: 'datastores',
-    restore: (set, kube, isOwnEndpoint) =>
-      findOwner(set) === undefined
+    planRestoreSteps: (set, kube, isOwnEndpoint) =>
+      findOwnerReference(set) === undefined
         ? planDataStoreRestore(kube, set, isOwnEndpoint, KINDS.kamaji.findEtcdConnection)
         : undefined,
     findEtcdConnection({ spec }) {
       const getSecretReference = (...path: string[]): Fields | undefined =>
         getObject(spec, 'tlsConfig', ...path, 'secretReference');
-      const ca = getSecretReference('certificateAuthority', 'certificate');
-      const cert = getSecretReference('clientCertificate', 'certificate');
-      const key = getSecretReference('clientCertificate', 'privateKey');
-      const namespace = getString(cert, 'namespace');
+      const caSecretReference = getSecretReference('certificateAuthority', 'certificate');
+      const certSecretReference = getSecretReference('clientCertificate', 'certificate');
+      const keySecretReference = getSecretReference('clientCertificate', 'privateKey');
+      const namespace = getString(certSecretReference, 'namespace');
       if (spec?.['driver'] !== 'etcd') return 'its driver is not etcd';
       if (namespace === undefined) return NOT_IN_SECRETS;
       const toSecretEntry = (reference: Fields | undefined): SecretEntry | undefined => {
@@ -104,7 +104,11 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
           reference?.['namespace'] === namespace && name !== undefined && keyPath !== undefined;
         return isUsable ? buildSecretEntry(name, keyPath) : undefined;
       };
-      const tls = { ca: toSecretEntry(ca), cert: toSecretEntry(cert), key: toSecretEntry(key) };
+      const tls = {
+        ca: toSecretEntry(caSecretReference),
+        cert: toSecretEntry(certSecretReference),
+        key: toSecretEntry(keySecretReference),
+      };
       if (tls.ca === undefined || tls.cert === undefined || tls.key === undefined) return NOT_IN_SECRETS;
       const endpoints = ((spec['endpoints'] as readonly string[] | undefined) ?? []).map(
         (endpoint) => `https://${endpoint}`,
@@ -116,38 +120,41 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'hypershift.openshift.io/v1beta1',
     kind: 'HostedControlPlane',
     plural: 'hostedcontrolplanes',
-    restore: (set, kube) =>
-      isOwnedBy(set, 'hypershift.openshift.io')
+    planRestoreSteps: (set, kube) =>
+      isOwnerInApiGroup(set, 'hypershift.openshift.io')
         ? planHyperShiftRestore(kube, set, KINDS.hypershift.findEtcdConnection)
         : undefined,
     findEtcdConnection({ metadata, spec }) {
       const namespace = metadata.namespace!;
-      const etcd = getObject(spec, 'etcd');
+      const etcdSpec = getObject(spec, 'etcd');
       const clientSecretName = 'etcd-client-tls';
-      const client = {
+      const clientCertificateEntries = {
         cert: buildSecretEntry(clientSecretName, 'etcd-client.crt'),
         key: buildSecretEntry(clientSecretName, 'etcd-client.key'),
       };
-      const encryption = getObject(spec, 'secretEncryption', 'aescbc');
+      const aescbcSpec = getObject(spec, 'secretEncryption', 'aescbc');
       const encryptionSecretNames = ['activeKey', 'backupKey'].flatMap(
-        (key) => getReferenceName(encryption, key) ?? [],
+        (key) => getReferenceName(aescbcSpec, key) ?? [],
       );
       const keySecretNames = [...HYPERSHIFT_KEYS, ...encryptionSecretNames];
-      if (etcd?.['managementType'] === 'Managed')
+      if (etcdSpec?.['managementType'] === 'Managed')
         return {
           namespace,
           endpoints: [`https://etcd-client.${namespace}.svc:${CLIENT_PORT}`],
-          tls: { ca: buildSecretEntry('etcd-signer', 'ca.crt'), ...client },
+          tls: { ca: buildSecretEntry('etcd-signer', 'ca.crt'), ...clientCertificateEntries },
           keys: keySecretNames,
         };
-      const endpoint = getString(getObject(etcd, 'unmanaged'), 'endpoint');
+      const endpoint = getString(getObject(etcdSpec, 'unmanaged'), 'endpoint');
       return endpoint === undefined
         ? 'it has neither a managed etcd nor an endpoint'
         : {
             namespace,
             endpoints: [endpoint],
             keys: keySecretNames,
-            tls: { ca: buildSecretEntry(clientSecretName, 'etcd-client-ca.crt'), ...client },
+            tls: {
+              ca: buildSecretEntry(clientSecretName, 'etcd-client-ca.crt'),
+              ...clientCertificateEntries,
+            },
           };
     },
   },
@@ -155,26 +162,26 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'druid.gardener.cloud/v1alpha1',
     kind: 'Etcd',
     plural: 'etcds',
-    restore: createOwnerRefusalCheck(
+    planRestoreSteps: createRestoreRefusalIfOwned(
       'druid.gardener.cloud',
       "Gardener's sidecar owns the data directory, and may replace restored data with its own newest backup.",
     ),
     findEtcdConnection({ metadata: { name, namespace = '' }, spec }) {
-      const etcd = getObject(spec, 'etcd');
-      const port = (etcd?.['clientPort'] as number | undefined) ?? CLIENT_PORT;
+      const etcdSpec = getObject(spec, 'etcd');
+      const port = (etcdSpec?.['clientPort'] as number | undefined) ?? CLIENT_PORT;
       const host = `${name}-client.${namespace}.svc:${port}`;
-      const ca = getObject(etcd, 'clientUrlTls', 'tlsCASecretRef');
-      const caName = getString(ca, 'name');
+      const caSecretReference = getObject(etcdSpec, 'clientUrlTls', 'tlsCASecretRef');
+      const caSecretName = getString(caSecretReference, 'name');
       // Gardener hibernates a shoot by scaling its etcd to zero.
       const commonFields = { namespace, ...(spec?.['replicas'] === 0 && { suspend: true as const }) };
-      if (caName === undefined) return { ...commonFields, endpoints: [`http://${host}`] };
-      const client = getReferenceName(etcd, 'clientUrlTls', 'clientTLSSecretRef');
+      if (caSecretName === undefined) return { ...commonFields, endpoints: [`http://${host}`] };
+      const clientSecretName = getReferenceName(etcdSpec, 'clientUrlTls', 'clientTLSSecretRef');
       return {
         ...commonFields,
         endpoints: [`https://${host}`],
         tls: {
-          ca: buildSecretEntry(caName, getString(ca, 'dataKey') ?? 'ca.crt'),
-          ...buildClientCertificateEntries(client),
+          ca: buildSecretEntry(caSecretName, getString(caSecretReference, 'dataKey') ?? 'ca.crt'),
+          ...buildClientCertificateEntries(clientSecretName),
         },
       };
     },
@@ -182,9 +189,9 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   k0smotron: {
     ...STATEFUL_SET,
     selector: 'component=etcd',
-    restore: createOwnerRefusalCheck('k0smotron.io', formatCannotPauseReason('k0smotron')),
+    planRestoreSteps: createRestoreRefusalIfOwned('k0smotron.io', formatCannotPauseReason('k0smotron')),
     // An `app` label on the k0smotron Cluster overrides `app=k0smotron`, so the StatefulSet is also recognized by its name.
-    includes: ({ metadata: { name, labels } }) =>
+    isControlPlaneOfKind: ({ metadata: { name, labels } }) =>
       labels?.['app'] === 'k0smotron' || /^kmc-.+-etcd$/.test(name),
     findEtcdConnection(set) {
       const connection = findLabelledEtcdConnection(set, 'cluster', (name) => ({
@@ -200,7 +207,7 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
   vcluster: {
     ...STATEFUL_SET,
     selector: 'app=vcluster-etcd',
-    restore: ({ metadata }) =>
+    planRestoreSteps: ({ metadata }) =>
       metadata.labels?.['app'] === 'vcluster-etcd'
         ? `vCluster deletes restored pods when it starts, unless its own restore has reset them. ${SEE_MANUAL}`
         : undefined,
@@ -215,7 +222,10 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'operator.etcd.io/v1alpha1',
     kind: 'EtcdCluster',
     plural: 'etcdclusters',
-    restore: createOwnerRefusalCheck('operator.etcd.io', formatCannotPauseReason('etcd-operator')),
+    planRestoreSteps: createRestoreRefusalIfOwned(
+      'operator.etcd.io',
+      formatCannotPauseReason('etcd-operator'),
+    ),
     findEtcdConnection({ metadata: { name, namespace = '' }, spec }) {
       // Up to version 0.3, the members serve plain HTTP even if `spec.tls` makes the operator issue
       // certificates.
@@ -231,20 +241,20 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
       const tls = getObject(spec, 'tls', 'client');
       if (tls === undefined) return { namespace, endpoints: [`http://${host}`] };
       const isIssuedByCertManager = getObject(tls, 'certManager', 'operatorClientIssuerRef') !== undefined;
-      const client = isIssuedByCertManager
+      const clientSecretName = isIssuedByCertManager
         ? `${name}-operator-client-tls`
         : getReferenceName(tls, 'operatorClientSecretRef');
-      const rootSecretName = getReferenceName(spec, 'auth', 'rootCredentialsSecretRef');
+      const rootPasswordSecretName = getReferenceName(spec, 'auth', 'rootCredentialsSecretRef');
       return {
         namespace,
         endpoints: [`https://${host}`],
         tls: {
           ca: buildSecretEntry(getReferenceName(tls, 'serverSecretRef') ?? `${name}-server-tls`, 'ca.crt'),
-          ...buildClientCertificateEntries(client),
+          ...buildClientCertificateEntries(clientSecretName),
         },
-        ...(rootSecretName === undefined
+        ...(rootPasswordSecretName === undefined
           ? {}
-          : { auth: { user: 'root', password: buildSecretEntry(rootSecretName, 'password') } }),
+          : { auth: { user: 'root', password: buildSecretEntry(rootPasswordSecretName, 'password') } }),
       };
     },
   },
@@ -252,10 +262,13 @@ export const KINDS: Readonly<Record<DiscoveredKind, Kind>> = {
     apiVersion: 'etcd.aenix.io/v1alpha1',
     kind: 'EtcdCluster',
     plural: 'etcdclusters',
-    restore: createOwnerRefusalCheck('etcd.aenix.io', formatCannotPauseReason("Ænix's operator")),
+    planRestoreSteps: createRestoreRefusalIfOwned(
+      'etcd.aenix.io',
+      formatCannotPauseReason("Ænix's operator"),
+    ),
     findEtcdConnection({ metadata: { name, namespace = '' }, spec }) {
-      const service = getReferenceName(spec, 'serviceTemplate', 'metadata') ?? name;
-      const host = `${service}.${namespace}.svc:${CLIENT_PORT}`;
+      const serviceName = getReferenceName(spec, 'serviceTemplate', 'metadata') ?? name;
+      const host = `${serviceName}.${namespace}.svc:${CLIENT_PORT}`;
       const tls = getObject(spec, 'security', 'tls');
       const serverSecretName = getString(tls, 'serverSecret');
       if (serverSecretName === undefined) return { namespace, endpoints: [`http://${host}`] };
@@ -308,11 +321,11 @@ function findStatefulSetConnection(
   { metadata: { name, namespace = '' }, spec }: ControlPlaneObject,
   scheme: string,
 ): EtcdConnection | string {
-  const service = getString(spec, 'serviceName');
-  if (service === undefined) return 'it has no serviceName';
+  const serviceName = getString(spec, 'serviceName');
+  if (serviceName === undefined) return 'it has no serviceName';
   return {
     namespace,
-    endpoints: listMemberEndpoints(name, service, namespace, spec?.['replicas'] ?? 1, scheme),
+    endpoints: listMemberEndpoints(name, serviceName, namespace, spec?.['replicas'] ?? 1, scheme),
   };
 }
 
@@ -330,14 +343,14 @@ function buildClientCertificateEntries(secretName: string | undefined): {
  */
 function listMemberEndpoints(
   name: string,
-  service: string,
+  serviceName: string,
   namespace: string,
   memberCount: unknown,
   scheme: string,
 ): string[] {
   return Array.from(
     { length: Math.min(Number(memberCount), MAX_ENDPOINTS) },
-    (_, index) => `${scheme}${name}-${index}.${service}.${namespace}.svc:${CLIENT_PORT}`,
+    (_, index) => `${scheme}${name}-${index}.${serviceName}.${namespace}.svc:${CLIENT_PORT}`,
   );
 }
 

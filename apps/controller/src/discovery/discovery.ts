@@ -19,18 +19,18 @@ const STRICT = '?fieldValidation=Strict';
  * skipped ones.
  */
 export class Discovery {
-  readonly #management: ManagementCluster;
-  readonly #discover: ControllerConfig['discover'];
+  readonly #managementCluster: ManagementCluster;
+  readonly #discoveryEntries: ControllerConfig['discover'];
   readonly #log: Pick<Logger, 'warn'>;
   #skippedObjects: readonly Skipped[] = [];
 
   constructor(
-    management: ManagementCluster,
-    discover: ControllerConfig['discover'],
+    managementCluster: ManagementCluster,
+    discoveryEntries: ControllerConfig['discover'],
     log: Pick<Logger, 'warn'>,
   ) {
-    this.#management = management;
-    this.#discover = discover;
+    this.#managementCluster = managementCluster;
+    this.#discoveryEntries = discoveryEntries;
     this.#log = log;
   }
 
@@ -40,14 +40,14 @@ export class Discovery {
   }
 
   async discoverAndApplyTargets(): Promise<void> {
-    const management = this.#management;
-    const existingTargets = management.targets.all();
+    const managementCluster = this.#managementCluster;
+    const existingTargets = managementCluster.targets.all();
     if (existingTargets === undefined) return;
-    const discoveryResult = await discoverTargets(management.kube, this.#discover);
+    const discoveryResult = await discoverTargets(managementCluster.kube, this.#discoveryEntries);
     const skippedObjects = [...discoveryResult.skipped];
     for (const desiredTarget of discoveryResult.targets) {
       try {
-        await createOrUpdateTarget(management, existingTargets, desiredTarget);
+        await createOrUpdateTarget(managementCluster, existingTargets, desiredTarget);
       } catch (error) {
         // A conflict means that another controller replica wrote the BackupTarget first.
         if (hasKubeStatus(error, 409)) continue;
@@ -60,9 +60,14 @@ export class Discovery {
         });
       }
     }
-    const reportedSkips = new Set(this.#skippedObjects.map((each) => JSON.stringify(each)));
-    for (const skippedObject of skippedObjects.filter((entry) => !reportedSkips.has(JSON.stringify(entry))))
-      this.#log.warn('Discovery skipped a control plane.', { kubernetes: management.name, ...skippedObject });
+    const alreadyLoggedSkipKeys = new Set(this.#skippedObjects.map((each) => JSON.stringify(each)));
+    for (const skippedObject of skippedObjects.filter(
+      (entry) => !alreadyLoggedSkipKeys.has(JSON.stringify(entry)),
+    ))
+      this.#log.warn('Discovery skipped a control plane.', {
+        kubernetes: managementCluster.name,
+        ...skippedObject,
+      });
     this.#skippedObjects = skippedObjects;
   }
 }

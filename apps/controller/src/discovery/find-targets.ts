@@ -40,40 +40,40 @@ export interface Skipped {
  */
 export async function discoverTargets(
   kube: KubeClient,
-  discover: ControllerConfig['discover'],
+  discoveryEntries: ControllerConfig['discover'],
 ): Promise<{ targets: readonly DiscoveredTarget[]; skipped: readonly Skipped[] }> {
-  const targets = new Map<string, DiscoveredTarget>();
+  const targetsByQualifiedName = new Map<string, DiscoveredTarget>();
   const skippedObjects: Skipped[] = [];
   const failedKinds = new Set<DiscoveredKind>();
-  for (const { kind, selector, spec } of discover) {
-    let objects: readonly ControlPlaneObject[];
+  for (const { kind, selector, spec } of discoveryEntries) {
+    let controlPlanes: readonly ControlPlaneObject[];
     try {
       // Skip this entry after an earlier entry has failed, because it could match the failed entry's control planes and
       // register them with the wrong settings.
       if (failedKinds.has(kind) || (kind === 'statefulset' && failedKinds.size > 0))
         throw new Error('an earlier entry in controller.discover failed');
-      objects = await listControlPlanesOfKind(kube, kind, selector);
+      controlPlanes = await listControlPlanesOfKind(kube, kind, selector);
     } catch (error) {
       failedKinds.add(kind);
       skippedObjects.push({ kind, object: `every ${KINDS[kind].kind}`, reason: describeError(error) });
       continue;
     }
-    for (const object of objects) {
-      const targetOrSkipReason = buildTarget(kind, object, spec);
+    for (const controlPlane of controlPlanes) {
+      const targetOrSkipReason = buildTarget(kind, controlPlane, spec);
       const { namespace, name } =
-        typeof targetOrSkipReason === 'string' ? object.metadata : targetOrSkipReason.metadata;
+        typeof targetOrSkipReason === 'string' ? controlPlane.metadata : targetOrSkipReason.metadata;
       const qualifiedName = [namespace, name].filter(Boolean).join('/');
-      if (targets.has(qualifiedName)) continue;
+      if (targetsByQualifiedName.has(qualifiedName)) continue;
       if (typeof targetOrSkipReason === 'string')
         skippedObjects.push({
           kind,
           object: `${KINDS[kind].kind} ${qualifiedName}`,
           reason: targetOrSkipReason,
         });
-      else targets.set(qualifiedName, targetOrSkipReason);
+      else targetsByQualifiedName.set(qualifiedName, targetOrSkipReason);
     }
   }
-  return { targets: [...targets.values()], skipped: skippedObjects };
+  return { targets: [...targetsByQualifiedName.values()], skipped: skippedObjects };
 }
 
 async function listControlPlanesOfKind(
@@ -81,12 +81,12 @@ async function listControlPlanesOfKind(
   kind: DiscoveredKind,
   selector: string | undefined,
 ): Promise<readonly ControlPlaneObject[]> {
-  const { apiVersion, plural, selector: kindSelector, includes = () => true } = KINDS[kind];
-  const labels = [kindSelector, selector].filter((each) => each !== undefined).join(',');
+  const { apiVersion, plural, selector: kindSelector, isControlPlaneOfKind = () => true } = KINDS[kind];
+  const combinedLabelSelector = [kindSelector, selector].filter((each) => each !== undefined).join(',');
   try {
-    return (await kube.list<ControlPlaneObject>(`/apis/${apiVersion}/${plural}`, labels)).items.filter(
-      includes,
-    );
+    return (
+      await kube.list<ControlPlaneObject>(`/apis/${apiVersion}/${plural}`, combinedLabelSelector)
+    ).items.filter(isControlPlaneOfKind);
   } catch (error) {
     if (hasKubeStatus(error, 404)) return [];
     throw error;
@@ -104,11 +104,16 @@ function buildTarget(
   spec: Readonly<Record<string, unknown>>,
 ): DiscoveredTarget | string {
   const { apiVersion, kind, findEtcdConnection } = KINDS[foundBy];
-  const connection = findEtcdConnection(object);
-  if (typeof connection === 'string') return connection;
-  if (connection.endpoints.length === 0) return 'it has no etcd members';
+  const connectionOrSkipReason = findEtcdConnection(object);
+  if (typeof connectionOrSkipReason === 'string') return connectionOrSkipReason;
+  if (connectionOrSkipReason.endpoints.length === 0) return 'it has no etcd members';
   const { name, uid } = object.metadata;
-  const { namespace, name: targetName = name, keys = [], ...connectionFields } = connection;
+  const {
+    namespace,
+    name: targetName = name,
+    keys: keySecretNames = [],
+    ...connectionFields
+  } = connectionOrSkipReason;
   const targetSpec = { ...connectionFields, ...spec } as unknown as TargetSpec;
   return {
     apiVersion: `${GROUP}/${VERSION}`,
@@ -119,7 +124,7 @@ function buildTarget(
       labels: { [FOUND_BY]: foundBy },
       ownerReferences: [{ apiVersion, kind, name, uid }],
     },
-    spec: { ...targetSpec, ...mergeAttachments(targetSpec, keys) },
+    spec: { ...targetSpec, ...mergeAttachments(targetSpec, keySecretNames) },
   };
 }
 
@@ -132,8 +137,16 @@ function mergeAttachments(
   keySecretNames: readonly string[],
 ): Pick<TargetSpec, 'attach'> {
   const tlsEntries = Object.values((tls ?? {}) as Record<string, Partial<SecretEntry>>);
-  const names = new Set([...tlsEntries.flatMap(({ secretName }) => secretName ?? []), ...keySecretNames]);
-  for (const { secretName } of attach ?? []) names.delete(secretName);
-  if (names.size === 0 || attach?.length === 0) return {};
-  return { attach: [...(attach ?? []), ...[...names].map((secretName) => ({ secretName, optional: true }))] };
+  const secretNamesToAttach = new Set([
+    ...tlsEntries.flatMap(({ secretName }) => secretName ?? []),
+    ...keySecretNames,
+  ]);
+  for (const { secretName } of attach ?? []) secretNamesToAttach.delete(secretName);
+  if (secretNamesToAttach.size === 0 || attach?.length === 0) return {};
+  return {
+    attach: [
+      ...(attach ?? []),
+      ...[...secretNamesToAttach].map((secretName) => ({ secretName, optional: true })),
+    ],
+  };
 }

@@ -44,12 +44,12 @@ export type KubeRequests = Pick<
 /** A minimal client for the Kubernetes REST API. Objects are addressed by their API paths. */
 export class KubeClient {
   readonly #kubeconfig: KubeconfigSource;
-  readonly #roles: readonly string[];
-  #signedIn: Promise<SignedIn> | undefined;
+  readonly #clusterRolesToBind: readonly string[];
+  #sessionPromise: Promise<SignedIn> | undefined;
 
   /** @param roles the ClusterRoles to bind in a namespace that denies a request; see {@link bindRoles} */
   constructor(kubeconfig: KubeconfigSource, roles: readonly string[] = []) {
-    this.#roles = roles;
+    this.#clusterRolesToBind = roles;
     this.#kubeconfig = kubeconfig;
   }
 
@@ -124,9 +124,9 @@ export class KubeClient {
 
   /** Closes the connections. A later request reopens them. */
   async close(): Promise<void> {
-    const lastSignIn = this.#signedIn;
-    this.#signedIn = undefined;
-    await closeDispatcher(await lastSignIn?.catch(() => undefined));
+    const lastSessionPromise = this.#sessionPromise;
+    this.#sessionPromise = undefined;
+    await closeDispatcher(await lastSessionPromise?.catch(() => undefined));
   }
 
   async #sendRequest<Answer>(method: string, path: string, body?: object, attempt = 1): Promise<Answer> {
@@ -134,7 +134,7 @@ export class KubeClient {
     const session = await this.#getOrRefreshCredentials();
     const { server, dispatcher, headers } = session;
     let response: Dispatcher.ResponseData;
-    let text: string;
+    let responseBody: string;
     try {
       const { origin, pathname, search } = new URL(server + path);
       response = await dispatcher.request({
@@ -149,7 +149,7 @@ export class KubeClient {
         body: body === undefined ? null : JSON.stringify(body),
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
-      text = await response.body.text();
+      responseBody = await response.body.text();
     } catch (cause) {
       throw new ControllerError(
         'kubernetes.unreachable',
@@ -167,37 +167,41 @@ export class KubeClient {
       await sleep(Math.min(Number(response.headers['retry-after']) || 1, LONGEST_WAIT_SECONDS) * 1000);
       return this.#sendRequest(method, path, body, attempt + 1);
     }
-    const pauseMs = BINDING_PAUSES_MS[attempt - 1];
+    const roleBindingWaitMs = BINDING_PAUSES_MS[attempt - 1];
     if (
       response.statusCode === 403 &&
-      pauseMs !== undefined &&
-      (await this.#tryBindRolesAfterDenial(parseErrorMessage(text)))
+      roleBindingWaitMs !== undefined &&
+      (await this.#tryBindRolesAfterDenial(parseErrorMessage(responseBody)))
     ) {
-      await sleep(pauseMs);
+      await sleep(roleBindingWaitMs);
       return this.#sendRequest(method, path, body, attempt + 1);
     }
     if (response.statusCode >= 300)
-      throw new KubeApiError(methodAndPath, response.statusCode, parseErrorMessage(text));
-    return JSON.parse(text) as Answer;
+      throw new KubeApiError(methodAndPath, response.statusCode, parseErrorMessage(responseBody));
+    return JSON.parse(responseBody) as Answer;
   }
 
   /** Returns true if RBAC denied a request in a namespace where the controller may bind its roles. */
   async #tryBindRolesAfterDenial(denialMessage: string): Promise<boolean> {
     const [, namespace] =
       /cannot \w+ resource "(?!rolebindings).* in the namespace "([^"]+)"/.exec(denialMessage) ?? [];
-    return this.#roles.length > 0 && namespace !== undefined && bindRoles(this, this.#roles, namespace);
+    return (
+      this.#clusterRolesToBind.length > 0 &&
+      namespace !== undefined &&
+      bindRoles(this, this.#clusterRolesToBind, namespace)
+    );
   }
 
   async #getOrRefreshCredentials(): Promise<SignedIn> {
-    const lastSignIn = this.#signedIn;
-    const cachedSession = await lastSignIn?.catch(() => undefined);
+    const lastSessionPromise = this.#sessionPromise;
+    const cachedSession = await lastSessionPromise?.catch(() => undefined);
     if (cachedSession !== undefined && cachedSession.until > performance.now()) return cachedSession;
-    if (lastSignIn === this.#signedIn) {
-      this.#signedIn = this.#loadCredentials();
+    if (lastSessionPromise === this.#sessionPromise) {
+      this.#sessionPromise = this.#loadCredentials();
       // Close the previous connections only after their running requests have finished or timed out.
       setTimeout(() => void closeDispatcher(cachedSession), TIMEOUT_MS).unref();
     }
-    return this.#signedIn!;
+    return this.#sessionPromise!;
   }
 
   async #loadCredentials(): Promise<SignedIn> {
@@ -207,12 +211,12 @@ export class KubeClient {
       throw new ControllerError('controller.bad-kubeconfig', 'The kubeconfig has no current cluster.', {
         advice: 'Set its current-context to a context that names a cluster and a user.',
       });
-    const request = new RequestContext(server, HttpMethod.GET);
-    await authenticate(config, request);
+    const authRequestContext = new RequestContext(server, HttpMethod.GET);
+    await authenticate(config, authRequestContext);
     return {
       server,
-      dispatcher: request.getDispatcher() ?? getGlobalDispatcher(),
-      headers: request.getHeaders(),
+      dispatcher: authRequestContext.getDispatcher() ?? getGlobalDispatcher(),
+      headers: authRequestContext.getHeaders(),
       until: performance.now() + CREDENTIALS_TTL_MS,
     };
   }

@@ -24,12 +24,13 @@ export async function listNodesMatchingPod(
   kube: KubeRequests,
   { nodeSelector, affinity }: PodSpec,
 ): Promise<Node[]> {
-  const terms = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  const requiredAffinityTerms =
+    affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
   const { items } = await kube.list<Node>(NODES);
   return items.filter(
     (node) =>
       matchesSelector(node.metadata.labels, { matchLabels: nodeSelector }) &&
-      matchesNodeSelectorTerms(node, terms),
+      matchesNodeSelectorTerms(node, requiredAffinityTerms),
   );
 }
 

@@ -42,16 +42,16 @@ export function watchObjects<Item extends KubeObject>(
   // The library's types declare timestamps as `Date` and all fields as optional, but the informer passes
   // plain JSON through.
   const informer = new ListWatch(path, watch, listObjects as never, false);
-  const generations = new Map<string, number>();
+  const generationByUid = new Map<string, number>();
   informer.on('delete', (object) => {
-    generations.delete((object as KubeObject).metadata.uid!);
+    generationByUid.delete((object as KubeObject).metadata.uid!);
     onChange();
   });
-  for (const change of ['add', 'update'] as const)
-    informer.on(change, (object) => {
+  for (const eventName of ['add', 'update'] as const)
+    informer.on(eventName, (object) => {
       const { uid = '', generation = 0 } = (object as KubeObject).metadata;
-      if (generations.get(uid) === generation) return;
-      generations.set(uid, generation);
+      if (generationByUid.get(uid) === generation) return;
+      generationByUid.set(uid, generation);
       onChange();
     });
   informer.on('error', (error: unknown) => {

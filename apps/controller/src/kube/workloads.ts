@@ -199,13 +199,18 @@ const COLLECTIONS = {
 
 /** Returns the API path of a collection, or of one object if `name` is given. */
 export function buildObjectPath(kind: keyof typeof COLLECTIONS, namespace: string, name?: string): string {
-  const [api, plural] = COLLECTIONS[kind];
-  return buildNamespacedPath(api, plural, namespace, name);
+  const [apiBasePath, plural] = COLLECTIONS[kind];
+  return buildNamespacedPath(apiBasePath, plural, namespace, name);
 }
 
-export function buildNamespacedPath(api: string, plural: string, namespace: string, name?: string): string {
-  const collection = `${api}/namespaces/${encodeURIComponent(namespace)}/${plural}`;
-  return name === undefined ? collection : `${collection}/${encodeURIComponent(name)}`;
+export function buildNamespacedPath(
+  apiBasePath: string,
+  plural: string,
+  namespace: string,
+  name?: string,
+): string {
+  const collectionPath = `${apiBasePath}/namespaces/${encodeURIComponent(namespace)}/${plural}`;
+  return name === undefined ? collectionPath : `${collectionPath}/${encodeURIComponent(name)}`;
 }
 
 export function buildNamespacePath(name: string): string {

@@ -4,7 +4,7 @@ import { type KubeObject } from '../kube/kube-object.ts';
 import { buildNamespacedPath, type StatefulSet } from '../kube/workloads.ts';
 import { type Connection, type Pause } from '../resources/restore-run.ts';
 import { unsupportedFailure } from '../restore-failure.ts';
-import { findOwner, readWorkloadReplicas, type ProductSteps } from './product-steps.ts';
+import { findOwnerReference, readWorkloadReplicas, type ProductSteps } from './product-steps.ts';
 
 const API = '/apis/hypershift.openshift.io/v1beta1';
 const API_SERVERS = ['kube-apiserver', 'openshift-apiserver', 'openshift-oauth-apiserver'];
@@ -29,7 +29,7 @@ export async function planHyperShiftRestore(
     API,
     'hostedcontrolplanes',
     namespace,
-    findOwner(statefulSet)!.name,
+    findOwnerReference(statefulSet)!.name,
   );
   const controlPlane = await kube.get<Pausable>(controlPlanePath);
   const [clusterNamespace = '', name = ''] =
@@ -41,24 +41,24 @@ export async function planHyperShiftRestore(
       `The HostedControlPlane ${controlPlane.metadata.name} does not name the HostedCluster of this namespace, so HyperShift cannot be paused.`,
     );
   }
-  const clusterPath = buildNamespacedPath(API, 'hostedclusters', clusterNamespace, name);
-  const buildPause = (kind: string, path: string, { metadata, spec }: Pausable): Pause => ({
+  const hostedClusterPath = buildNamespacedPath(API, 'hostedclusters', clusterNamespace, name);
+  const buildOperatorPause = (kind: string, path: string, { metadata, spec }: Pausable): Pause => ({
     object: `${kind} ${metadata.namespace!}/${metadata.name}`,
     path,
     field: ['spec', 'pausedUntil'],
     value: 'true',
     previous: spec?.pausedUntil,
   });
-  const connection = findEtcdConnection(controlPlane);
+  const etcdConnectionOrReason = findEtcdConnection(controlPlane);
   return {
     pauses: [
-      buildPause('HostedCluster', clusterPath, await kube.get<Pausable>(clusterPath)),
-      buildPause('HostedControlPlane', controlPlanePath, controlPlane),
+      buildOperatorPause('HostedCluster', hostedClusterPath, await kube.get<Pausable>(hostedClusterPath)),
+      buildOperatorPause('HostedControlPlane', controlPlanePath, controlPlane),
     ],
     clients: await readWorkloadReplicas(
       kube,
       API_SERVERS.map((each) => ({ kind: 'Deployment', namespace, name: each })),
     ),
-    credentials: typeof connection === 'string' ? undefined : { tls: connection.tls },
+    credentials: typeof etcdConnectionOrReason === 'string' ? undefined : { tls: etcdConnectionOrReason.tls },
   };
 }

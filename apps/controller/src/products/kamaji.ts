@@ -30,24 +30,24 @@ export async function planDataStoreRestore(
 ): Promise<ProductSteps | undefined> {
   const connectionByDataStore = new Map<string, Connection>();
   for (const dataStore of await listDataStores(kube)) {
-    const dataStoreConnection = findEtcdConnection(dataStore);
+    const connectionOrReason = findEtcdConnection(dataStore);
     if (
-      typeof dataStoreConnection !== 'string' &&
-      dataStoreConnection.namespace === statefulSet.metadata.namespace &&
-      dataStoreConnection.endpoints.some(isOwnEndpoint)
+      typeof connectionOrReason !== 'string' &&
+      connectionOrReason.namespace === statefulSet.metadata.namespace &&
+      connectionOrReason.endpoints.some(isOwnEndpoint)
     )
-      connectionByDataStore.set(dataStore.metadata.name, dataStoreConnection);
+      connectionByDataStore.set(dataStore.metadata.name, connectionOrReason);
   }
-  const [connection] = connectionByDataStore.values();
-  if (connection === undefined) return undefined;
-  const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
-  const tenants = items.filter((tenant) =>
+  const [firstEtcdConnection] = connectionByDataStore.values();
+  if (firstEtcdConnection === undefined) return undefined;
+  const { items: allTenants } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
+  const tenants = allTenants.filter((tenant) =>
     listTenantDataStoreNames(tenant).some((name) => connectionByDataStore.has(name)),
   );
   return {
     ...(await planTenantShutdown(kube, tenants, [...connectionByDataStore.keys()])),
     tenants,
-    credentials: { tls: connection.tls },
+    credentials: { tls: firstEtcdConnection.tls },
   };
 }
 
@@ -70,9 +70,9 @@ export async function planKamajiTenantRestore(
   const endpointsByDataStore = new Map<string, readonly string[]>();
   for (const dataStoreName of tenant === undefined ? [] : listTenantDataStoreNames(tenant)) {
     const dataStore = await kube.find<KubeObject>(`${API}/datastores/${encodeURIComponent(dataStoreName)}`);
-    const dataStoreConnection = dataStore && findEtcdConnection(dataStore);
-    if (typeof dataStoreConnection === 'object' && dataStoreConnection.namespace === runNamespace)
-      endpointsByDataStore.set(dataStoreName, dataStoreConnection.endpoints);
+    const connectionOrReason = dataStore && findEtcdConnection(dataStore);
+    if (typeof connectionOrReason === 'object' && connectionOrReason.namespace === runNamespace)
+      endpointsByDataStore.set(dataStoreName, connectionOrReason.endpoints);
   }
   if (tenant === undefined || endpointsByDataStore.size === 0) {
     throw notAllowedFailure(
@@ -83,17 +83,17 @@ export async function planKamajiTenantRestore(
     throw unsupportedFailure(
       `Kamaji has not set up the storage of ${namespace}/${name} yet. Wait until it is ready.`,
     );
-  const restoredDataStores = [...endpointsByDataStore].flatMap(([each, endpoints]) =>
-    endpoints.some(isTargetEndpoint) ? [each] : [],
+  const restoredDataStoreNames = [...endpointsByDataStore].flatMap(([dataStoreName, endpoints]) =>
+    endpoints.some(isTargetEndpoint) ? [dataStoreName] : [],
   );
-  if (restoredDataStores.length === 0) {
+  if (restoredDataStoreNames.length === 0) {
     throw unsupportedFailure(
       "The BackupTarget has none of the endpoints of the tenant's DataStore. Name the DataStore's BackupTarget in into.target.",
     );
   }
-  await requireNoOtherTenantInPrefix(kube, tenant, restoredDataStores);
+  await requireNoOtherTenantInPrefix(kube, tenant, restoredDataStoreNames);
   return {
-    ...(await planTenantShutdown(kube, [tenant], restoredDataStores)),
+    ...(await planTenantShutdown(kube, [tenant], restoredDataStoreNames)),
     prefix: getTenantKeyPrefix(tenant),
   };
 }
@@ -114,13 +114,13 @@ function getTenantKeyPrefix({ status }: TenantControlPlane): string {
 async function requireNoOtherTenantInPrefix(
   kube: KubeRequests,
   tenant: TenantControlPlane,
-  restoredDataStores: readonly string[],
+  restoredDataStoreNames: readonly string[],
 ): Promise<void> {
-  const { items } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
-  const overlappingTenant = items.find(
+  const { items: allTenants } = await kube.list<TenantControlPlane>(`${API}/tenantcontrolplanes`);
+  const overlappingTenant = allTenants.find(
     (otherTenant) =>
       otherTenant.metadata.uid !== tenant.metadata.uid &&
-      listTenantDataStoreNames(otherTenant).some((name) => restoredDataStores.includes(name)) &&
+      listTenantDataStoreNames(otherTenant).some((name) => restoredDataStoreNames.includes(name)) &&
       getTenantKeyPrefix(otherTenant).startsWith(getTenantKeyPrefix(tenant)),
   )?.metadata;
   if (overlappingTenant === undefined) return;
@@ -129,18 +129,18 @@ async function requireNoOtherTenantInPrefix(
   );
 }
 
-/** A tenant's API server and controllers run in one Deployment of the same name. @param restoredDataStores the DataStores that are restored */
+/** A tenant's API server and controllers run in one Deployment of the same name. @param restoredDataStoreNames the DataStores that are restored */
 async function planTenantShutdown(
   kube: KubeRequests,
   tenants: readonly TenantControlPlane[],
-  restoredDataStores: readonly string[],
+  restoredDataStoreNames: readonly string[],
 ): Promise<ProductSteps> {
   const tenantRefs = tenants.map(({ metadata }) => ({ namespace: metadata.namespace!, name: metadata.name }));
   return {
     warnings: tenants.flatMap((tenant) => {
       const { namespace = '', name } = tenant.metadata;
       return listTenantDataStoreNames(tenant)
-        .filter((each) => !restoredDataStores.includes(each))
+        .filter((each) => !restoredDataStoreNames.includes(each))
         .map(
           (each) =>
             `the tenant ${namespace}/${name} also has data in the DataStore ${each}: restore that with a second run, to the same time`,

@@ -15,17 +15,18 @@ export interface ProductSteps {
 }
 
 /** Returns the controlling owner of an object, such as the operator's resource. */
-export function findOwner({
+export function findOwnerReference({
   metadata,
 }: KubeObject): NonNullable<KubeObject['metadata']['ownerReferences']>[number] | undefined {
   return (
-    metadata.ownerReferences?.find(({ controller }) => controller === true) ?? metadata.ownerReferences?.[0]
+    metadata.ownerReferences?.find(({ controller: isController }) => isController === true) ??
+    metadata.ownerReferences?.[0]
   );
 }
 
 /** Whether the object's owner belongs to this API group. */
-export function isOwnedBy(object: KubeObject, group: string): boolean {
-  return findOwner(object)?.apiVersion?.startsWith(`${group}/`) === true;
+export function isOwnerInApiGroup(object: KubeObject, group: string): boolean {
+  return findOwnerReference(object)?.apiVersion?.startsWith(`${group}/`) === true;
 }
 
 /** Reads the current replicas of those workloads that exist. */

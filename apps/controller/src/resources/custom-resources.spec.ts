@@ -1,7 +1,7 @@
 import { clusterDefinitionSchema } from '@etcd-kloset/platform';
 import { parseAllDocuments } from 'yaml';
 import { readCrdFile } from '../../custom-resources.ts';
-import { buildCustomResources } from './custom-resources.ts';
+import { buildBackupCrds } from './custom-resources.ts';
 import { buildRestoreRunManifests } from './restore-run-crd.ts';
 
 interface Definition {
@@ -14,7 +14,7 @@ interface Definition {
 
 describe('the CustomResourceDefinitions', () => {
   it.each([
-    ['custom-resources.yaml', buildCustomResources],
+    ['custom-resources.yaml', buildBackupCrds],
     ['restore-run.yaml', buildRestoreRunManifests],
   ] as const)(
     'are up to date in %s (regenerate with: npx node apps/controller/custom-resources.ts)',
@@ -26,7 +26,7 @@ describe('the CustomResourceDefinitions', () => {
   );
 
   it('give a BackupTarget every field of a cluster definition, except those that the controller sets', () => {
-    const [target] = buildCustomResources() as [Definition];
+    const [target] = buildBackupCrds() as [Definition];
     const { spec } = target.spec.versions[0].schema.openAPIV3Schema.properties;
     const { name: _, allowedEndpoints: _limit, ...definition } = clusterDefinitionSchema.shape;
     expect(Object.keys(spec.properties).sort()).toEqual(

@@ -16,7 +16,7 @@ import { DEFINITION, type Schema, getDefaultSecretKey, withSecretReferences } fr
  * Builds the CRDs of BackupTarget and BackupRun. The BackupTarget spec is derived from the API's cluster
  * schema.
  */
-export function buildCustomResources(): object[] {
+export function buildBackupCrds(): object[] {
   return [
     buildCrd('BackupTarget', 'backuptargets', buildTargetSpecSchema(), TARGET_STATUS, [
       buildPrinterColumn('Store', 'string', '.spec.store'),
@@ -89,7 +89,7 @@ const ATTACH: Schema = {
 };
 
 export function buildTargetSpecSchema(): Schema {
-  const spec = withSecretReferences(
+  const specSchema = withSecretReferences(
     toStructuralSchema(withDescriptions(DEFINITION, getConfiguredClusterSchema())),
     (field) =>
       objectSchema(
@@ -103,18 +103,26 @@ export function buildTargetSpecSchema(): Schema {
         { required: ['secretName'] },
       ),
   );
-  const retention = {
+  const retentionSchema = {
     ...stringSchema(
       'The name of a retention policy that controller.rules allows for this namespace. Default: the retention of the store.',
     ),
     maxLength: 63,
   };
-  const suspend = {
+  const suspendSchema = {
     type: 'boolean',
     description:
       'Set this while etcd is intentionally stopped. It pauses backups, connection checks and RPO checks.',
   };
-  return { ...spec, properties: { ...spec.properties, retention, attach: ATTACH, suspend } };
+  return {
+    ...specSchema,
+    properties: {
+      ...specSchema.properties,
+      retention: retentionSchema,
+      attach: ATTACH,
+      suspend: suspendSchema,
+    },
+  };
 }
 
 const RUN_SPEC = objectSchema(

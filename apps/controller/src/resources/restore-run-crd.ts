@@ -41,7 +41,7 @@ const buildValidationRules = (...entries: readonly (readonly [rule: string, mess
 });
 
 function buildRestoreSpecSchema(): Schema {
-  const { tls, auth } = buildTargetSpecSchema().properties!;
+  const { tls: tlsSchema, auth: authSchema } = buildTargetSpecSchema().properties!;
   const sourceSchema = objectSchema(
     {
       cluster: {
@@ -83,7 +83,7 @@ function buildRestoreSpecSchema(): Schema {
       ]),
     },
   );
-  const clientSchema = objectSchema(
+  const clientWorkloadSchema = objectSchema(
     {
       kind: { ...stringSchema(), enum: ['Deployment', 'StatefulSet'], default: 'Deployment' },
       name: objectNameSchema('Its name.'),
@@ -105,11 +105,17 @@ function buildRestoreSpecSchema(): Schema {
       target: objectNameSchema(
         'The BackupTarget that says how to connect to the destination. Default: the one that from.cluster names.',
       ),
-      tls: { ...tls, description: 'Certificates for the destination, instead of those of the BackupTarget.' },
-      auth: { ...auth, description: 'A user for the destination, instead of that of the BackupTarget.' },
+      tls: {
+        ...tlsSchema,
+        description: 'Certificates for the destination, instead of those of the BackupTarget.',
+      },
+      auth: {
+        ...authSchema,
+        description: 'A user for the destination, instead of that of the BackupTarget.',
+      },
       clients: {
         ...arraySchema(
-          clientSchema,
+          clientWorkloadSchema,
           'The workloads of this namespace to stop during the restore. Default for a StatefulSet: those that name its endpoints.',
         ),
         maxItems: 100,
@@ -210,7 +216,10 @@ const STATUS = objectSchema({
 });
 
 function buildAdmissionPolicy(): object[] {
-  const header = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: ADMISSION_POLICY } };
+  const sharedManifestFields = {
+    apiVersion: 'admissionregistration.k8s.io/v1',
+    metadata: { name: ADMISSION_POLICY },
+  };
   const buildAnnotationExpression = (from: string, key: string): string =>
     `${from}.metadata.?annotations[?'${key}'].orValue('')`;
   const buildHasChangedExpression = (key: string): string =>
@@ -248,12 +257,12 @@ function buildAdmissionPolicy(): object[] {
   ].map((validation) => ({ ...validation, reason: 'Forbidden' }));
   return [
     {
-      ...header,
+      ...sharedManifestFields,
       kind: 'ValidatingAdmissionPolicy',
       spec: { failurePolicy: 'Fail', matchConstraints: { resourceRules }, variables, validations },
     },
     {
-      ...header,
+      ...sharedManifestFields,
       kind: 'ValidatingAdmissionPolicyBinding',
       spec: { policyName: ADMISSION_POLICY, validationActions: ['Deny'] },
     },

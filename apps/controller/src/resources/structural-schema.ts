@@ -34,7 +34,10 @@ export function toStructuralSchema(schema: Schema): Schema {
       continue;
     if (keyword === 'properties')
       structuralSchema[keyword] = Object.fromEntries(
-        Object.entries(value as Record<string, Schema>).map(([key, each]) => [key, toStructuralSchema(each)]),
+        Object.entries(value as Record<string, Schema>).map(([key, propertySchema]) => [
+          key,
+          toStructuralSchema(propertySchema),
+        ]),
       );
     else if (keyword === 'items' || keyword === 'additionalProperties')
       structuralSchema[keyword] = toStructuralSchema(value as Schema);

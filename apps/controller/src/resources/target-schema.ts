@@ -39,17 +39,17 @@ export function getDefaultSecretKey(field: string): string {
 /** Replaces each file field of a schema with the schema of a Secret reference. */
 export function withSecretReferences(schema: Schema, referenceSchema: (field: string) => Schema): Schema {
   if (schema.properties === undefined) return schema;
-  const stripFileSuffix = (key: string): string => key.replace(FILE, '');
+  const toSecretReferenceFieldName = (key: string): string => key.replace(FILE, '');
   return {
     ...schema,
     properties: Object.fromEntries(
-      Object.entries(schema.properties).map(([key, property]) =>
+      Object.entries(schema.properties).map(([key, propertySchema]) =>
         FILE.test(key)
-          ? [stripFileSuffix(key), referenceSchema(stripFileSuffix(key))]
-          : [key, withSecretReferences(property, referenceSchema)],
+          ? [toSecretReferenceFieldName(key), referenceSchema(toSecretReferenceFieldName(key))]
+          : [key, withSecretReferences(propertySchema, referenceSchema)],
       ),
     ),
-    ...(schema.required === undefined ? {} : { required: schema.required.map(stripFileSuffix) }),
+    ...(schema.required === undefined ? {} : { required: schema.required.map(toSecretReferenceFieldName) }),
   };
 }
 
@@ -60,12 +60,12 @@ export interface NamedEntry extends SecretEntry {
 
 /** Lists the Secret references in a spec. */
 export function listSecretReferences(spec: TargetSpec): NamedEntry[] {
-  const entries: NamedEntry[] = [];
+  const secretReferences: NamedEntry[] = [];
   toClusterDefinition(spec, (entry) => {
-    entries.push(entry);
+    secretReferences.push(entry);
     return entry.field;
   });
-  return entries;
+  return secretReferences;
 }
 
 /**
@@ -85,18 +85,23 @@ function resolveSecretReferenceFields(
   resolveReference: (entry: NamedEntry) => string | undefined,
 ): Record<string, unknown> {
   const resolvedFields: Record<string, unknown> = {};
-  for (const [key, property] of Object.entries(properties)) {
-    const field = key.replace(FILE, '');
-    const value = fields[field];
+  for (const [apiFieldName, propertySchema] of Object.entries(properties)) {
+    const specFieldName = apiFieldName.replace(FILE, '');
+    const value = fields[specFieldName];
     if (value === undefined || value === null) continue;
-    if (FILE.test(key)) {
-      const { secretName, key: secretKey = getDefaultSecretKey(field) } = value as Partial<SecretEntry>;
-      resolvedFields[key] = resolveReference({ field, secretName: secretName ?? '', key: secretKey });
+    if (FILE.test(apiFieldName)) {
+      const { secretName, key: secretKey = getDefaultSecretKey(specFieldName) } =
+        value as Partial<SecretEntry>;
+      resolvedFields[apiFieldName] = resolveReference({
+        field: specFieldName,
+        secretName: secretName ?? '',
+        key: secretKey,
+      });
     } else {
-      resolvedFields[key] =
-        property.properties === undefined || typeof value !== 'object'
+      resolvedFields[apiFieldName] =
+        propertySchema.properties === undefined || typeof value !== 'object'
           ? value
-          : resolveSecretReferenceFields(value as Record<string, unknown>, property, resolveReference);
+          : resolveSecretReferenceFields(value as Record<string, unknown>, propertySchema, resolveReference);
     }
   }
   return resolvedFields;

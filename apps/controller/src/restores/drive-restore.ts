@@ -21,7 +21,7 @@ import { removeApprovalCommand } from './plan/format-plan.ts';
 import { withDecompressedState } from './published-status.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
 import { toPermanentFailure } from '../restore-failure.ts';
-import { saveStatus } from './save-status.ts';
+import { saveStatusAndEmitEvents } from './save-status.ts';
 import { listCurrentPhaseSteps } from './step-order.ts';
 
 /** Deleting a run that has this finalizer rolls it back first. */
@@ -102,16 +102,17 @@ export async function reconcileRestoreRun(options: DriveOptions, knownRun: Resto
       }
       const waitingStatus = await planOrBuildWaitingStatus(run);
       if (waitingStatus !== undefined) {
-        await saveStatus(kube, run, waitingStatus);
+        await saveStatusAndEmitEvents(kube, run, waitingStatus);
         return;
       }
-      const { heldUntil } = lock;
+      const { heldUntil: previousLeaseDeadlineMs } = lock;
       if (!(await lock.tryAcquireOrRenew())) {
-        if (!isRestoreActive(run)) await saveStatus(kube, run, buildStatusWithMessage(run, NOT_ITS_TURN));
+        if (!isRestoreActive(run))
+          await saveStatusAndEmitEvents(kube, run, buildStatusWithMessage(run, NOT_ITS_TURN));
         return;
       }
       // Unless the Lease was held throughout, another controller may have advanced the run since it was read.
-      if (Date.now() >= heldUntil) continue;
+      if (Date.now() >= previousLeaseDeadlineMs) continue;
       if (!(await startOrAdvanceRun(options, run, lock).catch(ignoreConflict))) break;
     }
     await lock.release();
@@ -148,7 +149,7 @@ async function startOrAdvanceRun(
     const status = await replanAndStartIfApproved(options, run);
     // Acquire the Lease again, because it may have expired during planning.
     if (!(await lock.tryAcquireOrRenew())) return false;
-    await saveStatus(kube, run, status);
+    await saveStatusAndEmitEvents(kube, run, status);
     if (status.approval !== undefined)
       log.info('A restore was approved.', { ...logFields, approvedBy: status.approval.by });
     return status.phase === 'Running' || status.phase === 'Failed';
@@ -157,9 +158,10 @@ async function startOrAdvanceRun(
     { ...options, kube: lock.createLeaseGuardedClient() },
     run,
   );
-  await saveStatus(kube, run, status);
-  const step = status.steps![run.status!.steps!.length - 1]!;
-  if (step.finishedAt !== undefined) log.info('A step of a restore has ended.', { ...logFields, step });
+  await saveStatusAndEmitEvents(kube, run, status);
+  const executedStepRecord = status.steps![run.status!.steps!.length - 1]!;
+  if (executedStepRecord.finishedAt !== undefined)
+    log.info('A step of a restore has ended.', { ...logFields, step: executedStepRecord });
   if (status.finishedAt !== undefined)
     log.info('A restore has ended.', {
       ...logFields,
@@ -199,15 +201,15 @@ async function buildStatusWithNewPlan(options: DriveOptions, run: RestoreRun): P
       message: `${changeNotice}Read status.plan.summary, and approve the plan ${plan.id}.`,
     };
   } catch (caughtError) {
-    const error = toPermanentFailure(caughtError);
-    if (error === undefined)
+    const permanentFailure = toPermanentFailure(caughtError);
+    if (permanentFailure === undefined)
       return { ...status, message: `${PLANNING_FAILED}: ${describeError(caughtError)}` };
     return {
       ...status,
-      error,
+      error: permanentFailure,
       phase: 'Failed',
       outcome: 'Unchanged',
-      message: error.message,
+      message: permanentFailure.message,
       finishedAt: new Date().toISOString(),
     };
   }

@@ -69,14 +69,14 @@ export function buildEtcdAccess({ plan }: PlanContext): EtcdAccess {
 /** Builds a Job that has no access to Kubernetes. It meets the Pod Security level `restricted`, or `baseline` if it runs as root. */
 export function buildJob(
   context: PlanContext,
-  { suffix, task, download, volume }: JobDescription,
+  { suffix: jobNameSuffix, task, download: downloadTicketRequest, volume }: JobDescription,
 ): JobManifest {
   const { config, run, plan } = context;
   const { image, imagePullSecrets, jobMemory } = config.restores;
-  const name = buildJobName(context, suffix);
+  const name = buildJobName(context, jobNameSuffix);
   const secretProjections = [
     ...listSecretReferences(plan.destination.connection as TargetSpec),
-    ...(download === undefined ? [] : [{ secretName: name, key: 'ticket', field: 'ticket' }]),
+    ...(downloadTicketRequest === undefined ? [] : [{ secretName: name, key: 'ticket', field: 'ticket' }]),
   ].map(({ secretName, key, field }) => ({ secret: { name: secretName, items: [{ key, path: field }] } }));
   const volumes = [
     { name: 'scratch', mountPath: '/tmp', source: { emptyDir: {} } },

@@ -38,12 +38,12 @@ export class NamespaceLock {
   readonly #holder: string;
   #heldUntil = 0;
 
-  /** @param controller names this controller. A restarted container keeps its name, and so continues without waiting */
-  constructor(kube: KubeRequests, { metadata }: RestoreRun, controller: string) {
+  /** @param controllerIdentity names this controller. A restarted container keeps its name, and so continues without waiting */
+  constructor(kube: KubeRequests, { metadata }: RestoreRun, controllerIdentity: string) {
     this.#kube = kube;
     this.#namespace = metadata.namespace!;
     this.#runUid = metadata.uid!;
-    this.#holder = `${this.#runUid}/${controller}`;
+    this.#holder = `${this.#runUid}/${controllerIdentity}`;
   }
 
   /** The time until which it is safe to start a write. */
@@ -125,10 +125,10 @@ export class NamespaceLock {
 
   /** An active run blocks the other runs of its namespace, even while its controller is down. */
   async isAnotherRunActive(): Promise<boolean> {
-    const { items } = await this.#kube.list<RestoreRun>(
+    const { items: restoreRuns } = await this.#kube.list<RestoreRun>(
       buildResourcePath('restoreruns', { namespace: this.#namespace }),
     );
-    const activeUids = items.filter(isRestoreActive).map(({ metadata }) => metadata.uid);
+    const activeUids = restoreRuns.filter(isRestoreActive).map(({ metadata }) => metadata.uid);
     return activeUids.length > 0 && !activeUids.includes(this.#runUid);
   }
 }

@@ -28,26 +28,28 @@ export type Location = readonly NodeSelectorTerm[] | undefined;
 interface SpreadRule {
   readonly key: string;
   readonly name: string;
-  /** @param counts the number of members in each topology domain that has any */
-  readonly allows: (counts: ReadonlyMap<string, number>) => boolean;
+  /** @param memberCountByDomain the number of members in each topology domain that has any */
+  readonly allowsMemberCounts: (memberCountByDomain: ReadonlyMap<string, number>) => boolean;
 }
 
 export class Placement {
   /** The nodes on which a member can start now. */
-  readonly #nodes: readonly Node[];
-  readonly #rules: readonly SpreadRule[];
+  readonly #schedulableNodes: readonly Node[];
+  readonly #spreadRules: readonly SpreadRule[];
 
   private constructor(statefulSet: StatefulSet, selected: readonly Node[]) {
-    this.#nodes = selected.filter((node) => canNodeAcceptPod(node, statefulSet.spec.template.spec));
-    this.#rules = listSpreadRules(statefulSet, selected);
+    this.#schedulableNodes = selected.filter((node) =>
+      canNodeAcceptPod(node, statefulSet.spec.template.spec),
+    );
+    this.#spreadRules = listSpreadRules(statefulSet, selected);
   }
 
   static async read(kube: KubeRequests, statefulSet: StatefulSet): Promise<Placement> {
     return new Placement(statefulSet, await listNodesMatchingPod(kube, statefulSet.spec.template.spec));
   }
 
-  isReachable(location: Location): boolean {
-    return this.#nodes.some((node) => matchesNodeSelectorTerms(node, location));
+  hasSchedulableNodeAt(location: Location): boolean {
+    return this.#schedulableNodes.some((node) => matchesNodeSelectorTerms(node, location));
   }
 
   /**
@@ -55,44 +57,47 @@ export class Placement {
    * has no member.
    */
   chooseNewLocation(otherLocations: readonly Location[]): Location {
-    let candidates = this.#nodes;
+    let candidateNodes = this.#schedulableNodes;
     const matchExpressions: Requirement[] = [];
     const narrowCandidates = (requirement: Requirement): void => {
-      const remainingNodes = candidates.filter((node) =>
+      const remainingNodes = candidateNodes.filter((node) =>
         matchesNodeSelectorTerms(node, [{ matchExpressions: [requirement] }]),
       );
       if (remainingNodes.length === 0) return;
-      candidates = remainingNodes;
+      candidateNodes = remainingNodes;
       matchExpressions.push(requirement);
     };
-    const hosts = this.#listDomainsOfPinnedVolumes(otherLocations, HOSTNAME);
-    if (hosts.length > 0) narrowCandidates({ key: HOSTNAME, operator: 'NotIn', values: hosts });
-    for (const key of new Set([...this.#rules.map((rule) => rule.key), ZONE])) {
-      const takenDomains = this.#listDomainsOfPinnedVolumes(otherLocations, key);
-      const countInDomain = (domain: string): number => takenDomains.filter((each) => each === domain).length;
-      const [emptiestDomain] = listTopologyDomains(candidates, key).sort(
-        (a, b) => countInDomain(a) - countInDomain(b),
+    const occupiedHostnames = this.#listDomainsOfPinnedVolumes(otherLocations, HOSTNAME);
+    if (occupiedHostnames.length > 0)
+      narrowCandidates({ key: HOSTNAME, operator: 'NotIn', values: occupiedHostnames });
+    for (const topologyKey of new Set([...this.#spreadRules.map((rule) => rule.key), ZONE])) {
+      const takenDomains = this.#listDomainsOfPinnedVolumes(otherLocations, topologyKey);
+      const countMembersInDomain = (domain: string): number =>
+        takenDomains.filter((each) => each === domain).length;
+      const [emptiestDomain] = listTopologyDomains(candidateNodes, topologyKey).sort(
+        (a, b) => countMembersInDomain(a) - countMembersInDomain(b),
       );
-      if (key !== HOSTNAME && emptiestDomain !== undefined)
-        narrowCandidates({ key, operator: 'In', values: [emptiestDomain] });
+      if (topologyKey !== HOSTNAME && emptiestDomain !== undefined)
+        narrowCandidates({ key: topologyKey, operator: 'In', values: [emptiestDomain] });
     }
     return matchExpressions.length === 0 ? undefined : [{ matchExpressions }];
   }
 
   /** Returns why the scheduler could not start all members on volumes in these places. */
   findUnschedulableReason(locations: readonly Location[]): string | undefined {
-    if (!locations.every((location) => this.isReachable(location)))
+    if (!locations.every((location) => this.hasSchedulableNodeAt(location)))
       return 'a member would have no node that is ready and accepts it';
-    const violatedRule = this.#rules.find(({ key, allows }) => {
-      const counts = new Map<string, number>();
-      const countInDomain = (domain: string): number => counts.get(domain) ?? 0;
+    const violatedRule = this.#spreadRules.find(({ key, allowsMemberCounts: allows }) => {
+      const memberCountByDomain = new Map<string, number>();
+      const countMembersInDomain = (domain: string): number => memberCountByDomain.get(domain) ?? 0;
       const domainsPerMember = locations.map((location) => this.#listReachableDomains(location, key));
       // The members with the fewest choices are placed first.
       for (const domains of domainsPerMember.sort((a, b) => a.length - b.length)) {
-        const [emptiestDomain] = domains.sort((a, b) => countInDomain(a) - countInDomain(b));
-        if (emptiestDomain !== undefined) counts.set(emptiestDomain, countInDomain(emptiestDomain) + 1);
+        const [emptiestDomain] = domains.sort((a, b) => countMembersInDomain(a) - countMembersInDomain(b));
+        if (emptiestDomain !== undefined)
+          memberCountByDomain.set(emptiestDomain, countMembersInDomain(emptiestDomain) + 1);
       }
-      return !allows(counts);
+      return !allows(memberCountByDomain);
     });
     return (
       violatedRule &&
@@ -105,31 +110,31 @@ export class Placement {
     oldLocations: readonly Location[],
     restoredLocations: readonly Location[],
   ): string | undefined {
-    for (const key of [ZONE, HOSTNAME]) {
+    for (const topologyKey of [ZONE, HOSTNAME]) {
       const [oldDomains, restoredDomains] = [oldLocations, restoredLocations].map((each) =>
-        this.#listDomainsOfPinnedVolumes(each, key),
+        this.#listDomainsOfPinnedVolumes(each, topologyKey),
       ) as [string[], string[]];
       if (
         restoredDomains.length === restoredLocations.length &&
         new Set(restoredDomains).size < new Set(oldDomains).size
       )
-        return `they have ${key} ${restoredDomains.join(', ')}, and the old ones have ${oldDomains.join(', ')}`;
+        return `they have ${topologyKey} ${restoredDomains.join(', ')}, and the old ones have ${oldDomains.join(', ')}`;
     }
     return undefined;
   }
 
   /** Lists the topology domain, such as the zone, of each volume that is reachable from exactly one domain. */
-  #listDomainsOfPinnedVolumes(locations: readonly Location[], key: string): string[] {
+  #listDomainsOfPinnedVolumes(locations: readonly Location[], topologyKey: string): string[] {
     return locations.flatMap((location) => {
-      const domains = location === undefined ? [] : this.#listReachableDomains(location, key);
+      const domains = location === undefined ? [] : this.#listReachableDomains(location, topologyKey);
       return domains.length === 1 ? domains : [];
     });
   }
 
-  #listReachableDomains(location: Location, key: string): string[] {
+  #listReachableDomains(location: Location, topologyKey: string): string[] {
     return listTopologyDomains(
-      this.#nodes.filter((node) => matchesNodeSelectorTerms(node, location)),
-      key,
+      this.#schedulableNodes.filter((node) => matchesNodeSelectorTerms(node, location)),
+      topologyKey,
     );
   }
 }
@@ -138,14 +143,14 @@ export class Placement {
 export function formatLocation(location: Location): string {
   const labelTexts = (location ?? [])
     .flatMap(({ matchExpressions = [], matchFields = [] }) => [...matchExpressions, ...matchFields])
-    .flatMap(({ key, operator, values: names = [] }) =>
-      operator === 'In' ? [`${key}=${names.join(',')}`] : [],
+    .flatMap(({ key, operator, values: labelValues = [] }) =>
+      operator === 'In' ? [`${key}=${labelValues.join(',')}`] : [],
     );
   return labelTexts.join(' ') || 'any node';
 }
 
-function listTopologyDomains(nodes: readonly Node[], key: string): string[] {
-  return [...new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[key] ?? []))].sort();
+function listTopologyDomains(nodes: readonly Node[], topologyKey: string): string[] {
+  return [...new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[topologyKey] ?? []))].sort();
 }
 
 function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly Node[]): SpreadRule[] {
@@ -157,7 +162,7 @@ function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly No
     .map(({ topologyKey }): SpreadRule => ({
       key: topologyKey,
       name: 'required anti-affinity',
-      allows: (counts) => Math.max(...counts.values()) <= 1,
+      allowsMemberCounts: (memberCountByDomain) => Math.max(...memberCountByDomain.values()) <= 1,
     }));
   const topologySpreadRules = topologySpreadConstraints
     .filter((each) => each.whenUnsatisfiable === 'DoNotSchedule' && selectsMembers(each))
@@ -170,10 +175,12 @@ function listSpreadRules({ spec: { template } }: StatefulSet, nodes: readonly No
       return {
         key: topologyKey,
         name: 'topology spread constraint',
-        allows(counts) {
-          const minCount =
-            domains.length < minDomains ? 0 : Math.min(...domains.map((each) => counts.get(each) ?? 0));
-          return Math.max(...counts.values()) - minCount <= maxSkew;
+        allowsMemberCounts(memberCountByDomain) {
+          const fewestMembersInDomain =
+            domains.length < minDomains
+              ? 0
+              : Math.min(...domains.map((each) => memberCountByDomain.get(each) ?? 0));
+          return Math.max(...memberCountByDomain.values()) - fewestMembersInDomain <= maxSkew;
         },
       };
     });

@@ -32,13 +32,13 @@ export function toPublishedStatus(status: RestoreStatus): RestoreStatus {
   };
   // A refused run shows its error in `plan.summary`, so that one command can wait for and print either the plan or the refusal.
   const refusalPlaceholderPlan = status.error && { summary: `Refused: ${status.error.message}\n` };
-  const failedSteps = steps?.filter(({ hasFailed }) => hasFailed === true).slice(0, 1) ?? [];
+  const firstFailedStepAsList = steps?.filter(({ hasFailed }) => hasFailed === true).slice(0, 1) ?? [];
   const publishedStatus = {
     ...otherFields,
     plan: plan === undefined ? refusalPlaceholderPlan : shownPlan,
     steps:
       steps &&
-      [...new Set([...failedSteps, steps.at(-1)!])].map(
+      [...new Set([...firstFailedStepAsList, steps.at(-1)!])].map(
         ({ hasFailed: _failed, isWarning: _warning, ...step }) => step,
       ),
     volumes: volumes?.map(({ claim, old, restored }) => ({

@@ -18,12 +18,13 @@ const BLOCKED_MS = 5 * 60_000;
 /** Returns a function that puts the runs that need attention into the API's list of open problems. */
 export function createProblemReporter(
   api: Pick<RestoreApi, 'replaceReportedProblems'>,
-  management: string | undefined,
+  managementClusterName: string | undefined,
 ): (runs: readonly RestoreRun[]) => Promise<void> {
-  const reporterName = management === undefined ? 'restore-runs' : `restore-runs.${management}`;
+  const reporterName =
+    managementClusterName === undefined ? 'restore-runs' : `restore-runs.${managementClusterName}`;
   let lastReport: { readonly items: readonly ReportedProblem[]; readonly at: number } | undefined;
   return async (runs) => {
-    const problems = listRunProblems(runs, management);
+    const problems = listRunProblems(runs, managementClusterName);
     if (
       lastReport !== undefined &&
       isDeepStrictEqual(problems, lastReport.items) &&
@@ -38,30 +39,31 @@ export function createProblemReporter(
 /** Orders the problems round-robin by namespace, newest run first, so that one namespace cannot fill the report. */
 export function listRunProblems(
   runs: readonly RestoreRun[],
-  management: string | undefined,
+  managementClusterName: string | undefined,
 ): ReportedProblem[] {
   const runsNewestFirst = runs.toSorted((a, b) =>
     b.metadata.creationTimestamp!.localeCompare(a.metadata.creationTimestamp!),
   );
-  const problems = runsNewestFirst.flatMap((run) => {
+  const runProblemPairs = runsNewestFirst.flatMap((run) => {
     const problem = buildStuckRunProblem(run) ?? findFailedRunProblem(run, runs);
     return problem === undefined ? [] : [{ run, problem }];
   });
-  return interleaveByNamespace(problems, ({ run }) => run.metadata.namespace!)
+  return interleaveByNamespace(runProblemPairs, ({ run }) => run.metadata.namespace!)
     .slice(0, MAX_ITEMS)
     .map(({ run: { metadata, spec }, problem }) => {
       const { namespace = '', name } = metadata;
-      const sourceTarget = parseClusterName(spec.from.cluster, management);
+      const sourceBackupTargetRef = parseClusterName(spec.from.cluster, managementClusterName);
       // Use the source cluster only if it is in the run's namespace. A run may name any cluster, but must not raise a
       // problem for a cluster of another namespace.
-      const target =
-        spec.into.target ?? (sourceTarget?.namespace === namespace ? sourceTarget.name : undefined);
-      const cluster = formatClusterName(management, { namespace, name: target ?? '' });
+      const backupTargetName =
+        spec.into.target ??
+        (sourceBackupTargetRef?.namespace === namespace ? sourceBackupTargetRef.name : undefined);
+      const cluster = formatClusterName(managementClusterName, { namespace, name: backupTargetName ?? '' });
       return {
         ...problem,
         subject: `${namespace}/${name}`,
         cluster:
-          target !== undefined && clusterDefinitionSchema.shape.name.safeParse(cluster).success
+          backupTargetName !== undefined && clusterDefinitionSchema.shape.name.safeParse(cluster).success
             ? cluster
             : undefined,
         cause: `The RestoreRun ${namespace}/${name} ${problem.cause}`.slice(0, MAX_CAUSE),
@@ -79,13 +81,13 @@ type Finding = Omit<ReportedProblem, 'subject' | 'cluster'>;
 function buildStuckRunProblem(run: RestoreRun): Finding | undefined {
   const { metadata, spec, status } = run;
   const addMilliseconds = (time: string, ms: number): string => new Date(Date.parse(time) + ms).toISOString();
-  const step = status?.steps?.at(-1);
-  if (isRestoreActive(run) && step !== undefined) {
+  const currentStep = status?.steps?.at(-1);
+  if (isRestoreActive(run) && currentStep !== undefined) {
     return {
       code: 'restore.stuck',
       severity: 'critical',
-      since: addMilliseconds(step.startedAt, spec.stepTimeoutSeconds * 1000 + OVERDUE_MS),
-      cause: `has not finished the step ${step.name} in time, so etcd or its clients may be stopped.`,
+      since: addMilliseconds(currentStep.startedAt, spec.stepTimeoutSeconds * 1000 + OVERDUE_MS),
+      cause: `has not finished the step ${currentStep.name} in time, so etcd or its clients may be stopped.`,
       remedy: 'Its message says what it waits for. Also check that the controller is running.',
     };
   }

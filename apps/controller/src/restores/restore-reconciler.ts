@@ -39,7 +39,7 @@ export function startRestoreReconciler(
   let pausedClusters: readonly string[] | undefined;
   const updatePausedClusters = (): void => {
     // Backups must not wait for RestoreRuns that cannot be listed.
-    const knownRuns = runs.all() ?? (watchError === undefined ? undefined : []);
+    const knownRuns = watchedRestoreRuns.all() ?? (watchError === undefined ? undefined : []);
     const clusters = knownRuns
       ?.filter(isRestoreActive)
       .map(withDecompressedState)
@@ -48,73 +48,79 @@ export function startRestoreReconciler(
     pausedClusters = clusters;
     onPausedClustersChange();
   };
-  const runs = watchObjects<RestoreRun>(environment.kube, buildResourcePath('restoreruns'), {
+  const watchedRestoreRuns = watchObjects<RestoreRun>(environment.kube, buildResourcePath('restoreruns'), {
     onChange: () => (watchError = undefined),
     onError: (error) => (watchError = error),
   });
   const runningTasksByUid = new Map<string, Promise<void>>();
-  const lastAttemptTimes = new Map<string, number>();
+  const lastAttemptMsByRunOrNamespace = new Map<string, number>();
   const buildAttemptKey = ({ metadata, status }: RestoreRun): string =>
     JSON.stringify([metadata.uid, metadata.deletionTimestamp, metadata.annotations, status?.phase]);
 
-  const loop = startBackgroundLoop({ name: 'restores', log, everyMs: ROUND_INTERVAL_MS }, (signal) => {
-    updatePausedClusters();
-    const pendingRuns = (runs.all() ?? []).filter(needsWork);
-    const pendingAttemptKeys = new Set(
-      pendingRuns.flatMap((run) => [buildAttemptKey(run), run.metadata.namespace]),
-    );
-    for (const key of lastAttemptTimes.keys()) if (!pendingAttemptKeys.has(key)) lastAttemptTimes.delete(key);
-    const getLastAttemptTime = (key: string): number => lastAttemptTimes.get(key) ?? -RETRY_MS;
-    const compareByLastAttempt = (a: RestoreRun, b: RestoreRun): number =>
-      getLastAttemptTime(a.metadata.namespace!) - getLastAttemptTime(b.metadata.namespace!) ||
-      getLastAttemptTime(buildAttemptKey(a)) - getLastAttemptTime(buildAttemptKey(b));
-    for (const run of pendingRuns.sort(compareByLastAttempt)) {
-      const { uid = '', namespace = '', name } = run.metadata;
-      if (
-        runningTasksByUid.has(uid) ||
-        performance.now() - getLastAttemptTime(buildAttemptKey(run)) < RETRY_MS
-      )
-        continue;
-      const runsBeingPlanned = pendingRuns.filter(
-        (each) => runningTasksByUid.has(each.metadata.uid!) && !isRestoreActive(each),
+  const reconcileLoop = startBackgroundLoop(
+    { name: 'restores', log, everyMs: ROUND_INTERVAL_MS },
+    (signal) => {
+      updatePausedClusters();
+      const runsNeedingWork = (watchedRestoreRuns.all() ?? []).filter(needsWork);
+      const pendingAttemptKeys = new Set(
+        runsNeedingWork.flatMap((run) => [buildAttemptKey(run), run.metadata.namespace]),
       );
-      const mustWait =
-        runsBeingPlanned.length >= MAX_PLANNING ||
-        runsBeingPlanned.some(({ metadata }) => metadata.namespace === namespace);
-      if (!isRestoreActive(run) && mustWait) continue;
-      const completion = reconcileRestoreRun(
-        { ...environment, log, signal, identity: hostname(), pollMs: POLL_MS },
-        run,
-      )
-        .catch((error: unknown) =>
-          log.warn('A RestoreRun could not proceed and will be retried.', {
-            restoreRun: `${namespace}/${name}`,
-            error,
-          }),
+      for (const key of lastAttemptMsByRunOrNamespace.keys())
+        if (!pendingAttemptKeys.has(key)) lastAttemptMsByRunOrNamespace.delete(key);
+      const getLastAttemptTime = (key: string): number => lastAttemptMsByRunOrNamespace.get(key) ?? -RETRY_MS;
+      const compareByLastAttempt = (a: RestoreRun, b: RestoreRun): number =>
+        getLastAttemptTime(a.metadata.namespace!) - getLastAttemptTime(b.metadata.namespace!) ||
+        getLastAttemptTime(buildAttemptKey(a)) - getLastAttemptTime(buildAttemptKey(b));
+      for (const run of runsNeedingWork.sort(compareByLastAttempt)) {
+        const { uid = '', namespace = '', name } = run.metadata;
+        if (
+          runningTasksByUid.has(uid) ||
+          performance.now() - getLastAttemptTime(buildAttemptKey(run)) < RETRY_MS
         )
-        .finally(() => {
-          runningTasksByUid.delete(uid);
-          lastAttemptTimes.set(buildAttemptKey(run), performance.now()).set(namespace, performance.now());
-        });
-      runningTasksByUid.set(uid, completion);
-    }
-    return runs.all() === undefined && watchError instanceof Error
-      ? Promise.reject(watchError)
-      : Promise.resolve();
-  });
+          continue;
+        const runsBeingPlanned = runsNeedingWork.filter(
+          (each) => runningTasksByUid.has(each.metadata.uid!) && !isRestoreActive(each),
+        );
+        const isPlanningLimitReached =
+          runsBeingPlanned.length >= MAX_PLANNING ||
+          runsBeingPlanned.some(({ metadata }) => metadata.namespace === namespace);
+        if (!isRestoreActive(run) && isPlanningLimitReached) continue;
+        const reconcilePromise = reconcileRestoreRun(
+          { ...environment, log, signal, identity: hostname(), pollMs: POLL_MS },
+          run,
+        )
+          .catch((error: unknown) =>
+            log.warn('A RestoreRun could not proceed and will be retried.', {
+              restoreRun: `${namespace}/${name}`,
+              error,
+            }),
+          )
+          .finally(() => {
+            runningTasksByUid.delete(uid);
+            lastAttemptMsByRunOrNamespace
+              .set(buildAttemptKey(run), performance.now())
+              .set(namespace, performance.now());
+          });
+        runningTasksByUid.set(uid, reconcilePromise);
+      }
+      return watchedRestoreRuns.all() === undefined && watchError instanceof Error
+        ? Promise.reject(watchError)
+        : Promise.resolve();
+    },
+  );
   const reportProblems = createProblemReporter(environment.api, environment.management);
-  const reportLoop = startBackgroundLoop(
+  const problemReportLoop = startBackgroundLoop(
     { name: 'restore problems', log, everyMs: REPORT_INTERVAL_MS },
     async () => {
-      const allRuns = runs.all();
+      const allRuns = watchedRestoreRuns.all();
       if (allRuns !== undefined) await reportProblems(allRuns);
     },
   );
   return {
     listPausedClusters: () => pausedClusters,
     async stop() {
-      await Promise.all([loop.stop(), reportLoop.stop()]);
-      await Promise.all([runs.stop(), ...runningTasksByUid.values()]);
+      await Promise.all([reconcileLoop.stop(), problemReportLoop.stop()]);
+      await Promise.all([watchedRestoreRuns.stop(), ...runningTasksByUid.values()]);
     },
   };
 }

@@ -40,47 +40,50 @@ export async function runCurrentStep(
     return { status: beginRollback(status, CANCELLED, now()) };
 
   let result: StepResult;
-  let failure: Failure | undefined;
-  let hasFailed = false;
+  let permanentFailure: Failure | undefined;
+  let hasStepThrown = false;
   try {
     const context = { ...environment, run, status, plan: status.plan!, namespace: run.metadata.namespace! };
     result = await STEPS[currentStep.name as StepName](context);
   } catch (error) {
-    hasFailed = true;
-    failure = toPermanentFailure(error);
+    hasStepThrown = true;
+    permanentFailure = toPermanentFailure(error);
     // Skip the step if the namespace is terminating, because nothing can be created there. The volumes keep the reclaim
     // policy Retain.
     const isNamespaceTerminating =
       !canRollBack && (await isCausedByNamespaceDeletion(environment.kube, run.metadata.namespace!, error));
-    const statusPatch = PUT_BACK.includes(currentStep.name) ? ({ outcome: 'Abandoned' } as const) : {};
+    const statusPatchIfSkipped = PUT_BACK.includes(currentStep.name)
+      ? ({ outcome: 'Abandoned' } as const)
+      : {};
     result = isNamespaceTerminating
-      ? doneResult('Skipped, because the namespace is being deleted.', statusPatch)
+      ? doneResult('Skipped, because the namespace is being deleted.', statusPatchIfSkipped)
       : waitingResult(describeError(error));
   }
-  const recordedStatus = { ...status, ...result.record };
-  if (result.isDone) return { status: finishStep(recordedStatus, result, now()) };
+  const statusWithStepResult = { ...status, ...result.record };
+  if (result.isDone) return { status: finishStepAndAdvance(statusWithStepResult, result, now()) };
 
   const { stepTimeoutSeconds } = run.spec;
   if (now().getTime() - Date.parse(currentStep.startedAt) > stepTimeoutSeconds * 1000) {
     const message = `The step ${currentStep.name} did not finish within ${stepTimeoutSeconds} seconds. ${result.message}`;
-    failure ??= { code: 'restore-run.timeout', message };
+    permanentFailure ??= { code: 'restore-run.timeout', message };
     if (MAY_GIVE_UP[status.phase]?.includes(currentStep.name as StepName) === true)
       return {
-        status: finishStep(
-          { ...recordedStatus, error: status.error ?? failure },
-          { message: failure.message, hasFailed: true },
+        status: finishStepAndAdvance(
+          { ...statusWithStepResult, error: status.error ?? permanentFailure },
+          { message: permanentFailure.message, hasFailed: true },
           now(),
         ),
       };
   }
-  if (failure !== undefined && canRollBack) return { status: beginRollback(recordedStatus, failure, now()) };
+  if (permanentFailure !== undefined && canRollBack)
+    return { status: beginRollback(statusWithStepResult, permanentFailure, now()) };
   return {
     status: {
-      ...recordedStatus,
+      ...statusWithStepResult,
       message: result.message,
       steps: updateCurrentStep(status, { message: result.message }),
     },
-    hasFailed,
+    hasFailed: hasStepThrown,
   };
 }
 
@@ -103,18 +106,20 @@ function beginRollback(status: RestoreStatus, error: Failure, now: Date): Restor
   return beginStep(rollbackStatus, listCurrentPhaseSteps(rollbackStatus)[0]!, now);
 }
 
-function finishStep(
+function finishStepAndAdvance(
   status: RestoreStatus,
   { message, isWarning, hasFailed }: Partial<StepRecord>,
   now: Date,
 ): RestoreStatus {
-  const finishedStatus = {
+  const statusWithFinishedStep = {
     ...status,
     steps: updateCurrentStep(status, { message, isWarning, hasFailed, finishedAt: now.toISOString() }),
   };
   const stepOrder = listCurrentPhaseSteps(status);
   const nextStep = stepOrder[stepOrder.indexOf(status.steps!.at(-1)!.name as StepName) + 1];
-  return nextStep === undefined ? finishRun(finishedStatus, now) : beginStep(finishedStatus, nextStep, now);
+  return nextStep === undefined
+    ? finishRun(statusWithFinishedStep, now)
+    : beginStep(statusWithFinishedStep, nextStep, now);
 }
 
 const OUTCOMES = {

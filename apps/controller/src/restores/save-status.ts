@@ -38,7 +38,11 @@ const ROUTINE_STEPS: readonly string[] = [
  *
  * @throws KubeApiError 409 if the run has changed since it was read
  */
-export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: RestoreStatus): Promise<void> {
+export async function saveStatusAndEmitEvents(
+  kube: KubeRequests,
+  run: RestoreRun,
+  next: RestoreStatus,
+): Promise<void> {
   const { namespace, name, generation: observedGeneration } = run.metadata;
   const conditions = withTransitionTimes(run, run.status?.conditions, buildConditions(next)).map(
     // The conditions omit `observedGeneration`, because the spec is immutable and `status.observedGeneration` applies
@@ -47,8 +51,8 @@ export async function saveStatus(kube: KubeRequests, run: RestoreRun, next: Rest
   );
   const status = toPublishedStatus({ ...next, observedGeneration, conditions });
   if (run.status !== undefined && isDeepStrictEqual(status, toPublishedStatus(run.status))) return;
-  const emittedKeys = listEvents(run.status ?? { phase: 'Pending' }).map(({ key }) => key);
-  for (const event of listEvents(next).filter(({ key }) => !emittedKeys.includes(key)))
+  const emittedEventKeys = deriveEventsFromStatus(run.status ?? { phase: 'Pending' }).map(({ key }) => key);
+  for (const event of deriveEventsFromStatus(next).filter(({ key }) => !emittedEventKeys.includes(key)))
     await createEvent(kube, run, event);
   await kube.replace(`${buildResourcePath('restoreruns', { namespace, name })}/status`, { ...run, status });
 }
@@ -71,7 +75,14 @@ function buildConditions({ phase, message = '', plan }: RestoreStatus): NewCondi
 }
 
 /** Lists every event that a run with this status has had. */
-function listEvents({ phase, plan, approval, steps = [], error, message = '' }: RestoreStatus): RunEvent[] {
+function deriveEventsFromStatus({
+  phase,
+  plan,
+  approval,
+  steps = [],
+  error,
+  message = '',
+}: RestoreStatus): RunEvent[] {
   const buildNormalEvent = (key: string, reason: string, text: string): RunEvent => ({
     key,
     type: 'Normal',
@@ -86,10 +97,10 @@ function listEvents({ phase, plan, approval, steps = [], error, message = '' }: 
       ? []
       : [buildNormalEvent('approved', 'Approved', `${approval.by} approved the plan ${approval.plan}.`)]),
     ...steps.flatMap(
-      ({ name, finishedAt, message: result = '', hasFailed, isWarning }, index): RunEvent[] => {
-        const event = buildNormalEvent(`step-${index}`, name, result);
+      ({ name, finishedAt, message: stepMessage = '', hasFailed, isWarning }, index): RunEvent[] => {
+        const event = buildNormalEvent(`step-${index}`, name, stepMessage);
         if (hasFailed === true || isWarning === true) return [{ ...event, type: 'Warning' }];
-        return finishedAt === undefined || result === '' || ROUTINE_STEPS.includes(name) ? [] : [event];
+        return finishedAt === undefined || stepMessage === '' || ROUTINE_STEPS.includes(name) ? [] : [event];
       },
     ),
     ...(phase === 'Complete' || phase === 'Failed'

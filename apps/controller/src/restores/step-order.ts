@@ -14,14 +14,14 @@ import { inspectDestination } from './plan/plan-restore.ts';
 import { RestoreFailure } from '../restore-failure.ts';
 import {
   awaitPostRestoreBackup,
-  pauseBackups,
+  awaitBackupPauseAndCancelJobs,
   pinSafetyBackup,
   determineUsersToRestore,
   requestPostRestoreBackup,
   takeSafetyBackup,
 } from './steps/backup-steps.ts';
 import { restartEtcd } from './steps/restart-etcd.ts';
-import { removeJobs } from './steps/run-job.ts';
+import { removeJobsAndTicketSecrets } from './steps/run-job.ts';
 import { doneResult, type Step } from './steps/step.ts';
 import { runTenantPreflightJob, rollBackTenantKeys, writeRestoredTenantKeys } from './steps/tenant-steps.ts';
 import {
@@ -31,7 +31,7 @@ import {
   recordReleasedVolumes,
   createKeepUnusedVolumesStep,
   rollBackVolumeSwap,
-  retainVolumes,
+  retainVolumesAndRemoveJobs,
   swapVolumes,
   verifyCluster,
 } from './steps/volume-steps.ts';
@@ -60,10 +60,10 @@ export const STEPS = {
   ReadUsers: determineUsersToRestore,
   FillVolumes: restoreIntoNewVolumes,
   CheckZones: checkNewVolumePlacement,
-  RetainVolumes: retainVolumes,
+  RetainVolumes: retainVolumesAndRemoveJobs,
   CheckKeys: runTenantPreflightJob,
   ConfirmPlan: requireDestinationUnchanged,
-  PauseBackups: pauseBackups,
+  PauseBackups: awaitBackupPauseAndCancelJobs,
   PauseOperator: pauseOperator,
   StopClients: stopClients,
   StopEtcd: stopEtcd,
@@ -76,13 +76,13 @@ export const STEPS = {
   ResumeOperator: resumeOperator,
   RequestBackup: requestPostRestoreBackup,
   AwaitClients: awaitClientsReady,
-  RemoveJobs: removeJobs,
+  RemoveJobs: removeJobsAndTicketSecrets,
   KeepOldVolumes: createKeepUnusedVolumesStep('old'),
   FindReleasedVolumes: recordReleasedVolumes,
   PinBackup: pinSafetyBackup,
   AwaitBackup: awaitPostRestoreBackup,
   // Only a rollback has these steps.
-  CancelJobs: removeJobs,
+  CancelJobs: removeJobsAndTicketSecrets,
   PutBackVolumes: rollBackVolumeSwap,
   PutBackKeys: rollBackTenantKeys,
   RestartEtcd: restartEtcd,
@@ -130,11 +130,11 @@ const TENANT_STEPS: readonly StepName[] = [
 
 /** Lists the clusters whose backups this run pauses now. */
 export function listPausedClusters(run: RestoreRun): readonly string[] {
-  const isPausing =
+  const isRunPausingBackups =
     isRestoreActive(run) &&
     hasStepStarted(run.status!, 'PauseBackups') &&
     !hasStepStarted(run.status!, 'RequestBackup');
-  return (isPausing ? run.status!.plan!.destination.clusters : undefined) ?? [];
+  return (isRunPausingBackups ? run.status!.plan!.destination.clusters : undefined) ?? [];
 }
 
 export function hasStepStarted({ steps = [] }: RestoreStatus, step: StepName): boolean {

@@ -38,34 +38,34 @@ export function toFailedStatus(
  */
 export async function advanceBackupRun({ api, run, cluster, now }: RunContext): Promise<NextStatus> {
   const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-  const { job: id, asked: requestCount = 0 } = status;
-  if (id === undefined) {
-    const labelConflict = await findLabelConflict(api, run, cluster);
-    if (labelConflict !== undefined) return toFailedStatus(status, labelConflict, now);
-    const { labels, newCluster } = run.spec;
-    const { job, joined: hasJoined } = await api.requestBackup(
+  const { job: backupJobId, asked: requestCount = 0 } = status;
+  if (backupJobId === undefined) {
+    const labelConflictError = await findLabelConflict(api, run, cluster);
+    if (labelConflictError !== undefined) return toFailedStatus(status, labelConflictError, now);
+    const { labels, newCluster: isNewClusterConfirmed } = run.spec;
+    const { job, joined: hasJoinedExistingJob } = await api.requestBackup(
       cluster,
       `${run.metadata.uid!}-${requestCount}`,
       labels,
-      newCluster,
+      isNewClusterConfirmed,
     );
     return {
       ...status,
       phase: 'Running',
       job: job.id,
       asked: requestCount + 1,
-      isOlder: hasJoined && job.startedAt !== undefined,
+      isOlder: hasJoinedExistingJob && job.startedAt !== undefined,
       startedAt: status.startedAt ?? now.toISOString(),
     };
   }
-  const job = await findClusterJob(api, id, cluster);
+  const job = await findClusterJob(api, backupJobId, cluster);
   // Request another backup if Redis lost the job, or if the job started before this run and may lack recent
   // writes.
   const hasJobEnded = job !== undefined && ['committed', 'failed', 'cancelled'].includes(job.state);
   if (job === undefined || (hasJobEnded && status.isOlder === true)) {
-    const { job: _job, isOlder: _isOlder, ...otherFields } = status;
+    const { job: _job, isOlder: _isOlder, ...statusWithoutJob } = status;
     return {
-      ...otherFields,
+      ...statusWithoutJob,
       waitsFor: 'Requesting a new backup, because the previous job was lost or started before this run.',
     };
   }
@@ -121,10 +121,10 @@ function toFinalStatus(status: Omit<RunStatus, 'conditions'>, job: JobView, now:
     return toFailedStatus(status, error ?? cancellationError, now);
   }
   const { snapshot, revision, proof } = result;
-  const storedStatus = { ...status, snapshot, revision, proof };
+  const statusWithSnapshot = { ...status, snapshot, revision, proof };
   if (proof === 'mismatch')
     return toFailedStatus(
-      storedStatus,
+      statusWithSnapshot,
       {
         code: 'backup.mismatch',
         message: 'The snapshot was stored, but verification found that the etcd members hold different data.',
@@ -132,7 +132,7 @@ function toFinalStatus(status: Omit<RunStatus, 'conditions'>, job: JobView, now:
       },
       now,
     );
-  return { ...storedStatus, phase: 'Complete', finishedAt: now.toISOString() };
+  return { ...statusWithSnapshot, phase: 'Complete', finishedAt: now.toISOString() };
 }
 
 /**
@@ -167,7 +167,7 @@ export async function advanceDrillRun(
   requestTimesByRunUid: Map<string, number>,
 ): Promise<NextStatus> {
   const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-  const { newest: newestSnapshot, drill } = (await api.getCluster(cluster)).status;
+  const { newest: newestSnapshot, drill: lastDrillResult } = (await api.getCluster(cluster)).status;
   if (newestSnapshot === undefined)
     return { ...status, waitsFor: 'The BackupTarget has no backup to test yet.' };
   // Save the start time before requesting the drill, so that the result can be attributed to this run after a
@@ -175,10 +175,10 @@ export async function advanceDrillRun(
   if (status.startedAt === undefined)
     return { ...status, phase: 'Running', startedAt: now.toISOString(), snapshot: newestSnapshot.id };
   const isDrillOfThisRun =
-    drill !== undefined &&
-    Date.parse(drill.at) >= Date.parse(status.startedAt) &&
+    lastDrillResult !== undefined &&
+    Date.parse(lastDrillResult.at) >= Date.parse(status.startedAt) &&
     // Snapshot IDs begin with their timestamp, so they sort chronologically.
-    drill.snapshot >= status.snapshot!;
+    lastDrillResult.snapshot >= status.snapshot!;
   if (!isDrillOfThisRun) {
     const uid = run.metadata.uid!;
     if (now.getTime() - (requestTimesByRunUid.get(uid) ?? -Infinity) >= REQUEST_INTERVAL_MS) {
@@ -187,7 +187,7 @@ export async function advanceDrillRun(
     }
     return { ...status, waitsFor: 'Waiting for a drill-worker to finish the test restore.' };
   }
-  const { snapshot, passed, recoverySeconds, error } = drill;
+  const { snapshot, passed, recoverySeconds, error } = lastDrillResult;
   const finalStatus = { ...status, snapshot, ...(recoverySeconds === undefined ? {} : { recoverySeconds }) };
   if (passed) return { ...finalStatus, phase: 'Complete', finishedAt: now.toISOString() };
   const fallbackError = { code: 'drill.failed', message: 'The test restore of the backup failed.' };

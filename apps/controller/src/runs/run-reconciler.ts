@@ -46,32 +46,32 @@ export class RunReconciler {
   readonly #management: ManagementCluster;
   readonly #isRestoring: (cluster: string) => boolean;
   readonly #rules: ControllerConfig['rules'];
-  readonly #reconciledAt = new Map<string, number>();
-  readonly #drillRequestedAt = new Map<string, number>();
-  readonly #acceptanceRequestedAt = new Map<string, number>();
-  readonly #namespaceServedAt = new Map<string, number>();
+  readonly #reconciledAtByRunUid = new Map<string, number>();
+  readonly #drillRequestedAtByRunUid = new Map<string, number>();
+  readonly #acceptanceRequestedAtByRunUid = new Map<string, number>();
+  readonly #reconciledAtByNamespace = new Map<string, number>();
 
   /** @param isRestoring whether a RestoreRun has paused the backups of a cluster */
   constructor(
     api: KlosetApi,
-    management: ManagementCluster,
+    managementCluster: ManagementCluster,
     isRestoring = (_cluster: string): boolean => false,
     rules: ControllerConfig['rules'] = [],
   ) {
     this.#rules = rules;
     this.#isRestoring = isRestoring;
     this.#api = api;
-    this.#management = management;
+    this.#management = managementCluster;
   }
 
   async reconcileAll(now = new Date()): Promise<void> {
     // A run that an earlier release finished lacks the status fields that kstatus reads.
-    const pendingRuns = (this.#management.runs.all() ?? []).filter(
+    const runsNeedingWork = (this.#management.runs.all() ?? []).filter(
       (run) => !isFinished(run) || run.status?.observedGeneration === -1,
     );
-    this.#dropStateExceptForRuns(pendingRuns);
-    const nextRuns = this.#orderRoundRobinByNamespace(pendingRuns).slice(0, MAX_RUNS_PER_ROUND);
-    const results = await Promise.allSettled(nextRuns.map((run) => this.#reconcile(run, now)));
+    this.#dropStateExceptForRuns(runsNeedingWork);
+    const runsForThisRound = this.#orderRoundRobinByNamespace(runsNeedingWork).slice(0, MAX_RUNS_PER_ROUND);
+    const results = await Promise.allSettled(runsForThisRound.map((run) => this.#reconcile(run, now)));
     const failure = results.find((result) => result.status === 'rejected');
     if (failure !== undefined) throw failure.reason;
   }
@@ -80,38 +80,46 @@ export class RunReconciler {
    * Orders runs round-robin by namespace, so that many runs in one namespace do not delay a run in another.
    */
   #orderRoundRobinByNamespace(runs: readonly BackupRun[]): BackupRun[] {
-    const getNamespaceServedTime = ({ metadata }: BackupRun): number =>
-      this.#namespaceServedAt.get(metadata.namespace!) ?? 0;
+    const getNamespaceLastReconciledAt = ({ metadata }: BackupRun): number =>
+      this.#reconciledAtByNamespace.get(metadata.namespace!) ?? 0;
     const getLastReconciledTime = ({ metadata }: BackupRun): number =>
-      this.#reconciledAt.get(metadata.uid!) ?? 0;
+      this.#reconciledAtByRunUid.get(metadata.uid!) ?? 0;
     const sortedRuns = runs.toSorted(
       (a, b) =>
-        getNamespaceServedTime(a) - getNamespaceServedTime(b) ||
+        getNamespaceLastReconciledAt(a) - getNamespaceLastReconciledAt(b) ||
         getLastReconciledTime(a) - getLastReconciledTime(b),
     );
     return interleaveByNamespace(sortedRuns, ({ metadata }) => metadata.namespace!);
   }
 
   async #reconcile(run: BackupRun, now: Date): Promise<void> {
-    const management = this.#management;
+    const managementCluster = this.#management;
     const { uid, namespace, generation: observedGeneration } = run.metadata;
-    this.#reconciledAt.set(uid!, performance.now());
-    this.#namespaceServedAt.set(namespace!, performance.now());
+    this.#reconciledAtByRunUid.set(uid!, performance.now());
+    this.#reconciledAtByNamespace.set(namespace!, performance.now());
     const { waitsFor, ...status }: NextStatus = isFinished(run)
       ? run.status!
-      : await this.#advanceWithDeadline(management, run, now);
+      : await this.#advanceWithDeadline(managementCluster, run, now);
     const conditions = withTransitionTimes(
       run,
       run.status?.conditions,
       buildRunConditions(status, waitsFor),
       now,
     );
-    await updateStatus(management.kube, 'backupruns', run, { ...status, observedGeneration, conditions });
+    await updateStatus(managementCluster.kube, 'backupruns', run, {
+      ...status,
+      observedGeneration,
+      conditions,
+    });
   }
 
-  async #advanceWithDeadline(management: ManagementCluster, run: BackupRun, now: Date): Promise<NextStatus> {
+  async #advanceWithDeadline(
+    managementCluster: ManagementCluster,
+    run: BackupRun,
+    now: Date,
+  ): Promise<NextStatus> {
     const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-    const nextStatus = await this.#advance(management, run, now);
+    const nextStatus = await this.#advanceBackupOrDrillRun(managementCluster, run, now);
     const deadlineMs = Date.parse(run.metadata.creationTimestamp!) + run.spec.deadlineSeconds * 1000;
     if (nextStatus.phase === 'Complete' || nextStatus.phase === 'Failed' || now.getTime() < deadlineMs)
       return nextStatus;
@@ -120,34 +128,48 @@ export class RunReconciler {
     return toFailedStatus(status, { code: 'run.too-late', message }, now);
   }
 
-  async #advance(management: ManagementCluster, run: BackupRun, now: Date): Promise<NextStatus> {
+  async #advanceBackupOrDrillRun(
+    managementCluster: ManagementCluster,
+    run: BackupRun,
+    now: Date,
+  ): Promise<NextStatus> {
     const { conditions: _, ...status } = run.status ?? { phase: 'Pending' };
-    const target = findTarget(management, run);
+    const target = findTarget(managementCluster, run);
     // Only a pending run waits for its target. A run that has started continues even if the target changes or
     // is deleted.
     if (status.phase === 'Pending') {
-      const reason = findTargetNotReadyReason(run, target);
-      if (reason !== undefined) return { ...status, waitsFor: reason };
+      const targetNotReadyReason = findTargetNotReadyReason(run, target);
+      if (targetNotReadyReason !== undefined) return { ...status, waitsFor: targetNotReadyReason };
     }
     // The name is derived instead of read from the target's status, where a user could enter another tenant's
     // cluster.
     const { namespace } = run.metadata;
-    const cluster = formatClusterName(management.name, { namespace, name: run.spec.target });
+    const cluster = formatClusterName(managementCluster.name, { namespace, name: run.spec.target });
     if (status.job === undefined && run.spec.type !== 'Drill' && this.#isRestoring(cluster))
       return { ...status, waitsFor: 'A RestoreRun has paused the backups.' };
     const runContext = { api: this.#api, run, cluster, now };
-    const acceptedSnapshot = status.phase === 'Pending' ? run.spec.acceptRetention : undefined;
+    const snapshotIdToAccept = status.phase === 'Pending' ? run.spec.acceptRetention : undefined;
     try {
-      if (acceptedSnapshot !== undefined) {
-        const rule = findMatchingRule(this.#rules, { management: management.name, namespace: namespace! });
-        if (rule?.allowAcceptRetention !== true) return toFailedStatus(status, ACCEPTANCE_NOT_ALLOWED, now);
-        if (!(await requestRetentionAcceptance(runContext, acceptedSnapshot, this.#acceptanceRequestedAt)))
+      if (snapshotIdToAccept !== undefined) {
+        const namespaceRule = findMatchingRule(this.#rules, {
+          management: managementCluster.name,
+          namespace: namespace!,
+        });
+        if (namespaceRule?.allowAcceptRetention !== true)
+          return toFailedStatus(status, ACCEPTANCE_NOT_ALLOWED, now);
+        if (
+          !(await requestRetentionAcceptance(
+            runContext,
+            snapshotIdToAccept,
+            this.#acceptanceRequestedAtByRunUid,
+          ))
+        )
           return { ...status, waitsFor: 'Waiting for the maintenance worker to accept the snapshots.' };
       }
       if (run.spec.acknowledge === true && status.phase === 'Pending')
         await acknowledgeMassDeletions(this.#api, cluster);
       return run.spec.type === 'Drill'
-        ? await advanceDrillRun(runContext, this.#drillRequestedAt)
+        ? await advanceDrillRun(runContext, this.#drillRequestedAtByRunUid)
         : await advanceBackupRun(runContext);
     } catch (error) {
       if (isPermanentApiError(error))
@@ -171,13 +193,14 @@ export class RunReconciler {
     const pendingUidsAndNamespaces = new Set(
       pendingRuns.flatMap(({ metadata }) => [metadata.uid, metadata.namespace]),
     );
-    for (const trackedMap of [
-      this.#reconciledAt,
-      this.#drillRequestedAt,
-      this.#acceptanceRequestedAt,
-      this.#namespaceServedAt,
+    for (const timesByUidOrNamespace of [
+      this.#reconciledAtByRunUid,
+      this.#drillRequestedAtByRunUid,
+      this.#acceptanceRequestedAtByRunUid,
+      this.#reconciledAtByNamespace,
     ])
-      for (const key of trackedMap.keys()) if (!pendingUidsAndNamespaces.has(key)) trackedMap.delete(key);
+      for (const key of timesByUidOrNamespace.keys())
+        if (!pendingUidsAndNamespaces.has(key)) timesByUidOrNamespace.delete(key);
   }
 }
 

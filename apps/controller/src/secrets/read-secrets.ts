@@ -28,12 +28,12 @@ export async function readCredentials(
   { metadata, spec }: BackupTarget,
 ): Promise<TargetCredentials> {
   const credentials: TargetCredentials = { ca: null, cert: null, key: null, password: null };
-  const secrets = new Map<string, SecretObject>();
+  const secretsByName = new Map<string, SecretObject>();
   for (const { field, secretName, key } of listSecretReferences(spec)) {
     // Each Secret is read once, so that a certificate and its key come from the same version.
-    const secret = secrets.get(secretName) ?? (await readSecret(kube, metadata.namespace!, secretName));
+    const secret = secretsByName.get(secretName) ?? (await readSecret(kube, metadata.namespace!, secretName));
     if (secret === undefined) throw missingSecretProblem(secretName);
-    secrets.set(secretName, secret);
+    secretsByName.set(secretName, secret);
     const { data = {} } = secret;
     const bytes = Buffer.from(Object.hasOwn(data, key) ? data[key]! : '', 'base64');
     if (bytes.length === 0)
@@ -55,28 +55,30 @@ export async function readAttachedSecrets(
 ): Promise<AttachedSecrets> {
   const { attach = [] } = spec;
   const manifests: string[] = [];
-  const missingSecrets: string[] = [];
-  let bytes = 0;
+  const missingOptionalSecretNames: string[] = [];
+  let totalManifestBytes = 0;
   for (const { secretName, optional = false } of attach) {
     const secret = await readSecret(kube, metadata.namespace!, secretName);
     if (secret === undefined) {
       if (!optional) throw missingSecretProblem(secretName);
-      missingSecrets.push(secretName);
+      missingOptionalSecretNames.push(secretName);
       continue;
     }
     const manifest = toYaml(toManifest(secret as unknown as JsonObject).manifest);
-    bytes += Buffer.byteLength(manifest);
-    if (bytes > MAX_ATTACHMENT_BYTES)
+    totalManifestBytes += Buffer.byteLength(manifest);
+    if (totalManifestBytes > MAX_ATTACHMENT_BYTES)
       throw new TargetProblem(
         'NoRoom',
         `With ${secretName}, the attached Secrets exceed ${MAX_ATTACHMENT_BYTES / 1024} KiB. Attach fewer or smaller Secrets.`,
       );
     manifests.push(manifest);
   }
-  const notes = missingSecrets.map((name) => `# There was no Secret ${name}.\n`);
+  const missingSecretYamlComments = missingOptionalSecretNames.map(
+    (name) => `# There was no Secret ${name}.\n`,
+  );
   return {
-    manifests: attach.length === 0 ? undefined : notes.join('') + manifests.join('---\n'),
-    missing: missingSecrets,
+    manifests: attach.length === 0 ? undefined : missingSecretYamlComments.join('') + manifests.join('---\n'),
+    missing: missingOptionalSecretNames,
   };
 }
 

@@ -71,17 +71,21 @@ export class SecretTracker {
   async getOrRefreshState(target: BackupTarget): Promise<SecretsState> {
     if (this.needsFullRead(target)) return this.readAllSecrets(target);
     const trackedState = this.#stateByTargetUid.get(target.metadata.uid!)!;
-    const { result } = trackedState;
-    if ('error' in result) throw result.error;
+    const { result: cachedDigestsOrError } = trackedState;
+    if ('error' in cachedDigestsOrError) throw cachedDigestsOrError.error;
     if (trackedState.credentialsDueAt <= performance.now()) {
       const credentials = await this.#awaitAndCacheFailure(target, readCredentials(this.#kube, target));
-      if (this.#digest(credentials) !== result.credentialsDigest) return this.readAllSecrets(target);
+      if (this.#digest(credentials) !== cachedDigestsOrError.credentialsDigest)
+        return this.readAllSecrets(target);
       this.#stateByTargetUid.set(target.metadata.uid!, {
         ...trackedState,
         credentialsDueAt: performance.now() + CREDENTIALS_INTERVAL_MS,
       });
     }
-    return { tag: result.credentialsDigest + result.attachmentsDigest, missing: result.missing };
+    return {
+      tag: cachedDigestsOrError.credentialsDigest + cachedDigestsOrError.attachmentsDigest,
+      missing: cachedDigestsOrError.missing,
+    };
   }
 
   /** Reads all Secrets of the target. @throws TargetProblem; ControllerError */
@@ -117,11 +121,11 @@ export class SecretTracker {
     try {
       return await pendingRead;
     } catch (error) {
-      const dueAt = performance.now() + FAILED_INTERVAL_MS;
+      const retryAtMs = performance.now() + FAILED_INTERVAL_MS;
       this.#stateByTargetUid.set(metadata.uid!, {
         generation: metadata.generation,
-        credentialsDueAt: dueAt,
-        attachmentsDueAt: dueAt,
+        credentialsDueAt: retryAtMs,
+        attachmentsDueAt: retryAtMs,
         result: { error: error as Error },
       });
       throw error;

@@ -49,7 +49,7 @@ class TestController {
       log,
       management: this.management,
       digestKey: 'key',
-      wake: () => undefined,
+      requestReconcileRound: () => undefined,
     });
     this.runs = new RunReconciler(this.api, this.management, undefined, [
       { ...rule, namespaces: ['shop'], allowAcceptRetention: isAcceptanceAllowed },

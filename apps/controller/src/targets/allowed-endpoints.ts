@@ -5,16 +5,17 @@ import { TargetProblem } from '../target-problem.ts';
 import { type ResourceLocation } from './namespace-rules.ts';
 
 /** The address patterns that a namespace may use: its own Services, and the patterns of its rule. */
-export function listAllowedEndpoints(
+export function listAllowedEndpointPatterns(
   { clusters, clusterDomain }: Pick<ControllerConfig, 'clusters' | 'clusterDomain'>,
   rule: Pick<ControllerConfig['rules'][number], 'allowedEndpoints'>,
-  { management, namespace }: ResourceLocation,
+  { management: managementClusterName, namespace }: ResourceLocation,
 ): string[] {
   // A namespace in a remote cluster gets no default Service patterns. The backup services resolve Service names in
   // their own cluster, where a namespace of the same name may belong to another team.
-  const isRemote = management !== undefined && clusters?.[management]?.kubeconfigFile !== undefined;
+  const isRemoteManagementCluster =
+    managementClusterName !== undefined && clusters?.[managementClusterName]?.kubeconfigFile !== undefined;
   return [
-    ...(isRemote ? [] : [`*.${namespace}.svc`, `*.${namespace}.svc.${clusterDomain}`]),
+    ...(isRemoteManagementCluster ? [] : [`*.${namespace}.svc`, `*.${namespace}.svc.${clusterDomain}`]),
     ...rule.allowedEndpoints.map((pattern) => pattern.replaceAll('{namespace}', namespace)),
   ];
 }

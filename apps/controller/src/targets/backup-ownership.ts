@@ -15,12 +15,12 @@ export function findForeignSnapshotReason(
   rule: Rule,
   { metadata }: KubeObject,
 ): string | undefined {
-  const uid = labels[NAMESPACE_UID];
+  const snapshotNamespaceUid = labels[NAMESPACE_UID];
   // A snapshot from an earlier release has no namespace UID label, so its time is compared with the namespace's creation time.
   const isFromEarlierNamespace =
-    uid === undefined
+    snapshotNamespaceUid === undefined
       ? Date.parse(snapshotTime) < Date.parse(metadata.creationTimestamp!)
-      : uid !== metadata.uid;
+      : snapshotNamespaceUid !== metadata.uid;
   return (
     describeLabelMismatch(labels, rule) ??
     (isFromEarlierNamespace ? 'belongs to an earlier namespace of this name' : undefined)
@@ -48,22 +48,25 @@ export async function requireNameHasNoForeignBackups(
   namespaceUid: string | undefined,
 ): Promise<void> {
   if (Object.keys(rule.labels).length === 0 || mayInheritBackups(rule, namespaceUid)) return;
-  const labels = await api.getSnapshotLabels(cluster, 'latest').catch((error: unknown) => {
+  const newestSnapshotLabels = await api.getSnapshotLabels(cluster, 'latest').catch((error: unknown) => {
     if (error instanceof ApiProblem && error.code === 'snapshot.not-found') return {};
     throw error;
   });
-  const reason = describeLabelMismatch(labels, rule);
-  if (reason === undefined) return;
+  const labelMismatchReason = describeLabelMismatch(newestSnapshotLabels, rule);
+  if (labelMismatchReason === undefined) return;
   throw new TargetProblem(
     'NameTaken',
-    `The newest backup of ${cluster} ${reason}. Give the BackupTarget another name, or take those backups over. ${formatInheritAdvice(namespaceUid)}`,
+    `The newest backup of ${cluster} ${labelMismatchReason}. Give the BackupTarget another name, or take those backups over. ${formatInheritAdvice(namespaceUid)}`,
   );
 }
 
 /** A label that was added to the rule later does not count. The message does not reveal the other team's name. */
 function describeLabelMismatch(labels: Labels, rule: Rule): string | undefined {
-  const key = Object.keys(rule.labels).find(
+  const mismatchedLabelKey = Object.keys(rule.labels).find(
     (each) => Object.hasOwn(labels, each) && labels[each] !== rule.labels[each],
   );
-  return key && `has another value for the label ${key} than the rule of this namespace`;
+  return (
+    mismatchedLabelKey &&
+    `has another value for the label ${mismatchedLabelKey} than the rule of this namespace`
+  );
 }

@@ -3,7 +3,7 @@ import { type TargetSpec } from '../resources/backup-target.ts';
 import { listSecretReferences } from '../resources/target-schema.ts';
 import {
   formatClusterName,
-  buildDeclaration,
+  buildCheckedClusterDeclaration,
   type FoundTarget,
   parseClusterName,
 } from './cluster-declaration.ts';
@@ -48,7 +48,7 @@ const found = (spec: Partial<TargetSpec> = {}, management?: string, namespace = 
 });
 const getRejectionReason = (target: FoundTarget): unknown => {
   try {
-    return buildDeclaration(config, target);
+    return buildCheckedClusterDeclaration(config, target);
   } catch (error) {
     return (error as { reason: string }).reason;
   }
@@ -61,7 +61,7 @@ describe('the cluster that a BackupTarget declares', () => {
       cert: { secretName: 'b' },
       key: { secretName: 'b' },
     };
-    const { definition } = buildDeclaration(
+    const { definition } = buildCheckedClusterDeclaration(
       config,
       found({ labels: { tier: 'gold' }, tls: { ...tls, serverName: 'etcd' } }),
     );
@@ -88,7 +88,7 @@ describe('the cluster that a BackupTarget declares', () => {
   });
 
   it('has a label for its retention, and no field that the API does not know', () => {
-    const { definition } = buildDeclaration(
+    const { definition } = buildCheckedClusterDeclaration(
       config,
       found({ attach: [{ secretName: 'pki' }], retention: 'gold' }),
     );
@@ -103,7 +103,7 @@ describe('the cluster that a BackupTarget declares', () => {
       followSeconds: 60,
       suspend: true,
     };
-    const { definition } = buildDeclaration(config, found(spec));
+    const { definition } = buildCheckedClusterDeclaration(config, found(spec));
     expect(definition).toMatchObject({ schedule: { cron: '0 * * * *', paused: true } });
     expect(Object.keys(definition).filter((key) => key.endsWith('Seconds'))).toEqual([]);
   });
@@ -125,7 +125,7 @@ describe('the cluster that a BackupTarget declares', () => {
 
   it('gets the endpoint patterns of its rule, with its namespace filled in', () => {
     const spec = { store: 'berlin', endpoints: ['etcd.shop-1.berlin.example.net:2379'] };
-    expect(buildDeclaration(config, found(spec, 'berlin')).definition).toMatchObject({
+    expect(buildCheckedClusterDeclaration(config, found(spec, 'berlin')).definition).toMatchObject({
       allowedEndpoints: ['*.shop-1.berlin.example.net'],
     });
     expect(getRejectionReason(found(spec, 'berlin', 'bank'))).toBe('NotAllowed');

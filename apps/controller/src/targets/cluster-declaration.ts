@@ -4,7 +4,7 @@ import { type BackupTarget } from '../resources/backup-target.ts';
 import { GROUP } from '../resources/api-group.ts';
 import { toClusterDefinition } from '../resources/target-schema.ts';
 import { TargetProblem } from '../target-problem.ts';
-import { listAllowedEndpoints, requireAllowedEndpoints } from './allowed-endpoints.ts';
+import { listAllowedEndpointPatterns, requireAllowedEndpoints } from './allowed-endpoints.ts';
 import { requireMatchingRule } from './namespace-rules.ts';
 
 /**
@@ -54,18 +54,18 @@ export interface Declaration {
  * namespaces cannot contain dots.
  */
 export function formatClusterName(
-  management: string | undefined,
+  managementClusterName: string | undefined,
   { namespace, name }: Pick<KubeObject['metadata'], 'namespace' | 'name'>,
 ): string {
-  return [management, namespace, name].filter((part) => part !== undefined).join('.');
+  return [managementClusterName, namespace, name].filter((part) => part !== undefined).join('.');
 }
 
 /** The inverse of `formatClusterName`. Returns undefined if the name cannot belong to this management cluster. */
 export function parseClusterName(
   cluster: string,
-  management: string | undefined,
+  managementClusterName: string | undefined,
 ): { readonly namespace: string; readonly name: string } | undefined {
-  const prefix = management === undefined ? '' : `${management}.`;
+  const prefix = managementClusterName === undefined ? '' : `${managementClusterName}.`;
   const [, namespace, name] = /^([^.]+)\.(.+)$/.exec(cluster.slice(prefix.length)) ?? [];
   if (!cluster.startsWith(prefix) || namespace === undefined || name === undefined) return undefined;
   return { namespace, name };
@@ -75,20 +75,26 @@ export function parseClusterName(
  * Checks a BackupTarget against the rule of its namespace, and converts it to a cluster definition.
  * @throws TargetProblem if the rule does not allow the spec, or the spec is invalid
  */
-export function buildDeclaration(config: DeclareConfig, foundTarget: FoundTarget): Declaration {
+export function buildCheckedClusterDeclaration(config: DeclareConfig, foundTarget: FoundTarget): Declaration {
   const { rules } = config;
-  const { management, managementId, target, namespaceUid, isRestoring = false } = foundTarget;
+  const {
+    management: managementClusterName,
+    managementId,
+    target,
+    namespaceUid,
+    isRestoring = false,
+  } = foundTarget;
   const { spec, metadata } = target;
-  const targetLocation = { management, namespace: metadata.namespace! };
-  const rule = requireMatchingRule(rules, targetLocation);
-  if (!rule.stores.includes(spec.store))
+  const targetLocation = { management: managementClusterName, namespace: metadata.namespace! };
+  const namespaceRule = requireMatchingRule(rules, targetLocation);
+  if (!namespaceRule.stores.includes(spec.store))
     throw new TargetProblem(
       'NotAllowed',
-      `The store ${spec.store} is not allowed in the namespace ${metadata.namespace!}. Allowed stores: ${rule.stores.join(', ')}.`,
+      `The store ${spec.store} is not allowed in the namespace ${metadata.namespace!}. Allowed stores: ${namespaceRule.stores.join(', ')}.`,
     );
-  const allowedEndpoints = listAllowedEndpoints(config, rule, targetLocation);
+  const allowedEndpoints = listAllowedEndpointPatterns(config, namespaceRule, targetLocation);
   requireAllowedEndpoints(spec.endpoints, allowedEndpoints);
-  const cluster = formatClusterName(management, metadata);
+  const cluster = formatClusterName(managementClusterName, metadata);
   if (!clusterDefinitionSchema.shape.name.safeParse(cluster).success)
     throw new TargetProblem(
       'Invalid',
@@ -103,8 +109,8 @@ export function buildDeclaration(config: DeclareConfig, foundTarget: FoundTarget
       ...(isRestoring && spec.suspend !== true && { objectiveSeconds: definition['objectiveSeconds'] }),
       allowedEndpoints,
       labels: {
-        ...mergeLabels(spec.labels, rule.labels),
-        ...buildRetentionLabel(spec.retention, rule.retentions),
+        ...validateAndMergeLabels(spec.labels, namespaceRule.labels),
+        ...buildRetentionLabel(spec.retention, namespaceRule.retentions),
         ...DECLARED,
         [DECLARED_IN]: managementId,
         [TARGET_UID]: metadata.uid,
@@ -137,10 +143,10 @@ function buildRetentionLabel(
 ): Record<string, string> {
   if (policyName === undefined) return {};
   if (allowed.includes(policyName)) return { [RETENTION]: policyName };
-  const choices = allowed.length === 0 ? 'none' : allowed.join(', ');
+  const allowedPoliciesText = allowed.length === 0 ? 'none' : allowed.join(', ');
   throw new TargetProblem(
     'NotAllowed',
-    `The retention policy ${policyName} is not allowed in this namespace. Allowed policies: ${choices}.`,
+    `The retention policy ${policyName} is not allowed in this namespace. Allowed policies: ${allowedPoliciesText}.`,
   );
 }
 
@@ -148,7 +154,7 @@ function buildRetentionLabel(
  * Labels control who can see a cluster. A BackupTarget therefore must not override its rule's labels or set
  * reserved ones.
  */
-function mergeLabels(
+function validateAndMergeLabels(
   ownLabels: Readonly<Record<string, string>> = {},
   ruleLabels: Readonly<Record<string, string>>,
 ): Record<string, string> {

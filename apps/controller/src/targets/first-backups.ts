@@ -13,7 +13,10 @@ type Snapshot = NonNullable<ClusterView['status']['newest']>;
  */
 export class FirstBackups {
   readonly #api: Pick<KlosetApi, 'requestBackup' | 'getSnapshotLabels'>;
-  readonly #state = new Map<string, { requestedAt?: number; readonly checked: Map<string, boolean> }>();
+  readonly #stateByTargetUid = new Map<
+    string,
+    { requestedAt?: number; readonly checked: Map<string, boolean> }
+  >();
 
   constructor(api: Pick<KlosetApi, 'requestBackup' | 'getSnapshotLabels'>) {
     this.#api = api;
@@ -23,7 +26,7 @@ export class FirstBackups {
    * Returns the first verified snapshot that is known to belong to this resource. The status preserves it
    * across restarts.
    */
-  async findVerified(
+  async findFirstVerifiedBackup(
     target: BackupTarget,
     view: ClusterView | undefined,
   ): Promise<TargetStatus['firstBackup']> {
@@ -41,16 +44,16 @@ export class FirstBackups {
    */
   async requestBackupIfNone(target: BackupTarget, view: ClusterView): Promise<void> {
     const { schedule, status } = view;
-    const state = this.#getTargetState(target);
+    const firstBackupTracking = this.#getTargetState(target);
     // A running backup may still use the previous resource's definition.
     if (schedule?.paused !== false || status.snapshots === undefined || status.running !== undefined) return;
-    if (performance.now() - (state.requestedAt ?? -Infinity) < RETRY_AFTER_MS) return;
+    if (performance.now() - (firstBackupTracking.requestedAt ?? -Infinity) < RETRY_AFTER_MS) return;
     if (status.newest !== undefined && (await this.#isSnapshotOfTarget(target, view, status.newest))) return;
     try {
       // All controller replicas use the same idempotency key. The key changes after a failed backup, which
       // allows a retry.
       await this.#api.requestBackup(view.name, `${target.metadata.uid!}-first${status.failed?.job ?? ''}`);
-      state.requestedAt = performance.now();
+      firstBackupTracking.requestedAt = performance.now();
     } catch (error) {
       if (!(error instanceof ApiProblem) || error.code !== 'idempotency.under-way') throw error;
     }
@@ -58,7 +61,7 @@ export class FirstBackups {
 
   /** Forgets all resources except those with these uids. */
   dropTargetsExcept(uids: ReadonlySet<string>): void {
-    for (const uid of this.#state.keys()) if (!uids.has(uid)) this.#state.delete(uid);
+    for (const uid of this.#stateByTargetUid.keys()) if (!uids.has(uid)) this.#stateByTargetUid.delete(uid);
   }
 
   async #isSnapshotOfTarget(
@@ -69,13 +72,13 @@ export class FirstBackups {
     const { checked: ownershipBySnapshotId } = this.#getTargetState(target);
     let belongsToTarget = ownershipBySnapshotId.get(id);
     if (belongsToTarget === undefined) {
-      const uid = (await this.#api.getSnapshotLabels(name, id))[TARGET_UID];
+      const snapshotTargetUid = (await this.#api.getSnapshotLabels(name, id))[TARGET_UID];
       // A snapshot from an earlier release has no UID label. It counts if it was taken after the resource was
       // created.
       belongsToTarget =
-        uid === undefined
+        snapshotTargetUid === undefined
           ? Date.parse(time) >= Date.parse(target.metadata.creationTimestamp!)
-          : uid === target.metadata.uid;
+          : snapshotTargetUid === target.metadata.uid;
       // The cache can stay small, because only the newest snapshot and the newest verified one are checked.
       if (ownershipBySnapshotId.size > 2) ownershipBySnapshotId.clear();
       ownershipBySnapshotId.set(id, belongsToTarget);
@@ -87,8 +90,10 @@ export class FirstBackups {
     requestedAt?: number;
     readonly checked: Map<string, boolean>;
   } {
-    const state = this.#state.get(metadata.uid!) ?? { checked: new Map<string, boolean>() };
-    this.#state.set(metadata.uid!, state);
-    return state;
+    const firstBackupTracking = this.#stateByTargetUid.get(metadata.uid!) ?? {
+      checked: new Map<string, boolean>(),
+    };
+    this.#stateByTargetUid.set(metadata.uid!, firstBackupTracking);
+    return firstBackupTracking;
   }
 }

@@ -13,12 +13,13 @@ export interface ResourceLocation {
 /** Returns the first rule that matches the management cluster and namespace. */
 export function findMatchingRule(
   rules: readonly Rule[],
-  { management, namespace }: ResourceLocation,
+  { management: managementClusterName, namespace }: ResourceLocation,
 ): Rule | undefined {
   return rules.find(
-    ({ clusters, namespaces }) =>
-      (clusters === undefined || (management !== undefined && clusters.includes(management))) &&
-      namespaces.some((pattern) => matchesGlob(namespace, pattern)),
+    ({ clusters, namespaces: namespacePatterns }) =>
+      (clusters === undefined ||
+        (managementClusterName !== undefined && clusters.includes(managementClusterName))) &&
+      namespacePatterns.some((pattern) => matchesGlob(namespace, pattern)),
   );
 }
 

@@ -52,65 +52,68 @@ export class Probes {
   }
 
   /** Queues a probe if one is due. */
-  queueProbeIfDue({ name, version }: Probed, namespace: string): void {
-    const isDue = (this.#findResultForVersion({ name, version })?.dueAt ?? 0) <= performance.now();
-    const isQueued = [this.#waitingRequests, this.#runningRequests].some(
-      (each) => each.get(name)?.version === version,
+  queueProbeIfDue({ name, version: definitionVersion }: Probed, namespace: string): void {
+    const isDue =
+      (this.#findResultForVersion({ name, version: definitionVersion })?.dueAt ?? 0) <= performance.now();
+    const isQueuedOrRunning = [this.#waitingRequests, this.#runningRequests].some(
+      (each) => each.get(name)?.version === definitionVersion,
     );
-    if (!isDue || isQueued || !this.#budget.tryTakeToken(namespace)) return;
-    this.#waitingRequests.set(name, { name, version, namespace });
+    if (!isDue || isQueuedOrRunning || !this.#budget.tryTakeToken(namespace)) return;
+    this.#waitingRequests.set(name, { name, version: definitionVersion, namespace });
     this.#startWaitingProbes();
   }
 
   /** Forgets all clusters except these. */
   dropClustersExcept(clusters: ReadonlySet<string>): void {
-    for (const trackedMap of [this.#results, this.#waitingRequests])
-      for (const cluster of trackedMap.keys()) if (!clusters.has(cluster)) trackedMap.delete(cluster);
+    for (const mapByClusterName of [this.#results, this.#waitingRequests])
+      for (const cluster of mapByClusterName.keys())
+        if (!clusters.has(cluster)) mapByClusterName.delete(cluster);
   }
 
-  #findResultForVersion({ name, version }: Probed): Result | undefined {
+  #findResultForVersion({ name, version: definitionVersion }: Probed): Result | undefined {
     const result = this.#results.get(name);
-    return result?.version === version ? result : undefined;
+    return result?.version === definitionVersion ? result : undefined;
   }
 
   #startWaitingProbes(): void {
     for (const [name, request] of this.#waitingRequests) {
       if (this.#runningRequests.size >= CONCURRENCY) return;
-      const namespaceRequests = [...this.#runningRequests.values()].filter(
+      const runningProbesInNamespace = [...this.#runningRequests.values()].filter(
         ({ namespace }) => namespace === request.namespace,
       );
-      if (this.#runningRequests.has(name) || namespaceRequests.length >= CONCURRENCY_PER_NAMESPACE) continue;
+      if (this.#runningRequests.has(name) || runningProbesInNamespace.length >= CONCURRENCY_PER_NAMESPACE)
+        continue;
       this.#waitingRequests.delete(name);
       this.#runningRequests.set(name, request);
       void this.#runProbe(request);
     }
   }
 
-  async #runProbe({ name, version }: Request): Promise<void> {
-    let probe: ClusterProbe;
+  async #runProbe({ name, version: definitionVersion }: Request): Promise<void> {
+    let probeResult: ClusterProbe;
     try {
-      probe = await this.#api.probeCluster(name);
+      probeResult = await this.#api.probeCluster(name);
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
-      probe = { reachable: false, members: [], errors: [], error: { code: 'api.failed', message } };
+      probeResult = { reachable: false, members: [], errors: [], error: { code: 'api.failed', message } };
     }
     this.#runningRequests.delete(name);
-    const previousProbe = this.#findResultForVersion({ name, version });
-    const consecutiveFailures = canBackUp(probe) ? 0 : (previousProbe?.failures ?? 0) + 1;
+    const previousProbe = this.#findResultForVersion({ name, version: definitionVersion });
+    const consecutiveFailures = canBackUp(probeResult) ? 0 : (previousProbe?.failures ?? 0) + 1;
     const nextProbeDelayMs =
       consecutiveFailures === 0
         ? SUCCESS_INTERVAL_MS
         : Math.min(FIRST_RETRY_MS * 2 ** (consecutiveFailures - 1), LONGEST_RETRY_MS);
     this.#results.set(name, {
-      version,
-      probe,
+      version: definitionVersion,
+      probe: probeResult,
       failures: consecutiveFailures,
       dueAt: performance.now() + nextProbeDelayMs,
     });
     if (
       previousProbe === undefined ||
-      canBackUp(previousProbe.probe) !== canBackUp(probe) ||
-      previousProbe.probe.error?.code !== probe.error?.code
+      canBackUp(previousProbe.probe) !== canBackUp(probeResult) ||
+      previousProbe.probe.error?.code !== probeResult.error?.code
     )
       this.#onChange();
     this.#startWaitingProbes();

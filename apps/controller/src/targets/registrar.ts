@@ -34,7 +34,7 @@ interface Attempt {
 /** Keeps each cluster in the API in sync with its BackupTarget and the content of its Secrets. */
 export class Registrar {
   readonly #dependencies: RegistrarDependencies;
-  readonly #attempts = new Map<string, Attempt>();
+  readonly #lastAttemptByTargetUid = new Map<string, Attempt>();
 
   constructor(dependencies: RegistrarDependencies) {
     this.#dependencies = dependencies;
@@ -49,18 +49,21 @@ export class Registrar {
     declaration: Declaration,
     view: ClusterView | undefined,
   ): Promise<{ view: ClusterView; missing: readonly string[] } | undefined> {
-    const { secrets: secretTracker, budget } = this.#dependencies;
+    const { secrets: secretTracker, budget: namespaceBudget } = this.#dependencies;
     const { namespace = '', uid = '', generation } = target.metadata;
     const throwAsKubernetesProblem = (error: unknown): never => {
       throw toTargetProblem(error, 'KubernetesFailed');
     };
     const needsFullSecretRead = secretTracker.needsFullRead(target);
-    if (needsFullSecretRead && !budget.tryTakeToken(namespace)) return undefined;
+    if (needsFullSecretRead && !namespaceBudget.tryTakeToken(namespace)) return undefined;
     const secretsState = await secretTracker.getOrRefreshState(target).catch(throwAsKubernetesProblem);
-    const lastAttempt = this.#attempts.get(uid);
+    const lastAttempt = this.#lastAttemptByTargetUid.get(uid);
     const msSinceLastAttempt = performance.now() - (lastAttempt?.at ?? -Infinity);
-    const isRegistrationUpToDate = (clusterView: ClusterView, { tag }: SecretsState): boolean =>
-      clusterView.credentialsTag === tag &&
+    const isRegistrationUpToDate = (
+      clusterView: ClusterView,
+      { tag: secretsDigest }: SecretsState,
+    ): boolean =>
+      clusterView.credentialsTag === secretsDigest &&
       matchesRegisteredDefinition(clusterView, declaration.definition) &&
       !(msSinceLastAttempt > RESEND_MS && this.#hasUnreadableCredentials(clusterView));
     if (view !== undefined && isRegistrationUpToDate(view, secretsState))
@@ -73,15 +76,15 @@ export class Registrar {
     )
       throw toTargetProblem(lastAttempt.refusal, 'ApiFailed');
 
-    if (!needsFullSecretRead && !budget.tryTakeToken(namespace)) return undefined;
+    if (!needsFullSecretRead && !namespaceBudget.tryTakeToken(namespace)) return undefined;
     // Send only freshly read Secrets. Older content could overwrite newer content that another replica has
     // registered.
     const freshSecrets =
       secretsState.content === undefined
         ? await secretTracker.readAllSecrets(target).catch(throwAsKubernetesProblem)
         : { ...secretsState, content: secretsState.content };
-    const attempt = { generation, tag: freshSecrets.tag, at: performance.now() };
-    this.#attempts.set(uid, attempt);
+    const registrationAttempt = { generation, tag: freshSecrets.tag, at: performance.now() };
+    this.#lastAttemptByTargetUid.set(uid, registrationAttempt);
     try {
       const registerIfChanged = (existingCluster: ClusterView | undefined): Promise<ClusterView> =>
         existingCluster !== undefined && isRegistrationUpToDate(existingCluster, freshSecrets)
@@ -93,14 +96,15 @@ export class Registrar {
       return { view: registeredCluster, missing: freshSecrets.missing };
     } catch (error) {
       if (error instanceof ApiProblem && [409, 413, 422].includes(error.status))
-        this.#attempts.set(uid, { ...attempt, refusal: error });
+        this.#lastAttemptByTargetUid.set(uid, { ...registrationAttempt, refusal: error });
       throw toTargetProblem(error, 'ApiFailed');
     }
   }
 
   /** Forgets all resources except those with these uids. */
   dropTargetsExcept(uids: ReadonlySet<string>): void {
-    for (const uid of this.#attempts.keys()) if (!uids.has(uid)) this.#attempts.delete(uid);
+    for (const uid of this.#lastAttemptByTargetUid.keys())
+      if (!uids.has(uid)) this.#lastAttemptByTargetUid.delete(uid);
     this.#dependencies.secrets.dropTargetsExcept(uids);
   }
 
@@ -114,15 +118,15 @@ export class Registrar {
 
   #register(
     { cluster, definition }: Declaration,
-    { tag, content: { credentials, attached } }: Required<SecretsState>,
+    { tag: secretsDigest, content: { credentials, attached } }: Required<SecretsState>,
     existingCluster: ClusterView | undefined,
   ): Promise<ClusterView> {
-    const { manifests } = attached;
+    const { manifests: attachedSecretsYaml } = attached;
     const attachments =
-      manifests === undefined
+      attachedSecretsYaml === undefined
         ? []
-        : [{ name: `${cluster}.secrets.yaml`, content: Buffer.from(manifests).toString('base64') }];
-    const request = { ...definition, credentials, attachments, credentialsTag: tag };
+        : [{ name: `${cluster}.secrets.yaml`, content: Buffer.from(attachedSecretsYaml).toString('base64') }];
+    const request = { ...definition, credentials, attachments, credentialsTag: secretsDigest };
     return this.#dependencies.api.putClusterDefinition(cluster, request, existingCluster?.version);
   }
 

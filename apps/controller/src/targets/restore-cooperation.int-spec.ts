@@ -59,7 +59,7 @@ describe('a BackupTarget', () => {
     const config = { rules: [rule], clusterDomain: 'cluster.local' };
     const options = { config, api, log, management, digestKey: 'key', listPausedClusters: () => paused };
     await waitForWatch();
-    await new TargetReconciler({ ...options, wake: () => undefined }).reconcileAll();
+    await new TargetReconciler({ ...options, requestReconcileRound: () => undefined }).reconcileAll();
   }
 
   it('labels its backups with the UID of its namespace', async () => {

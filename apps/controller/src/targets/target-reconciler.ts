@@ -13,14 +13,14 @@ import { toTargetProblem, type Problem, TargetProblem } from '../target-problem.
 import { requireNameHasNoForeignBackups } from './backup-ownership.ts';
 import {
   formatClusterName,
-  buildDeclaration,
+  buildCheckedClusterDeclaration,
   type DeclareConfig,
   DECLARED,
   DECLARED_IN,
   NAMESPACE_UID,
 } from './cluster-declaration.ts';
 import { FirstBackups } from './first-backups.ts';
-import { unregisterIfDeleted } from './unregister-deleted.ts';
+import { unregisterClusterIfTargetGone } from './unregister-deleted.ts';
 import { canBackUp, Probes } from './reachability-probes.ts';
 import { Registrar } from './registrar.ts';
 import { requireMatchingRule } from './namespace-rules.ts';
@@ -39,7 +39,7 @@ interface TargetReconcilerOptions {
   /** See {@link SecretTracker}. */
   readonly digestKey: string;
   /** Called when another round would change a status. */
-  readonly wake: () => void;
+  readonly requestReconcileRound: () => void;
   /** See `RestoreReconciler`. */
   readonly listPausedClusters?: () => readonly string[] | undefined;
   readonly log: Logger;
@@ -70,25 +70,25 @@ export class TargetReconciler {
    * The UIDs of the targets that the last round deferred, longest-waiting first. The next round starts with
    * them.
    */
-  #deferred = new Set<string>();
+  #deferredTargetUids = new Set<string>();
   #apiReachedAt = performance.now();
   #counts = { ready: 0, 'not-ready': 0 };
   #isConnected = false;
 
   constructor(options: TargetReconcilerOptions) {
-    const { api, management, digestKey, wake } = options;
+    const { api, management: managementCluster, digestKey, requestReconcileRound: wake } = options;
     this.#options = options;
-    const budget = new NamespaceBudget((namespace) =>
+    const namespaceBudget = new NamespaceBudget((namespace) =>
       Math.max(MIN_BUDGET, this.#getMaxClusters(namespace) / 2),
     );
-    const probes = new Probes(api, budget, wake);
-    this.#budget = budget;
-    this.#probes = probes;
+    const reachabilityProber = new Probes(api, namespaceBudget, wake);
+    this.#budget = namespaceBudget;
+    this.#probes = reachabilityProber;
     this.#registrar = new Registrar({
       api,
-      budget,
-      probes,
-      secrets: new SecretTracker(management.kube, digestKey),
+      budget: namespaceBudget,
+      probes: reachabilityProber,
+      secrets: new SecretTracker(managementCluster.kube, digestKey),
     });
     this.#firstBackups = new FirstBackups(api);
   }
@@ -104,42 +104,47 @@ export class TargetReconciler {
   }
 
   async reconcileAll(): Promise<void> {
-    const { management } = this.#options;
-    const managementId = await management.pingAndGetFirstSeenId().catch((error: unknown) => {
+    const { management: managementCluster } = this.#options;
+    const managementId = await managementCluster.pingAndGetFirstSeenId().catch((error: unknown) => {
       this.#isConnected = false;
       throw error;
     });
-    const targets = management.targets.all();
+    const targets = managementCluster.targets.all();
     this.#isConnected = targets !== undefined;
     if (targets === undefined || this.#listPausedClusters() === undefined) return;
-    const registeredClusters = await this.#listRegisteredClusters(managementId, targets);
-    const round: Round = { managementId, views: registeredClusters, admitted: new Map(), failures: [] };
+    const registeredClustersByName = await this.#listRegisteredClusters(managementId, targets);
+    const roundState: Round = {
+      managementId,
+      views: registeredClustersByName,
+      admitted: new Map(),
+      failures: [],
+    };
     for (const target of targets)
-      if (registeredClusters.has(this.#getClusterName(target)))
-        this.#getClustersCountedInQuota(round, target).add(this.#getClusterName(target));
+      if (registeredClustersByName.has(this.#getClusterName(target)))
+        this.#getClustersCountedInQuota(roundState, target).add(this.#getClusterName(target));
 
-    const counts = { ready: 0, 'not-ready': 0 };
+    const targetCountByReadiness = { ready: 0, 'not-ready': 0 };
     const orderedTargets = this.#orderRoundRobinByNamespace(targets);
     const deferredUids = new Set(orderedTargets.map(({ metadata }) => metadata.uid!));
     await forEachConcurrently(orderedTargets, CONCURRENCY, async (target) => {
-      const status = await this.#reconcile(target, round);
+      const status = await this.#reconcile(target, roundState);
       const readyCondition = (status ?? target.status)?.conditions?.find(({ type }) => type === 'Ready');
-      counts[readyCondition?.status === 'True' ? 'ready' : 'not-ready'] += 1;
+      targetCountByReadiness[readyCondition?.status === 'True' ? 'ready' : 'not-ready'] += 1;
       if (status === undefined) return;
       deferredUids.delete(target.metadata.uid!);
-      await this.#writeStatus(target, status).catch((error: unknown) => round.failures.push(error));
+      await this.#writeStatus(target, status).catch((error: unknown) => roundState.failures.push(error));
     });
-    this.#counts = counts;
-    this.#deferred = deferredUids;
+    this.#counts = targetCountByReadiness;
+    this.#deferredTargetUids = deferredUids;
 
-    const declaredNames = new Set(targets.map((target) => this.#getClusterName(target)));
-    const uids = new Set(targets.map(({ metadata }) => metadata.uid!));
-    this.#probes.dropClustersExcept(declaredNames);
-    this.#registrar.dropTargetsExcept(uids);
-    this.#firstBackups.dropTargetsExcept(uids);
+    const declaredClusterNames = new Set(targets.map((target) => this.#getClusterName(target)));
+    const targetUids = new Set(targets.map(({ metadata }) => metadata.uid!));
+    this.#probes.dropClustersExcept(declaredClusterNames);
+    this.#registrar.dropTargetsExcept(targetUids);
+    this.#firstBackups.dropTargetsExcept(targetUids);
     this.#budget.dropRefilledBuckets();
-    await this.#unregisterDeletedTargets(round, declaredNames);
-    if (round.failures.length > 0) throw round.failures[0];
+    await this.#unregisterDeletedTargets(roundState, declaredClusterNames);
+    if (roundState.failures.length > 0) throw roundState.failures[0];
   }
 
   /**
@@ -151,12 +156,12 @@ export class TargetReconciler {
     targets: readonly BackupTarget[],
   ): Promise<Round['views']> {
     try {
-      const views = await this.#options.api.listClustersWithLabels({
+      const clusterViews = await this.#options.api.listClustersWithLabels({
         ...DECLARED,
         [DECLARED_IN]: managementId,
       });
       this.#apiReachedAt = performance.now();
-      return new Map(views.map((view) => [view.name, view]));
+      return new Map(clusterViews.map((view) => [view.name, view]));
     } catch (error) {
       if (performance.now() - this.#apiReachedAt > UNKNOWN_AFTER_MS) {
         const message = `The etcd-kloset API is unavailable: ${toTargetProblem(error, 'ApiFailed').message}`;
@@ -173,29 +178,31 @@ export class TargetReconciler {
    * oldest.
    */
   #orderRoundRobinByNamespace(targets: readonly BackupTarget[]): BackupTarget[] {
-    const ranks = new Map([...this.#deferred].map((uid, rank) => [uid, rank]));
-    const getTargetRank = ({ metadata }: BackupTarget): number => ranks.get(metadata.uid!) ?? ranks.size;
+    const deferredPositionByUid = new Map([...this.#deferredTargetUids].map((uid, rank) => [uid, rank]));
+    const getDeferredQueuePosition = ({ metadata }: BackupTarget): number =>
+      deferredPositionByUid.get(metadata.uid!) ?? deferredPositionByUid.size;
     const getCreationSortKey = ({ metadata }: BackupTarget): string =>
       `${metadata.creationTimestamp!} ${metadata.name}`;
     const sortedTargets = targets.toSorted(
       (a, b) =>
-        getTargetRank(a) - getTargetRank(b) || (getCreationSortKey(a) < getCreationSortKey(b) ? -1 : 1),
+        getDeferredQueuePosition(a) - getDeferredQueuePosition(b) ||
+        (getCreationSortKey(a) < getCreationSortKey(b) ? -1 : 1),
     );
     return interleaveByNamespace(sortedTargets, ({ metadata }) => metadata.namespace!);
   }
 
   /** @returns undefined if the target must wait for its namespace's budget */
   async #reconcile(target: BackupTarget, round: Round): Promise<TargetStatus | undefined> {
-    const { config, management } = this.#options;
+    const { config, management: managementCluster } = this.#options;
     const cluster = this.#getClusterName(target);
     let registeredCluster = round.views.get(cluster);
-    let missingSecrets: readonly string[] = [];
-    let problem: Problem | undefined;
+    let missingOptionalSecretNames: readonly string[] = [];
+    let registrationProblem: Problem | undefined;
     const isRestoring = this.#listPausedClusters()?.includes(cluster) === true;
     try {
       const namespaceUid = await this.#findNamespaceUid(target, registeredCluster);
-      const declaration = buildDeclaration(config, {
-        management: management.name,
+      const declaration = buildCheckedClusterDeclaration(config, {
+        management: managementCluster.name,
         managementId: round.managementId,
         target,
         namespaceUid,
@@ -206,29 +213,29 @@ export class TargetReconciler {
         registeredCluster === undefined ||
         (registeredCluster.labels[TARGET_UID] ?? target.metadata.uid) !== target.metadata.uid
       ) {
-        const rule = requireMatchingRule(config.rules, {
-          management: management.name,
+        const namespaceRule = requireMatchingRule(config.rules, {
+          management: managementCluster.name,
           namespace: target.metadata.namespace!,
         });
-        await requireNameHasNoForeignBackups(this.#options.api, cluster, rule, namespaceUid);
+        await requireNameHasNoForeignBackups(this.#options.api, cluster, namespaceRule, namespaceUid);
       }
-      const syncResult = await this.#registrar.ensureClusterRegistered(
+      const registrationResult = await this.#registrar.ensureClusterRegistered(
         target,
         declaration,
         registeredCluster,
       );
-      if (syncResult === undefined) return undefined;
-      ({ view: registeredCluster, missing: missingSecrets } = syncResult);
+      if (registrationResult === undefined) return undefined;
+      ({ view: registeredCluster, missing: missingOptionalSecretNames } = registrationResult);
       if (target.spec.suspend !== true && !isRestoring)
         this.#probes.queueProbeIfDue(registeredCluster, target.metadata.namespace!);
     } catch (error) {
-      problem = toTargetProblem(error, 'ApiFailed');
+      registrationProblem = toTargetProblem(error, 'ApiFailed');
     }
-    const probe = registeredCluster && this.#probes.getLastResult(registeredCluster);
+    const lastProbeResult = registeredCluster && this.#probes.getLastResult(registeredCluster);
     let firstBackup: TargetStatus['firstBackup'];
     try {
-      firstBackup = await this.#firstBackups.findVerified(target, registeredCluster);
-      if (firstBackup === undefined && problem === undefined && canBackUp(probe))
+      firstBackup = await this.#firstBackups.findFirstVerifiedBackup(target, registeredCluster);
+      if (firstBackup === undefined && registrationProblem === undefined && canBackUp(lastProbeResult))
         await this.#firstBackups.requestBackupIfNone(target, registeredCluster!);
     } catch (error) {
       round.failures.push(error);
@@ -236,9 +243,9 @@ export class TargetReconciler {
     return buildTargetStatus(target, {
       cluster,
       view: registeredCluster,
-      probe,
-      problem,
-      missing: missingSecrets,
+      probe: lastProbeResult,
+      problem: registrationProblem,
+      missing: missingOptionalSecretNames,
       firstBackup,
     });
   }
@@ -283,18 +290,26 @@ export class TargetReconciler {
     return listPausedClusters();
   }
 
-  #getClustersCountedInQuota({ admitted }: Round, { metadata }: BackupTarget): Set<string> {
-    const names = admitted.get(metadata.namespace!) ?? new Set();
-    admitted.set(metadata.namespace!, names);
+  #getClustersCountedInQuota(
+    { admitted: admittedClustersByNamespace }: Round,
+    { metadata }: BackupTarget,
+  ): Set<string> {
+    const names = admittedClustersByNamespace.get(metadata.namespace!) ?? new Set();
+    admittedClustersByNamespace.set(metadata.namespace!, names);
     return names;
   }
 
-  async #unregisterDeletedTargets({ views, failures }: Round, declared: ReadonlySet<string>): Promise<void> {
-    const { api, management, log } = this.#options;
-    const undeclaredClusters = [...views.values()].filter(({ name }) => !declared.has(name));
+  async #unregisterDeletedTargets(
+    { views: registeredClustersByName, failures }: Round,
+    declared: ReadonlySet<string>,
+  ): Promise<void> {
+    const { api, management: managementCluster, log } = this.#options;
+    const undeclaredClusters = [...registeredClustersByName.values()].filter(
+      ({ name }) => !declared.has(name),
+    );
     await forEachConcurrently(undeclaredClusters, CONCURRENCY, async (view) => {
       try {
-        if (await unregisterIfDeleted(api, management, view))
+        if (await unregisterClusterIfTargetGone(api, managementCluster, view))
           log.info(
             'A BackupTarget was deleted. Its cluster was unregistered, and its existing backups are kept.',
             {
@@ -308,8 +323,8 @@ export class TargetReconciler {
   }
 
   #getMaxClusters(namespace: string): number {
-    const { config, management } = this.#options;
-    return requireMatchingRule(config.rules, { management: management.name, namespace }).maxClusters;
+    const { config, management: managementCluster } = this.#options;
+    return requireMatchingRule(config.rules, { management: managementCluster.name, namespace }).maxClusters;
   }
 
   #getClusterName({ metadata }: BackupTarget): string {

@@ -19,12 +19,16 @@ export interface Findings {
 
 /** Builds the status of a BackupTarget. */
 export function buildTargetStatus(target: BackupTarget, findings: Findings, now = new Date()): TargetStatus {
-  const { cluster, view, firstBackup } = findings;
+  const { cluster, view: registeredCluster, firstBackup } = findings;
   const readyCondition = buildReadyCondition(target, findings);
   const conditions = withTransitionTimes(
     target,
     target.status?.conditions,
-    [readyCondition, buildProtectedCondition(target, view), ...buildProgressConditions(readyCondition)],
+    [
+      readyCondition,
+      buildProtectedCondition(target, registeredCluster),
+      ...buildProgressConditions(readyCondition),
+    ],
     now,
   );
   const sharedFields = {
@@ -32,21 +36,21 @@ export function buildTargetStatus(target: BackupTarget, findings: Findings, now 
     cluster,
     ...(firstBackup && { firstBackup }),
   };
-  if (view === undefined) return { ...sharedFields, conditions };
+  if (registeredCluster === undefined) return { ...sharedFields, conditions };
   const {
     newest: newestSnapshot,
     newestProven: newestVerified,
     objective: rpoStatus,
-    nextRun,
+    nextRun: nextScheduledBackupTime,
     drill,
     followed: changeLogStatus,
-  } = view.status;
+  } = registeredCluster.status;
   return {
     ...sharedFields,
     objective: rpoStatus,
     ...(newestSnapshot === undefined ? {} : { newest: toSnapshotStatus(newestSnapshot) }),
     ...(newestVerified === undefined ? {} : { newestProven: toSnapshotStatus(newestVerified) }),
-    ...(nextRun === undefined ? {} : { nextRun }),
+    ...(nextScheduledBackupTime === undefined ? {} : { nextRun: nextScheduledBackupTime }),
     // The time of the last stored change is left out, because it would cause a status update every minute.
     ...(changeLogStatus === undefined ? {} : { followed: changeLogStatus.late ? 'Late' : 'UpToDate' }),
     ...(drill === undefined
@@ -108,12 +112,18 @@ function toSnapshotStatus({ id, time, revision, proof }: LastSnapshot): Snapshot
  */
 function buildReadyCondition(
   { metadata, spec, status }: BackupTarget,
-  { view, probe, problem, missing: missingSecretNames }: Findings,
+  { view: registeredCluster, probe, problem, missing: missingSecretNames }: Findings,
 ): NewCondition {
   const type = 'Ready';
   if (problem !== undefined) {
-    const note = view === undefined ? '' : ' The previously registered definition remains in effect.';
-    return { type, status: 'False', reason: problem.reason, message: problem.message + note };
+    const previousDefinitionNote =
+      registeredCluster === undefined ? '' : ' The previously registered definition remains in effect.';
+    return {
+      type,
+      status: 'False',
+      reason: problem.reason,
+      message: problem.message + previousDefinitionNote,
+    };
   }
   if (spec.suspend === true)
     return {
@@ -177,12 +187,15 @@ function describeProblem(problem: HealthProblem): string {
 }
 
 /** Translates the cluster's open problems into the condition `Protected`. */
-function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView | undefined): NewCondition {
+function buildProtectedCondition(
+  { metadata }: BackupTarget,
+  registeredCluster: ClusterView | undefined,
+): NewCondition {
   const type = 'Protected';
-  if (view === undefined)
+  if (registeredCluster === undefined)
     return { type, status: 'False', reason: 'NotRegistered', message: 'The cluster is not backed up.' };
   // Until this resource is registered, the problems are those of an earlier resource of the same name.
-  if (haveDifferentBackupTargets(view.labels, { [TARGET_UID]: metadata.uid! }))
+  if (haveDifferentBackupTargets(registeredCluster.labels, { [TARGET_UID]: metadata.uid! }))
     return {
       type,
       status: 'False',
@@ -190,18 +203,20 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
       message:
         'This BackupTarget is not registered yet. The existing backups belong to an earlier resource of the same name.',
     };
-  const { health, newest: newestSnapshot, newestProven: newestVerified } = view.status;
-  const warnings = health.warnings.map((warning) => ` ${describeProblem(warning)}`).join('');
-  const [problem] = health.problems;
-  if (problem !== undefined) {
+  const { health, newest: newestSnapshot, newestProven: newestVerified } = registeredCluster.status;
+  const warningsText = health.warnings.map((warning) => ` ${describeProblem(warning)}`).join('');
+  const [firstHealthProblem] = health.problems;
+  if (firstHealthProblem !== undefined) {
     const reason =
-      PROBLEM_REASONS[problem.code] ??
-      problem.code.replaceAll(/(?:^|[.-])(.)/g, (_, letter: string) => letter.toUpperCase());
-    return { type, status: 'False', reason, message: describeProblem(problem) + warnings };
+      PROBLEM_REASONS[firstHealthProblem.code] ??
+      firstHealthProblem.code.replaceAll(/(?:^|[.-])(.)/g, (_, letter: string) => letter.toUpperCase());
+    return { type, status: 'False', reason, message: describeProblem(firstHealthProblem) + warningsText };
   }
-  const message = health.summary + warnings;
+  const message = health.summary + warningsText;
   const awaitsFollower =
-    newestVerified !== undefined && view.followSeconds !== undefined && view.status.followed === undefined;
+    newestVerified !== undefined &&
+    registeredCluster.followSeconds !== undefined &&
+    registeredCluster.status.followed === undefined;
   if (health.status === 'unknown') return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   if (health.status === 'starting')
     return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
@@ -215,6 +230,6 @@ function buildProtectedCondition({ metadata }: BackupTarget, view: ClusterView |
     type,
     status: 'True',
     reason: 'Proven', // wording: released
-    message: `The backup of ${backupDescription}.${warnings}`,
+    message: `The backup of ${backupDescription}.${warningsText}`,
   };
 }

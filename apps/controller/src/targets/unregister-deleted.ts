@@ -10,10 +10,10 @@ import { DECLARED_IN, parseClusterName } from './cluster-declaration.ts';
  * backups are kept.
  * @returns whether the cluster was unregistered
  */
-export async function unregisterIfDeleted(
+export async function unregisterClusterIfTargetGone(
   api: Pick<KlosetApi, 'unregisterCluster'>,
   management: ManagementCluster,
-  { name, version, labels }: ClusterView,
+  { name, version: definitionVersion, labels }: ClusterView,
 ): Promise<boolean> {
   // Ask Kubernetes directly: another replica may have registered a new BackupTarget that this replica's watch
   // has not delivered yet.
@@ -22,7 +22,7 @@ export async function unregisterIfDeleted(
   // it was deleted.
   if ((await management.fetchCurrentId()) !== labels[DECLARED_IN]) return false;
   try {
-    await api.unregisterCluster(name, version);
+    await api.unregisterCluster(name, definitionVersion);
     return true;
   } catch (error) {
     if (error instanceof ApiProblem && error.code === 'cluster.unknown') return false;
@@ -31,10 +31,10 @@ export async function unregisterIfDeleted(
 }
 
 async function backupTargetExists(
-  { kube, name: management }: ManagementCluster,
+  { kube, name: managementClusterName }: ManagementCluster,
   cluster: string,
 ): Promise<boolean> {
-  const targetLocation = parseClusterName(cluster, management);
+  const targetLocation = parseClusterName(cluster, managementClusterName);
   if (targetLocation === undefined) return false;
   try {
     await kube.get(buildResourcePath('backuptargets', targetLocation));

@@ -5,8 +5,8 @@ import path from 'node:path';
 import { hashApiKey } from '@etcd-kloset/platform';
 import { parseOptions } from '../options.ts';
 import { formatStartupMessage } from '../run.ts';
-import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
-import { buildConfiguration, type Configured } from './configure.ts';
+import { createAndLockStateFolder, type StateFolder } from '../state/state-folder.ts';
+import { loadConfigAndCreateDefaults, type Configured } from './configure.ts';
 
 const KEY = hashApiKey('ek_somebody');
 const FILE = `
@@ -24,12 +24,12 @@ describe('the embedded configuration', () => {
   let state: StateFolder;
   beforeEach(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-configure-'));
-    state = await openStateFolder(path.join(folder, 'state'));
+    state = await createAndLockStateFolder(path.join(folder, 'state'));
   });
   afterEach(() => rm(folder, { recursive: true }));
 
   const run = async (...argv: readonly string[]): Promise<Configured> =>
-    buildConfiguration(parseOptions(argv), state, {});
+    loadConfigAndCreateDefaults(parseOptions(argv), state, {});
   const withFile = async (text: string, ...argv: readonly string[]): Promise<Configured> => {
     const file = path.join(folder, 'etcd-kloset.yaml');
     await writeFile(file, text);

@@ -42,23 +42,23 @@ const RETENTION_POLICIES = [
  *
  * @throws EmbeddedError `start.usage`; PlatformError `config.…`
  */
-export async function buildConfiguration(
+export async function loadConfigAndCreateDefaults(
   options: Options,
   state: StateFolder,
   env: NodeJS.ProcessEnv,
 ): Promise<Configured> {
   const fileConfig = loadConfiguration(options.config, env);
-  const optionStore = storeFromOptions(options);
-  if (optionStore !== undefined && GIVEN_STORE in fileConfig.stores) {
+  const commandLineStoreConfig = storeFromOptions(options);
+  if (commandLineStoreConfig !== undefined && GIVEN_STORE in fileConfig.stores) {
     throw usageError(
       `The store from --store is named "${GIVEN_STORE}", but the configuration already has a store of that name.`,
     );
   }
-  const hasStore = optionStore !== undefined || Object.keys(fileConfig.stores).length > 0;
+  const hasStore = commandLineStoreConfig !== undefined || Object.keys(fileConfig.stores).length > 0;
   const defaultStore = hasStore ? undefined : await openOrCreateDefaultStore(state);
   const generatedAdminKey = fileConfig.api.keys.length > 0 ? undefined : await readOrCreateAdminKey(state);
   const config = mergeOptions(fileConfig, options, {
-    ...(optionStore === undefined ? {} : { [GIVEN_STORE]: optionStore }),
+    ...(commandLineStoreConfig === undefined ? {} : { [GIVEN_STORE]: commandLineStoreConfig }),
     ...(defaultStore === undefined
       ? {}
       : {
@@ -102,16 +102,16 @@ function mergeOptions(fileConfig: Configuration, options: Options, addedStores: 
   if (cluster !== undefined && cluster.name in fileConfig.clusters) {
     throw usageError(`The configuration has a cluster ${JSON.stringify(cluster.name)} already.`);
   }
-  const extraConfiguration = buildConfigurationFromObject({
+  const validatedCommandLineConfig = buildConfigurationFromObject({
     stores,
     clusters: cluster === undefined ? {} : { [cluster.name]: cluster.cluster },
   });
   return {
     ...fileConfig,
     // The file's stores take precedence, because `extraConfiguration` has only their URLs, which were needed for validation.
-    stores: { ...extraConfiguration.stores, ...fileConfig.stores },
-    clusters: { ...fileConfig.clusters, ...extraConfiguration.clusters },
-    api: { ...fileConfig.api, listen: parseListen(options) ?? fileConfig.api.listen },
+    stores: { ...validatedCommandLineConfig.stores, ...fileConfig.stores },
+    clusters: { ...fileConfig.clusters, ...validatedCommandLineConfig.clusters },
+    api: { ...fileConfig.api, listen: parseListenAddress(options) ?? fileConfig.api.listen },
   };
 }
 
@@ -131,7 +131,7 @@ function chooseClusterStore(
   return store!;
 }
 
-function parseListen({ listen }: Options): Configuration['api']['listen'] | undefined {
+function parseListenAddress({ listen }: Options): Configuration['api']['listen'] | undefined {
   if (listen === undefined) return undefined;
   const [, host, port] = /^\[?([^\]]+?)\]?:(\d{1,5})$/.exec(listen) ?? [];
   if (host === undefined || Number(port) > 65_535)

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createCredentialRing, openStore, readCredentialFile } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
-import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
+import { createAndLockStateFolder, type StateFolder } from '../state/state-folder.ts';
 import { openOrCreateDefaultStore } from './default-store.ts';
 
 describe('the store in the state folder', () => {
@@ -11,7 +11,7 @@ describe('the store in the state folder', () => {
   let state: StateFolder;
   beforeEach(async () => {
     parent = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-own-store-'));
-    state = await openStateFolder(path.join(parent, 'state'));
+    state = await createAndLockStateFolder(path.join(parent, 'state'));
   });
   afterEach(() => rm(parent, { recursive: true }));
 

@@ -39,12 +39,13 @@ export async function openOrCreateDefaultStore(state: StateFolder): Promise<OwnS
   const storage = await openStorageWithRetry(folder, { create: true });
   try {
     const isNew = (await storage.stat(STORE_FILE)) === undefined && !(await hasClusters(storage));
-    const bundle = isNew
-      ? await makeStore(storage, identityFile)
+    const masterKeyBundle = isNew
+      ? await createStoreAndOwnerKey(storage, identityFile)
       : existsSync(writerKeyFile)
         ? undefined
         : await openMasterKeys(storage, identityFile);
-    if (bundle !== undefined) await writeCredentialFile(writerKeyFile, issueWriterCredential(bundle));
+    if (masterKeyBundle !== undefined)
+      await writeCredentialFile(writerKeyFile, issueWriterCredential(masterKeyBundle));
     return { folder, identityFile, writerKeyFile, isNew };
   } finally {
     await storage.close();
@@ -57,16 +58,18 @@ async function hasClusters(storage: Storage): Promise<boolean> {
   return false;
 }
 
-async function makeStore(storage: Storage, identityFile: string): Promise<MasterBundle> {
-  const bundle = createMasterBundle();
-  const recipient = await readOrCreateRecipient(identityFile, bundle.store);
-  const bytes = await encryptMasterKeys(bundle, { recipient });
-  await createStore(storage, bundle.store, [{ name: KEY_FOLDER + keyFileName('identity', bytes), bytes }]);
-  return bundle;
+async function createStoreAndOwnerKey(storage: Storage, identityFile: string): Promise<MasterBundle> {
+  const masterKeyBundle = createMasterBundle();
+  const recipient = await ensureIdentityAndGetRecipient(identityFile, masterKeyBundle.store);
+  const encryptedMasterKeys = await encryptMasterKeys(masterKeyBundle, { recipient });
+  await createStore(storage, masterKeyBundle.store, [
+    { name: KEY_FOLDER + keyFileName('identity', encryptedMasterKeys), bytes: encryptedMasterKeys },
+  ]);
+  return masterKeyBundle;
 }
 
 /** The public key of a new identity, or of the one that an interrupted start left behind. */
-async function readOrCreateRecipient(identityFile: string, store: string): Promise<string> {
+async function ensureIdentityAndGetRecipient(identityFile: string, store: string): Promise<string> {
   if (!existsSync(identityFile)) {
     const identity = await generateIdentity('hybrid');
     await writeIdentityFile(identityFile, { ...identity, store });

@@ -10,7 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { buildSignedEnvelope } from '@etcd-kloset/platform/definitions';
 import { openStorage } from '@etcd-kloset/storage';
-import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
+import { createAndLockStateFolder, type StateFolder } from '../state/state-folder.ts';
 import { readOrCreateDefinitionKeys } from './generated-keys.ts';
 import { openOrCreateDefaultStore, type OwnStore } from './default-store.ts';
 
@@ -20,7 +20,7 @@ describe('the keys for definitions in the state folder', () => {
   let own: OwnStore;
   beforeEach(async () => {
     parent = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-definitions-'));
-    state = await openStateFolder(path.join(parent, 'state'));
+    state = await createAndLockStateFolder(path.join(parent, 'state'));
     own = await openOrCreateDefaultStore(state);
   });
   afterEach(() => rm(parent, { recursive: true }));

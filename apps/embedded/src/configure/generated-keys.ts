@@ -5,7 +5,7 @@ import { openCredentialFile, openStore, writePublicFile, writeSecretFile } from 
 import { type ApiKeyConfig, type Configuration, hashApiKey, newApiKey } from '@etcd-kloset/platform';
 import {
   generateDefinitionKeyPair,
-  signDefinition,
+  signAndStoreDefinition,
   parseSigningKey,
   listUnsignedDefinitions,
 } from '@etcd-kloset/platform/definitions';
@@ -88,14 +88,14 @@ export async function readOrCreateDefinitionKeys(
   if (existsSync(publicKeyFile)) return { signingKeyFile, publicKeyFile };
   if (!existsSync(signingKeyFile))
     await writeSecretFile(signingKeyFile, generateDefinitionKeyPair().signingKey);
-  const key = parseSigningKey(await readFile(signingKeyFile, 'utf8'));
-  const publicKey = createPublicKey(key);
+  const signingKey = parseSigningKey(await readFile(signingKeyFile, 'utf8'));
+  const publicKey = createPublicKey(signingKey);
   const storage = await openStorageWithRetry(ownStore.folder);
   try {
     const store = await openStore(storage);
     const ring = await openCredentialFile(store, ownStore.writerKeyFile, 'writer', () => undefined);
     for (const unsignedDefinition of await listUnsignedDefinitions(store, ring, [publicKey]))
-      await signDefinition(store, ring, unsignedDefinition, key, new Date());
+      await signAndStoreDefinition(store, ring, unsignedDefinition, signingKey, new Date());
   } finally {
     await storage.close();
   }

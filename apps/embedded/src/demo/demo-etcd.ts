@@ -27,7 +27,7 @@ const POLL_MS = 50;
 const OPERATIONS_PER_TRANSACTION = 100;
 
 export function listEndpoints(ports: readonly Ports[]): string[] {
-  return ports.map(({ client }) => `http://127.0.0.1:${client}`);
+  return ports.map(({ client: clientPort }) => `http://127.0.0.1:${clientPort}`);
 }
 
 /**
@@ -36,12 +36,13 @@ export function listEndpoints(ports: readonly Ports[]): string[] {
  */
 export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Promise<DemoEtcd> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  for (const { client, peer } of ports) for (const port of [client, peer]) await waitForFreePort(port);
+  for (const { client: clientPort, peer: peerPort } of ports)
+    for (const port of [clientPort, peerPort]) await waitForFreePort(port);
   const getMemberName = (index: number): string => `control-plane-${index + 1}`;
-  const buildPeerUrl = ({ peer }: Ports): string => `http://127.0.0.1:${peer}`;
+  const buildPeerUrl = ({ peer: peerPort }: Ports): string => `http://127.0.0.1:${peerPort}`;
   const initialCluster = ports.map((each, index) => `${getMemberName(index)}=${buildPeerUrl(each)}`).join();
   const endpoints = listEndpoints(ports);
-  const members = ports.map((each, index) => {
+  const memberProcesses = ports.map((each, index) => {
     const logFd = openSync(path.join(folder, `${getMemberName(index)}.log`), 'a', 0o600);
     const child = spawn(
       'etcd',
@@ -56,14 +57,15 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
       { cwd: folder, detached: true, stdio: ['ignore', logFd, logFd] },
     );
     closeSync(logFd);
-    const spawnError = new Promise<Error>((resolve) => void child.once('error', resolve));
-    const cancelTermination = child.pid === undefined ? undefined : terminateWhenThisProcessExits(child.pid);
-    child.once('exit', () => cancelTermination?.());
-    return { child, failure: spawnError };
+    const spawnErrorPromise = new Promise<Error>((resolve) => void child.once('error', resolve));
+    const cancelKillOnParentExit =
+      child.pid === undefined ? undefined : terminateWhenThisProcessExits(child.pid);
+    child.once('exit', () => cancelKillOnParentExit?.());
+    return { child, failure: spawnErrorPromise };
   });
   const stop = async (): Promise<void> => {
     await Promise.all(
-      members.map(async ({ child }) => {
+      memberProcesses.map(async ({ child }) => {
         if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
         const exitPromise = once(child, 'exit');
         // SIGKILL loses nothing that was written. On SIGTERM, the members would first transfer the
@@ -75,7 +77,7 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
   };
   try {
     const deadline = Date.now() + START_TIMEOUT_MS;
-    for (const [index, { child, failure: spawnError }] of members.entries()) {
+    for (const [index, { child, failure: spawnErrorPromise }] of memberProcesses.entries()) {
       const throwStartError = (): never => {
         throw etcdStartError(
           `An etcd member of the demo did not start. See ${folder}/${getMemberName(index)}.log`,
@@ -83,7 +85,7 @@ export async function startDemoEtcd(folder: string, ports: readonly Ports[]): Pr
       };
       const hasStarted = async (): Promise<boolean> => {
         if (await isHealthy(endpoints[index]!)) return true;
-        if (child.pid === undefined) throw etcdMissingError(await spawnError);
+        if (child.pid === undefined) throw etcdMissingError(await spawnErrorPromise);
         if (child.exitCode !== null || child.signalCode !== null) throwStartError();
         return false;
       };
@@ -114,7 +116,7 @@ export async function writeChangesAndCompact(
   const etcd = new Etcd3({ hosts: endpoint, grpcOptions: { 'grpc.enable_http_proxy': 0 } });
   try {
     const initialRevision = Number((await etcd.kv.range({ key: Buffer.from('/') })).header.revision);
-    const revisions: number[] = [];
+    const revisionAfterEachBatch: number[] = [];
     let revision = initialRevision;
     for (const changes of batches) {
       for (let index = 0; index < changes.length; index += OPERATIONS_PER_TRANSACTION) {
@@ -127,10 +129,10 @@ export async function writeChangesAndCompact(
           );
         revision = Number((await etcd.kv.txn({ success: operations })).header.revision);
       }
-      revisions.push(revision);
+      revisionAfterEachBatch.push(revision);
     }
     if (initialRevision > 1) await etcd.kv.compact({ revision: initialRevision });
-    return revisions;
+    return revisionAfterEachBatch;
   } finally {
     etcd.close();
   }

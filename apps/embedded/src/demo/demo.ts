@@ -45,44 +45,47 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
   let demoState = await readDemoState(state);
   const isNew = demoState?.isFilled !== true;
   if (isNew) demoState = await resetFolderAndChoosePorts(state);
-  const { ports } = demoState!;
+  const { ports: memberPortsByCluster } = demoState!;
   const runningEtcds: DemoEtcd[] = [];
   let dailySizes: readonly DailySizes[] = [];
   const stop = async (): Promise<void> => {
     await Promise.all(runningEtcds.map((etcd) => etcd.stop()));
   };
   try {
-    const clusterStartPromises = Object.entries(CLUSTERS).map(async ([name, { stopped }]) => {
-      const etcd =
-        isNew || stopped !== true
-          ? await startDemoEtcd(state.resolvePath(`etcd/${name}`), ports[name]!)
-          : undefined;
-      if (etcd !== undefined) runningEtcds.push(etcd);
-      return { etcd, stopped };
-    });
+    const clusterStartPromises = Object.entries(CLUSTERS).map(
+      async ([name, { stopped: isStoppedAfterSeeding }]) => {
+        const etcd =
+          isNew || isStoppedAfterSeeding !== true
+            ? await startDemoEtcd(state.resolvePath(`etcd/${name}`), memberPortsByCluster[name]!)
+            : undefined;
+        if (etcd !== undefined) runningEtcds.push(etcd);
+        return { etcd, stopped: isStoppedAfterSeeding };
+      },
+    );
     await Promise.allSettled(clusterStartPromises);
-    const allClusters = await Promise.all(clusterStartPromises);
+    const clusterStartResults = await Promise.all(clusterStartPromises);
     if (isNew) {
       note(
-        `Creating several weeks of backups for ${allClusters.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
+        `Creating several weeks of backups for ${clusterStartResults.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
       );
-      const ownStore = await createStoreKeysAndConfig(state, ports);
+      const defaultStore = await createStoreKeysAndConfig(state, memberPortsByCluster);
       const { stores } = loadConfiguration(state.resolvePath(CONFIG), {});
       dailySizes = await simulateBackupHistory(
         { stores },
-        ownStore,
-        (name) => listEndpoints(ports[name]!)[0]!,
+        defaultStore,
+        (name) => listEndpoints(memberPortsByCluster[name]!)[0]!,
         note,
       );
-      for (const { etcd, stopped } of allClusters) if (stopped === true) await etcd?.stop();
-      await writeDemoState(state, { ports, isFilled: true });
+      for (const { etcd, stopped: isStoppedAfterSeeding } of clusterStartResults)
+        if (isStoppedAfterSeeding === true) await etcd?.stop();
+      await writeDemoState(state, { ports: memberPortsByCluster, isFilled: true });
     }
   } catch (error) {
     await stop();
     throw error;
   }
   const seedAfterStartup = async (address: string, redis: RedisHandle): Promise<string> => {
-    for (const day of dailySizes) await recordDailySizes(redis, 'main', day);
+    for (const storeSizesOfDay of dailySizes) await recordDailySizes(redis, 'main', storeSizesOfDay);
     return startBackupsAndFormatWelcome(state, address, isNew);
   };
   return { config: state.resolvePath(CONFIG), seedAndFormatWelcome: seedAfterStartup, stop };
@@ -93,8 +96,8 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
  * demo's, so that a mistyped path loses nothing.
  */
 async function resetFolderAndChoosePorts(state: StateFolder): Promise<DemoState> {
-  const names = (await readdir(state.path)).filter((name) => !/^lock\b/.test(name));
-  if (names.length > 0 && !names.includes(STATE_FILE)) {
+  const folderEntryNames = (await readdir(state.path)).filter((name) => !/^lock\b/.test(name));
+  if (folderEntryNames.length > 0 && !folderEntryNames.includes(STATE_FILE)) {
     throw new EmbeddedError(
       'start.folder',
       `The folder ${state.path} is not empty and does not contain a demo.`,
@@ -103,20 +106,21 @@ async function resetFolderAndChoosePorts(state: StateFolder): Promise<DemoState>
       },
     );
   }
-  for (const name of names) if (name !== STATE_FILE) await rm(state.resolvePath(name), { recursive: true });
-  const ports: Record<string, Ports[]> = {};
+  for (const name of folderEntryNames)
+    if (name !== STATE_FILE) await rm(state.resolvePath(name), { recursive: true });
+  const memberPortsByCluster: Record<string, Ports[]> = {};
   const takenPorts = new Set<number>();
   const reservePort = async (): Promise<number> => {
     const port = await findFreePort(takenPorts);
     takenPorts.add(port);
     return port;
   };
-  for (const [name, { members = 1 }] of Object.entries(CLUSTERS)) {
-    ports[name] = [];
-    for (let member = 0; member < members; member++)
-      ports[name].push({ client: await reservePort(), peer: await reservePort() });
+  for (const [name, { members: memberCount = 1 }] of Object.entries(CLUSTERS)) {
+    memberPortsByCluster[name] = [];
+    for (let member = 0; member < memberCount; member++)
+      memberPortsByCluster[name].push({ client: await reservePort(), peer: await reservePort() });
   }
-  const demoState = { ports, isFilled: false };
+  const demoState = { ports: memberPortsByCluster, isFilled: false };
   await writeDemoState(state, demoState);
   return demoState;
 }
@@ -139,12 +143,12 @@ async function writeDemoState(state: StateFolder, demoState: DemoState): Promise
  * folder can be moved.
  */
 async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['ports']): Promise<OwnStore> {
-  const ownStore = await openOrCreateDefaultStore(state);
+  const defaultStore = await openOrCreateDefaultStore(state);
   const toRelativePath = (file: string | undefined): string | undefined =>
     file && path.relative(state.path, file);
-  const writerKeyFile = toRelativePath(ownStore.writerKeyFile);
-  const identityFile = toRelativePath(ownStore.identityFile);
-  const definitionKeyFiles = await readOrCreateDefinitionKeys(state, ownStore);
+  const writerKeyFile = toRelativePath(defaultStore.writerKeyFile);
+  const identityFile = toRelativePath(defaultStore.identityFile);
+  const definitionKeyFiles = await readOrCreateDefinitionKeys(state, defaultStore);
   const adminKey = newApiKey('demo');
   const readerKey = newApiKey('demo-reader');
   await writeSecretFile(state.resolvePath(ADMIN), `${adminKey.token}\n`);
@@ -157,13 +161,13 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
       archive: { url: 'archive', ...sharedStoreSettings },
     },
     clusters: Object.fromEntries(
-      Object.entries(CLUSTERS).map(([name, { labels, objective, paused, deletedNamespace }]) => [
+      Object.entries(CLUSTERS).map(([name, { labels, objective: rpo, paused, deletedNamespace }]) => [
         name,
         {
           store: 'main',
           endpoints: listEndpoints(ports[name]!),
           labels,
-          objective,
+          objective: rpo,
           ...(deletedNamespace !== undefined && { follow: '10s' }),
           schedule: { cron: `${MINUTE} * * * *`, ...(paused && { paused }) },
         },
@@ -184,7 +188,7 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
   };
   // JSON is valid YAML.
   await writeFile(state.resolvePath(CONFIG), `${JSON.stringify(config, undefined, 2)}\n`);
-  return ownStore;
+  return defaultStore;
 }
 
 /** Requests a backup of every cluster that is not paused, so that the stopped one shows a failure. Returns the welcome text. */

@@ -53,75 +53,87 @@ export async function simulateBackupHistory(
   const storage = await openStorage(folder);
   try {
     const ring = createOwnerRing(await openMasterKeys(storage, identityFile));
-    const tools = await findDrillTools();
+    const drillTools = await findDrillTools();
     const scheduleOffsetMs = MINUTE * 60_000;
     const startedAt = Date.now();
     const newestBackupTimeMs =
       Math.floor((startedAt - scheduleOffsetMs) / HOUR_MS) * HOUR_MS + scheduleOffsetMs;
-    const [firstBackupHour] = BACKUP_HOURS;
-    const simulations = Object.entries(CLUSTERS).map(([name, cluster]) => ({
+    const [oldestBackupHoursAgo] = BACKUP_HOURS;
+    const simulatedClusters = Object.entries(CLUSTERS).map(([name, cluster]) => ({
       name,
       cluster,
       kubernetes: new SimulatedKubernetes(
         name,
         cluster.apps,
-        new Date(newestBackupTimeMs - (firstBackupHour! + 1) * HOUR_MS),
+        new Date(newestBackupTimeMs - (oldestBackupHoursAgo! + 1) * HOUR_MS),
       ),
     }));
-    const simulateHours = async (hours: readonly number[]): Promise<void> =>
-      forEachConcurrently(simulations, { atOnce: CONCURRENCY }, async ({ name, cluster, kubernetes }) => {
-        const endpoint = findEndpoint(name);
-        const { lastBackupHoursAgo = 0, labels, deletedNamespace } = cluster;
-        for (const hoursAgo of hours.filter((each) => each >= lastBackupHoursAgo)) {
-          const time = newestBackupTimeMs - hoursAgo * HOUR_MS;
-          const now = createClockStartingAt(time);
-          const hasChangeLog = deletedNamespace !== undefined && hoursAgo <= CHANGE_LOG_HOURS;
-          // Within the change log, all writes are made minute by minute, after the previous snapshot.
-          if (!hasChangeLog || hoursAgo === CHANGE_LOG_HOURS) {
-            kubernetes.advanceTo(now());
-            for (const { apply } of listIncidentsAtHour(cluster, hoursAgo)) apply(kubernetes);
-            await writeChangesAndCompact(endpoint, [kubernetes.takeChanges()]);
-          }
-          const store = await openStore(backdateStorage(storage, folder, now));
-          const connection = { endpoints: [endpoint] };
-          const { id } = await backupCluster({ store, ring, cluster: name, labels, connection, now });
-          const baseSnapshot = await readSummary(clusterByName(store, ring, name), id);
-          backups.push(baseSnapshot);
-          if (hasChangeLog) {
-            await simulateChangeLog({
-              endpoint,
-              baseSnapshot,
-              kubernetes,
-              endTimeMs: Math.min(time + HOUR_MS, startedAt - 60_000),
-              deletion: { namespace: deletedNamespace, at: startedAt - 3 * 60_000 },
-              openCluster: async (at) =>
-                clusterByName(
-                  await openStore(backdateStorage(storage, folder, createClockStartingAt(at))),
-                  ring,
-                  name,
-                ),
+    const simulateBackupsAtHoursAgo = async (hours: readonly number[]): Promise<void> =>
+      forEachConcurrently(
+        simulatedClusters,
+        { atOnce: CONCURRENCY },
+        async ({ name, cluster, kubernetes }) => {
+          const endpoint = findEndpoint(name);
+          const { lastBackupHoursAgo = 0, labels, deletedNamespace } = cluster;
+          for (const hoursAgo of hours.filter((each) => each >= lastBackupHoursAgo)) {
+            const backupTimeMs = newestBackupTimeMs - hoursAgo * HOUR_MS;
+            const simulatedClock = createClockStartingAt(backupTimeMs);
+            const hasChangeLog = deletedNamespace !== undefined && hoursAgo <= CHANGE_LOG_HOURS;
+            // Within the change log, all writes are made minute by minute, after the previous snapshot.
+            if (!hasChangeLog || hoursAgo === CHANGE_LOG_HOURS) {
+              kubernetes.advanceTo(simulatedClock());
+              for (const { apply: applyIncident } of listIncidentsAtHour(cluster, hoursAgo))
+                applyIncident(kubernetes);
+              await writeChangesAndCompact(endpoint, [kubernetes.takeChanges()]);
+            }
+            const store = await openStore(backdateStorage(storage, folder, simulatedClock));
+            const connection = { endpoints: [endpoint] };
+            const { id } = await backupCluster({
+              store,
+              ring,
+              cluster: name,
+              labels,
+              connection,
+              now: simulatedClock,
             });
+            const baseSnapshot = await readSummary(clusterByName(store, ring, name), id);
+            backups.push(baseSnapshot);
+            if (hasChangeLog) {
+              await simulateChangeLog({
+                endpoint,
+                baseSnapshot,
+                kubernetes,
+                endTimeMs: Math.min(backupTimeMs + HOUR_MS, startedAt - 60_000),
+                deletion: { namespace: deletedNamespace, at: startedAt - 3 * 60_000 },
+                openClusterAtSimulatedTime: async (at) =>
+                  clusterByName(
+                    await openStore(backdateStorage(storage, folder, createClockStartingAt(at))),
+                    ring,
+                    name,
+                  ),
+              });
+            }
+            if (hoursAgo !== Math.max(DRILL_HOURS, lastBackupHoursAgo)) continue;
+            const { probe: probeCommand } = cluster;
+            // Concurrent drills in one folder would warn about each other's files.
+            const temporaryFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-demo-'));
+            await drillSnapshot(clusterByName(store, ring, name), id, {
+              tools: drillTools,
+              now: simulatedClock,
+              temporaryFolder,
+              ...(probeCommand !== undefined && { probe: { command: probeCommand } }),
+            }).finally(() => rm(temporaryFolder, { recursive: true, force: true }));
           }
-          if (hoursAgo !== Math.max(DRILL_HOURS, lastBackupHoursAgo)) continue;
-          const { probe: probeCommand } = cluster;
-          // Concurrent drills in one folder would warn about each other's files.
-          const temporaryFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-demo-'));
-          await drillSnapshot(clusterByName(store, ring, name), id, {
-            tools,
-            now,
-            temporaryFolder,
-            ...(probeCommand !== undefined && { probe: { command: probeCommand } }),
-          }).finally(() => rm(temporaryFolder, { recursive: true, force: true }));
-        }
-        note(`${name}: ${hours.length} backups`);
-      });
+          note(`${name}: ${hours.length} backups`);
+        },
+      );
     // Copying the folder has the same result as replicating every snapshot.
-    const copyStore = (name: string): Promise<void> =>
+    const copyMainStoreTo = (name: string): Promise<void> =>
       cp(folder, stores[name]!.url, { recursive: true, preserveTimestamps: true });
-    await simulateHours(BACKUP_HOURS.filter((hoursAgo) => hoursAgo >= LAGGING_HOURS));
-    await copyStore('archive');
-    await simulateHours(BACKUP_HOURS.filter((hoursAgo) => hoursAgo < LAGGING_HOURS));
-    await copyStore('second-site');
+    await simulateBackupsAtHoursAgo(BACKUP_HOURS.filter((hoursAgo) => hoursAgo >= LAGGING_HOURS));
+    await copyMainStoreTo('archive');
+    await simulateBackupsAtHoursAgo(BACKUP_HOURS.filter((hoursAgo) => hoursAgo < LAGGING_HOURS));
+    await copyMainStoreTo('second-site');
     return await measureDailySizes(storage, backups);
   } finally {
     await storage.close();

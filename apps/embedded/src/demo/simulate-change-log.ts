@@ -13,7 +13,7 @@ interface Simulation {
   readonly endTimeMs: number;
   readonly deletion: { readonly namespace: string; readonly at: number };
   /** Opens the cluster in a store whose clock shows the given time. */
-  readonly openCluster: (time: number) => Promise<Cluster>;
+  readonly openClusterAtSimulatedTime: (time: number) => Promise<Cluster>;
 }
 
 const MINUTE_MS = 60_000;
@@ -25,8 +25,8 @@ export async function simulateChangeLog({
   kubernetes,
   baseSnapshot,
   endTimeMs,
-  deletion,
-  openCluster,
+  deletion: namespaceDeletion,
+  openClusterAtSimulatedTime: openCluster,
 }: Simulation): Promise<void> {
   const batchTimesMs: number[] = [];
   for (let time = Date.parse(baseSnapshot.time) + MINUTE_MS / 2; time < endTimeMs; time += MINUTE_MS)
@@ -34,15 +34,18 @@ export async function simulateChangeLog({
   if (batchTimesMs.length === 0) return;
   const batches = batchTimesMs.map((time) => {
     kubernetes.advanceTo(new Date(time), 0.15);
-    if (time >= deletion.at) kubernetes.deleteNamespace(deletion.namespace);
+    if (time >= namespaceDeletion.at) kubernetes.deleteNamespace(namespaceDeletion.namespace);
     return kubernetes.takeChanges();
   });
-  const revisions = await writeChangesAndCompact(endpoint, batches);
+  const revisionAfterEachBatch = await writeChangesAndCompact(endpoint, batches);
   const client = await connectEtcd({ endpoints: [endpoint] });
   try {
-    const position = { etcdCluster: baseSnapshot.etcd.clusterId!, revision: baseSnapshot.revision };
+    const baseSnapshotPosition = {
+      etcdCluster: baseSnapshot.etcd.clusterId!,
+      revision: baseSnapshot.revision,
+    };
     let segment = new PendingSegment(
-      position,
+      baseSnapshotPosition,
       Promise.resolve(baseSnapshot.etcd.timeline),
       findEndCheckpoint(baseSnapshot),
     );
@@ -53,10 +56,13 @@ export async function simulateChangeLog({
     )) {
       if (watchedRevision.rows.length === 0) continue;
       const revision = Number(watchedRevision.revision);
-      const minuteIndex = revisions.findIndex((last) => last >= revision);
+      const minuteIndex = revisionAfterEachBatch.findIndex((last) => last >= revision);
       segment.addRevision(watchedRevision, { atMs: batchTimesMs[minuteIndex]!, isLate: false });
-      const isLast = revision === revisions.at(-1);
-      if (!isLast && (revision !== revisions[minuteIndex] || (minuteIndex + 1) % SEGMENT_MINUTES !== 0))
+      const isLastRevision = revision === revisionAfterEachBatch.at(-1);
+      if (
+        !isLastRevision &&
+        (revision !== revisionAfterEachBatch[minuteIndex] || (minuteIndex + 1) % SEGMENT_MINUTES !== 0)
+      )
         continue;
       await putSegment(
         await openCluster(batchTimesMs[minuteIndex]!),
@@ -64,7 +70,7 @@ export async function simulateChangeLog({
         segment.rows,
         segment.receivedAt,
       );
-      if (isLast) return;
+      if (isLastRevision) return;
       segment = segment.createNextSegment();
     }
   } finally {

@@ -26,12 +26,12 @@ const EVENT_TTL_MS = 2 * 3_600_000;
 export class SimulatedKubernetes {
   readonly #changes = new Map<string, string | undefined>();
   /** The creation time of each existing key. */
-  readonly #keys = new Map<string, string>();
+  readonly #creationTimeByKey = new Map<string, string>();
   readonly #apps = new Map<string, { readonly namespace: string; readonly name: string; release: number }>();
   #events: { readonly key: string; readonly until: number }[] = [];
   readonly #seed: string;
   #now = new Date(0);
-  #count = 0;
+  #randomDrawCount = 0;
 
   /** @param seed determines all random choices */
   constructor(seed: string, apps: Readonly<Record<string, readonly string[]>>, now: Date) {
@@ -44,8 +44,8 @@ export class SimulatedKubernetes {
       this.#putObject(`namespaces/${namespace}`, 'v1', 'Namespace', { name: namespace }, { status });
     }
     const appsByNamespace = { 'kube-system': ['coredns', 'metrics-server'], ...apps };
-    for (const [namespace, names] of Object.entries(appsByNamespace))
-      for (const name of names) this.#installApp(namespace, name);
+    for (const [namespace, appNames] of Object.entries(appsByNamespace))
+      for (const name of appNames) this.#installApp(namespace, name);
   }
 
   /** Returns the changes since the previous call. */
@@ -65,7 +65,7 @@ export class SimulatedKubernetes {
         spec,
       });
     }
-    const isExpired = ({ until }: { readonly until: number }): boolean => until <= +now;
+    const isExpired = ({ until: expiresAtMs }: { readonly until: number }): boolean => expiresAtMs <= +now;
     for (const { key } of this.#events.filter(isExpired)) this.#delete(key);
     this.#events = this.#events.filter((event) => !isExpired(event));
     const apps = [...this.#apps.values()];
@@ -83,7 +83,7 @@ export class SimulatedKubernetes {
   deleteNamespace(namespace: string): void {
     const isInNamespace = (key: string): boolean =>
       key.includes(`/${namespace}/`) || key.endsWith(`/namespaces/${namespace}`);
-    for (const key of [...this.#keys.keys()].filter(isInNamespace)) this.#delete(key);
+    for (const key of [...this.#creationTimeByKey.keys()].filter(isInNamespace)) this.#delete(key);
     for (const [appKey, app] of this.#apps) if (app.namespace === namespace) this.#apps.delete(appKey);
   }
 
@@ -94,12 +94,12 @@ export class SimulatedKubernetes {
   /** Emits one event for each failed container start. */
   emitCrashLoopEvents(namespace: string, name: string, times: number): void {
     for (let attempt = 0; attempt < times; attempt++) {
-      const pod = `${name}-${this.#generateRandomHex(10)}`;
+      const podName = `${name}-${this.#generateRandomHex(10)}`;
       this.#emitEvent(
         namespace,
-        pod,
+        podName,
         'BackOff',
-        `Back-off restarting failed container ${name} in pod ${pod}`,
+        `Back-off restarting failed container ${name} in pod ${podName}`,
         12,
       );
     }
@@ -107,13 +107,13 @@ export class SimulatedKubernetes {
 
   #installApp(namespace: string, name: string): void {
     const metadata = { name, namespace, labels: { app: name } };
-    const settings = {
+    const configMapData = {
       LOG_LEVEL: 'info',
       CURRENCY: 'EUR',
       TIMEOUT: '30s',
       'routes.yaml': `routes:\n  - path: /${name}\n    retries: 3\n`,
     };
-    this.putConfigMap(namespace, name, settings);
+    this.putConfigMap(namespace, name, configMapData);
     const password = Buffer.from(this.#generateRandomHex(24)).toString('base64');
     this.#putObject(`secrets/${namespace}/${name}`, 'v1', 'Secret', metadata, {
       type: 'Opaque',
@@ -154,16 +154,16 @@ export class SimulatedKubernetes {
     );
     this.#storeHelmRelease(namespace, name, release + 1, image);
     const podKeyPrefix = `/registry/pods/${namespace}/${name}-`;
-    for (const key of [...this.#keys.keys()].filter((each) => each.startsWith(podKeyPrefix)))
+    for (const key of [...this.#creationTimeByKey.keys()].filter((each) => each.startsWith(podKeyPrefix)))
       this.#delete(key);
     for (let replica = 0; replica < REPLICAS; replica++) {
-      const pod = `${name}-${this.#generateRandomHex(10)}`;
+      const podName = `${name}-${this.#generateRandomHex(10)}`;
       const nodeName = NODES[Math.floor(this.#random() * NODES.length)]!;
       this.#putObject(
-        `pods/${namespace}/${pod}`,
+        `pods/${namespace}/${podName}`,
         'v1',
         'Pod',
-        { name: pod, namespace, labels },
+        { name: podName, namespace, labels },
         {
           spec: { nodeName, containers },
           status: { phase: 'Running', startTime: this.#now.toISOString() },
@@ -171,11 +171,11 @@ export class SimulatedKubernetes {
       );
       this.#emitEvent(
         namespace,
-        pod,
+        podName,
         'Scheduled',
-        `Successfully assigned ${namespace}/${pod} to ${nodeName}`,
+        `Successfully assigned ${namespace}/${podName} to ${nodeName}`,
       );
-      this.#emitEvent(namespace, pod, 'Pulled', `Container image "${image}" already present on machine`);
+      this.#emitEvent(namespace, podName, 'Pulled', `Container image "${image}" already present on machine`);
     }
   }
 
@@ -183,8 +183,8 @@ export class SimulatedKubernetes {
   #storeHelmRelease(namespace: string, chart: string, version: number, image: string): void {
     const releaseKey = (releaseVersion: number): string =>
       `secrets/${namespace}/sh.helm.release.v1.${chart}.v${releaseVersion}`;
-    const text = `${image}\n`.repeat(20) + this.#generateRandomHex(64).repeat(20);
-    const release = Buffer.from(text).toString('base64');
+    const fakeReleaseText = `${image}\n`.repeat(20) + this.#generateRandomHex(64).repeat(20);
+    const releaseBase64 = Buffer.from(fakeReleaseText).toString('base64');
     const metadata = {
       name: `sh.helm.release.v1.${chart}.v${version}`,
       namespace,
@@ -192,13 +192,13 @@ export class SimulatedKubernetes {
     };
     this.#putObject(releaseKey(version), 'v1', 'Secret', metadata, {
       type: 'helm.sh/release.v1',
-      data: { release },
+      data: { release: releaseBase64 },
     });
     if (version > 10) this.#delete(`/registry/${releaseKey(version - 10)}`);
   }
 
-  #emitEvent(namespace: string, pod: string, reason: string, message: string, ttlMultiplier = 1): void {
-    const name = `${pod}.${this.#generateRandomHex(16)}`;
+  #emitEvent(namespace: string, podName: string, reason: string, message: string, ttlMultiplier = 1): void {
+    const name = `${podName}.${this.#generateRandomHex(16)}`;
     const time = this.#now.toISOString();
     const key = this.#putObject(
       `events/${namespace}/${name}`,
@@ -206,7 +206,7 @@ export class SimulatedKubernetes {
       'Event',
       { name, namespace },
       {
-        involvedObject: { apiVersion: 'v1', kind: 'Pod', namespace, name: pod },
+        involvedObject: { apiVersion: 'v1', kind: 'Pod', namespace, name: podName },
         reason,
         message,
         type: reason === 'BackOff' ? 'Warning' : 'Normal',
@@ -227,8 +227,9 @@ export class SimulatedKubernetes {
     fields: object,
   ): string {
     const key = `/registry/${registryPath}`;
-    const creationTimestamp = this.#keys.get(key) ?? this.#now.toISOString().replace(/\.\d+/, '');
-    this.#keys.set(key, creationTimestamp);
+    const creationTimestamp =
+      this.#creationTimeByKey.get(key) ?? this.#now.toISOString().replace(/\.\d+/, '');
+    this.#creationTimeByKey.set(key, creationTimestamp);
     const uid = createHash('sha256')
       .update(`${this.#seed}${key}${creationTimestamp}`)
       .digest('hex')
@@ -239,12 +240,15 @@ export class SimulatedKubernetes {
   }
 
   #delete(key: string): void {
-    this.#keys.delete(key);
+    this.#creationTimeByKey.delete(key);
     this.#changes.set(key, undefined);
   }
 
   #generateRandomHex(count: number): string {
-    return createHash('sha256').update(`${this.#seed} ${this.#count++}`).digest('hex').slice(0, count);
+    return createHash('sha256')
+      .update(`${this.#seed} ${this.#randomDrawCount++}`)
+      .digest('hex')
+      .slice(0, count);
   }
 
   #random(): number {

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { assertRedisPolicy, connectRedis, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { describeWith, reserveFreePorts, requireRedis } from '@etcd-kloset/testing';
 import { identifyProcess } from '../state/process-identity.ts';
-import { openStateFolder, type StateFolder } from '../state/state-folder.ts';
+import { createAndLockStateFolder, type StateFolder } from '../state/state-folder.ts';
 import { type OwnRedis, startEmbeddedRedis } from './embedded-redis.ts';
 import { buildRedisUrl, startRedisProcess } from './redis-process.ts';
 
@@ -43,7 +43,7 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
 
   beforeEach(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-embedded-'));
-    state = await openStateFolder(path.join(folder, 'state'));
+    state = await createAndLockStateFolder(path.join(folder, 'state'));
   });
   afterEach(async () => {
     for (const handle of handles.splice(0)) handle.client.disconnect();
@@ -98,7 +98,7 @@ await describeWith(requireRedis(), 'the embedded Redis', (program) => {
     await once(owner, 'exit');
     await gone(pid);
     // The lock of a dead process is stale.
-    state = await openStateFolder(state.path);
+    state = await createAndLockStateFolder(state.path);
     await connect(await start()).client.ping();
   });
 

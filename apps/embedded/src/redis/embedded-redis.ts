@@ -42,17 +42,20 @@ const END_LIMIT_MS = 60_000;
  */
 export async function startEmbeddedRedis(
   state: StateFolder,
-  program: string,
+  executablePath: string,
   note: (sentence: string) => void,
 ): Promise<OwnRedis> {
   await stopOrphanedRedis(state, note);
   await mkdir(state.resolvePath(DATA), { recursive: true, mode: 0o700 });
-  const access: RedisAccess = { port: await findFreePort(), password: randomBytes(24).toString('base64url') };
+  const portAndPassword: RedisAccess = {
+    port: await findFreePort(),
+    password: randomBytes(24).toString('base64url'),
+  };
   const stopController = new AbortController();
   const isStopping = (): boolean => stopController.signal.aborted;
   const startAndRecordRedis = async (): Promise<RedisProcess> => {
-    const startedProcess = await startRedisProcess(program, state.resolvePath(DATA), access);
-    await writeRedisRecord(state, { ...access, process: identifyProcess(startedProcess.pid) });
+    const startedProcess = await startRedisProcess(executablePath, state.resolvePath(DATA), portAndPassword);
+    await writeRedisProcessFile(state, { ...portAndPassword, process: identifyProcess(startedProcess.pid) });
     return startedProcess;
   };
   let currentProcess = await startAndRecordRedis();
@@ -72,7 +75,7 @@ export async function startEmbeddedRedis(
     }
   })();
   return {
-    url: buildRedisUrl(access),
+    url: buildRedisUrl(portAndPassword),
     stop: async () => {
       stopController.abort();
       await currentProcess.stop();
@@ -87,19 +90,19 @@ export async function startEmbeddedRedis(
  * and never killed.
  */
 async function stopOrphanedRedis(state: StateFolder, note: (sentence: string) => void): Promise<void> {
-  const redisRecord = await readRedisRecord(state);
-  if (redisRecord === undefined || !isAlive(redisRecord.process)) return;
-  note(`stopping the Redis left over from an earlier run, process ${redisRecord.process.pid}`);
+  const savedRedisProcessInfo = await readRedisProcessFile(state);
+  if (savedRedisProcessInfo === undefined || !isAlive(savedRedisProcessInfo.process)) return;
+  note(`stopping the Redis left over from an earlier run, process ${savedRedisProcessInfo.process.pid}`);
   const tryShutDownOrphan = async (): Promise<boolean> => {
     // Repeat the command, because Redis rejects it while it loads its data.
-    if (isAlive(redisRecord.process)) await requestShutdown(redisRecord);
-    return !isAlive(redisRecord.process);
+    if (isAlive(savedRedisProcessInfo.process)) await requestShutdown(savedRedisProcessInfo);
+    return !isAlive(savedRedisProcessInfo.process);
   };
   await pollUntil(tryShutDownOrphan, {
     intervalMs: 50,
     timeoutMs: END_LIMIT_MS,
     onTimeout: () => {
-      throw orphanStillRunningError(redisRecord.process, state);
+      throw orphanStillRunningError(savedRedisProcessInfo.process, state);
     },
   });
 }
@@ -120,7 +123,7 @@ function orphanStillRunningError({ pid }: ProcessIdentity, state: StateFolder): 
   );
 }
 
-async function readRedisRecord(state: StateFolder): Promise<RedisRecord | undefined> {
+async function readRedisProcessFile(state: StateFolder): Promise<RedisRecord | undefined> {
   try {
     return JSON.parse(await readFile(state.resolvePath(NOTE), 'utf8')) as RedisRecord;
   } catch {
@@ -129,9 +132,9 @@ async function readRedisRecord(state: StateFolder): Promise<RedisRecord | undefi
   }
 }
 
-async function writeRedisRecord(state: StateFolder, redisRecord: RedisRecord): Promise<void> {
+async function writeRedisProcessFile(state: StateFolder, savedRedisProcessInfo: RedisRecord): Promise<void> {
   const temporaryFile = state.resolvePath(`${NOTE}.new`);
-  await writeFile(temporaryFile, JSON.stringify(redisRecord), { mode: 0o600 });
+  await writeFile(temporaryFile, JSON.stringify(savedRedisProcessInfo), { mode: 0o600 });
   await rename(temporaryFile, state.resolvePath(NOTE));
 }
 
@@ -164,7 +167,7 @@ const REDIS_SERVER_VARIABLE = 'ETCD_KLOSET_REDIS_SERVER';
 const NAMES = ['redis-server', 'valkey-server'];
 
 /** Finds the Redis executable. @throws EmbeddedError `start.no-redis` */
-export async function findRedisServer(env: NodeJS.ProcessEnv): Promise<string> {
+export async function findRedisExecutable(env: NodeJS.ProcessEnv): Promise<string> {
   const configuredPath = env[REDIS_SERVER_VARIABLE];
   if (configuredPath !== undefined && configuredPath !== '') {
     if (await isExecutable(configuredPath)) return configuredPath;
@@ -178,8 +181,8 @@ export async function findRedisServer(env: NodeJS.ProcessEnv): Promise<string> {
   }
   for (const folder of (env['PATH'] ?? '').split(path.delimiter)) {
     for (const name of NAMES) {
-      const program = path.join(folder, name);
-      if (path.isAbsolute(folder) && (await isExecutable(program))) return program;
+      const executablePath = path.join(folder, name);
+      if (path.isAbsolute(folder) && (await isExecutable(executablePath))) return executablePath;
     }
   }
   throw new EmbeddedError(

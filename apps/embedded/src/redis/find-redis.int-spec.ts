@@ -1,7 +1,7 @@
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { findRedisServer } from './embedded-redis.ts';
+import { findRedisExecutable } from './embedded-redis.ts';
 
 describe('redis-server', () => {
   let folder: string;
@@ -16,22 +16,22 @@ describe('redis-server', () => {
 
   it('is found on PATH, also as valkey-server', async () => {
     const valkey = await install('valkey-server');
-    expect(await findRedisServer({ PATH: `relative:/nowhere:${folder}` })).toBe(valkey);
+    expect(await findRedisExecutable({ PATH: `relative:/nowhere:${folder}` })).toBe(valkey);
     const redis = await install('redis-server');
-    expect(await findRedisServer({ PATH: folder })).toBe(redis);
+    expect(await findRedisExecutable({ PATH: folder })).toBe(redis);
   });
 
   it('is only the configured one if a path is set', async () => {
     const named = await install('another');
-    expect(await findRedisServer({ PATH: '', ETCD_KLOSET_REDIS_SERVER: named })).toBe(named);
-    await expect(findRedisServer({ ETCD_KLOSET_REDIS_SERVER: `${named}-not` })).rejects.toMatchObject({
+    expect(await findRedisExecutable({ PATH: '', ETCD_KLOSET_REDIS_SERVER: named })).toBe(named);
+    await expect(findRedisExecutable({ ETCD_KLOSET_REDIS_SERVER: `${named}-not` })).rejects.toMatchObject({
       code: 'start.no-redis',
       message: expect.stringContaining('ETCD_KLOSET_REDIS_SERVER') as string,
     });
   });
 
   it('yields installation advice if it is missing', async () => {
-    await expect(findRedisServer({ PATH: folder })).rejects.toMatchObject({
+    await expect(findRedisExecutable({ PATH: folder })).rejects.toMatchObject({
       code: 'start.no-redis',
       advice: expect.stringMatching(/apt install redis-server.*REDIS_URL/) as string,
     });

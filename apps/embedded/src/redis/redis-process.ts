@@ -47,13 +47,13 @@ export async function startRedisProcess(
   // Redis runs in its own process group, so that Ctrl-C does not stop it before the workers.
   const child = spawn(program, ['-'], { cwd: folder, detached: true, stdio: ['pipe', logFd, logFd] });
   closeSync(logFd);
-  const failedToSpawn = once(child, 'error') as Promise<[Error]>;
-  if (child.pid === undefined) throw await startFailedError(folder, (await failedToSpawn)[0]);
+  const spawnErrorPromise = once(child, 'error') as Promise<[Error]>;
+  if (child.pid === undefined) throw await startFailedError(folder, (await spawnErrorPromise)[0]);
   child.on('error', () => undefined);
   child.stdin!.on('error', () => undefined);
   const exitPromise = once(child, 'exit').then(() => undefined);
-  const cancelTermination = terminateWhenThisProcessExits(child.pid);
-  void exitPromise.then(cancelTermination);
+  const cancelKillOnParentExit = terminateWhenThisProcessExits(child.pid);
+  void exitPromise.then(cancelKillOnParentExit);
   child.stdin!.end(formatRedisConfig(access));
   try {
     await waitUntilReady(child, access, folder);
@@ -131,16 +131,16 @@ async function startFailedError(folder: string, cause?: Error): Promise<Embedded
  * @returns a function that cancels this, for use after the other process has exited
  */
 export function terminateWhenThisProcessExits(pid: number): () => void {
-  const shell = spawn('/bin/sh', ['-c', 'read -r done || kill -TERM "$1"', 'leash', String(pid)], {
+  const watchdogShell = spawn('/bin/sh', ['-c', 'read -r done || kill -TERM "$1"', 'leash', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     // Use a separate process group, so that the shell does not receive Ctrl-C.
     detached: true,
   });
-  shell.unref();
-  const pipe = shell.stdin;
-  (pipe as unknown as { unref(): void }).unref();
-  pipe.on('error', () => undefined);
+  watchdogShell.unref();
+  const watchdogStdin = watchdogShell.stdin;
+  (watchdogStdin as unknown as { unref(): void }).unref();
+  watchdogStdin.on('error', () => undefined);
   return () => {
-    pipe.end('done\n');
+    watchdogStdin.end('done\n');
   };
 }

@@ -32,9 +32,9 @@ function readStartTime(pid: number): string | undefined {
   try {
     if (process.platform === 'linux') {
       // The name in parentheses may hold spaces; the start time is the 20th field after it (proc(5)).
-      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
+      const procStatFields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
       // A zombie has exited, even though it has not been reaped.
-      return fields[0] === 'Z' ? 'ended' : fields[19];
+      return procStatFields[0] === 'Z' ? 'ended' : procStatFields[19];
     }
     return execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], {
       encoding: 'utf8',

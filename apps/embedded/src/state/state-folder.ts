@@ -20,7 +20,7 @@ export interface StateFolder {
  *
  * @throws EmbeddedError `start.in-use`, `start.folder`
  */
-export async function openStateFolder(folder: string): Promise<StateFolder> {
+export async function createAndLockStateFolder(folder: string): Promise<StateFolder> {
   const pathInFolder = (name: string): string => path.join(folder, name);
   const lockFile = pathInFolder('lock');
   try {
@@ -60,18 +60,18 @@ async function makeFolder(folder: string): Promise<void> {
 }
 
 async function takeLock(lockFile: string, folder: string): Promise<void> {
-  const ownLockFile = `${lockFile}.${randomUUID()}`;
+  const temporaryLockFile = `${lockFile}.${randomUUID()}`;
   // Write the file completely before linking it, so that no reader sees a partial lock.
-  await writeFile(ownLockFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
+  await writeFile(temporaryLockFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    while (!(await tryCreateLockLink(ownLockFile, lockFile))) {
+    while (!(await tryCreateLockLink(temporaryLockFile, lockFile))) {
       const holder = await readLockHolder(lockFile);
       if (holder === 'gone') continue;
       if (isLockHolderAlive(holder)) throw folderInUseError(folder, holder);
       await removeStaleLock(lockFile);
     }
   } finally {
-    await rm(ownLockFile, { force: true });
+    await rm(temporaryLockFile, { force: true });
   }
 }
 
@@ -91,10 +91,10 @@ async function tryCreateLockLink(ownLockFile: string, lockFile: string): Promise
  */
 async function removeStaleLock(lockFile: string): Promise<void> {
   const guardFile = `${lockFile}.dropping`;
-  const ownLockFile = `${guardFile}.${randomUUID()}`;
-  await writeFile(ownLockFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
+  const temporaryGuardFile = `${guardFile}.${randomUUID()}`;
+  await writeFile(temporaryGuardFile, JSON.stringify(identifyProcess(process.pid)), { mode: 0o600 });
   try {
-    if (!(await tryCreateLockLink(ownLockFile, guardFile))) {
+    if (!(await tryCreateLockLink(temporaryGuardFile, guardFile))) {
       await sleep(10);
       const guardHolder = await readLockHolder(guardFile);
       // The holder of the guard died while holding it.
@@ -106,7 +106,7 @@ async function removeStaleLock(lockFile: string): Promise<void> {
     if (holder !== 'gone' && !isLockHolderAlive(holder)) await rm(lockFile, { force: true });
     await rm(guardFile, { force: true });
   } finally {
-    await rm(ownLockFile, { force: true });
+    await rm(temporaryGuardFile, { force: true });
   }
 }
 

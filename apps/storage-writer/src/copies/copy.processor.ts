@@ -47,12 +47,12 @@ export class CopyProcessor extends QueueProcessor {
 
   protected startWorkers(): Worker[] {
     const { config, log, redis } = this.boot;
-    return listServedReplicationTargets(config).map(({ name: store, kind }) => {
-      const queue = copiesQueue({ kind, store });
-      log.info('Replicating snapshots into a store.', { store, queue });
-      const worker = startQueueWorker<typeof queue, CopyResult>(
+    return listServedReplicationTargets(config).map(({ name: store, kind: storageKind }) => {
+      const queueName = copiesQueue({ kind: storageKind, store });
+      log.info('Replicating snapshots into a store.', { store, queue: queueName });
+      const worker = startQueueWorker<typeof queueName, CopyResult>(
         this.boot,
-        queue,
+        queueName,
         config.workers.storage.copies,
         (job, _token, signal) => this.process(job, signal),
       );

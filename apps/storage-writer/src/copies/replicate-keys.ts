@@ -26,19 +26,19 @@ export async function replicateKeyFiles(
 ): Promise<void> {
   // In a replication cycle only epoch keys are copied. Otherwise each store would restore key files that were
   // removed from the other.
-  const keySelection = replicatesTo(config, to, from) ? 'epochs' : 'all';
+  const keyFileKindsToCopy = replicatesTo(config, to, from) ? 'epochs' : 'all';
   const warnOnce = (message: string, extraFields: object): void => {
-    const key = JSON.stringify([from, to, message, extraFields]);
-    if (loggedWarnings.has(key)) return;
-    loggedWarnings.add(key);
+    const warningDedupeKey = JSON.stringify([from, to, message, extraFields]);
+    if (loggedWarnings.has(warningDedupeKey)) return;
+    loggedWarnings.add(warningDedupeKey);
     log.warn(message, { from, to, ...extraFields });
   };
   try {
     const {
       carried: copiedKeyFiles,
       onlyThere: keyFilesOnlyInTarget,
-      damaged: damagedKeyFiles,
-    } = await copyKeyFiles(source, target, signal, keySelection);
+      damaged: keyFileDamageReasons,
+    } = await copyKeyFiles(source, target, signal, keyFileKindsToCopy);
     for (const keyFile of copiedKeyFiles)
       log.info('Copied a key file to a replication target.', { from, to, keyFile });
     for (const keyFile of keyFilesOnlyInTarget)
@@ -48,7 +48,7 @@ export async function replicateKeyFiles(
           keyFile,
         },
       );
-    for (const reason of damagedKeyFiles) warnOnce('A key file was not copied.', { reason });
+    for (const reason of keyFileDamageReasons) warnOnce('A key file was not copied.', { reason });
   } catch (error) {
     log.warn('Could not copy the key files. The next copy tries again.', { from, to, error });
   }

@@ -15,7 +15,7 @@ import {
   isStoreOutage,
   type Logger,
   type Metrics,
-  resolveOutageDeadline,
+  recordOutageAndGetDeadline,
   makeOutageRetryableUntil,
   PlatformError,
   type StorePool,
@@ -44,24 +44,28 @@ export async function replicateSnapshot(
   signal: AbortSignal,
 ): Promise<CopyResult> {
   const { metrics, queues, redis } = context;
-  const { from, to, cluster, folder, snapshot } = job.data;
+  const { from, to, cluster, folder: clusterId, snapshot } = job.data;
   requireConfiguredTarget(context.config, job.data);
-  const result = await copyToTarget(context, job, signal);
+  const result = await copySnapshotAndKeyFiles(context, job, signal);
   if (result.outcome === 'gone') return result;
   metrics.copiedBytes.add(result.bytes, { store: to });
-  const { objects, bytes } = result;
-  const eventData = { cluster, store: to, from, snapshot, objects, bytes };
+  const { objects: copiedObjectCount, bytes } = result;
+  const eventData = { cluster, store: to, from, snapshot, objects: copiedObjectCount, bytes };
   await recordArrival(redis, { store: to, cluster, snapshot });
   await emitOnce(redis, 'copy.completed', eventData, { traceparent: getActiveTraceparent() });
   // Announce the copied snapshot, because the target store may have replication targets of its own.
-  await queues.enqueueReplication({ store: to, cluster, folder, snapshot });
+  await queues.enqueueReplication({ store: to, cluster, folder: clusterId, snapshot });
   return result;
 }
 
-async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortSignal): Promise<CopyResult> {
+async function copySnapshotAndKeyFiles(
+  context: CopyContext,
+  job: CopiesJob,
+  signal: AbortSignal,
+): Promise<CopyResult> {
   const { log, stores } = context;
-  const { from, to, folder, snapshot } = job.data;
-  const progress = createProgressReporter(context, job);
+  const { from, to, folder: clusterId, snapshot } = job.data;
+  const progressReporter = createProgressReporter(context, job);
   let source: Store | undefined;
   try {
     source = await stores.openWithoutKey(from);
@@ -69,8 +73,8 @@ async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortS
     const copyResult = await copySnapshot(
       source,
       target,
-      { cluster: folder, snapshot },
-      { signal, progress: progress.observe, warn: (sentence) => log.warn(sentence) },
+      { cluster: clusterId, snapshot },
+      { signal, progress: progressReporter.publishThrottled, warn: (sentence) => log.warn(sentence) },
     );
     await replicateKeyFiles(context, job.data, source, target, signal);
     return { outcome: 'copied', ...copyResult };
@@ -79,21 +83,21 @@ async function copyToTarget(context: CopyContext, job: CopiesJob, signal: AbortS
       return { outcome: 'gone', objects: 0, bytes: 0, present: 0 };
     }
     if (!isStoreOutage(error)) throw error;
-    throw makeOutageRetryableUntil(error, await resolveOutageDeadline(job, COPY_OUTAGE_MS));
+    throw makeOutageRetryableUntil(error, await recordOutageAndGetDeadline(job, COPY_OUTAGE_MS));
   } finally {
-    await progress.end();
+    await progressReporter.waitForPendingUpdate();
   }
 }
 
 /** Whether the snapshot's record itself was removed, as opposed to an object that it needs. */
 async function isSnapshotGone(
   { storage }: Store,
-  { folder, snapshot }: CopyJob,
+  { folder: clusterId, snapshot }: CopyJob,
   error: unknown,
   signal: AbortSignal,
 ): Promise<boolean> {
   if (!(error instanceof KlosetStoreError) || error.code !== 'object.missing') return false;
-  return (await storage.stat(snapshotRecordName(folder, snapshot), { signal })) === undefined;
+  return (await storage.stat(snapshotRecordName(clusterId, snapshot), { signal })) === undefined;
 }
 
 const REPORT_INTERVAL_MS = 1000;
@@ -102,11 +106,11 @@ const REPORT_INTERVAL_MS = 1000;
 function createProgressReporter(
   { log }: Pick<CopyContext, 'log'>,
   job: CopiesJob,
-): { observe: (now: CopyProgress) => void; end: () => Promise<void> } {
+): { publishThrottled: (now: CopyProgress) => void; waitForPendingUpdate: () => Promise<void> } {
   let pendingProgressUpdate: Promise<void> = Promise.resolve();
   let reportedAt = -Infinity;
   return {
-    observe: (currentProgress) => {
+    publishThrottled: (currentProgress) => {
       if (performance.now() - reportedAt < REPORT_INTERVAL_MS) return;
       reportedAt = performance.now();
       pendingProgressUpdate = pendingProgressUpdate
@@ -114,7 +118,7 @@ function createProgressReporter(
         // Progress reports must not fail a copy.
         .catch((error: unknown) => log.debug('Could not publish progress.', { error }));
     },
-    end: () => pendingProgressUpdate,
+    waitForPendingUpdate: () => pendingProgressUpdate,
   };
 }
 

@@ -157,7 +157,7 @@ export class CopyFixture {
   }
 
   metrics(): Promise<string> {
-    return this.#telemetry.metricsText();
+    return this.#telemetry.renderPrometheusMetrics();
   }
 
   async stop(): Promise<void> {

@@ -31,31 +31,33 @@ export function estimateLargestPrefixes(
   kubernetesPrefixes: readonly string[],
 ): NonNullable<DatabaseUsage['largestPrefixes']> {
   let totalBytes = 0;
-  for (const { count, u32 } of rows.batches())
-    for (let row = 0; row < count; row++) totalBytes += u32[row * ROW_U32 + LENGTH]!;
+  for (const { count: batchRowCount, u32: rowFieldsU32 } of rows.batches())
+    for (let rowIndex = 0; rowIndex < batchRowCount; rowIndex++)
+      totalBytes += rowFieldsU32[rowIndex * ROW_U32 + LENGTH]!;
   const bytesPerSample = Math.ceil(totalBytes / SAMPLES);
   const bytesByPrefix = new Map<string, number>();
-  const buffer = Buffer.alloc(KEY_BYTES);
+  const rowHeadBuffer = Buffer.alloc(KEY_BYTES);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
-  let position = 0;
-  for (const { count, u32, f64 } of rows.batches())
-    for (let row = 0; row < count; row++) {
-      const length = u32[row * ROW_U32 + LENGTH]!;
+  let cumulativeRowBytes = 0;
+  for (const { count: batchRowCount, u32: rowFieldsU32, f64: rowFieldsF64 } of rows.batches())
+    for (let rowIndex = 0; rowIndex < batchRowCount; rowIndex++) {
+      const length = rowFieldsU32[rowIndex * ROW_U32 + LENGTH]!;
       const samplesInRow =
-        Math.floor((position + length) / bytesPerSample) - Math.floor(position / bytesPerSample);
-      position += length;
+        Math.floor((cumulativeRowBytes + length) / bytesPerSample) -
+        Math.floor(cumulativeRowBytes / bytesPerSample);
+      cumulativeRowBytes += length;
       if (samplesInRow === 0) continue;
       const bytesRead = readSync(
         spoolFd,
-        buffer,
+        rowHeadBuffer,
         0,
         Math.min(length, KEY_BYTES),
-        f64[row * ROW_F64 + LOCATION]!,
+        rowFieldsF64[rowIndex * ROW_F64 + LOCATION]!,
       );
       const valueOffset =
-        u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-      const key = findUserKey(buffer, valueOffset, bytesRead, keyBounds)
-        ? buffer.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd)
+        rowFieldsU32[rowIndex * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
+      const key = findUserKey(rowHeadBuffer, valueOffset, bytesRead, keyBounds)
+        ? rowHeadBuffer.toString('latin1', keyBounds.keyStart, keyBounds.keyEnd)
         : '';
       const prefix = truncateKeyToReportedPrefix(key, kubernetesPrefixes);
       bytesByPrefix.set(prefix, (bytesByPrefix.get(prefix) ?? 0) + samplesInRow * bytesPerSample);

@@ -16,7 +16,7 @@ const POLL_MS = 50;
  * @param quorumRevision the cluster's revision according to a quorum, or undefined without a quorum
  * @throws SnapshotOperationError `backup.behind`; EtcdError
  */
-export async function requireCaughtUp(
+export async function waitForMemberToCatchUp(
   client: Pick<EtcdClient, 'status'>,
   { member, status }: RankedMember,
   quorumRevision: bigint | undefined,

@@ -67,15 +67,15 @@ export async function findV2DataWarning(
 ): Promise<string | undefined> {
   // etcd 3.6 has removed the v2 API.
   if (!/^3\.[0-5]\./.test(status?.version ?? '')) return undefined;
-  let v2Data: V2Data = 'none';
+  let v2DataKind: V2Data = 'none';
   try {
-    v2Data = await client.checkV2Data(member);
+    v2DataKind = await client.checkV2Data(member);
   } catch {
     // Ignore the error. If the member has a real problem, reading its snapshot stream will report it.
   }
-  if (v2Data === 'none') return undefined;
+  if (v2DataKind === 'none') return undefined;
   const description =
-    v2Data === 'keys'
+    v2DataKind === 'keys'
       ? "the cluster has keys of etcd's v2 API, which are not in this snapshot"
       : "the cluster has users of etcd's v2 API, and possibly keys: none of them is in this snapshot";
   return `${description}. ${V2_ADVICE}`;

@@ -129,12 +129,12 @@ export class SpoolFile {
     this.#writesToPageCacheOnly = false;
     // Wait for pending writes, or their old content would be read back and written over them.
     await Promise.allSettled(this.#pendingWrites);
-    const piece = Buffer.allocUnsafe(PIECE_BYTES);
+    const rereadBuffer = Buffer.allocUnsafe(PIECE_BYTES);
     for (let offset = 0; offset < this.#cachedBytes && !this.#isClosed; offset += PIECE_BYTES) {
       const length = Math.min(PIECE_BYTES, this.#cachedBytes - offset);
       const rereadPiece = async (): Promise<Uint8Array> => {
-        const { bytesRead } = await readFile(this.descriptor, piece, 0, length, offset);
-        return piece.subarray(0, bytesRead);
+        const { bytesRead } = await readFile(this.descriptor, rereadBuffer, 0, length, offset);
+        return rereadBuffer.subarray(0, bytesRead);
       };
       // Ignore disk errors here. Every later read of the file is verified, and reports them.
       await this.#writePieceToDiskThrottled(rereadPiece, offset).catch(() => undefined);
@@ -151,15 +151,15 @@ function reopenForSyncWrites(descriptor: number): number | undefined {
 }
 
 async function writeAll(descriptor: number, bytes: Uint8Array, position: number): Promise<void> {
-  for (let writtenBytes = 0; writtenBytes < bytes.length;) {
+  for (let totalBytesWritten = 0; totalBytesWritten < bytes.length;) {
     const { bytesWritten } = await writeFile(
       descriptor,
       bytes,
-      writtenBytes,
-      bytes.length - writtenBytes,
-      position + writtenBytes,
+      totalBytesWritten,
+      bytes.length - totalBytesWritten,
+      position + totalBytesWritten,
     );
-    writtenBytes += bytesWritten;
+    totalBytesWritten += bytesWritten;
   }
 }
 
@@ -175,10 +175,10 @@ function choosePageCacheLimits(folder: string): PageCache {
 function readSystemPageCacheLimits(): PageCache {
   const memoryLimitBytes = process.constrainedMemory();
   const dirtyBackgroundPercent = readProcNumber('/proc/sys/vm/dirty_background_ratio') ?? 10;
-  const maxFileBytes =
+  const maxCachedSpoolBytes =
     memoryLimitBytes > 0 ? (memoryLimitBytes * dirtyBackgroundPercent * DIRTY_PAGE_SHARE) / 100 : Infinity;
   return {
-    canHold: (fileBytes) => fileBytes <= maxFileBytes && hasFewDirtyPages(),
+    canHold: (fileBytes) => fileBytes <= maxCachedSpoolBytes && hasFewDirtyPages(),
     keepsMs: ((readProcNumber('/proc/sys/vm/dirty_expire_centisecs') ?? 3000) * 10 * 2) / 3,
   };
 }

@@ -15,7 +15,7 @@ import {
   throttleProgress,
   timeStage,
 } from '@etcd-kloset/snapshot-io';
-import { requireCaughtUp } from './require-member-caught-up.ts';
+import { waitForMemberToCatchUp } from './require-member-caught-up.ts';
 import { type Intake, type IntakeOptions, StreamIntake } from './stream-intake.ts';
 import { findV2DataWarning } from './source-warnings.ts';
 
@@ -41,7 +41,7 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
   readonly signal?: AbortSignal | undefined;
   readonly now: () => Date;
   /** Called with the source member and the revision of its file as soon as that is known. */
-  readonly onRevision: (
+  readonly onSnapshotRevisionKnown: (
     source: Member,
     revision: number,
     ranked: readonly RankedMember[],
@@ -63,25 +63,39 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
     rankSnapshotSources(client),
   ]);
   warnAboutSkippedMembers(options, rankedMembers);
-  const candidates = rankedMembers.filter(({ excluded: exclusionReason }) => exclusionReason === undefined);
+  const candidateMembers = rankedMembers.filter(
+    ({ excluded: exclusionReason }) => exclusionReason === undefined,
+  );
   const failures: unknown[] = [];
-  for (const source of candidates) {
+  for (const source of candidateMembers) {
     try {
-      await requireCaughtUp(client, source, minimumRevision, options);
+      await waitForMemberToCatchUp(client, source, minimumRevision, options);
       note?.(`reading member ${getMemberLabel(source.member)} at ${source.status!.endpoint}`);
-      const time = options.now();
+      const streamRequestedAt = options.now();
       // The check for v2 data runs in parallel with the snapshot stream, and finishes long before the stream does.
       const v2WarningPromise = findV2DataWarning(client, source);
-      const { intake, threads } = await spoolFromMember(options, source, rankedMembers, minimumRevision);
+      const { intake: spooledStream, threads } = await spoolFromMember(
+        options,
+        source,
+        rankedMembers,
+        minimumRevision,
+      );
       warnAboutSourceMember(options, source, await v2WarningPromise);
-      return { intake, threads, source, ranked: rankedMembers, quorumRevision: minimumRevision, time };
+      return {
+        intake: spooledStream,
+        threads,
+        source,
+        ranked: rankedMembers,
+        quorumRevision: minimumRevision,
+        time: streamRequestedAt,
+      };
     } catch (error) {
       if (!isMemberFailure(error)) throw error;
       failures.push(error);
       warn?.(`member ${getMemberLabel(source.member)} could not be read: ${(error as Error).message}`);
     }
   }
-  if (failures.length === 1 && candidates.length === 1) throw failures[0];
+  if (failures.length === 1 && candidateMembers.length === 1) throw failures[0];
   throw new SnapshotOperationError('backup.no-member', 'no member of the cluster could be read', {
     advice: 'See the preceding warnings for the error of each member.',
     retryable: true,
@@ -130,10 +144,10 @@ async function spoolFromMember(
   const { client, signal, stallTimeoutMs } = options;
   const reportProgress = throttleProgress(options);
   const threads = options.makeThreads();
-  let intake: StreamIntake | undefined;
+  let spoolerToAbortOnError: StreamIntake | undefined;
   const startedAt = Date.now();
   try {
-    const openedIntake = StreamIntake.open({
+    const streamSpooler = StreamIntake.open({
       threads,
       idKey: options.idKey,
       folder: options.folder,
@@ -141,18 +155,18 @@ async function spoolFromMember(
       expected: status?.dbSize,
       usesHashThread: isHashThreadFaster(),
       onRevision: (revision) => {
-        options.onRevision(member, revision, ranked, startedAt);
+        options.onSnapshotRevisionKnown(member, revision, ranked, startedAt);
       },
     });
-    intake = openedIntake;
-    let bytes = 0;
+    spoolerToAbortOnError = streamSpooler;
+    let receivedByteCount = 0;
     let expectedBytes = status?.dbSize;
     const streamPromise = client.streamSnapshot(
       member,
       (blob) => {
-        bytes += blob.length;
-        reportProgress({ stage: 'stream', bytes, expected: expectedBytes });
-        return openedIntake.write(blob);
+        receivedByteCount += blob.length;
+        reportProgress({ stage: 'stream', bytes: receivedByteCount, expected: expectedBytes });
+        return streamSpooler.write(blob);
       },
       {
         signal,
@@ -163,13 +177,13 @@ async function spoolFromMember(
       },
     );
     await timeStage(options, 'stream', streamPromise);
-    const intakeResult = await timeStage(options, 'walk', unlessAborted(openedIntake.finish(true), signal));
-    verifyChecksumAndRevision(intakeResult, member, quorumRevision);
-    return { intake: intakeResult, threads };
+    const spooledStream = await timeStage(options, 'walk', unlessAborted(streamSpooler.finish(true), signal));
+    verifyChecksumAndRevision(spooledStream, member, quorumRevision);
+    return { intake: spooledStream, threads };
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
     await threads.close();
-    await intake?.abort();
+    await spoolerToAbortOnError?.abort();
     throw error;
   }
 }
@@ -191,11 +205,11 @@ function isHashThreadFaster(): boolean {
  * cluster's.
  */
 function verifyChecksumAndRevision(
-  { sha256, trailer, analysis }: Intake,
+  { sha256, trailer: sha256SentByMember, analysis: databaseScanResult }: Intake,
   member: Member,
   quorumRevision: bigint | undefined,
 ): void {
-  if (trailer === undefined) {
+  if (sha256SentByMember === undefined) {
     throw new SnapshotOperationError(
       'backup.empty-stream',
       `member ${getMemberLabel(member)} sent no database`,
@@ -204,22 +218,22 @@ function verifyChecksumAndRevision(
       },
     );
   }
-  if (trailer !== sha256) {
+  if (sha256SentByMember !== sha256) {
     throw new SnapshotOperationError(
       'backup.digest-mismatch',
-      `the stream of member ${getMemberLabel(member)} was corrupted in transit: its SHA-256 is ${sha256}, but the member sent ${trailer}`,
+      `the stream of member ${getMemberLabel(member)} was corrupted in transit: its SHA-256 is ${sha256}, but the member sent ${sha256SentByMember}`,
       { retryable: true },
     );
   }
   // A cluster that was never written to is at revision 1, but has no row with that revision.
   if (
-    analysis.decoded &&
+    databaseScanResult.decoded &&
     quorumRevision !== undefined &&
-    BigInt(Math.max(1, analysis.revision)) < quorumRevision
+    BigInt(Math.max(1, databaseScanResult.revision)) < quorumRevision
   ) {
     throw new SnapshotOperationError(
       'backup.behind',
-      `member ${getMemberLabel(member)} is behind: it sent revision ${analysis.revision}, the cluster was already at ${quorumRevision.toString()}`,
+      `member ${getMemberLabel(member)} is behind: it sent revision ${databaseScanResult.revision}, the cluster was already at ${quorumRevision.toString()}`,
       { retryable: true },
     );
   }

@@ -9,7 +9,7 @@ import {
   listOpenFiles,
   listScannedRows,
   ScratchFolder,
-  walkBuckets,
+  readAllBucketsAndRows,
   type Write,
 } from '@etcd-kloset/snapshot-io/testing';
 import { WorkerThreads } from '@etcd-kloset/snapshot-io';
@@ -95,7 +95,7 @@ describe('a received stream', () => {
     expect(taken).toMatchObject({ sha256, trailer: sha256, size: file.length });
     expect(spooled(taken).subarray(0, file.length).equals(file)).toBe(true);
     expect(taken.analysis.decoded && listScannedRows(taken.analysis, file).length).toBe(1500);
-    expect(walkBuckets(file).find(({ name }) => name === 'key')!.rows).toHaveLength(1500);
+    expect(readAllBucketsAndRows(file).find(({ name }) => name === 'key')!.rows).toHaveLength(1500);
     await taken.close();
   });
 

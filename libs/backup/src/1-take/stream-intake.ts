@@ -71,7 +71,7 @@ export class StreamIntake {
   private constructor(
     {
       threads,
-      idKey,
+      idKey: rowHashKey,
       onRevision,
       maxBytes = Infinity,
       expected: expectedBytes = 0,
@@ -84,7 +84,7 @@ export class StreamIntake {
     this.#maxBytes = maxBytes;
     this.#expectedBytes = expectedBytes;
     this.#spool = spool;
-    const scanOptions = { idKey, spool: spool.descriptor, spillFolder: folder };
+    const scanOptions = { idKey: rowHashKey, spool: spool.descriptor, spillFolder: folder };
     const hashesInSecondThread =
       expectedBytes >= MIN_BYTES_FOR_HASH_THREAD && threads.maxThreads > 1 && usesHashThread;
     const startedThreads = [
@@ -111,30 +111,30 @@ export class StreamIntake {
     setup: StreamSetup,
     onRevision?: (revision: number) => void,
   ): { sendMessage: (message: ToThread) => void; resultPromise: Promise<Partial<ScanResult>> } {
-    const partialScan = Promise.withResolvers<Partial<ScanResult>>();
+    const threadResultResolvers = Promise.withResolvers<Partial<ScanResult>>();
     const handleThreadMessage = (message: FromThread): void => {
       if (message.kind === 'free') this.#releaseSlab(message.slab);
       else if (message.kind === 'revision') onRevision?.(message.revision);
-      else if (message.kind === 'scanned') partialScan.resolve(message.result);
+      else if (message.kind === 'scanned') threadResultResolvers.resolve(message.result);
     };
-    const send = threads.startStreamThread(setup, handleThreadMessage, (error) => {
+    const sendToThread = threads.startStreamThread(setup, handleThreadMessage, (error) => {
       // The scan thread can fill the folder too, with row metadata that does not fit in memory.
       const failure = isDiskFull(error) ? spoolError(this.#folder, error) : error;
       this.#fail(failure);
-      partialScan.reject(failure);
+      threadResultResolvers.reject(failure);
     });
-    return { sendMessage: send, resultPromise: partialScan.promise };
+    return { sendMessage: sendToThread, resultPromise: threadResultResolvers.promise };
   }
 
   /** @throws SnapshotOperationError `backup.spool-full`, `backup.spool-failed` */
   static open(options: IntakeOptions): StreamIntake {
     const { expected: expectedBytes = 0 } = options;
-    const otherIntakesBytes = [...StreamIntake.#running].reduce(
+    const otherStreamsUnwrittenBytes = [...StreamIntake.#running].reduce(
       (sum, other) => sum + other.#countUnwrittenBytes(),
       0,
     );
-    const folder = options.folder ?? chooseSpoolFolder(otherIntakesBytes + expectedBytes + HEADROOM);
-    requireSpace(folder, expectedBytes, options.maxBytes, otherIntakesBytes);
+    const folder = options.folder ?? chooseSpoolFolder(otherStreamsUnwrittenBytes + expectedBytes + HEADROOM);
+    requireSpoolSpace(folder, expectedBytes, options.maxBytes, otherStreamsUnwrittenBytes);
     try {
       return new StreamIntake(options, folder, SpoolFile.open(folder));
     } catch (cause) {
@@ -150,18 +150,18 @@ export class StreamIntake {
   /** Copies the next bytes. If it returns a promise, the caller must await it before writing more. */
   write(bytes: Uint8Array): Promise<void> | undefined {
     if (this.#failure !== undefined) return rejectAsync(this.#failure);
-    const freeBytes = SLAB_BYTES - this.#currentSlabBytes;
-    if (bytes.length < freeBytes) {
+    const freeBytesInSlab = SLAB_BYTES - this.#currentSlabBytes;
+    if (bytes.length < freeBytesInSlab) {
       this.#appendToSlab(bytes);
       return undefined;
     }
-    this.#appendToSlab(bytes.subarray(0, freeBytes));
-    this.#dispatchSlab();
-    const remainingBytes = bytes.subarray(freeBytes);
+    this.#appendToSlab(bytes.subarray(0, freeBytesInSlab));
+    this.#sendSlabToSpoolAndThreads();
+    const dataForNextSlab = bytes.subarray(freeBytesInSlab);
     const nextSlabIndex = this.#freeSlabIndexes.pop();
-    if (nextSlabIndex === undefined) return this.#acquireFreeSlab().then(() => this.write(remainingBytes));
+    if (nextSlabIndex === undefined) return this.#acquireFreeSlab().then(() => this.write(dataForNextSlab));
     this.#currentSlabIndex = nextSlabIndex;
-    return remainingBytes.length > 0 ? this.write(remainingBytes) : undefined;
+    return dataForNextSlab.length > 0 ? this.write(dataForNextSlab) : undefined;
   }
 
   /**
@@ -170,11 +170,12 @@ export class StreamIntake {
    * @param hasSha256Trailer whether the last 32 bytes are the SHA-256 that etcd appends
    */
   async finish(hasSha256Trailer: boolean): Promise<Intake> {
-    if (this.#currentSlabBytes > 0) this.#dispatchSlab();
-    while (this.#pendingWriteCount > 0 && this.#failure === undefined) await this.#waitForChange();
+    if (this.#currentSlabBytes > 0) this.#sendSlabToSpoolAndThreads();
+    while (this.#pendingWriteCount > 0 && this.#failure === undefined)
+      await this.#waitForSlabReleaseOrFailure();
     if (this.#failure !== undefined) throw this.#failure;
     StreamIntake.#running.delete(this);
-    for (const send of this.#threadSenders) send({ kind: 'end', trailer: hasSha256Trailer });
+    for (const sendToThread of this.#threadSenders) sendToThread({ kind: 'end', trailer: hasSha256Trailer });
     const scanResult = Object.assign({}, ...(await this.#scanResultsPromise)) as ScanResult;
     this.#returnSlabsToPool();
     return { ...scanResult, spool: this.#spool.descriptor, close: () => this.#spool.close() };
@@ -185,7 +186,7 @@ export class StreamIntake {
     StreamIntake.#running.delete(this);
     this.#fail(new Error('the intake was aborted'));
     await this.#spool.close();
-    while (this.#pendingWriteCount > 0) await this.#waitForChange();
+    while (this.#pendingWriteCount > 0) await this.#waitForSlabReleaseOrFailure();
     // A thread may still read the slabs, but its result is discarded.
     this.#returnSlabsToPool();
   }
@@ -195,8 +196,8 @@ export class StreamIntake {
    * by byte.
    */
   #appendToSlab(bytes: Uint8Array): void {
-    const start = this.#currentSlabIndex * SLAB_BYTES + this.#currentSlabBytes;
-    if (bytes.length > 0) this.#bytes.fill(bytes, start, start + bytes.length);
+    const slabWriteOffset = this.#currentSlabIndex * SLAB_BYTES + this.#currentSlabBytes;
+    if (bytes.length > 0) this.#bytes.fill(bytes, slabWriteOffset, slabWriteOffset + bytes.length);
     this.#currentSlabBytes += bytes.length;
   }
 
@@ -205,15 +206,15 @@ export class StreamIntake {
     this.#ownsSlabs = false;
   }
 
-  #dispatchSlab(): void {
+  #sendSlabToSpoolAndThreads(): void {
     const slabIndex = this.#currentSlabIndex;
     const length = this.#currentSlabBytes;
-    const position = this.#position;
+    const spoolFileOffset = this.#position;
     this.#slabRefCounts[slabIndex] = 1 + this.#threadSenders.length;
     this.#currentSlabBytes = 0;
     this.#position += length;
     if (
-      position % LIMIT_CHECK_BYTES === 0 &&
+      spoolFileOffset % LIMIT_CHECK_BYTES === 0 &&
       this.#maxBytes !== Infinity &&
       sumAnonymousTempFileBytes() > this.#maxBytes
     )
@@ -225,8 +226,8 @@ export class StreamIntake {
           StreamIntake.#running.size > 1,
         ),
       );
-    for (const send of this.#threadSenders) send({ kind: 'slab', slab: slabIndex, length });
-    void this.#writeSlabToSpool(slabIndex, length, position);
+    for (const sendToThread of this.#threadSenders) sendToThread({ kind: 'slab', slab: slabIndex, length });
+    void this.#writeSlabToSpool(slabIndex, length, spoolFileOffset);
   }
 
   async #writeSlabToSpool(slabIndex: number, length: number, position: number): Promise<void> {
@@ -251,12 +252,12 @@ export class StreamIntake {
   async #acquireFreeSlab(): Promise<void> {
     while (this.#freeSlabIndexes.length === 0) {
       if (this.#failure !== undefined) throw this.#failure;
-      await this.#waitForChange();
+      await this.#waitForSlabReleaseOrFailure();
     }
     this.#currentSlabIndex = this.#freeSlabIndexes.pop()!;
   }
 
-  #waitForChange(): Promise<void> {
+  #waitForSlabReleaseOrFailure(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = () => {
         this.#wake = undefined;
@@ -282,7 +283,7 @@ const LIMIT_CHECK_BYTES = 16 * SLAB_BYTES;
 const HEADROOM = 64 * 1024 * 1024;
 
 /** @param otherStreamsBytes the bytes that other streams of this process will still write */
-function requireSpace(
+function requireSpoolSpace(
   folder: string,
   expectedBytes: number,
   maxBytes: number | undefined,

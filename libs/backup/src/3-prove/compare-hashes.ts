@@ -47,18 +47,18 @@ export async function compareHashes(
   signal?: AbortSignal,
 ): Promise<Verdict> {
   if (basis.scope === 'none') return buildUnverifiedVerdict('no member was asked (--proof none)', []);
-  const unansweredVoters: UnansweredVoter[] = [];
+  const votersWithoutUsableHash: UnansweredVoter[] = [];
   const comparableAnswers: { answer: MemberAnswer; compactRevision: number; hash: number }[] = [];
   for (const memberAnswer of answers) {
     const { member } = memberAnswer;
     if (memberAnswer.answer instanceof EtcdError)
-      unansweredVoters.push({ member, why: memberAnswer.answer.message });
+      votersWithoutUsableHash.push({ member, why: memberAnswer.answer.message });
     else {
       const compactRevision = Math.max(0, Number(memberAnswer.answer.compactRevision));
       if (compactRevision < basis.compactRevision)
-        unansweredVoters.push({ member, why: 'it is behind with compaction' });
+        votersWithoutUsableHash.push({ member, why: 'it is behind with compaction' });
       else if (compactRevision > basis.revision)
-        unansweredVoters.push({ member, why: 'it has compacted past the snapshot' });
+        votersWithoutUsableHash.push({ member, why: 'it has compacted past the snapshot' });
       else comparableAnswers.push({ answer: memberAnswer, compactRevision, hash: memberAnswer.answer.hash });
     }
   }
@@ -68,7 +68,7 @@ export async function compareHashes(
     hashKVInSteps(basis.rows, basis.revision, compactRevisions, basis.newest),
     signal,
   );
-  const hashes = comparableAnswers.map(({ answer, compactRevision, hash }): HashAnswer => ({
+  const hashComparisons = comparableAnswers.map(({ answer, compactRevision, hash }): HashAnswer => ({
     member: answer.member.name,
     memberId: answer.member.id,
     revision: basis.revision,
@@ -78,24 +78,24 @@ export async function compareHashes(
     source: answer.source,
   }));
 
-  const sourceMemberHash = hashes.find((each) => each.source);
-  if (sourceMemberHash?.equal === false) {
+  const sourceMemberComparison = hashComparisons.find((each) => each.source);
+  if (sourceMemberComparison?.equal === false) {
     return {
       ...buildUnverifiedVerdict(
         'the decoded rows do not match the hash of the member that they came from',
-        hashes,
+        hashComparisons,
       ),
       decodingIsWrong: true,
     };
   }
-  const differingHashes = hashes.filter(({ equal }) => !equal);
-  const matchingHashes = hashes.filter(({ equal }) => equal);
+  const differingHashes = hashComparisons.filter(({ equal: matchesSnapshotHash }) => !matchesSnapshotHash);
+  const matchingHashes = hashComparisons.filter(({ equal: matchesSnapshotHash }) => matchesSnapshotHash);
   if (differingHashes.length > 0 && matchingHashes.length === 0) {
     // No member confirms our rows and the source did not answer, so the fault may be ours.
     return {
       ...buildUnverifiedVerdict(
         `the decoded rows do not match the hash of any voter (compared with ${formatMemberNames(differingHashes)})`,
-        hashes,
+        hashComparisons,
       ),
       decodingIsWrong: true,
     };
@@ -104,39 +104,39 @@ export async function compareHashes(
     return {
       proof: 'mismatch',
       reason: `the members of the cluster do not hold the same data: the data in ${formatMemberNames(differingHashes)} differs from the snapshot and ${formatMemberNames(matchingHashes)}`,
-      hashKV: hashes,
-      silent: unansweredVoters,
+      hashKV: hashComparisons,
+      silent: votersWithoutUsableHash,
       decodingIsWrong: false,
     };
   }
-  const failures = unansweredVoters.map(
+  const voterFailureTexts = votersWithoutUsableHash.map(
     ({ member: { name, id }, why: failureReason }) => `${name || id}: ${failureReason}`,
   );
-  const failureDetails = failures.length === 0 ? '' : ` (${failures.join('; ')})`;
-  if (sourceMemberHash === undefined)
+  const failureDetails = voterFailureTexts.length === 0 ? '' : ` (${voterFailureTexts.join('; ')})`;
+  if (sourceMemberComparison === undefined)
     return buildUnverifiedVerdict(
       `the member that was read gave no hash to compare${failureDetails}`,
-      hashes,
+      hashComparisons,
     );
   if (answers.some(({ member }) => member.isProxy === true))
     return buildUnverifiedVerdict(
       "it was read through etcd's grpc-proxy, which hides the members that could confirm it",
-      hashes,
+      hashComparisons,
     );
-  const quorum = Math.floor(basis.voters / 2) + 1;
-  if (hashes.length < quorum) {
-    const scopeNote =
+  const quorumSize = Math.floor(basis.voters / 2) + 1;
+  if (hashComparisons.length < quorumSize) {
+    const onlySourceAskedNote =
       basis.scope === 'source' ? ': only the member that was read was asked (--proof source)' : '';
     return buildUnverifiedVerdict(
-      `${hashes.length} of ${basis.voters} voters confirmed it, ${quorum} are needed${scopeNote}${failureDetails}`,
-      hashes,
+      `${hashComparisons.length} of ${basis.voters} voters confirmed it, ${quorumSize} are needed${onlySourceAskedNote}${failureDetails}`,
+      hashComparisons,
     );
   }
   return {
     proof: 'proven',
     reason: undefined,
-    hashKV: hashes,
-    silent: unansweredVoters,
+    hashKV: hashComparisons,
+    silent: votersWithoutUsableHash,
     decodingIsWrong: false,
   };
 }

@@ -73,7 +73,7 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
   const { client, source, getCompactRevision, snapshotStartMs, signal } = options;
   const voters = listVotersInRequestOrder(options);
   if (voters.length === 0) return [];
-  const answers = new Map<Member, MemberHash | EtcdError>();
+  const hashOrErrorByMember = new Map<Member, MemberHash | EtcdError>();
   const requestHashesFromMembers = async (
     members: readonly Member[],
     requestHash: HashRequest,
@@ -81,31 +81,32 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
     await runSeriallyUnlessSlow(members, snapshotStartMs + ASKED_WITHIN_MS, async (member) => {
       if (signal?.aborted === true) return;
       const answer = await requestHash(member);
-      if (answer !== undefined) answers.set(member, answer);
+      if (answer !== undefined) hashOrErrorByMember.set(member, answer);
     });
   };
   const revision = BigInt(Math.max(FIRST_REVISION, options.revision));
-  const requestAtRevision: HashRequest = (member) => requestHashWithRetry(client, member, revision);
-  await requestHashesFromMembers(voters, requestAtRevision);
+  const requestHashAtSnapshotRevision: HashRequest = (member) =>
+    requestHashWithRetry(client, member, revision);
+  await requestHashesFromMembers(voters, requestHashAtSnapshotRevision);
 
   const snapshotCompactRevision = await getCompactRevision();
-  const askedAtCurrentRevision = new Set<Member>();
-  const requestAgain: HashRequest = async (member) => {
-    if (isFutureRevisionError(answers.get(member)) || askedAtCurrentRevision.has(member))
-      return requestAtRevision(member);
+  const membersAskedAtCurrentRevision = new Set<Member>();
+  const retryHashOfLaggingMember: HashRequest = async (member) => {
+    if (isFutureRevisionError(hashOrErrorByMember.get(member)) || membersAskedAtCurrentRevision.has(member))
+      return requestHashAtSnapshotRevision(member);
     // At exactly its compaction revision, a member returns a stored hash for the previous compaction (3.5 and
     // later) or an error (3.4). Asked for its current revision it computes a new hash, which is usable if
     // that is still our revision. Try this only once, because it scans the whole database.
-    askedAtCurrentRevision.add(member);
+    membersAskedAtCurrentRevision.add(member);
     const currentHash = await requestHashWithRetry(client, member, CURRENT_REVISION);
     const isAtSameRevision = !(currentHash instanceof EtcdError) && currentHash.revision === revision;
     return isAtSameRevision && isFinalAnswer(currentHash, snapshotCompactRevision) ? currentHash : undefined;
   };
   const needsNoRetry = (member: Member): boolean => {
-    const answer = answers.get(member);
+    const answer = hashOrErrorByMember.get(member);
     return (
       isFinalAnswer(answer, snapshotCompactRevision) ||
-      (isCompactedError(answer) && askedAtCurrentRevision.has(member))
+      (isCompactedError(answer) && membersAskedAtCurrentRevision.has(member))
     );
   };
   const deadlineMs = Date.now() + CATCH_UP_MS;
@@ -117,10 +118,10 @@ export async function requestMemberHashes(options: AskOptions): Promise<MemberAn
     const membersToRetry = voters.filter((member) => !needsNoRetry(member));
     if (membersToRetry.length === 0) break;
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
-    await requestHashesFromMembers(membersToRetry, requestAgain);
+    await requestHashesFromMembers(membersToRetry, retryHashOfLaggingMember);
   }
   return voters.flatMap((member) => {
-    const answer = answers.get(member);
+    const answer = hashOrErrorByMember.get(member);
     return answer === undefined ? [] : [{ member, source: member.id === source.id, answer }];
   });
 }
@@ -161,12 +162,16 @@ export class PendingHashes {
  * Lists the voters in the order in which they are asked. The source comes first, because the proof depends on
  * it.
  */
-function listVotersInRequestOrder({ scope, ranked, source }: AskOptions): Member[] {
-  if (scope === 'none') return [];
+function listVotersInRequestOrder({
+  scope: proofScope,
+  ranked: rankedMembers,
+  source,
+}: AskOptions): Member[] {
+  if (proofScope === 'none') return [];
   const getRequestPriority = ({ member, status }: RankedMember): number =>
     status?.leader === member.id ? 2 : member.id === source.id ? 0 : 1;
-  return ranked
-    .filter(({ member }) => !member.isLearner && (scope === 'all' || member.id === source.id))
+  return rankedMembers
+    .filter(({ member }) => !member.isLearner && (proofScope === 'all' || member.id === source.id))
     .toSorted((one, other) => getRequestPriority(one) - getRequestPriority(other))
     .map(({ member }) => member);
 }

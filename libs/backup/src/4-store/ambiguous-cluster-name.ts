@@ -1,7 +1,7 @@
 import {
   findDataLoss,
-  findFirstSummary,
-  findLastBackup,
+  findFirstMatchingSummary,
+  findLastNonImportedSnapshot,
   findLastUnambiguousBackup,
   sharesClusterIdOrPeerUrl,
   type RowOverlap,
@@ -62,27 +62,30 @@ export async function chooseParentFromSameCluster(
   const newestSnapshot = defaultParent.snapshot?.summary;
   if (newestSnapshot === undefined || clusterId === undefined) return defaultParent;
   // An imported file does not say which etcd wrote it, so the last backup of a live cluster is compared instead.
-  const latestBackup =
+  const latestLiveClusterBackup =
     newestSnapshot.etcd.clusterId === undefined
-      ? await findLastBackup(cluster, defaultParent.listing.snapshots)
+      ? await findLastNonImportedSnapshot(cluster, defaultParent.listing.snapshots)
       : newestSnapshot;
-  if (latestBackup === undefined || latestBackup.etcd.clusterId === clusterId) return defaultParent;
-  if (latestBackup.insteadOf !== undefined) {
+  if (latestLiveClusterBackup === undefined || latestLiveClusterBackup.etcd.clusterId === clusterId)
+    return defaultParent;
+  if (latestLiveClusterBackup.insteadOf !== undefined) {
     const unambiguousParent = await readFirstReadableParent(
       cluster,
-      [{ id: latestBackup.insteadOf }],
+      [{ id: latestLiveClusterBackup.insteadOf }],
       defaultParent,
       warn,
     );
     return unambiguousParent.snapshot === undefined
       ? defaultParent
-      : { ...unambiguousParent, ambiguousSnapshot: latestBackup };
+      : { ...unambiguousParent, ambiguousSnapshot: latestLiveClusterBackup };
   }
-  const earlierIds = defaultParent.listing.snapshots.filter((id) => id < latestBackup.id);
-  const sameClusterBackup = await findLastBackup(cluster, earlierIds, clusterId);
+  const earlierIds = defaultParent.listing.snapshots.filter((id) => id < latestLiveClusterBackup.id);
+  const sameClusterBackup = await findLastNonImportedSnapshot(cluster, earlierIds, clusterId);
   if (sameClusterBackup === undefined) return defaultParent;
   const parent = await readFirstReadableParent(cluster, [{ id: sameClusterBackup.id }], defaultParent, warn);
-  return parent.snapshot === undefined ? defaultParent : { ...parent, otherClusterSnapshot: latestBackup };
+  return parent.snapshot === undefined
+    ? defaultParent
+    : { ...parent, otherClusterSnapshot: latestLiveClusterBackup };
 }
 
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
@@ -124,8 +127,8 @@ export async function findLastUnambiguousSnapshotId(
         (candidateId !== id && (earlierSummary.insteadOf !== undefined || earlierSummary.source === 'file'))
       )
         continue;
-      const overlap = await newSnapshot.compareRows(earlierSummary);
-      if (overlap !== undefined) return mayDescendFrom(newSnapshot, earlierSummary, overlap);
+      const rowOverlap = await newSnapshot.compareRows(earlierSummary);
+      if (rowOverlap !== undefined) return mayDescendFrom(newSnapshot, earlierSummary, rowOverlap);
     }
     return undefined;
   };
@@ -143,10 +146,10 @@ export async function findLastUnambiguousSnapshotId(
   if (otherClusterSnapshot !== undefined) {
     // A single switch back to the earlier cluster may mean that a restore was undone. It is accepted unless the two
     // clusters keep alternating or have no data in common.
-    const isSwitchBack = isDescendant && lastUnambiguousId === undefined;
-    if (isSwitchBack && (await areClustersAlternating(cluster, otherClusterSnapshot, previous)))
+    const isReturnToEarlierCluster = isDescendant && lastUnambiguousId === undefined;
+    if (isReturnToEarlierCluster && (await areClustersAlternating(cluster, otherClusterSnapshot, previous)))
       return otherClusterSnapshot.id;
-    return ((await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)) ?? isSwitchBack)
+    return ((await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)) ?? isReturnToEarlierCluster)
       ? undefined
       : otherClusterSnapshot.id;
   }
@@ -168,8 +171,9 @@ export async function findLastUnambiguousSnapshotId(
   const overlap = unambiguousSnapshot && (await newSnapshot.compareRows(unambiguousSnapshot));
   // If the last unambiguous snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only
   // if the two share rows.
-  const dependsOnFile = overlap === undefined && previous.source === 'file';
-  if (dependsOnFile && (await newSnapshot.compareRows(previous))?.sharedRows === 0) return undefined;
+  const mustCompareWithImportedFile = overlap === undefined && previous.source === 'file';
+  if (mustCompareWithImportedFile && (await newSnapshot.compareRows(previous))?.sharedRows === 0)
+    return undefined;
   return overlap !== undefined && isRestoredFrom(newSnapshot, unambiguousSnapshot!, overlap)
     ? undefined
     : lastUnambiguousId;
@@ -186,7 +190,7 @@ export async function findConcurrentFirstBackup(
 ): Promise<SnapshotSummary | undefined> {
   if (previous.parent !== undefined || previous.source !== 'cluster' || previous.copiedFrom !== undefined)
     return undefined;
-  const earlierBackup = await findLastBackup(
+  const earlierBackup = await findLastNonImportedSnapshot(
     cluster,
     snapshotIds.filter((id) => id < previous.id),
   );
@@ -215,14 +219,14 @@ export function findAmbiguityWithConcurrentBackup(
  */
 async function areClustersAlternating(
   cluster: Cluster,
-  { parent, etcd }: SnapshotSummary,
+  { parent: parentSnapshotId, etcd }: SnapshotSummary,
   previous: SnapshotSummary,
 ): Promise<boolean> {
-  if (parent === undefined || parent >= previous.id) return false;
+  if (parentSnapshotId === undefined || parentSnapshotId >= previous.id) return false;
   // Check the parent's cluster id too, because the parent is also older than `previous` if `previous` was still being
   // taken when the other cluster's backup began.
-  const summary = await ignoreObjectError(readSummary(cluster, parent));
-  return summary === undefined || summary.etcd.clusterId === etcd.clusterId;
+  const parentSummary = await ignoreObjectError(readSummary(cluster, parentSnapshotId));
+  return parentSummary === undefined || parentSummary.etcd.clusterId === etcd.clusterId;
 }
 
 /**
@@ -238,7 +242,7 @@ async function hasOldClusterNameClaimExpired(
   snapshotIds: readonly string[],
 ): Promise<boolean> {
   const expiredBeforeMs = newSnapshot.time.getTime() - CLAIM_EXPIRY_MS;
-  const weekOldAmbiguousSnapshot = await findFirstSummary(
+  const weekOldAmbiguousSnapshot = await findFirstMatchingSummary(
     cluster,
     snapshotIds.filter((each) => each > id && parseIdTime(each).getTime() <= expiredBeforeMs).reverse(),
     (each) =>
@@ -262,11 +266,11 @@ export function findContestingSnapshotId(
   previous: SnapshotSummary | undefined,
   { ambiguousSnapshot, snapshot: parent }: Pick<OwnParent, 'ambiguousSnapshot' | 'snapshot'>,
 ): string | undefined {
-  const isContested =
+  const isNameClaimedByOtherEtcd =
     ambiguousSnapshot !== undefined &&
     parent !== undefined &&
     ![{ etcd }, parent.summary].some((each) => sharesClusterIdOrPeerUrl(ambiguousSnapshot, each));
-  const id = isContested ? ambiguousSnapshot.id : previous?.contestedBy;
+  const id = isNameClaimedByOtherEtcd ? ambiguousSnapshot.id : previous?.contestedBy;
   return id !== undefined && +time - +parseIdTime(id) < CLAIM_EXPIRY_MS ? id : undefined;
 }
 
@@ -278,12 +282,12 @@ export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string):
 function isRestoredFrom(
   newSnapshot: Newcomer,
   earlier: SnapshotSummary,
-  { sharedRows, storedRows }: RowOverlap,
+  { sharedRows: sharedRowCount, storedRows: earlierRowCount }: RowOverlap,
 ): boolean {
   const maxRowsSharedByChance = isKnownToBeOtherEtcd(newSnapshot, earlier)
-    ? Math.min(newSnapshot.rows, storedRows) * CHANCE_OVERLAP
+    ? Math.min(newSnapshot.rows, earlierRowCount) * CHANCE_OVERLAP
     : 0;
-  return sharedRows > Math.max(maxRowsSharedByChance, storedRows * MIN_SURVIVING_SHARE);
+  return sharedRowCount > Math.max(maxRowsSharedByChance, earlierRowCount * MIN_SURVIVING_SHARE);
 }
 
 /** An imported file does not say which etcd wrote it. */
@@ -296,14 +300,20 @@ function isKnownToBeOtherEtcd(newSnapshot: Newcomer, earlier: SnapshotSummary): 
 }
 
 /** Whether the new snapshot may be from the cluster of an earlier one, or from a cluster that was restored from it. */
-function mayDescendFrom(newSnapshot: Newcomer, earlier: SnapshotSummary, overlap: RowOverlap): boolean {
+function mayDescendFrom(newSnapshot: Newcomer, earlier: SnapshotSummary, rowOverlap: RowOverlap): boolean {
   const { isRolledBack, revision, compactRevision } = newSnapshot;
-  const { storedRows, storedRevision, sharedRows, olderRows, hasDiverged } = overlap;
-  if (storedRows === 0) return !isKnownToBeOtherEtcd(newSnapshot, earlier);
+  const {
+    storedRows: earlierRowCount,
+    storedRevision,
+    sharedRows: sharedRowCount,
+    olderRows: rowCountUpToStoredRevision,
+    hasDiverged,
+  } = rowOverlap;
+  if (earlierRowCount === 0) return !isKnownToBeOtherEtcd(newSnapshot, earlier);
   if (isKnownToBeOtherEtcd(newSnapshot, earlier) || isRolledBack || hasDiverged || revision < storedRevision)
-    return isRestoredFrom(newSnapshot, earlier, overlap);
+    return isRestoredFrom(newSnapshot, earlier, rowOverlap);
   // A compaction may have removed all rows of the earlier snapshot. Otherwise at least its last row must still exist.
-  return sharedRows > 0 || (olderRows === 0 && compactRevision >= storedRevision);
+  return sharedRowCount > 0 || (rowCountUpToStoredRevision === 0 && compactRevision >= storedRevision);
 }
 
 /** @param unambiguousId the snapshot that `insteadOf` names */
@@ -315,10 +325,13 @@ export async function warnAboutAmbiguousName(
 ): Promise<void> {
   const earlierBackup = await findLastUnambiguousBackup(cluster, snapshotIds, unambiguousId);
   if (earlierBackup !== undefined && sharesClusterIdOrPeerUrl(earlierBackup, { etcd })) {
-    const command = suggestCommand('recover', [earlierBackup.id], { cluster: name, time: 'now' });
+    const suggestedRecoverCommand = suggestCommand('recover', [earlierBackup.id], {
+      cluster: name,
+      time: 'now',
+    });
     warn?.(
       `etcd lost its data: ${name} no longer has the keys of snapshot ${earlierBackup.id}. To recover the last write before the loss, run ` +
-        `\`${command}\` with your other options. If ${name} was rebuilt on purpose, run one backup with --new-cluster`,
+        `\`${suggestedRecoverCommand}\` with your other options. If ${name} was rebuilt on purpose, run one backup with --new-cluster`,
     );
     return;
   }

@@ -30,13 +30,13 @@ type SpooledFile = Pick<Intake, 'spool' | 'size' | 'sha256'>;
  */
 export async function convertBlocksToRows(
   file: SpooledFile,
-  idKey: Uint8Array,
+  rowHashKey: Uint8Array,
   folder: string,
   signal?: AbortSignal,
 ): Promise<{ rows: RowSequence; close: () => void }> {
   const rowLog = new RowLog({ openSpillFile: () => openAnonymousTempFile(folder) });
   try {
-    await addBlocks(rowLog, file, idKey, signal);
+    await appendBlockRowsAndVerifySpool(rowLog, file, rowHashKey, signal);
   } catch (error) {
     rowLog.close();
     throw error;
@@ -51,22 +51,22 @@ export async function convertBlocksToRows(
   };
 }
 
-async function addBlocks(
+async function appendBlockRowsAndVerifySpool(
   rowLog: RowLog,
-  { spool, size, sha256 }: SpooledFile,
-  idKey: Uint8Array,
+  { spool: spoolFd, size, sha256 }: SpooledFile,
+  rowHashKey: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const yieldIfDue = createEventLoopYielder(signal);
-  const rowHasher = createRowHasher(idKey);
+  const rowHasher = createRowHasher(rowHashKey);
   const fileHash = createHash('sha256');
   const block = Buffer.allocUnsafe(BLOCK_SIZE);
   for (let blockNumber = 0; blockNumber * BLOCK_SIZE < size; blockNumber++) {
     await yieldIfDue();
     const length = Math.min(BLOCK_SIZE, size - blockNumber * BLOCK_SIZE);
-    readFully(spool, block.subarray(0, length), blockNumber * BLOCK_SIZE);
+    readFully(spoolFd, block.subarray(0, length), blockNumber * BLOCK_SIZE);
     fileHash.update(block.subarray(0, length));
-    const { batch, index } = rowLog.append();
+    const { batch, index } = rowLog.appendEmptyRow();
     const u32Offset = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = blockNumber;
     batch.f64[index * ROW_F64 + LOCATION] = blockNumber * BLOCK_SIZE;

@@ -60,34 +60,34 @@ const MAX_UPLOAD_BYTES = 16 * 1024 * 1024;
 /** A sink that creates chunks in this process's threads and uploads them to the store. */
 export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads): LocalSink {
   const storedChunks: (StoredChunk | undefined)[] = [];
-  const pendingChunks = new Set<Promise<void>>();
-  let chunksBeingMade = 0;
+  const pendingChunkPromises = new Set<Promise<void>>();
+  let runningChunkBuildCount = 0;
   let runningUploadCount = 0;
   let uploadingBytes = 0;
   let failure: { readonly error: unknown } | undefined;
   /** Resolves when one of the counters above has decreased. */
-  let capacityFreed = Promise.withResolvers<undefined>();
+  let capacityFreedResolvers = Promise.withResolvers<undefined>();
 
-  const isFull = (): boolean =>
-    chunksBeingMade >= MAX_CONCURRENT_BUILDS ||
+  const isAtConcurrencyLimit = (): boolean =>
+    runningChunkBuildCount >= MAX_CONCURRENT_BUILDS ||
     runningUploadCount >= MAX_CONCURRENT_UPLOADS ||
     uploadingBytes >= MAX_UPLOAD_BYTES;
   const wakeWaitingWriters = (): void => {
-    capacityFreed.resolve(undefined);
-    capacityFreed = Promise.withResolvers();
+    capacityFreedResolvers.resolve(undefined);
+    capacityFreedResolvers = Promise.withResolvers();
   };
 
   const buildAndUploadChunk = async (job: ChunkJob): Promise<StoredChunk> => {
-    chunksBeingMade += 1;
-    let madeChunk: MadeChunk;
+    runningChunkBuildCount += 1;
+    let encryptedChunk: MadeChunk;
     try {
-      madeChunk = await threads.makeChunk(job);
+      encryptedChunk = await threads.makeChunk(job);
     } finally {
-      chunksBeingMade -= 1;
+      runningChunkBuildCount -= 1;
       wakeWaitingWriters();
     }
     // A waiting `put` resumes only after the counters below have been updated.
-    const { digest, bytes } = madeChunk;
+    const { digest, bytes } = encryptedChunk;
     const { length: size } = bytes;
     runningUploadCount += 1;
     uploadingBytes += size;
@@ -116,13 +116,13 @@ export function createLocalSink({ store, id }: Cluster, threads: WorkerThreads):
           failure ??= { error };
         },
       );
-      pendingChunks.add(settledPromise);
-      void settledPromise.then(() => pendingChunks.delete(settledPromise));
-      while (isFull()) await capacityFreed.promise;
+      pendingChunkPromises.add(settledPromise);
+      void settledPromise.then(() => pendingChunkPromises.delete(settledPromise));
+      while (isAtConcurrencyLimit()) await capacityFreedResolvers.promise;
       return { sequence, stored: storePromise };
     },
     async drain() {
-      await Promise.all(pendingChunks);
+      await Promise.all(pendingChunkPromises);
       if (failure !== undefined) throw failure.error;
     },
     findStoredChunk: (sequence) => storedChunks[sequence],

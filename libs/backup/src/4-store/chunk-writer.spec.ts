@@ -64,7 +64,7 @@ class ManualSink implements ChunkSink {
 function rowsFrom(first: number, count: number): RowBatch {
   const log = new RowLog({ openSpillFile: () => NaN });
   for (let n = 0; n < count; n++) {
-    const { batch, index } = log.append();
+    const { batch, index } = log.appendEmptyRow();
     batch.f64[index * ROW_F64 + MAIN] = first + n;
     batch.u32[index * ROW_U32 + SUB] = 0;
     batch.u32[index * ROW_U32 + LENGTH] = 30;
@@ -259,7 +259,7 @@ describe('an aborted backup', () => {
 function sampleBatch(count: number, lengthOf: (n: number) => number): RowBatch {
   const log = new RowLog({ openSpillFile: () => NaN });
   for (let n = 0; n < count; n++) {
-    const { batch, index } = log.append();
+    const { batch, index } = log.appendEmptyRow();
     const u = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = 2 ** 40 + n;
     batch.f64[index * ROW_F64 + LOCATION] = 1000 * n;

@@ -116,14 +116,14 @@ export async function readFirstReadableParent(
         warn(`the keys were rotated since snapshot ${id}: everything is stored again under the new ones`);
         return { ...emptyParent, snapshot, hasCurrentKeyEpoch: false };
       }
-      const findIntact = (kind: NeededObject['kind']) =>
+      const findIntactObjectsOfKind = (kind: NeededObject['kind']) =>
         findIntactObjects(snapshot.record.needs, kind, listing, corruptDigests);
       return {
         ...emptyParent,
         snapshot,
         hasCurrentKeyEpoch: true,
-        intactChunks: findIntact('chunk'),
-        intactTables: findIntact('table'),
+        intactChunks: findIntactObjectsOfKind('chunk'),
+        intactTables: findIntactObjectsOfKind('table'),
       };
     } catch (error) {
       if (!isObjectError(error)) throw error;
@@ -139,12 +139,16 @@ export async function readFirstReadableParent(
  */
 async function applyReplacements(
   cluster: Cluster,
-  { record, summary, map }: SnapshotContent,
+  { record, summary, map: snapshotMap }: SnapshotContent,
   { markers }: ClusterListing,
 ): Promise<SnapshotContent> {
   const replacements = await readActiveReplacements(cluster, markers.replaced, { needs: record.needs });
-  const { needs } = applyReplacementsToNeededObjects(record.needs, replacements);
-  return { record: { ...record, needs }, summary, map: applyReplacementsToMap(map, replacements) };
+  const { needs: neededObjects } = applyReplacementsToNeededObjects(record.needs, replacements);
+  return {
+    record: { ...record, needs: neededObjects },
+    summary,
+    map: applyReplacementsToMap(snapshotMap, replacements),
+  };
 }
 
 /**
@@ -153,12 +157,12 @@ async function applyReplacements(
  */
 async function listParentCandidatesInOrder(
   cluster: Cluster,
-  { snapshots, arrivals }: ClusterListing,
+  { snapshots, arrivals: storedAtBySnapshotId }: ClusterListing,
   time: Date | undefined,
 ): Promise<readonly Pick<LatestOfCluster, 'id' | 'content'>[]> {
   const eligibleIds = snapshots.filter((id) => !isBackdatedId(id));
   if (time === undefined) {
-    const latestSnapshot = await findLatestSnapshot(cluster, eligibleIds, arrivals);
+    const latestSnapshot = await findLatestSnapshot(cluster, eligibleIds, storedAtBySnapshotId);
     const otherIds = eligibleIds.filter((id) => id !== latestSnapshot?.id).reverse();
     return latestSnapshot === undefined ? [] : [latestSnapshot, ...otherIds.map((id) => ({ id }))];
   }
@@ -176,22 +180,36 @@ async function listParentCandidatesInOrder(
  * to only one epoch.
  */
 export function selectReusableParentChunks(
-  { listing, snapshot, hasCurrentKeyEpoch, intactChunks, intactTables }: ReadParent,
+  {
+    listing,
+    snapshot,
+    hasCurrentKeyEpoch,
+    intactChunks: intactChunkSizeByDigest,
+    intactTables: intactTableSizeByDigest,
+  }: ReadParent,
   encoding: SnapshotSummary['encoding'],
   warn: (warning: string) => void,
 ): Parent {
-  const { summary, map } = snapshot ?? {};
-  const sameEncodingChunks = hasCurrentKeyEpoch && summary?.encoding === encoding ? map!.rowChunks : [];
-  const chunks = sameEncodingChunks.filter(
-    ({ digest, table }) => intactChunks.has(digest) && intactTables.has(table),
+  const { summary, map: snapshotMap } = snapshot ?? {};
+  const sameEncodingChunks =
+    hasCurrentKeyEpoch && summary?.encoding === encoding ? snapshotMap!.rowChunks : [];
+  const reusableChunks = sameEncodingChunks.filter(
+    ({ digest, table: tableDigest }) =>
+      intactChunkSizeByDigest.has(digest) && intactTableSizeByDigest.has(tableDigest),
   );
-  const lostChunkCount = sameEncodingChunks.length - chunks.length;
+  const lostChunkCount = sameEncodingChunks.length - reusableChunks.length;
   if (lostChunkCount > 0) {
     warn(
       `${lostChunkCount} chunks of snapshot ${summary!.id} are missing or corrupt: their rows are stored again`,
     );
   }
-  return { listing, summary, map, chunks, intactChunks };
+  return {
+    listing,
+    summary,
+    map: snapshotMap,
+    chunks: reusableChunks,
+    intactChunks: intactChunkSizeByDigest,
+  };
 }
 
 /**
@@ -199,17 +217,17 @@ export function selectReusableParentChunks(
  * corrupt.
  */
 function findIntactObjects(
-  needs: readonly NeededObject[],
+  neededObjects: readonly NeededObject[],
   requestedKind: NeededObject['kind'],
-  { chunks, tables }: ClusterListing,
+  { chunks: chunkSizeByDigest, tables: tableSizeByDigest }: ClusterListing,
   damaged: ReadonlySet<string>,
 ): Map<string, number> {
-  const listedObjects = requestedKind === 'chunk' ? chunks : tables;
+  const listedSizeByDigest = requestedKind === 'chunk' ? chunkSizeByDigest : tableSizeByDigest;
   return new Map(
-    needs
+    neededObjects
       .filter(
         ({ kind, digest, size }) =>
-          kind === requestedKind && listedObjects.get(digest) === size && !damaged.has(digest),
+          kind === requestedKind && listedSizeByDigest.get(digest) === size && !damaged.has(digest),
       )
       .map(({ digest, size }) => [digest, size]),
   );
@@ -223,11 +241,11 @@ const DAY_MS = 86_400_000;
  * so such a chunk may be rewritten too early.
  */
 export function findChunksUnderMinStorageDuration(
-  { classes }: Pick<ClusterListing, 'classes'>,
+  { classes: storageClassInfoByDigest }: Pick<ClusterListing, 'classes'>,
   now = new Date(),
 ): ReadonlySet<string> {
   const digestsUnderMinDuration = new Set<string>();
-  for (const [digest, { storageClass, modified }] of classes) {
+  for (const [digest, { storageClass, modified }] of storageClassInfoByDigest) {
     if (now.getTime() - modified.getTime() < getMinimumStorageDays(storageClass) * DAY_MS)
       digestsUnderMinDuration.add(digest);
   }

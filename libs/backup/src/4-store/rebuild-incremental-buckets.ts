@@ -14,7 +14,7 @@ const META = 'meta';
 const LEASE = 'lease';
 
 /** Whether an incremental snapshot rebuilds this bucket instead of reusing its parent's. */
-export function isRebuiltBucket({ name }: Pick<PlainBucket, 'name'>): boolean {
+export function isLeaseOrMetaBucket({ name }: Pick<PlainBucket, 'name'>): boolean {
   return [META, LEASE].includes(toLatin1(name));
 }
 
@@ -24,7 +24,7 @@ export function buildIncrementalBasis(buckets: readonly PlainBucket[]): Basis {
   return {
     crcs: Object.fromEntries(
       buckets
-        .filter((each) => !isRebuiltBucket(each))
+        .filter((each) => !isLeaseOrMetaBucket(each))
         .map(({ name, rows }) => [
           toLatin1(name),
           rows.reduce((crc, { key, value }) => crc32c(value, crc32c(key, crc)), 0),
@@ -35,7 +35,7 @@ export function buildIncrementalBasis(buckets: readonly PlainBucket[]): Basis {
 }
 
 /** Rebuilds the buckets `lease` and `meta`, in that order. */
-export function rebuildBuckets(
+export function rebuildLeaseAndMetaBuckets(
   { basis, buckets }: { readonly basis: Basis; readonly buckets: SnapshotSummary['buckets'] },
   compactRevision: number,
   leases: ReadonlyMap<bigint, number>,
@@ -58,14 +58,17 @@ export function rebuildBuckets(
 
 /** Returns the rows of `meta` as etcd has them after a compaction (server/storage/schema/bucket.go). */
 function buildMetaRows({ meta }: Basis, compactRevision: number): PlainBucketRow[] {
-  const rows = new Map(meta.map(([key, value]) => [Buffer.from(key, 'hex').toString('latin1'), value]));
+  const hexValueByMetaKey = new Map(
+    meta.map(([key, value]) => [Buffer.from(key, 'hex').toString('latin1'), value]),
+  );
   if (compactRevision > 0) {
-    const revision = Buffer.alloc(REVISION_KEY_SIZE);
-    writeRevisionKey(revision, 0, compactRevision, 0, false);
-    for (const name of ['finishedCompactRev', 'scheduledCompactRev']) rows.set(name, toHex(revision));
+    const compactRevisionBytes = Buffer.alloc(REVISION_KEY_SIZE);
+    writeRevisionKey(compactRevisionBytes, 0, compactRevision, 0, false);
+    for (const name of ['finishedCompactRev', 'scheduledCompactRev'])
+      hexValueByMetaKey.set(name, toHex(compactRevisionBytes));
   }
   return sortByKey(
-    Array.from(rows, ([key, value]) => ({
+    Array.from(hexValueByMetaKey, ([key, value]) => ({
       key: Buffer.from(key, 'latin1'),
       value: Buffer.from(value, 'hex'),
     })),
@@ -85,22 +88,22 @@ export function summarizeBuckets(
   rebuiltBuckets: readonly PlainBucket[],
   keyBucketTotals: KeyRows,
 ): Pick<SnapshotSummary, 'buckets' | 'statusHash'> {
-  const statusHash = new StatusHash();
-  const buckets = parent.buckets.map((parentBucket) => {
+  const statusHasher = new StatusHash();
+  const bucketSummaries = parent.buckets.map((parentBucket) => {
     const { name, sequence } = parentBucket;
-    statusHash.addBucket(Buffer.from(name, 'latin1'));
+    statusHasher.addBucket(Buffer.from(name, 'latin1'));
     const rows = rebuiltBuckets.find((each) => toLatin1(each.name) === name)?.rows;
     if (rows !== undefined) {
-      for (const row of rows) statusHash.addRow(row.key, row.value);
+      for (const row of rows) statusHasher.addRow(row.key, row.value);
       const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0);
       return { name, rows: rows.length, bytes, sequence };
     }
     const isKeyBucket = name === 'key';
-    const { rows: count, bytes } = isKeyBucket ? keyBucketTotals : parentBucket;
-    statusHash.addRowByCrc(isKeyBucket ? keyBucketTotals.crc : parent.basis.crcs[name]!, bytes);
-    return { name, rows: count, bytes, sequence };
+    const { rows: rowCount, bytes } = isKeyBucket ? keyBucketTotals : parentBucket;
+    statusHasher.addRowByCrc(isKeyBucket ? keyBucketTotals.crc : parent.basis.crcs[name]!, bytes);
+    return { name, rows: rowCount, bytes, sequence };
   });
-  return { buckets, statusHash: statusHash.value() };
+  return { buckets: bucketSummaries, statusHash: statusHasher.value() };
 }
 
 function sortByKey(rows: readonly PlainBucketRow[]): PlainBucketRow[] {

@@ -36,33 +36,38 @@ export function createRowComparison(
   cluster: Cluster,
   rows: RowSequence | undefined,
   parent: Parent,
-  { knownRows, comparedAllParentChunks }: Pick<StoredRowsResult, 'knownRows' | 'comparedAllParentChunks'>,
+  {
+    knownRows: rowCountFoundInParent,
+    comparedAllParentChunks,
+  }: Pick<StoredRowsResult, 'knownRows' | 'comparedAllParentChunks'>,
   signal: AbortSignal | undefined,
 ): CompareRows {
   const overlapBySnapshotId = new Map<string, Promise<RowOverlap | undefined>>();
   const compareRows: CompareRows = async (snapshot) => {
     if (rows === undefined || snapshot.encoding !== 'rows') return undefined;
     const {
-      count: olderRows,
+      count: rowCountUpToSnapshot,
       placeholders: bumpRowCount,
-      last: lastOlderRevision,
+      last: lastRevisionUpToSnapshot,
     } = countRowsUpTo(rows, snapshot.revision);
     const baseOverlapFields = {
       storedRows: hasNoUserData(snapshot) ? 0 : snapshot.rows.total,
       storedRevision: snapshot.revision,
-      olderRows,
+      olderRows: rowCountUpToSnapshot,
     };
     // Skip the comparison if deduplication has already found all of the older rows in the parent, which is nearly
     // always the case.
     if (
-      olderRows === 0 ||
-      (snapshot.id === parent.summary?.id && comparedAllParentChunks && knownRows === olderRows)
+      rowCountUpToSnapshot === 0 ||
+      (snapshot.id === parent.summary?.id &&
+        comparedAllParentChunks &&
+        rowCountFoundInParent === rowCountUpToSnapshot)
     )
       return {
         ...baseOverlapFields,
-        olderRows: olderRows - bumpRowCount,
-        sharedRows: olderRows - bumpRowCount,
-        sharedRevision: lastOlderRevision,
+        olderRows: rowCountUpToSnapshot - bumpRowCount,
+        sharedRows: rowCountUpToSnapshot - bumpRowCount,
+        sharedRevision: lastRevisionUpToSnapshot,
         hasDiverged: false,
       };
     const measuredOverlap = await ignoreObjectError(
@@ -88,24 +93,24 @@ function hasNoUserData({ rows, buckets }: SnapshotSummary): boolean {
  * Whether a row is the one that a revision bump leaves. Any two databases that were bumped to the same revision have an
  * identical bump row.
  */
-function isRevisionBumpRow(u32: Uint32Array, row: number): boolean {
-  return u32[row * ROW_U32 + LENGTH] === REVISION_KEY_SIZE;
+function isRevisionBumpRow(rowFieldsU32: Uint32Array, rowIndex: number): boolean {
+  return rowFieldsU32[rowIndex * ROW_U32 + LENGTH] === REVISION_KEY_SIZE;
 }
 
 function countRowsUpTo(
   rows: RowSequence,
   revision: number,
 ): { readonly count: number; readonly placeholders: number; readonly last: number } {
-  const tally = { count: 0, placeholders: 0, last: 0 };
-  for (const { f64, u32, count } of rows.batches()) {
-    for (let row = 0; row < count; row++) {
-      if (f64[row * ROW_F64 + MAIN]! > revision) return tally;
-      tally.last = f64[row * ROW_F64 + MAIN]!;
-      tally.count++;
-      if (isRevisionBumpRow(u32, row)) tally.placeholders++;
+  const rowCountsAndLastRevision = { count: 0, placeholders: 0, last: 0 };
+  for (const { f64: rowFieldsF64, u32: rowFieldsU32, count } of rows.batches()) {
+    for (let rowIndex = 0; rowIndex < count; rowIndex++) {
+      if (rowFieldsF64[rowIndex * ROW_F64 + MAIN]! > revision) return rowCountsAndLastRevision;
+      rowCountsAndLastRevision.last = rowFieldsF64[rowIndex * ROW_F64 + MAIN]!;
+      rowCountsAndLastRevision.count++;
+      if (isRevisionBumpRow(rowFieldsU32, rowIndex)) rowCountsAndLastRevision.placeholders++;
     }
   }
-  return tally;
+  return rowCountsAndLastRevision;
 }
 
 /**
@@ -119,31 +124,43 @@ async function measureOverlapWithSnapshot(
   { listing: { markers } }: Parent,
   signal: AbortSignal | undefined,
 ): Promise<Pick<RowOverlap, 'sharedRows' | 'sharedRevision' | 'olderRows' | 'hasDiverged'>> {
-  const { map } = await readSnapshotWithRepairs({ cluster, id, markers });
-  const blocks = iterateLiveRows(map.rowChunks, createTableLoader(cluster, map.tables));
+  const { map: snapshotMap } = await readSnapshotWithRepairs({ cluster, id, markers });
+  const storedRowBatchIterator = iterateLiveRows(
+    snapshotMap.rowChunks,
+    createTableLoader(cluster, snapshotMap.tables),
+  );
   const yieldIfDue = createEventLoopYielder(signal);
   const overlap = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
-  const readBlock = async () => {
-    const nextBlock = await blocks.next();
-    return nextBlock.done === true ? undefined : nextBlock.value;
+  const readNextStoredRowBatch = async () => {
+    const iteratorResult = await storedRowBatchIterator.next();
+    return iteratorResult.done === true ? undefined : iteratorResult.value;
   };
-  let [block, index] = [await readBlock(), 0];
-  for (const { f64, u32, count } of rows.batches()) {
+  let [storedRowBatch, storedRowIndex] = [await readNextStoredRowBatch(), 0];
+  for (const { f64: rowFieldsF64, u32: rowFieldsU32, count } of rows.batches()) {
     await yieldIfDue();
-    for (let row = 0; row < count; row++) {
-      const [mainRevision, subRevision] = [f64[row * ROW_F64 + MAIN]!, u32[row * ROW_U32 + SUB]!];
+    for (let rowIndex = 0; rowIndex < count; rowIndex++) {
+      const [mainRevision, subRevision] = [
+        rowFieldsF64[rowIndex * ROW_F64 + MAIN]!,
+        rowFieldsU32[rowIndex * ROW_U32 + SUB]!,
+      ];
       if (mainRevision > revision) return overlap;
-      if ((u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) overlap.olderRows++;
-      const compareWithBlockRow = (): number =>
-        block ? block.main[index]! - mainRevision || block.sub[index]! - subRevision : 1;
-      while (block && (index >= block.count || compareWithBlockRow() < 0))
-        if (++index >= block.count) [block, index] = [await readBlock(), 0];
+      if ((rowFieldsU32[rowIndex * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) overlap.olderRows++;
+      const compareStoredRowRevision = (): number =>
+        storedRowBatch
+          ? storedRowBatch.main[storedRowIndex]! - mainRevision ||
+            storedRowBatch.sub[storedRowIndex]! - subRevision
+          : 1;
+      while (storedRowBatch && (storedRowIndex >= storedRowBatch.count || compareStoredRowRevision() < 0))
+        if (++storedRowIndex >= storedRowBatch.count)
+          [storedRowBatch, storedRowIndex] = [await readNextStoredRowBatch(), 0];
       // A member may not have finished a compaction, so an additional old row proves nothing.
-      if (!block || compareWithBlockRow() > 0) overlap.hasDiverged ||= mainRevision > compactRevision;
-      else if (block.crc[index] !== u32[row * ROW_U32 + CRC]) overlap.hasDiverged = true;
-      else if (block.tombstone[index] === 0) {
+      if (!storedRowBatch || compareStoredRowRevision() > 0)
+        overlap.hasDiverged ||= mainRevision > compactRevision;
+      else if (storedRowBatch.crc[storedRowIndex] !== rowFieldsU32[rowIndex * ROW_U32 + CRC])
+        overlap.hasDiverged = true;
+      else if (storedRowBatch.tombstone[storedRowIndex] === 0) {
         overlap.sharedRevision = mainRevision;
-        if (isRevisionBumpRow(u32, row)) overlap.olderRows--;
+        if (isRevisionBumpRow(rowFieldsU32, rowIndex)) overlap.olderRows--;
         else overlap.sharedRows++;
       }
     }
@@ -181,22 +198,27 @@ async function compareWithChangeLog(
   signal: AbortSignal | undefined,
 ): Promise<RowOverlap | undefined> {
   const segments = await readSegmentsAfterSnapshot(cluster, emptySnapshot, signal);
-  const storedCheckpoints = mergeCheckpoints(segments.map(listCheckpoints));
-  const storedRevision = segments.reduce((highest, { to }) => Math.max(highest, to), 0);
+  const loggedCheckpointByRevision = mergeCheckpoints(segments.map(listCheckpoints));
+  const lastChangeLogRevision = segments.reduce(
+    (highest, { to: segmentEndRevision }) => Math.max(highest, segmentEndRevision),
+    0,
+  );
   const comparableCheckpoints = [
-    ...findCheckpoints(rows, compactRevision, new Set(storedCheckpoints.keys())),
+    ...findCheckpoints(rows, compactRevision, new Set(loggedCheckpointByRevision.keys())),
   ];
   const sharedCheckpoints = comparableCheckpoints.filter(([revision, checkpoint]) =>
-    checkpointsMatch(storedCheckpoints.get(revision), checkpoint),
+    checkpointsMatch(loggedCheckpointByRevision.get(revision), checkpoint),
   );
   if (
-    storedCheckpoints.size === 0 ||
-    segments.every(({ after }) => after > Math.max(1, emptySnapshot.revision))
+    loggedCheckpointByRevision.size === 0 ||
+    segments.every(
+      ({ after: revisionBeforeSegment }) => revisionBeforeSegment > Math.max(1, emptySnapshot.revision),
+    )
   )
     return undefined;
   return {
-    storedRows: storedCheckpoints.size,
-    storedRevision,
+    storedRows: loggedCheckpointByRevision.size,
+    storedRevision: lastChangeLogRevision,
     sharedRows: sharedCheckpoints.length,
     sharedRevision: sharedCheckpoints.at(-1)?.[0] ?? 0,
     olderRows: comparableCheckpoints.length,
@@ -211,14 +233,18 @@ async function countWritesSharedWithChangeLog(
   rows: RowSequence,
   signal: AbortSignal | undefined,
 ): Promise<number> {
-  const storedCheckpoints = mergeCheckpoints(
+  const loggedCheckpointByRevision = mergeCheckpoints(
     (await readSegmentsAfterSnapshot(cluster, snapshot, signal)).map(listCheckpoints),
   );
   let sharedCount = 0;
-  for (const { f64, u32, count } of rows.batches())
-    for (let row = 0; row < count; row++) {
-      const isWrite = (u32[row * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0;
-      if (isWrite && storedCheckpoints.get(f64[row * ROW_F64 + MAIN]!)?.firstRow === u32[row * ROW_U32 + CRC])
+  for (const { f64: rowFieldsF64, u32: rowFieldsU32, count } of rows.batches())
+    for (let rowIndex = 0; rowIndex < count; rowIndex++) {
+      const isWrite = (rowFieldsU32[rowIndex * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0;
+      if (
+        isWrite &&
+        loggedCheckpointByRevision.get(rowFieldsF64[rowIndex * ROW_F64 + MAIN]!)?.firstRow ===
+          rowFieldsU32[rowIndex * ROW_U32 + CRC]
+      )
         sharedCount++;
     }
   return sharedCount;

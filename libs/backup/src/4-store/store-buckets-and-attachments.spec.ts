@@ -3,7 +3,7 @@ import {
   ATTACHMENT_BLOCK_SIZE,
   decodeBlocksPayload,
   listClusterObjects,
-  readChunk,
+  readEncryptedChunk,
 } from '@etcd-kloset/kloset';
 import { type AttachmentFile, decryptAndDecompressChunk } from '@etcd-kloset/snapshot-io';
 import { makeTestStore, sampleSummary, type TestStore } from '@etcd-kloset/snapshot-io/testing';
@@ -34,7 +34,7 @@ describe('attachments of a snapshot', () => {
     for (const digest of chunks) {
       const { kind, index, values } = decryptAndDecompressChunk({
         kind: 'open',
-        bytes: await readChunk(test.cluster, digest),
+        bytes: await readEncryptedChunk(test.cluster, digest),
         digest,
         name: digest,
         store: test.ring.store,

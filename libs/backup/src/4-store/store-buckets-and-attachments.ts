@@ -8,7 +8,7 @@ import {
   type PlainBucket,
   putObject,
   encryptChunk,
-  withDigest,
+  joinPartsAndComputeDigest,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { type AttachmentFile } from '@etcd-kloset/snapshot-io';
@@ -23,19 +23,20 @@ type Attachment = SnapshotSummary['attachments'][number];
 export async function storeAttachments(
   cluster: Cluster,
   files: readonly AttachmentFile[],
-  { summary: parent, intactChunks }: Parent,
+  { summary: parent, intactChunks: intactChunkSizeByDigest }: Parent,
 ): Promise<{ attachments: Attachment[]; sizes: Map<string, number>; added: number }> {
   const attachments: Attachment[] = [];
   const chunkSizesByDigest = new Map<string, number>();
   let addedBytes = 0;
-  for (const { name, bytes, mode, wholePath, linkTo, encrypted } of files) {
+  for (const { name, bytes, mode, wholePath: isNamedByFullPath, linkTo, encrypted } of files) {
     const sha256 = hash('sha256', bytes, 'hex');
     const parentAttachment = parent?.attachments.find(
       (each) => each.name === name && each.sha256 === sha256 && each.size === bytes.length,
     );
-    if (parentAttachment?.chunks.every((digest) => intactChunks.has(digest))) {
-      for (const digest of parentAttachment.chunks) chunkSizesByDigest.set(digest, intactChunks.get(digest)!);
-      attachments.push({ ...parentAttachment, mode, wholePath, linkTo, encrypted });
+    if (parentAttachment?.chunks.every((digest) => intactChunkSizeByDigest.has(digest))) {
+      for (const digest of parentAttachment.chunks)
+        chunkSizesByDigest.set(digest, intactChunkSizeByDigest.get(digest)!);
+      attachments.push({ ...parentAttachment, mode, wholePath: isNamedByFullPath, linkTo, encrypted });
       continue;
     }
     const chunkDigests: string[] = [];
@@ -44,7 +45,7 @@ export async function storeAttachments(
         number: start / ATTACHMENT_BLOCK_SIZE,
         bytes: bytes.subarray(start, start + ATTACHMENT_BLOCK_SIZE),
       };
-      const { digest, size } = await putChunk(cluster, 'blocks', encodeBlocksPayload([block]));
+      const { digest, size } = await encryptAndStoreChunk(cluster, 'blocks', encodeBlocksPayload([block]));
       chunkDigests.push(digest);
       chunkSizesByDigest.set(digest, size);
       addedBytes += size;
@@ -55,7 +56,7 @@ export async function storeAttachments(
       mode,
       sha256,
       chunks: chunkDigests,
-      wholePath,
+      wholePath: isNamedByFullPath,
       linkTo,
       encrypted,
     });
@@ -65,17 +66,17 @@ export async function storeAttachments(
 
 /** Stores the given buckets, which exclude `key`, in one chunk. */
 export function storeBuckets(cluster: Cluster, buckets: readonly PlainBucket[]): Promise<StoredChunk> {
-  return putChunk(cluster, 'buckets', encodeBucketsPayload(buckets));
+  return encryptAndStoreChunk(cluster, 'buckets', encodeBucketsPayload(buckets));
 }
 
-async function putChunk(
+async function encryptAndStoreChunk(
   { store, ring, id }: Cluster,
   kind: 'blocks' | 'buckets',
   payload: ReturnType<typeof encodeBucketsPayload>,
 ): Promise<StoredChunk> {
-  const key = { store: ring.store, cluster: id, epoch: ring.epoch };
-  const { digest, size, parts } = withDigest(
-    encryptChunk(ring.dataPublicKey(ring.epoch), key, kind, payload),
+  const encryptionContext = { store: ring.store, cluster: id, epoch: ring.epoch };
+  const { digest, size, parts } = joinPartsAndComputeDigest(
+    encryptChunk(ring.dataPublicKey(ring.epoch), encryptionContext, kind, payload),
   );
   await putObject(store, chunkName(id, digest), parts);
   return { digest, size };

@@ -1,7 +1,7 @@
 import {
   createEmptyLiveRowTrackers,
   type Cluster,
-  markLive,
+  markRowLive,
   type RowChunk,
   createTableLoader,
   withLiveMap,
@@ -32,13 +32,13 @@ export function storeDecodedRows(
   rows: RowSequence,
   parent: Parent,
 ): Promise<StoredRowsResult> {
-  const tracker = createStoreProgressTracker(options);
+  const progressTracker = createStoreProgressTracker(options);
   return storeRows({
     ...options,
     rows,
     buildChunkJob: createRowsJobFactory(options),
-    onMatched: tracker.reportMatchedCounts,
-    onChunk: tracker.reportStoredChunk,
+    onMatched: progressTracker.reportMatchedCounts,
+    onChunk: progressTracker.reportStoredChunk,
     parent: parent.chunks,
     parentTables: parent.map?.tables ?? [],
     young: findChunksUnderMinStorageDuration(parent.listing),
@@ -64,25 +64,29 @@ export async function storeIncrementalRows(
   { rows, known: parentRowCount }: { readonly rows: RowSequence; readonly known: number },
   parent: { readonly chunks: readonly RowChunk[]; readonly tables: readonly { readonly size: number }[] },
 ): Promise<StoredRowsResult> {
-  const tracker = createStoreProgressTracker(options);
+  const progressTracker = createStoreProgressTracker(options);
   const newRowCount = rows.count - parentRowCount;
-  tracker.reportMatchedCounts({ newRows: newRowCount, knownRows: parentRowCount, rowsToStore: newRowCount });
+  progressTracker.reportMatchedCounts({
+    newRows: newRowCount,
+    knownRows: parentRowCount,
+    rowsToStore: newRowCount,
+  });
   const liveRowTrackers = createEmptyLiveRowTrackers(parent.chunks);
   const writer = new ChunkWriter({
     ...options,
     buildChunkJob: createRowsJobFactory(options),
-    onChunk: tracker.reportStoredChunk,
+    onChunk: progressTracker.reportStoredChunk,
   });
   const yieldIfDue = createEventLoopYielder(options.signal);
-  let position = 0;
+  let overallRowIndex = 0;
   for (const batch of rows.batches()) {
     await yieldIfDue();
-    for (let i = 0; i < batch.count; i++, position++) {
-      if (position < parentRowCount) {
-        const rowLocation = batch.f64[i * ROW_F64 + LOCATION]!;
-        markLive(
-          liveRowTrackers[Math.floor(rowLocation / ROW_PLACES)]!,
-          rowLocation % ROW_PLACES,
+    for (let i = 0; i < batch.count; i++, overallRowIndex++) {
+      if (overallRowIndex < parentRowCount) {
+        const encodedParentRowPosition = batch.f64[i * ROW_F64 + LOCATION]!;
+        markRowLive(
+          liveRowTrackers[Math.floor(encodedParentRowPosition / ROW_PLACES)]!,
+          encodedParentRowPosition % ROW_PLACES,
           batch.u32[i * ROW_U32 + LENGTH]!,
         );
         continue;
@@ -104,17 +108,17 @@ export async function storeIncrementalRows(
 
 function createRowsJobFactory({
   cluster,
-  intake: { spool },
+  intake: { spool: spoolFd },
 }: Pick<StoreDecodedOptions, 'cluster' | 'intake'>): (cut: CutChunk) => ChunkJob {
-  const target = buildEncryptionTarget(cluster);
-  return ({ rows, locations }) => ({
+  const encryptionTarget = buildEncryptionTarget(cluster);
+  return ({ rows, locations: spoolOffsets }) => ({
     kind: 'rows',
-    spool,
-    locations: locations.slice(0, rows.count),
+    spool: spoolFd,
+    locations: spoolOffsets.slice(0, rows.count),
     lengths: rows.length.slice(0, rows.count),
     crcs: rows.crc.slice(0, rows.count),
     tombstones: rows.tombstone.slice(0, rows.count),
-    target,
+    target: encryptionTarget,
     level: CHUNK_LEVEL,
   });
 }
@@ -123,17 +127,17 @@ function createStoreProgressTracker({ progress }: Observer): {
   readonly reportMatchedCounts: (matchedCounts: MatchedCounts) => void;
   readonly reportStoredChunk: (stored: { rows: number; bytes: number }) => void;
 } {
-  let counts: MatchedCounts = { newRows: 0, knownRows: 0, rowsToStore: 0 };
-  const totals = { rows: 0, bytes: 0 };
-  const emitProgress = (): void => progress?.({ stage: 'store', ...counts, ...totals });
+  let parentMatchCounts: MatchedCounts = { newRows: 0, knownRows: 0, rowsToStore: 0 };
+  const storedTotals = { rows: 0, bytes: 0 };
+  const emitProgress = (): void => progress?.({ stage: 'store', ...parentMatchCounts, ...storedTotals });
   return {
     reportMatchedCounts(matchedCounts) {
-      counts = matchedCounts;
+      parentMatchCounts = matchedCounts;
       emitProgress();
     },
     reportStoredChunk({ rows, bytes }) {
-      totals.rows += rows;
-      totals.bytes += bytes;
+      storedTotals.rows += rows;
+      storedTotals.bytes += bytes;
       emitProgress();
     },
   };

@@ -9,7 +9,7 @@ import {
   KlosetStoreError,
   iterateLiveRows,
   type LoadTable,
-  markLive,
+  markRowLive,
   matchRowsAgainstParent,
   newRowColumns,
   type RowChunk,
@@ -88,14 +88,14 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
     newBytes,
   } = await matchRowsSkippingCorruptTables(options, loadTable);
   const rewritePolicy = { ...DEFAULT_REWRITE, chunkBytes: CHUNK_BYTES, chunkRows: CHUNK_ROWS };
-  const shouldRewriteChunk = chooseChunksToRewrite(
+  const shouldRewriteByChunkIndex = chooseChunksToRewrite(
     liveRowTrackers,
     newBytes,
     rewritePolicy,
     (digest) => options.young?.has(digest) === true,
   );
   const rewrittenRowCount = liveRowTrackers.reduce(
-    (sum, tracker, i) => sum + (shouldRewriteChunk[i] ? tracker.rows : 0),
+    (sum, tracker, i) => sum + (shouldRewriteByChunkIndex[i] ? tracker.rows : 0),
     0,
   );
   const knownRowCount = rows.count - newRowCount;
@@ -107,14 +107,14 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
 
   const writer = new ChunkWriter(options);
   const yieldIfDue = createEventLoopYielder(options.signal);
-  if (newRowCount > 0 || shouldRewriteChunk.includes(true)) {
+  if (newRowCount > 0 || shouldRewriteByChunkIndex.includes(true)) {
     for await (const { batch, chunk: parentChunkIndexes } of matchRowsAgainstParent(
       rows,
       iterateLiveRows(parentChunks, loadTable),
     )) {
       await yieldIfDue();
       for (let i = 0; i < batch.count; i++) {
-        if (parentChunkIndexes[i]! >= 0 && !shouldRewriteChunk[parentChunkIndexes[i]!]) continue;
+        if (parentChunkIndexes[i]! >= 0 && !shouldRewriteByChunkIndex[parentChunkIndexes[i]!]) continue;
         const backpressure = writer.add(batch, i);
         if (backpressure !== undefined) await backpressure;
       }
@@ -122,7 +122,7 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   }
   return {
     ...(await writer.finish()),
-    kept: selectKeptChunks(liveRowTrackers, shouldRewriteChunk),
+    kept: selectKeptChunks(liveRowTrackers, shouldRewriteByChunkIndex),
     newRows: newRowCount,
     knownRows: knownRowCount,
     rewrittenRows: rewrittenRowCount,
@@ -197,7 +197,7 @@ async function matchRowsWithParent(
     for (let i = 0; i < batch.count; i++) {
       const size = batch.u32[i * ROW_U32 + LENGTH]!;
       if (parentChunkIndexes[i]! >= 0) {
-        markLive(liveRowTrackers[parentChunkIndexes[i]!]!, parentRowIndexes[i]!, size);
+        markRowLive(liveRowTrackers[parentChunkIndexes[i]!]!, parentRowIndexes[i]!, size);
       } else {
         newRowCount++;
         newBytes += size;
@@ -209,9 +209,11 @@ async function matchRowsWithParent(
 
 function selectKeptChunks(
   liveRowTrackers: readonly ChunkUse[],
-  shouldRewriteChunk: readonly boolean[],
+  shouldRewriteByChunkIndex: readonly boolean[],
 ): RowChunk[] {
-  return liveRowTrackers.filter((tracker, i) => tracker.rows > 0 && !shouldRewriteChunk[i]).map(withLiveMap);
+  return liveRowTrackers
+    .filter((tracker, i) => tracker.rows > 0 && !shouldRewriteByChunkIndex[i])
+    .map(withLiveMap);
 }
 
 /**
@@ -305,22 +307,22 @@ export class ChunkWriter {
     pendingPut
       .then(({ stored: storedPromise }) => storedPromise.catch(() => undefined))
       .catch(() => undefined);
-    const columns = encodeColumns(cutChunk.rows, 0, cutChunk.rows.count);
-    const { sequence, stored } = await unlessAborted(pendingPut, signal);
-    const section: Pending = {
+    const encodedRowMetadata = encodeColumns(cutChunk.rows, 0, cutChunk.rows.count);
+    const { sequence, stored: storedChunkPromise } = await unlessAborted(pendingPut, signal);
+    const pendingTableSection: Pending = {
       sequence,
       stored: undefined,
       rows: cutChunk.rows.count,
       plainBytes: cutChunk.bytes,
       firstMain: cutChunk.rows.main[0]!,
       firstSub: cutChunk.rows.sub[0]!,
-      columns,
+      columns: encodedRowMetadata,
     };
-    this.#pending.push(section);
-    this.#pendingRows += section.rows;
-    stored.then(
+    this.#pending.push(pendingTableSection);
+    this.#pendingRows += pendingTableSection.rows;
+    storedChunkPromise.then(
       (chunk) => {
-        this.#onChunkStored(section, chunk);
+        this.#onChunkStored(pendingTableSection, chunk);
       },
       (error: unknown) => {
         this.#fail(error);
@@ -328,7 +330,7 @@ export class ChunkWriter {
     );
     while (this.#pendingRows > MAX_PENDING_ROWS) {
       this.#throwIfFailed();
-      await unlessAborted(this.#waitForChange(), signal);
+      await unlessAborted(this.#waitForTableProgress(), signal);
     }
   }
 
@@ -347,7 +349,7 @@ export class ChunkWriter {
         const oldestChunk = this.#pending[0];
         if (oldestChunk?.stored === undefined || this.#closed) break;
         this.#pending.shift();
-        await this.#tables.add(oldestChunk);
+        await this.#tables.addSectionAndStoreIfFull(oldestChunk);
         this.#pendingRows -= oldestChunk.rows;
         this.#wake();
       }
@@ -358,7 +360,7 @@ export class ChunkWriter {
     }
   }
 
-  #waitForChange(): Promise<void> {
+  #waitForTableProgress(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
     });
@@ -395,7 +397,7 @@ export class ChunkCutter {
 
   /** Adds row `i` of a batch. @returns the chunk if this row has filled it */
   add(batch: RowBatch, i: number): CutChunk | undefined {
-    if (this.#rows.count === this.#locations.length) this.#grow();
+    if (this.#rows.count === this.#locations.length) this.#growRowBuffers();
     const rows = this.#rows;
     const rowIndex = rows.count++;
     const u32Offset = i * ROW_U32;
@@ -420,7 +422,7 @@ export class ChunkCutter {
     return completedChunk;
   }
 
-  #grow(): void {
+  #growRowBuffers(): void {
     const oldRows = this.#rows;
     const rows = newRowColumns(oldRows.count * 4);
     rows.count = oldRows.count;
@@ -430,9 +432,9 @@ export class ChunkCutter {
     rows.tombstone.set(oldRows.tombstone);
     rows.crc.set(oldRows.crc);
     rows.hash.set(oldRows.hash);
-    const locations = new Float64Array(oldRows.count * 4);
-    locations.set(this.#locations);
+    const grownSpoolOffsets = new Float64Array(oldRows.count * 4);
+    grownSpoolOffsets.set(this.#locations);
     this.#rows = rows;
-    this.#locations = locations;
+    this.#locations = grownSpoolOffsets;
   }
 }

@@ -7,7 +7,7 @@ import {
   type RowChunk,
   type TableSection,
 } from '@etcd-kloset/kloset';
-import { countingStorage } from '@etcd-kloset/storage';
+import { withRequestCounts } from '@etcd-kloset/storage';
 import { makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { FULL_TABLE_ROWS, FullTables, storeTables } from './store-tables.ts';
 
@@ -116,7 +116,7 @@ describe('tables', () => {
 
   it('stay few over many backups, with little rewriting', async () => {
     let stored: Stored | undefined;
-    const storage = countingStorage(test.storage);
+    const storage = withRequestCounts(test.storage);
     const cluster = { ...test.cluster, store: { ...test.cluster.store, storage } };
     for (let hour = 1; hour <= 200; hour++) {
       const sizes = new Map(stored?.tables.map(({ digest, size }) => [digest, size]));
@@ -159,7 +159,7 @@ describe('tables that are written as they fill', () => {
       sequence,
       stored: { digest, size },
     }));
-    for (const each of drafted) await tables.add(each);
+    for (const each of drafted) await tables.addSectionAndStoreIfFull(each);
     expect(tables.tables.size).toBe(1);
     expect(tables.rowChunks.map(({ digest, section: place }) => [digest, place])).toEqual(
       sections.slice(0, 3).map(({ digest }, i) => [digest, i]),

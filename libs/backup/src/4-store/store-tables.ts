@@ -33,13 +33,13 @@ export async function storeTables(
   loadTable: LoadTable,
 ): Promise<StoredTables> {
   const chunksByTable = Map.groupBy(keptChunks, (chunk) => chunk.table);
-  const tables = [...chunksByTable].map(([digest, chunks]) => ({
+  const existingTables = [...chunksByTable].map(([digest, chunks]) => ({
     digest,
     chunks,
     rows: chunks.reduce((sum, chunk) => sum + chunk.rows, 0),
   }));
   const newRowCount = newSections.reduce((sum, section) => sum + section.rows, 0);
-  const tableRowCounts = tables.map(({ rows }) => rows);
+  const tableRowCounts = existingTables.map(({ rows: rowCount }) => rowCount);
   const tableIndexesToMerge = new Set(
     chooseIndexesForSizeTieredMerge(
       newRowCount > 0 ? [...tableRowCounts, newRowCount] : tableRowCounts,
@@ -48,7 +48,7 @@ export async function storeTables(
   );
 
   const mergedSections = await Promise.all(
-    tables
+    existingTables
       .filter((_, i) => tableIndexesToMerge.has(i))
       .map(async ({ digest, chunks }) => {
         const sections = await loadTable(digest);
@@ -61,23 +61,23 @@ export async function storeTables(
   ];
   sectionsToWrite.sort((a, b) => compareByRevision(a.section, b.section));
 
-  const keptTables = tables.filter((_, i) => !tableIndexesToMerge.has(i));
+  const keptTables = existingTables.filter((_, i) => !tableIndexesToMerge.has(i));
   const rowChunks: RowChunk[] = keptTables.flatMap(({ chunks }) => chunks);
-  const resultTables = keptTables.map(({ digest }) => ({ digest, size: tableSizes.get(digest)! }));
+  const snapshotTableRefs = keptTables.map(({ digest }) => ({ digest, size: tableSizes.get(digest)! }));
   let addedBytes = 0;
-  for (const group of groupIntoTables(sectionsToWrite)) {
-    const table = encryptTable(
+  for (const sectionsOfOneTable of groupIntoTables(sectionsToWrite)) {
+    const encryptedTable = encryptTable(
       cluster,
-      group.map(({ section }) => section),
+      sectionsOfOneTable.map(({ section }) => section),
     );
-    await putObject(cluster.store, tableName(cluster.id, table.digest), table.parts);
-    addedBytes += table.size;
-    resultTables.push({ digest: table.digest, size: table.size });
-    group.forEach(({ section: { columns: _, ...section }, live: liveMap }, sectionIndex) => {
-      rowChunks.push({ ...section, table: table.digest, section: sectionIndex, live: liveMap });
+    await putObject(cluster.store, tableName(cluster.id, encryptedTable.digest), encryptedTable.parts);
+    addedBytes += encryptedTable.size;
+    snapshotTableRefs.push({ digest: encryptedTable.digest, size: encryptedTable.size });
+    sectionsOfOneTable.forEach(({ section: { columns: _, ...section }, live: liveMap }, sectionIndex) => {
+      rowChunks.push({ ...section, table: encryptedTable.digest, section: sectionIndex, live: liveMap });
     });
   }
-  return { rowChunks: rowChunks.sort(compareByRevision), tables: resultTables, added: addedBytes };
+  return { rowChunks: rowChunks.sort(compareByRevision), tables: snapshotTableRefs, added: addedBytes };
 }
 
 function compareByRevision(
@@ -89,14 +89,14 @@ function compareByRevision(
 
 function groupIntoTables<T extends { section: TableSection }>(sections: readonly T[]): T[][] {
   const groups: T[][] = [];
-  let rows = TABLE_ROWS;
+  let rowCountInCurrentGroup = TABLE_ROWS;
   for (const section of sections) {
-    if (rows + section.section.rows > TABLE_ROWS) {
+    if (rowCountInCurrentGroup + section.section.rows > TABLE_ROWS) {
       groups.push([]);
-      rows = 0;
+      rowCountInCurrentGroup = 0;
     }
     groups.at(-1)!.push(section);
-    rows += section.section.rows;
+    rowCountInCurrentGroup += section.section.rows;
   }
   return groups;
 }
@@ -122,7 +122,7 @@ export class FullTables {
     this.#cluster = cluster;
   }
 
-  async add(section: DraftSection): Promise<void> {
+  async addSectionAndStoreIfFull(section: DraftSection): Promise<void> {
     this.#sections.push(section);
     this.#rows += section.rows;
     if (this.#rows < FULL_TABLE_ROWS) return;

@@ -79,15 +79,15 @@ async function writeTablesAndRecord(
   const sections = buildTableSectionsFromDraft(draft, findStoredChunk);
   const tableSizes = new Map(draft.tables.map(({ digest, size }) => [digest, size]));
   const warnings = [...draft.summary.warnings];
-  const { newestConfig } = draft;
-  const clockCheck = requireClockInSyncWithStore(cluster.store.storage, now);
-  clockCheck.catch(() => undefined);
-  const [tables] = await Promise.all([
+  const { newestConfig: newestConfigObjectId } = draft;
+  const clockSkewCheckPromise = requireClockInSyncWithStore(cluster.store.storage, now);
+  clockSkewCheckPromise.catch(() => undefined);
+  const [storedTablesResult] = await Promise.all([
     storeTables(cluster, draft.rowChunks, sections, tableSizes, loadTable),
     ensureClusterConfigObject(
       cluster,
       draft.summary.cluster,
-      newestConfig === undefined ? [] : [newestConfig],
+      newestConfigObjectId === undefined ? [] : [newestConfigObjectId],
       now(),
       (sentence) => {
         warnings.push(sentence);
@@ -95,22 +95,25 @@ async function writeTablesAndRecord(
       },
     ),
   ]);
-  const chunkBytes = sections.reduce((sum, { objectSize }) => sum + objectSize, 0);
-  const { bytes } = draft.summary;
+  const addedChunkBytes = sections.reduce((sum, { objectSize }) => sum + objectSize, 0);
+  const { bytes: draftByteCounts } = draft.summary;
   const commitPromise = commitSnapshotRecord({
     cluster,
     summary: {
       ...draft.summary,
       warnings,
-      bytes: { ...bytes, added: bytes.added + chunkBytes + tables.added },
+      bytes: {
+        ...draftByteCounts,
+        added: draftByteCounts.added + addedChunkBytes + storedTablesResult.added,
+      },
       // The duration is clamped to zero, because the start and the end may have been measured on different machines.
       durationMs: Math.max(0, now().getTime() - startedAt.getTime()),
     },
-    map: { tables: tables.tables, rowChunks: tables.rowChunks, bucketChunks },
+    map: { tables: storedTablesResult.tables, rowChunks: storedTablesResult.rowChunks, bucketChunks },
     attachmentSizes: new Map(attachmentChunks.map(({ digest, size }) => [digest, size])),
     startedAt,
     now,
-    clock: clockCheck,
+    clock: clockSkewCheckPromise,
   });
   return timeStage(options, 'commit', commitPromise);
 }

@@ -38,7 +38,14 @@ export interface CommitInput {
  * `store.incomplete`
  */
 export async function commitSnapshotRecord(input: CommitInput): Promise<SnapshotSummary> {
-  const { cluster, summary, map, attachmentSizes, startedAt, now } = input;
+  const {
+    cluster,
+    summary,
+    map: snapshotMap,
+    attachmentSizes: attachmentChunkSizeByDigest,
+    startedAt,
+    now,
+  } = input;
   await (input.clock ?? requireClockInSyncWithStore(cluster.store.storage, now));
   const elapsedMs = now().getTime() - startedAt.getTime();
   if (elapsedMs > getDeletionTimings(cluster.store).maxBackupMs) {
@@ -51,9 +58,17 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
       },
     );
   }
-  const neededObjects = listNeededObjects(map, attachmentSizes);
-  const { parts, summary: finalSummary } = encryptRecordWithSize(cluster, summary, map, neededObjects);
-  if ((await putObject(cluster.store, snapshotRecordName(cluster.id, summary.id), parts)) === 'exists') {
+  const neededObjects = listNeededObjects(snapshotMap, attachmentChunkSizeByDigest);
+  const { parts: encryptedRecordParts, summary: finalSummary } = encryptRecordWithSize(
+    cluster,
+    summary,
+    snapshotMap,
+    neededObjects,
+  );
+  if (
+    (await putObject(cluster.store, snapshotRecordName(cluster.id, summary.id), encryptedRecordParts)) ===
+    'exists'
+  ) {
     const existingSnapshot = await confirmExistingSnapshot(cluster, summary.id);
     if (existingSnapshot !== undefined) return existingSnapshot;
   }
@@ -92,13 +107,18 @@ async function tryReadRecord(cluster: Cluster, id: string): Promise<PlainRecord 
   }
 }
 
-function listNeededObjects(map: SnapshotMap, attachmentSizes: ReadonlyMap<string, number>): NeededObject[] {
+function listNeededObjects(
+  snapshotMap: SnapshotMap,
+  attachmentSizes: ReadonlyMap<string, number>,
+): NeededObject[] {
   const neededObjects = new Map<string, NeededObject>();
-  for (const { digest, objectSize } of map.rowChunks)
+  for (const { digest, objectSize } of snapshotMap.rowChunks)
     neededObjects.set(digest, { kind: 'chunk', digest, size: objectSize });
-  for (const { digest, size } of map.bucketChunks) neededObjects.set(digest, { kind: 'chunk', digest, size });
+  for (const { digest, size } of snapshotMap.bucketChunks)
+    neededObjects.set(digest, { kind: 'chunk', digest, size });
   for (const [digest, size] of attachmentSizes) neededObjects.set(digest, { kind: 'chunk', digest, size });
-  for (const { digest, size } of map.tables) neededObjects.set(digest, { kind: 'table', digest, size });
+  for (const { digest, size } of snapshotMap.tables)
+    neededObjects.set(digest, { kind: 'table', digest, size });
   return [...neededObjects.values()];
 }
 
@@ -106,17 +126,17 @@ function listNeededObjects(map: SnapshotMap, attachmentSizes: ReadonlyMap<string
 function encryptRecordWithSize(
   cluster: Cluster,
   summary: SnapshotSummary,
-  map: SnapshotMap,
+  snapshotMap: SnapshotMap,
   needs: readonly NeededObject[],
 ) {
-  const trialRecordParts = encryptRecord(cluster.ring, cluster.id, summary, map, needs);
+  const trialRecordParts = encryptRecord(cluster.ring, cluster.id, summary, snapshotMap, needs);
   const size = trialRecordParts.reduce((sum, part) => sum + part.length, 0);
   const summaryWithRecordSize = {
     ...summary,
     bytes: { ...summary.bytes, added: summary.bytes.added + size },
   };
   return {
-    parts: encryptRecord(cluster.ring, cluster.id, summaryWithRecordSize, map, needs),
+    parts: encryptRecord(cluster.ring, cluster.id, summaryWithRecordSize, snapshotMap, needs),
     summary: summaryWithRecordSize,
   };
 }
@@ -140,23 +160,28 @@ export async function requireRecordAndObjectsStored(
   cluster: Pick<Cluster, 'store' | 'id'>,
   id: string,
   needs: readonly NeededObject[],
-  { since, again: retryAdvice = 'Run the backup again', ...options }: CompleteOptions = {},
+  {
+    since: objectsReliedOnSince,
+    again: retryAdvice = 'Run the backup again',
+    ...options
+  }: CompleteOptions = {},
 ): Promise<void> {
-  const { chunks, tables, snapshots } = await waitForPrunesAndListObjects(
-    cluster,
-    new Map([[id, since]]),
-    options,
-  );
+  const {
+    chunks: chunkSizeByDigest,
+    tables: tableSizeByDigest,
+    snapshots,
+  } = await waitForPrunesAndListObjects(cluster, new Map([[id, objectsReliedOnSince]]), options);
   const missingObjects = needs.filter(
-    ({ kind, digest, size }) => (kind === 'chunk' ? chunks : tables).get(digest) !== size,
+    ({ kind, digest, size }) =>
+      (kind === 'chunk' ? chunkSizeByDigest : tableSizeByDigest).get(digest) !== size,
   );
   if (missingObjects.length === 0 && snapshots.includes(id)) return;
-  const names = missingObjects.slice(0, 3).map(({ kind, digest }) => `${kind} ${digest}`);
+  const missingObjectExamples = missingObjects.slice(0, 3).map(({ kind, digest }) => `${kind} ${digest}`);
   throw new KlosetStoreError(
     'store.incomplete',
     missingObjects.length === 0
       ? `the record of snapshot ${id} is not in the store after it was written`
-      : `${missingObjects.length} objects that snapshot ${id} needs are not in the store: ${names.join(', ')}`,
+      : `${missingObjects.length} objects that snapshot ${id} needs are not in the store: ${missingObjectExamples.join(', ')}`,
     {
       advice: `${retryAdvice}, which uploads the missing objects. Also find out what deletes objects from the store.`,
       retryable: true,

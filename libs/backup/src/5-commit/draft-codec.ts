@@ -34,11 +34,11 @@ const MAX_CHUNK_ROWS = 1 << 20;
  * Encodes a draft. The result is a few kilobytes for a typical backup, and a few megabytes for a large one.
  */
 export function encodeDraft(draft: SnapshotDraft): Uint8Array {
-  const plaintext = writeDraft(draft);
-  const head = Buffer.alloc(HEAD_BYTES);
-  head[0] = VERSION;
-  head.writeUInt32LE(plaintext.length, 1);
-  return Buffer.concat([head, compress(plaintext)]);
+  const uncompressedDraft = serializeDraftFields(draft);
+  const versionAndSizeHeader = Buffer.alloc(HEAD_BYTES);
+  versionAndSizeHeader[0] = VERSION;
+  versionAndSizeHeader.writeUInt32LE(uncompressedDraft.length, 1);
+  return Buffer.concat([versionAndSizeHeader, compress(uncompressedDraft)]);
 }
 
 /** @throws SnapshotOperationError `draft.unreadable` */
@@ -50,10 +50,10 @@ export function decodeDraft(bytes: Uint8Array): SnapshotDraft {
     );
   }
   if (buffer.length < HEAD_BYTES) throw unreadableDraftError('it is truncated');
-  const plaintextBytes = buffer.readUInt32LE(1);
-  if (plaintextBytes > MAX_BYTES) throw unreadableDraftError(`it claims ${plaintextBytes} bytes`);
+  const uncompressedSize = buffer.readUInt32LE(1);
+  if (uncompressedSize > MAX_BYTES) throw unreadableDraftError(`it claims ${uncompressedSize} bytes`);
   try {
-    return readDraft(decompress(buffer.subarray(HEAD_BYTES), plaintextBytes));
+    return parseDraftFields(decompress(buffer.subarray(HEAD_BYTES), uncompressedSize));
   } catch (cause) {
     // Whatever the cause, an undecodable draft means that the cluster is read again.
     throw unreadableDraftError(
@@ -63,7 +63,7 @@ export function decodeDraft(bytes: Uint8Array): SnapshotDraft {
   }
 }
 
-function writeDraft(draft: SnapshotDraft): Uint8Array {
+function serializeDraftFields(draft: SnapshotDraft): Uint8Array {
   const writer = new ByteWriter(64 * 1024)
     .writeBytes(Buffer.from(draft.store, 'hex'))
     .writeBytes(Buffer.from(draft.cluster, 'hex'))
@@ -83,7 +83,7 @@ function writeDraft(draft: SnapshotDraft): Uint8Array {
   return writer.finish();
 }
 
-function readDraft(plain: Uint8Array): SnapshotDraft {
+function parseDraftFields(plain: Uint8Array): SnapshotDraft {
   const reader = new ByteReader(plain, 'a draft');
   const store = toHex(reader.readBytes(16));
   const cluster = toHex(reader.readBytes(16));
@@ -123,7 +123,7 @@ function writeRowChunk(
     throw new RangeError(`chunk ${chunk.digest} has a table that the draft does not list`);
   writeDigestAndSize(out, { digest: chunk.digest, size: chunk.objectSize });
   out.varint(tableIndex).varint(chunk.section);
-  writeChunkExtent(out, chunk);
+  writeChunkRowStats(out, chunk);
   if (chunk.live === undefined) out.u8(0);
   else out.u8(1).writeBytes(chunk.live);
 }
@@ -133,36 +133,46 @@ function readRowChunk(reader: ByteReader, tables: readonly StoredChunk[]): RowCh
   const tableDigest = tables[reader.varint()]?.digest;
   if (tableDigest === undefined) throw reader.malformedError('a chunk has a table that it does not list');
   const sectionIndex = reader.varint();
-  const extent = readChunkExtent(reader);
-  const liveMap = readFlag(reader) ? reader.readBytes(Math.ceil(extent.rows / 8)) : undefined;
-  return { digest, objectSize, table: tableDigest, section: sectionIndex, ...extent, live: liveMap };
+  const chunkRowStats = readChunkRowStats(reader);
+  const liveMap = readFlag(reader) ? reader.readBytes(Math.ceil(chunkRowStats.rows / 8)) : undefined;
+  return { digest, objectSize, table: tableDigest, section: sectionIndex, ...chunkRowStats, live: liveMap };
 }
 
 function writeSection(out: ByteWriter, section: DraftSection): void {
   out.varint(section.sequence);
   if (section.stored === undefined) out.u8(0);
   else writeDigestAndSize(out.u8(1), section.stored);
-  writeChunkExtent(out, section);
+  writeChunkRowStats(out, section);
   out.writeLengthPrefixed(section.columns);
 }
 
 function readSection(reader: ByteReader): DraftSection {
   const sequence = reader.varint();
   const storedChunk = readFlag(reader) ? readDigestAndSize(reader) : undefined;
-  return { sequence, stored: storedChunk, ...readChunkExtent(reader), columns: reader.readLengthPrefixed() };
+  return {
+    sequence,
+    stored: storedChunk,
+    ...readChunkRowStats(reader),
+    columns: reader.readLengthPrefixed(),
+  };
 }
 
 /** The properties of a chunk's rows that are known without its table. */
 type Place = Pick<RowChunk, 'rows' | 'plainBytes' | 'firstMain' | 'firstSub'>;
 
-function writeChunkExtent(out: ByteWriter, { rows, plainBytes, firstMain, firstSub }: Place): void {
+function writeChunkRowStats(out: ByteWriter, { rows, plainBytes, firstMain, firstSub }: Place): void {
   out.varint(rows).varint(plainBytes).varint(firstMain).varint(firstSub);
 }
 
-function readChunkExtent(reader: ByteReader): Place {
-  const rows = reader.varint();
-  if (rows > MAX_CHUNK_ROWS) throw reader.malformedError(`a chunk claims ${rows} rows`);
-  return { rows, plainBytes: reader.varint(), firstMain: reader.varint(), firstSub: reader.varint() };
+function readChunkRowStats(reader: ByteReader): Place {
+  const rowCount = reader.varint();
+  if (rowCount > MAX_CHUNK_ROWS) throw reader.malformedError(`a chunk claims ${rowCount} rows`);
+  return {
+    rows: rowCount,
+    plainBytes: reader.varint(),
+    firstMain: reader.varint(),
+    firstSub: reader.varint(),
+  };
 }
 
 function writeDigestAndSize(out: ByteWriter, { digest, size }: StoredChunk): void {

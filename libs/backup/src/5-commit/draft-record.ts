@@ -116,9 +116,9 @@ export async function buildSnapshotDraft(
     compareRows,
     scannedContent,
   );
-  const etcd = { ...options.facts.etcd, ...timelineLink };
+  const etcdInfoWithTimeline = { ...options.facts.etcd, ...timelineLink };
   const clockOffsetMs = await options.clockOffset;
-  const lastCheckpoint = findCheckpoints(
+  const lastRevisionChecksums = findCheckpoints(
     scannedContent.sequence,
     scannedContent.compactRevision,
     new Set([scannedContent.revision]),
@@ -129,7 +129,8 @@ export async function buildSnapshotDraft(
     { end: storedHistoryEnd, link: timelineLink, compareRows },
     scannedContent,
   );
-  if (options.verifyChangeLog === true) await compareChangeLogWithSnapshot(options, etcd, scannedContent);
+  if (options.verifyChangeLog === true)
+    await verifyChangeLogAndRetractWrong(options, etcdInfoWithTimeline, scannedContent);
   if (options.isAlreadyCompared !== true) {
     warnIfRowCountHalved(options, parent.summary, scannedContent);
     // A concurrent backup may have stored a higher revision of the same history.
@@ -164,9 +165,9 @@ export async function buildSnapshotDraft(
   });
 
   const rowChunks = [...stored.kept, ...stored.tabled];
-  const usedTables = new Set(rowChunks.map(({ table }) => table));
+  const usedTableDigests = new Set(rowChunks.map(({ table }) => table));
   const tables = [
-    ...(parent.map?.tables ?? []).filter(({ digest }) => usedTables.has(digest)),
+    ...(parent.map?.tables ?? []).filter(({ digest }) => usedTableDigests.has(digest)),
     ...[...stored.tables].map(([digest, size]) => ({ digest, size })),
   ];
   return {
@@ -176,9 +177,9 @@ export async function buildSnapshotDraft(
     startedAt,
     summary: {
       ...buildSummary(id, options, parent, stored, scannedContent, storedAttachments),
-      etcd,
-      lastRowCrc: lastCheckpoint?.firstRow,
-      laterRowsCrc: lastCheckpoint?.laterRows,
+      etcd: etcdInfoWithTimeline,
+      lastRowCrc: lastRevisionChecksums?.firstRow,
+      laterRowsCrc: lastRevisionChecksums?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,
       insteadOf: lastUnambiguousId,
       contestedBy:
@@ -201,58 +202,71 @@ export async function buildSnapshotDraft(
 
 /** @returns undefined unless the snapshot was taken from a running cluster */
 async function detectTimelineOfLiveBackup(
-  { cluster, facts: { etcd }, readClusterRevision, startedAt, clockOffset }: RecordOptions,
+  {
+    cluster,
+    facts: { etcd: sourceEtcdInfo },
+    readClusterRevision,
+    startedAt,
+    clockOffset: clockOffsetMsPromise,
+  }: RecordOptions,
   storedHistoryEnd: HistoryEnd | undefined,
   compareRows: CompareRows,
   { revision, compactRevision, sequence: rowSequence, verdict }: ScannedContent,
 ): Promise<TimelineLink | undefined> {
   if (readClusterRevision === undefined) return undefined;
   return detectTimeline(storedHistoryEnd, {
-    etcd,
+    etcd: sourceEtcdInfo,
     revision,
     compactRevision,
     // Omit the rows after a hash mismatch, because the rows of a corrupt member differ from the store even without a rollback.
     rows: verdict.proof === 'mismatch' ? undefined : rowSequence,
     epoch: cluster.ring.epoch,
-    startedAtMs: startedAt.getTime() + ((await clockOffset) ?? 0),
+    startedAtMs: startedAt.getTime() + ((await clockOffsetMsPromise) ?? 0),
     isConfirmed: verdict.proof === 'proven',
     readClusterRevision,
     compareRows,
   });
 }
 
-async function compareChangeLogWithSnapshot(
+async function verifyChangeLogAndRetractWrong(
   options: RecordOptions,
   etcd: SnapshotSummary['etcd'],
   scannedContent: ScannedContent,
 ): Promise<void> {
-  const { cluster, facts, signal } = options;
+  const { cluster, facts: snapshotMetadata, signal } = options;
   const { sequence: rows, revision, compactRevision } = scannedContent;
   if (rows === undefined) return;
-  const observation = {
+  const observedEtcdState = {
     etcdCluster: etcd.clusterId,
     timeline: etcd.timeline,
-    time: facts.time,
+    time: snapshotMetadata.time,
     revision,
     compactRevision,
     rows,
   };
-  for (const { after, to, hasSameLastRow } of await findDifferingSegments(cluster, observation, signal)) {
+  for (const {
+    after: revisionBeforeSegment,
+    to: segmentEndRevision,
+    hasSameLastRow,
+  } of await findDifferingSegments(cluster, observedEtcdState, signal)) {
     // Retract segments only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
     // cluster was restored, which is when restore points are needed most.
     const isChangeLogWrong = hasSameLastRow && scannedContent.verdict.proof === 'proven';
     const reason =
-      `the change log from revision ${after + 1} to ${to} differs from the data in etcd` +
+      `the change log from revision ${revisionBeforeSegment + 1} to ${segmentEndRevision} differs from the data in etcd` +
       (isChangeLogWrong
         ? ', so it is no longer used for restore points. Please report this'
         : '. A restore of the cluster or a corrupt member can cause this. If neither applies, do not restore across these revisions, and report this as a bug');
     options.warn?.(reason);
     if (isChangeLogWrong)
       await ignoreObjectError(
-        putRetraction(cluster, { etcdCluster: etcd.clusterId!, timeline: etcd.timeline }, [after, to + 1]),
+        putRetraction(cluster, { etcdCluster: etcd.clusterId!, timeline: etcd.timeline }, [
+          revisionBeforeSegment,
+          segmentEndRevision + 1,
+        ]),
         signal,
       );
-    await options.onGap?.({ after, reason });
+    await options.onGap?.({ after: revisionBeforeSegment, reason });
   }
 }
 
@@ -261,7 +275,7 @@ async function compareChangeLogWithSnapshot(
  * ambiguous.
  */
 async function findLastUnambiguousIdIfAmbiguous(
-  { cluster, facts, isAlreadyCompared, isNewCluster, signal }: RecordOptions,
+  { cluster, facts: snapshotMetadata, isAlreadyCompared, isNewCluster, signal }: RecordOptions,
   parent: ChosenParent,
   {
     end: storedHistoryEnd,
@@ -276,7 +290,7 @@ async function findLastUnambiguousIdIfAmbiguous(
   if (
     isAlreadyCompared === true ||
     isNewCluster === true ||
-    facts.isDoubted === true ||
+    snapshotMetadata.isDoubted === true ||
     previousSnapshot === undefined
   )
     return undefined;
@@ -294,7 +308,7 @@ async function findLastUnambiguousIdIfAmbiguous(
     (previousSnapshot.insteadOf ?? parent.read.otherClusterSnapshot ?? concurrentBackup) === undefined
   )
     return undefined;
-  const compareWithStored: CompareRows = (snapshot) =>
+  const compareRowsIncludingChangeLog: CompareRows = (snapshot) =>
     rowSequence && storedHistoryEnd
       ? compareWithSnapshotAndChangeLog(
           cluster,
@@ -305,13 +319,13 @@ async function findLastUnambiguousIdIfAmbiguous(
         )
       : compareRows(snapshot);
   const newSnapshot = {
-    etcd: facts.etcd,
+    etcd: snapshotMetadata.etcd,
     isRolledBack: storedHistoryEnd !== undefined && timelineLink?.linkedRevision === 0,
-    time: facts.time,
+    time: snapshotMetadata.time,
     revision,
     compactRevision,
     rows: rowCount,
-    compareRows: compareWithStored,
+    compareRows: compareRowsIncludingChangeLog,
   };
   const unambiguousId =
     (await findLastUnambiguousSnapshotId(cluster, newSnapshot, previousSnapshot, parent.read)) ??
@@ -336,15 +350,15 @@ function buildSummary(
   scannedContent: ScannedContent,
   attached: Awaited<ReturnType<typeof storeAttachments>>,
 ): SnapshotSummary {
-  const { intake, facts } = options;
-  const { kubernetes, verdict } = scannedContent;
+  const { intake: streamSizeAndChecksums, facts: snapshotMetadata } = options;
+  const { kubernetes: kubernetesFindings, verdict } = scannedContent;
   return {
     format: 1,
     id,
-    cluster: facts.clusterName,
-    time: facts.time.toISOString(),
-    source: facts.source,
-    etcd: facts.etcd,
+    cluster: snapshotMetadata.clusterName,
+    time: snapshotMetadata.time.toISOString(),
+    source: snapshotMetadata.source,
+    etcd: snapshotMetadata.etcd,
     encoding: scannedContent.encoding,
     opaqueReason: scannedContent.opaqueReason,
     revision: scannedContent.revision,
@@ -353,9 +367,9 @@ function buildSummary(
     rows: { total: scannedContent.total, new: stored.newRows },
     buckets: scannedContent.buckets,
     statusHash: scannedContent.statusHash,
-    stream: { bytes: intake.size, sha256: intake.sha256 },
+    stream: { bytes: streamSizeAndChecksums.size, sha256: streamSizeAndChecksums.sha256 },
     bytes: {
-      stream: intake.size + (intake.trailer === undefined ? 0 : 32),
+      stream: streamSizeAndChecksums.size + (streamSizeAndChecksums.trailer === undefined ? 0 : 32),
       added:
         sumNumbers(stored.tabled.map(({ objectSize }) => objectSize)) +
         sumNumbers([...stored.tables.values()]) +
@@ -375,12 +389,12 @@ function buildSummary(
     proof: verdict.proof,
     proofReason: verdict.reason,
     parent: parent.summary?.id,
-    labels: { ...facts.labels },
+    labels: { ...snapshotMetadata.labels },
     attachments: attached.attachments,
-    kubernetes: kubernetes && {
-      keys: kubernetes.keys,
-      prefixes: [...kubernetes.prefixes],
-      encrypted: kubernetes.encrypted.map((each) => ({ ...each, resources: [...each.resources] })),
+    kubernetes: kubernetesFindings && {
+      keys: kubernetesFindings.keys,
+      prefixes: [...kubernetesFindings.prefixes],
+      encrypted: kubernetesFindings.encrypted.map((each) => ({ ...each, resources: [...each.resources] })),
     },
     basis: scannedContent.basis,
     warnings: [...options.warnings],

@@ -22,12 +22,14 @@ export function chooseIdTimeAfterParent(
   clockOffsetMs = 0,
   parent: SnapshotSummary | undefined,
 ): Date {
-  const time = new Date(hostTime.getTime() + clockOffsetMs);
-  if (parent?.source !== 'cluster' || getObservationTimeMs(parent) >= time.getTime()) return time;
-  const earliestMs = parseIdTime(parent.id).getTime() + 1;
-  return earliestMs > time.getTime() && earliestMs - time.getTime() <= 2 * SKEW_MS
-    ? new Date(earliestMs)
-    : time;
+  const storeClockTime = new Date(hostTime.getTime() + clockOffsetMs);
+  if (parent?.source !== 'cluster' || getObservationTimeMs(parent) >= storeClockTime.getTime())
+    return storeClockTime;
+  const justAfterParentIdMs = parseIdTime(parent.id).getTime() + 1;
+  return justAfterParentIdMs > storeClockTime.getTime() &&
+    justAfterParentIdMs - storeClockTime.getTime() <= 2 * SKEW_MS
+    ? new Date(justAfterParentIdMs)
+    : storeClockTime;
 }
 
 /** A snapshot with a corrupt record must not stay the latest one only because the clock of its host was ahead. */

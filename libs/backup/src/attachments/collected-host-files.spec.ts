@@ -45,7 +45,7 @@ const decrypt = ({ name, encrypted }: EncryptedAttachment, ring = createOwnerRin
 describe('collected host files', () => {
   it('keep their paths, modes and links, and only the owner can decrypt them', async () => {
     symlinkSync('ca.key', path.join(root, 'etc/kubernetes/pki/link.key'));
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     const files = await read();
     expect(files).toMatchObject([
       { name: CA_KEY, mode: 0o600, wholePath: true },
@@ -58,23 +58,23 @@ describe('collected host files', () => {
   });
 
   it('are encrypted again only after a change, so that snapshots share them', async () => {
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     const first = readFileSync(outputFile, 'utf8');
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     expect(readFileSync(outputFile, 'utf8')).toBe(first);
     writeFileSync(path.join(root, CA_KEY), 'a new key');
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     expect((await read()).map((file) => decrypt(file))).toEqual(['a new key']);
   });
 
   it('are replaced by a warning with the cause while they cannot be read', async () => {
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     rmSync(path.join(root, CA_KEY));
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     expect(await read()).toEqual([]);
     expect(warnings).toEqual([expect.stringMatching(/no host files: this is not a control-plane host/)]);
     writeFileSync(path.join(root, CA_KEY), 'the private key', { mode: 0o600 });
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     expect(await read()).toHaveLength(1);
   });
 
@@ -82,7 +82,7 @@ describe('collected host files', () => {
     expect(await read()).toEqual([]);
     writeFileSync(outputFile, '{}');
     expect(await read()).toEqual([]);
-    await collector.collect();
+    await collector.collectToEncryptedFile();
     expect(await read('staging')).toEqual([]);
     expect(warnings).toEqual([
       expect.stringContaining('ENOENT'),

@@ -44,7 +44,7 @@ export class HostFileCollector {
     this.#options = options;
   }
 
-  async collect(): Promise<void> {
+  async collectToEncryptedFile(): Promise<void> {
     const { preset, root, cluster, openKeyRing, log } = this.#options;
     try {
       const ring = await openKeyRing();
@@ -63,20 +63,20 @@ export class HostFileCollector {
         const base64 = Buffer.from(encryptOwnerOnlyAttachment(ring, clusterId, bytes)).toString('base64');
         return { name, mode, linkTo, base64 };
       });
-      await this.#write({ store: ring.store, clusterId, files: encryptedFiles }, fingerprint);
+      await this.#replaceOutputFile({ store: ring.store, clusterId, files: encryptedFiles }, fingerprint);
       warnings.forEach((warning) => log(warning));
       log(`Collected ${files.length} host files.`);
     } catch (cause) {
       const error = describeError(cause);
       if (error === this.#fingerprint) return;
-      await this.#write({ error }, error);
+      await this.#replaceOutputFile({ error }, error);
       log(`The host files cannot be collected: ${error}`);
     }
   }
 
-  async #write(collection: Collection, fingerprint: string): Promise<void> {
+  async #replaceOutputFile(collectedFilesOrError: Collection, fingerprint: string): Promise<void> {
     const { outputFile } = this.#options;
-    await writeFile(`${outputFile}.new`, JSON.stringify(collection));
+    await writeFile(`${outputFile}.new`, JSON.stringify(collectedFilesOrError));
     await rename(`${outputFile}.new`, outputFile);
     this.#fingerprint = fingerprint;
   }
@@ -89,16 +89,19 @@ export async function readCollectedHostFiles(
   cluster: string,
   warn: (sentence: string) => void,
 ): Promise<EncryptedAttachment[]> {
-  const collection = await readCollection(file);
-  if ('error' in collection) {
-    warn(`This snapshot has no host files: ${collection.error}`);
+  const collectedFilesOrError = await readCollectorOutputFile(file);
+  if ('error' in collectedFilesOrError) {
+    warn(`This snapshot has no host files: ${collectedFilesOrError.error}`);
     return [];
   }
-  if (collection.store !== ring.store || collection.clusterId !== ring.getClusterId(cluster)) {
+  if (
+    collectedFilesOrError.store !== ring.store ||
+    collectedFilesOrError.clusterId !== ring.getClusterId(cluster)
+  ) {
     warn(`This snapshot has no host files: those in ${file} are encrypted for another store or cluster.`);
     return [];
   }
-  return collection.files.map(({ name, mode, linkTo, base64 }) => ({
+  return collectedFilesOrError.files.map(({ name, mode, linkTo, base64 }) => ({
     name,
     mode,
     linkTo,
@@ -107,7 +110,7 @@ export async function readCollectedHostFiles(
   }));
 }
 
-async function readCollection(file: string): Promise<Collection> {
+async function readCollectorOutputFile(file: string): Promise<Collection> {
   try {
     return collectionSchema.parse(JSON.parse(await readFile(file, 'utf8')));
   } catch (error) {

@@ -46,11 +46,13 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
     identifyingPaths,
     expectedPaths,
     optionalPaths,
-    apiServerFiles: namedFiles,
+    apiServerFiles: apiServerFilePaths,
   } = await resolvePresetPaths(preset, host, parseErrors);
   const filesByName = new Map<string, FoundFile>();
   const missingFiles: string[] = [];
-  for (const name of [...new Set([...identifyingPaths, ...expectedPaths, ...namedFiles, ...optionalPaths])]) {
+  for (const name of [
+    ...new Set([...identifyingPaths, ...expectedPaths, ...apiServerFilePaths, ...optionalPaths]),
+  ]) {
     const files = await listFiles(host, name, []);
     for (const file of files) filesByName.set(file.name, file);
     if (files.length === 0 && !optionalPaths.includes(name)) missingFiles.push(name);
@@ -62,8 +64,8 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
     if (parseErrors.length === 0) throw wrongDistributionError(preset, root, identifyingPaths);
     warnings.push(`this backup lacks /${identifyingPaths.join(', /')}, which a restore needs`);
   }
-  const missingNamedFile = namedFiles.find((name) => missingFiles.includes(name));
-  if (missingNamedFile !== undefined) throw missingApiServerFileError(root, missingNamedFile);
+  const missingApiServerFile = apiServerFilePaths.find((name) => missingFiles.includes(name));
+  if (missingApiServerFile !== undefined) throw missingApiServerFileError(root, missingApiServerFile);
   const files = [...filesByName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   requireWithinSizeLimit(files);
   return {
@@ -88,8 +90,9 @@ async function resolvePresetPaths(
     return await listPresetPaths(preset, host, parseErrors);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
-    const { context, cause } = error;
-    if (isPermissionError(cause)) throw permissionError(path.join(host.root, String(context['path'])), cause);
+    const { context: errorContext, cause } = error;
+    if (isPermissionError(cause))
+      throw permissionError(path.join(host.root, String(errorContext['path'])), cause);
     throw badAttachmentError(
       error.message,
       'Check this file: it lists other files that a restore needs.',
@@ -104,24 +107,30 @@ async function listFiles(
   name: string,
   ancestorPaths: readonly string[],
 ): Promise<FoundFile[]> {
-  const hostPath = await withAttachmentErrorMapping(
+  const resolvedLocalPath = await withAttachmentErrorMapping(
     path.join(host.root, name),
     () => resolveHostPath(host, name).here,
   );
-  const stats = await statIfExists(hostPath);
+  const stats = await statIfExists(resolvedLocalPath);
   if (stats?.isFile() === true) {
     const { mode, size } = stats;
     return [
-      { name, file: hostPath, mode: mode & 0o777, size, linkTo: findSiblingLinkTarget(host, name, hostPath) },
+      {
+        name,
+        file: resolvedLocalPath,
+        mode: mode & 0o777,
+        size,
+        linkTo: findSiblingLinkTarget(host, name, resolvedLocalPath),
+      },
     ];
   }
   // Sockets and pipes are skipped, because the programs that use them create them.
-  if (stats?.isDirectory() !== true || ancestorPaths.includes(hostPath)) return [];
-  const entries = await withAttachmentErrorMapping(hostPath, () => readdir(hostPath));
-  requireNotDataDirOrStore(hostPath, entries);
+  if (stats?.isDirectory() !== true || ancestorPaths.includes(resolvedLocalPath)) return [];
+  const entries = await withAttachmentErrorMapping(resolvedLocalPath, () => readdir(resolvedLocalPath));
+  requireNotDataDirOrStore(resolvedLocalPath, entries);
   const files: FoundFile[] = [];
   for (const entry of entries.sort()) {
-    files.push(...(await listFiles(host, `${name}/${entry}`, [...ancestorPaths, hostPath])));
+    files.push(...(await listFiles(host, `${name}/${entry}`, [...ancestorPaths, resolvedLocalPath])));
   }
   return files;
 }
@@ -172,9 +181,9 @@ function wrongDistributionError(
   root: string,
   essentialFiles: readonly string[],
 ): Error {
-  const paths = essentialFiles.map((name) => path.join(root, name)).join(', ');
+  const essentialPathsText = essentialFiles.map((name) => path.join(root, name)).join(', ');
   return badAttachmentError(
-    `this is not a control-plane host of ${preset}: there is no ${paths}`,
+    `this is not a control-plane host of ${preset}: there is no ${essentialPathsText}`,
     'Pass the distribution that this host runs, or use --attach-root for the folder where its root file system is mounted.',
   );
 }

@@ -28,28 +28,45 @@ export interface AttachOptions {
 
 /** @throws SnapshotOperationError `backup.bad-attachment` */
 export async function readAttachedFiles(
-  { attach = [], encryptedAttachments = [], attachPreset, attachRoot }: AttachOptions,
+  { attach: pathsToAttach = [], encryptedAttachments = [], attachPreset, attachRoot }: AttachOptions,
   { note, warn }: Observer,
 ): Promise<AttachmentFile[]> {
-  const namedFiles = readAttachmentsFromPaths(attach);
-  for (const namedFile of namedFiles) {
-    const warning = suspiciousAttachmentWarning(namedFile);
+  const explicitAttachments = readAttachmentsFromPaths(pathsToAttach);
+  for (const explicitAttachment of explicitAttachments) {
+    const warning = suspiciousAttachmentWarning(explicitAttachment);
     if (warning !== undefined) warn?.(warning);
   }
-  for (const { name, encrypted, mode = 0o600, wholePath, linkTo } of encryptedAttachments) {
-    if (namedFiles.some((file) => file.name === name))
+  for (const {
+    name,
+    encrypted: encryptedBytes,
+    mode = 0o600,
+    wholePath: isNamedByFullPath,
+    linkTo,
+  } of encryptedAttachments) {
+    if (explicitAttachments.some((file) => file.name === name))
       throw badAttachmentError(`two attachments are called ${name}`);
-    namedFiles.push({ name, bytes: encrypted, mode, wholePath, linkTo, encrypted: true });
+    explicitAttachments.push({
+      name,
+      bytes: encryptedBytes,
+      mode,
+      wholePath: isNamedByFullPath,
+      linkTo,
+      encrypted: true,
+    });
   }
-  if (attachPreset === undefined) return namedFiles;
+  if (attachPreset === undefined) return explicitAttachments;
   const { readPresetFiles } = await import('./preset-files.ts');
-  const { files, missing: missingFiles, warnings } = await readPresetFiles(attachPreset, attachRoot);
+  const {
+    files: presetFiles,
+    missing: missingFiles,
+    warnings,
+  } = await readPresetFiles(attachPreset, attachRoot);
   for (const warning of warnings) warn?.(warning);
-  note?.(`files attached by the ${attachPreset} preset: ${files.length}`);
+  note?.(`files attached by the ${attachPreset} preset: ${presetFiles.length}`);
   if (missingFiles.length > 0) note?.(`this host does not have ${missingFiles.join(', ')}`);
-  const duplicate = namedFiles.find(({ name }) => files.some((file) => file.name === name));
+  const duplicate = explicitAttachments.find(({ name }) => presetFiles.some((file) => file.name === name));
   if (duplicate !== undefined) throw badAttachmentError(`two attachments are called ${duplicate.name}`);
-  const allFiles = [...namedFiles, ...files];
+  const allFiles = [...explicitAttachments, ...presetFiles];
   requireWithinSizeLimit(allFiles.map(({ name, bytes }) => ({ name, size: bytes.length })));
   return allFiles;
 }
@@ -64,10 +81,10 @@ export function readAttachmentsFromPaths(paths: readonly string[]): AttachmentFi
   const foundFiles = paths.flatMap((each) =>
     listFiles(path.resolve(each), path.basename(path.resolve(each))),
   );
-  const names = new Set<string>();
+  const seenAttachmentNames = new Set<string>();
   for (const { name } of foundFiles) {
-    if (names.has(name)) throw badAttachmentError(`two attachments are called ${name}`);
-    names.add(name);
+    if (seenAttachmentNames.has(name)) throw badAttachmentError(`two attachments are called ${name}`);
+    seenAttachmentNames.add(name);
   }
   requireWithinSizeLimit(foundFiles);
   return foundFiles.map(({ name, file, mode }) => {

@@ -105,42 +105,48 @@ export async function importSnapshot(
   const attachedFiles = await readAttachedFiles(options, { note, warn });
   const threads = createBackupThreads();
   let packedFile: PackedFile | undefined;
-  let intake: Intake | undefined;
+  let scannedSpool: Intake | undefined;
   try {
-    const input = options.input && signal ? addAbortSignal(signal, options.input) : options.input;
-    packedFile = await openPackedFile(file, { input, attached: attachedFiles });
+    const abortableInputStream =
+      options.input && signal ? addAbortSignal(signal, options.input) : options.input;
+    packedFile = await openPackedFile(file, { input: abortableInputStream, attached: attachedFiles });
     const snapshotTime = determineSnapshotTime({ ...packedFile, given: options.time, now: startedAt });
     await requireClockInSyncWithStore(cluster.store.storage, now);
-    intake = await spoolAndScanFile(packedFile, options, threads, ring.rowHashKey(cluster.id, ring.epoch));
-    const checksumMismatch = describeChecksumMismatch(intake, file);
-    if (checksumMismatch !== undefined && options.skipHashCheck !== true)
-      throw digestMismatchError(checksumMismatch);
-    requireReadableByEtcd(intake, file);
+    scannedSpool = await spoolAndScanFile(
+      packedFile,
+      options,
+      threads,
+      ring.rowHashKey(cluster.id, ring.epoch),
+    );
+    const checksumMismatchMessage = describeChecksumMismatch(scannedSpool, file);
+    if (checksumMismatchMessage !== undefined && options.skipHashCheck !== true)
+      throw digestMismatchError(checksumMismatchMessage);
+    requireReadableByEtcd(scannedSpool, file);
     const { attachments: archiveAttachments, leftOut: skippedEntries } = packedFile.others;
     const attachmentNames = archiveAttachments.map(({ name }) => name);
     if (skippedEntries.length > 0)
       warn(`keep ${file}, because these files in it are not stored: ${summarizeEntryNames(skippedEntries)}`);
-    const existingSnapshotId = findAlreadyImported?.(intake.sha256, attachmentNames);
+    const existingSnapshotId = findAlreadyImported?.(scannedSpool.sha256, attachmentNames);
     if (existingSnapshotId !== undefined) return { present: existingSnapshotId };
     if (attachmentNames.length > 0)
       note?.(`attaching the other files of ${file}: ${summarizeEntryNames(attachmentNames)}`);
-    if (checksumMismatch !== undefined)
+    if (checksumMismatchMessage !== undefined)
       warn(
-        `${checksumMismatch}. It is stored, but never counts as the latest snapshot: restore it by its id`,
+        `${checksumMismatchMessage}. It is stored, but never counts as the latest snapshot: restore it by its id`,
       );
-    const { analysis } = intake;
-    const storageVersion = analysis.decoded ? analysis.storageVersion : undefined;
+    const { analysis: databaseScanResult } = scannedSpool;
+    const storageVersion = databaseScanResult.decoded ? databaseScanResult.storageVersion : undefined;
     const sink = createLocalSink(cluster, threads);
     const parentPromise = readParent(cluster, warn, snapshotTime.time);
     // The key file renewal is awaited after the commit, so that a failure of the draft is reported first.
-    const keyFileRenewal = renewKeyFileCopies(Promise.resolve(cluster), parentPromise);
+    const keyCopyRenewalPromise = renewKeyFileCopies(Promise.resolve(cluster), parentPromise);
     const { draft, loadTable } = await storeChunksAndDraftRecord({
       progress,
       note,
       warn,
       stageDone,
       cluster,
-      intake,
+      intake: scannedSpool,
       sink,
       facts: {
         clusterName: options.cluster,
@@ -152,7 +158,7 @@ export async function importSnapshot(
           alarms: [],
         },
         revisionAtLeast: 0,
-        isDoubted: checksumMismatch !== undefined,
+        isDoubted: checksumMismatchMessage !== undefined,
         labels: options.labels ?? {},
       },
       verifyRows: () =>
@@ -174,13 +180,13 @@ export async function importSnapshot(
       loadTable,
       isNew: true,
     });
-    await keyFileRenewal;
+    await keyCopyRenewalPromise;
     return { summary, madeAt: snapshotTime, packing: packedFile.packing };
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {
     await threads.close();
-    await intake?.close();
+    await scannedSpool?.close();
     await packedFile?.close();
   }
 }
@@ -191,35 +197,46 @@ async function spoolAndScanFile(
   threads: WorkerThreads,
   idKey: Uint8Array,
 ): Promise<Intake> {
-  const { file, packing, size } = packed;
-  const parts = packed.parts();
-  let intake: StreamIntake | undefined;
+  const { file, packing: compressionOrArchiveFormat, size } = packed;
+  const unpackedDataIterator = packed.parts();
+  let streamSpooler: StreamIntake | undefined;
   try {
-    const { head } = await consumeFirstBytes(parts, HEAD_BYTES);
+    const { head } = await consumeFirstBytes(unpackedDataIterator, HEAD_BYTES);
     const minimumBytes = computeMinimumDatabaseSize(head, file);
     // Fail before reading gigabytes. For a compressed file, the size is known only at the end.
     if (size !== undefined) requireNotTruncated(size, minimumBytes, file, skipHashCheck);
     const expectedBytes = size ?? minimumBytes + TRAILER_BYTES;
-    intake = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: expectedBytes });
+    streamSpooler = StreamIntake.open({ threads, idKey, folder: spoolFolder, expected: expectedBytes });
     const reportProgress = throttleProgress(observer);
-    let bytes = 0;
-    for (let part: Uint8Array | undefined = head; part !== undefined; part = await readNextPart(parts)) {
+    let unpackedByteCount = 0;
+    for (
+      let part: Uint8Array | undefined = head;
+      part !== undefined;
+      part = await readNextPart(unpackedDataIterator)
+    ) {
       signal?.throwIfAborted();
-      bytes += part.length;
-      if ((packing !== 'none' || size === undefined) && bytes > minimumBytes + MAX_EXCESS_BYTES)
+      unpackedByteCount += part.length;
+      if (
+        (compressionOrArchiveFormat !== 'none' || size === undefined) &&
+        unpackedByteCount > minimumBytes + MAX_EXCESS_BYTES
+      )
         throw tooLargeError(file, minimumBytes);
-      await intake.write(part);
-      reportProgress({ stage: 'stream', bytes, expected: Math.max(bytes, expectedBytes) });
+      await streamSpooler.write(part);
+      reportProgress({
+        stage: 'stream',
+        bytes: unpackedByteCount,
+        expected: Math.max(unpackedByteCount, expectedBytes),
+      });
     }
-    requireNotTruncated(bytes, minimumBytes, file, skipHashCheck);
-    return await unlessAborted(intake.finish(sizeImpliesTrailingChecksum(bytes)), signal);
+    requireNotTruncated(unpackedByteCount, minimumBytes, file, skipHashCheck);
+    return await unlessAborted(streamSpooler.finish(sizeImpliesTrailingChecksum(unpackedByteCount)), signal);
   } catch (error) {
     // Close the threads first, because they use the spool file that the intake closes.
     await threads.close();
-    await intake?.abort();
+    await streamSpooler?.abort();
     throw error;
   } finally {
-    await parts.return();
+    await unpackedDataIterator.return();
   }
 }
 
@@ -232,16 +249,16 @@ async function readNextPart(
 
 /** @returns the minimum size of the database according to its meta pages */
 function computeMinimumDatabaseSize(head: Uint8Array, file: string): number {
-  const inspection = inspectDatabaseHead(head);
-  switch (inspection.is) {
+  const databaseHeaderCheck = inspectDatabaseHead(head);
+  switch (databaseHeaderCheck.is) {
     case 'database':
-      return inspection.bytes;
+      return databaseHeaderCheck.bytes;
     case 'something-else':
-      throw notADatabaseError(file, head, inspection.reason);
+      throw notADatabaseError(file, head, databaseHeaderCheck.reason);
     case 'cut-off':
-      throw truncatedFileError(file, inspection.reason);
+      throw truncatedFileError(file, databaseHeaderCheck.reason);
     case 'damaged':
-      throw corruptFileError(file, inspection.reason);
+      throw corruptFileError(file, databaseHeaderCheck.reason);
   }
 }
 
@@ -256,9 +273,12 @@ function requireNotTruncated(bytes: number, minimumBytes: number, file: string, 
 }
 
 /** Describes a checksum mismatch. Returns undefined if the trailing checksum matches or the file has no checksum. */
-function describeChecksumMismatch({ trailer, sha256 }: Intake, file: string): string | undefined {
-  if (trailer === undefined || trailer === sha256) return undefined;
-  return `${file} is corrupt: its SHA-256 is ${sha256}, but its trailing checksum is ${trailer}`;
+function describeChecksumMismatch(
+  { trailer: trailingSha256, sha256 }: Intake,
+  file: string,
+): string | undefined {
+  if (trailingSha256 === undefined || trailingSha256 === sha256) return undefined;
+  return `${file} is corrupt: its SHA-256 is ${sha256}, but its trailing checksum is ${trailingSha256}`;
 }
 
 function digestMismatchError(message: string): SnapshotOperationError {
@@ -269,9 +289,9 @@ function digestMismatchError(message: string): SnapshotOperationError {
 }
 
 /** Rejects a file that etcd could not read, because it would be useless for a restore. */
-function requireReadableByEtcd({ analysis, size }: Intake, file: string): void {
-  if (analysis.decoded) return;
-  const { foreign: isNotEtcdDatabase, damaged: isCorrupt, reason } = analysis;
+function requireReadableByEtcd({ analysis: databaseScanResult, size }: Intake, file: string): void {
+  if (databaseScanResult.decoded) return;
+  const { foreign: isNotEtcdDatabase, damaged: isCorrupt, reason } = databaseScanResult;
   if (isNotEtcdDatabase) throw badFileError(`${file} is not an etcd database: ${reason}`);
   if (isCorrupt) throw corruptFileError(file, reason);
   // Reject an unaligned size, because `etcdutl` would misjudge from it whether the file ends with a checksum.

@@ -44,7 +44,7 @@ export interface ImportFolderOptions extends Omit<ImportOptions, 'file' | 'time'
  * which would affect every file; the signal's reason
  */
 export async function importFolder(options: ImportFolderOptions): Promise<FileOutcome[]> {
-  const { folder, store, ring, signal, now = () => new Date(), onOutcome, onFile } = options;
+  const { folder, store, ring, signal, now = () => new Date(), onOutcome, onFile: onFileStarted } = options;
   const outcomes: FileOutcome[] = [];
   const recordOutcome = (outcome: FileOutcome): void => {
     outcomes.push(outcome);
@@ -65,16 +65,16 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       advice: 'Pass the folder that contains your snapshot files.',
     });
   }
-  const foundFiles: FoundFile[] = [];
+  const snapshotFiles: FoundFile[] = [];
   for (const file of files) {
     signal?.throwIfAborted();
     try {
-      foundFiles.push(await inspectFile(file, now()));
+      snapshotFiles.push(await readSnapshotTimeAndChecksum(file, now()));
     } catch (error) {
       recordOutcome(classifyFailure(file, error));
     }
   }
-  foundFiles.sort((a, b) => +a.snapshotTime.time - +b.snapshotTime.time);
+  snapshotFiles.sort((a, b) => +a.snapshotTime.time - +b.snapshotTime.time);
 
   const { snapshots } = await listSnapshots([clusterByName(store, ring, options.cluster)]);
   const storedSummaries = snapshots.map(({ summary }) => summary);
@@ -82,12 +82,13 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
   // delete the archive next.
   const findAlreadyImported = (sha256: string, names: readonly string[]): string | undefined =>
     storedSummaries.findLast(
-      ({ stream, attachments }) =>
-        stream.sha256 === sha256 && names.every((name) => attachments.some((each) => each.name === name)),
+      ({ stream: streamSizeAndHash, attachments }) =>
+        streamSizeAndHash.sha256 === sha256 &&
+        names.every((name) => attachments.some((each) => each.name === name)),
     )?.id;
-  for (const [index, { file, digest, snapshotTime }] of foundFiles.entries()) {
+  for (const [index, { file, digest, snapshotTime }] of snapshotFiles.entries()) {
     signal?.throwIfAborted();
-    onFile?.(file, { at: index + 1, of: foundFiles.length });
+    onFileStarted?.(file, { at: index + 1, of: snapshotFiles.length });
     try {
       const existingSnapshotId = digest === undefined ? undefined : findAlreadyImported(digest, []);
       const result =
@@ -171,12 +172,13 @@ interface FoundFile {
  * Reads only the beginning and the end of a file.
  * @throws SnapshotOperationError if it is not a database or its time is unknown
  */
-async function inspectFile(file: string, now: Date): Promise<FoundFile> {
+async function readSnapshotTimeAndChecksum(file: string, now: Date): Promise<FoundFile> {
   const packedFile = await openPackedFile(file);
   try {
     const head = await readFirstBytesAndClose(packedFile.parts(), HEAD_BYTES);
-    const inspection = inspectDatabaseHead(head);
-    if (inspection.is === 'something-else') throw notADatabaseError(file, head, inspection.reason);
+    const databaseHeaderCheck = inspectDatabaseHead(head);
+    if (databaseHeaderCheck.is === 'something-else')
+      throw notADatabaseError(file, head, databaseHeaderCheck.reason);
     return {
       file,
       snapshotTime: determineSnapshotTime({ ...packedFile, now }),
@@ -187,8 +189,12 @@ async function inspectFile(file: string, now: Date): Promise<FoundFile> {
   }
 }
 
-async function readTrailingChecksum({ file, packing, size }: PackedFile): Promise<string | undefined> {
-  if (packing !== 'none' || size === undefined || size < TRAILER_BYTES) return undefined;
+async function readTrailingChecksum({
+  file,
+  packing: compressionOrArchiveFormat,
+  size,
+}: PackedFile): Promise<string | undefined> {
+  if (compressionOrArchiveFormat !== 'none' || size === undefined || size < TRAILER_BYTES) return undefined;
   const handle = await open(file, 'r');
   try {
     const bytes = Buffer.alloc(TRAILER_BYTES);

@@ -46,7 +46,7 @@ export function determineSnapshotTime({
 }: TimeClues): SnapshotTime {
   if (explicitTime !== undefined) return { time: explicitTime, from: 'option', how: 'as given with --time' };
   const latestAllowedMs = now.getTime() + MAX_CLOCK_SKEW_MS;
-  const names = [
+  const fileAndFolderNames = [
     { name: path.basename(file), whose: 'its name' },
     {
       name: archiveEntryName === undefined ? '' : path.posix.basename(archiveEntryName),
@@ -58,12 +58,17 @@ export function determineSnapshotTime({
       whose: 'the name of its folder',
     },
   ];
-  for (const [index, { name, whose: nameDescription }] of names.entries()) {
+  for (const [index, { name, whose: nameDescription }] of fileAndFolderNames.entries()) {
     const pastTimes = findTimesInName(name).filter(({ time }) => time.getTime() <= latestAllowedMs);
     // Folder names contain many kinds of numbers, so a date counts only together with a time of day.
-    const times = index === 2 ? pastTimes.filter(({ isDateOnly }) => !isDateOnly) : pastTimes;
-    if (times.length > 0)
-      return toSnapshotTime(chooseTimeInFileName(times, modifiedAt, file), nameDescription, modifiedAt, now);
+    const usableTimesInName = index === 2 ? pastTimes.filter(({ isDateOnly }) => !isDateOnly) : pastTimes;
+    if (usableTimesInName.length > 0)
+      return toSnapshotTime(
+        chooseTimeInFileName(usableTimesInName, modifiedAt, file),
+        nameDescription,
+        modifiedAt,
+        now,
+      );
   }
   if (
     archiveEntryTime !== undefined &&
@@ -102,7 +107,7 @@ function toSnapshotTime(
   modifiedAt: Date | undefined,
   now: Date,
 ): SnapshotTime {
-  const { time, text, hasZone, isDateOnly } = namedTime;
+  const { time, text: matchedNamePart, hasZone, isDateOnly } = namedTime;
   if (
     isDateOnly &&
     modifiedAt !== undefined &&
@@ -116,10 +121,14 @@ function toSnapshotTime(
     };
   }
   const timeZoneNote = hasZone ? '' : ', assumed to be UTC';
-  const timeOrigin = isDateOnly
+  const timeSourceDescription = isDateOnly
     ? `midnight on the date in ${nameDescription}`
     : `taken from ${nameDescription}`;
-  return { time: pickEarlierDate(time, now), from: 'name', how: `${timeOrigin} (${text}${timeZoneNote})` };
+  return {
+    time: pickEarlierDate(time, now),
+    from: 'name',
+    how: `${timeSourceDescription} (${matchedNamePart}${timeZoneNote})`,
+  };
 }
 
 /** Chooses the only time, or the only one that agrees with the modification time. */
@@ -134,10 +143,10 @@ function chooseTimeInFileName(
     (each) => modifiedAt !== undefined && matchesModificationTime(each, modifiedAt),
   );
   if (matchingTime !== undefined && otherMatches.length === 0) return matchingTime;
-  const texts = times.map(({ time }) => time.toISOString().replace('.000Z', 'Z'));
+  const candidateIsoTimes = times.map(({ time }) => time.toISOString().replace('.000Z', 'Z'));
   throw new SnapshotOperationError(
     'import.no-time',
-    `The time in the name of ${file} is ambiguous: ${texts.join(', ')}.`,
+    `The time in the name of ${file} is ambiguous: ${candidateIsoTimes.join(', ')}.`,
     {
       advice: 'Use --time to give the time when it was taken.',
     },
@@ -219,7 +228,7 @@ export function findTimesInName(name: string): readonly NamedTime[] {
     const seconds = pattern.exec(name)?.groups?.['seconds'];
     if (seconds !== undefined) return [fromUnixTimestamp(seconds, Number(seconds) * 1000)];
   }
-  const namedTimes: NamedTime[] = [];
+  const timesFoundInName: NamedTime[] = [];
   // Remove each match, so that a later pattern cannot match the same digits.
   let remainingName = name;
   const extractTimes = (
@@ -228,27 +237,29 @@ export function findTimesInName(name: string): readonly NamedTime[] {
   ): void => {
     remainingName = remainingName.replace(pattern, (text, ...replacerArgs) => {
       const times = toTimes(replacerArgs.at(-1) as Groups, text);
-      namedTimes.push(...times);
+      timesFoundInName.push(...times);
       return times.length > 0 ? '/' : text;
     });
   };
   extractTimes(DATE_TIME, parseDateTime);
   extractTimes(YEAR_FIRST, ({ year, month, day }, text) => parseDate(text, year!, month!, day!));
-  extractTimes(YEAR_LAST, ({ first, second, year }, text) => [
-    ...parseDate(text, year!, second!, first!),
-    ...(first === second ? [] : parseDate(text, year!, first!, second!)),
+  extractTimes(YEAR_LAST, ({ first: firstDayOrMonth, second: secondDayOrMonth, year }, text) => [
+    ...parseDate(text, year!, secondDayOrMonth!, firstDayOrMonth!),
+    ...(firstDayOrMonth === secondDayOrMonth
+      ? []
+      : parseDate(text, year!, firstDayOrMonth!, secondDayOrMonth!)),
   ]);
   extractTimes(EPOCH, ({ seconds, ms }, text) => [
     fromUnixTimestamp(text, Number(seconds) * 1000 + Number(ms ?? 0)),
   ]);
-  return removeDuplicates(namedTimes);
+  return removeRedundantTimes(timesFoundInName);
 }
 
 function parseDateTime({ year, month, day, hour, minute, second, zone }: Groups, text: string): NamedTime[] {
   const date = `${year!}-${month!}-${day!}`;
   if (!isValidDate(date)) return [];
-  const offset = zone === undefined || /z/i.test(zone) ? 'Z' : `${zone.slice(0, 3)}:${zone.slice(-2)}`;
-  const time = new Date(`${date}T${hour!}:${minute!}:${second ?? '00'}${offset}`);
+  const utcOffsetText = zone === undefined || /z/i.test(zone) ? 'Z' : `${zone.slice(0, 3)}:${zone.slice(-2)}`;
+  const time = new Date(`${date}T${hour!}:${minute!}:${second ?? '00'}${utcOffsetText}`);
   return Number.isNaN(time.getTime()) ? [] : [{ time, text, hasZone: zone !== undefined, isDateOnly: false }];
 }
 
@@ -271,7 +282,7 @@ function isValidDate(date: string): boolean {
 }
 
 /** Removes duplicate times, and dates for which a full timestamp on that day was also found. */
-function removeDuplicates(times: readonly NamedTime[]): readonly NamedTime[] {
+function removeRedundantTimes(times: readonly NamedTime[]): readonly NamedTime[] {
   const exactTimes = times.filter(({ isDateOnly }) => !isDateOnly);
   const isWithinDay = (day: NamedTime, { time, hasZone }: NamedTime): boolean => {
     const offsetMs = time.getTime() - day.time.getTime();

@@ -12,11 +12,11 @@ import {
   NEWEST,
   keysNotInParentError,
   type ParentRows,
-  matchParentRows,
+  loadAndClassifyParentRows,
   SUPERSEDED,
 } from './parent-rows.ts';
 import { type SpooledRows } from './spooled-rows.ts';
-import { tooManyChangesError, type Written, watchWrites } from './watch-writes.ts';
+import { tooManyChangesError, type Written, watchAndSpoolWrites } from './watch-writes.ts';
 
 /** The rows of a cluster at one revision, assembled without reading its whole database. */
 export interface AssembledRows {
@@ -82,69 +82,74 @@ export interface AssembleRowsOptions {
  * @throws FullSnapshotNeeded; EtcdError, including `etcd.compacted` if etcd compacted a revision that was being read
  */
 export async function assembleRows(options: AssembleRowsOptions): Promise<AssembledRows> {
-  const { client, parent, reachedRevision, spooledRows, loadTable, signal } = options;
+  const { client, parent, reachedRevision: currentClusterRevision, spooledRows, loadTable, signal } = options;
   // If etcd compacted at exactly the parent's last revision, no hash covers that row any more.
-  const precedingRevision = Math.max(1, parent.revision - 1);
-  const oldestRevision = await client.findOldestReadableRevision(precedingRevision, reachedRevision);
-  const keepsParentRows = oldestRevision === precedingRevision;
-  const startRevision = Math.max(oldestRevision, parent.revision);
-  const listingRevision = keepsParentRows ? startRevision : Math.min(startRevision + 1, reachedRevision);
+  const revisionBeforeParent = Math.max(1, parent.revision - 1);
+  const oldestReadableRevision = await client.findOldestReadableRevision(
+    revisionBeforeParent,
+    currentClusterRevision,
+  );
+  const keepsParentRows = oldestReadableRevision === revisionBeforeParent;
+  const watchAfterRevision = Math.max(oldestReadableRevision, parent.revision);
+  const listingRevision = keepsParentRows
+    ? watchAfterRevision
+    : Math.min(watchAfterRevision + 1, currentClusterRevision);
 
   const {
     written: watchedWrites,
-    liveKeys,
-    listedRows,
+    liveKeys: liveParentKeyRevisions,
+    listedRows: changedRowsFromKeyListing,
     keptKubernetesRowCount,
-  } = await watchWritesAndListKeys(options, startRevision, listingRevision);
+  } = await watchWritesAndListKeys(options, watchAfterRevision, listingRevision);
   spooledRows.flush();
   // A member serves no listings while it computes a hash, so request the hash for the start of the history now, while
   // the tables are being read.
-  const historyStartHash =
-    keepsParentRows || listingRevision === reachedRevision
+  const listingRevisionHashPromise =
+    keepsParentRows || listingRevision === currentClusterRevision
       ? undefined
       : options.fetchMemberHash(listingRevision);
   // Avoid an unhandled rejection. The hash is awaited later, unless an earlier step fails.
-  historyStartHash?.catch(() => undefined);
+  listingRevisionHashPromise?.catch(() => undefined);
 
   const spooledRowCount = spooledRows.log.count;
-  const matchedParentRows = await matchParentRows(
+  const matchedParentRows = await loadAndClassifyParentRows(
     parent,
-    liveKeys.sorted(),
+    liveParentKeyRevisions.sorted(),
     keepsParentRows,
     spooledRows.log,
     loadTable,
     signal,
   );
   if (matchedParentRows.mixedRowsByRevision.size > 0)
-    await resolveMixedTransactions(options, matchedParentRows, spooledRowCount, {
+    await classifyRowsOfPartlyLiveTxns(options, matchedParentRows, spooledRowCount, {
       revision: listingRevision,
       written: watchedWrites,
     });
 
   const [rows, addedRows] = [new RowRuns(spooledRows.log), new RowRuns(spooledRows.log)];
-  const newestPositions = new Positions(matchedParentRows.states.length + spooledRowCount);
+  const liveKeyRowPositions = new Positions(matchedParentRows.states.length + spooledRowCount);
   const addRow = (rowIndex: number, isNewest: boolean): void => {
-    if (isNewest) newestPositions.addRow(rows.count);
+    if (isNewest) liveKeyRowPositions.addRow(rows.count);
     rows.add(rowIndex, 1);
     if (rowIndex < spooledRowCount) addedRows.add(rowIndex, 1);
   };
   matchedParentRows.states.forEach((state, row) => {
     if (state !== GONE) addRow(spooledRowCount + row, state === NEWEST);
   });
-  for (const { rowIndex, key } of listedRows) addRow(rowIndex, !watchedWrites.keys.has(key));
-  const lastWriteRows = new Set(watchedWrites.keys.values());
-  for (const rowIndex of watchedWrites.places) addRow(rowIndex, lastWriteRows.has(rowIndex));
+  for (const { rowIndex, key } of changedRowsFromKeyListing) addRow(rowIndex, !watchedWrites.keys.has(key));
+  const lastWriteRowIndexes = new Set(watchedWrites.keys.values());
+  for (const rowIndex of watchedWrites.places) addRow(rowIndex, lastWriteRowIndexes.has(rowIndex));
   return {
     rows,
-    newest: newestPositions,
+    newest: liveKeyRowPositions,
     added: addedRows,
     keepsParentRows,
     keptKubernetesRowCount,
-    historyStartHash,
+    historyStartHash: listingRevisionHashPromise,
     // An etcd that has never been written to is at revision 1, but its snapshots have revision 0.
-    revision: reachedRevision === 1 ? parent.revision : reachedRevision,
+    revision: currentClusterRevision === 1 ? parent.revision : currentClusterRevision,
     compactRevision: keepsParentRows ? parent.compactRevision : listingRevision,
-    minMemberCompactRevision: keepsParentRows ? parent.compacted : startRevision,
+    minMemberCompactRevision: keepsParentRows ? parent.compacted : watchAfterRevision,
   };
 }
 
@@ -174,31 +179,33 @@ async function watchWritesAndListKeys(
   watchAfterRevision: number,
   listingRevision: number,
 ): Promise<Listed & { readonly written: Written }> {
-  const { client, reachedRevision, spooledRows, maxBytes } = options;
+  const { client, reachedRevision: currentClusterRevision, spooledRows, maxBytes } = options;
   const failureController = new AbortController();
   const signal = AbortSignal.any([
     failureController.signal,
     ...(options.signal === undefined ? [] : [options.signal]),
   ]);
-  const pendingWrites = watchWrites(
+  const watchedWritesPromise = watchAndSpoolWrites(
     client,
-    { after: watchAfterRevision, to: reachedRevision },
+    { after: watchAfterRevision, to: currentClusterRevision },
     spooledRows,
     maxBytes,
     signal,
   );
-  const listing = listKeysAndSpoolChangedRows(
+  const keyListingPromise = listKeysAndSpoolChangedRows(
     { ...options, signal },
     watchAfterRevision,
     listingRevision,
-    pendingWrites,
+    watchedWritesPromise,
   );
   // Wait for both the watch and the key listing, so that neither writes to the spool after this function has returned.
   await Promise.all(
-    [pendingWrites, listing].map((each) => each.catch((error: unknown) => failureController.abort(error))),
+    [watchedWritesPromise, keyListingPromise].map((each) =>
+      each.catch((error: unknown) => failureController.abort(error)),
+    ),
   );
   failureController.signal.throwIfAborted();
-  return { ...(await listing), written: await pendingWrites };
+  return { ...(await keyListingPromise), written: await watchedWritesPromise };
 }
 
 /** How many pages of keys are buffered until the watch shows which of the keys were rewritten. */
@@ -208,53 +215,57 @@ async function listKeysAndSpoolChangedRows(
   { client, parent, spooledRows, maxBytes, getSubRevision, signal }: AssembleRowsOptions,
   watchAfterRevision: number,
   listingRevision: number,
-  pendingWrites: Promise<Written>,
+  watchedWritesPromise: Promise<Written>,
 ): Promise<Listed> {
-  const liveRevisions = new LiveKeyRevisions();
-  const prefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
-  let keptOfKubernetes = 0;
+  const liveParentKeyRevisions = new LiveKeyRevisions();
+  const kubernetesKeyPrefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
+  let keptKubernetesRowCount = 0;
   const pendingPages: KeyPage[] = [];
-  const processBufferedPages = ({ keys }: Written): void => {
+  const recordLiveParentKeysOfPages = ({ keys: rowIndexByWatchedKey }: Written): void => {
     for (const { bytes, count, places: offsets, revisions } of pendingPages.splice(0)) {
       for (let i = 0; i < count; i++) {
         if (revisions[i]! > parent.revision) continue;
-        const [start, end] = [offsets[i * 2]!, offsets[i * 2 + 1]!];
-        liveRevisions.add(revisions[i]!, keys.has(bytes, start, end));
-        if (prefixes.some((prefix) => startsWith(bytes, start, end, prefix))) keptOfKubernetes++;
+        const [keyStart, keyEnd] = [offsets[i * 2]!, offsets[i * 2 + 1]!];
+        liveParentKeyRevisions.add(revisions[i]!, rowIndexByWatchedKey.has(bytes, keyStart, keyEnd));
+        if (kubernetesKeyPrefixes.some((prefix) => startsWith(bytes, keyStart, keyEnd, prefix)))
+          keptKubernetesRowCount++;
       }
     }
   };
-  const listedRows: ListedRow[] = [];
+  const changedRowsFromKeyListing: ListedRow[] = [];
   for await (const page of listLiveKeys(client, listingRevision, parent.rowBytes, signal)) {
-    if (pendingPages.push(page) > MAX_BUFFERED_PAGES) processBufferedPages(await pendingWrites);
+    if (pendingPages.push(page) > MAX_BUFFERED_PAGES) recordLiveParentKeysOfPages(await watchedWritesPromise);
     const keysToFetch: Uint8Array[] = [];
     // Keys written after `watchAfterRevision` come from the watch.
     for (let i = 0; i < page.count; i++)
       if (page.revisions[i]! > parent.revision && page.revisions[i]! <= watchAfterRevision)
         keysToFetch.push(getKeyAtIndex(page, i));
     for await (const keys of client.readIndividualKeys(keysToFetch, BigInt(listingRevision))) {
-      for (const storedKey of keys) {
-        const subRevision = getSubRevision(storedKey);
-        const { key, value } = encodeKeyAsRow(storedKey, subRevision);
-        listedRows.push({
-          main: Number(storedKey.modRevision),
+      for (const etcdKeyValue of keys) {
+        const subRevision = getSubRevision(etcdKeyValue);
+        const { key, value } = encodeKeyAsRow(etcdKeyValue, subRevision);
+        changedRowsFromKeyListing.push({
+          main: Number(etcdKeyValue.modRevision),
           sub: subRevision,
           rowIndex: spooledRows.add(key, value),
-          key: Buffer.from(storedKey.key),
+          key: Buffer.from(etcdKeyValue.key),
         });
       }
       if (spooledRows.bytes > maxBytes) throw tooManyChangesError();
     }
   }
-  processBufferedPages(await pendingWrites);
-  listedRows.sort((a, b) => a.main - b.main || a.sub - b.sub);
+  recordLiveParentKeysOfPages(await watchedWritesPromise);
+  changedRowsFromKeyListing.sort((a, b) => a.main - b.main || a.sub - b.sub);
   if (
-    listedRows.some(({ main, sub }, i) => main === listedRows[i - 1]?.main && sub === listedRows[i - 1]!.sub)
+    changedRowsFromKeyListing.some(
+      ({ main, sub }, i) =>
+        main === changedRowsFromKeyListing[i - 1]?.main && sub === changedRowsFromKeyListing[i - 1]!.sub,
+    )
   )
     throw new UnknownOrder(
       'several keys were written in one transaction, and their order was lost in a compaction',
     );
-  return { liveKeys: liveRevisions, keptKubernetesRowCount: keptOfKubernetes, listedRows };
+  return { liveKeys: liveParentKeyRevisions, keptKubernetesRowCount, listedRows: changedRowsFromKeyListing };
 }
 
 class Positions implements PositionSet {
@@ -280,23 +291,29 @@ class Positions implements PositionSet {
  * remaining keys and identifies their rows by row hash.
  * @param firstParentRowPosition the log position of the parent's first row
  */
-async function resolveMixedTransactions(
+async function classifyRowsOfPartlyLiveTxns(
   { client, parent, spooledRows, maxBytes, signal }: AssembleRowsOptions,
-  { states, mixedRowsByRevision }: ParentRows,
+  { states: parentRowStates, mixedRowsByRevision: partlyLiveTxnRowsByRevision }: ParentRows,
   firstParentRowPosition: number,
   { revision, written: watchedWrites }: { readonly revision: number; readonly written: Written },
 ): Promise<void> {
   let bytesRead = 0;
   for await (const page of listLiveKeys(client, revision, parent.rowBytes, signal)) {
-    const ambiguousKeys = Array.from({ length: page.count }, (_, i) => i)
-      .filter((i) => mixedRowsByRevision.has(page.revisions[i]!))
+    const keysOfPartlyLiveTxns = Array.from({ length: page.count }, (_, i) => i)
+      .filter((i) => partlyLiveTxnRowsByRevision.has(page.revisions[i]!))
       .map((i) => getKeyAtIndex(page, i));
-    for await (const keys of client.readIndividualKeys(ambiguousKeys, BigInt(revision))) {
-      for (const key of keys) {
-        bytesRead += key.value.length;
-        const row = findRowByHash(spooledRows, mixedRowsByRevision.get(Number(key.modRevision))!, key);
-        if (row === undefined) throw keysNotInParentError(parent.id);
-        states[row - firstParentRowPosition] = watchedWrites.keys.has(key.key) ? SUPERSEDED : NEWEST;
+    for await (const keys of client.readIndividualKeys(keysOfPartlyLiveTxns, BigInt(revision))) {
+      for (const etcdKeyValue of keys) {
+        bytesRead += etcdKeyValue.value.length;
+        const rowLogIndex = findRowByHash(
+          spooledRows,
+          partlyLiveTxnRowsByRevision.get(Number(etcdKeyValue.modRevision))!,
+          etcdKeyValue,
+        );
+        if (rowLogIndex === undefined) throw keysNotInParentError(parent.id);
+        parentRowStates[rowLogIndex - firstParentRowPosition] = watchedWrites.keys.has(etcdKeyValue.key)
+          ? SUPERSEDED
+          : NEWEST;
       }
       if (bytesRead > maxBytes) throw tooManyChangesError();
     }
@@ -305,17 +322,21 @@ async function resolveMixedTransactions(
 
 /** Finds the log position of a key's row among the rows of its transaction. */
 function findRowByHash(
-  { log, computeRowHash: hashOf }: SpooledRows,
-  { from, count }: MixedRows,
+  { log: rowLog, computeRowHash: hashRow }: SpooledRows,
+  { from: firstRowIndex, count }: MixedRows,
   key: StoredKey,
 ): number | undefined {
-  const { u32, bytes } = log.read(from, count);
+  const { u32: rowFieldsU32, bytes: rowMetadataBytes } = rowLog.read(firstRowIndex, count);
   for (let i = 0; i < count; i++) {
-    const row = encodeKeyAsRow(key, u32[i * ROW_U32 + SUB]!);
+    const row = encodeKeyAsRow(key, rowFieldsU32[i * ROW_U32 + SUB]!);
     const hashOffset = (i * ROW_U32 + HASH) * 4;
-    if (u32[i * ROW_U32 + LENGTH] !== row.key.length + row.value.length) continue;
-    if (hashOf(Buffer.concat([row.key, row.value])).equals(bytes.subarray(hashOffset, hashOffset + 16)))
-      return from + i;
+    if (rowFieldsU32[i * ROW_U32 + LENGTH] !== row.key.length + row.value.length) continue;
+    if (
+      hashRow(Buffer.concat([row.key, row.value])).equals(
+        rowMetadataBytes.subarray(hashOffset, hashOffset + 16),
+      )
+    )
+      return firstRowIndex + i;
   }
   return undefined;
 }

@@ -1,7 +1,7 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { LENGTH, ROW_U32, type RowSequence, StatusHash } from '@etcd-kloset/mvcc';
 import { type KubernetesFindings, timeStage } from '@etcd-kloset/snapshot-io';
-import { rebuildBuckets, summarizeBuckets } from '../4-store/rebuild-incremental-buckets.ts';
+import { rebuildLeaseAndMetaBuckets, summarizeBuckets } from '../4-store/rebuild-incremental-buckets.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
 import { selectReusableParentChunks, type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
@@ -22,13 +22,13 @@ export async function storeChangesAndDraftRecord(
 ): Promise<MadeDraft> {
   const { cluster, read: loadedParent } = options;
   const { parent, rows, spooledRows, revision, compactRevision, verdict } = changes;
-  const { basis, map, summary: parentSummary } = parent;
+  const { basis: parentMetaRowsAndBucketCrcs, map: parentSnapshotMap, summary: parentSummary } = parent;
   const reusableParent = {
     ...selectReusableParentChunks(loadedParent, 'rows', createWarnCallback(options)),
     read: loadedParent,
   };
-  const rebuiltBuckets = rebuildBuckets(
-    { basis, buckets: parentSummary.buckets },
+  const rebuiltBuckets = rebuildLeaseAndMetaBuckets(
+    { basis: parentMetaRowsAndBucketCrcs, buckets: parentSummary.buckets },
     compactRevision,
     changes.leases,
   );
@@ -36,16 +36,20 @@ export async function storeChangesAndDraftRecord(
   const storePromise = storeIncrementalRows(
     { ...options, intake: spooledRows },
     { rows, known: reusedRowCount },
-    { chunks: parent.chunks, tables: map.tables },
+    { chunks: parent.chunks, tables: parentSnapshotMap.tables },
   );
   const [storedRows, bucketChunk] = await Promise.all([
     timeStage(options, 'store', storePromise),
     storeBuckets(cluster, rebuiltBuckets),
   ]);
-  const bytes = sumRowBytes(rows);
-  const keyBucketSummary = { rows: rows.count, bytes, crc: new StatusHash().addRows(rows).value() };
+  const totalRowBytes = sumRowBytes(rows);
+  const keyBucketSummary = {
+    rows: rows.count,
+    bytes: totalRowBytes,
+    crc: new StatusHash().addRows(rows).value(),
+  };
   const { buckets, statusHash } = summarizeBuckets(
-    { basis, buckets: parentSummary.buckets },
+    { basis: parentMetaRowsAndBucketCrcs, buckets: parentSummary.buckets },
     rebuiltBuckets,
     keyBucketSummary,
   );
@@ -68,8 +72,8 @@ export async function storeChangesAndDraftRecord(
         changes,
       ),
       bucketChunks: [bucketChunk],
-      keptBucketChunks: map.bucketChunks.slice(0, -1),
-      basis: { ...basis, full: basis.full ?? parentSummary.id },
+      keptBucketChunks: parentSnapshotMap.bucketChunks.slice(0, -1),
+      basis: { ...parentMetaRowsAndBucketCrcs, full: parentMetaRowsAndBucketCrcs.full ?? parentSummary.id },
       verdict,
       opaqueReason: undefined,
       sequence: rows,
@@ -87,8 +91,8 @@ export async function storeChangesAndDraftRecord(
 
 function sumRowBytes(rows: RowSequence): number {
   let bytes = 0;
-  for (const { u32, count } of rows.batches())
-    for (let i = 0; i < count; i++) bytes += u32[i * ROW_U32 + LENGTH]!;
+  for (const { u32: rowFieldsU32, count } of rows.batches())
+    for (let i = 0; i < count; i++) bytes += rowFieldsU32[i * ROW_U32 + LENGTH]!;
   return bytes;
 }
 
@@ -107,9 +111,9 @@ function mergeKubernetesFindings(
     keptKubernetesRowCount,
   }: Pick<ReadChanges, 'keepsParentRows' | 'keptKubernetesRowCount'>,
 ): KubernetesFindings | undefined {
-  const keyCount =
+  const kubernetesRowCount =
     (keepsParentRows ? (parentFindings?.keys ?? 0) : keptKubernetesRowCount) + (added?.keys ?? 0);
-  if (keyCount === 0) return undefined;
+  if (kubernetesRowCount === 0) return undefined;
   const buildEncryptionKeyId = ({ provider, key }: Encrypted): string => JSON.stringify([provider, key]);
   const encryptionKeysById = new Map(
     parentFindings?.encrypted.map((each) => [
@@ -126,5 +130,9 @@ function mergeKubernetesFindings(
     });
   }
   const prefixes = new Set([...(parentFindings?.prefixes ?? []), ...(added?.prefixes ?? [])]);
-  return { keys: keyCount, prefixes: [...prefixes].sort(), encrypted: [...encryptionKeysById.values()] };
+  return {
+    keys: kubernetesRowCount,
+    prefixes: [...prefixes].sort(),
+    encrypted: [...encryptionKeysById.values()],
+  };
 }

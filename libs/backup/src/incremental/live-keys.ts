@@ -25,15 +25,15 @@ export async function* listLiveKeys(
 ): AsyncGenerator<KeyPage> {
   const keysPerPage = Math.max(1, Math.min(PAGE_KEYS, Math.floor(PAGE_BYTES / rowBytes)));
   const requestPageFrom = (key: Uint8Array): Promise<KeyPage> => {
-    const page = client.readKeysOnlyPage({
+    const pagePromise = client.readKeysOnlyPage({
       key,
       rangeEnd: NO_END,
       revision: BigInt(revision),
       limit: keysPerPage,
     });
     // Avoid an unhandled rejection, because the prefetched page is never awaited if the consumer stops early.
-    page.catch(() => undefined);
-    return page;
+    pagePromise.catch(() => undefined);
+    return pagePromise;
   };
   for (let nextPage: Promise<KeyPage> | undefined = requestPageFrom(NO_END); nextPage !== undefined;) {
     signal?.throwIfAborted();

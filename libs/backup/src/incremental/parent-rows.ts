@@ -71,20 +71,20 @@ export interface ParentRows {
  * the parent's tables are matched with the mod revisions of the cluster's keys.
  * @param liveRevisions the result of {@link LiveKeyRevisions.sorted}
  * @param keepsSupersededRows whether superseded rows are kept, because etcd has not compacted them
- * @param log receives the parent's rows
+ * @param rowLog receives the parent's rows
  * @throws FullSnapshotNeeded if the cluster has old keys that the parent lacks
  */
-export async function matchParentRows(
+export async function loadAndClassifyParentRows(
   { id, chunks, total: parentRowCount }: ParentSnapshot,
   liveRevisions: Float64Array,
   keepsSupersededRows: boolean,
-  log: RowLog,
+  rowLog: RowLog,
   loadTable: LoadTable,
   signal: AbortSignal | undefined,
 ): Promise<ParentRows> {
   const rowStates = new Uint8Array(parentRowCount);
-  const mixedRowsByRevision = new Map<number, MixedRows>();
-  const initialRowCount = log.count;
+  const partlyLiveTxnRowsByRevision = new Map<number, MixedRows>();
+  const firstParentRowLogIndex = rowLog.count;
   let liveRevisionIndex = 0;
   /** The current revision, its first row, and the number of its rows that are not deletions. */
   let [mainRevision, firstRowIndex, putCount] = [0, 0, 0];
@@ -103,8 +103,8 @@ export async function matchParentRows(
     if (keepsSupersededRows) rowStates.fill(SUPERSEDED, firstRowIndex, endRowIndex);
     if (liveKeyCount === 0 || (keepsSupersededRows && rewrittenKeyCount === liveKeyCount)) return;
     if (liveKeyCount < putCount || (rewrittenKeyCount > 0 && rewrittenKeyCount < liveKeyCount)) {
-      mixedRowsByRevision.set(mainRevision, {
-        from: initialRowCount + firstRowIndex,
+      partlyLiveTxnRowsByRevision.set(mainRevision, {
+        from: firstParentRowLogIndex + firstRowIndex,
         count: endRowIndex - firstRowIndex,
       });
       return;
@@ -112,40 +112,44 @@ export async function matchParentRows(
     const state = rewrittenKeyCount === 0 ? NEWEST : SUPERSEDED;
     if (putCount === endRowIndex - firstRowIndex) rowStates.fill(state, firstRowIndex, endRowIndex);
     else
-      for (let row = firstRowIndex; row < endRowIndex; row++)
-        if (!isTombstone(log, initialRowCount + row)) rowStates[row] = state;
+      for (let rowIndex = firstRowIndex; rowIndex < endRowIndex; rowIndex++)
+        if (!isTombstone(rowLog, firstParentRowLogIndex + rowIndex)) rowStates[rowIndex] = state;
   };
   const yieldIfDue = createEventLoopYielder(signal);
   let rowCount = 0;
-  for await (const block of iterateLiveRows(chunks, loadTable)) {
+  for await (const parentRowBatch of iterateLiveRows(chunks, loadTable)) {
     await yieldIfDue();
-    if (rowCount + block.count > parentRowCount) break;
-    for (let i = 0; i < block.count; i++, rowCount++) {
-      if (block.main[i]! !== mainRevision) {
+    if (rowCount + parentRowBatch.count > parentRowCount) break;
+    for (let i = 0; i < parentRowBatch.count; i++, rowCount++) {
+      if (parentRowBatch.main[i]! !== mainRevision) {
         classifyRowsOfRevision(rowCount);
-        [mainRevision, firstRowIndex, putCount] = [block.main[i]!, rowCount, 0];
+        [mainRevision, firstRowIndex, putCount] = [parentRowBatch.main[i]!, rowCount, 0];
       }
-      if (block.tombstone[i] === 0) putCount++;
-      const { batch, index } = log.append();
+      if (parentRowBatch.tombstone[i] === 0) putCount++;
+      const { batch, index } = rowLog.appendEmptyRow();
       const u32Offset = index * ROW_U32;
       batch.f64[index * ROW_F64 + MAIN] = mainRevision;
-      batch.f64[index * ROW_F64 + LOCATION] = encodeParentRowPosition(block.chunk[i]!, block.index[i]!);
-      batch.u32[u32Offset + SUB] = block.sub[i]!;
-      batch.u32[u32Offset + LENGTH] = block.length[i]!;
-      batch.u32[u32Offset + CRC] = block.crc[i]!;
-      batch.u32[u32Offset + FLAGS] = block.tombstone[i]!;
+      batch.f64[index * ROW_F64 + LOCATION] = encodeParentRowPosition(
+        parentRowBatch.chunk[i]!,
+        parentRowBatch.index[i]!,
+      );
+      batch.u32[u32Offset + SUB] = parentRowBatch.sub[i]!;
+      batch.u32[u32Offset + LENGTH] = parentRowBatch.length[i]!;
+      batch.u32[u32Offset + CRC] = parentRowBatch.crc[i]!;
+      batch.u32[u32Offset + FLAGS] = parentRowBatch.tombstone[i]!;
       const hashOffset = (u32Offset + HASH) * 4;
-      for (let byte = 0; byte < 16; byte++) batch.bytes[hashOffset + byte] = block.hash[i * 16 + byte]!;
+      for (let hashByteIndex = 0; hashByteIndex < 16; hashByteIndex++)
+        batch.bytes[hashOffset + hashByteIndex] = parentRowBatch.hash[i * 16 + hashByteIndex]!;
     }
   }
   classifyRowsOfRevision(rowCount);
   if (rowCount !== parentRowCount) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
   if (liveRevisionIndex < liveRevisions.length) throw keysNotInParentError(id);
-  return { states: rowStates, mixedRowsByRevision };
+  return { states: rowStates, mixedRowsByRevision: partlyLiveTxnRowsByRevision };
 }
 
-function isTombstone(log: RowLog, rowIndex: number): boolean {
-  return (log.read(rowIndex, 1).u32[FLAGS]! & FLAG_TOMBSTONE) !== 0;
+function isTombstone(rowLog: RowLog, rowIndex: number): boolean {
+  return (rowLog.read(rowIndex, 1).u32[FLAGS]! & FLAG_TOMBSTONE) !== 0;
 }
 
 export function keysNotInParentError(snapshot: string): FullSnapshotNeeded {

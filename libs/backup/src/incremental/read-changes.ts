@@ -27,7 +27,11 @@ import { type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type SnapshotFacts } from '../5-commit/draft-record.ts';
 import { type AssembledRows, assembleRows, type AssembleRowsOptions } from './assemble-rows.ts';
 import { FullSnapshotNeeded, NoUsableParent, UnknownOrder } from './fallback-errors.ts';
-import { ASSUME_SINGLE_WRITE, readSubRevisions, type SubRevisionLookup } from './sub-revisions.ts';
+import {
+  ASSUME_SINGLE_WRITE,
+  loadChangeLogSubRevisionLookup,
+  type SubRevisionLookup,
+} from './sub-revisions.ts';
 import {
   type BasisSnapshot,
   requireIncrementalParent,
@@ -81,34 +85,36 @@ const MIN_SIZE_LIMIT = 16 * 1024 * 1024;
  * @returns undefined if a full snapshot is needed; the reason has then been reported to the observer
  * @throws StorageError; the signal's reason
  */
-export async function readChanges(options: ReadChangesOptions): Promise<ReadChanges | undefined> {
+export async function readVerifiedChangesSinceParent(
+  options: ReadChangesOptions,
+): Promise<ReadChanges | undefined> {
   const { parent, signal, note, warn } = options;
   try {
     const usableParent = requireIncrementalParent(parent, options.fullEveryMs, options.now());
     let getSubRevision = ASSUME_SINGLE_WRITE;
     for (let attempt = 1; ; attempt++) {
-      const folder = options.spoolFolder ?? chooseSpoolFolder(MIN_SIZE_LIMIT);
+      const spoolFolder = options.spoolFolder ?? chooseSpoolFolder(MIN_SIZE_LIMIT);
       const { ring, id } = options.cluster;
-      const spooledRows = new SpooledRows(ring.rowHashKey(id, ring.epoch), folder);
+      const spooledRows = new SpooledRows(ring.rowHashKey(id, ring.epoch), spoolFolder);
       try {
         return await attemptReadChanges(options, usableParent, spooledRows, getSubRevision);
       } catch (error) {
         spooledRows.close();
         const isCompacted = error instanceof EtcdError && error.code === 'etcd.compacted';
         if (isCompacted && attempt < ATTEMPTS) continue;
-        const lookUpSubRevision =
+        const changeLogSubRevisionLookup =
           error instanceof UnknownOrder && getSubRevision === ASSUME_SINGLE_WRITE
-            ? await readSubRevisions(options.cluster, usableParent.summary, signal)
+            ? await loadChangeLogSubRevisionLookup(options.cluster, usableParent.summary, signal)
             : undefined;
-        if (lookUpSubRevision === undefined) throw error;
-        getSubRevision = lookUpSubRevision;
+        if (changeLogSubRevisionLookup === undefined) throw error;
+        getSubRevision = changeLogSubRevisionLookup;
       }
     }
   } catch (error) {
     signal?.throwIfAborted();
-    const isExpectedError =
+    const canFallBackToFullSnapshot =
       error instanceof FullSnapshotNeeded || error instanceof EtcdError || isObjectError(error);
-    if (!isExpectedError) throw error;
+    if (!canFallBackToFullSnapshot) throw error;
     if (error instanceof NoUsableParent) note?.(`taking a full snapshot: ${error.message}`);
     else
       warn?.(
@@ -125,32 +131,32 @@ async function attemptReadChanges(
   getSubRevision: SubRevisionLookup,
 ): Promise<ReadChanges> {
   const { client, cluster, signal, now } = options;
-  const { summary, map } = parent;
+  const { summary: parentSummary, map: parentSnapshotMap } = parent;
   const rankedMembers = await rankSnapshotSources(client);
-  const source = rankedMembers.find(({ excluded }) => excluded === undefined);
+  const source = rankedMembers.find(({ excluded: exclusionReason }) => exclusionReason === undefined);
   if (source?.status === undefined) throw new NoUsableParent('no member is available');
-  const etcd = await describeSourceCluster(client, source, rankedMembers);
-  if (isNearQuota(etcd.database)) {
-    etcd.database.largestPrefixes = summary.etcd.database?.largestPrefixes;
-    if (etcd.database.largestPrefixes === undefined)
+  const sourceEtcdInfo = await describeSourceCluster(client, source, rankedMembers);
+  if (isNearQuota(sourceEtcdInfo.database)) {
+    sourceEtcdInfo.database.largestPrefixes = parentSummary.etcd.database?.largestPrefixes;
+    if (sourceEtcdInfo.database.largestPrefixes === undefined)
       throw new NoUsableParent(
         'the database is near its quota, and only a full snapshot shows what fills it',
       );
   }
-  await requireUnchangedClusterState(client, parent, etcd, rankedMembers);
+  await requireUnchangedClusterState(client, parent, sourceEtcdInfo, rankedMembers);
 
   const initialReceivedBytes = client.receivedBytes;
   // List leases before reading the revision, so that a lease that expires in between is still included.
-  const leases = await client.listLeaseIds(source.member);
-  requireLeaseCountWithinLimit(leases.length);
-  const [time, startedAt] = [now(), Date.now()];
+  const leaseIds = await client.listLeaseIds(source.member);
+  requireLeaseCountWithinLimit(leaseIds.length);
+  const [snapshotTime, startedAt] = [now(), Date.now()];
   const clusterRevision = Number(await client.linearizableRevision());
-  if (clusterRevision < summary.revision)
+  if (clusterRevision < parentSummary.revision)
     throw new NoUsableParent(
-      `the cluster is at revision ${clusterRevision}, which is older than snapshot ${summary.id}`,
+      `the cluster is at revision ${clusterRevision}, which is older than snapshot ${parentSummary.id}`,
     );
   // Request the hashes immediately, before the next compaction.
-  const pendingHashes = new PendingHashes({
+  const memberHashRequests = new PendingHashes({
     client,
     source: source.member,
     ranked: rankedMembers,
@@ -159,9 +165,9 @@ async function attemptReadChanges(
     scope: 'all',
   });
   const threads = options.makeThreads();
-  if (clusterRevision > summary.revision) threads.prestartThread();
+  if (clusterRevision > parentSummary.revision) threads.prestartThread();
   try {
-    const readPromise = assembleRows({
+    const assembledRowsPromise = assembleRows({
       client,
       reachedRevision: clusterRevision,
       spooledRows: spooled,
@@ -170,17 +176,23 @@ async function attemptReadChanges(
       parent: toParentForRowAssembly(parent),
       fetchMemberHash: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
       maxBytes: Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2),
-      loadTable: createTableLoader(cluster, map.tables),
+      loadTable: createTableLoader(cluster, parentSnapshotMap.tables),
     });
-    const assembledRows = await timeStage(options, 'stream', readPromise);
+    const assembledRows = await timeStage(options, 'stream', assembledRowsPromise);
     const receivedBytes = client.receivedBytes - initialReceivedBytes;
     const [verdict, leaseTtls, v2DataWarning] = await Promise.all([
       timeStage(
         options,
         'prove',
-        verifyRowsAgainstMemberHashes(pendingHashes, rankedMembers, summary, assembledRows, signal),
+        verifyRowsAgainstMemberHashes(
+          memberHashRequests,
+          rankedMembers,
+          parentSummary,
+          assembledRows,
+          signal,
+        ),
       ),
-      readLeaseTtls(client, new Set([...leases, ...spooled.leases])),
+      readLeaseTtls(client, new Set([...leaseIds, ...spooled.leases])),
       findV2DataWarning(client, source),
     ]);
     warnAboutSkippedMembers(options, rankedMembers);
@@ -193,7 +205,7 @@ async function attemptReadChanges(
       spooledRows: spooled,
       threads,
       receivedBytes,
-      facts: { time, etcd },
+      facts: { time: snapshotTime, etcd: sourceEtcdInfo },
       leases: leaseTtls,
       databaseBytes: source.status.dbSize,
       async close() {
@@ -203,20 +215,20 @@ async function attemptReadChanges(
       },
     };
   } catch (error) {
-    pendingHashes.stopRequesting();
+    memberHashRequests.stopRequesting();
     await threads.close();
     throw error;
   }
 }
 
 function toParentForRowAssembly({ summary, chunks }: BasisSnapshot): AssembleRowsOptions['parent'] {
-  const { rows, bytes } = summary.buckets.find(({ name }) => name === 'key')!;
+  const { rows: keyBucketRowCount, bytes } = summary.buckets.find(({ name }) => name === 'key')!;
   return {
     ...summary,
     compacted: lowestCompactRevision(summary),
     total: summary.rows.total,
     chunks,
-    rowBytes: bytes / Math.max(1, rows),
+    rowBytes: bytes / Math.max(1, keyBucketRowCount),
     prefixes: listKubernetesKeyPrefixes(summary),
   };
 }
@@ -281,16 +293,16 @@ async function verifyRowsAgainstMemberHashes(
  * @throws FullSnapshotNeeded; EtcdError
  */
 async function verifyRowsUpToCompactRevision(
-  { rows, newest: newestRowPositions, historyStartHash, compactRevision }: AssembledRows,
+  { rows, newest: newestRowPositions, historyStartHash: memberHashPromise, compactRevision }: AssembledRows,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  if (historyStartHash === undefined) return;
+  if (memberHashPromise === undefined) return;
   // HashKV includes every assembled row up to `compactRevision`.
   const [computedHash] = await runWithYields(
     hashKVInSteps(rows, compactRevision, [0], newestRowPositions),
     signal,
   );
-  if ((await historyStartHash) !== computedHash)
+  if ((await memberHashPromise) !== computedHash)
     throw new UnknownOrder(
       `a member has different rows up to revision ${compactRevision}, which can be caused by a restore of the cluster or by a transaction that wrote several keys`,
     );

@@ -20,28 +20,35 @@ const MAX_ROWS = 2 ** 26;
  * @throws NoUsableParent
  */
 export function requireIncrementalParent(
-  { snapshot, hasCurrentKeyEpoch, intactChunks, intactTables }: ReadParent,
+  {
+    snapshot,
+    hasCurrentKeyEpoch,
+    intactChunks: intactChunkSizeByDigest,
+    intactTables: intactTableSizeByDigest,
+  }: ReadParent,
   fullEveryMs: number,
   now: Date,
 ): BasisSnapshot {
   if (snapshot === undefined) throw new NoUsableParent('there is no previous snapshot');
-  const { summary, map } = snapshot;
-  const { id, basis, encoding, insteadOf, proof, rows } = summary;
-  const { rowChunks: chunks, bucketChunks } = map;
+  const { summary, map: snapshotMap } = snapshot;
+  const { id, basis, encoding, insteadOf: lastUnambiguousSnapshotId, proof, rows: rowCounts } = summary;
+  const { rowChunks: chunks, bucketChunks } = snapshotMap;
   if (!hasCurrentKeyEpoch) throw new NoUsableParent(`the keys were rotated since snapshot ${id}`);
   if (basis === undefined || encoding !== 'rows')
     throw new NoUsableParent(`snapshot ${id} was not taken with incremental snapshots enabled, or is opaque`);
   // The members' current hashes do not cover compacted rows, so the parent must have been verified itself.
   if (proof !== 'proven') throw new NoUsableParent(`snapshot ${id} is not verified`);
-  if (insteadOf !== undefined) throw new NoUsableParent(`snapshot ${id} may belong to another cluster`);
+  if (lastUnambiguousSnapshotId !== undefined)
+    throw new NoUsableParent(`snapshot ${id} may belong to another cluster`);
   if (now.getTime() - parseIdTime(basis.full ?? id).getTime() >= fullEveryMs)
     throw new NoUsableParent('the interval for full snapshots has passed');
   const isIntact =
-    chunks.every(({ digest, table }) => intactChunks.has(digest) && intactTables.has(table)) &&
-    bucketChunks.every(({ digest }) => intactChunks.has(digest));
+    chunks.every(
+      ({ digest, table }) => intactChunkSizeByDigest.has(digest) && intactTableSizeByDigest.has(table),
+    ) && bucketChunks.every(({ digest }) => intactChunkSizeByDigest.has(digest));
   if (!isIntact) throw new NoUsableParent(`parts of snapshot ${id} are missing or corrupt`);
-  if (rows.total > MAX_ROWS) throw new NoUsableParent('the database has too many rows');
-  return { summary, basis, map, chunks };
+  if (rowCounts.total > MAX_ROWS) throw new NoUsableParent('the database has too many rows');
+  return { summary, basis, map: snapshotMap, chunks };
 }
 
 /**
@@ -51,19 +58,22 @@ export function requireIncrementalParent(
  */
 export async function requireUnchangedClusterState(
   client: { readonly hasUsersOrRoles: () => Promise<boolean> },
-  { summary: { id, etcd, buckets } }: BasisSnapshot,
+  { summary: { id, etcd: parentEtcdInfo, buckets } }: BasisSnapshot,
   currentEtcd: SnapshotSummary['etcd'],
   ranked: readonly RankedMember[],
 ): Promise<void> {
   const stateChangedError = (subject: string): NoUsableParent =>
     new NoUsableParent(`${subject} since snapshot ${id}`);
   const hasRowsInBuckets = (...names: string[]): boolean =>
-    buckets.some(({ name, rows }) => names.includes(name) && rows > 0);
-  if (etcd.clusterId !== currentEtcd.clusterId)
+    buckets.some(({ name, rows: rowCount }) => names.includes(name) && rowCount > 0);
+  if (parentEtcdInfo.clusterId !== currentEtcd.clusterId)
     throw new NoUsableParent(`snapshot ${id} belongs to another cluster`);
-  if (computeMemberFingerprint(etcd) !== computeMemberFingerprint(currentEtcd))
+  if (computeMemberFingerprint(parentEtcdInfo) !== computeMemberFingerprint(currentEtcd))
     throw stateChangedError('the members of the cluster have changed');
-  if (etcd.version !== currentEtcd.version || etcd.storageVersion !== currentEtcd.storageVersion)
+  if (
+    parentEtcdInfo.version !== currentEtcd.version ||
+    parentEtcdInfo.storageVersion !== currentEtcd.storageVersion
+  )
     throw stateChangedError('the etcd version has changed');
   if (hasRowsInBuckets('alarm') || ranked.some(({ alarms }) => alarms.length > 0))
     throw new NoUsableParent('the cluster has an alarm, or had one');

@@ -1,5 +1,5 @@
 import { closeSync } from 'node:fs';
-import { fileSource } from '@etcd-kloset/bbolt';
+import { createCachedFileSource } from '@etcd-kloset/bbolt';
 import { createRowHasher } from '@etcd-kloset/kloset';
 import {
   CRC,
@@ -64,10 +64,10 @@ export class SpooledRows {
     if (!parseCanonicalKeyValue(value, 0, value.length, this.#fields))
       throw new FullSnapshotNeeded('etcd encodes its rows in an unknown format');
     if (this.#fields.lease !== 0n) this.leases.add(this.#fields.lease);
-    const { batch, index } = this.log.append();
-    const u32Offset = index * ROW_U32;
-    batch.f64[index * ROW_F64 + MAIN] = readMainRevision(key, 0);
-    batch.f64[index * ROW_F64 + LOCATION] = this.bytes;
+    const { batch, index: indexInBatch } = this.log.appendEmptyRow();
+    const u32Offset = indexInBatch * ROW_U32;
+    batch.f64[indexInBatch * ROW_F64 + MAIN] = readMainRevision(key, 0);
+    batch.f64[indexInBatch * ROW_F64 + LOCATION] = this.bytes;
     batch.u32[u32Offset + SUB] = readSubRevision(key, 0);
     batch.u32[u32Offset + LENGTH] = row.length;
     batch.u32[u32Offset + CRC] = crc32c(row);
@@ -94,13 +94,13 @@ export class SpooledRows {
   /** Summarises the Kubernetes objects in the given rows. */
   summarizeKubernetesObjects(rows: RowSequence): KubernetesFindings | undefined {
     const rowCountsByClass = new Uint32Array(this.#digester.kubernetesClassifier.classes.length);
-    for (const { u32, count } of rows.batches())
-      for (let i = 0; i < count; i++) rowCountsByClass[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
+    for (const { u32: rowFieldsU32, count } of rows.batches())
+      for (let i = 0; i < count; i++) rowCountsByClass[rowFieldsU32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
     return summarizeKubernetesData(
       rowCountsByClass,
       rows,
       this.#digester,
-      fileSource(this.spool, this.bytes),
+      createCachedFileSource(this.spool, this.bytes),
     );
   }
 

@@ -25,7 +25,7 @@ export const ASSUME_SINGLE_WRITE: SubRevisionLookup = () => 0;
  * @returns undefined if the change log has no such transactions
  * @throws StorageError; the signal's reason
  */
-export async function readSubRevisions(
+export async function loadChangeLogSubRevisionLookup(
   cluster: Cluster,
   summary: SnapshotSummary,
   signal: AbortSignal | undefined,
@@ -35,16 +35,16 @@ export async function readSubRevisions(
     Infinity,
     await readSegmentsAfterSnapshot(cluster, summary, signal),
   );
-  const plannedIds = new Set(segments.map(({ id }) => id));
+  const replayedSegmentIds = new Set(segments.map(({ id }) => id));
   const rowCrcsByRevision = new Map<number | undefined, readonly number[]>();
   // The segment outlines read above omit the row checksums of transactions, so the full segment headers are read again.
-  if (plannedIds.size > 0) {
+  if (replayedSegmentIds.size > 0) {
     for await (const { id, several: multiKeyTransactions = [] } of readSegmentHeaders(
       cluster,
       new Date(Date.parse(summary.time) - SKEW_MS),
       signal,
     ))
-      if (plannedIds.has(id))
+      if (replayedSegmentIds.has(id))
         for (const [mainRevision, ...crcs] of multiKeyTransactions) rowCrcsByRevision.set(mainRevision, crcs);
   }
   if (rowCrcsByRevision.size === 0) return undefined;

@@ -28,15 +28,15 @@ export interface Written {
  * @param maxBytes the limit for the total size of the rows
  * @throws FullSnapshotNeeded; EtcdError `etcd.compacted`; the signal's reason
  */
-export async function watchWrites(
+export async function watchAndSpoolWrites(
   client: Pick<EtcdClient, 'watch'>,
   { after, to }: { readonly after: number; readonly to: number },
   spooledRows: SpooledRows,
   maxBytes: number,
   signal: AbortSignal,
 ): Promise<Written> {
-  const writes = { places: [] as number[], keys: new KeyMap<number>() };
-  if (after >= to) return writes;
+  const writtenRowIndexes = { places: [] as number[], keys: new KeyMap<number>() };
+  if (after >= to) return writtenRowIndexes;
   const timeoutSignal = AbortSignal.timeout(WATCH_TIMEOUT_MS);
   const startRevision = BigInt(after + 1);
   const watchStream = client.watch({ from: startRevision, signal: AbortSignal.any([signal, timeoutSignal]) });
@@ -48,14 +48,14 @@ export async function watchWrites(
       for (const { key, value } of rows) {
         findUserKey(value, 0, value.length, keyBounds);
         const rowIndex = spooledRows.add(key, value);
-        writes.places.push(rowIndex);
+        writtenRowIndexes.places.push(rowIndex);
         const isDeletion = key.length === TOMBSTONE_KEY_SIZE;
-        writes.keys.set(
+        writtenRowIndexes.keys.set(
           value.subarray(keyBounds.keyStart, keyBounds.keyEnd),
           isDeletion ? DELETED : rowIndex,
         );
       }
-      if (spooledRows.bytes > maxBytes || writes.keys.size > MAX_KEYS) throw tooManyChangesError();
+      if (spooledRows.bytes > maxBytes || writtenRowIndexes.keys.size > MAX_KEYS) throw tooManyChangesError();
       if (rows.length > 0 && revision === BigInt(to)) break;
     }
   } catch (error) {
@@ -63,7 +63,7 @@ export async function watchWrites(
     if (timeoutSignal.aborted) throw new FullSnapshotNeeded('the watch did not catch up within a minute');
     throw error;
   }
-  return writes;
+  return writtenRowIndexes;
 }
 
 export function tooManyChangesError(): FullSnapshotNeeded {

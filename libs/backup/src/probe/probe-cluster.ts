@@ -87,7 +87,7 @@ export async function probeCluster(connection: EtcdConnection, signal?: AbortSig
 }
 
 async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
-  const [members, alarms, revision, hasUsersResult] = await Promise.all([
+  const [members, alarmsOrError, revision, rootPermissionCheckResult] = await Promise.all([
     client.members(),
     catchEtcdError(client.alarms()),
     catchEtcdError(client.linearizableRevision()),
@@ -97,23 +97,23 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
   const memberStatuses = await Promise.all(
     members.map(async (member) => ({ member, status: await catchEtcdError(client.status(member)) })),
   );
-  const activeAlarms = alarms instanceof EtcdError ? undefined : alarms;
+  const activeAlarms = alarmsOrError instanceof EtcdError ? undefined : alarmsOrError;
   return {
     clusterId: client.clusterId,
     // A successful read of either the revision or the alarms proves a quorum. One is enough, because this user may not
     // be permitted to read the revision.
-    quorum: !(revision instanceof EtcdError) || !(alarms instanceof EtcdError),
+    quorum: !(revision instanceof EtcdError) || !(alarmsOrError instanceof EtcdError),
     revision: revision instanceof EtcdError ? undefined : Number(revision),
     leader: findLeader(memberStatuses.map(({ status }) => status)),
     members: memberStatuses
       .map(({ member, status }) => toMemberProbe(member, status, activeAlarms ?? []))
       .sort((a, b) => (a.name < b.name || (a.name === b.name && a.id < b.id) ? -1 : 1)),
     alarms: activeAlarms,
-    errors: [revision, alarms].filter((each) => each instanceof EtcdError).map(toProbeError),
+    errors: [revision, alarmsOrError].filter((each) => each instanceof EtcdError).map(toProbeError),
     accessError:
-      hasUsersResult instanceof EtcdError &&
-      ['etcd.auth', 'etcd.permission-denied'].includes(hasUsersResult.code)
-        ? hasUsersResult
+      rootPermissionCheckResult instanceof EtcdError &&
+      ['etcd.auth', 'etcd.permission-denied'].includes(rootPermissionCheckResult.code)
+        ? rootPermissionCheckResult
         : undefined,
   };
 }

@@ -9,7 +9,12 @@ import {
   testedEtcdVersions,
   type EtcdTools,
 } from '@etcd-kloset/testing';
-import { makeTestStore, ScratchFolder, type TestStore, walkBuckets } from '@etcd-kloset/snapshot-io/testing';
+import {
+  makeTestStore,
+  ScratchFolder,
+  type TestStore,
+  readAllBucketsAndRows,
+} from '@etcd-kloset/snapshot-io/testing';
 import { openSnapshot, computeExpectedHashKV, restoreToFile } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { importFile } from '../import/import-file.ts';
@@ -73,7 +78,7 @@ for (const version of testedEtcdVersions('3.5')) {
      * it.
      */
     async function restoreWithEtcdutl(file: string, flags: readonly string[]) {
-      let database: ReturnType<typeof walkBuckets> = [];
+      let database: ReturnType<typeof readAllBucketsAndRows> = [];
       const restored = await RestoredEtcd.restoreAndStart(tools, async ({ name, dataDir }) => {
         // Use fixed member names and URLs, because they are stored in the database.
         const url = 'http://localhost:2380';
@@ -83,7 +88,7 @@ for (const version of testedEtcdVersions('3.5')) {
           `--initial-advertise-peer-urls=${url}`,
         ];
         await run(tools.etcdutl!, ['snapshot', 'restore', file, `--data-dir=${dataDir}`, ...where, ...flags]);
-        database = walkBuckets(readFileSync(path.join(dataDir, 'member/snap/db')));
+        database = readAllBucketsAndRows(readFileSync(path.join(dataDir, 'member/snap/db')));
       });
       try {
         const { hash, revision, compactRevision } = await restored.client.hashKV();

@@ -338,7 +338,7 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
       proxy.interruptNetwork('drop');
       await beginAnew();
       for (const key of ['a', 'a', ...later, 'last', 'a']) await writer.put(key, '');
-      await proxy.heal();
+      await proxy.endNetworkInterruption();
       await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
       await untilReached(await writer.put('a', ''));
       await stop();

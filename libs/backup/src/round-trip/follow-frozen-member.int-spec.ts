@@ -112,7 +112,7 @@ await describeWith(requireEtcd(), 'continuous backup of three members', () => {
       await sleep(3500);
       for (const proxy of proxies) {
         proxy.setLinkSpeed({ delayMs: 600 });
-        await proxy.heal();
+        await proxy.endNetworkInterruption();
       }
       await sleep(4000);
       for (const proxy of proxies) proxy.setLinkSpeed({ delayMs: 0 });

@@ -3,7 +3,7 @@ import {
   decodeRowsPayload,
   iterateLiveRows,
   type NeededObject,
-  readChunk,
+  readEncryptedChunk,
   readTable,
   type RowChunk,
   type SnapshotMap,
@@ -108,7 +108,7 @@ export async function readStoredRows(
       const { digest } = rowChunks[chunk[i]!]!;
       let decoded = opened.get(digest);
       if (decoded === undefined) {
-        const bytes = await readChunk(cluster, digest);
+        const bytes = await readEncryptedChunk(cluster, digest);
         const key = [1, ring.dataPrivateKey(1)] as const;
         const plain = decryptAndDecompressChunk({
           kind: 'open',

@@ -23,12 +23,12 @@ export interface ChunkOwner extends Pick<Cluster, 'ring' | 'id'> {
  */
 export function computeChunkMac(
   { ring, id, epoch }: ChunkOwner,
-  { backup, attempt, sequence }: ChunkPlace,
+  { backup: backupId, attempt: attemptId, sequence }: ChunkPlace,
   { digest, size }: ChunkObject,
 ): string {
   // wording: released
-  const key = { ring, cluster: id, epoch, purpose: 'etcd-kloset sealed chunk v1' };
-  return computeMac(key, [id, epoch, backup, attempt, sequence, digest, size]);
+  const macKeyDerivationInputs = { ring, cluster: id, epoch, purpose: 'etcd-kloset sealed chunk v1' };
+  return computeMac(macKeyDerivationInputs, [id, epoch, backupId, attemptId, sequence, digest, size]);
 }
 
 /**

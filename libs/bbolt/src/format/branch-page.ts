@@ -1,7 +1,7 @@
 import { damagedFileError } from '../bolt-error.ts';
 import { compareRanges, readU64, toDataView } from './bytes.ts';
 import { BRANCH_ELEMENT_BYTES, BRANCH_PAGE, MAX_KEY_BYTES, PAGE_HEADER_BYTES } from './layout.ts';
-import { readPageHeader, requireLastPageUsed, requirePageIdAndType } from './page-header.ts';
+import { readPageHeader, requireNoUnusedOverflowPage, requirePageIdAndType } from './page-header.ts';
 
 /**
  * The children of a branch page, in key order. The keys are copies, so they stay valid while the pages below
@@ -21,28 +21,33 @@ export interface BranchPage {
 export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPage {
   const header = readPageHeader(bytes, 0);
   requirePageIdAndType(header, BRANCH_PAGE, expectedId);
-  const { id: pageId, count } = header;
-  let usedEndOffset = PAGE_HEADER_BYTES + count * BRANCH_ELEMENT_BYTES;
-  if (count === 0 || usedEndOffset > bytes.length) {
-    throw damagedFileError('bbolt.page-count', `Branch page ${pageId} cannot have ${count} children.`, {
+  const { id: pageId, count: childCount } = header;
+  let usedEndOffset = PAGE_HEADER_BYTES + childCount * BRANCH_ELEMENT_BYTES;
+  if (childCount === 0 || usedEndOffset > bytes.length) {
+    throw damagedFileError('bbolt.page-count', `Branch page ${pageId} cannot have ${childCount} children.`, {
       page: pageId,
-      count,
+      count: childCount,
     });
   }
-  const copy = new Uint8Array(bytes);
-  const view = toDataView(copy);
+  const pageBytesCopy = new Uint8Array(bytes);
+  const view = toDataView(pageBytesCopy);
   const childPageIds: number[] = [];
   const keys: Uint8Array[] = [];
   let previousKeyStart = 0;
   for (
     let childIndex = 0, elementOffset = PAGE_HEADER_BYTES;
-    childIndex < count;
+    childIndex < childCount;
     childIndex++, elementOffset += BRANCH_ELEMENT_BYTES
   ) {
     const keyStart = elementOffset + view.getUint32(elementOffset, true);
     const keyLength = view.getUint32(elementOffset + 4, true);
     const keyEnd = keyStart + keyLength;
-    if (keyStart !== usedEndOffset || keyLength === 0 || keyLength > MAX_KEY_BYTES || keyEnd > copy.length) {
+    if (
+      keyStart !== usedEndOffset ||
+      keyLength === 0 ||
+      keyLength > MAX_KEY_BYTES ||
+      keyEnd > pageBytesCopy.length
+    ) {
       throw damagedFileError(
         'bbolt.element',
         `Child ${childIndex} of branch page ${pageId} has an invalid offset or size.`,
@@ -52,7 +57,10 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
         },
       );
     }
-    if (childIndex > 0 && compareRanges(copy, previousKeyStart, usedEndOffset, copy, keyStart, keyEnd) >= 0) {
+    if (
+      childIndex > 0 &&
+      compareRanges(pageBytesCopy, previousKeyStart, usedEndOffset, pageBytesCopy, keyStart, keyEnd) >= 0
+    ) {
       throw damagedFileError(
         'bbolt.key-order',
         `The keys on branch page ${pageId} are not in ascending order.`,
@@ -60,10 +68,10 @@ export function parseBranchPage(bytes: Uint8Array, expectedId: number): BranchPa
       );
     }
     childPageIds.push(readU64(view, elementOffset + 8));
-    keys.push(copy.subarray(keyStart, keyEnd));
+    keys.push(pageBytesCopy.subarray(keyStart, keyEnd));
     previousKeyStart = keyStart;
     usedEndOffset = keyEnd;
   }
-  requireLastPageUsed(header, copy.length, usedEndOffset, false);
+  requireNoUnusedOverflowPage(header, pageBytesCopy.length, usedEndOffset, false);
   return { ids: childPageIds, keys };
 }

@@ -15,8 +15,8 @@ export function compareRanges(
   bStart: number,
   bEnd: number,
 ): number {
-  const sharedLength = Math.min(aEnd - aStart, bEnd - bStart);
-  for (let i = 0; i < sharedLength; i++) {
+  const shorterLength = Math.min(aEnd - aStart, bEnd - bStart);
+  for (let i = 0; i < shorterLength; i++) {
     const difference = a[aStart + i]! - b[bStart + i]!;
     if (difference !== 0) return difference;
   }

@@ -1,7 +1,7 @@
 import { damagedFileError } from '../bolt-error.ts';
 import { compareRanges, toDataView } from './bytes.ts';
 import { BUCKET_ELEMENT, LEAF_ELEMENT_BYTES, LEAF_PAGE, MAX_KEY_BYTES, PAGE_HEADER_BYTES } from './layout.ts';
-import { readPageHeader, requireLastPageUsed, requirePageIdAndType } from './page-header.ts';
+import { readPageHeader, requireNoUnusedOverflowPage, requirePageIdAndType } from './page-header.ts';
 
 /**
  * The rows of one leaf page, as offsets into its bytes. `parse` validates the page once, and nothing is
@@ -46,24 +46,27 @@ export class LeafPage {
     let previousKeyOffset = 0;
     let previousKeyEnd = 0;
     for (
-      let row = 0, elementOffset = PAGE_HEADER_BYTES;
-      row < count;
-      row++, elementOffset += LEAF_ELEMENT_BYTES
+      let rowIndex = 0, elementOffset = PAGE_HEADER_BYTES;
+      rowIndex < count;
+      rowIndex++, elementOffset += LEAF_ELEMENT_BYTES
     ) {
       const keyOffset = elementOffset + view.getUint32(elementOffset + 4, true);
       const keyLength = view.getUint32(elementOffset + 8, true);
       const keyEnd = keyOffset + keyLength;
       if (keyOffset !== usedEndOffset || keyLength === 0 || keyLength > MAX_KEY_BYTES)
-        throw invalidRowError(header.id, row);
+        throw invalidRowError(header.id, rowIndex);
       usedEndOffset = keyEnd + view.getUint32(elementOffset + 12, true);
-      if (usedEndOffset > bytes.length) throw invalidRowError(header.id, row);
-      if (row > 0 && compareRanges(bytes, previousKeyOffset, previousKeyEnd, bytes, keyOffset, keyEnd) >= 0) {
+      if (usedEndOffset > bytes.length) throw invalidRowError(header.id, rowIndex);
+      if (
+        rowIndex > 0 &&
+        compareRanges(bytes, previousKeyOffset, previousKeyEnd, bytes, keyOffset, keyEnd) >= 0
+      ) {
         throw damagedFileError(
           'bbolt.key-order',
           `The keys on page ${header.id} are not in ascending order.`,
           {
             page: header.id,
-            row,
+            row: rowIndex,
           },
         );
       }
@@ -76,7 +79,7 @@ export class LeafPage {
         page: header.id,
       });
     }
-    requireLastPageUsed(header, bytes.length, usedEndOffset, expectedId === undefined);
+    requireNoUnusedOverflowPage(header, bytes.length, usedEndOffset, expectedId === undefined);
     return new LeafPage(bytes, count, combinedFlags !== 0, view);
   }
 

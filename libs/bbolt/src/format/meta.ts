@@ -47,7 +47,7 @@ type Slot = Omit<BoltMeta, 'slot' | 'otherMetaValid'>;
  * @throws BoltError `bbolt.truncated` if the bytes end before the second meta page, because the first may be
  * the older one.
  */
-export function readMeta(bytes: Uint8Array): BoltMeta {
+export function readNewestValidMeta(bytes: Uint8Array): BoltMeta {
   const firstMeta = readMetaPage(bytes, 0);
   if (firstMeta === undefined) return readSecondMetaOnly(bytes);
   requireValidPageSize(firstMeta.pageSize);
@@ -105,12 +105,12 @@ function noValidMetaError(bytes: Uint8Array): Error {
  * Reads the meta page at `pageStart`. Returns undefined if its magic number, version or checksum is wrong.
  */
 function readMetaPage(bytes: Uint8Array, pageStart: number): Slot | undefined {
-  const start = pageStart + PAGE_HEADER_BYTES;
-  if (start + META_BYTES > bytes.length) return undefined;
-  const meta = bytes.subarray(start, start + META_BYTES);
-  const view = toDataView(meta);
+  const metaOffset = pageStart + PAGE_HEADER_BYTES;
+  if (metaOffset + META_BYTES > bytes.length) return undefined;
+  const metaBytes = bytes.subarray(metaOffset, metaOffset + META_BYTES);
+  const view = toDataView(metaBytes);
   if (view.getUint32(0, true) !== MAGIC || view.getUint32(4, true) !== VERSION) return undefined;
-  if (view.getBigUint64(CHECKED_BYTES, true) !== computeFnv1a64(meta.subarray(0, CHECKED_BYTES)))
+  if (view.getBigUint64(CHECKED_BYTES, true) !== computeFnv1a64(metaBytes.subarray(0, CHECKED_BYTES)))
     return undefined;
   return {
     pageSize: view.getUint32(8, true),

@@ -71,7 +71,12 @@ export function requirePageIdAndType(
  * needs (older versions add one if the last page is exactly full), and exactly the bytes that an inline page
  * needs. If the elements end earlier, the header is wrong.
  */
-export function requireLastPageUsed(header: PageHeader, length: number, end: number, inline: boolean): void {
+export function requireNoUnusedOverflowPage(
+  header: PageHeader,
+  length: number,
+  end: number,
+  inline: boolean,
+): void {
   const isValid = inline
     ? header.overflow === 0 && end === length
     : end >= (length / (1 + header.overflow)) * header.overflow;

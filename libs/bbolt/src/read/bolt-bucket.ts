@@ -55,21 +55,25 @@ export function openBucket(
   name: Uint8Array,
   entry: { readonly bytes: Uint8Array; readonly position: number },
 ): BoltBucket {
-  const bytes = new Uint8Array(entry.bytes);
-  if (bytes.length < BUCKET_HEADER_BYTES) {
-    throw damagedFileError('bbolt.bucket', 'A bucket entry is too short.', { bytes: bytes.length });
+  const bucketEntryBytes = new Uint8Array(entry.bytes);
+  if (bucketEntryBytes.length < BUCKET_HEADER_BYTES) {
+    throw damagedFileError('bbolt.bucket', 'A bucket entry is too short.', {
+      bytes: bucketEntryBytes.length,
+    });
   }
-  const view = toDataView(bytes);
+  const view = toDataView(bucketEntryBytes);
   const rootPageId = readU64(view, 0);
   const isInline = rootPageId === 0;
   // bbolt stores a bucket inline only if it is smaller than a quarter of a page.
-  if (isInline ? bytes.length > reader.pageSize : bytes.length !== BUCKET_HEADER_BYTES) {
+  if (
+    isInline ? bucketEntryBytes.length > reader.pageSize : bucketEntryBytes.length !== BUCKET_HEADER_BYTES
+  ) {
     throw damagedFileError('bbolt.bucket', 'A bucket entry has an invalid length.', {
-      bytes: bytes.length,
+      bytes: bucketEntryBytes.length,
     });
   }
-  const leaves = isInline
-    ? (): Iterable<BoltLeaf> => [parseInlineLeaf(bytes, entry.position)]
+  const iterateLeaves = isInline
+    ? (): Iterable<BoltLeaf> => [parseInlineLeaf(bucketEntryBytes, entry.position)]
     : (knownLeaf?: KnownLeaf) => iterateBucketLeaves(reader, claims, treeNumber, rootPageId, knownLeaf);
   return {
     name: new Uint8Array(name),
@@ -78,19 +82,19 @@ export function openBucket(
     inline: isInline,
     lastKey() {
       if (!isInline) return findLastKey(reader, rootPageId);
-      const { page } = parseInlineLeaf(bytes, entry.position);
+      const { page } = parseInlineLeaf(bucketEntryBytes, entry.position);
       return page!.count === 0 ? undefined : new Uint8Array(page!.key(page!.count - 1));
     },
-    leaves,
-    rows: () => iterateRows(reader, leaves()),
+    leaves: iterateLeaves,
+    rows: () => iterateRows(reader, iterateLeaves()),
   };
 }
 
 function parseInlineLeaf(entry: Uint8Array, entryPosition: number): BoltLeaf {
   const page = LeafPage.parse(entry.subarray(BUCKET_HEADER_BYTES), undefined);
   requireNoNestedBuckets(page, 0);
-  const position = entryPosition + BUCKET_HEADER_BYTES;
-  return { id: 0, overflow: 0, position, lowerBound: undefined, upperBound: undefined, page };
+  const leafFileOffset = entryPosition + BUCKET_HEADER_BYTES;
+  return { id: 0, overflow: 0, position: leafFileOffset, lowerBound: undefined, upperBound: undefined, page };
 }
 
 function* iterateBucketLeaves(
@@ -107,13 +111,13 @@ function* iterateBucketLeaves(
 }
 
 function* iterateRows(reader: PageReader, leaves: Iterable<BoltLeaf>): Generator<BoltRow, void, undefined> {
-  for (const { id, overflow, page } of leaves) {
+  for (const { id, overflow: overflowPageCount, page } of leaves) {
     let leafPage = page!;
     let readCountAtParse = reader.reads;
     for (let i = 0; i < leafPage.count; i++) {
       if (id !== 0 && reader.reads !== readCountAtParse) {
         // Another iteration has read a page in the meantime, which may have overwritten these bytes.
-        leafPage = LeafPage.parse(reader.read(id, overflow), id);
+        leafPage = LeafPage.parse(reader.read(id, overflowPageCount), id);
         readCountAtParse = reader.reads;
       }
       yield { key: leafPage.key(i), value: leafPage.value(i) };
@@ -139,8 +143,8 @@ function requireNoNestedBuckets(page: LeafPage, id: number): void {
 function findLastKey(reader: PageReader, rootPageId: number): Uint8Array | undefined {
   let id = rootPageId;
   for (let depth = 0; depth <= MAX_DEPTH; depth++) {
-    const { kind, overflow } = reader.readPageExtent(id);
-    const bytes = reader.read(id, overflow);
+    const { kind, overflow: overflowPageCount } = reader.readPageKindAndOverflow(id);
+    const bytes = reader.read(id, overflowPageCount);
     if (kind === 'leaf') {
       const page = LeafPage.parse(bytes, id);
       return page.count === 0 ? undefined : new Uint8Array(page.key(page.count - 1));

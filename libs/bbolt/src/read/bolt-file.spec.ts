@@ -8,7 +8,7 @@ import { makeBucket, writeFile } from '../spec-support/write-file.ts';
 import { writtenByBbolt } from '../spec-support/written-by-bbolt.ts';
 import { BoltFile } from './bolt-file.ts';
 import { memorySource } from './byte-source.ts';
-import { fileSource } from './file-source.ts';
+import { createCachedFileSource } from './file-source.ts';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 
@@ -113,7 +113,9 @@ describe('iterations of one file', () => {
   });
 
   it('do not interfere with each other, even with a minimal cache', () => {
-    const file = BoltFile.open(fileSource(fd, bytes.length, { cacheBytes: 1, readAheadBytes: 1 }));
+    const file = BoltFile.open(
+      createCachedFileSource(fd, bytes.length, { cacheBytes: 1, readAheadBytes: 1 }),
+    );
     const iterators = Array.from(file.buckets(), (bucket) => bucket.rows()[Symbol.iterator]());
     for (let row = 0; row < 400; row++) {
       iterators.forEach((iterator, b) => {
@@ -127,6 +129,6 @@ describe('iterations of one file', () => {
   });
 
   it('return the same rows from disk as from memory', () => {
-    expect(toDigestLines(readFile(fileSource(fd, bytes.length)))).toEqual(toDigestLines(buckets));
+    expect(toDigestLines(readFile(createCachedFileSource(fd, bytes.length)))).toEqual(toDigestLines(buckets));
   });
 });

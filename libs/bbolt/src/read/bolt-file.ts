@@ -1,5 +1,5 @@
 import { damagedFileError } from '../bolt-error.ts';
-import { META_AREA_BYTES, readMeta, type BoltMeta } from '../format/meta.ts';
+import { META_AREA_BYTES, readNewestValidMeta, type BoltMeta } from '../format/meta.ts';
 import { openBucket, type BoltBucket } from './bolt-bucket.ts';
 import { type ByteSource } from './byte-source.ts';
 import { PageClaims } from './page-ownership.ts';
@@ -23,9 +23,9 @@ export class BoltFile {
     this.reader = new PageReader(source, meta);
   }
 
-  /** @throws BoltError the same errors as {@link readMeta} */
+  /** @throws BoltError the same errors as {@link readNewestValidMeta} */
   static open(source: ByteSource): BoltFile {
-    return new BoltFile(source, readMeta(source.read(0, Math.min(source.size, META_AREA_BYTES))));
+    return new BoltFile(source, readNewestValidMeta(source.read(0, Math.min(source.size, META_AREA_BYTES))));
   }
 
   /**
@@ -35,7 +35,7 @@ export class BoltFile {
   *buckets(): Generator<BoltBucket, void, undefined> {
     let treeNumber = TREE_OF_BUCKETS;
     const leaves = walkLeaves(this.reader, this.claims.startWalk(TREE_OF_BUCKETS), this.meta.root);
-    for (const { id, position, page } of leaves) {
+    for (const { id, position: leafFileOffset, page } of leaves) {
       // Open all buckets of the page first, because the caller's reads between two buckets invalidate the
       // page's bytes.
       const buckets: BoltBucket[] = [];
@@ -46,7 +46,7 @@ export class BoltFile {
             row: i,
           });
         }
-        const entry = { bytes: page!.value(i), position: position + page!.keyEnd(i) };
+        const entry = { bytes: page!.value(i), position: leafFileOffset + page!.keyEnd(i) };
         buckets.push(openBucket(this.reader, this.claims, ++treeNumber, page!.key(i), entry));
       }
       yield* buckets;

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { BoltError } from '../bolt-error.ts';
 import { codeThrownBy } from '../spec-support/thrown-by.ts';
 import { memorySource } from './byte-source.ts';
-import { fileSource } from './file-source.ts';
+import { createCachedFileSource } from './file-source.ts';
 
 const SIZE = 700_001;
 const content = Uint8Array.from({ length: SIZE }, (_, i) => (i * 31 + (i >> 8) * 7) & 0xff);
@@ -43,7 +43,7 @@ describe('fileSource', () => {
     );
     fc.assert(
       fc.property(sizes, ranges, (options, reads) => {
-        const source = fileSource(fd, SIZE, options);
+        const source = createCachedFileSource(fd, SIZE, options);
         for (const { at, length } of reads) {
           const end = Math.min(SIZE, at + length);
           const equal = Buffer.compare(source.read(at, end - at), content.subarray(at, end));
@@ -55,7 +55,7 @@ describe('fileSource', () => {
   });
 
   it('reads a whole file in order', () => {
-    const source = fileSource(fd, SIZE);
+    const source = createCachedFileSource(fd, SIZE);
     for (let at = 0; at < SIZE; at += 4096) {
       const end = Math.min(SIZE, at + 4096);
       expect(Buffer.compare(source.read(at, end - at), content.subarray(at, end))).toBe(0);
@@ -63,7 +63,7 @@ describe('fileSource', () => {
   });
 
   it.each([
-    ['file', () => fileSource(fd, SIZE)],
+    ['file', () => createCachedFileSource(fd, SIZE)],
     ['memory', () => memorySource(content)],
   ])('refuses to read past the end of a %s', (_, open) => {
     const source = open();
@@ -78,7 +78,7 @@ describe('fileSource', () => {
     const shrinking = path.join(folder, 'shrinking');
     writeFileSync(shrinking, content);
     const other = openSync(shrinking, 'r+');
-    const source = fileSource(other, SIZE);
+    const source = createCachedFileSource(other, SIZE);
     ftruncateSync(other, 100_000);
     expect(codeThrownBy(() => source.read(99_000, 2000))).toBe('bbolt.truncated');
     expect(Buffer.compare(source.read(0, 5), content.subarray(0, 5))).toBe(0);
@@ -88,7 +88,7 @@ describe('fileSource', () => {
   it('keeps the system error as the cause when a read fails', () => {
     const other = openSync(path.join(folder, 'file'), 'r');
     closeSync(other);
-    const source = fileSource(other, SIZE);
+    const source = createCachedFileSource(other, SIZE);
     let thrown: unknown;
     try {
       source.read(0, 1);

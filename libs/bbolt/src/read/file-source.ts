@@ -19,7 +19,11 @@ const NONE = -1;
  * long-lived bbolt file are scattered. Sequential reads double the read-ahead each time. A range whose blocks
  * are not adjacent in the ring is assembled in a separate buffer, which grows to the largest such range.
  */
-export function fileSource(fd: number, size: number, options: FileSourceOptions = {}): ByteSource {
+export function createCachedFileSource(
+  fd: number,
+  size: number,
+  options: FileSourceOptions = {},
+): ByteSource {
   const maxReadAheadBlocks = Math.max(1, Math.ceil((options.readAheadBytes ?? 1024 * 1024) / BLOCK));
   const slotCount = Math.max(
     2 * maxReadAheadBlocks,
@@ -29,28 +33,29 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
   const blockBySlot = new Array<number>(slotCount).fill(NONE);
   const slotByBlock = new Map<number, number>();
   let nextSlot = 0;
-  let nextBlock = NONE;
+  let nextSequentialBlockIndex = NONE;
   let readAheadBlocks = 1;
-  let joinedBytes = new Uint8Array(0);
+  let scratchBuffer = new Uint8Array(0);
 
   /** Returns the slot of `blockIndex` in the ring, and reads the block first if it is not cached. */
   function loadBlock(blockIndex: number): number {
     const cachedSlot = slotByBlock.get(blockIndex);
     if (cachedSlot !== undefined) return cachedSlot;
-    readAheadBlocks = blockIndex === nextBlock ? Math.min(readAheadBlocks * 2, maxReadAheadBlocks) : 1;
+    readAheadBlocks =
+      blockIndex === nextSequentialBlockIndex ? Math.min(readAheadBlocks * 2, maxReadAheadBlocks) : 1;
     if (nextSlot + readAheadBlocks > slotCount) nextSlot = 0;
     const firstSlot = nextSlot;
-    const start = blockIndex * BLOCK;
-    const length = Math.min(readAheadBlocks * BLOCK, size - start);
-    const filledSlots = Math.ceil(length / BLOCK);
-    for (let slot = firstSlot; slot < firstSlot + filledSlots; slot++) evictSlot(slot);
-    readFully(fd, ringBuffer, firstSlot * BLOCK, length, start, size);
-    for (let i = 0; i < filledSlots; i++) {
+    const fileOffset = blockIndex * BLOCK;
+    const length = Math.min(readAheadBlocks * BLOCK, size - fileOffset);
+    const slotCountToFill = Math.ceil(length / BLOCK);
+    for (let slot = firstSlot; slot < firstSlot + slotCountToFill; slot++) evictSlot(slot);
+    readFully(fd, ringBuffer, firstSlot * BLOCK, length, fileOffset, size);
+    for (let i = 0; i < slotCountToFill; i++) {
       slotByBlock.set(blockIndex + i, firstSlot + i);
       blockBySlot[firstSlot + i] = blockIndex + i;
     }
-    nextSlot = firstSlot + filledSlots;
-    nextBlock = blockIndex + filledSlots;
+    nextSlot = firstSlot + slotCountToFill;
+    nextSequentialBlockIndex = blockIndex + slotCountToFill;
     return firstSlot;
   }
 
@@ -62,9 +67,9 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
 
   /** Reads a large range without the ring, because it would evict everything else. */
   function readUncached(position: number, length: number): Uint8Array {
-    if (joinedBytes.length < length) joinedBytes = new Uint8Array(length);
-    readFully(fd, joinedBytes, 0, length, position, size);
-    return joinedBytes.subarray(0, length);
+    if (scratchBuffer.length < length) scratchBuffer = new Uint8Array(length);
+    readFully(fd, scratchBuffer, 0, length, position, size);
+    return scratchBuffer.subarray(0, length);
   }
 
   function readAcrossBlocks(position: number, length: number, firstSlot: number): Uint8Array {
@@ -75,19 +80,19 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
       isContiguous = slotByBlock.get(blockIndex) === firstSlot + blockIndex - firstBlock;
     }
     if (isContiguous) {
-      const start = firstSlot * BLOCK + (position - firstBlock * BLOCK);
-      return ringBuffer.subarray(start, start + length);
+      const ringOffset = firstSlot * BLOCK + (position - firstBlock * BLOCK);
+      return ringBuffer.subarray(ringOffset, ringOffset + length);
     }
-    if (joinedBytes.length < length) joinedBytes = new Uint8Array(length);
+    if (scratchBuffer.length < length) scratchBuffer = new Uint8Array(length);
     for (let bytesDone = 0; bytesDone < length;) {
       const blockIndex = Math.floor((position + bytesDone) / BLOCK);
       const offsetInBlock = position + bytesDone - blockIndex * BLOCK;
       const partLength = Math.min(BLOCK - offsetInBlock, length - bytesDone);
-      const start = loadBlock(blockIndex) * BLOCK + offsetInBlock;
-      joinedBytes.set(ringBuffer.subarray(start, start + partLength), bytesDone);
+      const ringOffset = loadBlock(blockIndex) * BLOCK + offsetInBlock;
+      scratchBuffer.set(ringBuffer.subarray(ringOffset, ringOffset + partLength), bytesDone);
       bytesDone += partLength;
     }
-    return joinedBytes.subarray(0, length);
+    return scratchBuffer.subarray(0, length);
   }
 
   return {
@@ -100,8 +105,8 @@ export function fileSource(fd: number, size: number, options: FileSourceOptions 
       const slot = loadBlock(blockIndex);
       const offsetInBlock = position - blockIndex * BLOCK;
       if (offsetInBlock + length > BLOCK) return readAcrossBlocks(position, length, slot);
-      const start = slot * BLOCK + offsetInBlock;
-      return ringBuffer.subarray(start, start + length);
+      const ringOffset = slot * BLOCK + offsetInBlock;
+      return ringBuffer.subarray(ringOffset, ringOffset + length);
     },
   };
 }

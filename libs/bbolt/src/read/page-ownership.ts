@@ -21,7 +21,7 @@ export class PageClaims {
   startWalk(treeNumber: number): PageWalk {
     const visitedPageBitmaps = new Map<number, Uint8Array>();
     return {
-      claim: (id, overflow) => {
+      claimPagesOrThrow: (id, overflow) => {
         for (let pageId = id; pageId <= id + overflow; pageId++) {
           if (
             !tryMarkPageVisited(visitedPageBitmaps, pageId) ||
@@ -38,29 +38,31 @@ export class PageClaims {
   }
 
   private tryClaimPageForTree(pageId: number, treeNumber: number): boolean {
-    const chunkIndex = Math.floor(pageId / CHUNK);
-    let chunk = this.owners.get(chunkIndex);
-    if (chunk === undefined) this.owners.set(chunkIndex, (chunk = new Uint32Array(CHUNK)));
-    const indexInChunk = pageId & IN_CHUNK;
-    const ownerTreeNumber = chunk[indexInChunk]!;
+    const pageGroupIndex = Math.floor(pageId / CHUNK);
+    let ownerTreeNumbersOfGroup = this.owners.get(pageGroupIndex);
+    if (ownerTreeNumbersOfGroup === undefined)
+      this.owners.set(pageGroupIndex, (ownerTreeNumbersOfGroup = new Uint32Array(CHUNK)));
+    const indexInPageGroup = pageId & IN_CHUNK;
+    const ownerTreeNumber = ownerTreeNumbersOfGroup[indexInPageGroup]!;
     if (ownerTreeNumber !== 0) return ownerTreeNumber === treeNumber;
-    chunk[indexInChunk] = treeNumber;
+    ownerTreeNumbersOfGroup[indexInPageGroup] = treeNumber;
     return true;
   }
 }
 
 export interface PageWalk {
   /** @throws BoltError `bbolt.page-twice` */
-  claim(id: number, overflow: number): void;
+  claimPagesOrThrow(id: number, overflow: number): void;
 }
 
 function tryMarkPageVisited(visitedPageBitmaps: Map<number, Uint8Array>, pageId: number): boolean {
-  const chunkIndex = Math.floor(pageId / CHUNK);
-  let chunk = visitedPageBitmaps.get(chunkIndex);
-  if (chunk === undefined) visitedPageBitmaps.set(chunkIndex, (chunk = new Uint8Array(CHUNK / 8)));
-  const indexInChunk = pageId & IN_CHUNK;
-  const bit = 1 << (indexInChunk & 7);
-  if ((chunk[indexInChunk >> 3]! & bit) !== 0) return false;
-  chunk[indexInChunk >> 3]! |= bit;
+  const pageGroupIndex = Math.floor(pageId / CHUNK);
+  let visitedBitmapOfGroup = visitedPageBitmaps.get(pageGroupIndex);
+  if (visitedBitmapOfGroup === undefined)
+    visitedPageBitmaps.set(pageGroupIndex, (visitedBitmapOfGroup = new Uint8Array(CHUNK / 8)));
+  const indexInPageGroup = pageId & IN_CHUNK;
+  const bit = 1 << (indexInPageGroup & 7);
+  if ((visitedBitmapOfGroup[indexInPageGroup >> 3]! & bit) !== 0) return false;
+  visitedBitmapOfGroup[indexInPageGroup >> 3]! |= bit;
   return true;
 }

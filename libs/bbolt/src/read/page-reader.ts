@@ -31,7 +31,7 @@ export class PageReader {
   }
 
   /** @throws BoltError `bbolt.page-id`, `bbolt.page-header`, `bbolt.page-type`, `bbolt.page-overflow`, `bbolt.truncated` */
-  readPageExtent(id: number): PageExtent {
+  readPageKindAndOverflow(id: number): PageExtent {
     this.requirePagesInRange(id, 0);
     const { id: storedId, flags, overflow } = readPageHeader(this.read(id, 0), 0);
     if (storedId !== id) {

@@ -43,7 +43,7 @@ export function* walkLeaves(
   root: number,
   knownLeaf?: KnownLeaf,
 ): Generator<BoltLeaf, void, undefined> {
-  const levels: Level[] = [];
+  const ancestorBranchStack: Level[] = [];
   let pageToVisit: Step | undefined = { id: root, lowerBound: undefined, upperBound: undefined };
   while (pageToVisit !== undefined) {
     const { id, lowerBound, upperBound } = pageToVisit;
@@ -51,7 +51,7 @@ export function* walkLeaves(
     const knownOverflowCount = knownLeaf?.(id);
     if (knownOverflowCount !== undefined) {
       reader.requirePagesInRange(id, knownOverflowCount);
-      walk.claim(id, knownOverflowCount);
+      walk.claimPagesOrThrow(id, knownOverflowCount);
       yield {
         id,
         overflow: knownOverflowCount,
@@ -61,19 +61,26 @@ export function* walkLeaves(
         page: undefined,
       };
     } else {
-      const { kind, overflow } = reader.readPageExtent(id);
-      walk.claim(id, overflow);
-      const bytes = reader.read(id, overflow);
+      const { kind, overflow: overflowPageCount } = reader.readPageKindAndOverflow(id);
+      walk.claimPagesOrThrow(id, overflowPageCount);
+      const bytes = reader.read(id, overflowPageCount);
       if (kind === 'leaf') {
         const page = LeafPage.parse(bytes, id);
         if (page.count > 0)
           requireKeysWithinBounds(id, page.key(0), page.key(page.count - 1), lowerBound, upperBound);
-        yield { id, overflow, position: id * reader.pageSize, lowerBound, upperBound, page };
+        yield {
+          id,
+          overflow: overflowPageCount,
+          position: id * reader.pageSize,
+          lowerBound,
+          upperBound,
+          page,
+        };
       } else {
         const branch = parseBranchPage(bytes, id);
         requireKeysWithinBounds(id, branch.keys[0]!, branch.keys.at(-1)!, lowerBound, upperBound);
-        levels.push({ branch, upperBound, next: 0 });
-        if (levels.length > MAX_DEPTH) {
+        ancestorBranchStack.push({ branch, upperBound, next: 0 });
+        if (ancestorBranchStack.length > MAX_DEPTH) {
           throw damagedFileError(
             'bbolt.depth',
             `The tree below page ${root} is deeper than ${MAX_DEPTH} branches.`,
@@ -84,12 +91,12 @@ export function* walkLeaves(
         }
       }
     }
-    pageToVisit = advanceToNextChildPage(levels);
+    pageToVisit = advanceToNextChildPage(ancestorBranchStack);
   }
 }
 
-function advanceToNextChildPage(levels: Level[]): Step | undefined {
-  for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
+function advanceToNextChildPage(ancestorBranchStack: Level[]): Step | undefined {
+  for (let level = ancestorBranchStack.at(-1); level !== undefined; level = ancestorBranchStack.at(-1)) {
     const { branch, next: nextIndex } = level;
     if (nextIndex < branch.ids.length) {
       level.next++;
@@ -99,7 +106,7 @@ function advanceToNextChildPage(levels: Level[]): Step | undefined {
         upperBound: branch.keys[nextIndex + 1] ?? level.upperBound,
       };
     }
-    levels.pop();
+    ancestorBranchStack.pop();
   }
   return undefined;
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 
 import { toDataView } from '../format/bytes.ts';
 import { readPageHeader } from '../format/page-header.ts';
-import { readMeta } from '../format/meta.ts';
+import { readNewestValidMeta } from '../format/meta.ts';
 import { toDigestLines, readFile } from '../spec-support/read-file.ts';
 import { codeThrownBy } from '../spec-support/thrown-by.ts';
 import {
@@ -64,7 +64,7 @@ const buckets: fc.Arbitrary<ModelBucket[]> = fc
  * deterministic. This is stricter than the reader.
  */
 function expectValidPages(file: Uint8Array): void {
-  const { pageSize, highWater } = readMeta(file);
+  const { pageSize, highWater } = readNewestValidMeta(file);
   expect(file).toHaveLength(highWater * pageSize);
   const view = toDataView(file);
   for (let id = 2; id < highWater;) {
@@ -131,10 +131,10 @@ describe('a written file', () => {
   it('starts with two valid meta pages and the tree of buckets, and has no freelist', () => {
     const file = writeFile(4096, [makeBucket('a', 3, () => 5)]);
     const meta = { pageSize: 4096, root: 2, highWater: 4, freelist: undefined, otherMetaValid: true };
-    expect(readMeta(file)).toEqual({ ...meta, txid: 1n, slot: 1 });
+    expect(readNewestValidMeta(file)).toEqual({ ...meta, txid: 1n, slot: 1 });
     const older = new Uint8Array(file);
     older[4096 + 30] = 1;
-    expect(readMeta(older)).toEqual({ ...meta, otherMetaValid: false, txid: 0n, slot: 0 });
+    expect(readNewestValidMeta(older)).toEqual({ ...meta, otherMetaValid: false, txid: 0n, slot: 0 });
     expect([0, 1].map((slot) => readPageHeader(file, slot * 4096))).toEqual([
       { id: 0, flags: 4, count: 0, overflow: 0 },
       { id: 1, flags: 4, count: 0, overflow: 0 },
@@ -152,7 +152,7 @@ describe('a written file', () => {
   it('has branch pages that do not overflow when keys are short, however many leaves there are', () => {
     for (let leaves = 1; leaves < 76; leaves++) {
       const file = writeFile(1024, [makeBucket('a', leaves, () => 900)]);
-      const { highWater } = readMeta(file);
+      const { highWater } = readNewestValidMeta(file);
       const headers = Array.from({ length: highWater - 2 }, (_, i) => readPageHeader(file, (i + 2) * 1024));
       expect(headers.filter(({ flags }) => flags === LEAF)).toHaveLength(leaves + 1);
       expect(headers.every(({ overflow }) => overflow === 0)).toBe(true);

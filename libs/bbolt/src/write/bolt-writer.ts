@@ -73,22 +73,28 @@ export class BoltWriter {
 
   private writeMetaPages(): void {
     const { pageSize, pageCount: highWater, top: rootTree } = this.plan;
-    for (const slot of [0, 1] as const) {
+    for (const metaPageId of [0, 1] as const) {
       const start = this.output.reserve(pageSize);
       const page = this.output.buffer.subarray(start, start + pageSize).fill(0);
-      writeMeta(page, { slot, pageSize, root: rootTree.root, highWater, txid: BigInt(slot) });
+      writeMeta(page, {
+        slot: metaPageId,
+        pageSize,
+        root: rootTree.root,
+        highWater,
+        txid: BigInt(metaPageId),
+      });
     }
   }
 
   private writeRootBucket(): void {
-    const tree = new TreeWriter(this.plan.pageSize, this.plan.top, this.output);
+    const rootTreeWriter = new TreeWriter(this.plan.pageSize, this.plan.top, this.output);
     const bucketHeader = new Uint8Array(BUCKET_HEADER_BYTES);
     const view = toDataView(bucketHeader);
     for (const { name, root, sequence } of this.plan.buckets) {
       writeU64(view, 0, root);
       view.setBigUint64(8, sequence, true);
-      tree.writeRow(name, bucketHeader, BUCKET_ELEMENT);
+      rootTreeWriter.writeRow(name, bucketHeader, BUCKET_ELEMENT);
     }
-    tree.finish();
+    rootTreeWriter.finish();
   }
 }

@@ -43,8 +43,8 @@ export class BranchLevels {
     this.place = place;
   }
 
-  add(child: Child): void {
-    this.addChildAtDepth(0, child);
+  addLeaf(child: Child): void {
+    this.addChildAtHeight(0, child);
   }
 
   /**
@@ -52,42 +52,42 @@ export class BranchLevels {
    * the root.
    */
   finishAndGetRootPageId(): number {
-    for (let depth = 0; ; depth++) {
-      const level = this.levels[depth]!;
-      const isTop = depth === this.levels.length - 1;
+    for (let heightAboveLeaves = 0; ; heightAboveLeaves++) {
+      const level = this.levels[heightAboveLeaves]!;
+      const isTop = heightAboveLeaves === this.levels.length - 1;
       if (isTop && level.children.length === 1) return level.children[0]!.id;
       const { children } = level;
       const lastIndex = children.length - 1;
       if (level.waiting && lastIndex > MIN_CHILDREN) {
-        this.closeBranch(depth, children.slice(0, lastIndex - 1));
-        this.closeBranch(depth, children.slice(lastIndex - 1));
+        this.closeBranch(heightAboveLeaves, children.slice(0, lastIndex - 1));
+        this.closeBranch(heightAboveLeaves, children.slice(lastIndex - 1));
       } else {
-        this.closeBranch(depth, children);
+        this.closeBranch(heightAboveLeaves, children);
       }
     }
   }
 
-  private addChildAtDepth(depth: number, child: Child): void {
-    const level = (this.levels[depth] ??= createLevel());
+  private addChildAtHeight(heightAboveLeaves: number, child: Child): void {
+    const level = (this.levels[heightAboveLeaves] ??= createLevel());
     level.children.push(child);
     if (level.waiting) {
-      const completeChildren = level.children.slice(0, -MIN_CHILDREN);
+      const childrenOfFullBranch = level.children.slice(0, -MIN_CHILDREN);
       level.children = level.children.slice(-MIN_CHILDREN);
       level.bytes = computeBranchBytes(level.children);
       level.waiting = false;
-      this.closeBranch(depth, completeChildren);
+      this.closeBranch(heightAboveLeaves, childrenOfFullBranch);
       return;
     }
-    const bytes = level.bytes + computeChildBytes(child);
-    if (level.children.length > MIN_CHILDREN && bytes > this.pageSize) level.waiting = true;
-    else level.bytes = bytes;
+    const branchSizeWithChild = level.bytes + computeChildBytes(child);
+    if (level.children.length > MIN_CHILDREN && branchSizeWithChild > this.pageSize) level.waiting = true;
+    else level.bytes = branchSizeWithChild;
   }
 
-  private closeBranch(depth: number, children: readonly Child[]): void {
-    const { keyBytes, key } = children[0]!;
-    this.addChildAtDepth(depth + 1, {
+  private closeBranch(heightAboveLeaves: number, children: readonly Child[]): void {
+    const { keyBytes: firstKeyLength, key } = children[0]!;
+    this.addChildAtHeight(heightAboveLeaves + 1, {
       id: this.place(children, computeBranchBytes(children)),
-      keyBytes,
+      keyBytes: firstKeyLength,
       key,
     });
   }

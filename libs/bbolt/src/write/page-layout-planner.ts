@@ -100,8 +100,8 @@ export class BoltPlanner {
 
   private finishBucket(): void {
     if (this.current === undefined) return;
-    const { name, sequence, tree } = this.current;
-    this.buckets.push({ name, sequence, ...tree.finish() });
+    const { name, sequence, tree: treePlanner } = this.current;
+    this.buckets.push({ name, sequence, ...treePlanner.finish() });
     this.current = undefined;
   }
 }
@@ -120,13 +120,13 @@ class TreePlanner implements PackedPages {
     this.packer.placeRow(keyBytes, valueBytes);
   }
 
-  onLeafClosed(rows: number): void {
+  onLeafClosed(rowCount: number): void {
     if (this.leafCount === this.leafRows.length) {
       const grownLeafRowCounts = new Uint16Array(this.leafCount * 2);
       grownLeafRowCounts.set(this.leafRows);
       this.leafRows = grownLeafRowCounts;
     }
-    this.leafRows[this.leafCount++] = rows;
+    this.leafRows[this.leafCount++] = rowCount;
   }
 
   onBranchClosed(): void {
@@ -135,19 +135,26 @@ class TreePlanner implements PackedPages {
 
   finish(): PlannedTree {
     const rootPageId = this.packer.finishAndGetRootPageId();
-    const { nextPage: endPage, rows, fingerprint } = this.packer;
+    const { nextPage: endPage, rows: rowCount, fingerprint: rowSizesHash } = this.packer;
     return {
       firstPage: 0,
       endPage,
       root: rootPageId,
-      rows,
-      fingerprint,
+      rows: rowCount,
+      fingerprint: rowSizesHash,
       leafRows: this.leafRows.slice(0, this.leafCount),
     };
   }
 }
 
 function relocateTree(firstPage: number, tree: PlannedTree): PlannedTree {
-  const { endPage, root, rows, fingerprint, leafRows } = tree;
-  return { firstPage, endPage: firstPage + endPage, root: firstPage + root, rows, fingerprint, leafRows };
+  const { endPage, root, rows: rowCount, fingerprint: rowSizesHash, leafRows: rowCountPerLeaf } = tree;
+  return {
+    firstPage,
+    endPage: firstPage + endPage,
+    root: firstPage + root,
+    rows: rowCount,
+    fingerprint: rowSizesHash,
+    leafRows: rowCountPerLeaf,
+  };
 }

@@ -48,9 +48,9 @@ export class TreePacker {
     this.pages = pages;
     this.branches = new BranchLevels(pageSize, (children, bytes) => {
       const id = this.nextPage;
-      const neededPages = Math.ceil(bytes / pageSize);
-      this.nextPage += neededPages;
-      pages.onBranchClosed(id, children, neededPages);
+      const branchPageCount = Math.ceil(bytes / pageSize);
+      this.nextPage += branchPageCount;
+      pages.onBranchClosed(id, children, branchPageCount);
       return id;
     });
   }
@@ -59,16 +59,16 @@ export class TreePacker {
   placeRow(keyBytes: number, valueBytes: number): boolean {
     this.rows++;
     this.fingerprint = mixSizeIntoHash(mixSizeIntoHash(this.fingerprint, keyBytes), valueBytes);
-    const bytes = LEAF_ELEMENT_BYTES + keyBytes + valueBytes;
+    const rowSizeWithHeader = LEAF_ELEMENT_BYTES + keyBytes + valueBytes;
     if (this.leafRows > 0) {
-      if (this.tryMakeSpaceInLeaf(bytes)) {
-        this.leafBytes += bytes;
+      if (this.tryMakeSpaceInLeaf(rowSizeWithHeader)) {
+        this.leafBytes += rowSizeWithHeader;
         this.leafRows++;
         return false;
       }
       this.closeLeaf();
     }
-    this.openLeaf(PAGE_HEADER_BYTES + bytes, keyBytes);
+    this.openLeaf(PAGE_HEADER_BYTES + rowSizeWithHeader, keyBytes);
     this.leafRows = 1;
     return true;
   }
@@ -92,14 +92,18 @@ export class TreePacker {
   }
 
   private tryMakeSpaceInLeaf(rowBytes: number): boolean {
-    const bytes = this.leafBytes + rowBytes;
-    if (bytes <= this.leafCapacity) return true;
-    if (bytes > SHARED_LEAF_BYTES) return false;
-    const neededPageCount = Math.ceil(bytes / this.pageSize);
-    const savedPages =
+    const leafSizeWithRow = this.leafBytes + rowBytes;
+    if (leafSizeWithRow <= this.leafCapacity) return true;
+    if (leafSizeWithRow > SHARED_LEAF_BYTES) return false;
+    const neededPageCount = Math.ceil(leafSizeWithRow / this.pageSize);
+    const pagesSavedByGrowingLeaf =
       Math.ceil((PAGE_HEADER_BYTES + rowBytes) / this.pageSize) - (neededPageCount - this.leafPages);
     const bytesLeft = this.leafCapacity - this.leafBytes;
-    if (savedPages < 0 || (savedPages === 0 && bytesLeft * TOLERATED_WASTE <= this.pageSize)) return false;
+    if (
+      pagesSavedByGrowingLeaf < 0 ||
+      (pagesSavedByGrowingLeaf === 0 && bytesLeft * TOLERATED_WASTE <= this.pageSize)
+    )
+      return false;
     this.leafPages = neededPageCount;
     this.leafCapacity = neededPageCount * this.pageSize;
     return true;
@@ -118,7 +122,7 @@ export class TreePacker {
   private closeLeaf(): void {
     this.nextPage += this.leafPages;
     this.pages.onLeafClosed(this.leafRows);
-    this.branches.add({ id: this.leafId, keyBytes: this.firstKeyBytes, key: this.firstKey });
+    this.branches.addLeaf({ id: this.leafId, keyBytes: this.firstKeyBytes, key: this.firstKey });
     this.leafRows = 0;
   }
 }

@@ -63,18 +63,22 @@ export class TreeWriter implements PackedPages {
     const isFirstRowOfLeaf = packer.placeRow(keyBytes, valueBytes);
     if (isFirstRowOfLeaf) {
       if (packer.leafPages * this.pageSize > BATCH_BYTES) {
-        const row = new Uint8Array(keyBytes + valueBytes);
-        write(row, 0);
-        this.checkOrderAndRememberKey(row, 0, keyBytes, isFirstRowOfLeaf);
-        this.writeOversizedLeaf(row.subarray(0, keyBytes), row.subarray(keyBytes), flags);
+        const oversizedRowBuffer = new Uint8Array(keyBytes + valueBytes);
+        write(oversizedRowBuffer, 0);
+        this.checkOrderAndRememberKey(oversizedRowBuffer, 0, keyBytes, isFirstRowOfLeaf);
+        this.writeOversizedLeaf(
+          oversizedRowBuffer.subarray(0, keyBytes),
+          oversizedRowBuffer.subarray(keyBytes),
+          flags,
+        );
         this.isConsistent = true;
         return;
       }
       this.openLeaf(Math.max(packer.leafPages * this.pageSize, SHARED_LEAF_BYTES));
     }
     const { nextElementOffset, nextKeyOffset } = this;
-    const end = nextKeyOffset + keyBytes + valueBytes;
-    if (end > this.leafEnd) throw planMismatchError();
+    const rowEndOffset = nextKeyOffset + keyBytes + valueBytes;
+    if (rowEndOffset > this.leafEnd) throw planMismatchError();
     const { buffer, view } = this.output;
     view.setUint32(nextElementOffset, flags, true);
     view.setUint32(nextElementOffset + 4, nextKeyOffset - nextElementOffset, true);
@@ -83,7 +87,7 @@ export class TreeWriter implements PackedPages {
     write(buffer, nextKeyOffset);
     this.checkOrderAndRememberKey(buffer, nextKeyOffset, keyBytes, isFirstRowOfLeaf);
     this.nextElementOffset = nextElementOffset + LEAF_ELEMENT_BYTES;
-    this.nextKeyOffset = end;
+    this.nextKeyOffset = rowEndOffset;
     this.isConsistent = true;
   }
 
@@ -105,17 +109,17 @@ export class TreeWriter implements PackedPages {
 
   /** @throws BoltError `bbolt.plan-mismatch` */
   finish(): void {
-    const { packer, plan } = this;
+    const { packer, plan: plannedTreeLayout } = this;
     if (!this.isConsistent) throw planMismatchError();
     if (packer.rows === 0) this.openLeaf(this.pageSize);
     const rootPageId = packer.finishAndGetRootPageId();
     // Different rows can have the same fingerprint by chance, so also compare the page layout, on which the
     // file depends.
     if (
-      rootPageId !== plan.root ||
-      packer.nextPage !== plan.endPage ||
-      packer.rows !== plan.rows ||
-      packer.fingerprint !== plan.fingerprint
+      rootPageId !== plannedTreeLayout.root ||
+      packer.nextPage !== plannedTreeLayout.endPage ||
+      packer.rows !== plannedTreeLayout.rows ||
+      packer.fingerprint !== plannedTreeLayout.fingerprint
     ) {
       throw planMismatchError();
     }
@@ -126,15 +130,15 @@ export class TreeWriter implements PackedPages {
     this.leaf++;
     if (this.leafEnd === 0) return;
     const { output, packer, leafOffset } = this;
-    const end = leafOffset + packer.leafPages * this.pageSize;
-    writeHeader(output.view, leafOffset, {
+    const leafEndOffset = leafOffset + packer.leafPages * this.pageSize;
+    writePageHeader(output.view, leafOffset, {
       id: packer.leafId,
       flags: LEAF_PAGE,
       count: rows,
       pages: packer.leafPages,
     });
-    output.buffer.fill(0, this.nextKeyOffset, end);
-    output.unreserve(this.leafEnd - end);
+    output.buffer.fill(0, this.nextKeyOffset, leafEndOffset);
+    output.unreserve(this.leafEnd - leafEndOffset);
   }
 
   onBranchClosed(id: number, children: readonly Child[], pages: number): void {
@@ -143,7 +147,7 @@ export class TreeWriter implements PackedPages {
     const page = output.buffer.subarray(start, start + pages * pageSize);
     page.fill(0);
     const view = toDataView(page);
-    writeHeader(view, 0, { id, flags: BRANCH_PAGE, count: children.length, pages });
+    writePageHeader(view, 0, { id, flags: BRANCH_PAGE, count: children.length, pages });
     let elementOffset = PAGE_HEADER_BYTES;
     let keyOffset = PAGE_HEADER_BYTES + children.length * BRANCH_ELEMENT_BYTES;
     for (const { id: childId, key } of children) {
@@ -161,11 +165,11 @@ export class TreeWriter implements PackedPages {
    * number of rows.
    */
   private openLeaf(bytes: number): void {
-    const rows = this.plan.leafRows[this.leaf];
-    if (rows === undefined) throw planMismatchError();
+    const plannedRowCount = this.plan.leafRows[this.leaf];
+    if (plannedRowCount === undefined) throw planMismatchError();
     this.leafOffset = this.output.reserve(bytes);
     this.nextElementOffset = this.leafOffset + PAGE_HEADER_BYTES;
-    this.nextKeyOffset = this.nextElementOffset + rows * LEAF_ELEMENT_BYTES;
+    this.nextKeyOffset = this.nextElementOffset + plannedRowCount * LEAF_ELEMENT_BYTES;
     this.leafEnd = this.leafOffset + bytes;
   }
 
@@ -177,7 +181,7 @@ export class TreeWriter implements PackedPages {
     const { output, packer } = this;
     const pageAndElementHeader = new Uint8Array(PAGE_HEADER_BYTES + LEAF_ELEMENT_BYTES);
     const view = toDataView(pageAndElementHeader);
-    writeHeader(view, 0, { id: packer.leafId, flags: LEAF_PAGE, count: 1, pages: packer.leafPages });
+    writePageHeader(view, 0, { id: packer.leafId, flags: LEAF_PAGE, count: 1, pages: packer.leafPages });
     view.setUint32(PAGE_HEADER_BYTES, flags, true);
     view.setUint32(PAGE_HEADER_BYTES + 4, LEAF_ELEMENT_BYTES, true);
     view.setUint32(PAGE_HEADER_BYTES + 8, key.length, true);
@@ -199,11 +203,11 @@ interface Header {
   readonly pages: number;
 }
 
-function writeHeader(view: DataView, at: number, { id, flags, count, pages }: Header): void {
+function writePageHeader(view: DataView, at: number, { id, flags, count, pages: pageCount }: Header): void {
   writeU64(view, at, id);
   view.setUint16(at + 8, flags, true);
   view.setUint16(at + 10, count, true);
-  view.setUint32(at + 12, pages - 1, true);
+  view.setUint32(at + 12, pageCount - 1, true);
 }
 
 export function planMismatchError(): BoltError {

@@ -13,15 +13,15 @@ export function* findBackupProblems(
   const {
     latest: latestSnapshot,
     restorable: restorableSnapshot,
-    incomplete: incompleteSnapshots,
+    incomplete: incompleteSnapshotIds,
     revoked: revokedKeySnapshotIds,
   } = backups;
   if (latestSnapshot !== undefined) yield* findEtcdProblems(latestSnapshot, backups);
   yield* findRpoProblems(cluster, backups, now);
-  if (incompleteSnapshots.length > 0)
+  if (incompleteSnapshotIds.length > 0)
     yield {
       code: 'backup.incomplete',
-      cause: `Snapshot ${formatTruncatedList(incompleteSnapshots, 1)} cannot be restored, because objects are missing or truncated.`,
+      cause: `Snapshot ${formatTruncatedList(incompleteSnapshotIds, 1)} cannot be restored, because objects are missing or truncated.`,
       remedy: 'Take a new backup, and check the store.',
       action: 'back-up',
     };
@@ -36,18 +36,18 @@ export function* findBackupProblems(
     };
 }
 
-/** @param snapshots the ids of the snapshots that were written with a revoked key */
-export function buildRevokedKeyFinding(snapshots: readonly string[]): Finding {
+/** @param snapshotIds the ids of the snapshots that were written with a revoked key */
+export function buildRevokedKeyFinding(snapshotIds: readonly string[]): Finding {
   return {
     code: 'backup.revoked-key',
-    cause: `A revoked key is still in use. Snapshot ${formatTruncatedList(snapshots, 1)} cannot be trusted.`,
+    cause: `A revoked key is still in use. Snapshot ${formatTruncatedList(snapshotIds, 1)} cannot be trusted.`,
     remedy:
       'Give a new key to the host that takes these backups. If no host should have the old key, it was stolen. Then forget these snapshots.',
   };
 }
 
 function* findRpoProblems(
-  { policy: { rpoMs, warnAgeMs, inheritedSnapshot } }: ClusterEvidence,
+  { policy: { rpoMs, warnAgeMs, inheritedSnapshot: inheritedSnapshotId } }: ClusterEvidence,
   { latest, restorable }: BackupEvidence,
   now: Date,
 ): Generator<Finding> {
@@ -64,12 +64,12 @@ function* findRpoProblems(
     return;
   }
   const backupDescription = `The newest ${restorable.isImport ? 'imported' : 'verified'} backup, ${restorable.id},`;
-  const takenAt = Date.parse(restorable.time);
-  const ageMs = +now - takenAt;
+  const takenAtMs = Date.parse(restorable.time);
+  const ageMs = +now - takenAtMs;
   const overdueAdvice = restorable.isImport
     ? { remedy: 'Import a new snapshot, and find out why the scheduled imports stopped.' }
     : ({ remedy: 'Take a backup, and find out why the scheduled ones stopped.', action } as const);
-  if (inheritedSnapshot !== undefined && restorable.id <= inheritedSnapshot)
+  if (inheritedSnapshotId !== undefined && restorable.id <= inheritedSnapshotId)
     yield {
       code: 'backup.predates-cluster',
       cause: `${backupDescription} was taken before this cluster was registered, and may belong to another cluster of the same name.`,
@@ -85,7 +85,7 @@ function* findRpoProblems(
   else if (rpoMs !== undefined && ageMs > rpoMs)
     yield {
       code: 'backup.too-old',
-      since: new Date(takenAt + rpoMs).toISOString(),
+      since: new Date(takenAtMs + rpoMs).toISOString(),
       cause: `${backupDescription} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs)}.`,
       ...overdueAdvice,
     };
@@ -93,10 +93,10 @@ function* findRpoProblems(
     const deadlineSentence =
       rpoMs === undefined
         ? ''
-        : ` It will be too old at ${formatTime(new Date(takenAt + rpoMs).toISOString())}.`;
+        : ` It will be too old at ${formatTime(new Date(takenAtMs + rpoMs).toISOString())}.`;
     yield {
       code: 'backup.due',
-      since: new Date(takenAt + warnAgeMs).toISOString(),
+      since: new Date(takenAtMs + warnAgeMs).toISOString(),
       cause: `${backupDescription} is from ${formatTime(restorable.time)}, and the next one is late.${deadlineSentence}`,
       ...overdueAdvice,
     };
@@ -104,7 +104,7 @@ function* findRpoProblems(
 }
 
 function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidence): Generator<Finding> {
-  const { id, time: snapshotTime, insteadOf, alarms, database } = latest;
+  const { id, time: snapshotTime, insteadOf: unrelatedSnapshotId, alarms, database: databaseUsage } = latest;
   if (dataLoss !== undefined)
     yield {
       code: 'etcd.data-lost',
@@ -115,11 +115,11 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       restorePoint: { snapshot: dataLoss.snapshot },
       action: 'confirm-new-cluster',
     };
-  else if (insteadOf !== undefined)
+  else if (unrelatedSnapshotId !== undefined)
     yield {
       code: 'name.ambiguous',
       since: snapshotTime,
-      cause: `Two different clusters may be using this name: snapshot ${id} shares no data with snapshot ${insteadOf}.`,
+      cause: `Two different clusters may be using this name: snapshot ${id} shares no data with snapshot ${unrelatedSnapshotId}.`,
       remedy:
         'If the cluster was rebuilt, confirm that it is a new cluster. Otherwise give the other cluster a name of its own.',
       action: 'confirm-new-cluster',
@@ -140,7 +140,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
       action: 'back-up',
     };
-  if (isNearQuota(database)) yield { ...buildNearQuotaFinding(database), since: snapshotTime };
+  if (isNearQuota(databaseUsage)) yield { ...buildNearQuotaFinding(databaseUsage), since: snapshotTime };
 }
 
 function buildNearQuotaFinding({

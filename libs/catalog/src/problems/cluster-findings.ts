@@ -41,20 +41,27 @@ export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Gener
 }
 
 function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
-  const { since, deleted, kinds, namespaces = [], deletedNamespaces = [], revisionBefore } = deletion;
-  const kindCountTexts = Object.entries(kinds)
+  const {
+    since,
+    deleted: deletedCount,
+    kinds: deletedCountByKind,
+    namespaces = [],
+    deletedNamespaces = [],
+    revisionBefore,
+  } = deletion;
+  const kindCountTexts = Object.entries(deletedCountByKind)
     .sort(([, a], [, b]) => b - a)
     .map(([kind, count]) => `${kind.replace(/^.*\//, '')}: ${count}`);
-  const otherNamespaces = namespaces.filter((name) => !deletedNamespaces.includes(name));
+  const survivingNamespaces = namespaces.filter((name) => !deletedNamespaces.includes(name));
   const formatNamespaces = (names: readonly string[]): string =>
     `namespace${names.length === 1 ? '' : 's'} ${formatTruncatedList(names)}`;
   const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were');
   const sentences = [
     deletedNamespaces.length > 0 &&
       `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted.`,
-    deleted > 0 &&
-      `${deleted} object${deleted === 1 ? '' : 's'} ${wasOrWere(deleted)} deleted after revision ${revisionBefore} (${formatTruncatedList(kindCountTexts, 4)}).`,
-    otherNamespaces.length > 0 && `The ${formatNamespaces(otherNamespaces)} lost objects.`,
+    deletedCount > 0 &&
+      `${deletedCount} object${deletedCount === 1 ? '' : 's'} ${wasOrWere(deletedCount)} deleted after revision ${revisionBefore} (${formatTruncatedList(kindCountTexts, 4)}).`,
+    survivingNamespaces.length > 0 && `The ${formatNamespaces(survivingNamespaces)} lost objects.`,
   ];
   return {
     code: 'etcd.mass-deletion',
@@ -73,10 +80,10 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
 export function buildMassDeletionAckToken({
   since,
   revisionBefore,
-  deleted,
+  deleted: deletedCount,
   deletedNamespaces = [],
 }: MassDeletionEvidence): string {
-  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deleted}`;
+  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deletedCount}`;
 }
 
 /**
@@ -141,11 +148,11 @@ function isRecent({ time }: { readonly time: string }, maxAgeMs: number, now: Da
 }
 
 export function* findMaintenanceProblems(
-  { drill, damageFoundAt, unreadableRecords = 0, retentionStop }: MaintenanceEvidence,
+  { drill, damageFoundAt, unreadableRecords: unreadableRecordCount = 0, retentionStop }: MaintenanceEvidence,
   policy: HealthPolicy,
   now: Date,
 ): Generator<Finding> {
-  const maxAgeMs = policy.maxDrillAgeMs ?? policy.warnDrillAgeMs;
+  const drillAgeLimitMs = policy.maxDrillAgeMs ?? policy.warnDrillAgeMs;
   if (drill?.passed === false)
     yield {
       code: 'drill.failed',
@@ -154,47 +161,47 @@ export function* findMaintenanceProblems(
       remedy: 'Fix the cause, and run the drill again.',
       action: 'drill',
     };
-  else if (maxAgeMs !== undefined && (drill === undefined || !isRecent(drill, maxAgeMs, now)))
+  else if (drillAgeLimitMs !== undefined && (drill === undefined || !isRecent(drill, drillAgeLimitMs, now)))
     yield {
       code: 'drill.overdue',
       severity: policy.maxDrillAgeMs === undefined ? 'warning' : 'critical',
       cause:
         drill === undefined
           ? 'No drill (test restore) has been run.'
-          : `The last drill (test restore) is older than ${formatDuration(maxAgeMs)}.`,
+          : `The last drill (test restore) is older than ${formatDuration(drillAgeLimitMs)}.`,
       remedy: 'Run a drill.',
       action: 'drill',
     };
-  if (damageFoundAt !== undefined || unreadableRecords > 0)
+  if (damageFoundAt !== undefined || unreadableRecordCount > 0)
     yield {
       code: 'store.damaged',
       since: damageFoundAt,
       cause:
         damageFoundAt === undefined
-          ? `${unreadableRecords} of the cluster's snapshot records cannot be read.`
+          ? `${unreadableRecordCount} of the cluster's snapshot records cannot be read.`
           : `The check of ${formatTime(damageFoundAt)} found corrupt or missing objects.`,
       remedy: 'Repair the store with `etcd-kloset repair`, and check it again.',
       action: 'check',
     };
   if (retentionStop === undefined) return;
-  const isAnomaly = retentionStop.code.startsWith('retention.');
+  const isRetentionAnomaly = retentionStop.code.startsWith('retention.');
   yield {
     code: 'retention.stopped',
     cause: `Retention removes no snapshots: ${asSentence(retentionStop.message)}`,
-    remedy: isAnomaly
+    remedy: isRetentionAnomaly
       ? 'Review the snapshots. If they are legitimate, accept them.'
       : (retentionStop.advice ?? 'Check the store.'),
-    action: isAnomaly ? 'accept-retention' : 'check',
+    action: isRetentionAnomaly ? 'accept-retention' : 'check',
   };
 }
 
 function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
   const { policy, backups, hostFilesProblem } = cluster;
-  const expiresAt = cluster.certificateExpiresAt ?? backups?.latest?.certificateExpiresAt;
-  if (expiresAt !== undefined && Date.parse(expiresAt) - +now < CERTIFICATE_WARNING_MS)
+  const certificateExpiresAt = cluster.certificateExpiresAt ?? backups?.latest?.certificateExpiresAt;
+  if (certificateExpiresAt !== undefined && Date.parse(certificateExpiresAt) - +now < CERTIFICATE_WARNING_MS)
     yield {
       code: 'certificate.expiring',
-      cause: `The client certificate for etcd ${Date.parse(expiresAt) < +now ? 'expired' : 'expires'} at ${formatTime(expiresAt)}. Backups fail from then on.`,
+      cause: `The client certificate for etcd ${Date.parse(certificateExpiresAt) < +now ? 'expired' : 'expires'} at ${formatTime(certificateExpiresAt)}. Backups fail from then on.`,
       remedy: 'Renew the certificate, and take a backup with it.',
       action: 'back-up',
     };

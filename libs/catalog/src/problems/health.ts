@@ -25,24 +25,29 @@ export function assessHealth(list: ProblemList, { name, backups, policy }: Clust
     ({ clusters, causedBy, endedAt }) =>
       endedAt === undefined && !outageIds.has(causedBy) && clusters.includes(name),
   );
-  const problems = visibleProblems.filter(({ severity }) => severity === 'critical');
+  const criticalProblems = visibleProblems.filter(({ severity }) => severity === 'critical');
   const warnings = visibleProblems.filter(({ severity }) => severity !== 'critical');
-  if (problems[0] !== undefined)
-    return { status: 'unhealthy', summary: problems[0].cause, problems, warnings };
+  if (criticalProblems[0] !== undefined)
+    return { status: 'unhealthy', summary: criticalProblems[0].cause, problems: criticalProblems, warnings };
   const unconfirmedCluster = list.unconfirmed.find(({ cluster }) => cluster === name);
   if (unconfirmedCluster !== undefined)
-    return { status: unconfirmedCluster.status, summary: unconfirmedCluster.reason, problems, warnings };
+    return {
+      status: unconfirmedCluster.status,
+      summary: unconfirmedCluster.reason,
+      problems: criticalProblems,
+      warnings,
+    };
   const { time, isImport } = backups!.restorable!;
-  const age = formatDuration(Math.max(0, Date.parse(list.time) - Date.parse(time)));
-  const lastBackupSentence = `The last ${isImport ? 'imported' : 'verified'} backup is ${age} old.`;
+  const backupAgeText = formatDuration(Math.max(0, Date.parse(list.time) - Date.parse(time)));
+  const lastBackupSentence = `The last ${isImport ? 'imported' : 'verified'} backup is ${backupAgeText} old.`;
   return policy.rpoMs === undefined
     ? {
         status: 'unscheduled',
         summary: `${lastBackupSentence} No schedule or RPO is set.`,
-        problems,
+        problems: criticalProblems,
         warnings,
       }
-    : { status: 'healthy', summary: lastBackupSentence, problems, warnings };
+    : { status: 'healthy', summary: lastBackupSentence, problems: criticalProblems, warnings };
 }
 
 /** Whether the list has an open problem of this kind for the cluster. */
@@ -111,8 +116,8 @@ export function filterProblemsByCluster(
     ({ clusters, hasUnknownClusters }) =>
       clusters.length > 0 || (includesUnknown && hasUnknownClusters === true),
   );
-  const ids = new Set(selectedProblems.flatMap(({ id, causedBy }) => [id, causedBy]));
-  return narrowedProblems.filter(({ id }) => ids.has(id));
+  const selectedAndCauseIds = new Set(selectedProblems.flatMap(({ id, causedBy }) => [id, causedBy]));
+  return narrowedProblems.filter(({ id }) => selectedAndCauseIds.has(id));
 }
 
 /** The problems that make `status` and heartbeats fail. */
@@ -149,15 +154,16 @@ export function listProblemMetricSamples(list: ProblemList): ProblemLabels[] {
   const outageIds = listOutageIds({ problems: [...list.problems, ...list.pending] }, () => true);
   const problemsById = new Map(list.problems.map((problem) => [problem.id, problem]));
   const samples = list.problems.flatMap(({ id, code, severity, store = '', clusters, causedBy }) => {
-    const cause = causedBy === undefined ? undefined : problemsById.get(causedBy);
+    const causingProblem = causedBy === undefined ? undefined : problemsById.get(causedBy);
     const isCauseAtLeastAsSevere =
-      cause !== undefined && SEVERITIES.indexOf(cause.severity) <= SEVERITIES.indexOf(severity);
+      causingProblem !== undefined &&
+      SEVERITIES.indexOf(causingProblem.severity) <= SEVERITIES.indexOf(severity);
     if (outageIds.has(causedBy) || isCauseAtLeastAsSevere) return [];
-    const worstProblem = outageIds.has(id)
+    const worstProblemOfOutage = outageIds.has(id)
       ? list.problems.find((each) => [each.id, each.causedBy].includes(id))
       : undefined;
-    const cluster = worstProblem === undefined && clusters.length === 1 ? clusters[0]! : '';
-    return [{ code, severity: worstProblem?.severity ?? severity, store, cluster }];
+    const cluster = worstProblemOfOutage === undefined && clusters.length === 1 ? clusters[0]! : '';
+    return [{ code, severity: worstProblemOfOutage?.severity ?? severity, store, cluster }];
   });
   return [...new Map(samples.map((labels) => [JSON.stringify(labels), labels])).values()];
 }

@@ -36,20 +36,20 @@ function isPeerUrlWithHostIp(url: string): boolean {
   return isIP(/^https:\/\/\[?([^\]]+)\]?:2380$/.exec(url)?.[1] ?? '') !== 0;
 }
 
-/** @param withFiles the newest snapshot that has host files */
+/** @param snapshotWithHostFiles the newest snapshot that has host files */
 export function findHostFilesProblem(
   latest: Summary | undefined,
-  withFiles: Pick<Summary, 'kubernetes'> | undefined,
+  snapshotWithHostFiles: Pick<Summary, 'kubernetes'> | undefined,
 ): HostFilesProblem | undefined {
   if (latest === undefined || !lacksRequiredHostFiles(latest)) return undefined;
-  if (withFiles === undefined) return 'missing';
-  const coveredEncryptionKeys = listEncryptionKeys(withFiles);
-  return listEncryptionKeys(latest).every((key) => coveredEncryptionKeys.includes(key))
+  if (snapshotWithHostFiles === undefined) return 'missing';
+  const keyNamesInHostFiles = listEncryptionKeyNames(snapshotWithHostFiles);
+  return listEncryptionKeyNames(latest).every((key) => keyNamesInHostFiles.includes(key))
     ? undefined
     : 'outdated';
 }
 
-function listEncryptionKeys({ kubernetes }: Pick<Summary, 'kubernetes'>): string[] {
+function listEncryptionKeyNames({ kubernetes }: Pick<Summary, 'kubernetes'>): string[] {
   return kubernetes?.encrypted.map(({ provider, key }) => `${provider} ${key}`) ?? [];
 }
 
@@ -80,7 +80,7 @@ export interface HostFilesSearch {
  */
 export async function searchSnapshotsForHostFiles(
   cluster: Cluster,
-  latest: string,
+  latestSnapshotId: string,
   previous: HostFilesSearch | undefined,
 ): Promise<HostFilesSearch> {
   let snapshotWithHostFiles = await findNewestSnapshot(cluster, hasHostFiles, {
@@ -89,8 +89,9 @@ export async function searchSnapshotsForHostFiles(
   });
   if (snapshotWithHostFiles === undefined && previous?.withFiles !== undefined) {
     snapshotWithHostFiles = await ignoreObjectError(readSummary(cluster, previous.withFiles));
-    if (snapshotWithHostFiles === undefined) return searchSnapshotsForHostFiles(cluster, latest, undefined);
+    if (snapshotWithHostFiles === undefined)
+      return searchSnapshotsForHostFiles(cluster, latestSnapshotId, undefined);
   }
-  const problem = findHostFilesProblem(await readSummary(cluster, latest), snapshotWithHostFiles);
-  return { latest, withFiles: snapshotWithHostFiles?.id, problem };
+  const problem = findHostFilesProblem(await readSummary(cluster, latestSnapshotId), snapshotWithHostFiles);
+  return { latest: latestSnapshotId, withFiles: snapshotWithHostFiles?.id, problem };
 }

@@ -5,7 +5,15 @@ import { type ExpiringLock, type ServiceEvidence, type StoreEvidence } from './e
 import { asSentence, type Finding } from './problem.ts';
 
 export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<Finding> {
-  const { name, error, full, harmfulRules = [], locks = [], leftOut = [], failedTasks = [] } = store;
+  const {
+    name,
+    error,
+    full: storeFullError,
+    harmfulRules = [],
+    locks: expiringLocks = [],
+    leftOut: invalidClusterDefinitions = [],
+    failedTasks = [],
+  } = store;
   if (error !== undefined)
     yield {
       code: 'store.unavailable',
@@ -14,10 +22,10 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
     };
   if (store.isEmpty === true)
     yield { code: 'backup.missing', cause: 'There is no backup of any cluster.', remedy: 'Take a backup.' };
-  if (full !== undefined)
+  if (storeFullError !== undefined)
     yield {
       code: 'store.full',
-      cause: `The store ${name} is full, so its backups wait: ${asSentence(full.message)}`,
+      cause: `The store ${name} is full, so its backups wait: ${asSentence(storeFullError.message)}`,
       remedy: 'Enlarge the volume or raise the quota, or forget snapshots and prune the store.',
     };
   yield* findMissingWorkerProblems(store);
@@ -27,8 +35,8 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       cause: `Lifecycle rules will delete or archive objects that the store ${name} needs. ${harmfulRules.map(asSentence).join(' ')}`,
       remedy: "Remove the rules, or exclude the store's prefix from them.",
     };
-  if (locks.length > 0) yield buildExpiringLocksFinding(name, locks, now);
-  for (const { cluster, message } of leftOut)
+  if (expiringLocks.length > 0) yield buildExpiringLocksFinding(name, expiringLocks, now);
+  for (const { cluster, message } of invalidClusterDefinitions)
     yield {
       code: 'cluster.left-out',
       subject: cluster,
@@ -62,7 +70,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
 function buildExpiringLocksFinding(store: string, locks: readonly ExpiringLock[], now: Date): Finding {
   const [earliestExpiry] = locks.flatMap((lock) => lock.until ?? []).sort();
   const hasExpired = earliestExpiry !== undefined && Date.parse(earliestExpiry) <= +now;
-  const subject = `Object locks that protect the newest backups in the store ${store}`;
+  const locksDescription = `Object locks that protect the newest backups in the store ${store}`;
   const remedy = 'Run `etcd-kloset locks extend` every day.';
   return {
     code: 'lock.expiring',
@@ -70,28 +78,35 @@ function buildExpiringLocksFinding(store: string, locks: readonly ExpiringLock[]
     clusters: locks.map(({ cluster }) => cluster),
     cause:
       earliestExpiry === undefined
-        ? `${subject} expire soon unless they were extended. That is unknown, because the credentials may not read locks.`
-        : `${subject} ${hasExpired ? 'have expired' : `expire at ${formatTime(earliestExpiry)}`}.`,
+        ? `${locksDescription} expire soon unless they were extended. That is unknown, because the credentials may not read locks.`
+        : `${locksDescription} ${hasExpired ? 'have expired' : `expire at ${formatTime(earliestExpiry)}`}.`,
     remedy: earliestExpiry === undefined ? `${remedy} Allow these credentials to read object locks.` : remedy,
   };
 }
 
-function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generator<Finding> {
-  for (const { from, late: laggingClusterNames, failed: failedCopies } of copies) {
+function* findReplicationProblems({
+  name,
+  copies: replicationSources = [],
+}: StoreEvidence): Generator<Finding> {
+  for (const {
+    from: sourceStoreName,
+    late: laggingClusterNames,
+    failed: failedCopies,
+  } of replicationSources) {
     if (laggingClusterNames.length > 0)
       yield {
         code: 'copy.lagging',
-        subject: from,
+        subject: sourceStoreName,
         clusters: laggingClusterNames,
-        cause: `Replication from the store ${from} to the store ${name} is further behind than replication.lagAfter allows.`,
+        cause: `Replication from the store ${sourceStoreName} to the store ${name} is further behind than replication.lagAfter allows.`,
         remedy: `Check that a storage writer serves the store ${name}.`,
       };
     for (const { cluster, error } of failedCopies)
       yield {
         code: 'copy.failed',
-        subject: `${from}/${cluster}`,
+        subject: `${sourceStoreName}/${cluster}`,
         clusters: [cluster],
-        cause: `A snapshot could not be copied from the store ${from} to the store ${name}: ${asSentence(error?.message ?? 'no reason was recorded')}`,
+        cause: `A snapshot could not be copied from the store ${sourceStoreName} to the store ${name}: ${asSentence(error?.message ?? 'no reason was recorded')}`,
         remedy: error?.advice ?? 'Check both stores. The copy is retried every hour.',
       };
   }
@@ -101,7 +116,7 @@ function* findMissingWorkerProblems({
   unservedQueues = [],
 }: Pick<StoreEvidence, 'unservedQueues'>): Generator<Finding> {
   for (const queue of unservedQueues) {
-    const worker = queue.startsWith('backups.')
+    const workerKind = queue.startsWith('backups.')
       ? 'snapshot worker'
       : queue.startsWith('puts.')
         ? 'storage writer'
@@ -109,8 +124,8 @@ function* findMissingWorkerProblems({
     yield {
       code: 'worker.stopped',
       subject: queue,
-      cause: `Backups wait in the queue ${queue}, and no ${worker} takes them.`,
-      remedy: `Start a ${worker}, or read its log to find out why it is not ready.`,
+      cause: `Backups wait in the queue ${queue}, and no ${workerKind} takes them.`,
+      remedy: `Start a ${workerKind}, or read its log to find out why it is not ready.`,
     };
   }
 }
@@ -128,8 +143,13 @@ export function* findServiceProblems(
   previousTime: string | undefined,
   now: Date,
 ): Generator<Finding> {
-  const { redisError, failingChannels = [], configurationError, reported = [] } = services;
-  const catchUpFields = { remedy: 'Wait for the backups to catch up.', endedAt: now.toISOString() };
+  const {
+    redisError,
+    failingChannels = [],
+    configurationError,
+    reported: externallyReportedProblems = [],
+  } = services;
+  const endedOutageFields = { remedy: 'Wait for the backups to catch up.', endedAt: now.toISOString() };
   if (redisError !== undefined)
     yield {
       code: redisError.code === 'redis.full' ? 'redis.full' : 'redis.unavailable',
@@ -142,14 +162,14 @@ export function* findServiceProblems(
     yield {
       code: 'redis.emptied',
       cause: 'Redis lost its data, including the running jobs. Clusters and backups are kept in the stores.',
-      ...catchUpFields,
+      ...endedOutageFields,
     };
   else if (previousTime !== undefined && +now - Date.parse(previousTime) > INTERRUPTION_MS)
     yield {
       code: 'api.interrupted',
       since: previousTime,
       cause: `The API scheduled no backups from ${formatTime(previousTime)} to ${formatTime(now.toISOString())}.`,
-      ...catchUpFields,
+      ...endedOutageFields,
     };
   yield* findMissingWorkerProblems(services);
   if (services.hasFollower === false && laggingClusters.length > 0)
@@ -174,7 +194,7 @@ export function* findServiceProblems(
       cause: `The configuration file was rejected, and the previous one is still in use: ${asSentence(configurationError)}`,
       remedy: 'Correct the file. The services would not start with it.',
     };
-  for (const { cluster, ...problem } of reported)
+  for (const { cluster, ...problem } of externallyReportedProblems)
     if (Date.parse(problem.since) <= +now)
       yield { ...problem, clusters: cluster === undefined ? [] : [cluster] };
 }

@@ -34,28 +34,31 @@ const CATCH_UP_MS = 15 * 60_000;
  */
 export function linkProblemsToCauses(candidates: readonly Candidate[], options: LinkOptions): Problem[] {
   const previousProblemsById = new Map(options.previous?.problems.map((problem) => [problem.id, problem]));
-  const explainedIds = new Set(
+  const previousInfoProblemIds = new Set(
     [...previousProblemsById.values(), ...(options.previous?.pending ?? [])]
       .filter(({ severity }) => severity === 'info')
       .map(({ id }) => id),
   );
-  const causes: Problem[] = [];
+  const rootCauseCandidates: Problem[] = [];
   const linkedProblems = candidates.map((candidate): Problem => {
     const previousProblem = previousProblemsById.get(candidate.problem.id);
     const possibleCauses =
       previousProblem !== undefined && previousProblem.causedBy === undefined
         ? []
-        : causes.filter((cause) => isPossibleCauseOf(cause, candidate, previousProblem, options));
+        : rootCauseCandidates.filter((cause) =>
+            isPossibleCauseOf(cause, candidate, previousProblem, options),
+          );
     // A failure that persists is a better explanation than an outage that is over.
     const cause = possibleCauses.find(({ endedAt }) => endedAt === undefined) ?? possibleCauses[0];
     // A change-log gap stays in the problem list for a while. If its cause was reported, it must not become an incident
     // when the cause ends.
     const isExplainedGap =
       candidate.problem.code === 'change-log.gap' &&
-      (cause !== undefined || explainedIds.has(candidate.problem.id));
+      (cause !== undefined || previousInfoProblemIds.has(candidate.problem.id));
     const severity = isExplainedGap ? 'info' : candidate.problem.severity;
     const problem = { ...candidate.problem, severity, causedBy: cause?.id };
-    if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined) causes.push(problem);
+    if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined)
+      rootCauseCandidates.push(problem);
     return problem;
   });
   const consequencesByCauseId = Map.groupBy(linkedProblems, ({ causedBy }) => causedBy);
@@ -93,12 +96,13 @@ function isPossibleCauseOf(
   // A replication problem can also be caused by an outage of the store that its clusters are backed up to.
   if (!outageAffectsStore && !(problem.code.startsWith('copy.') && sharesCluster())) return false;
   if (cause.endedAt === undefined) return true;
-  const endedAt = Date.parse(cause.endedAt);
+  const outageEndedAtMs = Date.parse(cause.endedAt);
   // An outage does not explain a backup failure or a missing worker that occurs after the outage has ended.
-  if (problem.code === 'backup.failed' && Date.parse(evidenceAt ?? problem.since) > endedAt) return false;
+  if (problem.code === 'backup.failed' && Date.parse(evidenceAt ?? problem.since) > outageEndedAtMs)
+    return false;
   if (PROBLEM_KINDS[problem.code].isOutage && problem.endedAt === undefined) return false;
   const rpoMs = clustersByName.get(problem.clusters[0] ?? '')?.policy.rpoMs ?? 0;
-  return +now - endedAt < Math.max(CATCH_UP_MS, previousProblem?.causedBy === cause.id ? rpoMs : 0);
+  return +now - outageEndedAtMs < Math.max(CATCH_UP_MS, previousProblem?.causedBy === cause.id ? rpoMs : 0);
 }
 
 /** A problem with its consequences. It is what a person is notified of. */
@@ -113,10 +117,10 @@ export interface Incident {
 
 /** The most serious incident first. The consequences of a pending problem are left out until it opens. */
 export function listIncidents({ problems }: Pick<ProblemList, 'problems'>): Incident[] {
-  const problemsByCause = Map.groupBy(problems, ({ causedBy }) => causedBy);
-  return (problemsByCause.get(undefined) ?? [])
+  const problemsByCauseId = Map.groupBy(problems, ({ causedBy }) => causedBy);
+  return (problemsByCauseId.get(undefined) ?? [])
     .map((problem): Incident => {
-      const consequences = problemsByCause.get(problem.id) ?? [];
+      const consequences = problemsByCauseId.get(problem.id) ?? [];
       const incidentProblems = [problem, ...consequences];
       return {
         problem,

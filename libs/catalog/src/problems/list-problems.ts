@@ -27,22 +27,28 @@ interface Place {
   readonly cluster?: string | undefined;
 }
 
-export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }: ListOptions): ProblemList {
+export function listProblems(
+  evidence: Evidence,
+  { now, previous: previousProblemList, settleMs = 0 }: ListOptions,
+): ProblemList {
   const previousProblemsById = new Map(
-    [...(previous?.problems ?? []), ...(previous?.pending ?? [])].map((problem) => [problem.id, problem]),
+    [...(previousProblemList?.problems ?? []), ...(previousProblemList?.pending ?? [])].map((problem) => [
+      problem.id,
+      problem,
+    ]),
   );
-  const openIds = new Set(previous?.problems.map(({ id }) => id));
-  const candidates = new Map<string, Candidate>();
+  const previouslyOpenIds = new Set(previousProblemList?.problems.map(({ id }) => id));
+  const candidatesById = new Map<string, Candidate>();
   const addFinding = (
     finding: Finding,
     place: Place,
     clusters: readonly string[],
     hasUnknownClusters = false,
   ) => {
-    const { subject, hasOwnCause, ...fields } = finding;
+    const { subject, hasOwnCause, ...problemFields } = finding;
     const id = buildProblemId(finding.code, place, subject);
     const problem: Problem = {
-      ...fields,
+      ...problemFields,
       id,
       severity: finding.severity ?? PROBLEM_KINDS[finding.code].severity,
       store: place.store,
@@ -51,59 +57,80 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
         finding.hasUnknownClusters ?? ((hasUnknownClusters && finding.clusters === undefined) || undefined),
       since: previousProblemsById.get(id)?.since ?? finding.since ?? now.toISOString(),
     };
-    candidates.set(id, { problem, hasOwnCause, evidenceAt: finding.since });
+    candidatesById.set(id, { problem, hasOwnCause, evidenceAt: finding.since });
   };
 
   const unconfirmedClusters: UnconfirmedCluster[] = [];
   for (const cluster of evidence.clusters) {
     const clusterLocation = { store: cluster.store, cluster: cluster.name };
-    let startingReason: string | undefined;
+    let firstGracePeriodReason: string | undefined;
     const postponedCodes: ProblemCode[] = [];
     for (const finding of findClusterProblems(cluster, now)) {
-      const isOpen = openIds.has(buildProblemId(finding.code, clusterLocation, finding.subject));
-      const reason = isOpen ? undefined : findGracePeriodReason(finding, cluster, now);
-      if (reason === undefined) addFinding(finding, clusterLocation, [cluster.name]);
+      const wasAlreadyOpen = previouslyOpenIds.has(
+        buildProblemId(finding.code, clusterLocation, finding.subject),
+      );
+      const gracePeriodReason = wasAlreadyOpen ? undefined : findGracePeriodReason(finding, cluster, now);
+      if (gracePeriodReason === undefined) addFinding(finding, clusterLocation, [cluster.name]);
       else postponedCodes.push(finding.code);
-      startingReason ??= reason;
+      firstGracePeriodReason ??= gracePeriodReason;
     }
-    const unknownReason = explainUnknownHealth(cluster, evidence);
-    const reason = unknownReason ?? startingReason;
-    const status = unknownReason === undefined ? 'starting' : 'unknown';
-    if (reason !== undefined)
-      unconfirmedClusters.push({ cluster: cluster.name, status, reason, postponed: postponedCodes });
+    const unknownHealthReason = explainUnknownHealth(cluster, evidence);
+    const unconfirmedReason = unknownHealthReason ?? firstGracePeriodReason;
+    const status = unknownHealthReason === undefined ? 'starting' : 'unknown';
+    if (unconfirmedReason !== undefined)
+      unconfirmedClusters.push({
+        cluster: cluster.name,
+        status,
+        reason: unconfirmedReason,
+        postponed: postponedCodes,
+      });
   }
   for (const store of evidence.stores) {
-    const clusters = evidence.clusters.filter((each) => each.store === store.name).map(({ name }) => name);
+    const storeClusterNames = evidence.clusters
+      .filter((each) => each.store === store.name)
+      .map(({ name }) => name);
     for (const finding of findStoreProblems(store, now))
-      addFinding(finding, { store: store.name }, clusters, store.hasUnknownClusters);
+      addFinding(finding, { store: store.name }, storeClusterNames, store.hasUnknownClusters);
   }
   const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
   if (evidence.services !== undefined) {
     // Skip lag problems that can be acknowledged: they concern the `follow` command, not the follower service.
-    const laggingClusters = [...candidates.values()].flatMap(({ problem }) =>
+    const laggingClusters = [...candidatesById.values()].flatMap(({ problem }) =>
       problem.code === 'change-log.lagging' && problem.acknowledgement === undefined ? problem.clusters : [],
     );
-    const clusters = evidence.clusters.map(({ name }) => name);
-    for (const finding of findServiceProblems(evidence.services, laggingClusters, previous?.time, now))
-      addFinding(finding, {}, clusters, hasUnknownClusters);
+    const allClusterNames = evidence.clusters.map(({ name }) => name);
+    for (const finding of findServiceProblems(
+      evidence.services,
+      laggingClusters,
+      previousProblemList?.time,
+      now,
+    ))
+      addFinding(finding, {}, allClusterNames, hasUnknownClusters);
   }
 
   const clustersByName = new Map(evidence.clusters.map((cluster) => [cluster.name, cluster]));
-  for (const problem of previous?.problems ?? []) {
-    if (candidates.has(problem.id)) continue;
-    if (lacksEvidenceToClose(problem, evidence, clustersByName)) candidates.set(problem.id, { problem });
+  for (const problem of previousProblemList?.problems ?? []) {
+    if (candidatesById.has(problem.id)) continue;
+    if (lacksEvidenceToClose(problem, evidence, clustersByName)) candidatesById.set(problem.id, { problem });
     else if (PROBLEM_KINDS[problem.code].isOutage)
-      candidates.set(problem.id, { problem: { ...problem, endedAt: problem.endedAt ?? now.toISOString() } });
+      candidatesById.set(problem.id, {
+        problem: { ...problem, endedAt: problem.endedAt ?? now.toISOString() },
+      });
   }
 
-  const currentCandidates = [...candidates.values()]
+  const unacknowledgedCandidates = [...candidatesById.values()]
     .filter(
       ({ problem }) => !isAcknowledgedOrExpired(problem, clustersByName.get(problem.clusters[0] ?? ''), now),
     )
     .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
-  const linkedProblems = linkProblemsToCauses(currentCandidates, { now, previous, settleMs, clustersByName });
+  const linkedProblems = linkProblemsToCauses(unacknowledgedCandidates, {
+    now,
+    previous: previousProblemList,
+    settleMs,
+    clustersByName,
+  });
   const isPending = (problem: Problem): boolean =>
-    !openIds.has(problem.id) &&
+    !previouslyOpenIds.has(problem.id) &&
     isTooRecentToReport(problem, clustersByName.get(problem.clusters[0] ?? ''), +now, settleMs);
   return {
     time: now.toISOString(),
@@ -128,8 +155,8 @@ function isTooRecentToReport(
   nowMs: number,
   settleMs: number,
 ): boolean {
-  const awaitsSnapshot = code === 'change-log.gap' && (cluster?.backups?.latest?.time ?? '') < since;
-  const waitMs = awaitsSnapshot ? GAP_SETTLING_TIMES * settleMs : settleMs;
+  const isGapAwaitingSnapshot = code === 'change-log.gap' && (cluster?.backups?.latest?.time ?? '') < since;
+  const waitMs = isGapAwaitingSnapshot ? GAP_SETTLING_TIMES * settleMs : settleMs;
   return PROBLEM_KINDS[code].settles === true && nowMs - Date.parse(since) < waitMs;
 }
 
@@ -140,8 +167,8 @@ function buildProblemId(code: ProblemCode, { store, cluster }: Place, subject: s
 }
 
 function isAboutCluster({ id, store = '', code }: Problem): boolean {
-  const prefix = `${PROBLEM_KINDS[code].family ?? code}/${store}/`;
-  return id.startsWith(prefix) && id[prefix.length] !== '/';
+  const kindAndStoreIdPrefix = `${PROBLEM_KINDS[code].family ?? code}/${store}/`;
+  return id.startsWith(kindAndStoreIdPrefix) && id[kindAndStoreIdPrefix.length] !== '/';
 }
 
 /** A cluster without an RPO has this long for its first backup. */
@@ -154,24 +181,24 @@ function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now:
     since !== undefined && +now - Date.parse(since) <= ms;
   if (code === 'change-log.lagging' && isWithinGracePeriod(follower?.enabledAt, follower!.maxLagMs))
     return 'Continuous backup is starting, and has not reported its position yet.';
-  const hasOwnSnapshot = (backups?.latest?.id ?? '') > (policy.inheritedSnapshot ?? '');
+  const hasSnapshotSinceRegistration = (backups?.latest?.id ?? '') > (policy.inheritedSnapshot ?? '');
   const awaitsFirstBackup =
     (code === 'backup.missing' || code === 'backup.predates-cluster') &&
-    !hasOwnSnapshot &&
+    !hasSnapshotSinceRegistration &&
     lastFailure === undefined &&
     isWithinGracePeriod(policy.registeredAt, policy.rpoMs ?? FIRST_BACKUP_MS);
   return awaitsFirstBackup ? 'The cluster was just added, and has no backup yet.' : undefined;
 }
 
 function explainUnknownHealth(
-  { store, backups, undecided }: ClusterEvidence,
+  { store, backups, undecided: undecidedProblemCodes }: ClusterEvidence,
   evidence: Evidence,
 ): string | undefined {
   const storeError = evidence.stores.find(({ name }) => name === store)?.error;
   if (storeError !== undefined) return `The store ${store} is unavailable: ${storeError.message}`;
   if (evidence.services?.redisError !== undefined) return evidence.services.redisError.message;
   if (backups === undefined) return `The store ${store} has not been read yet.`;
-  return undecided?.includes('change-log.lagging') === true
+  return undecidedProblemCodes?.includes('change-log.lagging') === true
     ? 'The position of continuous backup has not been read yet.'
     : undefined;
 }
@@ -194,7 +221,8 @@ function lacksEvidenceToClose(
 }
 
 function isAcknowledgedOrExpired(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
-  const { code, since, acknowledgement } = problem;
-  if (acknowledgement !== undefined && isAcknowledged(acknowledgement, cluster?.acknowledged)) return true;
+  const { code, since, acknowledgement: acknowledgementToken } = problem;
+  if (acknowledgementToken !== undefined && isAcknowledged(acknowledgementToken, cluster?.acknowledged))
+    return true;
   return code === 'etcd.mass-deletion' && +now - Date.parse(since) > MASS_DELETION_OPEN_MS;
 }

@@ -24,12 +24,12 @@ export function suggestCommand<Name extends CommandName>(
       value,
     ),
   );
-  const values = [...positional].filter((value) => value !== undefined);
+  const positionalArguments = [...positional].filter((value) => value !== undefined);
   // An argument such as a key can begin with a dash, and would then be read as an option.
-  const words = values.some((value) => /^-./s.test(value))
-    ? [...flags, '--', ...values]
-    : [...values, ...flags];
-  return formatShellCommand([PROGRAM, ...name.split(' '), ...words]);
+  const argumentWords = positionalArguments.some((value) => /^-./s.test(value))
+    ? [...flags, '--', ...positionalArguments]
+    : [...positionalArguments, ...flags];
+  return formatShellCommand([PROGRAM, ...name.split(' '), ...argumentWords]);
 }
 
 function toOptionArguments(name: string, value: OptionValue): string[] {

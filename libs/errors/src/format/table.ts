@@ -31,12 +31,12 @@ export function formatFields(
   fields: readonly (readonly [name: string, value: string | undefined])[],
 ): string {
   const shownFields = fields.filter((field): field is readonly [string, string] => field[1] !== undefined);
-  const width = Math.max(0, ...shownFields.map(([name]) => computeDisplayWidth(name)));
+  const nameColumnWidth = Math.max(0, ...shownFields.map(([name]) => computeDisplayWidth(name)));
   return shownFields
     .map(([name, text]) => {
       // Continuation lines are indented to the value column, so that they cannot be mistaken for fields.
-      const lines = text.replace(/\n\s*/g, `\n${' '.repeat(width + 4)}`);
-      return `  ${name}${' '.repeat(width - computeDisplayWidth(name))}  ${lines}`;
+      const indentedValue = text.replace(/\n\s*/g, `\n${' '.repeat(nameColumnWidth + 4)}`);
+      return `  ${name}${' '.repeat(nameColumnWidth - computeDisplayWidth(name))}  ${indentedValue}`;
     })
     .join('\n');
 }

@@ -88,7 +88,7 @@ export class Session {
         return await work(token);
       } catch (error) {
         const isDenied = error instanceof EtcdError && error.code === 'etcd.permission-denied';
-        if (isDenied && attempt === 0 && endpoint.tryReloadClientCertificate()) continue;
+        if (isDenied && attempt === 0 && endpoint.disconnectToReloadClientCert()) continue;
         const retryDelayMs = TOKEN_PAUSES_MS[attempt];
         if (this.#auth === undefined || !needsNewToken(error) || retryDelayMs === undefined) throw error;
         await this.#sleep(retryDelayMs);

@@ -19,12 +19,12 @@ export interface AuthUser {
 
 /** Reads the cluster's authentication status. It needs a quorum, etcd 3.5, and the role `root` if authentication is enabled. */
 export async function readAuthStatus(session: Session): Promise<AuthStatus> {
-  const settings = { requireLeader: true };
+  const callSettings = { requireLeader: true };
   const { enabled, revision } = await session.callAnyEndpoint(
     'read the auth status',
     AUTH_STATUS,
     undefined,
-    settings,
+    callSettings,
   );
   return { enabled, revision, users: await listUserOrRoleNames(session, USER_LIST) };
 }

@@ -226,9 +226,9 @@ export class EtcdClient {
 
   /** Like `readKeyValuePage`, but without values and without allocating an object per key. */
   readKeysOnlyPage(query: PageQuery): Promise<KeyPage> {
-    const settings = { requireLeader: true };
+    const callSettings = { requireLeader: true };
     return readPageWithShrinkingLimit(query, (page) =>
-      this.#session.callAnyEndpoint('list keys', KEY_PAGE, page, settings),
+      this.#session.callAnyEndpoint('list keys', KEY_PAGE, page, callSettings),
     );
   }
 
@@ -259,10 +259,10 @@ export class EtcdClient {
     writes: readonly KeyWrite[],
   ): Promise<ConditionalWriteResult> {
     const request = { conditions, writes };
-    const { succeeded, found } = await this.#session.callAnyEndpoint('write keys', TXN, request, {
+    const { succeeded, found: foundKeys } = await this.#session.callAnyEndpoint('write keys', TXN, request, {
       requireLeader: true,
     });
-    return { isWritten: succeeded, found };
+    return { isWritten: succeeded, found: foundKeys };
   }
 
   /** Returns the remaining seconds of a lease, or undefined if it does not exist. */
@@ -371,17 +371,20 @@ export class EtcdClient {
     const startMemberWatch = async (member: Member, request: Buffer): Promise<WatchCall> => {
       const { endpoint, call } = await this.#startWatch(member, request);
       this.#session.preferred = endpoint;
-      this.#directory.closeIfIdle();
+      this.#directory.closeIdleConnections();
       return call;
     };
     const readRevision = () => this.linearizableRevision();
-    const watch = (member: Member, rest: MemberWatchOptions) =>
+    const watchOneMember = (member: Member, rest: MemberWatchOptions) =>
       watchMember(
         (from) => startMemberWatch(member, encodeWatchRequest(from, rest.fragments === true)),
         readRevision,
         rest,
       );
-    return watchCluster({ listRankedMembers: () => rankSnapshotSources(this), watch }, options);
+    return watchCluster(
+      { listRankedMembers: () => rankSnapshotSources(this), watch: watchOneMember },
+      options,
+    );
   }
 
   async #startWatch(member: Member, request: Buffer): Promise<{ endpoint: Endpoint; call: WatchCall }> {
@@ -418,10 +421,10 @@ export class EtcdClient {
   }
 
   async #requestMemberList(): Promise<MemberListResponse> {
-    const action = 'list the members';
+    const actionDescription = 'list the members';
     try {
       return await this.#session.callAnyEndpoint(
-        action,
+        actionDescription,
         MEMBER_LIST,
         { linearizable: true },
         { requireLeader: true },
@@ -430,7 +433,7 @@ export class EtcdClient {
       // A leader that has just lost its quorum does not know that yet, so the call times out instead of
       // failing.
       if (!(error instanceof EtcdError) || !mayBeCausedByLostQuorum(error)) throw error;
-      return this.#session.callAnyEndpoint(action, MEMBER_LIST, { linearizable: false });
+      return this.#session.callAnyEndpoint(actionDescription, MEMBER_LIST, { linearizable: false });
     }
   }
 
@@ -448,7 +451,7 @@ export class EtcdClient {
 }
 
 function toStatus({ address }: Endpoint, response: StatusResponse): MemberStatus {
-  const { header, dbSize, dbSizeInUse, leader, ...otherFields } = response;
+  const { header, dbSize, dbSizeInUse, leader: leaderId, ...otherFields } = response;
   return {
     ...otherFields,
     memberId: formatId(header.memberId),
@@ -456,7 +459,7 @@ function toStatus({ address }: Endpoint, response: StatusResponse): MemberStatus
     endpoint: address.text,
     dbSize: Number(dbSize),
     dbSizeInUse: Number(dbSizeInUse),
-    leader: leader === 0n ? undefined : formatId(leader),
+    leader: leaderId === 0n ? undefined : formatId(leaderId),
   };
 }
 

@@ -21,7 +21,7 @@ const HASH_TIMEOUT_MS = 120_000;
 export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClient> {
   const closeController = new AbortController();
   const receivedBytesCounter = new ReceivedBytes();
-  const settings: EndpointSettings = {
+  const endpointSettings: EndpointSettings = {
     received: receivedBytesCounter,
     tls: connection.tls,
     filter: connection.allowedEndpoints && new EndpointFilter(connection.allowedEndpoints),
@@ -33,12 +33,12 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
         ? closeController.signal
         : AbortSignal.any([closeController.signal, connection.signal]),
   };
-  const endpoints = createEndpoints(connection, settings);
+  const endpoints = createEndpoints(connection, endpointSettings);
   // Load the TLS files early, so that a bad file is reported even if no endpoint is reachable.
-  if (endpoints.some(({ secure }) => secure)) await loadSecureContext(connection.tls ?? {});
+  if (endpoints.some(({ secure: usesTls }) => usesTls)) await loadSecureContext(connection.tls ?? {});
 
-  const session = new Session(connection.auth, endpoints, settings.signal);
-  const memberDirectory = new MemberDirectory(endpoints, settings, session, {
+  const session = new Session(connection.auth, endpoints, endpointSettings.signal);
+  const memberDirectory = new MemberDirectory(endpoints, endpointSettings, session, {
     onlyGiven: connection.onlyEndpoints ?? false,
   });
   const close = () => {
@@ -61,7 +61,7 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
 
 function createEndpoints({ endpoints }: EtcdConnection, settings: EndpointSettings): Endpoint[] {
   const addresses = endpoints.map(parseEndpoint);
-  const hasHttpsEndpoint = addresses.some(({ secure }) => secure === true);
+  const hasHttpsEndpoint = addresses.some(({ secure: usesTls }) => usesTls === true);
   const endpointsByAddress = new Map(
     addresses.map((address) => [
       toNormalizedHostPort(address),

@@ -22,19 +22,19 @@ export async function diagnoseDialFailure(
 ): Promise<EtcdError> {
   if (stage === 'dialling') return tcpConnectError(cause, address);
   // An HTTP/2 error means that the TLS handshake succeeded.
-  const isTls = tls !== undefined && cause.code?.startsWith('ERR_HTTP2') !== true;
-  if (isTls) {
-    const failure = tlsErrorToEtcdError(cause, {
+  const isTlsHandshakeFailure = tls !== undefined && cause.code?.startsWith('ERR_HTTP2') !== true;
+  if (isTlsHandshakeFailure) {
+    const tlsError = tlsErrorToEtcdError(cause, {
       endpoint: address.text,
       expectedName: tls.serverName ?? hostWithoutZone(address),
       clientCertificate: tls.certFile ?? (tls.cert && 'that was provided'),
       clientValidFrom: await readClientCertNotBefore(tls),
       caFile: tls.caFile ?? (tls.ca && 'the provided CA'),
     });
-    const mayBePlaintextPort = failure.context['reason'] === 'handshake';
+    const mayBePlaintextPort = tlsError.context['reason'] === 'handshake';
     return mayBePlaintextPort && (await speaksHttp2WithoutTls(address))
       ? portLacksTlsError(address.text, cause)
-      : failure;
+      : tlsError;
   }
   if (tls === undefined && (await speaksTls(address))) return portRequiresTlsError(address.text, cause);
   return unreachableError(
@@ -82,35 +82,39 @@ function tcpConnectError(cause: NodeJS.ErrnoException, address: EndpointAddress)
   }
 }
 
-export function dialTimeoutError({ text }: EndpointAddress, stage: DialStage, timeoutMs: number): EtcdError {
-  const seconds = timeoutMs / 1000;
+export function dialTimeoutError(
+  { text: endpointText }: EndpointAddress,
+  stage: DialStage,
+  timeoutMs: number,
+): EtcdError {
+  const timeoutSeconds = timeoutMs / 1000;
   const [description, advice] =
     stage === 'dialling'
       ? [
-          `did not accept a connection within ${seconds} s`,
+          `did not accept a connection within ${timeoutSeconds} s`,
           'Check the address, the firewall and the network.',
         ]
       : [
-          `accepted the connection, but did not respond within ${seconds} s`,
+          `accepted the connection, but did not respond within ${timeoutSeconds} s`,
           'Check whether this member hangs, and that this is its client port.',
         ];
-  return new EtcdError('etcd.timeout', `${text} ${description}.`, {
+  return new EtcdError('etcd.timeout', `${endpointText} ${description}.`, {
     advice,
     retryable: true,
-    context: { endpoint: text },
+    context: { endpoint: endpointText },
   });
 }
 
 function unreachableError(
   cause: Error,
-  { text }: EndpointAddress,
+  { text: endpointText }: EndpointAddress,
   description: string,
   advice: string,
 ): EtcdError {
-  return new EtcdError('etcd.unreachable', `${text} ${description}.`, {
+  return new EtcdError('etcd.unreachable', `${endpointText} ${description}.`, {
     advice,
     retryable: true,
-    context: { endpoint: text },
+    context: { endpoint: endpointText },
     cause,
   });
 }
@@ -118,10 +122,12 @@ function unreachableError(
 function speaksTls({ host, port }: EndpointAddress): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = tls.connect({ host, port, rejectUnauthorized: false, ALPNProtocols: ['h2'] });
-    const settle = createCloseAndResolve(socket, resolve);
-    socket.once('secureConnect', () => settle(true));
+    const closeAndResolveProbe = createCloseAndResolve(socket, resolve);
+    socket.once('secureConnect', () => closeAndResolveProbe(true));
     // A TLS alert also shows that the port uses TLS.
-    socket.on('error', (error: NodeJS.ErrnoException) => settle(error.code?.includes('_ALERT_') ?? false));
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      closeAndResolveProbe(error.code?.includes('_ALERT_') ?? false),
+    );
   });
 }
 
@@ -135,9 +141,9 @@ const SETTINGS = 4;
 function speaksHttp2WithoutTls({ host, port }: EndpointAddress): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ host, port }, () => socket.write(HTTP2_PREFACE));
-    const settle = createCloseAndResolve(socket, resolve);
-    socket.once('data', (answer) => settle(answer[FRAME_TYPE_AT] === SETTINGS));
-    socket.on('error', () => settle(false));
+    const closeAndResolveProbe = createCloseAndResolve(socket, resolve);
+    socket.once('data', (answer) => closeAndResolveProbe(answer[FRAME_TYPE_AT] === SETTINGS));
+    socket.on('error', () => closeAndResolveProbe(false));
   });
 }
 
@@ -249,9 +255,9 @@ function certificateNameMismatchError(error: NodeJS.ErrnoException, attempt: Tls
 }
 
 function unknownCaError(error: NodeJS.ErrnoException, attempt: TlsAttempt): EtcdError {
-  const trustSource = attempt.caFile ?? "this system's certificate authorities";
+  const trustedCaDescription = attempt.caFile ?? "this system's certificate authorities";
   return tlsFailureError('unknown-ca', error, attempt, {
-    description: `presents a certificate that ${trustSource} did not sign (${stripNodeHint(error)})`,
+    description: `presents a certificate that ${trustedCaDescription} did not sign (${stripNodeHint(error)})`,
     advice: "Give the CA that signed the members' certificates (--cacert).",
   });
 }
@@ -268,17 +274,17 @@ function clientCertificateError(error: Error, code: string, attempt: TlsAttempt)
       advice: 'Give a client certificate and its key (--cert, --key).',
     });
   }
-  const { clientCertificate, clientValidFrom } = attempt;
+  const { clientCertificate: clientCertificateLabel, clientValidFrom } = attempt;
   // Go's TLS server, and so etcd, reports a certificate that is not valid yet as "expired".
   if (clientValidFrom !== undefined && clientValidFrom > new Date()) {
     return tlsFailureError('client-certificate-rejected', error, attempt, {
-      description: `refuses the client certificate ${clientCertificate}, which is not valid before ${clientValidFrom.toISOString()}`,
+      description: `refuses the client certificate ${clientCertificateLabel}, which is not valid before ${clientValidFrom.toISOString()}`,
       advice: 'Check the clock of the machine that issued it, or wait until then.',
     });
   }
-  const reason = /_ALERT_(.*)$/.exec(code)?.[1]?.toLowerCase().replaceAll('_', ' ');
+  const tlsAlertText = /_ALERT_(.*)$/.exec(code)?.[1]?.toLowerCase().replaceAll('_', ' ');
   return tlsFailureError('client-certificate-rejected', error, attempt, {
-    description: `refuses the client certificate ${clientCertificate} (${reason})`,
+    description: `refuses the client certificate ${clientCertificateLabel} (${tlsAlertText})`,
     advice: 'Use one that is valid now and signed by the CA that the cluster trusts for clients.',
   });
 }

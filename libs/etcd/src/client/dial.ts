@@ -35,20 +35,21 @@ export async function dial(
     'tls' | 'filter' | 'dialTimeoutMs' | 'windowBytes' | 'received' | 'signal'
   >,
 ): Promise<ClientHttp2Session> {
-  const { dialTimeoutMs, windowBytes = WINDOW_BYTES, signal } = settings;
+  const { dialTimeoutMs, windowBytes: streamWindowBytes = WINDOW_BYTES, signal } = settings;
   const filteredLookupOptions = settings.filter?.requireAllowed(address);
   const secureContext = settings.tls && (await loadSecureContext(settings.tls));
   if (signal.aborted) throw cancelledError(signal);
 
   let stage: DialStage = 'dialling';
-  let cause: Error | undefined;
-  const dialFailure = Promise.withResolvers<never>();
-  dialFailure.promise.catch(() => undefined);
-  const raceWithFailure = <Result>(step: Promise<Result>) => Promise.race([step, dialFailure.promise]);
-  const onAbort = () => dialFailure.reject(cancelledError(signal));
+  let firstSocketError: Error | undefined;
+  const dialFailureDeferred = Promise.withResolvers<never>();
+  dialFailureDeferred.promise.catch(() => undefined);
+  const raceWithFailure = <Result>(step: Promise<Result>) =>
+    Promise.race([step, dialFailureDeferred.promise]);
+  const onAbort = () => dialFailureDeferred.reject(cancelledError(signal));
   signal.addEventListener('abort', onAbort, { once: true });
   const timer = setTimeout(
-    () => dialFailure.reject(dialTimeoutError(address, stage, dialTimeoutMs)),
+    () => dialFailureDeferred.reject(dialTimeoutError(address, stage, dialTimeoutMs)),
     dialTimeoutMs,
   );
 
@@ -61,22 +62,27 @@ export async function dial(
     keepAliveInitialDelay: KEEP_ALIVE_MS,
   });
   // Keep the first error, because later errors from higher layers are only its consequences.
-  const recordError = (error: Error) => {
-    cause ??= error;
-    dialFailure.reject(error);
+  const failDialWithError = (error: Error) => {
+    firstSocketError ??= error;
+    dialFailureDeferred.reject(error);
   };
-  socket.on('error', recordError);
+  socket.on('error', failDialWithError);
   try {
     await raceWithFailure(waitForEvent(socket, 'connect'));
     stage = 'connected';
     let transport = socket;
     if (settings.tls !== undefined) {
       transport = tls.connect({ socket, secureContext, ...buildHandshakeOptions(address, settings.tls) });
-      transport.on('error', recordError);
+      transport.on('error', failDialWithError);
       await raceWithFailure(waitForEvent(transport, 'secureConnect'));
       stage = 'secured';
     }
-    const session = openSession(address, transport, stage === 'secured' ? 'https' : 'http', windowBytes);
+    const session = openHttp2Session(
+      address,
+      transport,
+      stage === 'secured' ? 'https' : 'http',
+      streamWindowBytes,
+    );
     // In TLS 1.3, a rejection of the client certificate arrives only at this point.
     await raceWithFailure(waitForEvent(session, 'remoteSettings'));
     session.setLocalWindowSize(WINDOW_BYTES);
@@ -85,7 +91,7 @@ export async function dial(
   } catch (error) {
     socket.destroy();
     if (error instanceof EtcdError) throw error;
-    throw await diagnoseDialFailure(cause ?? (error as Error), address, stage, settings.tls);
+    throw await diagnoseDialFailure(firstSocketError ?? (error as Error), address, stage, settings.tls);
   } finally {
     clearTimeout(timer);
     signal.removeEventListener('abort', onAbort);
@@ -94,17 +100,17 @@ export async function dial(
 
 /** The TLS options that verify a member's identity. */
 export function buildHandshakeOptions(address: EndpointAddress, settings: EtcdTls): tls.ConnectionOptions {
-  const name = settings.serverName ?? hostWithoutZone(address);
+  const expectedServerName = settings.serverName ?? hostWithoutZone(address);
   return {
     // RFC 6066 does not allow IP addresses as server names.
-    servername: net.isIP(name) === 0 ? name : '',
-    checkServerIdentity: (_, certificate) => tls.checkServerIdentity(name, certificate),
+    servername: net.isIP(expectedServerName) === 0 ? expectedServerName : '',
+    checkServerIdentity: (_, certificate) => tls.checkServerIdentity(expectedServerName, certificate),
     rejectUnauthorized: settings.insecureSkipVerify !== true,
     ALPNProtocols: ['h2'],
   };
 }
 
-function openSession(
+function openHttp2Session(
   address: EndpointAddress,
   transport: Socket,
   scheme: 'http' | 'https',

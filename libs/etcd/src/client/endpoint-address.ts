@@ -20,25 +20,28 @@ const HOST_NAME = /^[a-z0-9_](?:[a-z0-9_.-]*[a-z0-9_.])?$/i;
 /** @throws EtcdError `etcd.bad-endpoint` */
 export function parseEndpoint(endpointText: string): EndpointAddress {
   // Docker keeps quotes from environment files, so the first and last endpoint of a list may each have one.
-  const text = endpointText.trim().replaceAll(/^["']|["']$/g, '');
-  const [, scheme, remainingText = ''] = SHAPE.exec(text) ?? [];
-  if (remainingText.includes('@')) {
+  const unquotedEndpoint = endpointText.trim().replaceAll(/^["']|["']$/g, '');
+  const [, scheme, textAfterScheme = ''] = SHAPE.exec(unquotedEndpoint) ?? [];
+  if (textAfterScheme.includes('@')) {
     throw badEndpointError(
       'An endpoint contains a user name or password.',
       'Give the user and password separately, not in the endpoint.',
     );
   }
-  if (text.includes(',')) {
-    throw badEndpointError(`"${text}" is a list of endpoints, not one.`, 'Give each endpoint separately.');
-  }
-  const usesTls = isTlsScheme(scheme?.toLowerCase(), text);
-  if (net.isIPv6(remainingText)) {
+  if (unquotedEndpoint.includes(',')) {
     throw badEndpointError(
-      `The endpoint "${text}" is an IPv6 address without brackets.`,
+      `"${unquotedEndpoint}" is a list of endpoints, not one.`,
+      'Give each endpoint separately.',
+    );
+  }
+  const usesTls = isTlsScheme(scheme?.toLowerCase(), unquotedEndpoint);
+  if (net.isIPv6(textAfterScheme)) {
+    throw badEndpointError(
+      `The endpoint "${unquotedEndpoint}" is an IPv6 address without brackets.`,
       `Write [ADDRESS]:PORT, for example [::1]:2379.`,
     );
   }
-  const [, bracketedHost, plainHost, portText, trailingText] = HOST_AND_PORT.exec(remainingText) ?? [];
+  const [, bracketedHost, plainHost, portText, pathAfterPort] = HOST_AND_PORT.exec(textAfterScheme) ?? [];
   const host = bracketedHost?.replace(ZONE, '%$1') ?? plainHost ?? '';
   const isValidHost =
     bracketedHost === undefined
@@ -47,30 +50,30 @@ export function parseEndpoint(endpointText: string): EndpointAddress {
         net.isIP(host) !== 0;
   if (!isValidHost) {
     throw badEndpointError(
-      `The endpoint "${text}" has no valid host.`,
+      `The endpoint "${unquotedEndpoint}" has no valid host.`,
       'Write host:port, http://host:port or https://host:port.',
     );
   }
-  if (trailingText !== undefined) {
+  if (pathAfterPort !== undefined) {
     throw badEndpointError(
-      `The endpoint "${text}" has a path after its port: ${trailingText}.`,
+      `The endpoint "${unquotedEndpoint}" has a path after its port: ${pathAfterPort}.`,
       'Write host:port, http://host:port or https://host:port.',
     );
   }
   if (portText === undefined) {
     throw badEndpointError(
-      `The endpoint "${text}" names no port.`,
-      `Write ${text.replace(/\/$/, '')}:2379, if the member listens at etcd's usual port.`,
+      `The endpoint "${unquotedEndpoint}" names no port.`,
+      `Write ${unquotedEndpoint.replace(/\/$/, '')}:2379, if the member listens at etcd's usual port.`,
     );
   }
   const port = /^\d+$/.test(portText) ? Number(portText) : 0;
   if (port < 1 || port > 65535) {
     throw badEndpointError(
-      `The endpoint "${text}" has no valid port: ${portText === '' ? 'nothing follows the colon' : portText}.`,
+      `The endpoint "${unquotedEndpoint}" has no valid port: ${portText === '' ? 'nothing follows the colon' : portText}.`,
       'Ports go from 1 to 65535.',
     );
   }
-  return { text, host, port, secure: usesTls };
+  return { text: unquotedEndpoint, host, port, secure: usesTls };
 }
 
 /** Normalises an address, so that different spellings of it compare as equal. */

@@ -39,7 +39,7 @@ export class EndpointFilter {
   }
 
   allows({ host, port }: Address): boolean {
-    const address = { host: normalizeName(hostWithoutZone({ host })), port };
+    const address = { host: normalizeHostName(hostWithoutZone({ host })), port };
     return this.#matchers.some((matches) => matches(address));
   }
 
@@ -52,10 +52,10 @@ export class EndpointFilter {
     if (!this.allows(address)) throw this.#notAllowedError(address, 'is not an allowed endpoint');
     if (getServiceNamespace(address.host) === undefined) return {};
     return {
-      lookup: (_host, { all }, done) => {
+      lookup: (_host, { all: wantsAllAddresses }, done) => {
         this.#resolveAndCheckNamespace(address).then(
           (addresses) =>
-            all === true
+            wantsAllAddresses === true
               ? done(null, [...addresses])
               : done(null, addresses[0]!.address, addresses[0]!.family),
           (error: unknown) => done(error as NodeJS.ErrnoException, ''),
@@ -73,13 +73,13 @@ export class EndpointFilter {
     const addresses = await this.#resolver.lookup(host);
     for (const { address: ip } of addresses) {
       if (this.allows({ host: ip, port })) continue;
-      const services = (await this.#reverseLookup(ip)).filter(
+      const serviceDnsNames = (await this.#reverseLookup(ip)).filter(
         (name) => getServiceNamespace(name) !== undefined,
       );
-      const isAllowed = (name: string): boolean =>
+      const isServiceNameAllowed = (name: string): boolean =>
         getServiceNamespace(name) === getServiceNamespace(host) ||
         [name, name.replace(/\.svc\..*$/, '.svc')].some((each) => this.allows({ host: each, port }));
-      if (services.length > 0 && !services.some(isAllowed))
+      if (serviceDnsNames.length > 0 && !serviceDnsNames.some(isServiceNameAllowed))
         throw this.#notAllowedError(address, 'resolves to a Service in another namespace');
     }
     return addresses;
@@ -104,10 +104,10 @@ export class EndpointFilter {
     }
   }
 
-  #notAllowedError({ text }: EndpointAddress, reason: string): EtcdError {
-    return new EtcdError('etcd.endpoint-not-allowed', `${text} ${reason}.`, {
+  #notAllowedError({ text: endpointText }: EndpointAddress, reason: string): EtcdError {
+    return new EtcdError('etcd.endpoint-not-allowed', `${endpointText} ${reason}.`, {
       advice: `This cluster may use only ${this.#patterns.join(', ')}. Use such an address, or ask an administrator to extend allowedEndpoints.`,
-      context: { endpoint: text },
+      context: { endpoint: endpointText },
     });
   }
 }
@@ -122,7 +122,7 @@ const NAME_PATTERN = /^(?:[a-z0-9_*-]+\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$/;
 
 function parsePattern(pattern: string): Matcher | undefined {
   const [, bracketedHost, plainHost, port] = WITH_PORT.exec(pattern) ?? [];
-  const matchesHost = parseHostPattern(normalizeName(bracketedHost ?? plainHost ?? pattern));
+  const matchesHost = parseHostPattern(normalizeHostName(bracketedHost ?? plainHost ?? pattern));
   if (matchesHost === undefined || Number(port) < 1 || Number(port) > 65535) return undefined;
   return (address) => (port === undefined || Number(port) === address.port) && matchesHost(address.host);
 }
@@ -133,12 +133,12 @@ function parseHostPattern(pattern: string): ((host: string) => boolean) | undefi
   if (net.isIP(network) !== 0) return createCidrMatcher(network, prefixLength);
   // One wildcard per label keeps the regular expression fast.
   if (!NAME_PATTERN.test(pattern) || /\*[^.]*\*/.test(pattern)) return undefined;
-  const isSuffix = pattern.startsWith('*.');
-  const hostRegexSource = (isSuffix ? pattern.slice(2) : pattern)
+  const hasLeadingWildcard = pattern.startsWith('*.');
+  const hostRegexSource = (hasLeadingWildcard ? pattern.slice(2) : pattern)
     .replaceAll('.', '\\.')
     .replaceAll('*', '[^.]*');
-  const name = new RegExp(`^${isSuffix ? '.+\\.' : ''}${hostRegexSource}$`);
-  return (host) => net.isIP(host) === 0 && name.test(host);
+  const hostNameRegex = new RegExp(`^${hasLeadingWildcard ? '.+\\.' : ''}${hostRegexSource}$`);
+  return (host) => net.isIP(host) === 0 && hostNameRegex.test(host);
 }
 
 function createCidrMatcher(
@@ -148,27 +148,30 @@ function createCidrMatcher(
   const getAddressFamily = (ip: string): 'ipv4' | 'ipv6' => (net.isIPv6(ip) ? 'ipv6' : 'ipv4');
   const addressBitCount = net.isIPv6(network) ? 128 : 32;
   if (Number(prefix) > addressBitCount) return undefined;
-  const range = new net.BlockList();
-  range.addSubnet(network, Number(prefix ?? addressBitCount), getAddressFamily(network));
-  return (host) => net.isIP(host) !== 0 && range.check(host, getAddressFamily(host));
+  const subnetList = new net.BlockList();
+  subnetList.addSubnet(network, Number(prefix ?? addressBitCount), getAddressFamily(network));
+  return (host) => net.isIP(host) !== 0 && subnetList.check(host, getAddressFamily(host));
 }
 
 function toReverseDnsName(ip: string): string {
   if (net.isIPv4(ip)) return `${ip.split('.').reverse().join('.')}.in-addr.arpa`;
   // Parse the IPv6 address as a URL, which normalises it to hexadecimal groups only.
-  const [head = [], tail = []] = new URL(`http://[${hostWithoutZone({ host: ip })}]`).hostname
+  const [leadingIpv6Groups = [], trailingIpv6Groups = []] = new URL(
+    `http://[${hostWithoutZone({ host: ip })}]`,
+  ).hostname
     .slice(1, -1)
     .split('::')
     .map((part) => part.split(':').map((group) => group.padStart(4, '0')));
-  const digits = head.join('').padEnd(32 - 4 * tail.length, '0') + tail.join('');
+  const digits =
+    leadingIpv6Groups.join('').padEnd(32 - 4 * trailingIpv6Groups.length, '0') + trailingIpv6Groups.join('');
   return `${digits.split('').reverse().join('.')}.ip6.arpa`;
 }
 
-function normalizeName(host: string): string {
+function normalizeHostName(host: string): string {
   return host.toLowerCase().replace(/\.$/, '');
 }
 
 /** The namespace in a Kubernetes Service name such as `etcd.shop.svc` or `etcd-0.etcd.shop.svc.cluster.local`. */
 function getServiceNamespace(host: string): string | undefined {
-  return /^.+\.([^.]+)\.svc(?:\.|$)/.exec(normalizeName(host))?.[1];
+  return /^.+\.([^.]+)\.svc(?:\.|$)/.exec(normalizeHostName(host))?.[1];
 }

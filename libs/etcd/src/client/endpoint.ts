@@ -120,10 +120,10 @@ export class Endpoint {
 
   #implausibleResponseSizeError(): EtcdError {
     const endpoint = this.address.text;
-    const limit = `${MAX_RESPONSE_BYTES / 1024} KiB`;
+    const sizeLimitText = `${MAX_RESPONSE_BYTES / 1024} KiB`;
     return new EtcdError(
       'etcd.bad-response',
-      `${endpoint} sent a response of more than ${limit}, where etcd sends a few KB.`,
+      `${endpoint} sent a response of more than ${sizeLimitText}, where etcd sends a few KB.`,
       {
         advice: 'Check that the endpoint is an etcd member and not another service.',
         context: { endpoint },
@@ -145,7 +145,7 @@ export class Endpoint {
    *
    * @returns false, and does nothing, if the certificate does not come from a file
    */
-  tryReloadClientCertificate(): boolean {
+  disconnectToReloadClientCert(): boolean {
     if (this.#settings.tls?.certFile === undefined) return false;
     this.#connection?.then(
       ({ session }) => session.close(),
@@ -157,10 +157,10 @@ export class Endpoint {
 
   /** Closes the connection if no call is using it. */
   closeIfIdle(): void {
-    const idleConnection = this.#connection;
-    idleConnection?.then(
-      ({ session, calls }) => {
-        if (calls > 0 || this.#connection !== idleConnection) return;
+    const connectionPromise = this.#connection;
+    connectionPromise?.then(
+      ({ session, calls: activeCallCount }) => {
+        if (activeCallCount > 0 || this.#connection !== connectionPromise) return;
         this.#connection = undefined;
         session.close();
       },

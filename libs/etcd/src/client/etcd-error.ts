@@ -76,14 +76,14 @@ export class EtcdError extends KlosetError<EtcdErrorCode> {
 export function combineFailures(action: string, failures: readonly EtcdError[]): EtcdError {
   const [firstFailure] = failures;
   if (firstFailure !== undefined && failures.length === 1) return firstFailure;
-  const cancellation = failures.find(({ code }) => code === 'etcd.cancelled');
-  if (cancellation !== undefined) return cancellation;
+  const cancelledFailure = failures.find(({ code }) => code === 'etcd.cancelled');
+  if (cancelledFailure !== undefined) return cancelledFailure;
   const haveSameCode =
     firstFailure !== undefined && failures.every((failure) => failure.code === firstFailure.code);
-  const lines = failures.map((failure) => `\n  ${failure.message}`).join('');
+  const failureListText = failures.map((failure) => `\n  ${failure.message}`).join('');
   return new EtcdError(
     haveSameCode ? firstFailure.code : 'etcd.unreachable',
-    `None of the ${failures.length} endpoints could be used to ${action}:${lines}`,
+    `None of the ${failures.length} endpoints could be used to ${action}:${failureListText}`,
     {
       advice:
         findSharedAdvice(failures) ??
@@ -97,6 +97,6 @@ export function combineFailures(action: string, failures: readonly EtcdError[]):
 }
 
 function findSharedAdvice(failures: readonly EtcdError[]): string | undefined {
-  const advice = new Set(failures.map((failure) => failure.advice));
-  return advice.size === 1 ? failures[0]?.advice : undefined;
+  const distinctAdviceTexts = new Set(failures.map((failure) => failure.advice));
+  return distinctAdviceTexts.size === 1 ? failures[0]?.advice : undefined;
 }

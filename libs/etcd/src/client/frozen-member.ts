@@ -45,12 +45,12 @@ export async function waitUntilMemberFreezes(
 ): Promise<EtcdError> {
   let probedAt = -Infinity;
   for (;;) {
-    const dueInMs =
+    const msUntilNextProbe =
       probes.listOtherVoterProbes().length === 0
         ? SINGLE_VOTER_MS
         : Math.max(getSilentSinceMs(), probedAt) + QUIET_MS - performance.now();
-    if (dueInMs > 0) {
-      await sleep(dueInMs, undefined, { signal });
+    if (msUntilNextProbe > 0) {
+      await sleep(msUntilNextProbe, undefined, { signal });
       continue;
     }
     const silentSince = getSilentSinceMs();
@@ -75,13 +75,17 @@ async function isSilentWhileOthersAnswer({
   probeWatchedMember,
   listOtherVoterProbes,
 }: MemberProbes): Promise<boolean> {
-  const watchedMemberProbe = probeWatchedMember();
-  const answersWithin = (ms: number): Promise<boolean> => withTimeoutOr(watchedMemberProbe, ms, () => false);
-  if (await answersWithin(ANSWER_MS)) return false;
-  const anyOtherVoterAnswered = Promise.withResolvers<boolean>();
-  const requests = listOtherVoterProbes().map(async (probe) => {
-    if (await probe()) anyOtherVoterAnswered.resolve(true);
+  const watchedMemberAnswerPromise = probeWatchedMember();
+  const watchedMemberAnswersWithin = (ms: number): Promise<boolean> =>
+    withTimeoutOr(watchedMemberAnswerPromise, ms, () => false);
+  if (await watchedMemberAnswersWithin(ANSWER_MS)) return false;
+  const otherVoterAnswerDeferred = Promise.withResolvers<boolean>();
+  const otherVoterProbePromises = listOtherVoterProbes().map(async (probe) => {
+    if (await probe()) otherVoterAnswerDeferred.resolve(true);
   });
-  Promise.all(requests).then(() => anyOtherVoterAnswered.resolve(false), anyOtherVoterAnswered.reject);
-  return (await anyOtherVoterAnswered.promise) && !(await answersWithin(GRACE_MS));
+  Promise.all(otherVoterProbePromises).then(
+    () => otherVoterAnswerDeferred.resolve(false),
+    otherVoterAnswerDeferred.reject,
+  );
+  return (await otherVoterAnswerDeferred.promise) && !(await watchedMemberAnswersWithin(GRACE_MS));
 }

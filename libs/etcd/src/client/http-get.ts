@@ -23,7 +23,7 @@ export interface HttpAnswer {
  */
 export async function httpGet(
   address: EndpointAddress,
-  { tls, filter, signal }: Pick<EndpointSettings, 'tls' | 'filter' | 'signal'>,
+  { tls, filter: endpointFilter, signal }: Pick<EndpointSettings, 'tls' | 'filter' | 'signal'>,
   path: string,
   timeoutMs: number,
 ): Promise<HttpAnswer | undefined> {
@@ -31,7 +31,7 @@ export async function httpGet(
   const timeoutOrAbortSignal = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
   try {
     const options = {
-      ...filter?.requireAllowed(address),
+      ...endpointFilter?.requireAllowed(address),
       host,
       port,
       path,

@@ -24,19 +24,19 @@ const RETRY_AFTER_MS = 10_000;
 export class MemberDirectory {
   /** The most recent member list that the cluster returned. A search behind a load balancer ends when it has found them all. */
   members: readonly Member[] | undefined;
-  readonly #given: readonly Endpoint[];
+  readonly #configuredEndpoints: readonly Endpoint[];
   readonly #settings: EndpointSettings;
   readonly #session: Session;
   readonly #onlyGiven: boolean;
   readonly #advertised = new Map<string, Endpoint>();
-  readonly #identities = new Map<Endpoint, Promise<bigint>>();
+  readonly #memberIdPromiseByEndpoint = new Map<Endpoint, Promise<bigint>>();
   /**
    * Extra connections through the configured addresses that are load balancers, keyed by the id of the member that each
    * connection reaches.
    */
-  readonly #balanced = new Map<bigint, Endpoint>();
+  readonly #balancedEndpointsByMemberId = new Map<bigint, Endpoint>();
   /** The members that were recently found to be frozen, by id. */
-  readonly #suspended = new Map<string, EtcdError>();
+  readonly #frozenErrorsByMemberId = new Map<string, EtcdError>();
   /** The current or recent search behind load balancers. */
   #search: Promise<void> | undefined;
   #cluster: { readonly id: bigint; readonly endpoint: Endpoint } | undefined;
@@ -47,7 +47,7 @@ export class MemberDirectory {
     session: Session,
     options: { onlyGiven: boolean },
   ) {
-    this.#given = configuredEndpoints;
+    this.#configuredEndpoints = configuredEndpoints;
     this.#settings = settings;
     this.#session = session;
     this.#onlyGiven = options.onlyGiven;
@@ -60,14 +60,16 @@ export class MemberDirectory {
    * @param onUnreachable called for each endpoint that fails while another one answers
    */
   async connectAndReadClusterId(onUnreachable?: (error: EtcdError) => void): Promise<bigint> {
-    const requests = this.#given.map((endpoint) => this.#getOrRequestMemberId(endpoint));
-    await Promise.any(requests).catch((error: unknown) => {
+    const memberIdPromises = this.#configuredEndpoints.map((endpoint) =>
+      this.#getOrRequestMemberId(endpoint),
+    );
+    await Promise.any(memberIdPromises).catch((error: unknown) => {
       throw combineFailures('connect', unpackFailures(error));
     });
-    for (const result of await collectSettledWithin(requests, GRACE_MS)) {
-      if (!(result instanceof EtcdError)) continue;
-      if (result.code === 'etcd.different-clusters') throw result;
-      onUnreachable?.(result);
+    for (const memberIdOrError of await collectSettledWithin(memberIdPromises, GRACE_MS)) {
+      if (!(memberIdOrError instanceof EtcdError)) continue;
+      if (memberIdOrError.code === 'etcd.different-clusters') throw memberIdOrError;
+      onUnreachable?.(memberIdOrError);
     }
     return this.#cluster!.id;
   }
@@ -75,14 +77,14 @@ export class MemberDirectory {
   /** Finds an endpoint that reaches the member. Throws an `EtcdError` if there is none. */
   async findEndpoint(member: Member): Promise<Endpoint> {
     const id = parseMemberId(member);
-    const frozenMemberError = this.#suspended.get(member.id);
+    const frozenMemberError = this.#frozenErrorsByMemberId.get(member.id);
     if (frozenMemberError !== undefined) throw frozenMemberError;
     try {
-      return this.#balanced.get(id) ?? (await this.#findDirectEndpoint(member));
+      return this.#balancedEndpointsByMemberId.get(id) ?? (await this.#findDirectEndpoint(member));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       await this.#findMembersBehindBalancers();
-      const endpoint = this.#balanced.get(id);
+      const endpoint = this.#balancedEndpointsByMemberId.get(id);
       if (endpoint === undefined) throw error;
       return endpoint;
     }
@@ -95,20 +97,20 @@ export class MemberDirectory {
   suspendCallsToMember({ id }: Member, endpoint: Endpoint, error: EtcdError): void {
     endpoint.isResponsive = false;
     endpoint.close();
-    this.#suspended.set(id, error);
-    setTimeout(() => this.#suspended.delete(id), RETRY_AFTER_MS).unref();
+    this.#frozenErrorsByMemberId.set(id, error);
+    setTimeout(() => this.#frozenErrorsByMemberId.delete(id), RETRY_AFTER_MS).unref();
   }
 
   #findMembersBehindBalancers(): Promise<void> {
     if (this.#search !== undefined) return this.#search;
-    const search = Promise.all(
-      this.#given.map((configuredEndpoint) => this.#searchBehindBalancer(configuredEndpoint)),
+    const searchPromise = Promise.all(
+      this.#configuredEndpoints.map((configuredEndpoint) => this.#searchBehindBalancer(configuredEndpoint)),
     ).then(() => {
       setTimeout(() => {
-        if (this.#search === search) this.#search = undefined;
+        if (this.#search === searchPromise) this.#search = undefined;
       }, RETRY_AFTER_MS).unref();
     });
-    return (this.#search = search);
+    return (this.#search = searchPromise);
   }
 
   async #searchBehindBalancer(configuredEndpoint: Endpoint): Promise<void> {
@@ -121,14 +123,14 @@ export class MemberDirectory {
       requestMemberId: (endpoint) => this.#requestMemberId(endpoint),
     });
     for (const [id, endpoint] of endpointsByMemberId) {
-      this.#balanced.get(id)?.closeIfIdle();
-      this.#balanced.set(id, endpoint);
+      this.#balancedEndpointsByMemberId.get(id)?.closeIfIdle();
+      this.#balancedEndpointsByMemberId.set(id, endpoint);
     }
   }
 
   async #findDirectEndpoint(member: Member): Promise<Endpoint> {
     const configuredEndpointOrErrors = await waitForFirstSuccess(
-      this.#given.map((endpoint) => this.#requireEndpointReachesMember(member, endpoint)),
+      this.#configuredEndpoints.map((endpoint) => this.#requireEndpointReachesMember(member, endpoint)),
     );
     if (configuredEndpointOrErrors instanceof Endpoint) return configuredEndpointOrErrors;
     if (this.#onlyGiven) {
@@ -177,13 +179,14 @@ export class MemberDirectory {
    */
   getOrCreateEndpoint(text: string): Endpoint {
     const address = parseEndpoint(text);
-    const key = toNormalizedHostPort(address);
+    const normalizedHostPort = toNormalizedHostPort(address);
     const knownEndpoint =
-      this.#given.find((endpoint) => toNormalizedHostPort(endpoint.address) === key) ??
-      this.#advertised.get(key);
+      this.#configuredEndpoints.find(
+        (endpoint) => toNormalizedHostPort(endpoint.address) === normalizedHostPort,
+      ) ?? this.#advertised.get(normalizedHostPort);
     if (knownEndpoint !== undefined) return knownEndpoint;
     const endpoint = new Endpoint(this.#requiresTls ? withTls(address) : address, this.#settings);
-    this.#advertised.set(key, endpoint);
+    this.#advertised.set(normalizedHostPort, endpoint);
     return endpoint;
   }
 
@@ -191,14 +194,14 @@ export class MemberDirectory {
   requireExpectedMember(endpoint: Endpoint, member: Member, header: ResponseHeader): void {
     if (header.memberId === parseMemberId(member) || member.isProxy === true) return;
     // The connection was reopened, and a load balancer chose another member.
-    this.#identities.delete(endpoint);
-    if (this.#balanced.delete(parseMemberId(member))) endpoint.closeIfIdle();
+    this.#memberIdPromiseByEndpoint.delete(endpoint);
+    if (this.#balancedEndpointsByMemberId.delete(parseMemberId(member))) endpoint.closeIfIdle();
     this.#search = undefined;
     throw wrongMemberError(endpoint, member, header.memberId);
   }
 
   /** Closes idle connections. They are reopened on demand. */
-  closeIfIdle(): void {
+  closeIdleConnections(): void {
     for (const endpoint of this.#all) endpoint.closeIfIdle();
   }
 
@@ -207,25 +210,30 @@ export class MemberDirectory {
   }
 
   get #all(): Endpoint[] {
-    return [...this.#given, ...this.#advertised.values(), ...this.#balanced.values()];
+    return [
+      ...this.#configuredEndpoints,
+      ...this.#advertised.values(),
+      ...this.#balancedEndpointsByMemberId.values(),
+    ];
   }
 
   get #requiresTls(): boolean {
-    return this.#given.some(({ secure }) => secure);
+    return this.#configuredEndpoints.some(({ secure }) => secure);
   }
 
   #getOrRequestMemberId(endpoint: Endpoint): Promise<bigint> {
-    const cachedMemberIdRequest = this.#identities.get(endpoint);
-    if (cachedMemberIdRequest !== undefined) return cachedMemberIdRequest;
-    const request = this.#requestMemberId(endpoint);
-    this.#identities.set(endpoint, request);
-    request.catch(() => {
+    const cachedMemberIdPromise = this.#memberIdPromiseByEndpoint.get(endpoint);
+    if (cachedMemberIdPromise !== undefined) return cachedMemberIdPromise;
+    const memberIdPromise = this.#requestMemberId(endpoint);
+    this.#memberIdPromiseByEndpoint.set(endpoint, memberIdPromise);
+    memberIdPromise.catch(() => {
       const evictFailedRequest = () => {
-        if (this.#identities.get(endpoint) === request) this.#identities.delete(endpoint);
+        if (this.#memberIdPromiseByEndpoint.get(endpoint) === memberIdPromise)
+          this.#memberIdPromiseByEndpoint.delete(endpoint);
       };
       setTimeout(evictFailedRequest, RETRY_AFTER_MS).unref();
     });
-    return request;
+    return memberIdPromise;
   }
 
   async #requestMemberId(endpoint: Endpoint): Promise<bigint> {
@@ -236,10 +244,10 @@ export class MemberDirectory {
   #checkClusterAndGetMemberId(endpoint: Endpoint, { clusterId, memberId }: ResponseHeader): bigint {
     this.#cluster ??= { id: clusterId, endpoint };
     if (clusterId === this.#cluster.id) return memberId;
-    const otherAddress = this.#cluster.endpoint.address.text;
+    const firstRespondingAddress = this.#cluster.endpoint.address.text;
     throw new EtcdError(
       'etcd.different-clusters',
-      `${endpoint.address.text} belongs to cluster ${formatId(clusterId)}, but ${otherAddress} to cluster ${formatId(this.#cluster.id)}.`,
+      `${endpoint.address.text} belongs to cluster ${formatId(clusterId)}, but ${firstRespondingAddress} to cluster ${formatId(this.#cluster.id)}.`,
       {
         advice: 'Give the endpoints of one cluster only.',
         context: { endpoint: endpoint.address.text, clusterId: formatId(clusterId) },
@@ -341,7 +349,7 @@ async function collectSettledWithin(
   timeMs: number,
 ): Promise<unknown[]> {
   const results: unknown[] = [];
-  const allSettled = Promise.all(
+  const allSettledPromise = Promise.all(
     promises.map((promise) =>
       promise.then(
         (value) => results.push(value),
@@ -349,6 +357,6 @@ async function collectSettledWithin(
       ),
     ),
   );
-  await withTimeoutOr(allSettled, timeMs, () => undefined);
+  await withTimeoutOr(allSettledPromise, timeMs, () => undefined);
   return results;
 }

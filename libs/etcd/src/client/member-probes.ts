@@ -13,12 +13,16 @@ export function createMemberProbes(
   member: Member,
   endpoint: Endpoint,
 ): MemberProbes {
-  let respondingEndpoint: Endpoint | undefined;
+  let responsiveOtherVoterEndpoint: Endpoint | undefined;
   const requestMemberList = (target: Endpoint) => session.call(target, MEMBER_LIST, { linearizable: false });
-  const probeOther = async (other: Member): Promise<boolean> => {
-    const target = await directory.findEndpoint(other);
-    directory.requireExpectedMember(target, other, (await requestMemberList(target)).header);
-    respondingEndpoint = target;
+  const probeOtherVoter = async (other: Member): Promise<boolean> => {
+    const otherVoterEndpoint = await directory.findEndpoint(other);
+    directory.requireExpectedMember(
+      otherVoterEndpoint,
+      other,
+      (await requestMemberList(otherVoterEndpoint)).header,
+    );
+    responsiveOtherVoterEndpoint = otherVoterEndpoint;
     return true;
   };
   return {
@@ -33,13 +37,13 @@ export function createMemberProbes(
         .filter(({ id, isLearner }) => id !== member.id && !isLearner)
         .map(
           (other) => () =>
-            probeOther(other).catch((error: unknown) => {
+            probeOtherVoter(other).catch((error: unknown) => {
               if (error instanceof EtcdError) return false;
               throw error;
             }),
         ),
     abandonWatchedMember(error) {
-      session.preferred = respondingEndpoint;
+      session.preferred = responsiveOtherVoterEndpoint;
       directory.suspendCallsToMember(member, endpoint, error);
     },
   };

@@ -35,11 +35,11 @@ export function rankMembers(
   views: readonly MemberView[],
   alarms: readonly Alarm[] | EtcdError,
 ): RankedMember[] {
-  const leadingRaftIndex = findHighestRaftIndex(views);
+  const highestRaftIndex = findHighestRaftIndex(views);
   return views
-    .map((view) => rankMember(view, leadingRaftIndex, alarms))
+    .map((view) => rankMember(view, highestRaftIndex, alarms))
     .toSorted((one, other) => compareRanks(one.order, other.order))
-    .map(({ ranked }) => ranked);
+    .map(({ ranked: rankedMember }) => rankedMember);
 }
 
 function findHighestRaftIndex(views: readonly MemberView[]): bigint {
@@ -76,26 +76,26 @@ function rankMember(
   }
   const raftIndexLag =
     highestRaftIndex > status.raftAppliedIndex ? highestRaftIndex - status.raftAppliedIndex : 0n;
-  const drawbacks = {
+  const drawbackFlags = {
     corrupt: hasAlarm(alarms, member, 'CORRUPT'),
     learner: status.isLearner || member.isLearner,
     leaderless: status.leader === undefined,
     behind: raftIndexLag > MAX_LAG_ENTRIES,
     leads: status.leader === status.memberId,
   };
-  const reasons = [
-    drawbacks.corrupt && 'etcd has raised a CORRUPT alarm',
-    drawbacks.learner && 'is a learner',
-    drawbacks.leaderless && 'sees no leader',
-    drawbacks.behind && `is ${raftIndexLag} entries behind`,
-    drawbacks.leads && 'is the leader',
+  const drawbackDescriptions = [
+    drawbackFlags.corrupt && 'etcd has raised a CORRUPT alarm',
+    drawbackFlags.learner && 'is a learner',
+    drawbackFlags.leaderless && 'sees no leader',
+    drawbackFlags.behind && `is ${raftIndexLag} entries behind`,
+    drawbackFlags.leads && 'is the leader',
   ].filter((reason) => reason !== false);
-  const drawbackScores = Object.values(drawbacks).map(Number);
+  const drawbackScores = Object.values(drawbackFlags).map(Number);
   return {
     ranked: {
       member,
       status,
-      reasons,
+      reasons: drawbackDescriptions,
       warnings: collectWarnings(member, status, alarms),
       alarms: listMemberAlarmTypes(alarms, member),
       excluded: undefined,
@@ -110,7 +110,7 @@ function collectWarnings(
   { version, errors }: MemberStatus,
   alarms: readonly Alarm[] | EtcdError,
 ): string[] {
-  const reportedErrors = errors.filter((error) => !/NOSPACE|CORRUPT/.test(error));
+  const nonAlarmErrors = errors.filter((error) => !/NOSPACE|CORRUPT/.test(error));
   return [
     hasAlarm(alarms, member, 'CORRUPT') &&
       'etcd has raised a CORRUPT alarm: the members hold different data, and this one may hold the wrong data.',
@@ -118,7 +118,7 @@ function collectWarnings(
       'etcd has raised a NOSPACE alarm: the cluster rejects writes, and so will a restored one until the alarm is disarmed.',
     /^3\.5\.[0-2]$/.test(version) &&
       `etcd ${version} can lose consistency between members when it is killed: update to 3.5.3 or later.`,
-    reportedErrors.length > 0 && `The member reports: ${truncate(reportedErrors.join('; '))}.`,
+    nonAlarmErrors.length > 0 && `The member reports: ${truncate(nonAlarmErrors.join('; '))}.`,
     alarms instanceof EtcdError && `The alarms could not be read: ${alarms.message}`,
   ].filter((warning) => warning !== false);
 }

@@ -2,18 +2,18 @@ import { type Socket } from 'node:net';
 
 /** Counts the bytes received over a set of connections, without keeping closed connections in memory. */
 export class ReceivedBytes {
-  readonly #open = new Set<Pick<Socket, 'bytesRead'>>();
-  #closed = 0;
+  readonly #openSockets = new Set<Pick<Socket, 'bytesRead'>>();
+  #closedSocketBytes = 0;
 
   trackSocket(connection: Pick<Socket, 'bytesRead' | 'once'>): void {
-    this.#open.add(connection);
+    this.#openSockets.add(connection);
     connection.once('close', () => {
-      this.#open.delete(connection);
-      this.#closed += connection.bytesRead;
+      this.#openSockets.delete(connection);
+      this.#closedSocketBytes += connection.bytesRead;
     });
   }
 
   get total(): number {
-    return [...this.#open].reduce((sum, { bytesRead }) => sum + bytesRead, this.#closed);
+    return [...this.#openSockets].reduce((sum, { bytesRead }) => sum + bytesRead, this.#closedSocketBytes);
   }
 }

@@ -1,4 +1,4 @@
-import { mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { EtcdError, type EtcdErrorCode } from './etcd-error.ts';
 import { type KeyQuery, type StoredKey } from './key-value-types.ts';
 import { type Session } from './auth-session.ts';
@@ -20,12 +20,16 @@ export async function* readKeysInBatches(
     keys.slice(part * MAX_TXN_OPS, (part + 1) * MAX_TXN_OPS),
   );
   const readKeyBatch = (part: readonly Uint8Array[]) => readBatchUnlessTooLarge(session, part, revision);
-  for await (const { item, result } of mapInOrder(keyBatches, READS_AT_ONCE, readKeyBatch)) {
-    if (result !== undefined) yield result;
+  for await (const { item: keyBatch, result: storedKeys } of mapConcurrentlyInOrder(
+    keyBatches,
+    READS_AT_ONCE,
+    readKeyBatch,
+  )) {
+    if (storedKeys !== undefined) yield storedKeys;
     else {
-      const halfCount = item.length >> 1;
-      yield* readKeysInBatches(session, item.slice(0, halfCount), revision);
-      yield* readKeysInBatches(session, item.slice(halfCount), revision);
+      const halfCount = keyBatch.length >> 1;
+      yield* readKeysInBatches(session, keyBatch.slice(0, halfCount), revision);
+      yield* readKeysInBatches(session, keyBatch.slice(halfCount), revision);
     }
   }
 }
@@ -38,8 +42,10 @@ async function readBatchUnlessTooLarge(
 ): Promise<readonly StoredKey[] | undefined> {
   const request = { conditions: [], writes: [], reads: keys.map((key) => ({ key, revision })) };
   try {
-    const { found } = await session.callAnyEndpoint('read keys', TXN, request, { requireLeader: true });
-    return found.filter((key) => key !== undefined);
+    const { found: foundKeys } = await session.callAnyEndpoint('read keys', TXN, request, {
+      requireLeader: true,
+    });
+    return foundKeys.filter((key) => key !== undefined);
   } catch (error) {
     if (!(error instanceof EtcdError) || !SIZE_LIMIT_CODES.includes(error.code) || keys.length === 1)
       throw error;

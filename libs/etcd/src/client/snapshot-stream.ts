@@ -89,29 +89,33 @@ class SnapshotReader {
   #onData(chunk: Buffer): void {
     if (this.#isFinished) return;
     try {
-      const pieces = this.#decoder.extractBlobPieces(chunk);
+      const blobPieces = this.#decoder.extractBlobPieces(chunk);
       // A read error in the server can cause an endless run of empty blobs, which must not count as progress.
-      if (pieces.length === 0) return;
+      if (blobPieces.length === 0) return;
       this.#watchdog.recordProgress();
-      for (const piece of pieces) this.#receivedBytes += piece.length;
+      for (const piece of blobPieces) this.#receivedBytes += piece.length;
       if (this.#start !== undefined) {
-        this.#passToSink(pieces, 0);
+        this.#passToSink(blobPieces, 0);
         return;
       }
-      this.#piecesBeforeFirstMessage.push(...pieces);
+      this.#piecesBeforeFirstMessage.push(...blobPieces);
       if (this.#decoder.first !== undefined) this.#onFirstMessage(this.#decoder.first);
     } catch (error) {
       this.#fail(error as Error);
     }
   }
 
-  #onFirstMessage({ blobBytes, remaining, version }: SnapshotMessage): void {
-    this.#start = { bytes: blobBytes + remaining + CHECKSUM_BYTES, storageVersion: version };
-    const pieces = this.#piecesBeforeFirstMessage;
+  #onFirstMessage({
+    blobBytes,
+    remaining: remainingDatabaseBytes,
+    version: storageVersion,
+  }: SnapshotMessage): void {
+    this.#start = { bytes: blobBytes + remainingDatabaseBytes + CHECKSUM_BYTES, storageVersion };
+    const bufferedBlobPieces = this.#piecesBeforeFirstMessage;
     this.#piecesBeforeFirstMessage = [];
-    const startResult = this.#options.onStart?.(this.#start);
-    if (startResult === undefined) this.#passToSink(pieces, 0);
-    else this.#pauseUntil(startResult, () => this.#passToSink(pieces, 0));
+    const onStartPromise = this.#options.onStart?.(this.#start);
+    if (onStartPromise === undefined) this.#passToSink(bufferedBlobPieces, 0);
+    else this.#pauseUntil(onStartPromise, () => this.#passToSink(bufferedBlobPieces, 0));
   }
 
   /**
@@ -120,9 +124,9 @@ class SnapshotReader {
    */
   #passToSink(pieces: readonly Uint8Array[], from: number): boolean {
     for (let pieceIndex = from; pieceIndex < pieces.length && !this.#isFinished; pieceIndex++) {
-      const backpressure = this.#onBlob(pieces[pieceIndex]!);
-      if (backpressure !== undefined) {
-        this.#pauseUntil(backpressure, () => this.#passToSink(pieces, pieceIndex + 1));
+      const sinkReadyPromise = this.#onBlob(pieces[pieceIndex]!);
+      if (sinkReadyPromise !== undefined) {
+        this.#pauseUntil(sinkReadyPromise, () => this.#passToSink(pieces, pieceIndex + 1));
         return false;
       }
     }
@@ -215,7 +219,7 @@ function endedEarlyError(endpoint: string, received: number, expected: number | 
 class ProgressWatchdog {
   readonly #limitMs: number;
   readonly #onStall: () => void;
-  #last = performance.now();
+  #lastProgressAtMs = performance.now();
   #suspended = false;
   #timer: NodeJS.Timeout | undefined;
 
@@ -226,7 +230,7 @@ class ProgressWatchdog {
   }
 
   recordProgress(): void {
-    this.#last = performance.now();
+    this.#lastProgressAtMs = performance.now();
   }
 
   /** Stops counting while the reader itself has paused the stream. */
@@ -245,7 +249,7 @@ class ProgressWatchdog {
 
   #scheduleStallCheck(timeMs: number): void {
     this.#timer = setTimeout(() => {
-      const idleMs = this.#suspended ? 0 : performance.now() - this.#last;
+      const idleMs = this.#suspended ? 0 : performance.now() - this.#lastProgressAtMs;
       if (idleMs >= this.#limitMs) this.#onStall();
       else this.#scheduleStallCheck(this.#limitMs - idleMs);
     }, timeMs);

@@ -16,9 +16,9 @@ const loading = new WeakMap<EtcdTls, Promise<tls.SecureContext>>();
 export function loadSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
   const pendingContext = loading.get(settings);
   if (pendingContext !== undefined) return pendingContext;
-  const context = buildSecureContext(settings).finally(() => loading.delete(settings));
-  loading.set(settings, context);
-  return context;
+  const secureContextPromise = buildSecureContext(settings).finally(() => loading.delete(settings));
+  loading.set(settings, secureContextPromise);
+  return secureContextPromise;
 }
 
 async function buildSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
@@ -43,7 +43,9 @@ async function buildSecureContext(settings: EtcdTls): Promise<tls.SecureContext>
 }
 
 /** When the client certificate expires, or undefined if there is none that can be read. */
-export async function readCertificateExpiry({ certFile, cert }: EtcdTls = {}): Promise<Date | undefined> {
+export async function readClientCertificateExpiry({ certFile, cert }: EtcdTls = {}): Promise<
+  Date | undefined
+> {
   try {
     const pem = certFile === undefined ? cert : await readPem(certFile, 'CERTIFICATE');
     return pem === undefined ? undefined : new X509Certificate(pem).validToDate;
@@ -91,10 +93,10 @@ function unusableTlsError({ caFile, certFile, keyFile }: EtcdTls, cause: unknown
       cause,
     });
   }
-  const files = [caFile, certFile, keyFile].filter((file) => file !== undefined).join(', ');
+  const fileListText = [caFile, certFile, keyFile].filter((file) => file !== undefined).join(', ');
   return new EtcdError(
     'etcd.file',
-    `The TLS ${files === '' ? 'certificates' : `files ${files}`} cannot be used: ${getMessage(cause)}.`,
+    `The TLS ${fileListText === '' ? 'certificates' : `files ${fileListText}`} cannot be used: ${getMessage(cause)}.`,
     {
       advice: 'They must be PEM files, and the key must not be protected by a passphrase.',
       context: { file: keyFile ?? caFile },

@@ -37,9 +37,9 @@ export async function* watchCluster(
 ): AsyncGenerator<WatchedRevision, void, undefined> {
   const { signal, lagTimeoutMs: initialLagTimeoutMs = LAG_TIMEOUT_MS } = options;
   /** The members that have failed since the last delivered revision. */
-  const failedMembers = new Set<string>();
-  let { from } = options;
-  let lastRevision: WatchedRevision | undefined;
+  const failedMemberIds = new Set<string>();
+  let { from: nextRevision } = options;
+  let lastRevisionWithEvents: WatchedRevision | undefined;
   let lagTimeoutMs = initialLagTimeoutMs;
   let usesFragments = false;
   let interruption: { readonly member: Member | undefined; readonly error: EtcdError } | undefined;
@@ -47,29 +47,30 @@ export async function* watchCluster(
     let member: Member | undefined;
     const startedAt = performance.now();
     try {
-      member = chooseMember(await unlessCancelled(cluster.listRankedMembers(), signal), failedMembers);
+      member = chooseMember(await unlessCancelled(cluster.listRankedMembers(), signal), failedMemberIds);
       if (interruption !== undefined) {
         await options.beforeResume?.();
         if (interruption.member !== undefined && interruption.member.id !== member.id)
           options.onMemberChange?.(member, interruption.error);
       }
       interruption = undefined;
-      const previousKeyValues = lastRevision?.events.map(({ keyValue }) => keyValue) ?? options.before;
-      const mayStartAtCompaction = lastRevision === undefined && options.mayStartAtCompaction;
+      const lastRevisionKeyValues =
+        lastRevisionWithEvents?.events.map(({ keyValue }) => keyValue) ?? options.before;
+      const mayStartAtCompaction = lastRevisionWithEvents === undefined && options.mayStartAtCompaction;
       const watchOptions = {
         ...options,
-        from,
-        before: previousKeyValues,
+        from: nextRevision,
+        before: lastRevisionKeyValues,
         lagTimeoutMs,
         fragments: usesFragments,
         mayStartAtCompaction,
       };
       for await (const watchedRevision of cluster.watch(member, watchOptions)) {
         if (watchedRevision.events.length > 0) {
-          from = watchedRevision.revision + 1n;
-          lastRevision = watchedRevision;
+          nextRevision = watchedRevision.revision + 1n;
+          lastRevisionWithEvents = watchedRevision;
           failureCount = 0;
-          failedMembers.clear();
+          failedMemberIds.clear();
           lagTimeoutMs = initialLagTimeoutMs;
         }
         yield watchedRevision;
@@ -91,7 +92,7 @@ export async function* watchCluster(
       const retryDelayMs = PAUSES_MS[failureCount];
       if (!isTemporary(error) || retryDelayMs === undefined) throw error;
       interruption ??= { member, error };
-      if (member !== undefined) failedMembers.add(member.id);
+      if (member !== undefined) failedMemberIds.add(member.id);
       await sleep(retryDelayMs, undefined, { signal }).catch(() => undefined);
     }
   }
@@ -99,13 +100,15 @@ export async function* watchCluster(
 
 /** Returns the best voter that has not failed, or the best voter if all have failed. */
 function chooseMember(members: readonly RankedMember[], failed: Set<string>): Member {
-  const usableMembers = members.filter(({ member, excluded }) => excluded === undefined && !member.isLearner);
+  const usableMembers = members.filter(
+    ({ member, excluded: exclusionReason }) => exclusionReason === undefined && !member.isLearner,
+  );
   const untriedMember = usableMembers.find(({ member }) => !failed.has(member.id));
   if (untriedMember === undefined) failed.clear();
   const bestMember = untriedMember ?? usableMembers[0];
   if (bestMember !== undefined) return bestMember.member;
   throw new EtcdError('etcd.unreachable', 'No voting member of the cluster can be reached.', {
-    advice: members.find(({ excluded }) => excluded !== undefined)?.excluded,
+    advice: members.find(({ excluded: exclusionReason }) => exclusionReason !== undefined)?.excluded,
     retryable: true,
   });
 }

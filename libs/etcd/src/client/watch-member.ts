@@ -87,29 +87,31 @@ export async function* watchMember(
   options: MemberWatchOptions,
 ): AsyncGenerator<WatchedRevision, void, undefined> {
   const {
-    from,
-    before: previousKeyValues,
+    from: startRevision,
+    before: precedingRevisionKeyValues,
     signal,
     lagTimeoutMs = LAG_TIMEOUT_MS,
     onClusterRevision,
   } = options;
   // Some etcd releases omit deletions at the compaction revision itself. Start one revision earlier, so that the watch
   // fails if `from` is the compaction revision.
-  const call = await startWatch(from > 1n && options.mayStartAtCompaction !== true ? from - 1n : from);
-  const { endpoint, answer: responseStream, cancel, probes } = call;
-  const watchProgress = new WatchProgress(from, previousKeyValues);
+  const call = await startWatch(
+    startRevision > 1n && options.mayStartAtCompaction !== true ? startRevision - 1n : startRevision,
+  );
+  const { endpoint, answer: responseStream, cancel, probes: livenessProbes } = call;
+  const watchProgress = new WatchProgress(startRevision, precedingRevisionKeyValues);
   const watchEndController = new AbortController();
-  let failure: EtcdError | undefined;
+  let lagOrFreezeError: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
   try {
     if (signal?.aborted === true) throw cancelledError(signal);
-    if (call.revision < from - 1n) {
+    if (call.revision < startRevision - 1n) {
       throw clusterRestoredError(
-        `is at revision ${call.revision}, but the watch was to resume at revision ${from}`,
+        `is at revision ${call.revision}, but the watch was to resume at revision ${startRevision}`,
       );
     }
     const cancelLaggingWatch = (): void => {
-      failure ??= laggingError(endpoint, watchProgress.last, lagTimeoutMs);
+      lagOrFreezeError ??= laggingError(endpoint, watchProgress.last, lagTimeoutMs);
       cancel();
     };
     const lagOptions = { readClusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
@@ -118,24 +120,27 @@ export async function* watchMember(
       () => undefined,
     );
     const abandonFrozenMember = (error: EtcdError): void => {
-      failure = error;
-      probes.abandonWatchedMember(error);
+      lagOrFreezeError = error;
+      livenessProbes.abandonWatchedMember(error);
       cancel();
     };
-    waitUntilMemberFreezes(endpoint, probes, () => watchProgress.heardAt, watchEndController.signal).then(
-      abandonFrozenMember,
-      () => undefined,
-    );
+    waitUntilMemberFreezes(
+      endpoint,
+      livenessProbes,
+      () => watchProgress.heardAt,
+      watchEndController.signal,
+    ).then(abandonFrozenMember, () => undefined);
     for await (const message of readMessages(
       watchProgress.trackArrivals(responseStream),
       MAX_MESSAGE_BYTES,
     )) {
       const response = decodeWatchResponse(message);
-      if (response.compactRevision > 0n) throw compactedError(endpoint, from, response.compactRevision);
+      if (response.compactRevision > 0n)
+        throw compactedError(endpoint, startRevision, response.compactRevision);
       if (response.isCanceled) {
         throw call.statusToError({ code: GRPC.UNKNOWN, details: response.cancelReason });
       }
-      for (const completeRevision of watchProgress.addResponse(response)) {
+      for (const completeRevision of watchProgress.assembleRevisionsFromResponse(response)) {
         watchProgress.isWaitingForMember = false;
         yield completeRevision;
         watchProgress.isWaitingForMember = true;
@@ -147,7 +152,7 @@ export async function* watchMember(
           return;
       }
     }
-    throw failure ?? call.statusToError(await call.status);
+    throw lagOrFreezeError ?? call.statusToError(await call.status);
   } finally {
     watchEndController.abort();
     signal?.removeEventListener('abort', cancel);
@@ -164,7 +169,7 @@ class WatchProgress {
   #receivedAt = performance.now();
   readonly #from: bigint;
   /** The changes of revision `from - 1` that have not been matched yet, or undefined if they are unknown. */
-  readonly #before: IterableIterator<Uint8Array> | undefined;
+  readonly #precedingRevisionChanges: IterableIterator<Uint8Array> | undefined;
   /**
    * The member's revision in its latest response with events, or undefined if none has arrived since the last
    * check.
@@ -175,7 +180,7 @@ class WatchProgress {
 
   constructor(from: bigint, before: readonly Uint8Array[] | undefined) {
     this.#from = from;
-    this.#before = before?.values();
+    this.#precedingRevisionChanges = before?.values();
     this.last = from - 1n;
   }
 
@@ -193,7 +198,7 @@ class WatchProgress {
   }
 
   /** Adds a response and returns the revisions that it completes. */
-  addResponse({ header, isCreated, isFragment, events }: WatchResponse): WatchedRevision[] {
+  assembleRevisionsFromResponse({ header, isCreated, isFragment, events }: WatchResponse): WatchedRevision[] {
     if (events.length === 0) return isCreated ? [] : [{ revision: header.revision, events }];
     this.#memberRevision = header.revision;
     const completeRevisions: WatchedRevision[] = [];
@@ -217,8 +222,8 @@ class WatchProgress {
    * can omit deletions.
    */
   #requireEventSeenBefore({ revision, keyValue }: WatchedEvent): void {
-    if (this.#before === undefined) return;
-    for (const knownChangeBytes of this.#before) {
+    if (this.#precedingRevisionChanges === undefined) return;
+    for (const knownChangeBytes of this.#precedingRevisionChanges) {
       if (Buffer.compare(knownChangeBytes, keyValue.subarray(0, knownChangeBytes.length)) === 0) return;
     }
     throw clusterRestoredError(`now has different changes in revision ${revision}`);
@@ -250,14 +255,14 @@ async function waitUntilMemberLags(
 ): Promise<void> {
   const reportDelayMs = Math.min(SETTLE_MS, timeoutMs);
   for (;;) {
-    const { last: lastRevision } = watchProgress;
+    const { last: lastReceivedRevision } = watchProgress;
     const revisionRequestedAt = new Date();
     // Ignore failures: without a quorum, the member cancels the watch itself.
-    const targetRevision = await readClusterRevision().catch(() => 0n);
+    const clusterRevision = await readClusterRevision().catch(() => 0n);
     await sleep(reportDelayMs, undefined, { signal });
-    if (targetRevision >= lastRevision) onClusterRevision?.(targetRevision, revisionRequestedAt);
+    if (clusterRevision >= lastReceivedRevision) onClusterRevision?.(clusterRevision, revisionRequestedAt);
     await sleep(timeoutMs - reportDelayMs, undefined, { signal });
-    if (watchProgress.takeReachedRevision() < targetRevision && watchProgress.isWaitingForMember) return;
+    if (watchProgress.takeReachedRevision() < clusterRevision && watchProgress.isWaitingForMember) return;
   }
 }
 

@@ -92,11 +92,11 @@ export class ChangeLogVersions {
   ): Promise<readonly RowEntry[]> {
     const endRevision = next?.compactRevision ?? Infinity;
     const versions: RowEntry[] = [];
-    for await (const segment of this.iterateSegmentKeysSince(since, endRevision, signal)) {
-      for (const { row } of iterateRowsOfKey(segment.index, decodeLatin1(key))) {
-        if (row.main <= segment.after || row.main > segment.to) continue;
-        versions.push(new RowEntry(row, segment.head.digest, row.key));
-        this.#outlines.set(chunkName(this.#cluster.id, segment.head.digest), segment.head);
+    for await (const segmentKeys of this.iterateSegmentKeysSince(since, endRevision, signal)) {
+      for (const { row } of iterateRowsOfKey(segmentKeys.index, decodeLatin1(key))) {
+        if (row.main <= segmentKeys.after || row.main > segmentKeys.to) continue;
+        versions.push(new RowEntry(row, segmentKeys.head.digest, row.key));
+        this.#outlines.set(chunkName(this.#cluster.id, segmentKeys.head.digest), segmentKeys.head);
       }
     }
     return versions;
@@ -116,42 +116,46 @@ export class ChangeLogVersions {
       revision,
       this.#timelines.get(since.id)?.segments ?? [],
     );
-    const { ring, id: cluster } = this.#cluster;
+    const { ring, id: clusterId } = this.#cluster;
     let afterRevision = since.revision;
-    for await (const { head, chunk } of readChunksOfSegments(this.#cluster, segments, signal)) {
+    for await (const { head: segmentOutline, chunk } of readChunksOfSegments(
+      this.#cluster,
+      segments,
+      signal,
+    )) {
       // The revisions after an unreadable segment cannot be replayed.
       if (chunk === undefined) return;
-      const chunkContext = { store: ring.store, cluster };
+      const chunkContext = { store: ring.store, cluster: clusterId };
       const openedChunk = openChunk(
         chunk,
         (epoch) => ring.dataPrivateKey(epoch),
         chunkContext,
-        chunkName(cluster, head.digest),
+        chunkName(clusterId, segmentOutline.digest),
       );
       yield {
-        head,
+        head: segmentOutline,
         index: openedChunk.decryptIndex(),
         after: afterRevision,
-        to: Math.min(revision, reachedRevision, head.to),
+        to: Math.min(revision, reachedRevision, segmentOutline.to),
       };
-      afterRevision = head.to;
+      afterRevision = segmentOutline.to;
     }
   }
 
   /** Returns when a revision of a snapshot's timeline was written, unless the follower missed it or received it late. */
   findWriteTime({ id }: SnapshotSummary, revision: number): Date | undefined {
-    const hasWriteTime = ({ after, to, writeTimes }: SegmentOutline): boolean =>
+    const hasWriteTimeForRevision = ({ after, to, writeTimes }: SegmentOutline): boolean =>
       after < revision && revision <= to && writeTimes !== '';
     if (
       this.#decoded === undefined ||
-      !hasWriteTime(this.#decoded.segment) ||
+      !hasWriteTimeForRevision(this.#decoded.segment) ||
       this.#decoded.snapshot !== id
     ) {
-      const segment = this.#timelines.get(id)?.segments.find(hasWriteTime);
+      const segment = this.#timelines.get(id)?.segments.find(hasWriteTimeForRevision);
       if (segment === undefined) return undefined;
       this.#decoded = { snapshot: id, segment, times: decodeWriteTimes(segment.writeTimes) };
     }
-    const timeEntry = this.#decoded.times.find(([last]) => last >= revision);
-    return timeEntry && new Date(timeEntry[1]);
+    const revisionAndWriteTime = this.#decoded.times.find(([writtenRevision]) => writtenRevision >= revision);
+    return revisionAndWriteTime && new Date(revisionAndWriteTime[1]);
   }
 }

@@ -64,28 +64,32 @@ export async function* iterateChangesBetween(
   after: KeyView,
   options: ChangesOptions,
 ): AsyncGenerator<Change> {
-  const { opener: decryptor, withNoise = false, onNoise } = options;
-  const prefixes = listKubernetesPrefixes(before, after);
-  const differences = compareViews(before, after, buildNoiseFilteringOptions(prefixes, options));
+  const {
+    opener: decryptor,
+    withNoise: includesNoisyChanges = false,
+    onNoise: onNoisyChangeSkipped,
+  } = options;
+  const kubernetesPrefixes = listKubernetesPrefixes(before, after);
+  const differences = compareViews(before, after, buildNoiseFilteringOptions(kubernetesPrefixes, options));
   for await (const difference of differences) {
     const [oldValue, newValue] = [
       decodeValueIfPresent(difference.before, decryptor),
       decodeValueIfPresent(difference.after, decryptor),
     ];
-    if (!withNoise && differsOnlyInNoisyFields(oldValue?.content, newValue?.content)) {
-      onNoise?.('object');
+    if (!includesNoisyChanges && differsOnlyInNoisyFields(oldValue?.content, newValue?.content)) {
+      onNoisyChangeSkipped?.('object');
       continue;
     }
     const key = (difference.before ?? difference.after)!.entry.latin1;
-    const shownContent = (newValue ?? oldValue)!.content;
+    const newestContent = (newValue ?? oldValue)!.content;
     yield {
       change: oldValue === undefined ? 'added' : newValue === undefined ? 'removed' : 'changed',
       key,
-      place: parseObjectKey(key, prefixes),
+      place: parseObjectKey(key, kubernetesPrefixes),
       before: oldValue,
       after: newValue,
       lookAfter:
-        shownContent.is === 'object' ? findExternalStateAdvice(shownContent.object.object) : undefined,
+        newestContent.is === 'object' ? findExternalStateAdvice(newestContent.object.object) : undefined,
     };
   }
 }
@@ -104,22 +108,28 @@ export function listEntriesToThawForChanges(
 }
 
 function listKubernetesPrefixes(...views: readonly KeyView[]): readonly string[] {
-  return [...new Set(views.flatMap(({ kubernetes }) => kubernetes))];
+  return [...new Set(views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes))];
 }
 
 function buildNoiseFilteringOptions(
   prefixes: readonly string[],
-  { prefix, signal, isWanted, withNoise = false, onNoise }: Omit<ChangesOptions, 'opener'>,
+  {
+    prefix,
+    signal,
+    isWanted: isKeyWanted,
+    withNoise: includesNoisyChanges = false,
+    onNoise: onNoisyChangeSkipped,
+  }: Omit<ChangesOptions, 'opener'>,
 ): CompareOptions {
-  if (withNoise) return { prefix, signal, isWanted };
+  if (includesNoisyChanges) return { prefix, signal, isWanted: isKeyWanted };
   return {
     prefix,
     signal,
     isWanted: (key) => {
-      if (isWanted?.(key) === false) return false;
+      if (isKeyWanted?.(key) === false) return false;
       const parsedKey = parseObjectKey(key, prefixes);
       if (parsedKey === undefined || !isNoisyResource(parsedKey)) return true;
-      onNoise?.('key');
+      onNoisyChangeSkipped?.('key');
       return false;
     },
   };
@@ -158,11 +168,11 @@ export function decryptAndDecodeValue(
   }
   const object = decodeObject(plaintext);
   if (object !== undefined) return { is: 'object', object };
-  const type = readObjectType(plaintext);
-  if (type !== undefined && type !== 'encrypted')
+  const apiVersionAndKind = readObjectType(plaintext);
+  if (apiVersionAndKind !== undefined && apiVersionAndKind !== 'encrypted')
     return {
       is: 'bytes',
-      what: `It is a ${type.kind} of ${type.apiVersion}, which this version cannot decode.`,
+      what: `It is a ${apiVersionAndKind.kind} of ${apiVersionAndKind.apiVersion}, which this version cannot decode.`,
     };
   // Text never contains a zero byte, but binary numbers that happen to be valid UTF-8 often do.
   const text = plaintext.includes(0) ? undefined : tryDecodeUtf8(plaintext);

@@ -46,15 +46,15 @@ export async function* compareViews(
   after: KeyView,
   options: CompareOptions = {},
 ): AsyncGenerator<KeyDifference> {
-  const { keysAtOnce = KEYS_AT_ONCE } = options;
-  let pairs: Pair[] = [];
-  for await (const pair of iteratePossiblyChangedKeys(before, after, options)) {
-    pairs.push(pair);
-    if (pairs.length < keysAtOnce) continue;
-    yield* compareBatch(pairs, before, after, options);
-    pairs = [];
+  const { keysAtOnce: maxKeysPerBatch = KEYS_AT_ONCE } = options;
+  let pendingEntryPairs: Pair[] = [];
+  for await (const beforeAndAfterEntries of iteratePossiblyChangedKeys(before, after, options)) {
+    pendingEntryPairs.push(beforeAndAfterEntries);
+    if (pendingEntryPairs.length < maxKeysPerBatch) continue;
+    yield* compareBatch(pendingEntryPairs, before, after, options);
+    pendingEntryPairs = [];
   }
-  yield* compareBatch(pairs, before, after, options);
+  yield* compareBatch(pendingEntryPairs, before, after, options);
 }
 
 async function* iteratePossiblyChangedKeys(
@@ -62,9 +62,15 @@ async function* iteratePossiblyChangedKeys(
   after: KeyView,
   { isWanted, ...range }: CompareOptions,
 ): AsyncGenerator<Pair> {
-  for await (const pair of mergeByKey(before, after, range)) {
-    if (pair.before !== undefined && pair.after !== undefined && isSameRow(pair.before, pair.after)) continue;
-    if (isWanted?.((pair.before ?? pair.after)!.latin1) !== false) yield pair;
+  for await (const beforeAndAfterEntries of mergeByKey(before, after, range)) {
+    if (
+      beforeAndAfterEntries.before !== undefined &&
+      beforeAndAfterEntries.after !== undefined &&
+      isSameRow(beforeAndAfterEntries.before, beforeAndAfterEntries.after)
+    )
+      continue;
+    if (isWanted?.((beforeAndAfterEntries.before ?? beforeAndAfterEntries.after)!.latin1) !== false)
+      yield beforeAndAfterEntries;
   }
 }
 
@@ -78,13 +84,13 @@ async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenera
       if (beforeEntry === undefined && afterEntry === undefined) return;
       const sortsFirst = (first: KeyEntry | undefined, second: KeyEntry | undefined): boolean =>
         first !== undefined && (second === undefined || first.latin1 <= second.latin1);
-      const pair = {
+      const beforeAndAfterEntries = {
         before: sortsFirst(beforeEntry, afterEntry) ? beforeEntry : undefined,
         after: sortsFirst(afterEntry, beforeEntry) ? afterEntry : undefined,
       };
-      if (pair.before !== undefined) leftCursor.advance();
-      if (pair.after !== undefined) rightCursor.advance();
-      yield pair;
+      if (beforeAndAfterEntries.before !== undefined) leftCursor.advance();
+      if (beforeAndAfterEntries.after !== undefined) rightCursor.advance();
+      yield beforeAndAfterEntries;
     }
   } finally {
     await Promise.all([leftCursor.close(), rightCursor.close()]);
@@ -129,24 +135,25 @@ async function* compareBatch(
   pairs: readonly Pair[],
   before: KeyView,
   after: KeyView,
-  { signal, bytesAtOnce = BYTES_AT_ONCE }: CompareOptions,
+  { signal, bytesAtOnce: maxValueBytesInMemory = BYTES_AT_ONCE }: CompareOptions,
 ): AsyncGenerator<KeyDifference> {
   const fitsInMemory =
-    pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= bytesAtOnce;
+    pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= maxValueBytesInMemory;
   // If the values exceed the memory limit, first drop the equal pairs by comparing hashes. Most are equal.
-  const remainingPairs = fitsInMemory
+  const possiblyChangedPairs = fitsInMemory
     ? pairs
     : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
-  for (let startIndex = 0, endIndex = 0; startIndex < remainingPairs.length; startIndex = endIndex) {
+  for (let startIndex = 0, endIndex = 0; startIndex < possiblyChangedPairs.length; startIndex = endIndex) {
     for (
-      let bytes = 0;
-      endIndex < remainingPairs.length &&
+      let batchValueBytes = 0;
+      endIndex < possiblyChangedPairs.length &&
       (endIndex === startIndex ||
-        bytes + estimateBeforeAndAfterValueBytes(remainingPairs[endIndex]!) <= bytesAtOnce);
+        batchValueBytes + estimateBeforeAndAfterValueBytes(possiblyChangedPairs[endIndex]!) <=
+          maxValueBytesInMemory);
       endIndex++
     )
-      bytes += estimateBeforeAndAfterValueBytes(remainingPairs[endIndex]!);
-    const pairBatch = remainingPairs.slice(startIndex, endIndex);
+      batchValueBytes += estimateBeforeAndAfterValueBytes(possiblyChangedPairs[endIndex]!);
+    const pairBatch = possiblyChangedPairs.slice(startIndex, endIndex);
     const [oldValues, newValues] = await Promise.all([
       loadValues(
         before,
@@ -202,12 +209,12 @@ async function dropKeysWithEqualValueHashes(
   signal: AbortSignal | undefined,
 ): Promise<readonly Pair[]> {
   const hashValues = async (view: KeyView, side: keyof Pair): Promise<Buffer> => {
-    const hashes = Buffer.alloc(pairs.length * HASH_BYTES);
+    const concatenatedHashes = Buffer.alloc(pairs.length * HASH_BYTES);
     const entries = pairs.map((pair) => (mayHaveEqualValues(pair) ? pair[side] : undefined));
     await readSparseValues(view, entries, signal, (at, value) => {
-      hashes.set(hash('sha256', value, 'buffer'), at * HASH_BYTES);
+      concatenatedHashes.set(hash('sha256', value, 'buffer'), at * HASH_BYTES);
     });
-    return hashes;
+    return concatenatedHashes;
   };
   const [oldHashes, newHashes] = await Promise.all([
     hashValues(before, 'before'),
@@ -244,10 +251,10 @@ export async function listEntriesForComparison(
   after: KeyView,
   options: CompareOptions = {},
 ): Promise<{ readonly before: readonly KeyEntry[]; readonly after: readonly KeyEntry[] }> {
-  const entries = { before: [] as KeyEntry[], after: [] as KeyEntry[] };
-  for await (const pair of iteratePossiblyChangedKeys(before, after, options)) {
-    if (pair.before !== undefined) entries.before.push(pair.before);
-    if (pair.after !== undefined) entries.after.push(pair.after);
+  const entriesBySide = { before: [] as KeyEntry[], after: [] as KeyEntry[] };
+  for await (const beforeAndAfterEntries of iteratePossiblyChangedKeys(before, after, options)) {
+    if (beforeAndAfterEntries.before !== undefined) entriesBySide.before.push(beforeAndAfterEntries.before);
+    if (beforeAndAfterEntries.after !== undefined) entriesBySide.after.push(beforeAndAfterEntries.after);
   }
-  return entries;
+  return entriesBySide;
 }

@@ -3,10 +3,10 @@ import {
   type BoltBucket,
   BoltError,
   BoltFile,
-  fileSource,
+  createCachedFileSource,
   LeafPage,
   META_AREA_BYTES,
-  readMeta,
+  readNewestValidMeta,
 } from '@etcd-kloset/bbolt';
 import { encodeRowsPayload, type IndexedChunk } from '@etcd-kloset/kloset';
 import {
@@ -79,66 +79,73 @@ export class DatabaseFile {
   buildKeyIndex({ signal }: ViewOptions): Promise<FileIndex> {
     return this.#readOrFailIfFileChanged(async () => {
       const { ino, dev } = await this.#handle.stat({ bigint: true });
-      const database = BoltFile.open(fileSource(this.#handle.fd, this.#size));
+      const database = BoltFile.open(createCachedFileSource(this.#handle.fd, this.#size));
       this.#transaction = database.meta.txid;
-      let rows: RowsIndex | undefined;
+      let keyBucketIndex: RowsIndex | undefined;
       let compactRevision = 0;
       for (const bucket of database.buckets()) {
         const name = decodeLatin1(bucket.name);
-        if (name === 'key') rows = await this.#indexRows(bucket, signal);
+        if (name === 'key') keyBucketIndex = await this.#indexRows(bucket, signal);
         if (name !== 'meta') continue;
-        const meta = Array.from(bucket.rows(), ({ key, value }) => ({
+        const metaBucketRows = Array.from(bucket.rows(), ({ key, value }) => ({
           key: new Uint8Array(key),
           value: new Uint8Array(value),
         }));
-        compactRevision = readCompactRevision({ rows: meta });
+        compactRevision = readCompactRevision({ rows: metaBucketRows });
       }
-      if (rows === undefined) throw badFileError(`${this.#file} is a bbolt database, but not one of etcd`);
+      if (keyBucketIndex === undefined)
+        throw badFileError(`${this.#file} is a bbolt database, but not one of etcd`);
       return {
-        ...rows,
+        ...keyBucketIndex,
         source: `${dev}:${ino}:${this.#transaction}`,
         // An etcd that was never written to is at revision 1.
-        lastRevision: Math.max(1, rows.lastRevision, compactRevision),
+        lastRevision: Math.max(1, keyBucketIndex.lastRevision, compactRevision),
         compactRevision,
       };
     });
   }
 
   async #indexRows(bucket: BoltBucket, signal: AbortSignal | undefined): Promise<RowsIndex> {
-    const batch = new RowBatch();
+    const rowIndexBuilder = new RowBatch();
     const rowClassifier = new KubernetesRows();
-    const seenClasses = new Set<number>();
+    const seenRowClassIds = new Set<number>();
     const keyBounds = { keyStart: 0, keyEnd: 0 };
     const yieldIfDue = createEventLoopYielder(signal);
     let lastRevision = 0;
-    for (const { id, position, page } of bucket.leaves()) {
+    for (const { id, position: pageFileOffset, page } of bucket.leaves()) {
       if (page!.count === 0) continue;
-      const { bytes, count } = page!;
+      const { bytes: pageBytes, count: pageRowCount } = page!;
       const firstKeyOffset = page!.keyStart(0);
       this.#leaves.push({
         id,
-        position,
-        bytes: bytes.length,
-        main: readMainRevision(bytes, firstKeyOffset),
-        sub: readSubRevision(bytes, firstKeyOffset),
+        position: pageFileOffset,
+        bytes: pageBytes.length,
+        main: readMainRevision(pageBytes, firstKeyOffset),
+        sub: readSubRevision(pageBytes, firstKeyOffset),
       });
-      for (let i = 0; i < count; i++) {
-        const [start, valueStart, end] = [page!.keyStart(i), page!.keyEnd(i), page!.valueEnd(i)];
-        if (!isRevisionKey(bytes, start, valueStart))
+      for (let i = 0; i < pageRowCount; i++) {
+        const [rowStart, valueStart, rowEnd] = [page!.keyStart(i), page!.keyEnd(i), page!.valueEnd(i)];
+        if (!isRevisionKey(pageBytes, rowStart, valueStart))
           throw this.undecodableError('it has a row whose key is not an etcd revision');
-        lastRevision = readMainRevision(bytes, start);
-        if (findUserKey(bytes, valueStart, end, keyBounds))
-          seenClasses.add(
-            rowClassifier.classify(bytes, keyBounds.keyStart, keyBounds.keyEnd, valueStart, end),
+        lastRevision = readMainRevision(pageBytes, rowStart);
+        if (findUserKey(pageBytes, valueStart, rowEnd, keyBounds))
+          seenRowClassIds.add(
+            rowClassifier.classify(pageBytes, keyBounds.keyStart, keyBounds.keyEnd, valueStart, rowEnd),
           );
-        batch.addRowMetadata(end - start, valueStart - start === TOMBSTONE_KEY_SIZE);
+        rowIndexBuilder.addRowMetadata(rowEnd - rowStart, valueStart - rowStart === TOMBSTONE_KEY_SIZE);
       }
-      batch.appendRowBytes(bytes.subarray(firstKeyOffset, page!.valueEnd(count - 1)));
-      const eventLoopYield = yieldIfDue();
-      if (eventLoopYield !== undefined) await eventLoopYield;
+      rowIndexBuilder.appendRowBytes(pageBytes.subarray(firstKeyOffset, page!.valueEnd(pageRowCount - 1)));
+      const yieldPromise = yieldIfDue();
+      if (yieldPromise !== undefined) await yieldPromise;
     }
-    const prefixes = [...seenClasses].flatMap((number) => rowClassifier.classes[number]!.prefix ?? []);
-    return { chunks: batch.finish(), lastRevision, kubernetes: [...new Set(prefixes)].sort() };
+    const kubernetesPrefixes = [...seenRowClassIds].flatMap(
+      (number) => rowClassifier.classes[number]!.prefix ?? [],
+    );
+    return {
+      chunks: rowIndexBuilder.finish(),
+      lastRevision,
+      kubernetes: [...new Set(kubernetesPrefixes)].sort(),
+    };
   }
 
   /** Reads the values of the entries in file order. */
@@ -151,15 +158,25 @@ export class DatabaseFile {
       .map((entry, at) => ({ entry: asRowEntry(entry), at }))
       .sort((a, b) => a.entry.modRevision - b.entry.modRevision || a.entry.sub - b.entry.sub);
     return this.#readOrFailIfFileChanged(async () => {
-      const source = fileSource(this.#handle.fd, this.#size);
-      const fields = createEmptyFields();
+      const fileReader = createCachedFileSource(this.#handle.fd, this.#size);
+      const keyValueFields = createEmptyFields();
       for (const { entry, at: requestIndex } of sortedEntries) {
         signal?.throwIfAborted();
-        const { id, position, bytes } = this.#leaves[findLeafIndex(this.#leaves, entry)]!;
-        const page = LeafPage.parse(source.read(position, bytes), id === 0 ? undefined : id);
-        const row = page.value(findRowIndex(page, entry));
-        parseCanonicalKeyValue(row, 0, row.length, fields);
-        await take(requestIndex, new Uint8Array(row.subarray(fields.valueStart, fields.valueEnd)));
+        const {
+          id,
+          position: pageFileOffset,
+          bytes: pageSizeBytes,
+        } = this.#leaves[findLeafIndex(this.#leaves, entry)]!;
+        const page = LeafPage.parse(
+          fileReader.read(pageFileOffset, pageSizeBytes),
+          id === 0 ? undefined : id,
+        );
+        const encodedKeyValue = page.value(findRowIndex(page, entry));
+        parseCanonicalKeyValue(encodedKeyValue, 0, encodedKeyValue.length, keyValueFields);
+        await take(
+          requestIndex,
+          new Uint8Array(encodedKeyValue.subarray(keyValueFields.valueStart, keyValueFields.valueEnd)),
+        );
       }
     });
   }
@@ -168,9 +185,13 @@ export class DatabaseFile {
    * Warns if the file ends with a SHA-256, as those of `etcdctl snapshot save` do, that does not match its
    * content.
    */
-  async warnOnBadChecksum({ needsChecksum, warn, signal }: ViewFileOptions): Promise<void> {
+  async warnOnBadChecksum({
+    needsChecksum: warnsIfChecksumMissing,
+    warn,
+    signal,
+  }: ViewFileOptions): Promise<void> {
     const checksumStatus = await verifyTrailingChecksum(this.#handle, this.#size, signal);
-    if (checksumStatus === 'absent' && needsChecksum === true)
+    if (checksumStatus === 'absent' && warnsIfChecksumMissing === true)
       warn?.(`${this.#file} ends before its checksum`);
     if (checksumStatus === 'wrong')
       warn?.(
@@ -218,7 +239,7 @@ export class DatabaseFile {
     const metaPageBytes = Buffer.alloc(Math.min(META_AREA_BYTES, this.#size));
     await this.#handle.read(metaPageBytes, 0, metaPageBytes.length, 0);
     try {
-      return readMeta(metaPageBytes).txid;
+      return readNewestValidMeta(metaPageBytes).txid;
     } catch {
       return undefined;
     }
@@ -260,7 +281,7 @@ class RowBatch {
   }
 
   #flush(): void {
-    const { index } = encodeRowsPayload(
+    const { index: indexSection } = encodeRowsPayload(
       {
         bytes: this.#bytes.subarray(0, this.#filledBytes),
         lengths: Uint32Array.from(this.#lengths),
@@ -271,7 +292,7 @@ class RowBatch {
         return this.#values;
       },
     );
-    this.#chunks.push({ index, live: undefined });
+    this.#chunks.push({ index: indexSection, live: undefined });
     this.#filledBytes = 0;
     this.#lengths = [];
     this.#tombstones = [];

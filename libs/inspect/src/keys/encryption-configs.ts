@@ -12,18 +12,18 @@ const MAX_EARLIER_SNAPSHOTS = 24;
  * those attached to each snapshot. For a snapshot without attachments, such as a manual backup, it uses the
  * nearest earlier snapshot that has some.
  *
- * @param givenFiles contents of EncryptionConfiguration files
+ * @param givenConfigTexts contents of EncryptionConfiguration files
  * @throws KubernetesError `encryption-config.bad`; the errors of `readAttachments`
  */
 export async function createValueDecryptor(
   snapshots: OpenedSnapshot | readonly OpenedSnapshot[],
-  givenFiles: readonly string[] = [],
+  givenConfigTexts: readonly string[] = [],
   signal?: AbortSignal,
 ): Promise<ValueDecryptor> {
-  const encryptionConfigTexts = [...givenFiles];
-  for (const snapshot of givenFiles.length > 0 ? [] : [snapshots].flat()) {
-    const { kubernetes, attachments } = snapshot.summary;
-    if ((kubernetes?.encrypted.length ?? 0) === 0) continue;
+  const encryptionConfigTexts = [...givenConfigTexts];
+  for (const snapshot of givenConfigTexts.length > 0 ? [] : [snapshots].flat()) {
+    const { kubernetes: kubernetesSummary, attachments } = snapshot.summary;
+    if ((kubernetesSummary?.encrypted.length ?? 0) === 0) continue;
     const snapshotWithAttachments =
       attachments.length > 0 ? snapshot : await findEarlierSnapshotWithAttachments(snapshot, signal);
     if (snapshotWithAttachments === undefined) continue;
@@ -39,8 +39,8 @@ async function findEarlierSnapshotWithAttachments(
   { cluster, summary: { id: snapshotId } }: OpenedSnapshot,
   signal: AbortSignal | undefined,
 ): Promise<OpenedSnapshot | undefined> {
-  const { snapshots, markers } = await listClusterObjects(cluster, signal);
-  const earlierIds = snapshots.filter((id) => id < snapshotId).sort();
+  const { snapshots: snapshotIds, markers } = await listClusterObjects(cluster, signal);
+  const earlierIds = snapshotIds.filter((id) => id < snapshotId).sort();
   for (const id of earlierIds.slice(-MAX_EARLIER_SNAPSHOTS).reverse()) {
     signal?.throwIfAborted();
     try {

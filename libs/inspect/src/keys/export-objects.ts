@@ -63,53 +63,67 @@ export interface ExportResult {
 export async function exportObjects(
   view: KeyView,
   entries: readonly KeyEntry[],
-  { opener: decryptor, all: includesAutoRecreated = false, types, recreate = [], signal }: ExportOptions,
+  {
+    opener: decryptor,
+    all: includesAutoRecreated = false,
+    types: servedApiTypes,
+    recreate: resourcesToRecreate = [],
+    signal,
+  }: ExportOptions,
   write: (file: ExportedFile) => Promise<void>,
 ): Promise<ExportResult> {
   const skippedCountByKind = new Map<string, number>();
-  const rawExports: ExportResult['raw'][number][] = [];
+  const undecodedValueReports: ExportResult['raw'][number][] = [];
   const nodeRestoreCommands: string[] = [];
   const unknownFields = new Set<string>();
   let fileCount = 0;
   await view.readValues(
     entries,
     async (at, value) => {
-      const key = entries[at]!;
-      const parsedKey = parseObjectKey(key.latin1, view.kubernetes);
-      const plaintext = parsedKey === undefined ? value : tryDecrypt(decryptor, key, value);
+      const keyEntry = entries[at]!;
+      const parsedKey = parseObjectKey(keyEntry.latin1, view.kubernetes);
+      const plaintext = parsedKey === undefined ? value : tryDecrypt(decryptor, keyEntry, value);
       const decodedObject =
         parsedKey === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
       if (parsedKey !== undefined && decodedObject !== undefined) {
         const { object, kind } = decodedObject;
         const isAutoRecreated =
           findRecreatingComponent(object) !== undefined ||
-          (recreate.includes('volumes') && isClaimedVolume(object));
+          (resourcesToRecreate.includes('volumes') && isClaimedVolume(object));
         if (!includesAutoRecreated && isAutoRecreated) {
           skippedCountByKind.set(kind, (skippedCountByKind.get(kind) ?? 0) + 1);
           nodeRestoreCommands.push(...buildNodeCommands(object).map(formatShellCommand));
           return;
         }
         for (const field of decodedObject.unknownFields) unknownFields.add(`${kind} ${field}`);
-        const { manifest, removed: removedFields, remarks } = toManifest(object, { types, recreate });
+        const {
+          manifest,
+          removed: removedFields,
+          remarks,
+        } = toManifest(object, { types: servedApiTypes, recreate: resourcesToRecreate });
         const notes = [...removedFields.map((field) => `without ${field}`), ...remarks];
         fileCount++;
         await write({
           path: buildManifestPath(object, parsedKey),
           bytes: Buffer.from(toYaml(manifest)),
-          key,
+          key: keyEntry,
           remarks: notes,
         });
         return;
       }
       if (parsedKey !== undefined) {
         const error = plaintext instanceof KubernetesError ? plaintext : undefined;
-        rawExports.push({ key: formatKey(key.latin1), why: explainUndecodedValue(plaintext), error });
+        undecodedValueReports.push({
+          key: formatKey(keyEntry.latin1),
+          why: explainUndecodedValue(plaintext),
+          error,
+        });
       }
       fileCount++;
       await write({
-        path: buildRawValuePath(key.latin1),
+        path: buildRawValuePath(keyEntry.latin1),
         bytes: plaintext instanceof Error ? value : plaintext,
-        key,
+        key: keyEntry,
         remarks: [],
       });
     },
@@ -118,7 +132,7 @@ export async function exportObjects(
   return {
     files: fileCount,
     madeAgain: skippedCountByKind,
-    raw: rawExports,
+    raw: undecodedValueReports,
     nodeCommands: nodeRestoreCommands,
     unknownFields: [...unknownFields].sort(),
   };
@@ -147,9 +161,9 @@ function tryDecrypt(
 
 function explainUndecodedValue(value: Uint8Array | KubernetesError): string {
   if (value instanceof KubernetesError) return value.message;
-  const type = readObjectType(value);
-  return typeof type === 'object'
-    ? `${type.apiVersion} ${type.kind} is an unknown type`
+  const apiVersionAndKind = readObjectType(value);
+  return typeof apiVersionAndKind === 'object'
+    ? `${apiVersionAndKind.apiVersion} ${apiVersionAndKind.kind} is an unknown type`
     : 'it is not a Kubernetes object';
 }
 
@@ -162,11 +176,11 @@ function buildManifestPath(
   object: JsonObject,
   { namespace, resource, group, name }: NonNullable<ReturnType<typeof parseObjectKey>>,
 ): string {
-  const { rank, isLate } = rankForApply(object);
-  const resourceFolder = `${String(rank).padStart(2, '0')}-${escapePathComponent(group === undefined ? resource : `${resource}.${group}`)}`;
+  const { rank: applyOrder, isLate: isAppliedAfterWorkloads } = rankForApply(object);
+  const resourceFolder = `${String(applyOrder).padStart(2, '0')}-${escapePathComponent(group === undefined ? resource : `${resource}.${group}`)}`;
   const applyStageFolder =
     namespace === undefined
-      ? isLate
+      ? isAppliedAfterWorkloads
         ? '3-cluster'
         : '1-cluster'
       : `2-namespaces/${escapePathComponent(namespace)}`;

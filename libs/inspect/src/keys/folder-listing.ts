@@ -24,20 +24,20 @@ export async function* listFolder(
   range: KeyRange = {},
 ): AsyncGenerator<readonly ListingItem[]> {
   for (let currentRange = range; ;) {
-    const children = listChildren(view, currentRange);
-    const firstBlock = await children.next();
-    if (firstBlock.done === true) return;
-    const secondBlock = await children.next();
-    const [firstItem] = firstBlock.value as readonly [ListingItem];
+    const childBatchIterator = listChildren(view, currentRange);
+    const firstBatchResult = await childBatchIterator.next();
+    if (firstBatchResult.done === true) return;
+    const secondBatchResult = await childBatchIterator.next();
+    const [firstItem] = firstBatchResult.value as readonly [ListingItem];
     const hasSingleItem =
-      secondBlock.done === true && firstBlock.value.length === 1 && range.after === undefined;
+      secondBatchResult.done === true && firstBatchResult.value.length === 1 && range.after === undefined;
     if (hasSingleItem && firstItem.entry === undefined) {
       currentRange = { ...range, prefix: Buffer.from(firstItem.latin1, 'latin1') };
       continue;
     }
-    yield firstBlock.value;
-    if (secondBlock.done !== true) yield secondBlock.value;
-    yield* children;
+    yield firstBatchResult.value;
+    if (secondBatchResult.done !== true) yield secondBatchResult.value;
+    yield* childBatchIterator;
     return;
   }
 }
@@ -45,7 +45,7 @@ export async function* listFolder(
 async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<readonly ListingItem[]> {
   const prefixLength = range.prefix?.length ?? 0;
   const afterKey = decodeLatin1(range.after);
-  let block: ListingItem[] = [];
+  let itemBatch: ListingItem[] = [];
   let currentFolder: { latin1: string; keys: number; bytes: number; entry: undefined } | undefined;
   for await (const entries of view.entries(range)) {
     for (const entry of entries) {
@@ -56,16 +56,16 @@ async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<rea
         currentFolder.bytes += valueSize;
         continue;
       }
-      if (block.length >= BLOCK_LEVELS) {
-        yield block;
-        block = [];
+      if (itemBatch.length >= BLOCK_LEVELS) {
+        yield itemBatch;
+        itemBatch = [];
       }
       // A leading slash does not form a folder.
       const slashIndex = key.indexOf('/', Math.max(1, prefixLength));
       currentFolder = undefined;
-      if (slashIndex < 0) block.push({ latin1: key, keys: 1, bytes: valueSize, entry });
+      if (slashIndex < 0) itemBatch.push({ latin1: key, keys: 1, bytes: valueSize, entry });
       else
-        block.push(
+        itemBatch.push(
           (currentFolder = {
             latin1: key.slice(0, slashIndex + 1),
             keys: 1,
@@ -75,5 +75,5 @@ async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<rea
         );
     }
   }
-  if (block.length > 0) yield block;
+  if (itemBatch.length > 0) yield itemBatch;
 }

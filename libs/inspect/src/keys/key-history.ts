@@ -1,7 +1,7 @@
-import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrently, mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import {
   type Cluster,
-  isLive,
+  isRowLive,
   listClusterObjects,
   type ResolvedSnapshot,
   readSnapshotWithRepairs,
@@ -55,7 +55,7 @@ export async function readKeyHistory(
 ): Promise<KeyHistory> {
   const changeLog = await ChangeLogVersions.read(cluster, summaries, signal);
   const chunkSizesByDigest = new Map<string, number>();
-  const rowsByChunkDigest = new Map<string, readonly Ranked[]>();
+  const keyRowsByChunkDigest = new Map<string, readonly Ranked[]>();
   const readEntryValues = (entries: readonly RowEntry[], take: ValueCallback): Promise<void> =>
     readValues(changeLog.cluster, chunkSizesByDigest, entries, take, signal);
   const eventCollector = new KeyEventCollector(readEntryValues, changeLog);
@@ -65,61 +65,79 @@ export async function readKeyHistory(
   ): Promise<readonly RowEntry[]> => {
     if (next !== undefined && !mayLackVersions(since, next)) return [];
     const versions = await changeLog.readKeyVersionsSince(key, since.summary, next?.summary, signal);
-    for (const { source } of versions) chunkSizesByDigest.set(source, changeLog.chunkSize(source)!);
-    const knownRevisions = new Set(next?.versions.map(({ modRevision, sub }) => `${modRevision} ${sub}`));
-    return versions.filter(({ modRevision, sub }) => !knownRevisions.has(`${modRevision} ${sub}`));
+    for (const { source: chunkDigest } of versions)
+      chunkSizesByDigest.set(chunkDigest, changeLog.chunkSize(chunkDigest)!);
+    const revisionsInNextSnapshot = new Set(
+      next?.versions.map(({ modRevision, sub }) => `${modRevision} ${sub}`),
+    );
+    return versions.filter(({ modRevision, sub }) => !revisionsInNextSnapshot.has(`${modRevision} ${sub}`));
   };
   const addVersionsAfterLastSnapshot = async (state: State | undefined): Promise<void> => {
     const laterVersions = state === undefined ? [] : await readChangeLogVersions(state, undefined);
     if (laterVersions.length > 0)
       await eventCollector.addSnapshotVersions(state!.versions, state!.summary, laterVersions);
   };
-  let lastState: State | undefined;
-  const opaqueSnapshots: string[] = [];
-  for await (const { summary, map, loss } of readSnapshotRecords({ cluster, summaries, signal })) {
+  let lastSnapshotKeyVersions: State | undefined;
+  const opaqueSnapshotIds: string[] = [];
+  for await (const { summary, map: snapshotMap, loss: permanentLoss } of readSnapshotRecords({
+    cluster,
+    summaries,
+    signal,
+  })) {
     if (summary.encoding !== 'rows') {
-      opaqueSnapshots.push(summary.id);
+      opaqueSnapshotIds.push(summary.id);
       continue;
     }
-    const unreadChunks = map.rowChunks.filter(({ digest }) => !rowsByChunkDigest.has(digest));
-    const chunkRows = await mapConcurrently(unreadChunks, SECTIONS_AT_ONCE, async (chunk) => {
-      const index = await readChunkIndexSection(abortableCluster(cluster, signal), chunk, signal);
-      return Array.from(iterateRowsOfKey(index, decodeLatin1(key)), ({ row, rank }): Ranked => ({
-        entry: new RowEntry(row, chunk.digest, row.key),
-        rank,
-      }));
+    const unreadChunks = snapshotMap.rowChunks.filter(({ digest }) => !keyRowsByChunkDigest.has(digest));
+    const keyRowsPerUnreadChunk = await mapConcurrently(unreadChunks, SECTIONS_AT_ONCE, async (chunk) => {
+      const indexSection = await readChunkIndexSection(abortableCluster(cluster, signal), chunk, signal);
+      return Array.from(
+        iterateRowsOfKey(indexSection, decodeLatin1(key)),
+        ({ row, rank: rowRankInChunk }): Ranked => ({
+          entry: new RowEntry(row, chunk.digest, row.key),
+          rank: rowRankInChunk,
+        }),
+      );
     });
     for (const [index, { digest, objectSize }] of unreadChunks.entries()) {
-      rowsByChunkDigest.set(digest, chunkRows[index]!);
+      keyRowsByChunkDigest.set(digest, keyRowsPerUnreadChunk[index]!);
       chunkSizesByDigest.set(digest, objectSize);
     }
-    const snapshotVersions = map.rowChunks
-      .flatMap(({ digest, live }) => rowsByChunkDigest.get(digest)!.filter(({ rank }) => isLive(live, rank)))
+    const snapshotVersions = snapshotMap.rowChunks
+      .flatMap(({ digest, live: liveRowMap }) =>
+        keyRowsByChunkDigest
+          .get(digest)!
+          .filter(({ rank: rowRankInChunk }) => isRowLive(liveRowMap, rowRankInChunk)),
+      )
       .map(({ entry }) => entry)
       .sort((a, b) => a.modRevision - b.modRevision || a.sub - b.sub);
     // The key may have been among the rows that this snapshot lost, so its absence does not imply a deletion.
-    if (loss !== undefined && snapshotVersions.length === 0) continue;
-    const now = { versions: snapshotVersions, summary };
-    const previousState =
-      lastState !== undefined && changeLog.isSameTimeline(lastState.summary, summary) ? lastState : undefined;
-    if (previousState === undefined) await addVersionsAfterLastSnapshot(lastState);
+    if (permanentLoss !== undefined && snapshotVersions.length === 0) continue;
+    const currentSnapshotKeyVersions = { versions: snapshotVersions, summary };
+    const previousOnSameTimeline =
+      lastSnapshotKeyVersions !== undefined &&
+      changeLog.isSameTimeline(lastSnapshotKeyVersions.summary, summary)
+        ? lastSnapshotKeyVersions
+        : undefined;
+    if (previousOnSameTimeline === undefined) await addVersionsAfterLastSnapshot(lastSnapshotKeyVersions);
     await eventCollector.addSnapshotVersions(
       snapshotVersions,
       summary,
-      previousState && (await readChangeLogVersions(previousState, now)),
+      previousOnSameTimeline &&
+        (await readChangeLogVersions(previousOnSameTimeline, currentSnapshotKeyVersions)),
     );
-    lastState = now;
+    lastSnapshotKeyVersions = currentSnapshotKeyVersions;
   }
-  await addVersionsAfterLastSnapshot(lastState);
-  return { events: eventCollector.all, opaque: opaqueSnapshots, readValues: readEntryValues };
+  await addVersionsAfterLastSnapshot(lastSnapshotKeyVersions);
+  return { events: eventCollector.all, opaque: opaqueSnapshotIds, readValues: readEntryValues };
 }
 
 /** Lists all chunks that `readKeyHistory` may read. */
 export async function listChunksForHistory(snapshots: Snapshots): Promise<WantedChunks> {
-  const chunks = new Map<string, number>();
-  for await (const { map } of readSnapshotRecords(snapshots))
-    for (const { digest, objectSize } of map.rowChunks) chunks.set(digest, objectSize);
-  return chunks;
+  const chunkSizesByDigest = new Map<string, number>();
+  for await (const { map: snapshotMap } of readSnapshotRecords(snapshots))
+    for (const { digest, objectSize } of snapshotMap.rowChunks) chunkSizesByDigest.set(digest, objectSize);
+  return chunkSizesByDigest;
 }
 
 export interface Snapshots {
@@ -139,7 +157,12 @@ export async function* readSnapshotRecords({
   const clusterWithSignal = abortableCluster(cluster, signal);
   const readSnapshot = ({ id }: SnapshotSummary): Promise<ResolvedSnapshot> =>
     readSnapshotWithRepairs({ cluster: clusterWithSignal, id, markers }, true);
-  for await (const { result } of mapInOrder(summaries, RECORDS_AT_ONCE, readSnapshot)) yield result;
+  for await (const { result: resolvedSnapshot } of mapConcurrentlyInOrder(
+    summaries,
+    RECORDS_AT_ONCE,
+    readSnapshot,
+  ))
+    yield resolvedSnapshot;
 }
 
 interface Ranked {
@@ -198,9 +221,9 @@ class KeyEventCollector {
   ): Promise<void> {
     const previousSnapshot = this.#previousSnapshot;
     this.#previousSnapshot = until;
-    const isSameHistory =
+    const isSameTimeline =
       previousSnapshot !== undefined && this.#changeLog.isSameTimeline(previousSnapshot, until);
-    if (!isSameHistory) this.#timelineNumber++;
+    if (!isSameTimeline) this.#timelineNumber++;
     let currentVersion: RowEntry | undefined;
     const allVersions = [...snapshotVersions, ...changeLogVersions].sort(
       (a, b) => a.modRevision - b.modRevision || a.sub - b.sub,
@@ -210,13 +233,13 @@ class KeyEventCollector {
       currentVersion = await this.#findOrRegisterVersion(entry);
       if (currentVersion !== undefined) continue;
       currentVersion = entry;
-      const isNewerVersion = isSameHistory && entry.modRevision > previousSnapshot.revision;
-      const writtenAfterSnapshot = isNewerVersion ? previousSnapshot : undefined;
+      const isAfterPreviousSnapshot = isSameTimeline && entry.modRevision > previousSnapshot.revision;
+      const lastSnapshotBeforeWrite = isAfterPreviousSnapshot ? previousSnapshot : undefined;
       const writeTime = this.#changeLog.findWriteTime(until, entry.modRevision);
       const baseSnapshot = onlyInChangeLog.has(entry) ? previousSnapshot : undefined;
       this.all.push({
         entry,
-        after: writtenAfterSnapshot,
+        after: lastSnapshotBeforeWrite,
         until,
         written: writeTime,
         from: baseSnapshot,
@@ -225,15 +248,15 @@ class KeyEventCollector {
     }
     const lastEvent = this.all.at(-1);
     if (lastEvent === undefined || lastEvent.entry === currentVersion) return;
-    const isGone = currentVersion === undefined;
-    if (isGone && lastEvent.entry?.isDeleted !== false) return;
-    const unknownOrigin = { written: undefined, from: undefined };
+    const isKeyAbsent = currentVersion === undefined;
+    if (isKeyAbsent && lastEvent.entry?.isDeleted !== false) return;
+    const unknownWriteTimeAndBase = { written: undefined, from: undefined };
     this.all.push({
       entry: currentVersion,
       after: previousSnapshot,
       until,
-      ...unknownOrigin,
-      isBack: !isGone,
+      ...unknownWriteTimeAndBase,
+      isBack: !isKeyAbsent,
     });
   }
 
@@ -245,15 +268,16 @@ class KeyEventCollector {
   async #findOrRegisterVersion(entry: RowEntry): Promise<RowEntry | undefined> {
     const { modRevision, sub, createRevision, version, valueSize, isDeleted } = entry;
     const versionSignature = [modRevision, sub, createRevision, version, valueSize, isDeleted].join();
-    const candidates = this.#knownVersions.get(versionSignature) ?? [];
-    this.#knownVersions.set(versionSignature, candidates);
+    const versionsWithSameSignature = this.#knownVersions.get(versionSignature) ?? [];
+    this.#knownVersions.set(versionSignature, versionsWithSameSignature);
     const timelineNumber = this.#timelineNumber;
-    const sameVersion = candidates.find(
+    const matchByTimelineOrRow = versionsWithSameSignature.find(
       (candidate) => candidate.timelineNumber === timelineNumber || isSameRow(candidate.entry, entry),
     );
-    const matchingVersion = sameVersion ?? (await this.#findWithSameValue(candidates, entry));
+    const matchingVersion =
+      matchByTimelineOrRow ?? (await this.#findWithSameValue(versionsWithSameSignature, entry));
     if (matchingVersion?.timelineNumber !== timelineNumber)
-      candidates.push({ entry: matchingVersion?.entry ?? entry, timelineNumber });
+      versionsWithSameSignature.push({ entry: matchingVersion?.entry ?? entry, timelineNumber });
     return matchingVersion?.entry;
   }
 

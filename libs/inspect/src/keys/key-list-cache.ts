@@ -69,13 +69,17 @@ interface Block {
 
 /** Returns the cached key list of a snapshot, or undefined if there is none. */
 export async function readCachedKeys(snapshot: OpenedSnapshot): Promise<CachedKeys | undefined> {
-  const { cluster, summary, map } = snapshot;
-  if (countRows(map) < MIN_ROWS) return undefined;
-  const list = await readCachedKeyList(cluster, summary.id, fingerprintChunks(map.rowChunks));
+  const { cluster, summary, map: snapshotMap } = snapshot;
+  if (countRows(snapshotMap) < MIN_ROWS) return undefined;
+  const serializedKeyList = await readCachedKeyList(
+    cluster,
+    summary.id,
+    fingerprintChunks(snapshotMap.rowChunks),
+  );
   try {
-    return list === undefined
+    return serializedKeyList === undefined
       ? undefined
-      : new CachedKeys(deserialize(list) as readonly Block[], map.rowChunks);
+      : new CachedKeys(deserialize(serializedKeyList) as readonly Block[], snapshotMap.rowChunks);
   } catch {
     // A newer Node.js version wrote the list in a format that this one cannot read.
     return undefined;
@@ -84,24 +88,24 @@ export async function readCachedKeys(snapshot: OpenedSnapshot): Promise<CachedKe
 
 /** Passes all keys of a snapshot through. After the last one, it caches the list if the snapshot is large. */
 export async function* passThroughAndCacheKeys(
-  { cluster, summary, map }: OpenedSnapshot,
+  { cluster, summary, map: snapshotMap }: OpenedSnapshot,
   entries: AsyncIterable<readonly RowEntry[]>,
 ): AsyncGenerator<readonly RowEntry[]> {
-  if (cluster.store.cache === undefined || countRows(map) < MIN_ROWS) {
+  if (cluster.store.cache === undefined || countRows(snapshotMap) < MIN_ROWS) {
     yield* entries;
     return;
   }
-  const blockBuilder = new KeyBlockBuilder(map.rowChunks);
+  const blockBuilder = new KeyBlockBuilder(snapshotMap.rowChunks);
   for await (const blockEntries of entries) {
     blockBuilder.add(blockEntries);
     yield blockEntries;
   }
   const serializedKeyList = serialize(blockBuilder.finish());
-  await cacheKeyList(cluster, summary.id, fingerprintChunks(map.rowChunks), serializedKeyList);
+  await cacheKeyList(cluster, summary.id, fingerprintChunks(snapshotMap.rowChunks), serializedKeyList);
 }
 
 export function countRows({ rowChunks }: Pick<SnapshotMap, 'rowChunks'>): number {
-  return rowChunks.reduce((sum, { rows }) => sum + rows, 0);
+  return rowChunks.reduce((sum, { rows: rowCount }) => sum + rowCount, 0);
 }
 
 class CachedKeys {
@@ -114,47 +118,57 @@ class CachedKeys {
   }
 
   get byteLength(): number {
-    return this.#blocks.reduce((sum, { packed }) => sum + packed.byteLength, 0);
+    return this.#blocks.reduce((sum, { packed: compressedBytes }) => sum + compressedBytes.byteLength, 0);
   }
 
   async *entries(range: KeyRange): AsyncGenerator<readonly RowEntry[]> {
-    const { from = '', to } = toKeyBounds(range);
+    const { from: startKey = '', to: endKey } = toKeyBounds(range);
     const yieldIfDue = createEventLoopYielder(range.signal);
     for (const [index, block] of this.#blocks.entries()) {
-      if (to !== undefined && block.first >= to) return;
+      if (endKey !== undefined && block.first >= endKey) return;
       const nextBlock = this.#blocks[index + 1];
-      if (nextBlock !== undefined && nextBlock.first <= from) continue;
+      if (nextBlock !== undefined && nextBlock.first <= startKey) continue;
       const isWholeBlockInRange =
-        block.first >= from && (to === undefined || (nextBlock !== undefined && nextBlock.first <= to));
+        block.first >= startKey &&
+        (endKey === undefined || (nextBlock !== undefined && nextBlock.first <= endKey));
       for (const blockEntries of this.#decompressBlock(block)) {
         const entriesInRange = isWholeBlockInRange
           ? blockEntries
-          : blockEntries.filter(({ latin1 }) => latin1 >= from && (to === undefined || latin1 < to));
+          : blockEntries.filter(
+              ({ latin1 }) => latin1 >= startKey && (endKey === undefined || latin1 < endKey),
+            );
         if (entriesInRange.length > 0) yield entriesInRange;
       }
       await yieldIfDue();
     }
   }
 
-  *#decompressBlock({ keys: keyCount, size, packed }: Block): Generator<readonly RowEntry[]> {
-    const uncompressedBytes = zstdDecompressSync(packed, { maxOutputLength: size, chunkSize: size + 64 });
+  *#decompressBlock({
+    keys: keyCount,
+    size: uncompressedSize,
+    packed: compressedBytes,
+  }: Block): Generator<readonly RowEntry[]> {
+    const uncompressedBytes = zstdDecompressSync(compressedBytes, {
+      maxOutputLength: uncompressedSize,
+      chunkSize: uncompressedSize + 64,
+    });
     const columns = createColumnViews(
       uncompressedBytes.byteOffset === 0
         ? uncompressedBytes.buffer
         : new Uint8Array(uncompressedBytes).buffer,
     );
-    let start = 0;
+    let keyStartOffset = 0;
     for (let startIndex = 0; startIndex < keyCount; startIndex += ENTRIES_AT_ONCE) {
       const entries: RowEntry[] = [];
       const endIndex = Math.min(keyCount, startIndex + ENTRIES_AT_ONCE);
-      const textStart = start;
-      const text = uncompressedBytes.toString(
+      const batchStartOffset = keyStartOffset;
+      const concatenatedKeys = uncompressedBytes.toString(
         'latin1',
-        NUMBER_BYTES + start,
+        NUMBER_BYTES + keyStartOffset,
         NUMBER_BYTES + columns.end[endIndex - 1]!,
       );
       for (let i = startIndex; i < endIndex; i++) {
-        const end = columns.end[i]!;
+        const keyEndOffset = columns.end[i]!;
         const valueStart = columns.valueStart[i]!;
         const row = {
           main: toSmallInteger(columns.main[i]!),
@@ -166,9 +180,12 @@ class CachedKeys {
           valueStart,
           valueEnd: valueStart + columns.valueSize[i]!,
         };
-        const latin1 = text.slice(start - textStart, end - textStart);
-        entries.push(new RowEntry(row, this.#chunks[columns.chunk[i]!]!.digest, latin1));
-        start = end;
+        const latin1Key = concatenatedKeys.slice(
+          keyStartOffset - batchStartOffset,
+          keyEndOffset - batchStartOffset,
+        );
+        entries.push(new RowEntry(row, this.#chunks[columns.chunk[i]!]!.digest, latin1Key));
+        keyStartOffset = keyEndOffset;
       }
       yield entries;
     }

@@ -30,8 +30,8 @@ export function formatKey(latin1: string): string {
 export function parseKey(text: string): Buffer {
   const parts: Buffer[] = [];
   let offset = 0;
-  for (const { index, 0: escape, 1: byte } of text.matchAll(ESCAPE)) {
-    parts.push(Buffer.from(text.slice(offset, index)), Buffer.from(byte!, 'hex'));
+  for (const { index, 0: escape, 1: hexDigits } of text.matchAll(ESCAPE)) {
+    parts.push(Buffer.from(text.slice(offset, index)), Buffer.from(hexDigits!, 'hex'));
     offset = index + escape.length;
   }
   return Buffer.concat([...parts, Buffer.from(text.slice(offset))]);
@@ -88,9 +88,9 @@ export function toTextOrBase64Field<Name extends string>(
 }
 
 export function toKeyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
-  const { latin1, modRevision, createRevision, version, valueSize, lease } = entry;
+  const { latin1: latin1Key, modRevision, createRevision, version, valueSize, lease } = entry;
   return {
-    ...toTextOrBase64Field('key', latin1),
+    ...toTextOrBase64Field('key', latin1Key),
     revision: modRevision,
     createRevision,
     version,
@@ -101,13 +101,13 @@ export function toKeyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
 }
 
 export function toListingItemDocument({
-  latin1,
-  keys,
-  bytes,
+  latin1: latin1KeyOrPrefix,
+  keys: keyCount,
+  bytes: totalValueBytes,
   entry,
 }: ListingItem): KeyDocument | FolderDocument {
   return entry === undefined
-    ? { ...toTextOrBase64Field('prefix', latin1), keys, size: bytes }
+    ? { ...toTextOrBase64Field('prefix', latin1KeyOrPrefix), keys: keyCount, size: totalValueBytes }
     : toKeyDocument(entry);
 }
 

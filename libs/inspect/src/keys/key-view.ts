@@ -81,18 +81,22 @@ const LAST = '\xff';
 /** Converts a range to Latin-1 bounds: `from` is inclusive and `to` is exclusive. */
 export function toKeyBounds({ prefix, after }: Pick<KeyRange, 'prefix' | 'after'>): KeyBounds {
   const prefixText = decodeLatin1(prefix);
-  const afterKey = after === undefined ? '' : `${decodeLatin1(after)}\0`;
-  const startKey = afterKey > prefixText ? afterKey : prefixText;
+  const firstKeyAfterCursor = after === undefined ? '' : `${decodeLatin1(after)}\0`;
+  const startKey = firstKeyAfterCursor > prefixText ? firstKeyAfterCursor : prefixText;
   const endKey = computePrefixRangeEnd(prefixText);
   return endKey === undefined ? { from: startKey } : { from: startKey, to: endKey };
 }
 
 /** Returns etcd's `range_end` for a prefix, or undefined if the range has no upper bound. */
 function computePrefixRangeEnd(prefix: string): string | undefined {
-  let end = prefix.length;
-  while (end > 0 && prefix[end - 1] === LAST) end--;
-  if (end === 0) return undefined;
-  return prefix.slice(0, end - 1) + String.fromCharCode(prefix.charCodeAt(end - 1) + 1);
+  let lengthWithoutTrailingFf = prefix.length;
+  while (lengthWithoutTrailingFf > 0 && prefix[lengthWithoutTrailingFf - 1] === LAST)
+    lengthWithoutTrailingFf--;
+  if (lengthWithoutTrailingFf === 0) return undefined;
+  return (
+    prefix.slice(0, lengthWithoutTrailingFf - 1) +
+    String.fromCharCode(prefix.charCodeAt(lengthWithoutTrailingFf - 1) + 1)
+  );
 }
 
 export function decodeLatin1(key: Uint8Array | undefined): string {

@@ -21,8 +21,8 @@ const LS = 'Run `etcd-kloset ls` to list the keys.';
 
 /** Advises the user to search older snapshots, which may have a key that was deleted long ago. */
 function adviseOlderSnapshots(requestedName: string, namespace: string | undefined): string {
-  const name = `${requestedName}${namespace === undefined ? '' : ` -n ${namespace}`}`;
-  return `Run \`etcd-kloset log ${name}\` to find out whether an older snapshot has it.`;
+  const logCommandArguments = `${requestedName}${namespace === undefined ? '' : ` -n ${namespace}`}`;
+  return `Run \`etcd-kloset log ${logCommandArguments}\` to find out whether an older snapshot has it.`;
 }
 
 /**
@@ -71,10 +71,10 @@ export async function missingKeyError(
     ]);
   }
   if (candidateKeys.length > 0) {
-    const namesSingleObject = candidateKeys.some((place) => !place.endsWith('/'));
+    const isSingleObjectName = candidateKeys.some((place) => !place.endsWith('/'));
     return noSuchKeyError(message, [
       'Search for it with `etcd-kloset find`.',
-      ...(namesSingleObject ? [adviseOlderSnapshots(requestedName, namespace)] : []),
+      ...(isSingleObjectName ? [adviseOlderSnapshots(requestedName, namespace)] : []),
     ]);
   }
   return noSuchKeyError(message, [
@@ -98,12 +98,14 @@ export async function emptyRangeError(
     isMeant: isRequestedKey,
   }: Sought & { readonly isMeant: (latin1: string) => boolean },
 ): Promise<SnapshotOperationError> {
-  const [view] = views as [KeyView];
+  const [firstView] = views as [KeyView];
   const locationPhrase =
-    views.length > 1 ? 'on either side' : `in ${view.title}, at revision ${view.revision}`;
-  const prefixes = views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes);
+    views.length > 1 ? 'on either side' : `in ${firstView.title}, at revision ${firstView.revision}`;
+  const apiServerPrefixes = views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes);
   const namespaceSuffix =
-    namespace === undefined ? formatNamespaceSuffix(candidateKeys, prefixes) : ` in namespace ${namespace}`;
+    namespace === undefined
+      ? formatNamespaceSuffix(candidateKeys, apiServerPrefixes)
+      : ` in namespace ${namespace}`;
   const message = `there is ${requestedName === undefined ? 'nothing' : `no ${requestedName}`}${namespaceSuffix} ${locationPhrase}`;
   const otherNamespaces = await findNamespacesContainingObject(views, candidateKeys);
   if (otherNamespaces.length > 0) return noSuchKeyError(message, [adviseOtherNamespaces(otherNamespaces)]);
@@ -118,15 +120,17 @@ export async function emptyRangeError(
     ]);
   }
   if (namespace !== undefined) {
-    const [prefix] = prefixes;
-    if (prefix !== undefined && requestedName === undefined) {
+    const [firstApiServerPrefix] = apiServerPrefixes;
+    if (firstApiServerPrefix !== undefined && requestedName === undefined) {
       return noSuchKeyError(message, [
-        `\`etcd-kloset ls SNAPSHOT ${prefix}namespaces\` lists the namespaces, and \`etcd-kloset log namespace/${namespace}\` shows the history of this one.`,
+        `\`etcd-kloset ls SNAPSHOT ${firstApiServerPrefix}namespaces\` lists the namespaces, and \`etcd-kloset log namespace/${namespace}\` shows the history of this one.`,
       ]);
     }
   }
   const resourceHints =
-    requestedName === undefined || candidateKeys.length > 0 ? [] : unknownResourceHint(view, requestedName);
+    requestedName === undefined || candidateKeys.length > 0
+      ? []
+      : unknownResourceHint(firstView, requestedName);
   return noSuchKeyError(message, [...resourceHints, LS, '`etcd-kloset log` shows the history of a key.']);
 }
 
@@ -142,10 +146,10 @@ async function findNamespacesContainingObject(
     for (const candidateKey of candidateKeys) {
       const { namespace, name } = parseObjectKey(candidateKey, view.kubernetes) ?? {};
       if (namespace === undefined || name === undefined || name === '') continue;
-      const folder = candidateKey.slice(0, -`${namespace}/${name}`.length);
-      for await (const block of view.entries({ prefix: Buffer.from(folder) }))
-        for (const { latin1: key } of block) {
-          const [keyNamespace, keyName, ...extraParts] = key.slice(folder.length).split('/');
+      const resourceKeyPrefix = candidateKey.slice(0, -`${namespace}/${name}`.length);
+      for await (const entryBatch of view.entries({ prefix: Buffer.from(resourceKeyPrefix) }))
+        for (const { latin1: key } of entryBatch) {
+          const [keyNamespace, keyName, ...extraParts] = key.slice(resourceKeyPrefix.length).split('/');
           if (keyName === name && extraParts.length === 0) namespaces.add(keyNamespace!);
         }
     }
@@ -157,9 +161,9 @@ function adviseOtherNamespaces(namespaces: readonly string[]): string {
   const [firstNamespace] = namespaces as [string];
   if (namespaces.length === 1)
     return `It is in namespace ${firstNamespace}: add --namespace ${firstNamespace}.`;
-  const shownNames = namespaces.slice(0, MAX_NAMESPACES).join(', ');
+  const namespaceListText = namespaces.slice(0, MAX_NAMESPACES).join(', ');
   const omittedCount = namespaces.length - MAX_NAMESPACES;
-  return `It exists in several namespaces. Choose one with --namespace: ${shownNames}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}.`;
+  return `It exists in several namespaces. Choose one with --namespace: ${namespaceListText}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}.`;
 }
 
 async function isFolder(view: KeyView, key: Uint8Array): Promise<boolean> {
@@ -175,9 +179,9 @@ function unknownResourceHint(
   { kubernetes: kubernetesPrefixes }: KeyView,
   requestedName: string,
 ): readonly string[] {
-  const [, type] = /^([a-z][\w.-]*)\/[^/]+$/i.exec(requestedName) ?? [];
-  if (type === undefined || kubernetesPrefixes.length === 0) return [];
-  return [`${type} is neither a built-in Kubernetes resource nor a custom resource of this cluster.`];
+  const [, resourceName] = /^([a-z][\w.-]*)\/[^/]+$/i.exec(requestedName) ?? [];
+  if (resourceName === undefined || kubernetesPrefixes.length === 0) return [];
+  return [`${resourceName} is neither a built-in Kubernetes resource nor a custom resource of this cluster.`];
 }
 
 function noSuchKeyError(message: string, advice: readonly string[]): SnapshotOperationError {
@@ -208,27 +212,33 @@ export async function findRevisionBeforeDeletion(
 ): Promise<BeforeDeletion | undefined> {
   const revisionBeforeTermination =
     namespace === undefined ? undefined : await findRevisionBeforeTermination(view, namespace);
-  const lastRevision = revisionBeforeTermination ?? view.revision;
-  const deletions = (await view.listDeletedKeys?.(createDataKeyFilter(view, isRequestedKey))) ?? [];
-  const deletedKeys = namespace === undefined ? deletions : await omitAutoRecreatedObjects(view, deletions);
+  const searchEndRevision = revisionBeforeTermination ?? view.revision;
+  const allDeletedKeys = (await view.listDeletedKeys?.(createUserDataKeyFilter(view, isRequestedKey))) ?? [];
+  const relevantDeletedKeys =
+    namespace === undefined ? allDeletedKeys : await omitAutoRecreatedObjects(view, allDeletedKeys);
   const countKeysAliveAt = (revision: number): number =>
-    deletedKeys.filter(
+    relevantDeletedKeys.filter(
       ({ entry, deletionRevision }) => entry.createRevision <= revision && revision < deletionRevision,
     ).length;
-  const fullestRevision = findRevisionWithMostKeys(lastRevision, deletedKeys);
-  const aliveKeyCount = countKeysAliveAt(lastRevision);
+  const peakRevisionAndKeyCount = findRevisionWithMostKeys(searchEndRevision, relevantDeletedKeys);
+  const aliveKeyCount = countKeysAliveAt(searchEndRevision);
   // Individual objects are deleted every day, so prefer the newer revision while it has more than half of
   // them.
   if (
     revisionBeforeTermination !== undefined &&
-    (fullestRevision === undefined || aliveKeyCount * 2 > fullestRevision.objects)
+    (peakRevisionAndKeyCount === undefined || aliveKeyCount * 2 > peakRevisionAndKeyCount.objects)
   )
     return { revision: revisionBeforeTermination, objects: aliveKeyCount, isOfNamespace: true };
-  return fullestRevision && { ...fullestRevision, isOfNamespace: revisionBeforeTermination !== undefined };
+  return (
+    peakRevisionAndKeyCount && {
+      ...peakRevisionAndKeyCount,
+      isOfNamespace: revisionBeforeTermination !== undefined,
+    }
+  );
 }
 
 /** Excludes noise and the Namespace object: an empty namespace does not count as lost data. */
-function createDataKeyFilter(
+function createUserDataKeyFilter(
   { kubernetes: kubernetesPrefixes }: KeyView,
   isRequestedKey: (latin1: string) => boolean,
 ): (latin1: string) => boolean {
@@ -243,20 +253,20 @@ async function omitAutoRecreatedObjects(
   view: KeyView,
   deleted: readonly DeletedKey[],
 ): Promise<readonly DeletedKey[]> {
-  const deletedKeys: DeletedKey[] = [];
+  const keysNotAutoRecreated: DeletedKey[] = [];
   const entries = deleted.map(({ entry }) => entry);
   try {
     await view.readValues(entries, (at, value) => {
       const object = decodeObject(value)?.object;
       if (object === undefined || findRecreatingComponent(object) === undefined)
-        deletedKeys.push(deleted[at]!);
+        keysNotAutoRecreated.push(deleted[at]!);
     });
   } catch (error) {
     // A hint does not justify a retrieval from cold storage.
     if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
     return deleted;
   }
-  return deletedKeys;
+  return keysNotAutoRecreated;
 }
 
 /** Finds the last revision at which the largest number of the deleted keys existed. */
@@ -270,22 +280,22 @@ function findRevisionWithMostKeys(
       { at: deletionRevision, by: -1 },
     ])
     .sort((a, b) => a.at - b.at);
-  let fullestRevision: Pick<BeforeDeletion, 'revision' | 'objects'> | undefined;
+  let peakRevisionAndKeyCount: Pick<BeforeDeletion, 'revision' | 'objects'> | undefined;
   let aliveKeyCount = 0;
-  let sinceRevision = 0;
+  let previousChangeRevision = 0;
   for (const { at: changeRevision, by: keyCountDelta } of keyCountChanges) {
     const revision = Math.min(changeRevision - 1, last);
     if (
-      changeRevision > sinceRevision &&
-      sinceRevision <= last &&
+      changeRevision > previousChangeRevision &&
+      previousChangeRevision <= last &&
       aliveKeyCount > 0 &&
-      aliveKeyCount >= (fullestRevision?.objects ?? 0)
+      aliveKeyCount >= (peakRevisionAndKeyCount?.objects ?? 0)
     )
-      fullestRevision = { revision, objects: aliveKeyCount };
+      peakRevisionAndKeyCount = { revision, objects: aliveKeyCount };
     aliveKeyCount += keyCountDelta;
-    sinceRevision = changeRevision;
+    previousChangeRevision = changeRevision;
   }
-  return fullestRevision;
+  return peakRevisionAndKeyCount;
 }
 
 /**
@@ -294,10 +304,11 @@ function findRevisionWithMostKeys(
  */
 async function findRevisionBeforeTermination(view: KeyView, namespace: string): Promise<number | undefined> {
   let lastActiveRevision: number | undefined;
-  for (const version of (await readNamespaceVersions(view, namespace)).toReversed()) {
-    if (version.modRevision > view.revision) continue;
-    if (!version.isDeleted && !(await isBeingDeleted(view, version))) return lastActiveRevision;
-    lastActiveRevision = version.modRevision - 1;
+  for (const namespaceVersion of (await readNamespaceVersions(view, namespace)).toReversed()) {
+    if (namespaceVersion.modRevision > view.revision) continue;
+    if (!namespaceVersion.isDeleted && !(await isBeingDeleted(view, namespaceVersion)))
+      return lastActiveRevision;
+    lastActiveRevision = namespaceVersion.modRevision - 1;
   }
   return undefined;
 }

@@ -1,4 +1,4 @@
-import { createEmptyLiveRowTrackers, markLive, createTableLoader, withLiveMap } from '@etcd-kloset/kloset';
+import { createEmptyLiveRowTrackers, markRowLive, createTableLoader, withLiveMap } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
 import {
   forEachKeyRow,
@@ -22,17 +22,17 @@ export async function narrowToPrefix(
   prefix: Uint8Array,
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
-  const { cluster, summary, map, original = snapshot } = snapshot;
+  const { cluster, summary, map: snapshotMap, original: baseSnapshot = snapshot } = snapshot;
   if (summary.encoding !== 'rows')
     throw opaqueSnapshotError(summary.id, 'it is an opaque snapshot, stored without decoding');
-  const rowTrackers = createEmptyLiveRowTrackers(map.rowChunks);
+  const rowTrackers = createEmptyLiveRowTrackers(snapshotMap.rowChunks);
   const liveKeys = new LiveKeys();
   let matchingRowCount = 0;
   /** The revision of the first deletion after the last write. */
-  let firstDeletionRevision = 0;
+  let finalDeletionStartRevision = 0;
   await forEachKeyRow(
     snapshot,
-    createTableLoader(cluster, map.tables),
+    createTableLoader(cluster, snapshotMap.tables),
     (rows, row, chunk) => {
       const key = rows.userKey(row);
       if (key === undefined) {
@@ -42,20 +42,25 @@ export async function narrowToPrefix(
         return;
       }
       if (!startsWith(key, 0, key.length, prefix)) return;
-      markLive(rowTrackers[chunk]!, row, rows.boltRowSize(row));
-      liveKeys.add(key, rows.mainRevision(row), rows.subRevision(row), rows.isTombstone(row), 0);
-      firstDeletionRevision = rows.isTombstone(row) ? firstDeletionRevision || rows.mainRevision(row) : 0;
+      markRowLive(rowTrackers[chunk]!, row, rows.boltRowSize(row));
+      liveKeys.addKeyVersion(key, rows.mainRevision(row), rows.subRevision(row), rows.isTombstone(row), 0);
+      finalDeletionStartRevision = rows.isTombstone(row)
+        ? finalDeletionStartRevision || rows.mainRevision(row)
+        : 0;
       matchingRowCount++;
     },
     signal,
   );
   const liveKeyCount = liveKeys.countByGroup(1)[0]!;
-  if (liveKeyCount === 0) throw noKeysWithPrefixError(snapshot, prefix, firstDeletionRevision - 1);
+  if (liveKeyCount === 0) throw noKeysWithPrefixError(snapshot, prefix, finalDeletionStartRevision - 1);
   return {
     ...snapshot,
     summary: { ...summary, rows: { ...summary.rows, total: matchingRowCount } },
-    map: { ...map, rowChunks: rowTrackers.filter(({ rows }) => rows > 0).map(withLiveMap) },
-    original: { summary: original.summary, map: original.map },
+    map: {
+      ...snapshotMap,
+      rowChunks: rowTrackers.filter(({ rows: liveRowCount }) => liveRowCount > 0).map(withLiveMap),
+    },
+    original: { summary: baseSnapshot.summary, map: baseSnapshot.map },
     keySubset: { prefix, keys: liveKeyCount },
   };
 }
@@ -69,13 +74,13 @@ function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError
 
 /** @param revisionBeforeDeletion the last revision before the keys were deleted */
 function noKeysWithPrefixError(
-  { summary, original }: OpenedSnapshot,
+  { summary, original: baseSnapshot }: OpenedSnapshot,
   prefix: Uint8Array,
   revisionBeforeDeletion: number,
 ): SnapshotOperationError {
   const { id, revision } = summary;
   const hasRevisionBeforeDeletion =
-    revisionBeforeDeletion >= getRevisionRange(original?.summary ?? summary).from;
+    revisionBeforeDeletion >= getRevisionRange(baseSnapshot?.summary ?? summary).from;
   return new SnapshotOperationError(
     'look.no-such-key',
     `no key begins with ${formatKey(decodeLatin1(prefix))} in snapshot ${id}, at revision ${revision}${hasRevisionBeforeDeletion ? `: their deletion began at revision ${revisionBeforeDeletion + 1}` : ''}`,

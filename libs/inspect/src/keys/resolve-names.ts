@@ -30,14 +30,14 @@ const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions/';
  */
 export async function findEntriesByName(
   view: KeyView,
-  words: string,
+  requestedName: string,
   namespace?: string,
 ): Promise<readonly KeyEntry[]> {
   const findKeyEntries = async (key: Uint8Array): Promise<readonly KeyEntry[]> => {
     const entry = await findEntry(view, key);
     return entry === undefined ? [] : [entry];
   };
-  return resolveNameToEntries(view, words, namespace, {
+  return resolveNameToEntries(view, requestedName, namespace, {
     find: findKeyEntries,
     findBelow: (prefix) => listEntriesWithPrefix(view, prefix),
   });
@@ -46,7 +46,7 @@ export async function findEntriesByName(
 /** Like `findEntriesByName`, but returns all available versions, including those of a deleted key. */
 export async function findVersionsByName(
   view: KeyView,
-  words: string,
+  requestedName: string,
   namespace?: string,
 ): Promise<readonly KeyVersion[]> {
   const findKeyVersions = (key: Uint8Array): Promise<readonly KeyVersion[]> => view.listKeyVersions(key);
@@ -54,7 +54,7 @@ export async function findVersionsByName(
     (
       await Promise.all((await listEntriesWithPrefix(view, prefix)).map(({ key }) => findKeyVersions(key)))
     ).flat();
-  return resolveNameToEntries(view, words, namespace, {
+  return resolveNameToEntries(view, requestedName, namespace, {
     find: findKeyVersions,
     findBelow: findVersionsWithPrefix,
   });
@@ -70,10 +70,10 @@ export async function expandKindAndNames(
 ): Promise<readonly string[]> {
   const [kind, ...names] = words;
   if (kind === undefined || names.length === 0 || words.some((word) => word.includes('/'))) return words;
-  let customResources: Promise<readonly Resource[]> | undefined;
+  let customResourcesPromise: Promise<readonly Resource[]> | undefined;
   const options = {
     prefixes: view.kubernetes,
-    loadCustomResources: () => (customResources ??= readCustomResources(view)),
+    loadCustomResources: () => (customResourcesPromise ??= readCustomResourceTypes(view)),
   };
   const isKind = async (word: string): Promise<boolean> =>
     (await listCandidateKeysForName(word, options)).length > 0;
@@ -84,28 +84,33 @@ export async function expandKindAndNames(
 
 async function resolveNameToEntries<Found extends KeyEntry>(
   view: KeyView,
-  words: string,
+  requestedName: string,
   namespace: string | undefined,
-  { find, findBelow }: Record<'find' | 'findBelow', (key: Uint8Array) => Promise<readonly Found[]>>,
+  {
+    find: findByExactKey,
+    findBelow: findByPrefix,
+  }: Record<'find' | 'findBelow', (key: Uint8Array) => Promise<readonly Found[]>>,
 ): Promise<readonly Found[]> {
-  const literalKey = parseKey(words);
-  const exactMatches = await find(literalKey);
+  const literalKey = parseKey(requestedName);
+  const exactMatches = await findByExactKey(literalKey);
   if (exactMatches.length > 0) return exactMatches;
-  const candidateKeys = await listCandidateKeysForName(words, {
+  const candidateKeys = await listCandidateKeysForName(requestedName, {
     namespace,
     prefixes: view.kubernetes,
-    loadCustomResources: () => readCustomResources(view),
+    loadCustomResources: () => readCustomResourceTypes(view),
   });
   for (const candidateKey of candidateKeys) {
-    const matches = await (candidateKey.endsWith('/') ? findBelow : find)(Buffer.from(candidateKey));
+    const matches = await (candidateKey.endsWith('/') ? findByPrefix : findByExactKey)(
+      Buffer.from(candidateKey),
+    );
     if (matches.length > 0) return matches;
   }
-  throw await missingKeyError(view, words, { typed: literalKey, candidateKeys, namespace });
+  throw await missingKeyError(view, requestedName, { typed: literalKey, candidateKeys, namespace });
 }
 
 export async function findEntry(view: KeyView, key: Uint8Array): Promise<KeyEntry | undefined> {
-  const firstKey = await findFirstKeyWithPrefix(view, key);
-  return firstKey?.latin1 === decodeLatin1(key) ? firstKey : undefined;
+  const firstEntryWithPrefix = await findFirstKeyWithPrefix(view, key);
+  return firstEntryWithPrefix?.latin1 === decodeLatin1(key) ? firstEntryWithPrefix : undefined;
 }
 
 export async function listEntriesWithPrefix(
@@ -114,8 +119,8 @@ export async function listEntriesWithPrefix(
   signal?: AbortSignal,
 ): Promise<KeyEntry[]> {
   const allEntries: KeyEntry[] = [];
-  for await (const block of view.entries({ prefix, signal }))
-    for (const entry of block) allEntries.push(entry);
+  for await (const entryBatch of view.entries({ prefix, signal }))
+    for (const entry of entryBatch) allEntries.push(entry);
   return allEntries;
 }
 
@@ -131,41 +136,48 @@ type NamedRange = Pick<CompareOptions, 'prefix' | 'isWanted'>;
  */
 export async function resolveKeyRange(
   views: readonly KeyView[],
-  words: string | undefined,
+  requestedName: string | undefined,
   namespace: string | undefined,
   isPrefix = false,
 ): Promise<NamedRange> {
-  if (words === undefined && namespace === undefined) return {};
-  const prefixes = [...new Set(views.flatMap(({ kubernetes }) => kubernetes))];
-  const isWanted = namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, prefixes);
-  const ranges: NamedRange[] = [];
-  if (words === undefined) ranges.push({ isWanted });
+  if (requestedName === undefined && namespace === undefined) return {};
+  const apiServerPrefixes = [
+    ...new Set(views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes)),
+  ];
+  const isKeyInNamespace =
+    namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, apiServerPrefixes);
+  const candidateRanges: NamedRange[] = [];
+  if (requestedName === undefined) candidateRanges.push({ isWanted: isKeyInNamespace });
   else {
-    const literalKey = parseKey(words);
-    if (!isPrefix) ranges.push({ prefix: Buffer.concat([literalKey, Buffer.from('/')]), isWanted });
-    ranges.push({ prefix: literalKey, isWanted });
+    const literalKey = parseKey(requestedName);
+    if (!isPrefix)
+      candidateRanges.push({
+        prefix: Buffer.concat([literalKey, Buffer.from('/')]),
+        isWanted: isKeyInNamespace,
+      });
+    candidateRanges.push({ prefix: literalKey, isWanted: isKeyInNamespace });
   }
-  for (const range of ranges) if (await hasKeysInRange(views, range)) return range;
+  for (const range of candidateRanges) if (await hasKeysInRange(views, range)) return range;
   const candidateKeys =
-    words === undefined || isPrefix
+    requestedName === undefined || isPrefix
       ? []
-      : await listCandidateKeysForName(words, {
+      : await listCandidateKeysForName(requestedName, {
           namespace,
-          prefixes,
-          loadCustomResources: () => readCustomResources(...views),
+          prefixes: apiServerPrefixes,
+          loadCustomResources: () => readCustomResourceTypes(...views),
         });
   for (const candidateKey of candidateKeys) {
-    const namesSingleObject = !candidateKey.endsWith('/');
+    const isSingleObjectKey = !candidateKey.endsWith('/');
     const exactKey = decodeLatin1(Buffer.from(candidateKey));
     const range = {
       prefix: Buffer.from(candidateKey),
-      ...(namesSingleObject && { isWanted: (key: string) => key === exactKey }),
+      ...(isSingleObjectKey && { isWanted: (key: string) => key === exactKey }),
     };
     if (await hasKeysInRange(views, range)) return range;
-    ranges.push(range);
+    candidateRanges.push(range);
   }
-  const isInAnyRange = (key: string): boolean => ranges.some((range) => isInKeyRange(range, key));
-  throw await emptyRangeError(views, words, { candidateKeys, namespace, isMeant: isInAnyRange });
+  const isInAnyRange = (key: string): boolean => candidateRanges.some((range) => isInKeyRange(range, key));
+  throw await emptyRangeError(views, requestedName, { candidateKeys, namespace, isMeant: isInAnyRange });
 }
 
 export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boolean {
@@ -179,25 +191,30 @@ export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boo
  * @throws SnapshotOperationError `look.several-clusters`
  */
 export async function requireOneKubernetesCluster(view: KeyView, range: NamedRange): Promise<void> {
-  const clusters: string[] = [];
-  for (const cluster of view.kubernetes) {
+  const matchingApiServerPrefixes: string[] = [];
+  for (const apiServerPrefix of view.kubernetes) {
     // An additional prefix of the same cluster, such as OpenShift's, contains no Namespace objects.
-    const prefix = Buffer.from(`${cluster}namespaces/`);
-    if (await hasKeysInRange([view], { prefix, isWanted: (key) => isInKeyRange(range, key) }))
-      clusters.push(cluster);
+    const namespacesKeyPrefix = Buffer.from(`${apiServerPrefix}namespaces/`);
+    if (
+      await hasKeysInRange([view], {
+        prefix: namespacesKeyPrefix,
+        isWanted: (key) => isInKeyRange(range, key),
+      })
+    )
+      matchingApiServerPrefixes.push(apiServerPrefix);
   }
-  if (clusters.length < 2) return;
+  if (matchingApiServerPrefixes.length < 2) return;
   throw new SnapshotOperationError(
     'look.several-clusters',
-    `several Kubernetes clusters share this etcd: ${clusters.join(', ')}`,
-    { advice: `Select one of them by its key prefix, such as ${clusters[0]}.` },
+    `several Kubernetes clusters share this etcd: ${matchingApiServerPrefixes.join(', ')}`,
+    { advice: `Select one of them by its key prefix, such as ${matchingApiServerPrefixes[0]}.` },
   );
 }
 
 async function hasKeysInRange(views: readonly KeyView[], { prefix, isWanted }: NamedRange): Promise<boolean> {
   for (const view of views)
-    for await (const block of view.entries({ prefix }))
-      if (isWanted === undefined || block.some((entry) => isWanted(entry.latin1))) return true;
+    for await (const entryBatch of view.entries({ prefix }))
+      if (isWanted === undefined || entryBatch.some((entry) => isWanted(entry.latin1))) return true;
   return false;
 }
 
@@ -225,14 +242,14 @@ interface PlaceOptions {
 
 /** Returns the keys at which a kubectl-style name could be stored. Empty if the name is not a resource. */
 export async function listCandidateKeysForName(
-  words: string,
+  requestedName: string,
   { namespace, prefixes, loadCustomResources }: PlaceOptions,
 ): Promise<readonly string[]> {
-  if (prefixes.length === 0 || words.startsWith('/')) return [];
+  if (prefixes.length === 0 || requestedName.startsWith('/')) return [];
   const options = { prefixes, ...(namespace !== undefined && { namespace }) };
   return (
-    tryResolveResourceKeys(words, options) ??
-    tryResolveResourceKeys(words, { ...options, customResources: await loadCustomResources() }) ??
+    tryResolveResourceKeys(requestedName, options) ??
+    tryResolveResourceKeys(requestedName, { ...options, customResources: await loadCustomResources() }) ??
     []
   );
 }
@@ -249,7 +266,7 @@ function tryResolveResourceKeys(
 }
 
 /** Reads the custom resources that the clusters define. */
-export async function readCustomResources(...views: readonly KeyView[]): Promise<readonly Resource[]> {
+export async function readCustomResourceTypes(...views: readonly KeyView[]): Promise<readonly Resource[]> {
   const resources: Resource[] = [];
   for (const view of views)
     resources.push(...(await readResourcesFromCrds(view, await listCrdEntries(view))));
@@ -262,16 +279,16 @@ async function readResourcesFromCrds(
 ): Promise<readonly Resource[]> {
   const resources: Resource[] = [];
   await view.readValues(definitions, (_, value) => {
-    const object = decodeObject(value)?.object;
-    const resource = object && parseResourceFromCrd(object);
+    const crdObject = decodeObject(value)?.object;
+    const resource = crdObject && parseResourceFromCrd(crdObject);
     if (resource !== undefined) resources.push(resource);
   });
   return resources;
 }
 
 async function listCrdEntries(view: KeyView): Promise<readonly KeyEntry[]> {
-  const prefixes = view.kubernetes.map((prefix) => Buffer.from(prefix + DEFINITIONS));
-  return (await Promise.all(prefixes.map((prefix) => listEntriesWithPrefix(view, prefix)))).flat();
+  const crdKeyPrefixes = view.kubernetes.map((prefix) => Buffer.from(prefix + DEFINITIONS));
+  return (await Promise.all(crdKeyPrefixes.map((prefix) => listEntriesWithPrefix(view, prefix)))).flat();
 }
 
 const API_SERVICES = 'apiregistration.k8s.io/apiservices/';
@@ -287,11 +304,11 @@ export async function readApiServicesAndCrds(
       return `${resource}.${group}`;
     }),
   );
-  const services = view.kubernetes.map((prefix) =>
+  const apiServiceEntryPromises = view.kubernetes.map((prefix) =>
     listEntriesWithPrefix(view, Buffer.from(prefix + API_SERVICES)),
   );
   return {
-    apiServices: new Set((await Promise.all(services)).flat().map(getLastPathComponent)),
+    apiServices: new Set((await Promise.all(apiServiceEntryPromises)).flat().map(getLastPathComponent)),
     customResources: await readResourcesFromCrds(
       view,
       (await listCrdEntries(view)).filter((entry) => resourceNames.has(getLastPathComponent(entry))),
@@ -306,10 +323,10 @@ function getLastPathComponent({ latin1: key }: KeyEntry): string {
 /**
  * Lists the entries that name resolution and its error hints may read, so that a caller can thaw them first.
  */
-export async function listEntriesForNameLookup(
+export async function listEntriesToThawForNameLookup(
   view: KeyView,
   namespace: string | undefined,
 ): Promise<readonly KeyEntry[]> {
-  const versions = namespace === undefined ? [] : await readNamespaceVersions(view, namespace);
-  return [...(await listCrdEntries(view)), ...versions.filter(({ isDeleted }) => !isDeleted)];
+  const namespaceVersions = namespace === undefined ? [] : await readNamespaceVersions(view, namespace);
+  return [...(await listCrdEntries(view)), ...namespaceVersions.filter(({ isDeleted }) => !isDeleted)];
 }

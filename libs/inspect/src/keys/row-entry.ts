@@ -64,23 +64,23 @@ export async function* iterateLiveKeysAt(
   sourceOf: (chunk: number) => string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<readonly RowEntry[]> {
-  const block = new AliveBlock();
+  const liveKeyBatch = new AliveBlock();
   const yieldIfDue = createEventLoopYielder(signal);
   let isNewKey = true;
   for (const row of rows) {
     isNewKey ||= row.isNewKey;
     if (row.main > revision) continue;
     if (isNewKey) {
-      if (block.size >= BLOCK_KEYS) {
-        yield block.takeEntries();
+      if (liveKeyBatch.size >= BLOCK_KEYS) {
+        yield liveKeyBatch.takeEntries();
         await yieldIfDue();
       }
-      block.startKey(row);
+      liveKeyBatch.startKey(row);
       isNewKey = false;
     }
-    block.newest = new RowEntry(row, sourceOf(row.chunk), '');
+    liveKeyBatch.newest = new RowEntry(row, sourceOf(row.chunk), '');
   }
-  const lastEntries = block.takeEntries();
+  const lastEntries = liveKeyBatch.takeEntries();
   if (lastEntries.length > 0) yield lastEntries;
 }
 
@@ -96,24 +96,28 @@ export function listDeletedKeysAt(
   withRecreated = false,
 ): readonly DeletedKey[] {
   const deletedKeys: DeletedKey[] = [];
-  let version: RowEntry | undefined;
-  let deletion: DeletedKey | undefined;
-  const finishKey = (): void => {
-    if (deletion !== undefined && (withRecreated || version === undefined) && isWanted(deletion.entry.latin1))
-      deletedKeys.push(deletion);
-    version = deletion = undefined;
+  let lastLiveVersion: RowEntry | undefined;
+  let lastDeletionOfKey: DeletedKey | undefined;
+  const flushKeyDeletion = (): void => {
+    if (
+      lastDeletionOfKey !== undefined &&
+      (withRecreated || lastLiveVersion === undefined) &&
+      isWanted(lastDeletionOfKey.entry.latin1)
+    )
+      deletedKeys.push(lastDeletionOfKey);
+    lastLiveVersion = lastDeletionOfKey = undefined;
   };
   for (const row of rows) {
-    if (row.isNewKey) finishKey();
+    if (row.isNewKey) flushKeyDeletion();
     if (row.main > revision) continue;
-    if (!row.isTombstone) version = new RowEntry(row, sourceOf(row.chunk), '');
-    else if (version !== undefined) {
-      version.latin1 = row.key;
-      deletion = { entry: version, deletionRevision: row.main };
-      version = undefined;
+    if (!row.isTombstone) lastLiveVersion = new RowEntry(row, sourceOf(row.chunk), '');
+    else if (lastLiveVersion !== undefined) {
+      lastLiveVersion.latin1 = row.key;
+      lastDeletionOfKey = { entry: lastLiveVersion, deletionRevision: row.main };
+      lastLiveVersion = undefined;
     }
   }
-  finishKey();
+  flushKeyDeletion();
   return deletedKeys;
 }
 
@@ -144,11 +148,11 @@ class AliveBlock {
   takeEntries(): readonly RowEntry[] {
     this.#finishKey();
     const entries = this.#entries;
-    const text = this.#keys.toString('latin1', 0, this.#end);
+    const concatenatedKeys = this.#keys.toString('latin1', 0, this.#end);
     let start = 0;
     for (let i = 0; i < entries.length; i++) {
       const end = this.#ends[i]!;
-      entries[i]!.latin1 = text.slice(start, end);
+      entries[i]!.latin1 = concatenatedKeys.slice(start, end);
       start = end;
     }
     this.#entries = [];

@@ -13,10 +13,15 @@ export async function verifyTrailingChecksum(
 ): Promise<'absent' | 'correct' | 'wrong'> {
   if (size % ALIGNMENT !== TRAILER_BYTES) return 'absent';
   const hash = createHash('sha256');
-  const end = size - TRAILER_BYTES;
-  const parts = handle.createReadStream({ start: 0, end: end - 1, autoClose: false, signal });
-  for await (const part of parts) hash.update(part as Buffer);
-  const trailer = Buffer.alloc(TRAILER_BYTES);
-  await handle.read(trailer, 0, TRAILER_BYTES, end);
-  return hash.digest().equals(trailer) ? 'correct' : 'wrong';
+  const checksumOffset = size - TRAILER_BYTES;
+  const contentStream = handle.createReadStream({
+    start: 0,
+    end: checksumOffset - 1,
+    autoClose: false,
+    signal,
+  });
+  for await (const part of contentStream) hash.update(part as Buffer);
+  const storedChecksum = Buffer.alloc(TRAILER_BYTES);
+  await handle.read(storedChecksum, 0, TRAILER_BYTES, checksumOffset);
+  return hash.digest().equals(storedChecksum) ? 'correct' : 'wrong';
 }

@@ -84,7 +84,7 @@ class LiveView implements ClusterView {
   /** Detects the prefixes of Kubernetes API servers from the first key of each top-level folder. */
   async detectKubernetesPrefixes(): Promise<void> {
     let startKey = '/';
-    for (let folder = 0; folder < MOST_FOLDERS; folder++) {
+    for (let probedFolderCount = 0; probedFolderCount < MOST_FOLDERS; probedFolderCount++) {
       const { keys } = await this.#readKeyPage(this, { from: startKey, to: '0' }, { limit: 1 });
       const [firstKey] = keys;
       if (firstKey === undefined) return;
@@ -101,15 +101,19 @@ class LiveView implements ClusterView {
 
   async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
     const bounds = toKeyBounds(range);
-    const listing: Listing = { revision: this.revision };
+    const listingIdentity: Listing = { revision: this.revision };
     let startKey = bounds.from;
-    let position = 0;
+    let positionInListing = 0;
     for (let hasMore = true; hasMore;) {
       const page = await unlessAborted(
-        this.#readKeyPage(listing, { ...bounds, from: startKey }, { limit: PAGE_KEYS, keysOnly: true }),
+        this.#readKeyPage(
+          listingIdentity,
+          { ...bounds, from: startKey },
+          { limit: PAGE_KEYS, keysOnly: true },
+        ),
         range.signal,
       );
-      const entries = page.keys.map((each) => new LiveEntry(each, listing, position++));
+      const entries = page.keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
       if (entries.length > 0) yield entries;
       hasMore = page.more;
       startKey = `${entries.at(-1)?.latin1 ?? ''}\0`;
@@ -119,21 +123,23 @@ class LiveView implements ClusterView {
   /** Reads adjacent keys with range requests of about `ANSWER_BYTES` each. */
   async readValues(entries: readonly KeyEntry[], take: ValueCallback, signal?: AbortSignal): Promise<void> {
     await forEachConcurrently(groupAdjacentEntries(entries), { atOnce: RUNS_AT_ONCE }, async (run) => {
-      let limit = FIRST_VALUES;
+      let keysPerRequest = FIRST_VALUES;
       for (let doneCount = 0; doneCount < run.length;) {
         signal?.throwIfAborted();
-        const entryBatch = run.slice(doneCount, doneCount + limit);
-        const values = await unlessAborted(
+        const entryBatch = run.slice(doneCount, doneCount + keysPerRequest);
+        const keyValues = await unlessAborted(
           this.#readAdjacentValues(entryBatch.map(({ entry }) => entry)),
           signal,
         );
-        for (const [i, { value, lease }] of values.entries()) {
+        for (const [i, { value, lease }] of keyValues.entries()) {
           entryBatch[i]!.entry.lease ||= lease;
           await take(entryBatch[i]!.at, value);
         }
-        doneCount += values.length;
-        const bytes = values.reduce((sum, { value }) => sum + value.length, 0);
-        limit = Math.ceil(Math.min(MOST_VALUES, ANSWER_BYTES / (bytes / values.length + 1)));
+        doneCount += keyValues.length;
+        const batchValueBytes = keyValues.reduce((sum, { value }) => sum + value.length, 0);
+        keysPerRequest = Math.ceil(
+          Math.min(MOST_VALUES, ANSWER_BYTES / (batchValueBytes / keyValues.length + 1)),
+        );
       }
     });
   }
@@ -187,18 +193,18 @@ class LiveView implements ClusterView {
   /** Reads the values of adjacent entries. It may return fewer than requested, but at least the first. */
   async #readAdjacentValues(entries: readonly LiveEntry[]): Promise<readonly StoredKey[]> {
     try {
-      const [{ latin1: startKey, listing }] = entries as [LiveEntry];
+      const [{ latin1: startKey, listing: listingIdentity }] = entries as [LiveEntry];
       const bounds = { from: startKey, to: `${entries.at(-1)!.latin1}\0` };
-      return (await this.#readKeyPage(listing, bounds, { limit: entries.length })).keys;
+      return (await this.#readKeyPage(listingIdentity, bounds, { limit: entries.length })).keys;
     } catch (error) {
       if (!(error instanceof SnapshotOperationError) || error.code !== 'moment.compacted') throw error;
-      const values: StoredKey[] = [];
+      const currentKeyValues: StoredKey[] = [];
       for (const { key, modRevision } of entries.slice(0, FIRST_VALUES)) {
         const { keys } = await this.#client.readKeys({ key });
         if (Number(keys[0]?.modRevision) !== modRevision) throw error;
-        values.push(keys[0]!);
+        currentKeyValues.push(keys[0]!);
       }
-      return values;
+      return currentKeyValues;
     }
   }
 }
@@ -251,8 +257,11 @@ function groupAdjacentEntries(entries: readonly KeyEntry[]): RequestedEntry[][] 
   const adjacentEntryGroups: RequestedEntry[][] = [];
   let previousEntry: LiveEntry | undefined;
   for (const requestedEntry of requestedEntries.sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1))) {
-    const { listing, positionInListing } = requestedEntry.entry;
-    if (previousEntry?.listing === listing && previousEntry.positionInListing + 1 === positionInListing)
+    const { listing: listingIdentity, positionInListing } = requestedEntry.entry;
+    if (
+      previousEntry?.listing === listingIdentity &&
+      previousEntry.positionInListing + 1 === positionInListing
+    )
       adjacentEntryGroups.at(-1)!.push(requestedEntry);
     else adjacentEntryGroups.push([requestedEntry]);
     previousEntry = requestedEntry.entry;
@@ -261,8 +270,12 @@ function groupAdjacentEntries(entries: readonly KeyEntry[]): RequestedEntry[][] 
 }
 
 function detectApiServerPrefix({ key, value }: StoredKey): string | undefined {
-  const row = Buffer.concat([key, value]);
-  return inferApiServerPrefix(row, { start: 0, end: key.length }, { start: key.length, end: row.length });
+  const keyAndValueBytes = Buffer.concat([key, value]);
+  return inferApiServerPrefix(
+    keyAndValueBytes,
+    { start: 0, end: key.length },
+    { start: key.length, end: keyAndValueBytes.length },
+  );
 }
 
 function isCompacted(error: unknown): boolean {

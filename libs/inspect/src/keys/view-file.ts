@@ -60,7 +60,13 @@ async function openDatabaseView(file: string, title: string, options: ViewFileOp
 
 async function createRowsView(
   database: DatabaseFile,
-  { chunks, source, lastRevision, compactRevision, kubernetes }: FileIndex,
+  {
+    chunks: indexSections,
+    source: fileVersionId,
+    lastRevision,
+    compactRevision,
+    kubernetes: kubernetesPrefixes,
+  }: FileIndex,
   title: string,
   options: ViewFileOptions,
 ): Promise<KeyView> {
@@ -70,34 +76,38 @@ async function createRowsView(
   const rejectUndecodableRow = (): never => {
     throw database.undecodableError('some of its rows are not in the encoding that etcd writes');
   };
-  const chunkSourceIds = chunks.map((_, at) => `${source}.${at}`);
-  const getChunkSource = (chunk: number): string => chunkSourceIds[chunk]!;
+  const chunkSourceIds = indexSections.map((_, at) => `${fileVersionId}.${at}`);
+  const getChunkSourceId = (chunk: number): string => chunkSourceIds[chunk]!;
   return {
     title,
     revision,
     compactRevision,
-    kubernetes,
+    kubernetes: kubernetesPrefixes,
     entries: (range = {}) =>
       iterateLiveKeysAt(
         revision,
-        iterateRowsByKey(chunks, toKeyBounds(range), rejectUndecodableRow),
-        getChunkSource,
+        iterateRowsByKey(indexSections, toKeyBounds(range), rejectUndecodableRow),
+        getChunkSourceId,
         range.signal,
       ),
     readValues: (entries, take, signal = options.signal) => database.readValues(entries, take, signal),
     listKeyVersions(key) {
       const startKey = decodeLatin1(key);
-      const rows = iterateRowsByKey(chunks, { from: startKey, to: `${startKey}\0` }, rejectUndecodableRow);
+      const rows = iterateRowsByKey(
+        indexSections,
+        { from: startKey, to: `${startKey}\0` },
+        rejectUndecodableRow,
+      );
       return Promise.resolve(
-        Array.from(rows, (row) => new RowEntry(row, getChunkSource(row.chunk), row.key)),
+        Array.from(rows, (row) => new RowEntry(row, getChunkSourceId(row.chunk), row.key)),
       );
     },
     listDeletedKeys: (isWanted, withRecreated) =>
       Promise.resolve(
         listDeletedKeysAt(
           revision,
-          iterateRowsByKey(chunks, {}, rejectUndecodableRow),
-          getChunkSource,
+          iterateRowsByKey(indexSections, {}, rejectUndecodableRow),
+          getChunkSourceId,
           isWanted,
           withRecreated,
         ),

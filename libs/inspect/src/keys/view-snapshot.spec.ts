@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { createDiskCache } from '@etcd-kloset/kloset';
-import { countingStorage } from '@etcd-kloset/storage';
+import { withRequestCounts } from '@etcd-kloset/storage';
 import { importFile } from '@etcd-kloset/backup';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
@@ -212,7 +212,7 @@ describe('a view of a snapshot', () => {
   });
 
   it('reads the index of each chunk once, and one chunk for a value', async () => {
-    const storage = countingStorage(test.storage);
+    const storage = withRequestCounts(test.storage);
     const looked = await view(ids[0]!, {}, storage);
     const { rowChunks } = (await openSnapshot(test.cluster.store, test.ring, ids[0]!)).map;
     const [entry] = await all(looked, { prefix: Buffer.from('/a/b') });
@@ -223,7 +223,7 @@ describe('a view of a snapshot', () => {
 
   it('reads no chunk when the key list is cached, unless the cached list is corrupt', async () => {
     const keys = (await all(await largeView(ids[0]!))).map(keyFor);
-    const storage = countingStorage(test.storage);
+    const storage = withRequestCounts(test.storage);
     expect((await all(await largeView(ids[0]!, {}, storage))).map(keyFor)).toEqual(keys);
     expect(storage.counts.get).toBe(1);
     const [kept] = readdirSync(scratch.folder, { recursive: true, encoding: 'utf8' }).filter((name) =>

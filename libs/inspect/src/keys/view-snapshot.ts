@@ -4,7 +4,7 @@ import {
   type Cluster,
   type IndexedChunk,
   openChunk,
-  readChunk,
+  readEncryptedChunk,
   readChunkIndexSection,
   iterateRowsByKey,
 } from '@etcd-kloset/kloset';
@@ -55,30 +55,32 @@ export async function viewSnapshot(
     throw opaqueSnapshotError(baseSnapshot.summary.id, 'it is an opaque snapshot, stored without decoding');
   const revision = options.revision ?? getRevisionRange(baseSnapshot.summary).to;
   const snapshot = await extendToRevision(baseSnapshot, revision, signal);
-  const { summary, map } = snapshot;
+  const { summary, map: snapshotMap } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
-  const readChunkIndexes = (): Promise<readonly IndexedChunk[]> =>
-    mapConcurrently(map.rowChunks, SECTIONS_AT_ONCE, async (chunk) => ({
+  const readAllIndexSections = (): Promise<readonly IndexedChunk[]> =>
+    mapConcurrently(snapshotMap.rowChunks, SECTIONS_AT_ONCE, async (chunk) => ({
       index: await readChunkIndexSection(cluster, chunk, signal),
       live: chunk.live,
     }));
   // Only the snapshot's own last revision is cached, because the change log keeps growing.
   const isAtSnapshotRevision = snapshot === baseSnapshot && revision === summary.revision;
   const cachedKeys = isAtSnapshotRevision ? await readCachedKeys(snapshot) : undefined;
-  let chunkIndexes = cachedKeys === undefined ? await readChunkIndexes() : undefined;
-  const chunkSizesByDigest = new Map(map.rowChunks.map(({ digest, objectSize }) => [digest, objectSize]));
+  let chunkIndexSections = cachedKeys === undefined ? await readAllIndexSections() : undefined;
+  const chunkSizesByDigest = new Map(
+    snapshotMap.rowChunks.map(({ digest, objectSize }) => [digest, objectSize]),
+  );
   const baseChunkCount = baseSnapshot.map.rowChunks.length;
   const rejectUndecodableRow = (): never => {
     throw opaqueSnapshotError(summary.id, 'some of its rows are not in the encoding that etcd writes');
   };
-  const getChunkSource = (chunk: number): string =>
-    `${chunk < baseChunkCount ? '' : CHANGE_LOG_TAG}${map.rowChunks[chunk]!.digest}`;
+  const getChunkSourceId = (chunk: number): string =>
+    `${chunk < baseChunkCount ? '' : CHANGE_LOG_TAG}${snapshotMap.rowChunks[chunk]!.digest}`;
 
   return {
     title: `snapshot ${summary.id}`,
     heldBytes:
-      chunkIndexes?.reduce((sum, { index }) => sum + index.byteLength, 0) ??
-      cachedKeys!.byteLength + countRows(map) * SECTION_ROW_BYTES,
+      chunkIndexSections?.reduce((sum, { index: indexSection }) => sum + indexSection.byteLength, 0) ??
+      cachedKeys!.byteLength + countRows(snapshotMap) * SECTION_ROW_BYTES,
     revision,
     compactRevision: summary.compactRevision,
     kubernetes: (summary.kubernetes?.keys ?? 0) > 0 ? listKubernetesKeyPrefixes(summary) : [],
@@ -88,8 +90,8 @@ export async function viewSnapshot(
       const bounds = toKeyBounds(range);
       const entries = iterateLiveKeysAt(
         revision,
-        iterateRowsByKey(chunkIndexes!, bounds, rejectUndecodableRow),
-        getChunkSource,
+        iterateRowsByKey(chunkIndexSections!, bounds, rejectUndecodableRow),
+        getChunkSourceId,
         range.signal,
       );
       const coversAllKeys = bounds.from === '' && bounds.to === undefined;
@@ -101,21 +103,21 @@ export async function viewSnapshot(
 
     async listKeyVersions(key: Uint8Array) {
       const startKey = decodeLatin1(key);
-      chunkIndexes ??= await readChunkIndexes();
+      chunkIndexSections ??= await readAllIndexSections();
       const rows = iterateRowsByKey(
-        chunkIndexes,
+        chunkIndexSections,
         { from: startKey, to: `${startKey}\0` },
         rejectUndecodableRow,
       );
-      return Array.from(rows, (row) => new RowEntry(row, getChunkSource(row.chunk), row.key));
+      return Array.from(rows, (row) => new RowEntry(row, getChunkSourceId(row.chunk), row.key));
     },
 
     async listDeletedKeys(isWanted, withRecreated) {
-      chunkIndexes ??= await readChunkIndexes();
+      chunkIndexSections ??= await readAllIndexSections();
       return listDeletedKeysAt(
         revision,
-        iterateRowsByKey(chunkIndexes, {}, rejectUndecodableRow),
-        getChunkSource,
+        iterateRowsByKey(chunkIndexSections, {}, rejectUndecodableRow),
+        getChunkSourceId,
         isWanted,
         withRecreated,
       );
@@ -138,28 +140,28 @@ export async function readValues(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { store, ring, id } = abortableCluster(cluster, signal);
-  const positionsByChunk = new Map<string, number[]>();
+  const entryIndexesByChunkDigest = new Map<string, number[]>();
   for (const [index, entry] of entries.entries()) {
     const digest = asRowEntry(entry).source.replace(CHANGE_LOG_TAG, '');
-    const entryIndexes = positionsByChunk.get(digest);
-    if (entryIndexes === undefined) positionsByChunk.set(digest, [index]);
+    const entryIndexes = entryIndexesByChunkDigest.get(digest);
+    if (entryIndexes === undefined) entryIndexesByChunkDigest.set(digest, [index]);
     else entryIndexes.push(index);
   }
   const chunkContext = { store: ring.store, cluster: id };
   await forEachConcurrently(
-    [...positionsByChunk],
+    [...entryIndexesByChunkDigest],
     { atOnce: CHUNKS_AT_ONCE },
     async ([digest, entryIndexes]) => {
-      const bytes = await readChunk({ store, id }, digest, chunkSizesByDigest.get(digest));
-      const values = openChunk(
-        bytes,
+      const encryptedChunk = await readEncryptedChunk({ store, id }, digest, chunkSizesByDigest.get(digest));
+      const valuesSection = openChunk(
+        encryptedChunk,
         (epoch) => ring.dataPrivateKey(epoch),
         chunkContext,
         chunkName(id, digest),
       ).decryptValues();
       for (const index of entryIndexes) {
         const { valueStart, valueSize } = asRowEntry(entries[index]!);
-        await onValue(index, values.subarray(valueStart, valueStart + valueSize));
+        await onValue(index, valuesSection.subarray(valueStart, valueStart + valueSize));
       }
     },
   );
@@ -167,9 +169,9 @@ export async function readValues(
 
 /** Lists the chunks that hold the values of the entries and may be in cold storage. */
 export function listChunksForEntries(entries: readonly KeyEntry[]): WantedChunks {
-  const sources = entries.map((entry) => asRowEntry(entry).source);
+  const chunkSourceIds = entries.map((entry) => asRowEntry(entry).source);
   return new Map(
-    sources.filter((each) => !each.startsWith(CHANGE_LOG_TAG)).map((digest) => [digest, undefined]),
+    chunkSourceIds.filter((each) => !each.startsWith(CHANGE_LOG_TAG)).map((digest) => [digest, undefined]),
   );
 }
 

@@ -3,7 +3,7 @@ import {
   type Cluster,
   decodeRowsPayload,
   openChunk,
-  readChunk,
+  readEncryptedChunk,
   type RowChunk,
 } from '@etcd-kloset/kloset';
 import { LiveKeys } from '@etcd-kloset/mvcc';
@@ -47,28 +47,33 @@ const RAW = '(not in etcd’s own form)';
  *
  * @throws KlosetStoreError `key.needs-owner` and chunk errors
  */
-export async function countKeys(
+export async function countKeysByPrefix(
   snapshot: OpenedSnapshot,
-  { progress, signal }: Observer & { readonly signal?: AbortSignal | undefined } = {},
+  { progress: reportProgress, signal }: Observer & { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<KeyCounts> {
-  const { summary, map } = snapshot;
+  const { summary, map: snapshotMap } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
-  const groups = createPrefixGroups();
+  const prefixGroups = createPrefixGroups();
   const apiServerPrefixes = listKubernetesKeyPrefixes(summary).map((prefix) => Buffer.from(prefix, 'latin1'));
   const liveKeys = new LiveKeys();
-  const expectedBytes = map.rowChunks.reduce((sum, { objectSize }) => sum + objectSize, 0);
-  let bytes = 0;
+  const totalChunkBytes = snapshotMap.rowChunks.reduce((sum, { objectSize }) => sum + objectSize, 0);
+  let processedChunkBytes = 0;
   if (summary.encoding === 'rows') {
-    for (const [index, chunk] of map.rowChunks.entries()) {
+    for (const [index, chunk] of snapshotMap.rowChunks.entries()) {
       signal?.throwIfAborted();
-      await countKeysInChunk(cluster, chunk, apiServerPrefixes, groups, liveKeys);
-      bytes += chunk.objectSize;
-      progress?.({ stage: 'check', objects: index + 1, bytes, expected: expectedBytes });
+      await countKeysInChunk(cluster, chunk, apiServerPrefixes, prefixGroups, liveKeys);
+      processedChunkBytes += chunk.objectSize;
+      reportProgress?.({
+        stage: 'check',
+        objects: index + 1,
+        bytes: processedChunkBytes,
+        expected: totalChunkBytes,
+      });
     }
   }
-  const liveCounts = liveKeys.countByGroup(groups.all.length);
-  const prefixCounts = groups.all
-    .map((group, i): PrefixCounts => ({ ...group, keys: liveCounts[i]! }))
+  const liveKeyCountByGroup = liveKeys.countByGroup(prefixGroups.all.length);
+  const prefixCounts = prefixGroups.all
+    .map((group, i): PrefixCounts => ({ ...group, keys: liveKeyCountByGroup[i]! }))
     .sort((a, b) => b.bytes - a.bytes || (a.prefix < b.prefix ? -1 : 1));
   const sumField = (field: 'keys' | 'rows' | 'bytes') =>
     prefixCounts.reduce((total, each) => total + each[field], 0);
@@ -91,22 +96,28 @@ async function countKeysInChunk(
   const { ring, id } = cluster;
   const name = chunkName(id, chunk.digest);
   const openedChunk = openChunk(
-    await readChunk(cluster, chunk.digest, chunk.objectSize),
+    await readEncryptedChunk(cluster, chunk.digest, chunk.objectSize),
     (epoch) => ring.dataPrivateKey(epoch),
     { store: ring.store, cluster: id },
     name,
   );
   const rows = decodeRowsPayload(openedChunk.decryptIndex(), undefined);
-  for (let row = 0; row < rows.count; row++) {
-    if (chunk.live !== undefined && (chunk.live[row >>> 3]! & (1 << (row & 7))) === 0) continue;
-    const key = rows.userKey(row);
+  for (let rowIndex = 0; rowIndex < rows.count; rowIndex++) {
+    if (chunk.live !== undefined && (chunk.live[rowIndex >>> 3]! & (1 << (rowIndex & 7))) === 0) continue;
+    const key = rows.userKey(rowIndex);
     const groupIndex = groups.getOrAddIndex(
       key === undefined ? RAW : groupingPrefixOfKey(key, apiServerPrefixes),
     );
     groups.all[groupIndex]!.rows++;
-    groups.all[groupIndex]!.bytes += rows.boltRowSize(row);
+    groups.all[groupIndex]!.bytes += rows.boltRowSize(rowIndex);
     if (key !== undefined)
-      liveKeys.add(key, rows.mainRevision(row), rows.subRevision(row), rows.isTombstone(row), groupIndex);
+      liveKeys.addKeyVersion(
+        key,
+        rows.mainRevision(rowIndex),
+        rows.subRevision(rowIndex),
+        rows.isTombstone(rowIndex),
+        groupIndex,
+      );
   }
 }
 

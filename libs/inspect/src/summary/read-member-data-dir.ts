@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { open, readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { type BoltBucket, BoltFile, fileSource } from '@etcd-kloset/bbolt';
+import { type BoltBucket, BoltFile, createCachedFileSource } from '@etcd-kloset/bbolt';
 import { describeError } from '@etcd-kloset/errors';
 import {
   decodeRowsPayload,
@@ -77,9 +77,12 @@ export async function readMemberData(
   const walFileNames = await readdir(walFolder).catch(() => []);
   if (!walFileNames.some((name) => name.endsWith('.wal')))
     return `there is no etcd write-ahead log in ${walFolder}`;
-  const data = await readDatabase(dataDir, scanMemberDatabase);
-  if (typeof data === 'string') return data;
-  return { ...data, members: await correctMembersFromRaft(data.members, dataDir, walFolder) };
+  const memberDataOrErrorText = await readDatabase(dataDir, scanMemberDatabase);
+  if (typeof memberDataOrErrorText === 'string') return memberDataOrErrorText;
+  return {
+    ...memberDataOrErrorText,
+    members: await correctMembersFromRaft(memberDataOrErrorText.members, dataDir, walFolder),
+  };
 }
 
 /**
@@ -91,8 +94,10 @@ export async function readKnownMembers(
   dataDir: string,
   walDir?: string,
 ): Promise<readonly KnownMember[] | string> {
-  const members = await readDatabase(dataDir, listKnownMembers);
-  return typeof members === 'string' ? members : correctMembersFromRaft(members, dataDir, walDir);
+  const membersOrErrorText = await readDatabase(dataDir, listKnownMembers);
+  return typeof membersOrErrorText === 'string'
+    ? membersOrErrorText
+    : correctMembersFromRaft(membersOrErrorText, dataDir, walDir);
 }
 
 async function readDatabase<T>(
@@ -105,7 +110,10 @@ async function readDatabase<T>(
       const handle = await open(file, 'r');
       try {
         const stats = await stat(file);
-        return readBuckets([...BoltFile.open(fileSource(handle.fd, stats.size)).buckets()], stats);
+        return readBuckets(
+          [...BoltFile.open(createCachedFileSource(handle.fd, stats.size)).buckets()],
+          stats,
+        );
       } finally {
         await handle.close();
       }
@@ -121,10 +129,10 @@ function scanMemberDatabase(
   { size, mtime }: { readonly size: number; readonly mtime: Date },
 ): MemberData {
   const hashSeed = randomBytes(16);
-  const keys = new LiveKeys(hashSeed);
+  const liveKeys = new LiveKeys(hashSeed);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   const alarms: StoredAlarm[] = [];
-  const oldestRows: RowFingerprint[] = [];
+  const oldestRowFingerprints: RowFingerprint[] = [];
   let revision = 0;
   let authEnabled = false;
   for (const bucket of buckets) {
@@ -138,10 +146,16 @@ function scanMemberDatabase(
       if (!findUserKey(value, 0, value.length, keyBounds) || keyBounds.keyStart === keyBounds.keyEnd)
         continue;
       const crc = crc32c(value, crc32c(key));
-      if (oldestRows.length < FINGERPRINTED_ROWS) oldestRows.push([revision, crc]);
+      if (oldestRowFingerprints.length < FINGERPRINTED_ROWS) oldestRowFingerprints.push([revision, crc]);
       const versionTag = deriveVersionTag(crc);
       const userKey = value.subarray(keyBounds.keyStart, keyBounds.keyEnd);
-      keys.add(userKey, revision, readSubRevision(key, 0), key.length === TOMBSTONE_KEY_SIZE, versionTag);
+      liveKeys.addKeyVersion(
+        userKey,
+        revision,
+        readSubRevision(key, 0),
+        key.length === TOMBSTONE_KEY_SIZE,
+        versionTag,
+      );
     }
   }
   return {
@@ -150,28 +164,28 @@ function scanMemberDatabase(
     bytes: size,
     state: { alarms, authEnabled },
     members: listKnownMembers(buckets),
-    oldestRows,
+    oldestRows: oldestRowFingerprints,
     compareKeysWithSnapshot: async (snapshot, signal) => {
       const snapshotKeys = await collectSnapshotKeys(snapshot, hashSeed, signal);
-      return snapshotKeys && keys.compare(snapshotKeys);
+      return snapshotKeys && liveKeys.compare(snapshotKeys);
     },
   };
 }
 
 /** Whether a snapshot has one of these rows. It reads only the snapshot's tables. */
-export async function hasAnyRow(
-  { cluster, summary, map }: OpenedSnapshot,
+export async function containsAnyRowFingerprint(
+  { cluster, summary, map: snapshotMap }: OpenedSnapshot,
   rows: readonly RowFingerprint[],
   signal?: AbortSignal,
 ): Promise<boolean> {
   if (summary.encoding !== 'rows' || rows.length === 0) return false;
   const fingerprints = new Set(rows.map(String));
-  const lastRevision = Math.max(...rows.map(([revision]) => revision));
-  const loadTable = createTableLoader(abortableCluster(cluster, signal), map.tables);
-  for await (const block of iterateLiveRows(map.rowChunks, loadTable)) {
-    for (let i = 0; i < block.count; i++) {
-      if (block.main[i]! > lastRevision) return false;
-      if (fingerprints.has(String([block.main[i], block.crc[i]]))) return true;
+  const lastFingerprintRevision = Math.max(...rows.map(([revision]) => revision));
+  const loadTable = createTableLoader(abortableCluster(cluster, signal), snapshotMap.tables);
+  for await (const rowBatch of iterateLiveRows(snapshotMap.rowChunks, loadTable)) {
+    for (let i = 0; i < rowBatch.count; i++) {
+      if (rowBatch.main[i]! > lastFingerprintRevision) return false;
+      if (fingerprints.has(String([rowBatch.main[i], rowBatch.crc[i]]))) return true;
     }
   }
   return false;
@@ -187,42 +201,42 @@ function deriveVersionTag(crc: number): number {
 
 /** Collects a snapshot's keys from its tables and index sections, without reading values. */
 async function collectSnapshotKeys(
-  { cluster, summary, map }: OpenedSnapshot,
+  { cluster, summary, map: snapshotMap }: OpenedSnapshot,
   hashSeed: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<LiveKeys | undefined> {
   if (summary.encoding !== 'rows') return undefined;
   const clusterWithSignal = abortableCluster(cluster, signal);
-  const chunksByDigest = new Map(map.rowChunks.map((chunk) => [chunk.digest, chunk]));
-  const chunks = new RowChunks(
-    map.rowChunks,
+  const chunksByDigest = new Map(snapshotMap.rowChunks.map((chunk) => [chunk.digest, chunk]));
+  const decodedChunkCache = new RowChunks(
+    snapshotMap.rowChunks,
     (digest) => readChunkIndexSection(clusterWithSignal, chunksByDigest.get(digest)!, signal),
     (section) => decodeRowsPayload(section, undefined),
   );
-  const keys = new LiveKeys(hashSeed);
+  const liveKeys = new LiveKeys(hashSeed);
   const yieldIfDue = createEventLoopYielder(signal);
-  for await (const block of iterateLiveRows(
-    map.rowChunks,
-    createTableLoader(clusterWithSignal, map.tables),
+  for await (const rowBatch of iterateLiveRows(
+    snapshotMap.rowChunks,
+    createTableLoader(clusterWithSignal, snapshotMap.tables),
   )) {
     await yieldIfDue();
-    for (let i = 0; i < block.count; i++) {
-      const chunk = block.chunk[i]!;
-      const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
-      const key = rows.userKey(block.index[i]!);
+    for (let i = 0; i < rowBatch.count; i++) {
+      const chunkIndex = rowBatch.chunk[i]!;
+      const rows = decodedChunkCache.getIfDecoded(chunkIndex) ?? (await decodedChunkCache.load(chunkIndex));
+      const key = rows.userKey(rowBatch.index[i]!);
       if (key !== undefined && key.length > 0) {
-        keys.add(
+        liveKeys.addKeyVersion(
           key,
-          block.main[i]!,
-          block.sub[i]!,
-          block.tombstone[i] === 1,
-          deriveVersionTag(block.crc[i]!),
+          rowBatch.main[i]!,
+          rowBatch.sub[i]!,
+          rowBatch.tombstone[i] === 1,
+          deriveVersionTag(rowBatch.crc[i]!),
         );
       }
-      chunks.markRowConsumed(chunk);
+      decodedChunkCache.markRowConsumed(chunkIndex);
     }
   }
-  return keys;
+  return liveKeys;
 }
 
 function listKnownMembers(buckets: readonly BoltBucket[]): readonly KnownMember[] {

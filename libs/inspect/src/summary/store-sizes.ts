@@ -36,17 +36,19 @@ export async function measureStoreSizes(
   ring: KeyRing,
   options: { readonly cluster?: string | undefined; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<StoreSizes> {
-  const onlyCluster =
+  const selectedClusterId =
     options.cluster === undefined
       ? ring.clusterOnly?.id
       : ring.getClusterId(await resolveClusterName(store, ring, options.cluster));
   const namedClusters = (await listClusters(store, ring)).filter(
-    ({ cluster }) => onlyCluster === undefined || cluster.id === onlyCluster,
+    ({ cluster }) => selectedClusterId === undefined || cluster.id === selectedClusterId,
   );
-  const { snapshots, unreadable } = await listSnapshots(namedClusters.map(({ cluster }) => cluster));
-  const sizesByCluster = await sumSizesByCluster(store, onlyCluster, options.signal);
+  const { snapshots, unreadable: unreadableSnapshots } = await listSnapshots(
+    namedClusters.map(({ cluster }) => cluster),
+  );
+  const sizesByCluster = await sumSizesByCluster(store, selectedClusterId, options.signal);
 
-  const clusters = namedClusters.map(({ cluster: { id }, name }): ClusterSizes => {
+  const clusterSizeReports = namedClusters.map(({ cluster: { id }, name }): ClusterSizes => {
     const clusterSnapshots = snapshots.filter(({ cluster }) => cluster.id === id);
     return {
       cluster: name,
@@ -55,35 +57,38 @@ export async function measureStoreSizes(
       ...(sizesByCluster.get(id) ?? { kept: 0, objects: 0 }),
     };
   });
-  const clusterSizes = [...sizesByCluster.values()];
+  const storedSizeTotals = [...sizesByCluster.values()];
   return {
-    clusters,
+    clusters: clusterSizeReports,
     total: {
       snapshots: snapshots.length,
-      streamed: clusters.reduce((sum, { streamed }) => sum + streamed, 0),
-      kept: clusterSizes.reduce((sum, each) => sum + each.kept, 0),
-      objects: clusterSizes.reduce((sum, { objects }) => sum + objects, 0),
+      streamed: clusterSizeReports.reduce(
+        (sum, { streamed: snapshotStreamBytes }) => sum + snapshotStreamBytes,
+        0,
+      ),
+      kept: storedSizeTotals.reduce((sum, each) => sum + each.kept, 0),
+      objects: storedSizeTotals.reduce((sum, { objects: objectCount }) => sum + objectCount, 0),
     },
-    unreadable,
+    unreadable: unreadableSnapshots,
   };
 }
 
 /** Sums object sizes by cluster id. Objects that belong to no cluster are under ''. */
 async function sumSizesByCluster(
   { storage }: Store,
-  onlyCluster: string | undefined,
+  selectedClusterId: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Map<string, { kept: number; objects: number }>> {
   const sizesByCluster = new Map<string, { kept: number; objects: number }>();
   for await (const { name, size } of storage.list(
-    onlyCluster === undefined ? '' : clusterPrefix(onlyCluster),
+    selectedClusterId === undefined ? '' : clusterPrefix(selectedClusterId),
     {
       signal,
     },
   )) {
-    const { cluster } = parseObjectName(name);
-    const sizes = sizesByCluster.get(cluster) ?? { kept: 0, objects: 0 };
-    sizesByCluster.set(cluster, sizes);
+    const { cluster: clusterId } = parseObjectName(name);
+    const sizes = sizesByCluster.get(clusterId) ?? { kept: 0, objects: 0 };
+    sizesByCluster.set(clusterId, sizes);
     sizes.kept += size;
     sizes.objects++;
   }

@@ -21,20 +21,20 @@ export async function findSelectedKeysInBothViews(
   keySelectors: readonly KeyChoice[],
   signal?: AbortSignal,
 ): Promise<KeyPair[]> {
-  const pairs = new Map<string, KeyPair>();
+  const entryPairsByKey = new Map<string, KeyPair>();
   for (const keySelector of keySelectors) {
     for await (const entry of iterateSelectedEntries(liveView, keySelector, signal)) {
-      pairs.set(entry.latin1, { latin1: entry.latin1, backupEntry: undefined, liveEntry: entry });
+      entryPairsByKey.set(entry.latin1, { latin1: entry.latin1, backupEntry: undefined, liveEntry: entry });
     }
     for await (const entry of iterateSelectedEntries(snapshotView, keySelector, signal)) {
-      pairs.set(entry.latin1, {
+      entryPairsByKey.set(entry.latin1, {
         latin1: entry.latin1,
         backupEntry: entry,
-        liveEntry: pairs.get(entry.latin1)?.liveEntry,
+        liveEntry: entryPairsByKey.get(entry.latin1)?.liveEntry,
       });
     }
   }
-  return [...pairs.values()].sort((a, b) => (a.latin1 < b.latin1 ? -1 : 1));
+  return [...entryPairsByKey.values()].sort((a, b) => (a.latin1 < b.latin1 ? -1 : 1));
 }
 
 async function* iterateSelectedEntries(
@@ -86,17 +86,28 @@ export async function planWriteBack(
   snapshotView: KeyView,
   liveView: KeyView,
   pairs: readonly KeyPair[],
-  { overwrite = false, deleteExtra = false, restoresLeased = () => false, signal }: WriteBackChoices = {},
+  {
+    overwrite = false,
+    deleteExtra = false,
+    restoresLeased: shouldRestoreLeasedKey = () => false,
+    signal,
+  }: WriteBackChoices = {},
 ): Promise<WriteBackPlan> {
   // Keys on both sides come first in both reads, so that their indexes match.
-  const commonPairs = pairs.filter((pair) => pair.backupEntry !== undefined && pair.liveEntry !== undefined);
-  const missingPairs = pairs.filter((pair) => pair.backupEntry !== undefined && pair.liveEntry === undefined);
-  const skippedLeased = new Set(
-    missingPairs.filter((pair) => pair.backupEntry!.lease !== 0n && !restoresLeased(pair.latin1)),
+  const pairsInBackupAndCluster = pairs.filter(
+    (pair) => pair.backupEntry !== undefined && pair.liveEntry !== undefined,
   );
-  const pairsToRecreate = missingPairs.filter((pair) => !skippedLeased.has(pair));
-  const liveValueDigests = Buffer.alloc(commonPairs.length * DIGEST_BYTES);
-  const liveEntries = commonPairs.map((pair) => pair.liveEntry!);
+  const pairsMissingFromCluster = pairs.filter(
+    (pair) => pair.backupEntry !== undefined && pair.liveEntry === undefined,
+  );
+  const skippedLeasedPairs = new Set(
+    pairsMissingFromCluster.filter(
+      (pair) => pair.backupEntry!.lease !== 0n && !shouldRestoreLeasedKey(pair.latin1),
+    ),
+  );
+  const pairsToRecreate = pairsMissingFromCluster.filter((pair) => !skippedLeasedPairs.has(pair));
+  const liveValueDigests = Buffer.alloc(pairsInBackupAndCluster.length * DIGEST_BYTES);
+  const liveEntries = pairsInBackupAndCluster.map((pair) => pair.liveEntry!);
   await liveView.readValues(
     liveEntries,
     (at, value) => void hashValue(value).copy(liveValueDigests, at * DIGEST_BYTES),
@@ -106,24 +117,24 @@ export async function planWriteBack(
   const markPairIfUnchanged = (at: number, value: Uint8Array): void => {
     const digestOffset = at * DIGEST_BYTES;
     if (
-      at < commonPairs.length &&
+      at < pairsInBackupAndCluster.length &&
       hashValue(value).equals(liveValueDigests.subarray(digestOffset, digestOffset + DIGEST_BYTES))
     )
-      unchangedPairs.add(commonPairs[at]!);
+      unchangedPairs.add(pairsInBackupAndCluster[at]!);
   };
   await snapshotView.readValues(
-    [...commonPairs, ...pairsToRecreate].map((pair) => pair.backupEntry!),
+    [...pairsInBackupAndCluster, ...pairsToRecreate].map((pair) => pair.backupEntry!),
     markPairIfUnchanged,
     signal,
   );
 
   const shouldWrite = (pair: KeyPair): boolean =>
     pair.liveEntry === undefined || (pair.backupEntry === undefined ? deleteExtra : overwrite);
-  const differingPairs = pairs.filter((pair) => !unchangedPairs.has(pair) && !skippedLeased.has(pair));
+  const differingPairs = pairs.filter((pair) => !unchangedPairs.has(pair) && !skippedLeasedPairs.has(pair));
   return {
     writes: differingPairs.filter(shouldWrite),
     left: differingPairs.filter((pair) => !shouldWrite(pair)),
-    skippedLeased: [...skippedLeased],
+    skippedLeased: [...skippedLeasedPairs],
     same: unchangedPairs.size,
     changed: [],
   };
@@ -143,24 +154,24 @@ export async function skipChangedKeys(
   signal?: AbortSignal,
 ): Promise<WriteBackPlan> {
   const writesByKey = new Map(plan.writes.map((pair) => [pair.latin1, pair]));
-  const changedKeys = new Set(plan.writes.filter(({ liveEntry }) => liveEntry !== undefined));
+  const pairsChangedSincePlan = new Set(plan.writes.filter(({ liveEntry }) => liveEntry !== undefined));
   for (const keySelector of keySelectors) {
     for await (const { latin1: key, modRevision } of iterateSelectedEntries(
       earlierView,
       keySelector,
       signal,
     )) {
-      const pair = writesByKey.get(key);
-      if (pair === undefined) continue;
-      if (pair.liveEntry === undefined) changedKeys.add(pair);
-      else if (pair.liveEntry.modRevision === modRevision && modRevision <= plannedAtRevision)
-        changedKeys.delete(pair);
+      const plannedWrite = writesByKey.get(key);
+      if (plannedWrite === undefined) continue;
+      if (plannedWrite.liveEntry === undefined) pairsChangedSincePlan.add(plannedWrite);
+      else if (plannedWrite.liveEntry.modRevision === modRevision && modRevision <= plannedAtRevision)
+        pairsChangedSincePlan.delete(plannedWrite);
     }
   }
   return {
     ...plan,
-    writes: plan.writes.filter((pair) => !changedKeys.has(pair)),
-    changed: [...changedKeys],
+    writes: plan.writes.filter((pair) => !pairsChangedSincePlan.has(pair)),
+    changed: [...pairsChangedSincePlan],
   };
 }
 

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { BoltFile, fileSource } from '@etcd-kloset/bbolt';
+import { BoltFile, createCachedFileSource } from '@etcd-kloset/bbolt';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { parseLeaseTtls } from '@etcd-kloset/restore';
@@ -30,7 +30,7 @@ interface Replaced {
  * @param file undefined deletes all keys with the prefix
  * @throws EtcdError; SnapshotOperationError `import.damaged`, and what `viewFile` throws
  */
-export async function replacePrefix(
+export async function replaceLiveKeysUnderPrefix(
   file: string | undefined,
   connection: EtcdConnection,
   prefix: Uint8Array,
@@ -87,7 +87,7 @@ export function countChanges(differences: readonly KeyPair[]): PrefixChanges {
   };
 }
 
-/** Counts what {@link replacePrefix} would change now, for a snapshot in a store. */
+/** Counts what {@link replaceLiveKeysUnderPrefix} would change now, for a snapshot in a store. */
 export async function countPrefixChanges(
   snapshot: OpenedSnapshot,
   connection: EtcdConnection,
@@ -110,14 +110,14 @@ async function findDifferences(
 ): Promise<readonly KeyPair[]> {
   const liveView = await viewCluster(connection, { signal });
   try {
-    const pairs = await findSelectedKeysInBothViews(
+    const backupAndLiveEntryPairs = await findSelectedKeysInBothViews(
       snapshotView,
       liveView,
       [{ key: prefix, isPrefix: true }],
       signal,
     );
     const planOptions = { overwrite: true, deleteExtra: true, restoresLeased: () => true, signal };
-    return (await planWriteBack(snapshotView, liveView, pairs, planOptions)).writes;
+    return (await planWriteBack(snapshotView, liveView, backupAndLiveEntryPairs, planOptions)).writes;
   } finally {
     await liveView.close();
   }
@@ -125,7 +125,9 @@ async function findDifferences(
 
 async function readLeaseTtls(file: string): Promise<ReadonlyMap<bigint, number>> {
   await using handle = await open(file);
-  for (const bucket of BoltFile.open(fileSource(handle.fd, (await handle.stat()).size)).buckets()) {
+  for (const bucket of BoltFile.open(
+    createCachedFileSource(handle.fd, (await handle.stat()).size),
+  ).buckets()) {
     if (decodeLatin1(bucket.name) !== 'lease') continue;
     return parseLeaseTtls(
       Array.from(bucket.rows(), ({ key, value }) => ({ key: Buffer.from(key), value: Buffer.from(value) })),

@@ -49,14 +49,14 @@ export async function writeBack(
   pairs: readonly KeyPair[],
   options: WriteBackOptions,
 ): Promise<void> {
-  for (const readBatch of splitIntoBatches(pairs, PORTION_BYTES, Infinity, estimateRequestBytes)) {
-    const values = new Map<string, Uint8Array>();
-    const backedUpEntries = readBatch.flatMap((pair) => pair.backupEntry ?? []);
+  for (const pairBatch of splitIntoBatches(pairs, PORTION_BYTES, Infinity, estimateRequestBytes)) {
+    const backupValuesByKey = new Map<string, Uint8Array>();
+    const backedUpEntries = pairBatch.flatMap((pair) => pair.backupEntry ?? []);
     // Copy each value, so that a small value does not keep its whole chunk in memory.
     const rememberValue = (at: number, value: Uint8Array): void =>
-      void values.set(backedUpEntries[at]!.latin1, Buffer.from(value));
+      void backupValuesByKey.set(backedUpEntries[at]!.latin1, Buffer.from(value));
     await snapshotView.readValues(backedUpEntries, rememberValue, options.signal);
-    const writes = readBatch.map((pair): Write => ({ pair, value: values.get(pair.latin1) }));
+    const writes = pairBatch.map((pair): Write => ({ pair, value: backupValuesByKey.get(pair.latin1) }));
     for (const transactionWrites of splitIntoBatches(writes, MAX_TXN_BYTES, MAX_TXN_KEYS, ({ pair }) =>
       estimateRequestBytes(pair),
     )) {
@@ -73,16 +73,16 @@ function* splitIntoBatches<T>(
   bytesOf: (item: T) => number,
 ): Generator<readonly T[]> {
   let batch: T[] = [];
-  let bytes = 0;
+  let batchSizeBytes = 0;
   for (const item of items) {
     const itemBytes = bytesOf(item);
-    if (batch.length > 0 && (bytes + itemBytes > maxBytes || batch.length >= maxItems)) {
+    if (batch.length > 0 && (batchSizeBytes + itemBytes > maxBytes || batch.length >= maxItems)) {
       yield batch;
       batch = [];
-      bytes = 0;
+      batchSizeBytes = 0;
     }
     batch.push(item);
-    bytes += itemBytes;
+    batchSizeBytes += itemBytes;
   }
   if (batch.length > 0) yield batch;
 }
@@ -100,22 +100,22 @@ async function writeKeysInTransaction(
   transactionWrites: readonly Write[],
   options: WriteBackOptions,
 ): Promise<void> {
-  const { onOutcome, leases } = options;
+  const { onOutcome, leases: leaseTtls } = options;
   let remainingWrites = transactionWrites;
   while (remainingWrites.length > 0) {
     const pairs = remainingWrites.map(({ pair }) => pair);
     const keyWrites: KeyWrite[] = remainingWrites.map(({ pair, value }) => ({
       key: toKeyBytes(pair),
       value,
-      lease: chooseLease(pair, leases),
+      lease: chooseLease(pair, leaseTtls),
     }));
     const conditions = pairs.map((pair) => ({
       key: toKeyBytes(pair),
       modRevision: getExpectedModRevision(pair),
     }));
-    if (leases !== undefined)
+    if (leaseTtls !== undefined)
       await Promise.all(
-        listLeasesToAttach(pairs, leases).map((id) => ensureLease(client, id, getLeaseTtl(id, leases))),
+        listLeasesToAttach(pairs, leaseTtls).map((id) => ensureLease(client, id, getLeaseTtl(id, leaseTtls))),
       );
     let currentKeys: readonly (StoredKey | undefined)[];
     try {
@@ -130,7 +130,7 @@ async function writeKeysInTransaction(
       if (error.code !== 'etcd.request-too-large') {
         if (
           wasRejectedByAnyMember(error) &&
-          (await hasAnyLeaseExpired(client, listLeasesToAttach(pairs, leases)))
+          (await hasAnyLeaseExpired(client, listLeasesToAttach(pairs, leaseTtls)))
         )
           continue;
         if (error.retryable) onOutcome(pairs, 'not known');
@@ -169,9 +169,11 @@ async function writeKeysInTransaction(
  * response.
  */
 async function hasTargetValue(client: EtcdClient, { pair, value }: Write): Promise<boolean> {
-  const { keys } = await client.readKeys({ key: toKeyBytes(pair) });
-  const now = keys[0]?.value;
-  return now === undefined || value === undefined ? now === value : Buffer.compare(now, value) === 0;
+  const { keys: liveKeys } = await client.readKeys({ key: toKeyBytes(pair) });
+  const liveValue = liveKeys[0]?.value;
+  return liveValue === undefined || value === undefined
+    ? liveValue === value
+    : Buffer.compare(liveValue, value) === 0;
 }
 
 function toKeyBytes({ latin1: key }: KeyPair): Buffer {
@@ -185,19 +187,19 @@ function getExpectedModRevision({ liveEntry }: KeyPair): bigint {
 /** An existing key keeps its current lease, if it has one, because a client may be renewing it. */
 function chooseLease(
   { backupEntry, liveEntry }: KeyPair,
-  leases: WriteBackOptions['leases'],
+  leaseTtls: WriteBackOptions['leases'],
 ): KeyWrite['lease'] {
   if (liveEntry !== undefined) return 'as now';
-  return leases === undefined ? undefined : backupEntry?.lease;
+  return leaseTtls === undefined ? undefined : backupEntry?.lease;
 }
 
 /** Returns the leases that the write attaches, excluding those that existing keys keep. */
 function listLeasesToAttach(
   pairs: readonly KeyPair[],
-  leases: WriteBackOptions['leases'],
+  leaseTtls: WriteBackOptions['leases'],
 ): readonly bigint[] {
-  const ids = new Set(pairs.map((pair) => chooseLease(pair, leases)));
-  return [...ids].filter((id) => typeof id === 'bigint' && id !== 0n) as bigint[];
+  const leaseIds = new Set(pairs.map((pair) => chooseLease(pair, leaseTtls)));
+  return [...leaseIds].filter((id) => typeof id === 'bigint' && id !== 0n) as bigint[];
 }
 
 /** Whether any member rejected the request, regardless of how the attempts on other members ended. */
@@ -205,9 +207,9 @@ function wasRejectedByAnyMember(error: EtcdError): boolean {
   return [error, ...error.failures].some(({ code }) => code === 'etcd.failed');
 }
 
-async function hasAnyLeaseExpired(client: EtcdClient, ids: readonly bigint[]): Promise<boolean> {
+async function hasAnyLeaseExpired(client: EtcdClient, leaseIds: readonly bigint[]): Promise<boolean> {
   try {
-    for (const id of ids) if ((await client.leaseTimeToLive(id)) === undefined) return true;
+    for (const id of leaseIds) if ((await client.leaseTimeToLive(id)) === undefined) return true;
   } catch {
     // Ignore this error: the caller reports its original one.
   }
@@ -219,11 +221,11 @@ const ENDING_MS = 200;
 const MOST_TRIES = 100;
 
 async function ensureLease(client: EtcdClient, id: bigint, ttlSeconds: number): Promise<void> {
-  let failure: EtcdError | undefined;
+  let lastGrantError: EtcdError | undefined;
   for (let attempts = 0; (await client.leaseTimeToLive(id)) === undefined; attempts++) {
-    if (failure !== undefined) {
+    if (lastGrantError !== undefined) {
       // Fail only after checking again, because a request whose response was lost may have granted the lease.
-      if (!wasRejectedByAnyMember(failure) || attempts === MOST_TRIES) throw failure;
+      if (!wasRejectedByAnyMember(lastGrantError) || attempts === MOST_TRIES) throw lastGrantError;
       await sleep(ENDING_MS);
     }
     try {
@@ -231,7 +233,7 @@ async function ensureLease(client: EtcdClient, id: bigint, ttlSeconds: number): 
       return;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      failure = error;
+      lastGrantError = error;
     }
   }
 }
@@ -240,8 +242,8 @@ async function ensureLease(client: EtcdClient, id: bigint, ttlSeconds: number): 
  * Returns the TTL in seconds for granting a lease again. It is unknown if the lease expired before the
  * snapshot.
  */
-export function getLeaseTtl(lease: bigint, leaseTtls: ReadonlyMap<bigint, number>): number {
-  const ttl = leaseTtls.get(lease) ?? 0;
+export function getLeaseTtl(leaseId: bigint, leaseTtls: ReadonlyMap<bigint, number>): number {
+  const ttl = leaseTtls.get(leaseId) ?? 0;
   return ttl > 0 ? ttl : LEASE_SECONDS;
 }
 

@@ -13,17 +13,17 @@ const KEEP_MS = 7 * 24 * 3600 * 1000;
  * Asks all workers of a backup to stop. They check the flag once a second, and the backup then fails with
  * `backup.cancelled`.
  */
-export async function requestCancel(redis: RedisHandle, backup: string): Promise<void> {
-  await orRedisError(redis.client.set(keys.cancel(redis.prefix, backup), '1', 'PX', KEEP_MS));
+export async function requestCancel(redis: RedisHandle, backupId: string): Promise<void> {
+  await orRedisError(redis.client.set(keys.cancel(redis.prefix, backupId), '1', 'PX', KEEP_MS));
 }
 
-export async function isCancelled(redis: RedisHandle, backup: string): Promise<boolean> {
-  return (await orRedisError(redis.client.exists(keys.cancel(redis.prefix, backup)))) === 1;
+export async function isCancelled(redis: RedisHandle, backupId: string): Promise<boolean> {
+  return (await orRedisError(redis.client.exists(keys.cancel(redis.prefix, backupId)))) === 1;
 }
 
 /** Throws the non-retryable error `backup.cancelled` if cancellation was requested. */
-export async function assertNotCancelled(redis: RedisHandle, backup: string): Promise<void> {
-  if (await isCancelled(redis, backup)) throw cancelledError();
+export async function assertNotCancelled(redis: RedisHandle, backupId: string): Promise<void> {
+  if (await isCancelled(redis, backupId)) throw cancelledError();
 }
 
 export function cancelledError(): JobsError {

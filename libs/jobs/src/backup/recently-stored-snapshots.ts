@@ -22,8 +22,12 @@ export async function recordArrival(
   { client, prefix }: RedisHandle,
   { store, cluster, snapshot }: Arrival & { readonly store: string },
 ): Promise<void> {
-  const arrival = `${snapshot} ${cluster}`;
-  await runScript(client, RECORD_ARRIVAL, keys.arrivals(prefix, store), [arrival, Date.now(), RECENT_MS]);
+  const encodedArrival = `${snapshot} ${cluster}`;
+  await runScript(client, RECORD_ARRIVAL, keys.arrivals(prefix, store), [
+    encodedArrival,
+    Date.now(),
+    RECENT_MS,
+  ]);
 }
 
 /** Lists the snapshots that arrived in a store within the last ten minutes, oldest first. */
@@ -32,15 +36,21 @@ export async function recentArrivals(
   store: string,
 ): Promise<RecentArrival[]> {
   const sinceMs = Date.now() - RECENT_MS;
-  const reply = await orRedisError(
+  const membersAndScores = await orRedisError(
     client.zrangebyscore(keys.arrivals(prefix, store), sinceMs, '+inf', 'WITHSCORES'),
   );
-  return reply.flatMap((arrival, at) => {
+  return membersAndScores.flatMap((encodedArrival, at) => {
     if (at % 2 === 1) return [];
     // Cluster names may contain spaces, so only the first space is a separator.
-    const separatorIndex = arrival.indexOf(' ');
-    const cluster = arrival.slice(separatorIndex + 1);
-    return [{ cluster, snapshot: arrival.slice(0, separatorIndex), at: new Date(Number(reply[at + 1])) }];
+    const separatorIndex = encodedArrival.indexOf(' ');
+    const cluster = encodedArrival.slice(separatorIndex + 1);
+    return [
+      {
+        cluster,
+        snapshot: encodedArrival.slice(0, separatorIndex),
+        at: new Date(Number(membersAndScores[at + 1])),
+      },
+    ];
   });
 }
 

@@ -31,17 +31,20 @@ export async function claimRunning(
   redis: RedisHandle,
   { store, cluster, backup, isAlive }: ClaimRunningOptions,
 ): Promise<{ backup: string; joined: boolean }> {
-  const key = keys.running(redis.prefix, store, cluster);
+  const claimKey = keys.running(redis.prefix, store, cluster);
   for (;;) {
-    const storedClaim = await orRedisError(redis.client.get(key));
-    const claim = storedClaim === null ? undefined : parseClaim(storedClaim);
-    if (claim?.backup === backup) return { backup, joined: false };
-    if (claim !== undefined) {
-      const isHolderAlive = (await isAlive(claim.backup)) ?? Date.now() - claim.since < GRACE_MS;
-      if (isHolderAlive) return { backup: claim.backup, joined: true };
+    const storedClaimText = await orRedisError(redis.client.get(claimKey));
+    const existingClaim = storedClaimText === null ? undefined : parseClaim(storedClaimText);
+    if (existingClaim?.backup === backup) return { backup, joined: false };
+    if (existingClaim !== undefined) {
+      const isHolderAlive =
+        (await isAlive(existingClaim.backup)) ?? Date.now() - existingClaim.since < GRACE_MS;
+      if (isHolderAlive) return { backup: existingClaim.backup, joined: true };
     }
-    const ownClaim = `${backup} ${Date.now()}`;
-    if ((await runScript(redis.client, REPLACE, key, [storedClaim ?? '', ownClaim, KEEP_MS])) === 1) {
+    const ownClaimText = `${backup} ${Date.now()}`;
+    if (
+      (await runScript(redis.client, REPLACE, claimKey, [storedClaimText ?? '', ownClaimText, KEEP_MS])) === 1
+    ) {
       return { backup, joined: false };
     }
     // Another process changed the claim first. Read it again.
@@ -57,8 +60,8 @@ export async function releaseRunning(
 }
 
 function parseClaim(value: string): { backup: string; since: number } {
-  const [backup = '', sinceText = '0'] = value.split(' ');
-  return { backup, since: Number(sinceText) };
+  const [backupId = '', claimedAtMsText = '0'] = value.split(' ');
+  return { backup: backupId, since: Number(claimedAtMsText) };
 }
 
 const REPLACE = redisScript(`

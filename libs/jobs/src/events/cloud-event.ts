@@ -103,8 +103,8 @@ function truncateMessage<Failure extends { message: string }>(failure: Failure):
 }
 
 function invalidEventError(error: z.ZodError): JobsError {
-  const problems = error.issues.map(({ path, message }) => `${path.join('.') || 'event'}: ${message}`);
-  return new JobsError('event.invalid', `The event is not valid: ${problems.join('; ')}.`, {
+  const issueMessages = error.issues.map(({ path, message }) => `${path.join('.') || 'event'}: ${message}`);
+  return new JobsError('event.invalid', `The event is not valid: ${issueMessages.join('; ')}.`, {
     advice:
       'docs/reference/events.md lists all events and their fields. The event may come from a newer version.',
   });
@@ -174,8 +174,8 @@ const idBuildersByType: IdBuilders = {
 };
 
 /** The ids of all events that report that a backup's snapshot was committed. */
-export function listCommittedEventIds(backup: string): string[] {
-  return ['committed', 'unproven', 'mismatch'].map((outcome) => `${backup}/${outcome}`);
+export function listCommittedEventIds(backupId: string): string[] {
+  return ['committed', 'unproven', 'mismatch'].map((outcome) => `${backupId}/${outcome}`);
 }
 
 /** The event types whose id is derived from their data. */

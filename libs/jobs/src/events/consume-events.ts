@@ -76,8 +76,8 @@ export async function consumeEvents(redis: RedisHandle, options: ConsumeEventsOp
   const { signal, claimIdleMs = CLAIM_IDLE_MS, maxDeliveries = MAX_DELIVERIES } = options;
   if (signal.aborted) return;
   const connections = { client: redis.duplicateForBlocking(), blocking: redis.duplicateForBlocking() };
-  const stream = keys.events(redis.prefix);
-  const group = new ConsumerGroup(stream, options.group, options.consumer, connections, signal);
+  const streamKey = keys.events(redis.prefix);
+  const group = new ConsumerGroup(streamKey, options.group, options.consumer, connections, signal);
   const handleEntry = (delivered: Delivered): Promise<void> =>
     processAndAcknowledgeEntry(group, delivered, { ...options, claimIdleMs, maxDeliveries });
   try {
@@ -161,7 +161,10 @@ async function processAndAcknowledgeEntry(
 }
 
 /** Processes an entry and returns whether it can be acknowledged. */
-async function processEntry({ id, fields, deliveries }: Delivered, options: Options): Promise<boolean> {
+async function processEntry(
+  { id, fields, deliveries: deliveryCount }: Delivered,
+  options: Options,
+): Promise<boolean> {
   if (fields === undefined) {
     options.onGap?.({ after: id, next: undefined });
     return true;
@@ -175,30 +178,30 @@ async function processEntry({ id, fields, deliveries }: Delivered, options: Opti
   }
   const streamedEvent = { id, event: parsedEntry.event };
   // The limit is already exceeded: the previous consumer died during the last allowed delivery.
-  if (deliveries > options.maxDeliveries)
-    return tryReportPoisonEvent(streamedEvent, deliveries - 1, undefined, options);
+  if (deliveryCount > options.maxDeliveries)
+    return tryReportPoisonEvent(streamedEvent, deliveryCount - 1, undefined, options);
   try {
-    await options.handler(parsedEntry.event, { id, deliveries });
+    await options.handler(parsedEntry.event, { id, deliveries: deliveryCount });
     return true;
   } catch (error) {
     options.onError?.(error, streamedEvent);
-    return deliveries < options.maxDeliveries
+    return deliveryCount < options.maxDeliveries
       ? false
-      : tryReportPoisonEvent(streamedEvent, deliveries, error, options);
+      : tryReportPoisonEvent(streamedEvent, deliveryCount, error, options);
   }
 }
 
 async function tryReportPoisonEvent(
   streamedEvent: StreamedEvent,
-  deliveries: number,
+  deliveryCount: number,
   error: unknown,
   options: Options,
 ): Promise<boolean> {
   try {
-    await options.onPoison({ ...streamedEvent, deliveries, error });
+    await options.onPoison({ ...streamedEvent, deliveries: deliveryCount, error });
     return true;
-  } catch (failure) {
-    options.onError?.(failure, streamedEvent);
+  } catch (poisonHandlerError) {
+    options.onError?.(poisonHandlerError, streamedEvent);
     return false;
   }
 }

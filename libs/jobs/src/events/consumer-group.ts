@@ -31,27 +31,27 @@ const HEARTBEAT = `
  * one that crashes the consumer would use up deliveries without ever being handled.
  */
 export class ConsumerGroup {
-  readonly #stream: string;
+  readonly #streamKey: string;
   readonly #group: string;
   readonly #consumer: string;
   readonly #client: Redis;
   /** A separate connection for the blocking read. */
-  readonly #blocking: Redis;
+  readonly #blockingClient: Redis;
   readonly #signal: AbortSignal;
 
   /** After `signal` is aborted, every method except `acknowledge` throws. */
   constructor(
-    stream: string,
+    streamKey: string,
     group: string,
     consumer: string,
     connections: { readonly client: Redis; readonly blocking: Redis },
     signal: AbortSignal,
   ) {
-    this.#stream = stream;
+    this.#streamKey = streamKey;
     this.#group = group;
     this.#consumer = consumer;
     this.#client = connections.client;
-    this.#blocking = connections.blocking;
+    this.#blockingClient = connections.blocking;
     this.#signal = signal;
   }
 
@@ -59,7 +59,7 @@ export class ConsumerGroup {
   async create(from: '$' | '0'): Promise<void> {
     try {
       await this.#awaitReplyUnlessAborted(
-        this.#client.xgroup('CREATE', this.#stream, this.#group, from, 'MKSTREAM'),
+        this.#client.xgroup('CREATE', this.#streamKey, this.#group, from, 'MKSTREAM'),
       );
     } catch (error) {
       if (!(error instanceof Error && error.message.startsWith('BUSYGROUP'))) throw error;
@@ -70,7 +70,10 @@ export class ConsumerGroup {
   async findGap(): Promise<EventGap | undefined> {
     // Read the state of the stream and of the group in one transaction. Otherwise an entry that another consumer takes
     // in between would look lost.
-    const infoTransaction = this.#client.multi().xinfo('STREAM', this.#stream).xinfo('GROUPS', this.#stream);
+    const infoTransaction = this.#client
+      .multi()
+      .xinfo('STREAM', this.#streamKey)
+      .xinfo('GROUPS', this.#streamKey);
     const [streamInfo, groups] = (await this.#awaitReplyUnlessAborted(
       unwrapReplies(infoTransaction.exec()),
     )) as [unknown[], string[][]];
@@ -83,18 +86,18 @@ export class ConsumerGroup {
 
   /** Waits up to `blockMs` for an entry that has not been delivered to any consumer. */
   async readNew(blockMs: number): Promise<Delivered | undefined> {
-    const command = ['GROUP', this.#group, this.#consumer, 'COUNT', 1, 'BLOCK', blockMs] as const;
+    const readGroupArgs = ['GROUP', this.#group, this.#consumer, 'COUNT', 1, 'BLOCK', blockMs] as const;
     const entry = await this.#readFirstEntry(
-      this.#blocking.xreadgroup(...command, 'STREAMS', this.#stream, '>'),
+      this.#blockingClient.xreadgroup(...readGroupArgs, 'STREAMS', this.#streamKey, '>'),
     );
     return entry && { id: entry[0], fields: entry[1] ?? undefined, deliveries: 1 };
   }
 
   /** Reads the next pending entry that was delivered to this consumer in an earlier run and has an id greater than `after`. */
   async readOwnPending(after: string): Promise<Delivered | undefined> {
-    const command = ['GROUP', this.#group, this.#consumer, 'COUNT', 1] as const;
+    const readGroupArgs = ['GROUP', this.#group, this.#consumer, 'COUNT', 1] as const;
     const entry = await this.#readFirstEntry(
-      this.#client.xreadgroup(...command, 'STREAMS', this.#stream, after),
+      this.#client.xreadgroup(...readGroupArgs, 'STREAMS', this.#streamKey, after),
     );
     return entry && this.#withDeliveryCount(entry);
   }
@@ -107,20 +110,20 @@ export class ConsumerGroup {
    */
   async claimIdleEntry(idleMs: number, from: string): Promise<{ taken: Delivered[]; next: string }> {
     const reply = await this.#awaitReplyUnlessAborted(
-      this.#client.xautoclaim(this.#stream, this.#group, this.#consumer, idleMs, from, 'COUNT', 1),
+      this.#client.xautoclaim(this.#streamKey, this.#group, this.#consumer, idleMs, from, 'COUNT', 1),
     );
     const [nextCursor, entries, trimmedIds = []] = reply as [string, (RawEntry | null)[], string[]?];
     const trimmedEntries = trimmedIds.map((id) => ({ id, fields: undefined, deliveries: 0 }));
-    const presentEntries = entries
+    const untrimmedEntryPromises = entries
       .filter((entry) => entry !== null)
       .map((entry) => this.#withDeliveryCount(entry));
-    return { taken: [...trimmedEntries, ...(await Promise.all(presentEntries))], next: nextCursor };
+    return { taken: [...trimmedEntries, ...(await Promise.all(untrimmedEntryPromises))], next: nextCursor };
   }
 
   /** Sends a heartbeat for an entry that is being handled, so that other consumers do not claim it. */
   async heartbeat(id: string): Promise<void> {
     await this.#awaitReplyUnlessAborted(
-      this.#client.eval(HEARTBEAT, 1, this.#stream, this.#group, this.#consumer, id),
+      this.#client.eval(HEARTBEAT, 1, this.#streamKey, this.#group, this.#consumer, id),
     );
   }
 
@@ -129,7 +132,7 @@ export class ConsumerGroup {
    * again.
    */
   async acknowledge(id: string): Promise<void> {
-    const acknowledgement = orRedisError(this.#client.xack(this.#stream, this.#group, id));
+    const acknowledgement = orRedisError(this.#client.xack(this.#streamKey, this.#group, id));
     if (!this.#signal.aborted) await undefinedOnAbort(this.#signal, acknowledgement);
     if (this.#signal.aborted)
       await undefinedOnAbort(AbortSignal.timeout(FINAL_ACK_TIMEOUT_MS), acknowledgement);
@@ -147,7 +150,7 @@ export class ConsumerGroup {
 
   async #withDeliveryCount([id, fields]: RawEntry): Promise<Delivered> {
     const pendingEntries = await this.#awaitReplyUnlessAborted(
-      this.#client.xpending(this.#stream, this.#group, id, id, 1),
+      this.#client.xpending(this.#streamKey, this.#group, id, id, 1),
     );
     const [firstEntry] = pendingEntries as (readonly [string, string, number, number])[];
     return { id, fields: fields ?? undefined, deliveries: firstEntry?.[3] ?? 1 };

@@ -114,7 +114,7 @@ export async function emitEventsOnce(
   options: Pick<EmitOptions, 'keep'> = {},
 ): Promise<StreamedEvent[]> {
   const deduplicationKeys = events.map((event) => keys.emitted(redis.prefix, event.id));
-  const addResults = (await orRedisError(
+  const addedEntryIds = (await orRedisError(
     redis.client.eval(
       EMIT_ONCE,
       deduplicationKeys.length + 1,
@@ -125,15 +125,15 @@ export async function emitEventsOnce(
       ...events.flatMap(toStreamFields),
     ),
   )) as string[];
-  return events.flatMap((event, at) => (addResults[at] === '' ? [] : [{ id: addResults[at]!, event }]));
+  return events.flatMap((event, at) => (addedEntryIds[at] === '' ? [] : [{ id: addedEntryIds[at]!, event }]));
 }
 
 /** Type and subject are separate fields of the entry, so that readers can filter without parsing the JSON. */
 function toStreamFields(event: CloudEvent): string[] {
   const json = JSON.stringify(event);
-  const bytes = Buffer.byteLength(json);
-  if (bytes > MAX_EVENT_BYTES) {
-    throw new JobsError('event.invalid', `The ${event.type} event is too large (${bytes} bytes).`, {
+  const sizeBytes = Buffer.byteLength(json);
+  if (sizeBytes > MAX_EVENT_BYTES) {
+    throw new JobsError('event.invalid', `The ${event.type} event is too large (${sizeBytes} bytes).`, {
       advice: `Keep it below ${MAX_EVENT_BYTES} bytes.`,
     });
   }
@@ -149,7 +149,7 @@ const MAX_WARNING_LENGTH = 500;
  * `backup.mismatch` if the snapshot is not verified.
  */
 export function outcomeEvents(
-  backup: string,
+  backupId: string,
   result: BackupResult,
   options: Pick<EmitOptions, 'traceparent' | 'source' | 'time'> = {},
 ): CloudEvent[] {
@@ -158,13 +158,13 @@ export function outcomeEvents(
   const reportedResult = { ...result, warnings };
   const committedEvent = makeEvent(
     'backup.committed',
-    { backup, cluster, store, result: reportedResult },
+    { backup: backupId, cluster, store, result: reportedResult },
     options,
   );
   if (proof === 'proven') return [committedEvent];
-  const reason = result.proofReason ?? 'No reason was given.';
-  const data = { backup, cluster, store, snapshot, reason };
-  return [committedEvent, makeEvent(`backup.${proof}`, data, options)];
+  const proofReason = result.proofReason ?? 'No reason was given.';
+  const proofEventData = { backup: backupId, cluster, store, snapshot, reason: proofReason };
+  return [committedEvent, makeEvent(`backup.${proof}`, proofEventData, options)];
 }
 
 /**
@@ -173,15 +173,19 @@ export function outcomeEvents(
  */
 export function emitOutcome(
   redis: RedisHandle,
-  backup: string,
+  backupId: string,
   result: BackupResult,
   options: Omit<EmitOptions, 'id'> = {},
 ): Promise<StreamedEvent[]> {
-  return emitEventsOnce(redis, outcomeEvents(backup, result, { source: redis.source, ...options }), options);
+  return emitEventsOnce(
+    redis,
+    outcomeEvents(backupId, result, { source: redis.source, ...options }),
+    options,
+  );
 }
 
 /** Whether an event has already reported the backup as committed. Its job may not have completed yet. */
-export async function wasCommitEmitted({ client, prefix }: RedisHandle, backup: string): Promise<boolean> {
-  const emittedKeys = listCommittedEventIds(backup).map((id) => keys.emitted(prefix, id));
+export async function wasCommitEmitted({ client, prefix }: RedisHandle, backupId: string): Promise<boolean> {
+  const emittedKeys = listCommittedEventIds(backupId).map((id) => keys.emitted(prefix, id));
   return (await orRedisError(client.exists(...emittedKeys))) > 0;
 }

@@ -95,12 +95,12 @@ export async function* readBatches(
   // Disconnect immediately on abort, even if the caller never requests another batch.
   const disconnectClient = (): void => client.disconnect();
   signal.addEventListener('abort', disconnectClient, { once: true });
-  const stream = keys.events(redis.prefix);
+  const streamKey = keys.events(redis.prefix);
   let afterId: string | undefined = from === '$' ? undefined : from;
   try {
     for (;;) {
       const batch = await retryUntilAborted(signal, () =>
-        unlessAborted(readNextBatch(client, stream, afterId, blockMs), signal),
+        unlessAborted(readNextBatch(client, streamKey, afterId, blockMs), signal),
       );
       if (batch === undefined) return;
       if (batch.gap !== undefined) onGap?.(batch.gap);
@@ -121,40 +121,42 @@ interface Step {
 
 async function readNextBatch(
   client: Redis,
-  stream: string,
+  streamKey: string,
   after: string | undefined,
   blockMs: number,
 ): Promise<Step> {
   if (after === undefined) {
-    const info = await readStreamInfo(client, stream);
-    return { entries: [], after: info?.lastGenerated ?? STREAM_START, gap: undefined };
+    const streamInfo = await readStreamInfo(client, streamKey);
+    return { entries: [], after: streamInfo?.lastGenerated ?? STREAM_START, gap: undefined };
   }
   // Read the entries and the state of the stream in one transaction. Otherwise entries trimmed in between would be lost
   // without a gap report.
   const replies = await client
     .multi()
-    .xinfo('STREAM', stream)
-    .xread('COUNT', BATCH_SIZE, 'STREAMS', stream, after)
+    .xinfo('STREAM', streamKey)
+    .xread('COUNT', BATCH_SIZE, 'STREAMS', streamKey, after)
     .exec();
   const [infoReply, readReply] = replies!;
   if (readReply![0] !== null) throw readReply![0];
   const info = parseInfoReply(infoReply![0], infoReply![1]);
   const gap = findGapAfter(after, info);
-  const position = chooseResumePosition(after, info);
+  const resumeAfterId = chooseResumePosition(after, info);
   // Report the gap first. The next call reads from the corrected position.
-  if (gap !== undefined && position !== after) return { entries: [], after: position, gap };
+  if (gap !== undefined && resumeAfterId !== after) return { entries: [], after: resumeAfterId, gap };
 
   const availableEntries = parseEntries(readReply![1]);
   const entries =
     availableEntries.length > 0
       ? availableEntries
-      : parseEntries(await client.xread('COUNT', BATCH_SIZE, 'BLOCK', blockMs, 'STREAMS', stream, position));
-  return { entries, after: entries.at(-1)?.id ?? position, gap };
+      : parseEntries(
+          await client.xread('COUNT', BATCH_SIZE, 'BLOCK', blockMs, 'STREAMS', streamKey, resumeAfterId),
+        );
+  return { entries, after: entries.at(-1)?.id ?? resumeAfterId, gap };
 }
 
-async function readStreamInfo(client: Redis, stream: string): Promise<StreamInfo | undefined> {
+async function readStreamInfo(client: Redis, streamKey: string): Promise<StreamInfo | undefined> {
   try {
-    return parseStreamInfo((await client.xinfo('STREAM', stream)) as unknown[]);
+    return parseStreamInfo((await client.xinfo('STREAM', streamKey)) as unknown[]);
   } catch (error) {
     return parseInfoReply(error as Error, undefined);
   }
@@ -167,8 +169,8 @@ function parseInfoReply(error: Error | null, reply: unknown): StreamInfo | undef
 }
 
 function parseEntries(reply: unknown): StreamEntry[] {
-  const [stream] = (reply ?? []) as readonly (readonly [string, readonly RawEntry[]])[];
-  return (stream?.[1] ?? []).map(([id, fields]) => toStreamEntry(id, fields ?? []));
+  const [streamReply] = (reply ?? []) as readonly (readonly [string, readonly RawEntry[]])[];
+  return (streamReply?.[1] ?? []).map(([id, fields]) => toStreamEntry(id, fields ?? []));
 }
 
 /**

@@ -30,9 +30,15 @@ export interface UnreadableEntry {
 }
 
 export function toStreamEntry(id: string, fields: readonly string[]): StreamEntry {
-  const values = new Map<string, string>();
-  for (let index = 0; index + 1 < fields.length; index += 2) values.set(fields[index]!, fields[index + 1]!);
-  return { id, type: values.get('type'), subject: values.get('subject'), json: values.get('event') };
+  const valuesByField = new Map<string, string>();
+  for (let index = 0; index + 1 < fields.length; index += 2)
+    valuesByField.set(fields[index]!, fields[index + 1]!);
+  return {
+    id,
+    type: valuesByField.get('type'),
+    subject: valuesByField.get('subject'),
+    json: valuesByField.get('event'),
+  };
 }
 
 /** Entries without a type or subject pass the filter, so that parsing reports them as unreadable. */
@@ -50,13 +56,13 @@ export function matchesFilter({ type, subject }: StreamEntry, filter: EventFilte
 /** Throws `event.invalid`. */
 function parseEntryEvent({ json, type }: StreamEntry): CloudEvent {
   if (json === undefined) throw new JobsError('event.invalid', 'The stream entry has no event field.');
-  let value: unknown;
+  let parsedJson: unknown;
   try {
-    value = JSON.parse(json);
+    parsedJson = JSON.parse(json);
   } catch {
     throw new JobsError('event.invalid', 'The stream entry does not contain valid JSON.');
   }
-  const event = parseEvent(value);
+  const event = parseEvent(parsedJson);
   if (event.type !== type)
     throw new JobsError('event.invalid', 'The type of the stream entry differs from the type of its event.');
   return event;
@@ -123,11 +129,12 @@ export function parseStreamInfo(reply: readonly unknown[]): StreamInfo {
  */
 export function findGapAfter(after: string, info: StreamInfo | undefined): EventGap | undefined {
   if (compareStreamIds(after, STREAM_START) === 0) return undefined;
-  const idOrder = info === undefined ? -1 : compareStreamIds(info.lastGenerated, after);
+  const lastIdComparedToPosition = info === undefined ? -1 : compareStreamIds(info.lastGenerated, after);
   // No entry was added after the reader's position, so trimming cannot have lost any.
-  if (idOrder === 0) return undefined;
-  const isRetained = idOrder > 0 && info?.first !== undefined && compareStreamIds(info.first, after) <= 0;
-  return isRetained ? undefined : { after, next: info?.first };
+  if (lastIdComparedToPosition === 0) return undefined;
+  const isPositionInStream =
+    lastIdComparedToPosition > 0 && info?.first !== undefined && compareStreamIds(info.first, after) <= 0;
+  return isPositionInStream ? undefined : { after, next: info?.first };
 }
 
 /**

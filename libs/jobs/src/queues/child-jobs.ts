@@ -75,14 +75,14 @@ export function failureToError({ code, message, advice }: JobFailure): JobsError
 
 /** Returns why a child of this job failed, or `undefined` if none has. */
 export async function readChildFailure(redis: RedisHandle, job: FailedJob): Promise<JobFailure | undefined> {
-  const failedChildKey = parseFailedChildKey(getFailedReason(job));
+  const childKeyFromReason = parseFailedChildKey(getFailedReason(job));
   const [firstFailedChildKey] = await redis.client.zrange(
     `${job.queueQualifiedName}:${job.id!}:unsuccessful`,
     '0',
     '0',
   );
-  for (const key of [failedChildKey, firstFailedChildKey]) {
-    const reason = key === undefined ? null : await redis.client.hget(key, 'failedReason');
+  for (const childJobKey of [childKeyFromReason, firstFailedChildKey]) {
+    const reason = childJobKey === undefined ? null : await redis.client.hget(childJobKey, 'failedReason');
     if (reason !== null) return parseFailedReason(reason);
   }
   return undefined;

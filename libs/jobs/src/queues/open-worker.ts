@@ -109,8 +109,8 @@ export function openWorker<Name extends QueueName, Result>(
     if (isRedisFull(error)) keepLocksWhenRedisIsFull(redis, worker, policy.lockDurationMs);
     options.onError?.(toRedisError(error) ?? error);
   });
-  worker.on('lockRenewalFailed', (jobs) => {
-    for (const job of jobs) abortJob(worker, job, lockLostError(job));
+  worker.on('lockRenewalFailed', (jobIds) => {
+    for (const jobId of jobIds) abortJob(worker, jobId, lockLostError(jobId));
   });
   return worker;
 }
@@ -139,8 +139,8 @@ async function postponeJob(job: Job, token: string | undefined): Promise<void> {
  * accepts, so that running jobs need not start again.
  */
 function keepLocksWhenRedisIsFull({ client }: RedisHandle, worker: Worker, lockDurationMs: number): void {
-  for (const job of runningJobs.get(worker)?.keys() ?? [])
-    client.pexpire(`${worker.toKey(job)}:lock`, lockDurationMs).catch(() => undefined);
+  for (const jobId of runningJobs.get(worker)?.keys() ?? [])
+    client.pexpire(`${worker.toKey(jobId)}:lock`, lockDurationMs).catch(() => undefined);
 }
 
 /** `Worker.rateLimit` works only if a limiter is set. This limit is high enough never to apply by itself. */
@@ -170,14 +170,14 @@ async function throttleAndConvertToBullError(
 ): Promise<Error> {
   if (isBullControlFlowError(error) || error instanceof UnrecoverableError) return error as Error;
   const cause = toRedisError(error) ?? error;
-  const reason = formatFailure(toJobFailure(cause));
+  const failedReason = formatFailure(toJobFailure(cause));
   if (throttling !== 'never' && isKlosetError(cause) && throttling.codes.includes(cause.code)) {
     // Pause the whole queue. This still uses up an attempt, so a store that throttles forever eventually
     // fails the job.
     await worker.getBackend().setRateLimit(throttling.pauseMs);
   }
   const bullError =
-    isKlosetError(cause) && !cause.retryable ? new UnrecoverableError(reason) : new Error(reason);
+    isKlosetError(cause) && !cause.retryable ? new UnrecoverableError(failedReason) : new Error(failedReason);
   bullError.cause = cause;
   // Keep the stack trace of the original error.
   if (error instanceof Error && error.stack !== undefined) bullError.stack = error.stack;
@@ -213,8 +213,8 @@ function trackJob(worker: Worker, jobId: string, signal: AbortSignal): RunningJo
   return {
     signal: AbortSignal.any([controller.signal, signal]),
     get interrupted() {
-      const reason: unknown = controller.signal.reason;
-      return reason instanceof JobsError && reason.code === 'job.interrupted';
+      const abortReason: unknown = controller.signal.reason;
+      return abortReason instanceof JobsError && abortReason.code === 'job.interrupted';
     },
     done: () => {
       // After a lost lock, the same job may be running twice in this process.
@@ -291,9 +291,9 @@ export async function drainWorker(worker: Worker, drainMs: number): Promise<void
  * Whether `work` settled within `ms`. Rejections are ignored because the worker also emits them as events.
  */
 async function settlesWithin(work: Promise<unknown>, ms: number): Promise<boolean> {
-  const workEnd = work.then(
+  const settledPromise = work.then(
     () => true,
     () => true,
   );
-  return withTimeoutOr(workEnd, ms, () => false);
+  return withTimeoutOr(settledPromise, ms, () => false);
 }

@@ -23,8 +23,8 @@ export interface QueueDepth {
  */
 export async function queueDepths(redis: RedisHandle, queues: readonly QueueName[]): Promise<QueueDepth[]> {
   const countPipeline = redis.client.pipeline();
-  for (const queue of queues) {
-    const buildQueueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
+  for (const queueName of queues) {
+    const buildQueueKey = (part: string): string => `${redis.prefix}:${queueName}:${part}`;
     countPipeline
       .llen(buildQueueKey('wait'))
       .llen(buildQueueKey('active'))
@@ -38,27 +38,30 @@ export async function queueDepths(redis: RedisHandle, queues: readonly QueueName
   const countReplies = await unwrapReplies(countPipeline.exec());
   const repliesByQueue = queues.map((_, at) => countReplies.slice(at * 7, at * 7 + 7));
   const timestampPipeline = redis.client.pipeline();
-  queues.forEach((queue, at) => {
+  queues.forEach((queueName, at) => {
     timestampPipeline.hmget(
-      `${redis.prefix}:${queue}:${(repliesByQueue[at]![6] as string | null) ?? ''}`,
+      `${redis.prefix}:${queueName}:${(repliesByQueue[at]![6] as string | null) ?? ''}`,
       'timestamp',
       'opts',
     );
   });
-  const jobTimestamps = (await unwrapReplies(timestampPipeline.exec())) as [string | null, string | null][];
-  return queues.map((queue, at) => {
-    const [waitingCount, activeCount, delayedCount, waitingChildren, failedCount, completedCount] =
+  const nextJobTimestampsAndOptions = (await unwrapReplies(timestampPipeline.exec())) as [
+    string | null,
+    string | null,
+  ][];
+  return queues.map((queueName, at) => {
+    const [waitingCount, activeCount, delayedCount, waitingChildrenCount, failedCount, completedCount] =
       repliesByQueue[at] as number[];
-    const dueAt = computeDueTime(...jobTimestamps[at]!);
+    const nextJobDueAtMs = computeDueTime(...nextJobTimestampsAndOptions[at]!);
     return {
-      queue,
+      queue: queueName,
       waiting: waitingCount!,
       active: activeCount!,
       delayed: delayedCount!,
-      waitingChildren: waitingChildren!,
+      waitingChildren: waitingChildrenCount!,
       failed: failedCount!,
       completed: completedCount!,
-      oldestWaitMs: dueAt === undefined ? 0 : Math.max(0, Date.now() - dueAt),
+      oldestWaitMs: nextJobDueAtMs === undefined ? 0 : Math.max(0, Date.now() - nextJobDueAtMs),
     };
   });
 }
@@ -74,15 +77,15 @@ export async function queuesWithWork<Name extends QueueName>(
   // BullMQ scores a delayed job with its due time in milliseconds multiplied by 4096.
   const maxDueScore = (Date.now() + 1) * 4096;
   const pipeline = redis.client.pipeline();
-  for (const queue of queues) {
-    const buildQueueKey = (part: string): string => `${redis.prefix}:${queue}:${part}`;
+  for (const queueName of queues) {
+    const buildQueueKey = (part: string): string => `${redis.prefix}:${queueName}:${part}`;
     pipeline
       .llen(buildQueueKey('wait'))
       .llen(buildQueueKey('active'))
       .zcount(buildQueueKey('delayed'), '-inf', maxDueScore);
   }
-  const counts = (await unwrapReplies(pipeline.exec())) as number[];
-  return queues.filter((_, at) => counts.slice(at * 3, at * 3 + 3).some((count) => count > 0));
+  const jobCountReplies = (await unwrapReplies(pipeline.exec())) as number[];
+  return queues.filter((_, at) => jobCountReplies.slice(at * 3, at * 3 + 3).some((count) => count > 0));
 }
 
 const SAMPLED_JOBS = 20;
@@ -95,14 +98,14 @@ export async function findUnservedQueues(
 ): Promise<QueueName[]> {
   const { client, prefix } = redis;
   const unservedQueues: QueueName[] = [];
-  for (const { queue, oldestWaitMs, active, delayed } of await queueDepths(redis, queues)) {
-    const buildQueueKey = (part: string): string => `${prefix}:${queue}:${part}`;
+  for (const { queue: queueName, oldestWaitMs, active, delayed } of await queueDepths(redis, queues)) {
+    const buildQueueKey = (part: string): string => `${prefix}:${queueName}:${part}`;
     // Delayed and active jobs count too, because only a worker promotes due delayed jobs and detects stalled active jobs.
-    const overdueCount =
+    const overdueDelayedJobCount =
       delayed === 0
         ? 0
         : await orRedisError(client.zcount(buildQueueKey('delayed'), '-inf', (Date.now() - waitMs) * 4096));
-    if (oldestWaitMs <= waitMs && overdueCount === 0 && active === 0) continue;
+    if (oldestWaitMs <= waitMs && overdueDelayedJobCount === 0 && active === 0) continue;
     const listActiveJobIds = (): Promise<string[]> =>
       orRedisError(client.lrange(buildQueueKey('active'), 0, SAMPLED_JOBS - 1));
     const activeJobIds = await listActiveJobIds();
@@ -112,7 +115,7 @@ export async function findUnservedQueues(
     ];
     if ((await orRedisError(client.exists(workerActivityKeys))) > 0) continue;
     // List the active jobs again, because a busy worker may have finished them and released their locks since the first listing.
-    if ((await listActiveJobIds()).join() === activeJobIds.join()) unservedQueues.push(queue);
+    if ((await listActiveJobIds()).join() === activeJobIds.join()) unservedQueues.push(queueName);
   }
   return unservedQueues;
 }
@@ -123,13 +126,13 @@ export async function findRetriedFailures(
   queues: readonly QueueName[],
 ): Promise<JobFailure[]> {
   const pipeline = client.pipeline();
-  for (const queue of queues)
+  for (const queueName of queues)
     for (const id of await orRedisError(
-      client.zrange(`${prefix}:${queue}:delayed`, 0, String(SAMPLED_JOBS - 1)),
+      client.zrange(`${prefix}:${queueName}:delayed`, 0, String(SAMPLED_JOBS - 1)),
     ))
-      pipeline.hget(`${prefix}:${queue}:${id}`, 'failedReason');
-  const reasons = (await unwrapReplies(pipeline.exec())) as (string | null)[];
-  return reasons.filter((reason) => reason !== null).map(parseFailedReason);
+      pipeline.hget(`${prefix}:${queueName}:${id}`, 'failedReason');
+  const failedReasons = (await unwrapReplies(pipeline.exec())) as (string | null)[];
+  return failedReasons.filter((reason) => reason !== null).map(parseFailedReason);
 }
 
 /**
@@ -138,16 +141,17 @@ export async function findRetriedFailures(
  */
 export async function findUnrunDrill(
   { client, prefix }: RedisHandle,
-  queue: QueueName,
+  queueName: QueueName,
   since: Date,
 ): Promise<JobFailure | undefined> {
   const failedJobIds = await orRedisError(
-    client.zrevrangebyscore(`${prefix}:${queue}:failed`, '+inf', +since),
+    client.zrevrangebyscore(`${prefix}:${queueName}:failed`, '+inf', +since),
   );
   // The job id of a scheduled drill is the name of its cluster's folder in the store.
   const id = failedJobIds.find((each) => /^[0-9a-f]{32}$/.test(each));
-  const reason = id && (await orRedisError(client.hget(`${prefix}:${queue}:${id}`, 'failedReason')));
-  return reason ? parseFailedReason(reason) : undefined;
+  const failedReason =
+    id && (await orRedisError(client.hget(`${prefix}:${queueName}:${id}`, 'failedReason')));
+  return failedReason ? parseFailedReason(failedReason) : undefined;
 }
 
 /**

@@ -68,13 +68,13 @@ const QUIT_TIMEOUT_MS = 1000;
 export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   const { failFast = false } = options;
   const { tls, url } = options;
-  const { sentinel, description, ...parsedUrl } = parseRedisUrl(url);
+  const { sentinel, description: redactedUrl, ...parsedUrl } = parseRedisUrl(url);
   const isTls = parsedUrl.isTls || tls !== undefined;
-  const settings = {
+  const credentialAndTlsReaders = {
     credentials: createCredentialsReader(parsedUrl.credentials, options.readUrl),
     tls: isTls ? () => withDefaultCas(typeof tls === 'function' ? tls() : tls) : undefined,
   };
-  const masterTracker = trackMaster(settings);
+  const masterTracker = trackMaster(credentialAndTlsReaders);
   const openClient = (shouldFailFast: boolean): Redis => {
     const { mostMs: maxReconnectDelayMs, ...retryOptions } = shouldFailFast ? FAIL_FAST : WAIT_FOR_REDIS;
     const clientOptions = {
@@ -89,7 +89,7 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
     const newClient =
       sentinel === undefined
         ? new MasterRedis(url, clientOptions)
-        : new MasterRedis({ ...clientOptions, ...toSentinelOptions(sentinel, settings) });
+        : new MasterRedis({ ...clientOptions, ...toSentinelOptions(sentinel, credentialAndTlsReaders) });
     return attachErrorListener(newClient, options.onError);
   };
   const client = openClient(failFast);
@@ -98,7 +98,7 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
     prefix: bracedPrefix(options.prefix),
     failFast,
     source: options.source,
-    address: description,
+    address: redactedUrl,
     duplicateForBlocking: () => openClient(false),
     close: () => closeClient(client),
   };
@@ -112,15 +112,15 @@ function createCredentialsReader(
   initial: RedisCredentials,
   readUrl: ConnectRedisOptions['readUrl'],
 ): () => RedisCredentials {
-  let credentials = initial;
+  let lastValidCredentials = initial;
   return () => {
     try {
-      if (readUrl !== undefined) credentials = parseRedisUrl(readUrl()).credentials;
+      if (readUrl !== undefined) lastValidCredentials = parseRedisUrl(readUrl()).credentials;
     } catch {
       // Keep the previous credentials, because the file with the URL may be partly written. If they were revoked, Redis
       // reports an error.
     }
-    return credentials;
+    return lastValidCredentials;
   };
 }
 

@@ -20,7 +20,8 @@ const CREDENTIALS = ['username', 'password', 'sentinelUsername', 'sentinelPasswo
  */
 export function installCredentialGetters(
   options: RedisOptions,
-  { credentials }: Pick<ConnectionSettings, 'credentials'>,
+  { credentials: readCredentials }: Pick<ConnectionSettings, 'credentials'>,
 ): void {
-  for (const key of CREDENTIALS) Object.defineProperty(options, key, { get: () => credentials()[key] });
+  for (const optionName of CREDENTIALS)
+    Object.defineProperty(options, optionName, { get: () => readCredentials()[optionName] });
 }

@@ -25,7 +25,10 @@ interface Master {
  * is enough, and a `MOVED` reply names the right node. Connections that share the returned options also share
  * that node address.
  */
-export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
+export function trackMaster({
+  credentials: readCredentials,
+  tls: readTlsOptions,
+}: ConnectionSettings): Master {
   /** The cluster node that owns the keys, if it is not the configured address. */
   let slotOwnerAddress: Address | undefined;
   let lastAddress: Address | undefined;
@@ -41,7 +44,7 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
       const redisOptions = options as RedisOptions;
       super(redisOptions.disconnectTimeout!);
       this.#options = redisOptions;
-      installCredentialGetters(redisOptions, { credentials });
+      installCredentialGetters(redisOptions, { credentials: readCredentials });
     }
 
     override connect(emitError: EmitError): Promise<Socket> {
@@ -53,7 +56,7 @@ export function trackMaster({ credentials, tls }: ConnectionSettings): Master {
       const socket = openSocket(
         { ...targetAddress, family },
         host,
-        tls && (() => ({ ...this.#options.tls, ...tls() })),
+        readTlsOptions && (() => ({ ...this.#options.tls, ...readTlsOptions() })),
       );
       this.stream = socket;
       if (socket.errored !== null) this.firstError = socket.errored;
@@ -126,12 +129,12 @@ export function isReadOnlyReplica(readInfoField: (name: string) => string | unde
 function openSocket(
   to: Address & { readonly family: number | undefined },
   givenHost: string,
-  tls: (() => RedisTls) | undefined,
+  readTlsOptions: (() => RedisTls) | undefined,
 ): Socket {
-  if (tls === undefined) return connectPlain(to);
+  if (readTlsOptions === undefined) return connectPlain(to);
   const servername = isIP(to.host) === 0 ? to.host : givenHost;
   try {
-    return connectTls({ ...to, ...(isIP(servername) === 0 ? { servername } : {}), ...tls() });
+    return connectTls({ ...to, ...(isIP(servername) === 0 ? { servername } : {}), ...readTlsOptions() });
   } catch (error) {
     // ioredis retries after a socket error but not after an exception, so return a socket that has failed.
     return new Socket().destroy(error as Error);

@@ -23,13 +23,13 @@ const OLDEST = [6, 2] as const;
  */
 export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptions = {}): Promise<void> {
   const serverSettings = await readServerSettings(client);
-  const unknownSettings: string[] = [];
+  const unreportedSettingNames: string[] = [];
   if (serverSettings.isReadOnly) throw toRedisError(new Error('READONLY It is a replica.'))!;
-  if (serverSettings.version === undefined) unknownSettings.push('its version');
+  if (serverSettings.version === undefined) unreportedSettingNames.push('its version');
   else if (isVersionTooOld(serverSettings.version)) throw tooOldError(serverSettings.version);
-  if (serverSettings.policy === undefined) unknownSettings.push('maxmemory-policy');
+  if (serverSettings.policy === undefined) unreportedSettingNames.push('maxmemory-policy');
   else if (serverSettings.policy !== 'noeviction') throw evictionError(serverSettings.policy);
-  if (serverSettings.appendOnly === undefined) unknownSettings.push('appendonly');
+  if (serverSettings.appendOnly === undefined) unreportedSettingNames.push('appendonly');
   else if (!serverSettings.appendOnly && options.allowNoPersistence !== true) {
     if (await isConfigAccessible(client, 'appendonly')) throw notPersistentError();
     options.onWarning?.(
@@ -48,9 +48,9 @@ export async function assertRedisPolicy(client: Redis, options: RedisPolicyOptio
         'Raise its maxmemory, or lower limits.stagingBytes.',
     );
   }
-  if (unknownSettings.length > 0) {
+  if (unreportedSettingNames.length > 0) {
     onWarning?.(
-      `Redis does not report ${unknownSettings.join(' and ')}. ` +
+      `Redis does not report ${unreportedSettingNames.join(' and ')}. ` +
         'Make sure that it has "maxmemory-policy noeviction" and "appendonly yes", or it can lose jobs.',
     );
   }
@@ -66,9 +66,9 @@ interface RedisFacts {
 }
 
 async function readServerSettings(client: Redis): Promise<RedisFacts> {
-  const info = await readInfo(client);
+  const infoText = await readInfo(client);
   const readInfoField = (name: string): string | undefined =>
-    new RegExp(`^${name}:(.*)\\r?$`, 'm').exec(info)?.[1]?.trim();
+    new RegExp(`^${name}:(.*)\\r?$`, 'm').exec(infoText)?.[1]?.trim();
   const aofEnabledField = readInfoField('aof_enabled');
   const maxMemoryField = readInfoField('maxmemory');
   return {

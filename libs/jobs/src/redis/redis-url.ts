@@ -32,27 +32,33 @@ const SENTINEL_URL = /^(rediss?\+sentinel:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/is;
  * @throws JobsError `redis.bad-url`, which does not quote the URL, because it may contain a password
  */
 export function parseRedisUrl(text: string): RedisUrl {
-  const [, schemeAndUserInfo, hosts, remainingText] = SENTINEL_URL.exec(text.trim()) ?? [];
-  const url = URL.parse(hosts === undefined ? text : `${schemeAndUserInfo!}sentinel${remainingText!}`);
+  const [, schemeAndUserInfo, sentinelHostsText, pathAndQuery] = SENTINEL_URL.exec(text.trim()) ?? [];
+  const url = URL.parse(
+    sentinelHostsText === undefined ? text : `${schemeAndUserInfo!}sentinel${pathAndQuery!}`,
+  );
   if (url === null) throw badUrlError('it is not a URL');
   if (!/^rediss?(\+sentinel)?:$/.test(url.protocol))
     throw badUrlError('it does not begin with redis:// or rediss://');
   if (url.hostname === '') throw badUrlError('it has no host');
-  const sharedFields = {
+  const resultWithoutSentinel = {
     isTls: url.protocol.startsWith('rediss'),
-    description: `${url.protocol}//${hosts ?? url.host}${url.pathname === '/' ? '' : url.pathname}`,
+    description: `${url.protocol}//${sentinelHostsText ?? url.host}${url.pathname === '/' ? '' : url.pathname}`,
     credentials: readCredentials(url),
   };
-  if (hosts === undefined) {
+  if (sentinelHostsText === undefined) {
     if (!/^(\/\d*)?$/.test(url.pathname)) throw badUrlError('its path must be a database number');
-    return sharedFields;
+    return resultWithoutSentinel;
   }
   const [, masterName, db = '0'] = /^\/([\w.-]+)(?:\/(\d+))?\/?$/.exec(url.pathname) ?? [];
   if (masterName === undefined)
     throw badUrlError('its path must be the name of the master that the Sentinels monitor');
   return {
-    ...sharedFields,
-    sentinel: { sentinels: hosts.split(',').map(parseSentinelAddress), name: masterName, db: Number(db) },
+    ...resultWithoutSentinel,
+    sentinel: {
+      sentinels: sentinelHostsText.split(',').map(parseSentinelAddress),
+      name: masterName,
+      db: Number(db),
+    },
   };
 }
 

@@ -19,9 +19,11 @@ export function toSentinelOptions(
       super(options);
       installCredentialGetters(options, settings);
       // ioredis prints the errors of its connections to Sentinels unless they have a listener.
-      const originalConnect = Reflect.get(this, 'connectToSentinel') as (...args: unknown[]) => Redis;
+      const originalConnectToSentinel = Reflect.get(this, 'connectToSentinel') as (
+        ...args: unknown[]
+      ) => Redis;
       Reflect.set(this, 'connectToSentinel', (...args: unknown[]) =>
-        originalConnect.apply(this, args).on('error', () => undefined),
+        originalConnectToSentinel.apply(this, args).on('error', () => undefined),
       );
     }
 
@@ -30,12 +32,13 @@ export function toSentinelOptions(
      * `maxRetriesPerRequest` apply as they do without Sentinel.
      */
     override async connect(): ReturnType<SentinelConnector['connect']> {
-      const failures: string[] = [];
+      const sentinelErrorMessages: string[] = [];
       try {
         if (settings.tls !== undefined) this.options.tls = this.options.sentinelTLS = settings.tls();
-        return await super.connect((_type, error) => failures.push(error.message));
+        return await super.connect((_type, error) => sentinelErrorMessages.push(error.message));
       } catch (error) {
-        this.firstError = error instanceof Error ? toSentinelError(name, failures, error) : undefined;
+        this.firstError =
+          error instanceof Error ? toSentinelError(name, sentinelErrorMessages, error) : undefined;
         return new Socket().destroy();
       }
     }
@@ -54,16 +57,16 @@ export function toSentinelOptions(
   };
 }
 
-/** @param failures the message of ioredis for each Sentinel */
-function toSentinelError(masterName: string, failures: readonly string[], error: Error): Error {
-  const options = { retryable: true, cause: new Error(failures.join('; ') || error.message) };
-  if (failures.some((message) => /No such master|invalid reply/.test(message)))
+/** @param sentinelErrorMessages the message of ioredis for each Sentinel */
+function toSentinelError(masterName: string, sentinelErrorMessages: readonly string[], error: Error): Error {
+  const options = { retryable: true, cause: new Error(sentinelErrorMessages.join('; ') || error.message) };
+  if (sentinelErrorMessages.some((message) => /No such master|invalid reply/.test(message)))
     return new JobsError('redis.unreachable', `The Sentinels know no master named ${masterName}.`, {
       ...options,
       advice:
         'Check the name at the end of the Redis URL. `redis-cli -p 26379 SENTINEL MASTERS` lists the names.',
     });
-  if (failures.some((message) => /WRONGPASS|NOAUTH/.test(message)))
+  if (sentinelErrorMessages.some((message) => /WRONGPASS|NOAUTH/.test(message)))
     return new JobsError('redis.denied', 'The Sentinels rejected the credentials.', {
       ...options,
       advice:

@@ -7,7 +7,7 @@ import { failureToError } from '../queues/child-jobs.ts';
 import { type RedisHandle } from '../redis/connect-redis.ts';
 import {
   type AcceptedBackup,
-  lookUpBackup,
+  lookUpBackupOutcome,
   lookUpRequest,
   type RequestOutcome,
   unknownRequestError,
@@ -48,29 +48,29 @@ const LATE_MS = 10_000;
  */
 export async function* followBackup(
   redis: RedisHandle,
-  request: string,
+  requestId: string,
   options: FollowBackupOptions = {},
 ): AsyncGenerator<CloudEvent, void, undefined> {
   const { signal = new AbortController().signal, progress: includesProgress = false } = options;
-  if (!uuid.safeParse(request).success) throw unknownRequestError(request);
+  if (!uuid.safeParse(requestId).success) throw unknownRequestError(requestId);
   const pollRequestState = (): Promise<RequestOutcome | undefined> =>
     undefinedOnAbort(
       signal,
-      retryUntilAborted(signal, () => lookUpRequest(redis, request)),
+      retryUntilAborted(signal, () => lookUpRequest(redis, requestId)),
     );
   const initialState = await pollRequestState();
   if (initialState === undefined) return;
-  if (initialState.is === 'unknown') throw unknownRequestError(request);
+  if (initialState.is === 'unknown') throw unknownRequestError(requestId);
   if (initialState.is === 'stuck') throw failureToError(initialState.failure);
 
-  const tracker = new RequestTracker(request);
-  const types: readonly EventType[] = includesProgress ? [...TYPES, 'backup.progress'] : TYPES;
+  const tracker = new RequestTracker(requestId);
+  const wantedEventTypes: readonly EventType[] = includesProgress ? [...TYPES, 'backup.progress'] : TYPES;
   const startId = `${Math.max(0, initialState.at - MAX_CLOCK_SKEW_MS)}-0`;
   let nextPollAt = 0;
   let jobNotFoundCount = 0;
   for await (const entries of readBatches(redis, { from: startId, signal, blockMs: POLL_INTERVAL_MS })) {
     for (const entry of entries) {
-      if (!matchesFilter(entry, { types })) continue;
+      if (!matchesFilter(entry, { types: wantedEventTypes })) continue;
       const parsedEntry = tryParseEntry(entry);
       if ('event' in parsedEntry) yield* tracker.processEvent(parsedEntry.event);
       if (tracker.ended) return;
@@ -78,9 +78,9 @@ export async function* followBackup(
     // Read the stream to its end before polling, because its events have more detail.
     if (entries.length === BATCH_SIZE || (entries.length > 0 && Date.now() < nextPollAt)) continue;
     nextPollAt = Date.now() + POLL_INTERVAL_MS;
-    const outcome = await pollRequestState();
-    if (outcome === undefined) return;
-    yield* await eventsFromState(outcome);
+    const requestOutcome = await pollRequestState();
+    if (requestOutcome === undefined) return;
+    yield* await eventsFromState(requestOutcome);
     if (isEnded(tracker)) return;
   }
 
@@ -89,7 +89,7 @@ export async function* followBackup(
       case 'waiting':
         return [];
       case 'unknown':
-        throw unknownRequestError(request);
+        throw unknownRequestError(requestId);
       case 'stuck':
         throw failureToError(outcome.failure);
       case 'refused':
@@ -105,14 +105,17 @@ export async function* followBackup(
   /** Rebuilds the final events from the backup's job if they are overdue. */
   async function rebuildFinalEventsFromJob({ backup, store, source }: AcceptedBackup): Promise<CloudEvent[]> {
     if (tracker.ended) return [];
-    const backupLookup = retryUntilAborted(signal, () => lookUpBackup(redis, { backup, store, source }));
-    const outcome = await undefinedOnAbort(signal, backupLookup);
+    const backupLookup = retryUntilAborted(signal, () =>
+      lookUpBackupOutcome(redis, { backup, store, source }),
+    );
+    const backupJobOutcome = await undefinedOnAbort(signal, backupLookup);
     // The dispatcher may record a request as accepted just before it adds the job, so tolerate one miss.
-    jobNotFoundCount = outcome === 'unknown' ? jobNotFoundCount + 1 : 0;
-    if (jobNotFoundCount > 1) throw unknownRequestError(request);
-    if (outcome === undefined || outcome === 'running' || outcome === 'unknown') return [];
-    if (Date.now() - outcome.endedAt < LATE_MS) return [];
-    return outcome.events.flatMap((event) => tracker.processEvent(event));
+    jobNotFoundCount = backupJobOutcome === 'unknown' ? jobNotFoundCount + 1 : 0;
+    if (jobNotFoundCount > 1) throw unknownRequestError(requestId);
+    if (backupJobOutcome === undefined || backupJobOutcome === 'running' || backupJobOutcome === 'unknown')
+      return [];
+    if (Date.now() - backupJobOutcome.endedAt < LATE_MS) return [];
+    return backupJobOutcome.events.flatMap((event) => tracker.processEvent(event));
   }
 }
 
@@ -126,21 +129,21 @@ function isEnded(tracker: RequestTracker): boolean {
  * events, so events of all backups are buffered until the request's backup id is known.
  */
 export class RequestTracker {
-  readonly #request: string;
-  #backup: string | undefined;
+  readonly #requestId: string;
+  #backupId: string | undefined;
   /** Backup events, except progress, that arrived before the request's backup id was known. */
   #bufferedEvents: CloudEvent[] = [];
   readonly #seenIds = new Set<string>();
-  #committed: CloudEvent<'backup.committed'> | undefined;
+  #committedEvent: CloudEvent<'backup.committed'> | undefined;
   #sawProofEvent = false;
   #hasEnded = false;
 
-  constructor(request: string) {
-    this.#request = request;
+  constructor(requestId: string) {
+    this.#requestId = requestId;
   }
 
   get backup(): string | undefined {
-    return this.#backup;
+    return this.#backupId;
   }
 
   /** True once the final event has been returned. */
@@ -149,9 +152,9 @@ export class RequestTracker {
   }
 
   /** Sets the backup id of the request and returns the buffered events of that backup. */
-  setBackup(backup: string): CloudEvent[] {
-    if (this.#backup !== undefined) return [];
-    this.#backup = backup;
+  setBackup(backupId: string): CloudEvent[] {
+    if (this.#backupId !== undefined) return [];
+    this.#backupId = backupId;
     const bufferedEvents = this.#bufferedEvents;
     this.#bufferedEvents = [];
     return bufferedEvents.flatMap((event) => this.processEvent(event));
@@ -164,36 +167,37 @@ export class RequestTracker {
   processEvent(event: CloudEvent): CloudEvent[] {
     if (this.#hasEnded) return [];
     if (isEventOfType(event, 'request.refused'))
-      return event.data.request === this.#request ? this.#acceptUnlessDuplicate(event) : [];
+      return event.data.request === this.#requestId ? this.#acceptUnlessDuplicate(event) : [];
     if (isEventOfType(event, 'backup.requested')) {
-      if (event.data.request !== this.#request) return [];
+      if (event.data.request !== this.#requestId) return [];
       return [...this.#acceptUnlessDuplicate(event), ...this.setBackup(event.data.backup)];
     }
     if (!('backup' in event.data)) return [];
-    if (this.#backup === undefined) {
+    if (this.#backupId === undefined) {
       if (!isEventOfType(event, 'backup.progress')) this.#bufferedEvents.push(event);
       return [];
     }
-    return event.data.backup === this.#backup ? this.#acceptUnlessDuplicate(event) : [];
+    return event.data.backup === this.#backupId ? this.#acceptUnlessDuplicate(event) : [];
   }
 
   #acceptUnlessDuplicate(event: CloudEvent): CloudEvent[] {
     if (this.#seenIds.has(event.id)) return [];
     // Progress events arrive every second, so their ids are not remembered and duplicates may pass.
     if (!isEventOfType(event, 'backup.progress')) this.#seenIds.add(event.id);
-    if (isEventOfType(event, 'backup.committed')) this.#committed = event;
+    if (isEventOfType(event, 'backup.committed')) this.#committedEvent = event;
     if (isEventOfType(event, 'backup.unproven') || isEventOfType(event, 'backup.mismatch'))
       this.#sawProofEvent = true;
     this.#hasEnded =
       isEventOfType(event, 'request.refused') ||
       isEventOfType(event, 'backup.failed') ||
-      this.#isOutcomeKnown();
+      this.#areCommitAndProofKnown();
     return [event];
   }
 
-  #isOutcomeKnown(): boolean {
+  #areCommitAndProofKnown(): boolean {
     return (
-      this.#committed !== undefined && (this.#committed.data.result.proof === 'proven' || this.#sawProofEvent)
+      this.#committedEvent !== undefined &&
+      (this.#committedEvent.data.result.proof === 'proven' || this.#sawProofEvent)
     );
   }
 }
@@ -217,10 +221,10 @@ export interface WaitForBackupOptions {
  */
 export async function waitForBackup(
   redis: RedisHandle,
-  request: string,
+  requestId: string,
   options: WaitForBackupOptions = {},
 ): Promise<BackupResult> {
-  for await (const event of followBackup(redis, request, options)) {
+  for await (const event of followBackup(redis, requestId, options)) {
     if (isEventOfType(event, 'backup.committed')) return event.data.result;
     if (isEventOfType(event, 'backup.failed') || isEventOfType(event, 'request.refused'))
       throw failureToError(event.data.error);

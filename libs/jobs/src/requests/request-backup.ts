@@ -35,15 +35,17 @@ export async function requestBackup(
   redis: RedisHandle | RequestsQueue,
   options: BackupRequest,
 ): Promise<{ readonly request: string }> {
-  const { cluster, labels, requestedBy, request = randomUUID() } = options;
-  const data = { version: 1, request, cluster, trigger: 'queue', labels, requestedBy } as const;
+  const { cluster, labels, requestedBy, request: requestId = randomUUID() } = options;
+  const jobData = { version: 1, request: requestId, cluster, trigger: 'queue', labels, requestedBy } as const;
   const queue = isRequestsQueue(redis) ? redis : openQueue(redis, REQUESTS_QUEUE);
   try {
     await waitUntilQueued(
-      orRedisError(queue.add('request', { ...data, labels: labels && { ...labels } }, { jobId: request })),
-      request,
+      orRedisError(
+        queue.add('request', { ...jobData, labels: labels && { ...labels } }, { jobId: requestId }),
+      ),
+      requestId,
     );
-    return { request };
+    return { request: requestId };
   } finally {
     // Closing the temporary queue leaves the handle's connection open.
     if (queue !== redis) void queue.close().catch(() => undefined);
@@ -54,17 +56,17 @@ function isRequestsQueue(redis: RedisHandle | RequestsQueue): redis is RequestsQ
   return redis instanceof Queue;
 }
 
-async function waitUntilQueued(pendingAdd: Promise<unknown>, request: string): Promise<void> {
+async function waitUntilQueued(pendingAdd: Promise<unknown>, requestId: string): Promise<void> {
   try {
-    await withTimeout(pendingAdd, REQUEST_TIMEOUT_MS, () => unconfirmedRequestError(request));
+    await withTimeout(pendingAdd, REQUEST_TIMEOUT_MS, () => unconfirmedRequestError(requestId));
   } catch (error) {
     if (error instanceof JobsError && error.code === 'redis.unreachable')
-      throw unconfirmedRequestError(request, error);
+      throw unconfirmedRequestError(requestId, error);
     throw error;
   }
 }
 
-function unconfirmedRequestError(request: string, cause?: JobsError): JobsError {
+function unconfirmedRequestError(requestId: string, cause?: JobsError): JobsError {
   return new JobsError(
     'redis.unreachable',
     'Redis does not answer. The request may or may not have been queued.',
@@ -72,7 +74,7 @@ function unconfirmedRequestError(request: string, cause?: JobsError): JobsError 
       advice:
         'Check that Redis is running and that its address is correct, then retry with the same request id.',
       retryable: true,
-      context: { request },
+      context: { request: requestId },
       cause,
     },
   );

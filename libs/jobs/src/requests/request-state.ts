@@ -61,9 +61,9 @@ export async function writeRequestState(redis: RedisHandle, state: RequestState)
 /** Returns `undefined` if the request is undecided, unknown or expired. */
 export async function readRequestState(
   redis: RedisHandle,
-  request: string,
+  requestId: string,
 ): Promise<RequestState | undefined> {
-  const json = await orRedisError(redis.client.get(keys.request(redis.prefix, request)));
+  const json = await orRedisError(redis.client.get(keys.request(redis.prefix, requestId)));
   return json === null ? undefined : requestStateSchema.parse(JSON.parse(json));
 }
 
@@ -85,17 +85,17 @@ export interface AcceptedBackup {
   readonly source: string | undefined;
 }
 
-export async function lookUpRequest(redis: RedisHandle, request: string): Promise<RequestOutcome> {
-  const state = await readRequestState(redis, request);
+export async function lookUpRequest(redis: RedisHandle, requestId: string): Promise<RequestOutcome> {
+  const state = await readRequestState(redis, requestId);
   if (state !== undefined) return toRequestOutcome(state);
-  const job = await readJob(redis, REQUESTS_QUEUE, request);
+  const job = await readJob(redis, REQUESTS_QUEUE, requestId);
   if (job?.state === 'failed')
     return { is: 'stuck', failure: (await readJobFailure(redis, job)) ?? NO_REASON };
   if (job?.state === 'open') return { is: 'waiting', at: job.timestamp };
   // The state is written before the job completes, so read it again in case that happened between the two
   // reads. If it is still missing, Redis lost its last writes in a crash, including the backup job.
-  const finalState = await readRequestState(redis, request);
-  return finalState === undefined ? { is: 'unknown' } : toRequestOutcome(finalState);
+  const rereadState = await readRequestState(redis, requestId);
+  return rereadState === undefined ? { is: 'unknown' } : toRequestOutcome(rereadState);
 }
 
 function toRequestOutcome(state: RequestState): RequestOutcome {
@@ -103,11 +103,11 @@ function toRequestOutcome(state: RequestState): RequestOutcome {
   const { source } = state;
   if (state.state === 'accepted')
     return { is: 'accepted', at: requestedAtMs, backup: state.backup, store: state.store, source };
-  const { request, cluster, error } = state;
+  const { request: requestId, cluster, error } = state;
   return {
     is: 'refused',
     at: requestedAtMs,
-    events: [makeEvent('request.refused', { request, cluster, error }, { source })],
+    events: [makeEvent('request.refused', { request: requestId, cluster, error }, { source })],
   };
 }
 
@@ -151,16 +151,16 @@ export async function backupOutcome(
  * Returns the final events and the finish time of a backup. `running` includes waiting and delayed jobs, and
  * `unknown` means that the job no longer exists.
  */
-export async function lookUpBackup(
+export async function lookUpBackupOutcome(
   redis: RedisHandle,
   { source, backup, store }: AcceptedBackup,
 ): Promise<{ readonly endedAt: number; readonly events: CloudEvent[] } | 'running' | 'unknown'> {
   const job = await readJob(redis, backupsQueue(store), backup);
   if (job === undefined) return 'unknown';
   if (job.state === 'open') return 'running';
-  const time = new Date(job.finishedOn ?? job.timestamp);
-  const { events } = await backupOutcome(redis, job, job.state, { source, time });
-  return { endedAt: time.getTime(), events };
+  const endedAt = new Date(job.finishedOn ?? job.timestamp);
+  const { events } = await backupOutcome(redis, job, job.state, { source, time: endedAt });
+  return { endedAt: endedAt.getTime(), events };
 }
 
 /** A job as read directly from its Redis hash. */
@@ -202,10 +202,10 @@ async function readJob(redis: RedisHandle, name: QueueName, id: string): Promise
   };
 }
 
-export function unknownRequestError(request: string): JobsError {
-  return new JobsError('request.unknown', `The request ${request} is unknown.`, {
+export function unknownRequestError(requestId: string): JobsError {
+  return new JobsError('request.unknown', `The request ${requestId} is unknown.`, {
     advice:
       'Check the id. Requests expire after seven days or 10,000 later backups. List the snapshots to see what is in the store.',
-    context: { request },
+    context: { request: requestId },
   });
 }

@@ -79,34 +79,35 @@ type AttemptRef = Omit<ChunkRef, 'sequence'>;
 export class Staging {
   readonly limits: StagingLimits;
   readonly #redis: RedisHandle;
-  readonly #base: string;
-  #bulk: Redis | undefined;
+  readonly #stagingKeyPrefix: string;
+  #chunkDataConnection: Redis | undefined;
 
   constructor(redis: RedisHandle, limits: StagingLimits) {
     this.#redis = redis;
-    this.#base = keys.staging(redis.prefix);
+    this.#stagingKeyPrefix = keys.staging(redis.prefix);
     this.limits = limits;
   }
 
   /** Makes this the current attempt of the backup and frees the data of the previous one. */
-  async beginAttempt(backup: string, attempt: string, store: string): Promise<void> {
-    await this.#runScript(BEGIN, backup, attempt, store, this.limits.expiryMs);
+  async beginAttempt(backupId: string, attemptId: string, store: string): Promise<void> {
+    await this.#runScript(BEGIN, backupId, attemptId, store, this.limits.expiryMs);
   }
 
-  async isCurrent({ backup, attempt }: AttemptRef): Promise<boolean> {
+  async isCurrent({ backup: backupId, attempt: attemptId }: AttemptRef): Promise<boolean> {
     return (
-      (await orRedisError(this.#redis.client.hget(this.#buildKey('backup', backup), 'attempt'))) === attempt
+      (await orRedisError(this.#redis.client.hget(this.#buildKey('backup', backupId), 'attempt'))) ===
+      attemptId
     );
   }
 
   /** Frees the chunks, the draft and the results of an attempt. */
-  async endAttempt(backup: string, attempt: string): Promise<void> {
-    await this.#runScript(END, backup, attempt);
+  async endAttempt(backupId: string, attemptId: string): Promise<void> {
+    await this.#runScript(END, backupId, attemptId);
   }
 
   /** Frees everything that a finished backup has staged, in any attempt. */
-  async endBackup(backup: string): Promise<void> {
-    await this.#runScript(END_BACKUP, backup);
+  async endBackup(backupId: string): Promise<void> {
+    await this.#runScript(END_BACKUP, backupId);
   }
 
   /**
@@ -170,16 +171,16 @@ export class Staging {
   }
 
   /** Returns the stored chunks of an attempt by sequence number. */
-  async results(backup: string, attempt: string): Promise<Map<number, ReportedChunk>> {
-    const [results, macs] = await Promise.all(
+  async results(backupId: string, attemptId: string): Promise<Map<number, ReportedChunk>> {
+    const [chunkTextsBySequence, macsBySequence] = await Promise.all(
       ['results', 'macs'].map((keyKind) =>
-        orRedisError(this.#redis.client.hgetall(this.#buildKey(keyKind, backup, attempt))),
+        orRedisError(this.#redis.client.hgetall(this.#buildKey(keyKind, backupId, attemptId))),
       ),
     );
     return new Map(
-      Object.entries(results!).map(([sequence, text]) => [
+      Object.entries(chunkTextsBySequence!).map(([sequence, digestAndSizeText]) => [
         Number(sequence),
-        { ...parseStoredChunk(text), mac: macs![sequence] },
+        { ...parseStoredChunk(digestAndSizeText), mac: macsBySequence![sequence] },
       ]),
     );
   }
@@ -189,12 +190,12 @@ export class Staging {
    * `signal` is aborted.
    */
   waitForStored(
-    backup: string,
-    attempt: string,
+    backupId: string,
+    attemptId: string,
     signal: AbortSignal,
   ): AsyncGenerator<NumberedChunk, void, undefined> {
     const [streamKey, macsKey] = ['stored', 'macs'].map((keyKind) =>
-      this.#buildKey(keyKind, backup, attempt),
+      this.#buildKey(keyKind, backupId, attemptId),
     );
     return watchStoredChunks(this.#redis, { stream: streamKey!, macs: macsKey! }, signal);
   }
@@ -221,16 +222,16 @@ export class Staging {
   }
 
   async usage(): Promise<StagingUsage> {
-    const fields = (await this.#runScript(USAGE)) as string[];
+    const counterNamesAndValues = (await this.#runScript(USAGE)) as string[];
     const bytesByStore: Record<string, number> = {};
     const bytesByBackup: Record<string, number> = {};
     let totalBytes = 0;
-    for (let index = 0; index < fields.length; index += 2) {
-      const [scope = '', name = ''] = fields[index]!.split('/');
-      const bytes = Number(fields[index + 1]);
-      if (scope === 'store') bytesByStore[name] = bytes;
-      else if (scope === 'backup') bytesByBackup[name] = bytes;
-      else totalBytes = bytes;
+    for (let index = 0; index < counterNamesAndValues.length; index += 2) {
+      const [scope = '', storeOrBackupName = ''] = counterNamesAndValues[index]!.split('/');
+      const stagedByteCount = Number(counterNamesAndValues[index + 1]);
+      if (scope === 'store') bytesByStore[storeOrBackupName] = stagedByteCount;
+      else if (scope === 'backup') bytesByBackup[storeOrBackupName] = stagedByteCount;
+      else totalBytes = stagedByteCount;
     }
     return { total: totalBytes, byStore: bytesByStore, byBackup: bytesByBackup };
   }
@@ -242,32 +243,50 @@ export class Staging {
 
   /** Closes the data connection. The Redis handle passed to the constructor stays open. */
   close(): void {
-    if (this.#bulk !== undefined) disconnect(this.#bulk);
-    this.#bulk = undefined;
+    if (this.#chunkDataConnection !== undefined) disconnect(this.#chunkDataConnection);
+    this.#chunkDataConnection = undefined;
   }
 
   async #reserveAndWrite(
     ref: AttemptRef,
-    name: string,
+    leaseSuffix: string,
     store: string,
     bytes: Uint8Array,
     signal: AbortSignal = new AbortController().signal,
   ): Promise<void> {
-    const { perBackupBytes, perStoreBytes, totalBytes, expiryMs } = this.limits;
-    const leaseName = buildLeaseName(ref, name);
+    const {
+      perBackupBytes: perBackupLimitBytes,
+      perStoreBytes: perStoreLimitBytes,
+      totalBytes: totalLimitBytes,
+      expiryMs,
+    } = this.limits;
+    const leaseName = buildLeaseName(ref, leaseSuffix);
     const tryReserveAndWrite = async (): Promise<boolean> => {
       const reservationReply = await this.#runScript(
         RESERVE,
-        ...[ref.backup, ref.attempt, name, store, bytes.length],
-        ...[perBackupBytes, perStoreBytes, totalBytes, RESERVED_MS, expiryMs, WAITER_TIMEOUT_MS],
+        ...[ref.backup, ref.attempt, leaseSuffix, store, bytes.length],
+        ...[
+          perBackupLimitBytes,
+          perStoreLimitBytes,
+          totalLimitBytes,
+          RESERVED_MS,
+          expiryMs,
+          WAITER_TIMEOUT_MS,
+        ],
       );
       if (reservationReply === 'superseded') throw supersededError(ref);
       if (reservationReply === 'known') return true;
       if (reservationReply === 'wait') return false;
       await this.#writeData(leaseName, bytes);
-      const arrivalReply = await this.#runScript(ARRIVED, ref.backup, ref.attempt, name, expiryMs);
-      if (arrivalReply === 'superseded') throw supersededError(ref);
-      return arrivalReply === 'ok';
+      const writeConfirmationReply = await this.#runScript(
+        ARRIVED,
+        ref.backup,
+        ref.attempt,
+        leaseSuffix,
+        expiryMs,
+      );
+      if (writeConfirmationReply === 'superseded') throw supersededError(ref);
+      return writeConfirmationReply === 'ok';
     };
     const leaveWaitingLists = (): Promise<unknown> => this.#runScript(LEAVE, leaseName, store);
     await waitForSpace(tryReserveAndWrite, leaveWaitingLists, signal, expiryMs);
@@ -293,28 +312,33 @@ export class Staging {
    * fetches.
    */
   #getChunkDataConnection(): Redis {
-    this.#bulk ??= this.#redis.duplicateForBlocking();
-    return this.#bulk;
+    this.#chunkDataConnection ??= this.#redis.duplicateForBlocking();
+    return this.#chunkDataConnection;
   }
 
   #buildKey(...rest: readonly string[]): string {
-    return `${this.#base}:${rest.join(':')}`;
+    return `${this.#stagingKeyPrefix}:${rest.join(':')}`;
   }
 
   async #runScript(script: RedisScript, ...args: readonly (string | number)[]): Promise<unknown> {
-    return await runScript(this.#redis.client, script, this.#base, args);
+    return await runScript(this.#redis.client, script, this.#stagingKeyPrefix, args);
   }
 }
 
 /** Returns the number and total size of an attempt's stored chunks, for progress displays. */
 export async function countStoredChunks(
   { client, prefix }: RedisHandle,
-  { backup, attempt }: Omit<ChunkRef, 'sequence'>,
+  { backup: backupId, attempt: attemptId }: Omit<ChunkRef, 'sequence'>,
 ): Promise<{ readonly chunks: number; readonly bytes: number }> {
-  const results = await orRedisError(client.hvals(keys.staging(prefix, 'results', backup, attempt)));
+  const storedChunkTexts = await orRedisError(
+    client.hvals(keys.staging(prefix, 'results', backupId, attemptId)),
+  );
   return {
-    chunks: results.length,
-    bytes: results.reduce((sum, text) => sum + parseStoredChunk(text).size, 0),
+    chunks: storedChunkTexts.length,
+    bytes: storedChunkTexts.reduce(
+      (sum, digestAndSizeText) => sum + parseStoredChunk(digestAndSizeText).size,
+      0,
+    ),
   };
 }
 
@@ -354,11 +378,14 @@ function parseChunkState(answer: unknown): ChunkState {
   }
 }
 
-function parseStoredChunk(text: string): StoredChunk {
-  const [digest = '', size = ''] = text.split(':');
+function parseStoredChunk(digestAndSizeText: string): StoredChunk {
+  const [digest = '', size = ''] = digestAndSizeText.split(':');
   return { digest, size: Number(size) };
 }
 
-function buildLeaseName({ backup, attempt }: Omit<ChunkRef, 'sequence'>, name: string): string {
-  return `${backup}/${attempt}/${name}`;
+function buildLeaseName(
+  { backup: backupId, attempt: attemptId }: Omit<ChunkRef, 'sequence'>,
+  leaseSuffix: string,
+): string {
+  return `${backupId}/${attemptId}/${leaseSuffix}`;
 }

@@ -54,8 +54,16 @@ async function readNextStoredChunks(
   signal: AbortSignal,
 ): Promise<[string, NumberedChunk][]> {
   try {
-    const answer = await client.xread('COUNT', 1000, 'BLOCK', BLOCK_MS, 'STREAMS', streamKey, afterEntryId);
-    const storedEntries = (answer?.[0]?.[1] ?? []).map(
+    const xreadReply = await client.xread(
+      'COUNT',
+      1000,
+      'BLOCK',
+      BLOCK_MS,
+      'STREAMS',
+      streamKey,
+      afterEntryId,
+    );
+    const storedEntries = (xreadReply?.[0]?.[1] ?? []).map(
       ([id, fields]) => [id, parseStoredEntry(fields)] as const,
     );
     if (storedEntries.length === 0) return [];

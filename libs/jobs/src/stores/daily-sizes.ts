@@ -34,11 +34,11 @@ export async function recordDailySizes(
 
 /** Returns the size history, oldest day first. The history starts over if Redis loses its data. */
 export async function dailySizes({ client, prefix }: RedisHandle, store: string): Promise<DailySizes[]> {
-  const recordedDays = Object.entries(await orRedisError(client.hgetall(keys.sizes(prefix, store))));
-  return recordedDays
-    .flatMap(([day, text]) => {
-      const { data } = sizes.safeParse(JSON.parse(text));
-      return data === undefined ? [] : [{ day, ...data }];
+  const dayAndJsonPairs = Object.entries(await orRedisError(client.hgetall(keys.sizes(prefix, store))));
+  return dayAndJsonPairs
+    .flatMap(([day, sizesJson]) => {
+      const { data: parsedSizes } = sizes.safeParse(JSON.parse(sizesJson));
+      return parsedSizes === undefined ? [] : [{ day, ...parsedSizes }];
     })
     .sort((a, b) => (a.day < b.day ? -1 : 1));
 }

@@ -74,17 +74,17 @@ const SHARE = redisScript(`
  */
 export async function shareClusters(
   { client, prefix }: RedisHandle,
-  { follower, clusters, held: heldClusters, takesMore = true, expiryMs }: SharedClusters,
+  { follower, clusters, held: heldClusters, takesMore: acceptsMoreClusters = true, expiryMs }: SharedClusters,
 ): Promise<readonly string[]> {
-  const remainingClusters = new Set(clusters);
-  const stillAssignedClusters = heldClusters.filter((cluster) => remainingClusters.delete(cluster));
+  const clustersNotHeld = new Set(clusters);
+  const stillAssignedClusters = heldClusters.filter((cluster) => clustersNotHeld.delete(cluster));
   const args = [
     follower,
     expiryMs,
-    takesMore ? 1 : 0,
+    acceptsMoreClusters ? 1 : 0,
     stillAssignedClusters.length,
     ...stillAssignedClusters,
-    ...remainingClusters,
+    ...clustersNotHeld,
   ];
   return (await runScript(client, SHARE, keys.followers(prefix), args)) as string[];
 }
@@ -95,8 +95,8 @@ const ALIVE_MS = 2 * 60_000;
 /** Whether any follower has polled recently. */
 export async function hasLiveFollower({ client, prefix }: RedisHandle): Promise<boolean> {
   const [redisNowSeconds] = await orRedisError(client.time());
-  const fields = Object.entries(await orRedisError(client.hgetall(keys.followers(prefix))));
-  return fields.some(
+  const assignmentHashEntries = Object.entries(await orRedisError(client.hgetall(keys.followers(prefix))));
+  return assignmentHashEntries.some(
     ([field, polledAt]) =>
       field.startsWith('follower ') && Number(redisNowSeconds) * 1000 - Number(polledAt) < ALIVE_MS,
   );

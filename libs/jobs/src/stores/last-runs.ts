@@ -78,32 +78,37 @@ export interface LastRuns {
 }
 
 export async function lastRuns({ client, prefix }: RedisHandle, store: string): Promise<LastRuns> {
-  const fields = new Map(Object.entries(await orRedisError(client.hgetall(keys.kept(prefix, store)))));
+  const runJsonByField = new Map(
+    Object.entries(await orRedisError(client.hgetall(keys.kept(prefix, store)))),
+  );
   const parseRun = <Kind extends keyof typeof schemas>(kind: Kind, field: string = kind) => {
-    const text = fields.get(field);
+    const runJson = runJsonByField.get(field);
     // Ignore values that another version wrote in a different format.
-    return text === undefined
+    return runJson === undefined
       ? undefined
-      : (schemas[kind].safeParse(JSON.parse(text)).data as z.infer<(typeof schemas)[Kind]> | undefined);
+      : (schemas[kind].safeParse(JSON.parse(runJson)).data as z.infer<(typeof schemas)[Kind]> | undefined);
   };
-  const drills = [...fields.keys()].flatMap((field): [string, DrillRun][] => {
-    const [, folder] = /^drill ([0-9a-f]{32})$/.exec(field) ?? [];
-    const drill = folder === undefined ? undefined : parseRun('drill', field);
-    return drill === undefined ? [] : [[folder!, drill]];
+  const folderAndDrillPairs = [...runJsonByField.keys()].flatMap((field): [string, DrillRun][] => {
+    const [, clusterFolder] = /^drill ([0-9a-f]{32})$/.exec(field) ?? [];
+    const drill = clusterFolder === undefined ? undefined : parseRun('drill', field);
+    return drill === undefined ? [] : [[clusterFolder!, drill]];
   });
   const collectByCluster = <Kind extends 'backup' | 'followed' | 'deletion'>(kind: Kind) =>
     new Map(
-      [...fields.keys()].flatMap((field) => {
+      [...runJsonByField.keys()].flatMap((field) => {
         const lastRun = field.startsWith(`${kind} `) ? parseRun(kind, field) : undefined;
         return lastRun === undefined ? [] : [[lastRun.cluster, lastRun] as const];
       }),
     );
-  const failedRuns = { prune: parseRun('failed', 'prune failed'), check: parseRun('failed', 'check failed') };
+  const failedRunByTask = {
+    prune: parseRun('failed', 'prune failed'),
+    check: parseRun('failed', 'check failed'),
+  };
   return {
     prune: parseRun('prune'),
     check: parseRun('check'),
-    failed: failedRuns,
-    drills: new Map(drills),
+    failed: failedRunByTask,
+    drills: new Map(folderAndDrillPairs),
     failedBackups: collectByCluster('backup'),
     followed: collectByCluster('followed'),
     massDeletions: collectByCluster('deletion'),
@@ -115,9 +120,9 @@ export async function recordRun(
   store: string,
   ...[task, run]: ['prune', PruneRun] | ['check', CheckRun]
 ): Promise<void> {
-  const key = keys.kept(prefix, store);
-  await orRedisError(client.hset(key, task, JSON.stringify(run)));
-  await orRedisError(client.hdel(key, `${task} failed`));
+  const redisKey = keys.kept(prefix, store);
+  await orRedisError(client.hset(redisKey, task, JSON.stringify(run)));
+  await orRedisError(client.hdel(redisKey, `${task} failed`));
 }
 
 export async function recordFailedRun(
@@ -129,14 +134,14 @@ export async function recordFailedRun(
   await orRedisError(client.hset(keys.kept(prefix, store), `${task} failed`, JSON.stringify(run)));
 }
 
-/** @param folder the cluster's folder name in the store */
+/** @param clusterFolder the cluster's folder name in the store */
 export async function recordDrill(
   { client, prefix }: RedisHandle,
   store: string,
-  folder: string,
+  clusterFolder: string,
   run: DrillRun,
 ): Promise<void> {
-  await orRedisError(client.hset(keys.kept(prefix, store), `drill ${folder}`, JSON.stringify(run)));
+  await orRedisError(client.hset(keys.kept(prefix, store), `drill ${clusterFolder}`, JSON.stringify(run)));
 }
 
 export async function recordFailedBackup(
@@ -144,8 +149,8 @@ export async function recordFailedBackup(
   store: string,
   failed: FailedBackup,
 ): Promise<void> {
-  const key = keys.kept(prefix, store);
-  await orRedisError(client.hset(key, `backup ${failed.cluster}`, JSON.stringify(failed)));
+  const redisKey = keys.kept(prefix, store);
+  await orRedisError(client.hset(redisKey, `backup ${failed.cluster}`, JSON.stringify(failed)));
 }
 
 export async function recordFollowerPosition(
@@ -153,8 +158,8 @@ export async function recordFollowerPosition(
   store: string,
   position: FollowedCluster,
 ): Promise<void> {
-  const key = keys.kept(prefix, store);
-  await orRedisError(client.hset(key, `followed ${position.cluster}`, JSON.stringify(position)));
+  const redisKey = keys.kept(prefix, store);
+  await orRedisError(client.hset(redisKey, `followed ${position.cluster}`, JSON.stringify(position)));
 }
 
 /** Deletes the position of a cluster that no longer has continuous backup. */
@@ -176,31 +181,35 @@ const MAX_FORGOTTEN_ENTRIES = 100_000;
  * Records the snapshots that retention removed from a store, so that replication does not copy them there
  * again. If Redis loses this list, some snapshots are copied and removed once more.
  *
- * @param folder the cluster's folder name in the store
+ * @param clusterFolder the cluster's folder name in the store
  */
 export async function recordForgottenSnapshots(
   { client, prefix }: RedisHandle,
   store: string,
-  folder: string,
-  snapshots: readonly string[],
+  clusterFolder: string,
+  snapshotIds: readonly string[],
 ): Promise<void> {
-  if (snapshots.length === 0) return;
-  const key = keys.forgotten(prefix, store);
-  await orRedisError(client.zadd(key, ...snapshots.flatMap((id) => [Date.now(), `${folder}/${id}`])));
-  await orRedisError(client.zremrangebyrank(key, 0, -MAX_FORGOTTEN_ENTRIES - 1));
+  if (snapshotIds.length === 0) return;
+  const redisKey = keys.forgotten(prefix, store);
+  await orRedisError(
+    client.zadd(redisKey, ...snapshotIds.flatMap((id) => [Date.now(), `${clusterFolder}/${id}`])),
+  );
+  await orRedisError(client.zremrangebyrank(redisKey, 0, -MAX_FORGOTTEN_ENTRIES - 1));
 }
 
 /** Returns those of the given snapshots that retention has removed from the store before. */
 export async function findForgottenSnapshots(
   { client, prefix }: RedisHandle,
   store: string,
-  folder: string,
-  snapshots: readonly string[],
+  clusterFolder: string,
+  snapshotIds: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  if (snapshots.length === 0) return new Set();
-  const names = snapshots.map((id) => `${folder}/${id}`);
-  const scores = await orRedisError(client.zmscore(keys.forgotten(prefix, store), ...names));
-  return new Set(snapshots.filter((_, at) => scores[at] !== null));
+  if (snapshotIds.length === 0) return new Set();
+  const folderQualifiedIds = snapshotIds.map((id) => `${clusterFolder}/${id}`);
+  const forgottenAtScores = await orRedisError(
+    client.zmscore(keys.forgotten(prefix, store), ...folderQualifiedIds),
+  );
+  return new Set(snapshotIds.filter((_, at) => forgottenAtScores[at] !== null));
 }
 
 export async function recordMassDeletion(

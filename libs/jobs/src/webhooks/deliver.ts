@@ -67,13 +67,13 @@ export async function deliver(
   }
   const body = Buffer.from(JSON.stringify(event));
   const deliveryId = options.delivery ?? encodeURIComponent(event.id);
-  const timestamp = Math.floor(Date.now() / 1000);
+  const nowSeconds = Math.floor(Date.now() / 1000);
   const headers = {
     'content-type': 'application/cloudevents+json; charset=utf-8',
-    'x-kloset-signature': signatureHeader(webhook.secrets, timestamp, body),
+    'x-kloset-signature': signatureHeader(webhook.secrets, nowSeconds, body),
     'x-kloset-event': event.type,
     'x-kloset-delivery': deliveryId,
-    ...standardWebhookHeaders(webhook.secrets, deliveryId, timestamp, body),
+    ...standardWebhookHeaders(webhook.secrets, deliveryId, nowSeconds, body),
   };
   return postToWebhook(webhook, { body, headers }, options);
 }
@@ -167,25 +167,31 @@ function statusError(
   reason?: string,
 ): JobsError {
   const context = { webhook: webhook.name, host: url.host, status };
-  const summary = `The webhook ${webhook.name} (${url.host}) answered ${status}${reason === undefined ? '' : ` ${reason}`}`;
+  const messagePrefix = `The webhook ${webhook.name} (${url.host}) answered ${status}${reason === undefined ? '' : ` ${reason}`}`;
   if (status === 410) {
-    return new JobsError('webhook.gone', `${summary}: it no longer accepts events.`, {
+    return new JobsError('webhook.gone', `${messagePrefix}: it no longer accepts events.`, {
       advice: 'Remove the webhook from the configuration.',
       context,
     });
   }
   if (status === 408 || status === 429 || status >= 500) {
     const retryAfterMs = parseRetryAfter(headers['retry-after'], Date.now());
-    return new JobsError('webhook.failed', `${summary}.`, {
+    return new JobsError('webhook.failed', `${messagePrefix}.`, {
       retryable: true,
       context: { ...context, retryAfterMs },
     });
   }
   const isRedirect = status >= 300 && status < 400;
-  return new JobsError('webhook.refused', `${summary}${isRedirect ? '; redirects are not followed' : ''}.`, {
-    advice: isRedirect ? 'Configure the URL it redirects to.' : "Check the receiver's logs for this request.",
-    context,
-  });
+  return new JobsError(
+    'webhook.refused',
+    `${messagePrefix}${isRedirect ? '; redirects are not followed' : ''}.`,
+    {
+      advice: isRedirect
+        ? 'Configure the URL it redirects to.'
+        : "Check the receiver's logs for this request.",
+      context,
+    },
+  );
 }
 
 /** The cap on `Retry-After` delays. */

@@ -62,9 +62,9 @@ export function standardWebhookHeaders(
  * is used as raw bytes.
  */
 function decodeSecret(secret: string): Buffer {
-  const base64 = secret.replace(/^whsec_/, '');
-  const isBase64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(base64);
-  return isBase64 && base64 !== '' ? Buffer.from(base64, 'base64') : Buffer.from(secret);
+  const unprefixedSecret = secret.replace(/^whsec_/, '');
+  const isBase64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(unprefixedSecret);
+  return isBase64 && unprefixedSecret !== '' ? Buffer.from(unprefixedSecret, 'base64') : Buffer.from(secret);
 }
 
 export interface VerifyWebhookOptions {
@@ -87,14 +87,14 @@ export function verifyWebhook(options: VerifyWebhookOptions): boolean {
   const { secret, header, body, toleranceSeconds = DEFAULT_TOLERANCE_SECONDS, now = Date.now() } = options;
   assertSecretNotEmpty(secret);
   if (typeof header !== 'string' || header.length > 1000) return false;
-  const fields = header.split(',').map((field) => field.trim());
-  const [timestamp, extraTimestamp] = readFieldValues(fields, 't');
+  const signatureHeaderFields = header.split(',').map((field) => field.trim());
+  const [timestamp, extraTimestamp] = readFieldValues(signatureHeaderFields, 't');
   if (timestamp === undefined || extraTimestamp !== undefined || !/^\d{1,12}$/.test(timestamp)) return false;
   if (Math.abs(now / 1000 - Number(timestamp)) > toleranceSeconds) return false;
 
   const expectedSignature = Buffer.from(signWebhook(secret, Number(timestamp), body), 'hex');
   let isValid = false;
-  for (const signature of readFieldValues(fields, 'v1')) {
+  for (const signature of readFieldValues(signatureHeaderFields, 'v1')) {
     if (!/^[0-9a-f]{64}$/.test(signature)) continue;
     if (timingSafeEqual(Buffer.from(signature, 'hex'), expectedSignature)) isValid = true;
   }

@@ -78,9 +78,9 @@ const LARGEST_SHARE = 1 / 4;
  */
 export function createDiskCache(
   storeId: string,
-  { folder, maxBytes = DEFAULT_CACHE_BYTES, isBesideStore = false, warn }: DiskCacheOptions,
+  { folder, maxBytes = DEFAULT_CACHE_BYTES, isBesideStore: isStoreLocal = false, warn }: DiskCacheOptions,
 ): ObjectCache {
-  const shouldCache = isBesideStore ? isSummariesOrKeyListEntry : isCacheable;
+  const shouldCache = isStoreLocal ? isSummariesOrKeyListEntry : isCacheable;
   let isCacheDisabled = false;
   /** The folder's size at the last scan, plus the bytes written since. Undefined before the first scan. */
   let totalBytes: number | undefined;
@@ -138,14 +138,14 @@ export function createDiskCache(
 }
 
 /** Reads only a regular file within the size limit, and does not follow symbolic links. */
-async function readEntry(file: string, maxBytes: number): Promise<Buffer | undefined> {
-  const handle = await open(file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+async function readEntry(filePath: string, maxBytes: number): Promise<Buffer | undefined> {
+  const handle = await open(filePath, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {
-    const info = await handle.stat();
-    if (!info.isFile() || info.size > maxBytes) return undefined;
+    const fileStats = await handle.stat();
+    if (!fileStats.isFile() || fileStats.size > maxBytes) return undefined;
     const bytes = await handle.readFile();
     const now = Date.now();
-    if (now - info.mtimeMs > TOUCHED_EVERY_MS) {
+    if (now - fileStats.mtimeMs > TOUCHED_EVERY_MS) {
       // A failure is harmless, because nothing is evicted from a read-only folder.
       await handle.utimes(now / 1000, now / 1000).catch(() => undefined);
     }
@@ -156,20 +156,20 @@ async function readEntry(file: string, maxBytes: number): Promise<Buffer | undef
 }
 
 /** Writes atomically, but without fsync. An entry that a power cut corrupts simply fails verification. */
-async function writeEntry(file: string, parts: readonly Uint8Array[]): Promise<void> {
-  const temporaryFile = `${file}.${randomBytes(6).toString('hex')}.tmp`;
-  const owner = await createFolderInheritingOwner(path.dirname(file), 0o700);
+async function writeEntry(filePath: string, parts: readonly Uint8Array[]): Promise<void> {
+  const temporaryPath = `${filePath}.${randomBytes(6).toString('hex')}.tmp`;
+  const inheritedFileOwner = await createFolderInheritingOwner(path.dirname(filePath), 0o700);
   try {
-    const handle = await open(temporaryFile, 'wx', 0o600);
+    const handle = await open(temporaryPath, 'wx', 0o600);
     try {
       await handle.writeFile(parts);
-      if (owner !== undefined) await chownFile(handle, owner);
+      if (inheritedFileOwner !== undefined) await chownFile(handle, inheritedFileOwner);
     } finally {
       await handle.close();
     }
-    await rename(temporaryFile, file);
+    await rename(temporaryPath, filePath);
   } catch (error) {
-    await rm(temporaryFile, { force: true }).catch(() => undefined);
+    await rm(temporaryPath, { force: true }).catch(() => undefined);
     throw error;
   }
 }
@@ -200,17 +200,17 @@ interface CacheEntry {
  * @returns the remaining size in bytes
  */
 async function evictOldest(folder: string, maxBytes: number): Promise<number> {
-  const files: CacheEntry[] = [];
+  const cacheEntries: CacheEntry[] = [];
   let totalBytes = 0;
   for await (const entry of scanEntriesAndDeleteStaleTemps(folder)) {
-    files.push(entry);
+    cacheEntries.push(entry);
     totalBytes += entry.size;
   }
   if (totalBytes <= maxBytes) return totalBytes;
-  files.sort((a, b) => a.usedMs - b.usedMs);
-  for (const { file, size } of files) {
+  cacheEntries.sort((a, b) => a.usedMs - b.usedMs);
+  for (const { file: filePath, size } of cacheEntries) {
     if (totalBytes <= maxBytes * EVICTION_TARGET) break;
-    await rm(file, { force: true });
+    await rm(filePath, { force: true });
     totalBytes -= size;
   }
   return totalBytes;
@@ -220,17 +220,18 @@ async function* scanEntriesAndDeleteStaleTemps(folder: string): AsyncGenerator<C
   for (const storeId of await readdir(folder)) {
     if (!/^[0-9a-f]{32}$/.test(storeId)) continue;
     const storeCacheFolder = path.join(folder, storeId);
-    for (const entry of await readdir(storeCacheFolder, { recursive: true, withFileTypes: true })) {
-      if (!entry.isFile()) continue;
-      const file = path.join(entry.parentPath, entry.name);
-      const name = path.relative(storeCacheFolder, file).split(path.sep).join('/');
+    for (const dirent of await readdir(storeCacheFolder, { recursive: true, withFileTypes: true })) {
+      if (!dirent.isFile()) continue;
+      const filePath = path.join(dirent.parentPath, dirent.name);
+      const name = path.relative(storeCacheFolder, filePath).split(path.sep).join('/');
       const nameWithoutTempSuffix = name.replace(/\.[0-9a-f]{12}\.tmp$/, '');
       if (!isCacheable(nameWithoutTempSuffix)) continue;
       // Another process may have removed the file since the folder was listed.
-      const info = await lstat(file).catch(() => undefined);
-      if (info === undefined) continue;
-      if (nameWithoutTempSuffix === name) yield { file, size: info.size, usedMs: info.mtimeMs };
-      else if (Date.now() - info.mtimeMs > ABANDONED_MS) await rm(file, { force: true });
+      const fileStats = await lstat(filePath).catch(() => undefined);
+      if (fileStats === undefined) continue;
+      if (nameWithoutTempSuffix === name)
+        yield { file: filePath, size: fileStats.size, usedMs: fileStats.mtimeMs };
+      else if (Date.now() - fileStats.mtimeMs > ABANDONED_MS) await rm(filePath, { force: true });
     }
   }
 }

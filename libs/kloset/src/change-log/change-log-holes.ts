@@ -41,45 +41,52 @@ export function getSnapshotRevisionSpan({
 
 /**
  * @param segments of one timeline
- * @param snapshots the revision range that each snapshot of that timeline contains
+ * @param snapshotSpans the revision range that each snapshot of that timeline contains
  * @param isNewestTimeline whether the timeline has the cluster's latest snapshot. Retention deletes the start of the
  *   change log, but never the part after that snapshot.
  */
 export function findHoles<Segment extends LinkedSegment>(
   segments: readonly Segment[],
-  snapshots: readonly RevisionSpan[],
+  snapshotSpans: readonly RevisionSpan[],
   isNewestTimeline: boolean,
 ): ChangeLogHole<Segment>[] {
   const historySegments = segments.filter(recordsEtcdHistory).sort((a, b) => a.after - b.after);
-  const latestRevision = snapshots.reduce((highest, { to }) => Math.max(highest, to), 0);
-  const spans = [...historySegments, ...snapshots].sort((a, b) => a.after - b.after);
+  const highestSnapshotRevision = snapshotSpans.reduce((highest, { to }) => Math.max(highest, to), 0);
+  const segmentAndSnapshotSpans = [...historySegments, ...snapshotSpans].sort((a, b) => a.after - b.after);
   const holes: ChangeLogHole<Segment>[] = [];
   let reachedRevision: number | undefined;
-  let nextIndex = 0;
-  for (const { after: spanStart, to: spanEnd } of spans) {
-    const afterRevision = reachedRevision ?? spanStart;
-    reachedRevision = Math.max(afterRevision, spanEnd);
-    if (spanStart <= afterRevision) continue;
-    while ((historySegments[nextIndex]?.after ?? Infinity) < spanStart) nextIndex++;
-    const nextSegment = historySegments[nextIndex];
-    const mayHaveExpired = nextIndex === 0 && !(isNewestTimeline && afterRevision >= latestRevision);
-    const hasBaseSnapshot = snapshots.some((snapshot) => snapshot.to <= afterRevision);
+  let nextSegmentIndex = 0;
+  for (const { after: spanStart, to: spanEnd } of segmentAndSnapshotSpans) {
+    const revisionBeforeHole = reachedRevision ?? spanStart;
+    reachedRevision = Math.max(revisionBeforeHole, spanEnd);
+    if (spanStart <= revisionBeforeHole) continue;
+    while ((historySegments[nextSegmentIndex]?.after ?? Infinity) < spanStart) nextSegmentIndex++;
+    const nextSegment = historySegments[nextSegmentIndex];
+    const mayHaveExpired =
+      nextSegmentIndex === 0 && !(isNewestTimeline && revisionBeforeHole >= highestSnapshotRevision);
+    const hasBaseSnapshot = snapshotSpans.some((snapshot) => snapshot.to <= revisionBeforeHole);
     if (
       nextSegment === undefined ||
       !hasBaseSnapshot ||
       mayHaveExpired ||
-      !continuesLostSegment(nextSegment, spanStart, snapshots)
+      !continuesLostSegment(nextSegment, spanStart, snapshotSpans)
     )
       continue;
     const isAcknowledged = segments.some(
-      ({ lost }) => lost !== undefined && lost[0] <= afterRevision && spanStart <= lost[1],
+      ({ lost: acknowledgedLostRange }) =>
+        acknowledgedLostRange !== undefined &&
+        acknowledgedLostRange[0] <= revisionBeforeHole &&
+        spanStart <= acknowledgedLostRange[1],
     );
     if (
       !segments.some(
-        ({ missed }) => missed !== undefined && missed[0] <= afterRevision && afterRevision < missed[1],
+        ({ missed: retractedRange }) =>
+          retractedRange !== undefined &&
+          retractedRange[0] <= revisionBeforeHole &&
+          revisionBeforeHole < retractedRange[1],
       )
     )
-      holes.push({ after: afterRevision, to: spanStart, next: nextSegment, isAcknowledged });
+      holes.push({ after: revisionBeforeHole, to: spanStart, next: nextSegment, isAcknowledged });
   }
   return holes;
 }
@@ -104,8 +111,8 @@ export function findClusterHoles<
   const segmentsByTimeline = Map.groupBy(segments, ({ etcdCluster, timeline }) =>
     buildClusterTimelineKey(etcdCluster, timeline),
   );
-  return [...segmentsByTimeline].flatMap(([key, timelineSegments]) => {
-    const timelineSnapshots = snapshotsWithClusterId.filter((each) => getTimelineKey(each) === key);
+  return [...segmentsByTimeline].flatMap(([timelineKey, timelineSegments]) => {
+    const timelineSnapshots = snapshotsWithClusterId.filter((each) => getTimelineKey(each) === timelineKey);
     return findHoles(
       timelineSegments,
       timelineSnapshots.map(getSnapshotRevisionSpan),
@@ -115,16 +122,16 @@ export function findClusterHoles<
 }
 
 function continuesLostSegment(
-  { after, previous, connectedAt }: LinkedSegment,
+  { after, previous: previousSegmentId, connectedAt }: LinkedSegment,
   holeEnd: number,
-  snapshots: readonly RevisionSpan[],
+  snapshotSpans: readonly RevisionSpan[],
 ): boolean {
   const containsSegmentStart = (span: RevisionSpan): boolean => span.after < after && after <= span.to;
   // Segments of version 0.2 and earlier do not name their predecessor.
-  if (connectedAt === undefined) return after === holeEnd && !snapshots.some(containsSegmentStart);
+  if (connectedAt === undefined) return after === holeEnd && !snapshotSpans.some(containsSegmentStart);
   return (
-    previous !== undefined &&
-    (after === holeEnd || snapshots.some((span) => span.after === holeEnd && containsSegmentStart(span)))
+    previousSegmentId !== undefined &&
+    (after === holeEnd || snapshotSpans.some((span) => span.after === holeEnd && containsSegmentStart(span)))
   );
 }
 

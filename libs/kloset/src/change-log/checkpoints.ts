@@ -24,9 +24,9 @@ export type Checkpoints = ReadonlyMap<number, Checkpoint>;
  */
 export function checksumRowsAfterFirst(rowCrcs: readonly number[]): number {
   if (rowCrcs.length < 2) return 0;
-  const bytes = Buffer.alloc(4 * (rowCrcs.length - 1));
-  for (const [index, crc] of rowCrcs.slice(1).entries()) bytes.writeUInt32LE(crc, 4 * index);
-  return crc32c(bytes);
+  const packedCrcs = Buffer.alloc(4 * (rowCrcs.length - 1));
+  for (const [index, crc] of rowCrcs.slice(1).entries()) packedCrcs.writeUInt32LE(crc, 4 * index);
+  return crc32c(packedCrcs);
 }
 
 /** @param isComplete whether these are certainly all rows of the revision */
@@ -68,11 +68,12 @@ export interface Agreement {
 }
 
 export function compareCheckpoints(leftCheckpoints: Checkpoints, rightCheckpoints: Checkpoints): Agreement {
-  let [hasDiverged, sharedRevision] = [false, 0];
+  let [hasDiverged, highestMatchingRevision] = [false, 0];
   for (const [revision, checkpoint] of leftCheckpoints) {
     const otherCheckpoint = rightCheckpoints.get(revision);
     if (checkpointsDiffer(checkpoint, otherCheckpoint)) hasDiverged = true;
-    else if (otherCheckpoint !== undefined) sharedRevision = Math.max(sharedRevision, revision);
+    else if (otherCheckpoint !== undefined)
+      highestMatchingRevision = Math.max(highestMatchingRevision, revision);
   }
-  return { hasDiverged, sharedRevision };
+  return { hasDiverged, sharedRevision: highestMatchingRevision };
 }

@@ -44,11 +44,15 @@ export async function deriveTimelines(
 ): Promise<TimelineDraft[]> {
   const rowComparison = new RowComparison(cluster, signal);
   const timelineDrafts: TimelineDraft[] = [];
-  const histories = new Map<string | undefined, History>();
+  const historiesByEtcdClusterId = new Map<string | undefined, History>();
   const getOrCreateHistory = (etcdCluster: string | undefined): History => {
-    if (!histories.has(etcdCluster))
-      histories.set(etcdCluster, { currentTimeline: undefined, runs: [], runsAwaitingSnapshot: [] });
-    return histories.get(etcdCluster)!;
+    if (!historiesByEtcdClusterId.has(etcdCluster))
+      historiesByEtcdClusterId.set(etcdCluster, {
+        currentTimeline: undefined,
+        runs: [],
+        runsAwaitingSnapshot: [],
+      });
+    return historiesByEtcdClusterId.get(etcdCluster)!;
   };
   const unassignedSegmentRuns = groupConsecutiveSegments(segments);
   const assignSegmentRunsStartedBy = async (
@@ -85,7 +89,7 @@ export async function deriveTimelines(
         }),
       );
     if (timelineDraft !== clusterHistory.currentTimeline)
-      endTimeline(clusterHistory, Date.parse(snapshot.time));
+      flushRunsAndEndTimeline(clusterHistory, Date.parse(snapshot.time));
     clusterHistory.currentTimeline = timelineDraft;
     timelineDraft.number ??= snapshot.etcd.timeline;
     timelineDraft.snapshots.push(snapshot);
@@ -94,7 +98,7 @@ export async function deriveTimelines(
         clusterHistory.runs.push(segmentRun);
   }
   await assignSegmentRunsStartedBy(Infinity, []);
-  for (const history of histories.values()) endTimeline(history, Infinity);
+  for (const history of historiesByEtcdClusterId.values()) flushRunsAndEndTimeline(history, Infinity);
   return timelineDrafts;
 }
 
@@ -104,9 +108,9 @@ function groupConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
   const runsByEnd = new Map<string, Run>();
   for (const segment of segments) {
     const { etcdCluster, after, to, missed: retraction } = segment;
-    const predecessor = retraction === undefined ? runsByEnd.get(`${etcdCluster} ${after}`) : undefined;
-    const segmentRun = predecessor ?? [];
-    if (predecessor === undefined) runs.push(segmentRun);
+    const precedingRun = retraction === undefined ? runsByEnd.get(`${etcdCluster} ${after}`) : undefined;
+    const segmentRun = precedingRun ?? [];
+    if (precedingRun === undefined) runs.push(segmentRun);
     else runsByEnd.delete(`${etcdCluster} ${after}`);
     segmentRun.push(segment);
     if (retraction === undefined) runsByEnd.set(`${etcdCluster} ${to}`, segmentRun);
@@ -115,19 +119,19 @@ function groupConsecutiveSegments(segments: readonly SegmentOutline[]): Run[] {
   // to reconnect their runs.
   for (const segmentRun of runs) {
     const firstSegment = segmentRun[0];
-    const predecessor =
+    const precedingRun =
       firstSegment && firstSegment.missed === undefined
         ? runsByEnd.get(`${firstSegment.etcdCluster} ${firstSegment.after}`)
         : undefined;
     if (
-      predecessor === undefined ||
-      predecessor === segmentRun ||
-      predecessor.at(-1)!.arrived > firstSegment!.arrived
+      precedingRun === undefined ||
+      precedingRun === segmentRun ||
+      precedingRun.at(-1)!.arrived > firstSegment!.arrived
     )
       continue;
     runsByEnd.delete(`${firstSegment!.etcdCluster} ${firstSegment!.after}`);
-    runsByEnd.set(`${firstSegment!.etcdCluster} ${segmentRun.at(-1)!.to}`, predecessor);
-    for (const segment of segmentRun.splice(0)) predecessor.push(segment);
+    runsByEnd.set(`${firstSegment!.etcdCluster} ${segmentRun.at(-1)!.to}`, precedingRun);
+    for (const segment of segmentRun.splice(0)) precedingRun.push(segment);
   }
   return runs
     .filter((segmentRun) => segmentRun.length > 0)
@@ -156,7 +160,7 @@ async function assignSegmentRunToTimeline(
       firstSegment.writeTimes !== '',
   );
   if (hasRevisionDecreased || (await rowComparison.startsFromDifferentRow(firstSegment, baseSnapshot))) {
-    endTimeline(history, firstSegment.receivedMs);
+    flushRunsAndEndTimeline(history, firstSegment.receivedMs);
     return void history.runsAwaitingSnapshot.push(segmentRun);
   }
   const continuesCurrentTimeline =
@@ -170,7 +174,7 @@ async function assignSegmentRunToTimeline(
   );
 }
 
-function endTimeline(history: History, timeMs: number): void {
+function flushRunsAndEndTimeline(history: History, timeMs: number): void {
   for (const segment of history.runs.splice(0).flat())
     if (segment.receivedMs <= timeMs + SKEW_MS) history.currentTimeline?.segments.push(segment);
   history.currentTimeline = undefined;
@@ -183,14 +187,14 @@ async function findTimelineContinuedBySnapshot(
   timelineDrafts: readonly TimelineDraft[],
   rowComparison: RowComparison,
 ): Promise<TimelineDraft | undefined> {
-  const { clusterId, timeline } = snapshot.etcd;
+  const { clusterId, timeline: timelineNumber } = snapshot.etcd;
   // An imported file does not say which cluster wrote it.
   if (clusterId === undefined) return undefined;
-  if (timeline !== undefined) {
+  if (timelineNumber !== undefined) {
     const recordedTimeline = timelineDrafts.findLast(
-      ({ etcdCluster, number }) => etcdCluster === clusterId && number === timeline,
+      ({ etcdCluster, number }) => etcdCluster === clusterId && number === timelineNumber,
     );
-    if (recordedTimeline !== undefined || timeline > 1 || currentTimeline?.number !== undefined)
+    if (recordedTimeline !== undefined || timelineNumber > 1 || currentTimeline?.number !== undefined)
       return recordedTimeline;
   }
   const previousSnapshot = currentTimeline?.snapshots.at(-1);
@@ -244,11 +248,12 @@ class RowComparison {
 
   /** Whether a segment starts from a different row than the snapshot has at that revision. */
   async startsFromDifferentRow(
-    { after, before }: SegmentOutline,
+    { after, before: startRowCrc }: SegmentOutline,
     snapshot: SnapshotSummary,
   ): Promise<boolean> {
-    const checksums = before === undefined ? undefined : await this.#readChecksumsAtRevision(snapshot, after);
-    return checksums !== undefined && checksums.crc !== before;
+    const checksums =
+      startRowCrc === undefined ? undefined : await this.#readChecksumsAtRevision(snapshot, after);
+    return checksums !== undefined && checksums.crc !== startRowCrc;
   }
 
   async #readChecksumsAtRevision(
@@ -258,8 +263,8 @@ class RowComparison {
     if (summary.encoding !== 'rows' || revision < summary.compactRevision || revision > summary.revision)
       return undefined;
     const readChecksums = async () => {
-      const { map, record } = await readSnapshot(this.#cluster, summary.id);
-      const checksums = await readFirstRowChecksums(this.#cluster, map, revision);
+      const { map: snapshotMap, record } = await readSnapshot(this.#cluster, summary.id);
+      const checksums = await readFirstRowChecksums(this.#cluster, snapshotMap, revision);
       return checksums && { ...checksums, epoch: record.epoch };
     };
     return ignoreObjectError(readChecksums(), this.#signal);

@@ -18,7 +18,11 @@ import { changeLogObjectName } from '../format/object-names.ts';
 import { hasTooManyElements, parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
-import { decryptObject, encryptObject, MAX_UNPACKED_BYTES } from '../objects/metadata-object.ts';
+import {
+  decryptMetadataObject,
+  encryptMetadataObject,
+  MAX_UNPACKED_BYTES,
+} from '../objects/metadata-object.ts';
 import { readThroughMemo } from '../store/read-memo.ts';
 import { readObject, type SizeRange } from '../store/read-object.ts';
 import { type ListedSegment, listHeaderIndexes } from './list-change-log.ts';
@@ -103,14 +107,19 @@ export function toIndexEntry(
 ): IndexEntry {
   const segments = headers
     .map(withoutRedundantTimes)
-    .map(({ id, epoch, arrived, rows, digest, readActivity, ...fields }) => ({
+    .map(({ id, epoch, arrived, rows: chunkLocation, digest, readActivity, ...otherHeaderFields }) => ({
       id,
       epoch,
       // Omit the arrival time if the object holds a single segment, because the listing provides it.
-      arrived: rows.object.endsWith(id) ? undefined : +arrived,
-      offset: rows.offset,
-      size: rows.size,
-      head: { ...fields, activity: fields.activity ?? readActivity?.(), format: 1 as const, chunk: digest },
+      arrived: chunkLocation.object.endsWith(id) ? undefined : +arrived,
+      offset: chunkLocation.offset,
+      size: chunkLocation.size,
+      head: {
+        ...otherHeaderFields,
+        activity: otherHeaderFields.activity ?? readActivity?.(),
+        format: 1 as const,
+        chunk: digest,
+      },
     }));
   return { id, size, epoch: objectEpoch, segments };
 }
@@ -121,11 +130,18 @@ export function decodeIndexEntry(
   { modified }: ListedSegment,
 ): StoredSegment[] {
   return entry.segments.map(
-    ({ id, epoch, arrived, offset, size, head: { format: _format, chunk, ...fields } }) =>
-      Object.assign(fields, {
+    ({
+      id,
+      epoch,
+      arrived,
+      offset,
+      size,
+      head: { format: _format, chunk: chunkDigest, ...otherHeaderFields },
+    }) =>
+      Object.assign(otherHeaderFields, {
         id,
         epoch,
-        digest: chunk,
+        digest: chunkDigest,
         arrived: arrived === undefined || entry.id.endsWith(id) ? modified : new Date(arrived),
         rows: { object: entry.id, offset, size },
         readActivity: () => readActivity(id),
@@ -144,32 +160,36 @@ export function digestIndexEntry(entry: IndexEntry): string {
 
 /** @returns false if the content is too large for one index */
 export async function putHeaderIndexIfItFits(
-  { store, ring, id: cluster }: Cluster,
+  { store, ring, id: clusterId }: Cluster,
   period: IndexPeriod,
   entries: readonly IndexEntry[],
   snapshots: readonly IndexedSummary[],
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const objects = entries.map((entry) => ({
+  const entriesWithoutActivity = entries.map((entry) => ({
     ...entry,
     segments: entry.segments.map((each) => ({ ...each, head: { ...each.head, activity: undefined } })),
   }));
-  const activity = Object.fromEntries(
+  const activityBySegmentId = Object.fromEntries(
     entries.flatMap(({ segments }) => segments.map(({ id, head }) => [id, head.activity])),
   );
-  const parts = [{ format: 1, objects, snapshots }, activity].map((part) =>
-    Buffer.from(JSON.stringify(part)),
-  );
-  const plaintext = [new ByteWriter().varint(parts[0]!.length).finish(), ...parts];
+  const indexAndActivityJson = [
+    { format: 1, objects: entriesWithoutActivity, snapshots },
+    activityBySegmentId,
+  ].map((part) => Buffer.from(JSON.stringify(part)));
+  const plaintext = [
+    new ByteWriter().varint(indexAndActivityJson[0]!.length).finish(),
+    ...indexAndActivityJson,
+  ];
   if (
-    parts.some(hasTooManyElements) ||
+    indexAndActivityJson.some(hasTooManyElements) ||
     plaintext.reduce((sum, { length }) => sum + length, 0) > MAX_UNPACKED_BYTES
   )
     return false;
   const id = newIndexId(period);
   await store.storage.put(
-    changeLogObjectName(cluster, id),
-    encryptObject(ring, cluster, { magic: 'KLI', kind: 'index', id }, plaintext),
+    changeLogObjectName(clusterId, id),
+    encryptMetadataObject(ring, clusterId, { magic: 'KLI', kind: 'index', id }, plaintext),
     { signal },
   );
   return true;
@@ -177,26 +197,26 @@ export async function putHeaderIndexIfItFits(
 
 /** @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch` */
 export function decryptHeaderIndex(
-  { ring, id: cluster }: Cluster,
+  { ring, id: clusterId }: Cluster,
   id: string,
   bytes: Uint8Array,
 ): HeaderIndex {
-  const name = changeLogObjectName(cluster, id);
-  const plaintext = decryptObject(ring, cluster, { magic: 'KLI', kind: 'index', id }, bytes, name);
+  const name = changeLogObjectName(clusterId, id);
+  const plaintext = decryptMetadataObject(ring, clusterId, { magic: 'KLI', kind: 'index', id }, bytes, name);
   const reader = new ByteReader(plaintext, name);
-  const { objects, snapshots } = parseJsonKeepingUnknownFields(
+  const { objects: indexEntries, snapshots } = parseJsonKeepingUnknownFields(
     (compiledIndexSchema ??= z.compile(indexSchema)),
     reader.readBytes(reader.varint()),
     name,
   );
   const activityJson = plaintext.subarray(reader.position);
-  let activity: z.infer<typeof activitySchema> | undefined;
+  let activityBySegmentId: z.infer<typeof activitySchema> | undefined;
   return {
     epoch: decodeHeader('KLI', bytes, name),
-    objects: new Map(objects.map((entry) => [entry.id, entry])),
+    objects: new Map(indexEntries.map((entry) => [entry.id, entry])),
     snapshots,
     readActivity: (segment) =>
-      (activity ??= parseJsonKeepingUnknownFields(
+      (activityBySegmentId ??= parseJsonKeepingUnknownFields(
         (compiledActivitySchema ??= z.compile(activitySchema)),
         activityJson,
         name,
@@ -254,15 +274,18 @@ export async function readCurrentIndexes(
   listedIndexObjects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
 ): Promise<HeaderIndex[]> {
-  const indexes = new Map<ListedSegment, HeaderIndex | undefined>();
+  const loadedIndexByListedObject = new Map<ListedSegment, HeaderIndex | undefined>();
   for (;;) {
-    const currentIndexes = withoutSupersededIndexes(
-      listedIndexObjects.filter((each) => !indexes.has(each) || indexes.get(each) !== undefined),
+    const currentIndexObjects = withoutSupersededIndexes(
+      listedIndexObjects.filter(
+        (each) => !loadedIndexByListedObject.has(each) || loadedIndexByListedObject.get(each) !== undefined,
+      ),
     );
-    const unreadIndexes = currentIndexes.filter((each) => !indexes.has(each));
-    if (unreadIndexes.length === 0) return currentIndexes.map((each) => indexes.get(each)!);
-    await mapConcurrently(unreadIndexes, READS_AT_ONCE, async (each) =>
-      indexes.set(each, await readHeaderIndex(cluster, each, signal)),
+    const unreadIndexObjects = currentIndexObjects.filter((each) => !loadedIndexByListedObject.has(each));
+    if (unreadIndexObjects.length === 0)
+      return currentIndexObjects.map((each) => loadedIndexByListedObject.get(each)!);
+    await mapConcurrently(unreadIndexObjects, READS_AT_ONCE, async (each) =>
+      loadedIndexByListedObject.set(each, await readHeaderIndex(cluster, each, signal)),
     );
   }
 }

@@ -27,29 +27,33 @@ export function createHeaderReader(
   return (object) => {
     const { id, size, modified } = object;
     const name = changeLogObjectName(cluster.id, id);
-    const key = `${name} ${size} ${+modified}`;
-    const readDirectly = (): Promise<ObjectHeaders> =>
-      readThroughMemo(store, `headers ${key}`, async () => {
+    const objectMemoKey = `${name} ${size} ${+modified}`;
+    const readHeadersBypassingIndex = (): Promise<ObjectHeaders> =>
+      readThroughMemo(store, `headers ${objectMemoKey}`, async () => {
         const release = await readSemaphore.acquire();
         return readObjectHeaders(cluster, object, signal).finally(release);
       });
-    const index =
+    const headerIndex =
       directIds.has(id) || isRetractionId(id)
         ? undefined
         : indexes.find(({ objects }) => objects.get(id)?.size === size);
-    const entry = index?.objects.get(id);
-    if (entry === undefined || (isMergedObjectId(id) && arrivedAfterEpochEnd(ring, entry.epoch, modified, 0)))
-      return readDirectly();
-    return readThroughMemo(store, `indexed ${key}`, () => {
+    const indexEntry = headerIndex?.objects.get(id);
+    if (
+      indexEntry === undefined ||
+      (isMergedObjectId(id) && arrivedAfterEpochEnd(ring, indexEntry.epoch, modified, 0))
+    )
+      return readHeadersBypassingIndex();
+    return readThroughMemo(store, `indexed ${objectMemoKey}`, () => {
       const headersFromIndex = {
         object,
-        epoch: entry.epoch,
-        headers: decodeIndexEntry(index!, entry, object),
+        epoch: indexEntry.epoch,
+        headers: decodeIndexEntry(headerIndex!, indexEntry, object),
       };
       const indexEntryMatchesObject = async (): Promise<boolean> => {
-        const result = await ignoreObjectError(readDirectly(), signal);
+        const headersFromObject = await ignoreObjectError(readHeadersBypassingIndex(), signal);
         return (
-          result !== undefined && digestWithoutActivity(result) === digestWithoutActivity(headersFromIndex)
+          headersFromObject !== undefined &&
+          digestWithoutActivity(headersFromObject) === digestWithoutActivity(headersFromIndex)
         );
       };
       store.memo?.unverifiedIndexEntries.set(name, {
@@ -63,10 +67,10 @@ export function createHeaderReader(
 
 /** The digest omits the activity counts, because no restore uses them and parsing them from an index is slow. */
 function digestWithoutActivity({ object, epoch, headers }: ObjectHeaders): string {
-  const strippedHeaders = headers.map((header) => ({
+  const headersWithoutActivity = headers.map((header) => ({
     ...header,
     activity: undefined,
     readActivity: undefined,
   }));
-  return digestIndexEntry(toIndexEntry(object, epoch, strippedHeaders));
+  return digestIndexEntry(toIndexEntry(object, epoch, headersWithoutActivity));
 }

@@ -31,15 +31,17 @@ export async function findHighestRevision(
 ): Promise<number> {
   let highestRevision = 0;
   const updateHighestRevision = (revision: number, etcdCluster: string | undefined): void => {
-    const isIgnored = exceptEtcdCluster !== undefined && etcdCluster === exceptEtcdCluster;
-    if (!isIgnored && revision <= HIGHEST_PLAUSIBLE) highestRevision = Math.max(highestRevision, revision);
+    const isExcludedEtcdCluster = exceptEtcdCluster !== undefined && etcdCluster === exceptEtcdCluster;
+    if (!isExcludedEtcdCluster && revision <= HIGHEST_PLAUSIBLE)
+      highestRevision = Math.max(highestRevision, revision);
   };
   const listing = await listClusterObjects(cluster, signal);
-  await withSummaryCache(cluster, listing, (read) =>
+  await withSummaryCache(cluster, listing, (readSummary) =>
     forEachConcurrently(listing.snapshots, { atOnce: READS_AT_ONCE }, async (id) => {
       signal?.throwIfAborted();
-      const result = await ignoreObjectError(read(id), signal);
-      if (result !== undefined) updateHighestRevision(result.summary.revision, result.summary.etcd.clusterId);
+      const summaryResult = await ignoreObjectError(readSummary(id), signal);
+      if (summaryResult !== undefined)
+        updateHighestRevision(summaryResult.summary.revision, summaryResult.summary.etcd.clusterId);
     }),
   );
   for await (const headers of readSegmentHeadersByHour(cluster, new Date(1), signal))

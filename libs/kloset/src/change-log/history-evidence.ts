@@ -17,8 +17,11 @@ export function isSegment(piece: HistoryPiece): piece is SegmentOutline {
  * Whether the segment records what a follower observed in etcd. Other segments only declare revisions retracted
  * (`missed`) or lost (`lost`).
  */
-export function recordsEtcdHistory({ missed, lost }: Pick<SegmentOutline, 'missed' | 'lost'>): boolean {
-  return missed === undefined && lost === undefined;
+export function recordsEtcdHistory({
+  missed: retractedRange,
+  lost: lostRange,
+}: Pick<SegmentOutline, 'missed' | 'lost'>): boolean {
+  return retractedRange === undefined && lostRange === undefined;
 }
 
 export function getLastRevision(piece: HistoryPiece): number {
@@ -60,8 +63,13 @@ export function getLastWriteTime({
 }
 
 /** Returns the checkpoint of the revision that a segment continues. */
-export function findStartCheckpoint({ before, beforeLaterRows }: SegmentOutline): Checkpoint | undefined {
-  return before === undefined ? undefined : { firstRow: before, laterRows: beforeLaterRows };
+export function findStartCheckpoint({
+  before: startFirstRowCrc,
+  beforeLaterRows: startLaterRowsCrc,
+}: SegmentOutline): Checkpoint | undefined {
+  return startFirstRowCrc === undefined
+    ? undefined
+    : { firstRow: startFirstRowCrc, laterRows: startLaterRowsCrc };
 }
 
 /** Returns the checkpoint of the last revision. */
@@ -79,18 +87,21 @@ export function findEndCheckpoint(piece: HistoryPiece): Checkpoint | undefined {
 
 export function listCheckpoints(piece: HistoryPiece): Checkpoints {
   const checkpoints = new Map<number, Checkpoint>();
-  const [start, end] = [isSegment(piece) ? findStartCheckpoint(piece) : undefined, findEndCheckpoint(piece)];
+  const [startCheckpoint, endCheckpoint] = [
+    isSegment(piece) ? findStartCheckpoint(piece) : undefined,
+    findEndCheckpoint(piece),
+  ];
   if (isSegment(piece)) {
-    if (start !== undefined) checkpoints.set(piece.after, start);
-    const crcs = Buffer.from(piece.rowCrcs ?? '', 'base64');
-    for (let index = 0; index < crcs.length >> 2; index++) {
+    if (startCheckpoint !== undefined) checkpoints.set(piece.after, startCheckpoint);
+    const packedFirstRowCrcs = Buffer.from(piece.rowCrcs ?? '', 'base64');
+    for (let index = 0; index < packedFirstRowCrcs.length >> 2; index++) {
       const revision = piece.after + 1 + index;
       checkpoints.set(revision, {
-        firstRow: crcs.readUInt32LE(4 * index),
+        firstRow: packedFirstRowCrcs.readUInt32LE(4 * index),
         laterRows: piece.laterRowCrcs?.get(revision) ?? 0,
       });
     }
   }
-  if (end !== undefined) checkpoints.set(getLastRevision(piece), end);
+  if (endCheckpoint !== undefined) checkpoints.set(getLastRevision(piece), endCheckpoint);
   return checkpoints;
 }

@@ -64,28 +64,28 @@ interface Placed extends JoinedSegment {
  * @throws `key.needs-keeper`
  */
 export function buildMergedObject(
-  { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
+  { ring, id: clusterId }: Pick<Cluster, 'ring' | 'id'>,
   segments: readonly (JoinedSegment & { readonly chunk: Uint8Array })[],
   replacedObjectId = '',
 ): { readonly id: string; readonly parts: readonly Uint8Array[] } {
-  const ids = segments.map(({ id }) => id);
+  const segmentIds = segments.map(({ id }) => id);
   // Concurrent prunes give the same segments the same name. The epoch is included, so that an object written
   // with a revoked key does not occupy the name.
-  const id = buildMergedObjectId(
-    ids.at(-1)!,
-    hash('sha256', [replacedObjectId, ring.epoch, ...ids].join(), 'hex').slice(0, 8),
+  const mergedObjectId = buildMergedObjectId(
+    segmentIds.at(-1)!,
+    hash('sha256', [replacedObjectId, ring.epoch, ...segmentIds].join(), 'hex').slice(0, 8),
   );
-  const entries = segments.map(({ id, arrived, epoch, head, chunk }) => ({
+  const directoryEntries = segments.map(({ id, arrived, epoch, head: encryptedHeader, chunk }) => ({
     id,
     arrived: arrived.toISOString(),
     epoch,
-    head: head.length,
+    head: encryptedHeader.length,
     chunk: chunk.length,
   }));
   const compressedDirectory = compressWithSizePrefix([
-    Buffer.from(JSON.stringify({ format: 1, stretches: entries })),
+    Buffer.from(JSON.stringify({ format: 1, stretches: directoryEntries })),
   ]);
-  const encryptedHeaders = Buffer.concat(segments.map(({ head }) => head));
+  const encryptedHeaders = Buffer.concat(segments.map(({ head: encryptedHeader }) => encryptedHeader));
   const sectionLengthFields = Buffer.alloc(8);
   sectionLengthFields.writeUInt32LE(compressedDirectory.length);
   sectionLengthFields.writeUInt32LE(encryptedHeaders.length, 4);
@@ -97,11 +97,11 @@ export function buildMergedObject(
   ]);
   const signature = signInContext(
     ring.maintenancePrivateKey(ring.epoch),
-    buildSignatureContext(ring, cluster, id, ring.epoch),
+    buildSignatureContext(ring, clusterId, mergedObjectId, ring.epoch),
     signedBytes,
   );
   return {
-    id,
+    id: mergedObjectId,
     parts: appendChecksumTrailer([signedBytes, signature, ...segments.map(({ chunk }) => chunk)]),
   };
 }
@@ -117,21 +117,21 @@ export function listUnverifiedMergedSegments(firstBytes: Uint8Array, name: strin
   decodeHeader('KLJ', firstBytes, name);
   const reader = new ByteReader(firstBytes.subarray(HEADER_BYTES), name);
   const [directoryLength, headersLength] = [reader.u32(), reader.u32()];
-  const directory = decompressWithSizePrefix(reader.readBytes(directoryLength), name);
+  const directoryJson = decompressWithSizePrefix(reader.readBytes(directoryLength), name);
   const headersReader = new ByteReader(reader.readBytes(headersLength), name);
-  let offset = HEADER_BYTES + reader.position + SIGNATURE_BYTES;
-  const entries = parseJsonWithSchema(schema, directory, name).stretches;
-  const segments = entries.map(({ id, arrived, epoch, head: headerLength, chunk: size }): Placed => {
-    const placedSegment = {
+  let chunkOffset = HEADER_BYTES + reader.position + SIGNATURE_BYTES;
+  const directoryEntries = parseJsonWithSchema(schema, directoryJson, name).stretches;
+  const segments = directoryEntries.map(({ id, arrived, epoch, head: headerLength, chunk: size }): Placed => {
+    const segmentWithChunkLocation = {
       id,
       arrived: new Date(arrived),
       epoch,
       head: headersReader.readBytes(headerLength),
-      offset,
+      offset: chunkOffset,
       size,
     };
-    offset += size;
-    return placedSegment;
+    chunkOffset += size;
+    return segmentWithChunkLocation;
   });
   headersReader.requireEnd();
   return segments;
@@ -143,17 +143,17 @@ export function listUnverifiedMergedSegments(firstBytes: Uint8Array, name: strin
  * @throws `object.malformed`, `store.newer-format`, `seal.not-the-keeper`, `key.epoch`
  */
 export function verifyAndListMergedSegments(
-  { ring, id: cluster }: Pick<Cluster, 'ring' | 'id'>,
+  { ring, id: clusterId }: Pick<Cluster, 'ring' | 'id'>,
   id: string,
   firstBytes: Uint8Array,
 ): { readonly epoch: number; readonly segments: readonly Placed[] } {
-  const name = changeLogObjectName(cluster, id);
+  const name = changeLogObjectName(clusterId, id);
   const segments = listUnverifiedMergedSegments(firstBytes, name);
   const epoch = decodeHeader('KLJ', firstBytes, name);
   const headersEndOffset = findHeadersEnd(firstBytes, name);
   verifySignature(
     ring.maintenancePublicKey(epoch),
-    buildSignatureContext(ring, cluster, id, epoch),
+    buildSignatureContext(ring, clusterId, id, epoch),
     firstBytes.subarray(0, headersEndOffset - SIGNATURE_BYTES),
     firstBytes.subarray(headersEndOffset - SIGNATURE_BYTES, headersEndOffset),
   );

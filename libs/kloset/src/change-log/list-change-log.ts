@@ -41,14 +41,14 @@ const SERIES_AT_ONCE = 16;
 
 /** Lists a folder of the change log. `after` and `before` are object ids, and both bounds are exclusive. */
 async function listFolder(
-  { store, id: cluster }: Place,
+  { store, id: clusterId }: Place,
   folder: string,
   { after, before, signal }: ListOptions & { readonly before?: string | undefined },
 ): Promise<ListedSegment[]> {
   const objects: ListedSegment[] = [];
-  const options = { after: after === undefined ? undefined : changeLogObjectName(cluster, after), signal };
+  const options = { after: after === undefined ? undefined : changeLogObjectName(clusterId, after), signal };
   for await (const { name, modified, size } of store.storage.list(
-    changeLogObjectName(cluster, folder),
+    changeLogObjectName(clusterId, folder),
     options,
   )) {
     const { kind, id } = parseObjectName(name);
@@ -111,22 +111,22 @@ export async function listChangeLog(
   signal: AbortSignal | undefined,
 ): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
   // List the recent segments last, so that a roll-up written between the two listings cannot hide any segment.
-  const ordinaryObjects = await listSegmentAndMergedObjects(cluster, sinceMs - SERIES_MS, signal);
-  const series = (await listRecentSegmentSeries(cluster, signal)).filter(
+  const nonRecentObjects = await listSegmentAndMergedObjects(cluster, sinceMs - SERIES_MS, signal);
+  const recentSeriesIds = (await listRecentSegmentSeries(cluster, signal)).filter(
     (each) => +parseIdTime(each) + SERIES_MS > sinceMs,
   );
   const recentSegments =
-    series.length === 0
+    recentSeriesIds.length === 0
       ? []
-      : await listRecentSegmentsWithoutRollUp(cluster, series, ordinaryObjects, signal);
+      : await listRecentSegmentsWithoutRollUp(cluster, recentSeriesIds, nonRecentObjects, signal);
   const { memo } = cluster.store;
-  if (memo !== undefined) memo.hasSeenRecentSegments ||= series.length > 0;
+  if (memo !== undefined) memo.hasSeenRecentSegments ||= recentSeriesIds.length > 0;
   const idLowerBound = buildIdLowerBound(sinceMs);
   return {
     objects: sortBySegmentId(
-      [...ordinaryObjects, ...recentSegments].filter(({ id }) => getSegmentId(id) > idLowerBound),
+      [...nonRecentObjects, ...recentSegments].filter(({ id }) => getSegmentId(id) > idLowerBound),
     ),
-    series,
+    series: recentSeriesIds,
   };
 }
 
@@ -150,11 +150,11 @@ async function listSegmentAndMergedObjects(
   signal: AbortSignal | undefined,
 ): Promise<readonly ListedSegment[]> {
   const cachedListings = cluster.store.memo?.listings;
-  const [key, afterId, listedAtMs] = [cluster.id, buildIdLowerBound(sinceMs), Date.now()];
-  const earlierListing = cachedListings?.get(key) as EarlierListing | undefined;
+  const [clusterId, afterId, listedAtMs] = [cluster.id, buildIdLowerBound(sinceMs), Date.now()];
+  const earlierListing = cachedListings?.get(clusterId) as EarlierListing | undefined;
   if (earlierListing === undefined) {
     const objects = await listFolder(cluster, '', { after: afterId, signal });
-    cachedListings?.set(key, { after: afterId, listedAtMs, objects } satisfies EarlierListing);
+    cachedListings?.set(clusterId, { after: afterId, listedAtMs, objects } satisfies EarlierListing);
     return objects;
   }
   // Start the new listing before the newest known object, because this host's clock may be ahead of the follower's.
@@ -163,19 +163,19 @@ async function listSegmentAndMergedObjects(
     newestObject === undefined
       ? 0
       : Math.min(earlierListing.listedAtMs, +parseIdTime(newestObject.id)) - RELISTED_MS;
-  const relistBoundary = [earlierListing.after, buildIdLowerBound(relistSinceMs)].sort()[1]!;
+  const relistAfterId = [earlierListing.after, buildIdLowerBound(relistSinceMs)].sort()[1]!;
   const [olderObjects, newerObjects] = await Promise.all([
     afterId < earlierListing.after
       ? listFolder(cluster, '', { after: afterId, before: earlierListing.after, signal })
       : [],
-    listFolder(cluster, '', { after: relistBoundary, signal }),
+    listFolder(cluster, '', { after: relistAfterId, signal }),
   ]);
   const objects = [
     ...olderObjects,
-    ...earlierListing.objects.filter(({ id }) => id < relistBoundary),
+    ...earlierListing.objects.filter(({ id }) => id < relistAfterId),
     ...newerObjects,
   ];
-  cachedListings!.set(key, {
+  cachedListings!.set(clusterId, {
     after: [afterId, earlierListing.after].sort()[0]!,
     listedAtMs,
     objects,
@@ -195,22 +195,25 @@ export async function listRecentSegmentSeries(
 /**
  * Lists the recent segments that have no roll-up. A series whose roll-ups all exist costs no request.
  *
- * @param ordinaryObjects the objects from the time of the first series on
+ * @param nonRecentObjects the objects from the time of the first series on
  */
 async function listRecentSegmentsWithoutRollUp(
   cluster: Place,
   seriesIds: readonly string[],
-  ordinaryObjects: readonly ListedSegment[],
+  nonRecentObjects: readonly ListedSegment[],
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment[]> {
-  const findRollUp = createRollUpLookup(ordinaryObjects);
-  const listSeriesSegmentsWithoutRollUp = async (series: string): Promise<ListedSegment[]> => {
+  const findRollUp = createRollUpLookup(nonRecentObjects);
+  const listSeriesSegmentsWithoutRollUp = async (seriesId: string): Promise<ListedSegment[]> => {
     let batchNumber = 0;
-    while (batchNumber < MAX_BATCHES - 1 && findRollUp({ series, number: batchNumber })?.isLast === false)
+    while (
+      batchNumber < MAX_BATCHES - 1 &&
+      findRollUp({ series: seriesId, number: batchNumber })?.isLast === false
+    )
       batchNumber++;
-    if (findRollUp({ series, number: batchNumber })?.isLast === true) return [];
-    const listedObjects = await listFolder(cluster, seriesPrefix(series), {
-      after: batchPrefix({ series, number: batchNumber }),
+    if (findRollUp({ series: seriesId, number: batchNumber })?.isLast === true) return [];
+    const listedObjects = await listFolder(cluster, seriesPrefix(seriesId), {
+      after: batchPrefix({ series: seriesId, number: batchNumber }),
       signal,
     });
     return listedObjects.filter(({ id }) => findRollUp(parseBatchFromRecentId(id)) === undefined);
@@ -224,11 +227,11 @@ export async function findRecentSegment(
   id: string,
   signal: AbortSignal | undefined,
 ): Promise<ListedSegment | undefined> {
-  for (const series of await listRecentSegmentSeries(cluster, signal)) {
-    if (!isWithinSeriesPeriod(series, parseIdTime(id))) continue;
-    const listedObjects = await listFolder(cluster, seriesPrefix(series), { signal });
-    const match = listedObjects.find((each) => getSegmentId(each.id) === id);
-    if (match !== undefined) return match;
+  for (const seriesId of await listRecentSegmentSeries(cluster, signal)) {
+    if (!isWithinSeriesPeriod(seriesId, parseIdTime(id))) continue;
+    const listedObjects = await listFolder(cluster, seriesPrefix(seriesId), { signal });
+    const segmentObject = listedObjects.find((each) => getSegmentId(each.id) === id);
+    if (segmentObject !== undefined) return segmentObject;
   }
   return undefined;
 }
@@ -246,14 +249,14 @@ export async function listSegmentsReplacedByRollUps(
   listedSeries?: readonly string[],
 ): Promise<ListedSegment[]> {
   if (rollUps.length === 0) return [];
-  const allSeries = listedSeries ?? (await listRecentSegmentSeries(cluster, signal));
+  const allSeriesIds = listedSeries ?? (await listRecentSegmentSeries(cluster, signal));
   const findRollUp = createRollUpLookup(rollUps);
-  const mayHaveRolledUpSegments = (series: string): boolean =>
-    rollUps.some(({ id }) => isWithinSeriesPeriod(series, parseIdTime(id)));
-  const listings = await mapConcurrently(
-    allSeries.filter(mayHaveRolledUpSegments),
+  const mayHaveRolledUpSegments = (seriesId: string): boolean =>
+    rollUps.some(({ id }) => isWithinSeriesPeriod(seriesId, parseIdTime(id)));
+  const objectsPerSeries = await mapConcurrently(
+    allSeriesIds.filter(mayHaveRolledUpSegments),
     SERIES_AT_ONCE,
-    (series) => listFolder(cluster, seriesPrefix(series), { signal }),
+    (seriesId) => listFolder(cluster, seriesPrefix(seriesId), { signal }),
   );
-  return listings.flat().filter(({ id }) => findRollUp(parseBatchFromRecentId(id)) !== undefined);
+  return objectsPerSeries.flat().filter(({ id }) => findRollUp(parseBatchFromRecentId(id)) !== undefined);
 }

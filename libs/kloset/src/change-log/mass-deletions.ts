@@ -109,9 +109,9 @@ export function findMassDeletions(
   const namespaceDeletions = findNamespaceDeletions(activityByMinute);
   const listNamespaceDeletions = (from: number, to: number) =>
     namespaceDeletions.filter(({ firstMinute }) => firstMinute >= from && firstMinute <= to);
-  const minutes = [...activityByMinute.keys()].sort((a, b) => a - b);
+  const minutesWithActivity = [...activityByMinute.keys()].sort((a, b) => a - b);
   const deletionCountByMinute = new Map(
-    minutes.map((minute) => [minute, countNonRoutineDeletions(activityByMinute.get(minute)!)]),
+    minutesWithActivity.map((minute) => [minute, countNonRoutineDeletions(activityByMinute.get(minute)!)]),
   );
   const countDeletionsInMinute = (minute: number): number => deletionCountByMinute.get(minute) ?? 0;
   /** The first and last minute of a deletion that reaches the thresholds in this minute. */
@@ -119,7 +119,7 @@ export function findMassDeletions(
     if (countDeletionsInMinute(minute) === 0) return undefined;
     const windowStartMinute = Math.max(minute - WINDOW_MINUTES + 1, earliest);
     const medianDeletionsPerMinute = computeMedian(
-      inclusiveRange(Math.max(windowStartMinute - BASELINE_MINUTES, minutes[0]!), minute - 1).map(
+      inclusiveRange(Math.max(windowStartMinute - BASELINE_MINUTES, minutesWithActivity[0]!), minute - 1).map(
         countDeletionsInMinute,
       ),
     );
@@ -144,17 +144,17 @@ export function findMassDeletions(
     return [firstMinute, lastMinute];
   };
   const massDeletions: MassDeletion[] = [];
-  let earliestMinute = -Infinity;
-  for (const minute of minutes) {
-    if (minute < earliestMinute) continue;
-    const period =
-      findDeletionSurgePeriod(minute, earliestMinute) ??
+  let firstUnclaimedMinute = -Infinity;
+  for (const minute of minutesWithActivity) {
+    if (minute < firstUnclaimedMinute) continue;
+    const deletionMinuteRange =
+      findDeletionSurgePeriod(minute, firstUnclaimedMinute) ??
       (listNamespaceDeletions(minute, minute).length > 0 ? ([minute, minute] as const) : undefined);
-    if (period === undefined) continue;
-    const [firstMinute] = period;
+    if (deletionMinuteRange === undefined) continue;
+    const [firstMinute] = deletionMinuteRange;
     const lastMinute = Math.max(
-      period[1],
-      ...listNamespaceDeletions(...period).map((each) => each.lastMinute),
+      deletionMinuteRange[1],
+      ...listNamespaceDeletions(...deletionMinuteRange).map((each) => each.lastMinute),
     );
     const deletedNamespaces = listNamespaceDeletions(firstMinute, lastMinute).map(({ name }) => name);
     massDeletions.push({
@@ -162,11 +162,11 @@ export function findMassDeletions(
         activityByMinute,
         firstMinute,
         lastMinute,
-        Math.max(firstMinute - 1, earliestMinute),
+        Math.max(firstMinute - 1, firstUnclaimedMinute),
       ),
       deletedNamespaces: deletedNamespaces.length === 0 ? undefined : [...new Set(deletedNamespaces)],
     });
-    earliestMinute = lastMinute + 1;
+    firstUnclaimedMinute = lastMinute + 1;
   }
   return massDeletions;
 }
@@ -175,13 +175,13 @@ function withoutIgnoredNamespaces(
   entry: SegmentActivity,
   patterns: readonly string[] | undefined,
 ): SegmentActivity {
-  const isCounted = (name: string): boolean => !isIgnoredNamespace(name, patterns);
-  const ignoredNamespaces = entry.namespaces?.filter(([name]) => !isCounted(name)) ?? [];
+  const isNamespaceCounted = (name: string): boolean => !isIgnoredNamespace(name, patterns);
+  const ignoredNamespaceCounts = entry.namespaces?.filter(([name]) => !isNamespaceCounted(name)) ?? [];
   return {
     ...entry,
-    deleted: ignoredNamespaces.reduce((rest, [, count]) => rest - count, entry.deleted),
-    namespaces: entry.namespaces?.filter(([name]) => isCounted(name)),
-    terminating: entry.terminating?.filter(isCounted),
+    deleted: ignoredNamespaceCounts.reduce((rest, [, count]) => rest - count, entry.deleted),
+    namespaces: entry.namespaces?.filter(([name]) => isNamespaceCounted(name)),
+    terminating: entry.terminating?.filter(isNamespaceCounted),
   };
 }
 
@@ -196,28 +196,33 @@ function summarizeMassDeletion(
   lastMinute: number,
   earliestUpdateMinute: number,
 ): MassDeletion {
-  const listEntriesSince = (from: number) =>
+  const listActivitySinceMinute = (from: number) =>
     inclusiveRange(from, lastMinute).flatMap((minute) => byMinute.get(minute) ?? []);
-  const deletions = listEntriesSince(firstMinute).filter(
+  const nonRoutineDeletionEntries = listActivitySinceMinute(firstMinute).filter(
     ({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind),
   );
   const firstChangeRevisions = [
-    ...deletions.map(({ firstDeletion }) => firstDeletion),
-    ...listEntriesSince(earliestUpdateMinute).map(({ firstUpdate }) => firstUpdate),
+    ...nonRoutineDeletionEntries.map(({ firstDeletion: firstDeletionRevision }) => firstDeletionRevision),
+    ...listActivitySinceMinute(earliestUpdateMinute).map(
+      ({ firstUpdate: firstUpdateRevision }) => firstUpdateRevision,
+    ),
   ].filter((revision) => revision !== undefined);
-  const deletionsByKind = Map.groupBy(deletions, ({ kind }) => kind || 'other keys');
+  const deletionEntriesByKind = Map.groupBy(nonRoutineDeletionEntries, ({ kind }) => kind || 'other keys');
   const countsByNamespace = new Map<string, number>();
-  for (const [name, count] of deletions.flatMap(({ namespaces = [] }) => namespaces))
+  for (const [name, count] of nonRoutineDeletionEntries.flatMap(({ namespaces = [] }) => namespaces))
     countsByNamespace.set(name, (countsByNamespace.get(name) ?? 0) + count);
-  const namespaces = [...countsByNamespace].sort(([, a], [, b]) => b - a).map(([name]) => name);
+  const namespacesByMostDeletions = [...countsByNamespace]
+    .sort(([, a], [, b]) => b - a)
+    .map(([name]) => name);
   return {
     since: new Date(firstMinute * MINUTE_MS),
     until: new Date((lastMinute + 1) * MINUTE_MS),
-    deleted: countNonRoutineDeletions(deletions),
+    deleted: countNonRoutineDeletions(nonRoutineDeletionEntries),
     kinds: Object.fromEntries(
-      Array.from(deletionsByKind, ([kind, entries]) => [kind, countNonRoutineDeletions(entries)]),
+      Array.from(deletionEntriesByKind, ([kind, entries]) => [kind, countNonRoutineDeletions(entries)]),
     ),
-    namespaces: namespaces.length === 0 ? undefined : namespaces.slice(0, MAX_NAMESPACES),
+    namespaces:
+      namespacesByMostDeletions.length === 0 ? undefined : namespacesByMostDeletions.slice(0, MAX_NAMESPACES),
     revisionBefore: Math.max(
       1,
       firstChangeRevisions.reduce(
@@ -251,6 +256,6 @@ export async function readMassDeletions(
   // Check without the percentage threshold first. For most clusters this finds nothing, and the snapshots need not be read.
   if (findMassDeletions(segments, [], policy).length === 0) return [];
   const { snapshots } = await listSnapshots([cluster]);
-  const summaries = snapshots.map(({ summary }) => summary);
-  return findMassDeletions(segments, summaries, policy).filter(({ until }) => until > since);
+  const snapshotSummaries = snapshots.map(({ summary }) => summary);
+  return findMassDeletions(segments, snapshotSummaries, policy).filter(({ until }) => until > since);
 }

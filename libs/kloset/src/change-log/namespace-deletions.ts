@@ -20,8 +20,12 @@ export function isIgnoredNamespace(name: string, patterns: readonly string[] = [
 }
 
 /** Whether an entry shows that a namespace is being deleted, or has been. */
-export function hasNamespaceDeletion({ kind, namespaces, terminating }: SegmentActivity): boolean {
-  return kind === 'namespaces' && (namespaces ?? terminating) !== undefined;
+export function hasNamespaceDeletion({
+  kind,
+  namespaces: namespaceDeletionCounts,
+  terminating: terminatingNamespaces,
+}: SegmentActivity): boolean {
+  return kind === 'namespaces' && (namespaceDeletionCounts ?? terminatingNamespaces) !== undefined;
 }
 
 /**
@@ -35,19 +39,25 @@ export function findNamespaceDeletions(
   byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
 ): NamespaceDeletion[] {
   const namespaceDeletions: NamespaceDeletion[] = [];
-  const unfinishedDeletions = new Map<string, NamespaceDeletion>();
-  const listNamespacesWithDeletions = (entries: readonly SegmentActivity[] = []): string[] =>
-    entries.flatMap(({ namespaces = [] }) => namespaces.map(([name]) => name));
+  const openDeletionsByNamespace = new Map<string, NamespaceDeletion>();
+  const listNamespacesWithDeletions = (activityEntries: readonly SegmentActivity[] = []): string[] =>
+    activityEntries.flatMap(({ namespaces: namespaceDeletionCounts = [] }) =>
+      namespaceDeletionCounts.map(([name]) => name),
+    );
   const recordDeletionStart = (name: string, first: number): void => {
-    if (unfinishedDeletions.has(name)) return;
+    if (openDeletionsByNamespace.has(name)) return;
     namespaceDeletions.push({ name, firstMinute: first, lastMinute: first });
-    unfinishedDeletions.set(name, namespaceDeletions.at(-1)!);
+    openDeletionsByNamespace.set(name, namespaceDeletions.at(-1)!);
   };
-  for (const [minute, entries] of [...byMinute].sort(([a], [b]) => a - b)) {
-    for (const name of entries.flatMap(({ terminating = [] }) => terminating))
+  for (const [minute, activityEntries] of [...byMinute].sort(([a], [b]) => a - b)) {
+    for (const name of activityEntries.flatMap(
+      ({ terminating: terminatingNamespaces = [] }) => terminatingNamespaces,
+    ))
       recordDeletionStart(name, minute);
-    const removedNames = listNamespacesWithDeletions(entries.filter(({ kind }) => kind === 'namespaces'));
-    for (const name of removedNames) {
+    const removedNamespaces = listNamespacesWithDeletions(
+      activityEntries.filter(({ kind }) => kind === 'namespaces'),
+    );
+    for (const name of removedNamespaces) {
       let firstMinute = minute;
       while (
         minute - firstMinute < MAX_PAUSE_MINUTES &&
@@ -56,12 +66,12 @@ export function findNamespaceDeletions(
         firstMinute--;
       recordDeletionStart(name, firstMinute);
     }
-    for (const name of listNamespacesWithDeletions(entries)) {
-      const deletion = unfinishedDeletions.get(name);
+    for (const name of listNamespacesWithDeletions(activityEntries)) {
+      const deletion = openDeletionsByNamespace.get(name);
       if (deletion !== undefined && minute - deletion.lastMinute <= MAX_PAUSE_MINUTES)
         deletion.lastMinute = minute;
     }
-    for (const name of removedNames) unfinishedDeletions.delete(name);
+    for (const name of removedNamespaces) openDeletionsByNamespace.delete(name);
   }
   return namespaceDeletions.sort((a, b) => a.firstMinute - b.firstMinute);
 }

@@ -29,10 +29,10 @@ export async function readNewestSegments(
     (await ignoreObjectError(listSegmentObjects(cluster, { sinceMs, signal }), signal)) ?? [];
   // Select the newest objects both by id and by arrival time. A wrong clock makes the id misleading, while a store
   // outage or a copy makes the arrival time misleading.
-  const objectsByArrival = listedObjects.toSorted((a, b) => +a.modified - +b.modified);
+  const objectsInArrivalOrder = listedObjects.toSorted((a, b) => +a.modified - +b.modified);
   const newestObjects = new Set([
     ...listedObjects.slice(-NEWEST_OBJECTS_READ),
-    ...objectsByArrival.slice(-NEWEST_OBJECTS_READ),
+    ...objectsInArrivalOrder.slice(-NEWEST_OBJECTS_READ),
   ]);
   const headers = await Promise.all(
     Array.from(

@@ -110,11 +110,13 @@ function decodeSingleHeader(
 ): readonly StoredSegment[] {
   const {
     epoch,
-    head,
-    chunkAt: offset,
+    head: encryptedHeader,
+    chunkAt: chunkOffset,
   } = splitSegmentObject(firstBytes, changeLogObjectName(cluster.id, id));
-  const rows = { object: id, offset, size: size - offset - TRAILER_BYTES };
-  return [{ ...decryptSegmentHeader(cluster, { id, epoch, head }), arrived, rows }];
+  const chunkLocation = { object: id, offset: chunkOffset, size: size - chunkOffset - TRAILER_BYTES };
+  return [
+    { ...decryptSegmentHeader(cluster, { id, epoch, head: encryptedHeader }), arrived, rows: chunkLocation },
+  ];
 }
 
 function decodeMergedHeaders(

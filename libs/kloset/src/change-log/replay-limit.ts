@@ -40,8 +40,10 @@ export function estimateReplayCost(
     Partial<Pick<SegmentOutline, 'rows'>>)[],
 ): number {
   return segments.reduce(
-    (sum, { after, to, rows, rowBytes = (rows?.size ?? 0) * USUAL_COMPRESSION_RATIO }) =>
-      after === to ? sum : sum + rowBytes + (to - after) * ROW_OVERHEAD_BYTES,
+    (
+      sum,
+      { after, to, rows: chunkLocation, rowBytes = (chunkLocation?.size ?? 0) * USUAL_COMPRESSION_RATIO },
+    ) => (after === to ? sum : sum + rowBytes + (to - after) * ROW_OVERHEAD_BYTES),
     0,
   );
 }
@@ -51,6 +53,9 @@ export function computeMaxReplayCost(
   { buckets }: SnapshotSummary,
   minBytes = MIN_REPLAY_LIMIT_BYTES,
 ): number {
-  const size = buckets.reduce((sum, { rows, bytes }) => sum + bytes + rows * ROW_OVERHEAD_BYTES, 0);
-  return Math.max(minBytes, size * MAX_REPLAY_SHARE);
+  const snapshotRestoreCostBytes = buckets.reduce(
+    (sum, { rows: rowCount, bytes }) => sum + bytes + rowCount * ROW_OVERHEAD_BYTES,
+    0,
+  );
+  return Math.max(minBytes, snapshotRestoreCostBytes * MAX_REPLAY_SHARE);
 }

@@ -43,7 +43,7 @@ export function createReplayPlanner(
   candidates: readonly SegmentOutline[],
   corruptSegmentIds: ReadonlySet<string> = new Set(),
 ): (base: ReplayBase, target: number) => ReplayPlan {
-  const retractions = candidates.filter(({ missed }) => missed !== undefined);
+  const retractions = candidates.filter(({ missed: retractedRange }) => retractedRange !== undefined);
   const usableSegments = candidates
     .filter((each) => recordsEtcdHistory(each) && !corruptSegmentIds.has(each.id))
     .sort((a, b) => a.after - b.after);
@@ -61,42 +61,53 @@ function chainSegments(
   // An opaque snapshot has no rows to which changes could be added.
   if (base.encoding !== 'rows') return { segments: [], reached: reachedRevision, gapEnd: Infinity };
   let reachedRowCrc = base.lastRowCrc;
-  const retraction = findFirstRetraction(retractions, reachedRevision);
-  const revisionLimit = Math.min(targetRevision, retraction?.reached ?? Infinity);
-  const sortedSegments = usableSegments.filter(({ to }) => to > reachedRevision);
-  const continuesChain = ({ after, before }: SegmentOutline): boolean =>
+  const planEndAtRetraction = findFirstRetraction(retractions, reachedRevision);
+  const revisionLimit = Math.min(targetRevision, planEndAtRetraction?.reached ?? Infinity);
+  const segmentsAfterBase = usableSegments.filter(({ to }) => to > reachedRevision);
+  const continuesChain = ({ after, before: startRowCrc }: SegmentOutline): boolean =>
     after < reachedRevision ||
-    before === undefined ||
+    startRowCrc === undefined ||
     reachedRowCrc === undefined ||
-    before === reachedRowCrc;
-  const segments: SegmentOutline[] = [];
-  let overlappingSegments: SegmentOutline[] = [];
+    startRowCrc === reachedRowCrc;
+  const chainedSegments: SegmentOutline[] = [];
+  let nextSegmentCandidates: SegmentOutline[] = [];
   let index = 0;
   while (reachedRevision < revisionLimit) {
-    while (index < sortedSegments.length && sortedSegments[index]!.after <= reachedRevision)
-      overlappingSegments.push(sortedSegments[index++]!);
-    overlappingSegments = overlappingSegments.filter(
+    while (index < segmentsAfterBase.length && segmentsAfterBase[index]!.after <= reachedRevision)
+      nextSegmentCandidates.push(segmentsAfterBase[index++]!);
+    nextSegmentCandidates = nextSegmentCandidates.filter(
       (each) => each.to > reachedRevision && continuesChain(each),
     );
     // Prefer a segment that starts exactly after the reached revision to one that overlaps, because a checksum verifies
     // that it continues the chain.
     const nextSegment =
-      overlappingSegments.find(({ after }) => after === reachedRevision) ?? overlappingSegments[0];
+      nextSegmentCandidates.find(({ after }) => after === reachedRevision) ?? nextSegmentCandidates[0];
     if (nextSegment === undefined) break;
-    segments.push(nextSegment);
+    chainedSegments.push(nextSegment);
     [reachedRevision, reachedRowCrc] = [nextSegment.to, nextSegment.lastCrc];
   }
-  if (retraction !== undefined && reachedRevision >= retraction.reached) return { segments, ...retraction };
-  return { segments, reached: reachedRevision, gapEnd: sortedSegments[index]?.after ?? Infinity };
+  if (planEndAtRetraction !== undefined && reachedRevision >= planEndAtRetraction.reached)
+    return { segments: chainedSegments, ...planEndAtRetraction };
+  return {
+    segments: chainedSegments,
+    reached: reachedRevision,
+    gapEnd: segmentsAfterBase[index]?.after ?? Infinity,
+  };
 }
 
 function findFirstRetraction(
   candidates: readonly SegmentOutline[],
   baseRevision: number,
 ): Omit<ReplayPlan, 'segments'> | undefined {
-  const laterRetractions = candidates.flatMap(({ id, missed }) =>
-    missed !== undefined && missed[1] - 1 > baseRevision
-      ? [{ reached: Math.max(missed[0], baseRevision), gapEnd: missed[1] - 1, retractedBy: id }]
+  const laterRetractions = candidates.flatMap(({ id, missed: retractedRange }) =>
+    retractedRange !== undefined && retractedRange[1] - 1 > baseRevision
+      ? [
+          {
+            reached: Math.max(retractedRange[0], baseRevision),
+            gapEnd: retractedRange[1] - 1,
+            retractedBy: id,
+          },
+        ]
       : [],
   );
   return laterRetractions.sort((a, b) => a.reached - b.reached)[0];

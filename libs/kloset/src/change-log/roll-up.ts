@@ -29,9 +29,9 @@ export function canAppendToRollUp(
   next: SegmentDescription,
 ): boolean {
   const lastSegment = segments.at(-1)!;
-  const lastWriteSegment = segments.findLast(({ after, to }) => to > after);
+  const lastSegmentWithWrites = segments.findLast(({ after, to }) => to > after);
   const hasAscendingTimes = (): boolean =>
-    (decodeWriteTimes(lastWriteSegment!.writeTimes ?? '').at(-1)?.[1] ?? 0) <=
+    (decodeWriteTimes(lastSegmentWithWrites!.writeTimes ?? '').at(-1)?.[1] ?? 0) <=
     (decodeWriteTimes(next.writeTimes ?? '', 0)[0]?.[1] ?? 0);
   return (
     next.etcdCluster === lastSegment.etcdCluster &&
@@ -42,9 +42,9 @@ export function canAppendToRollUp(
     !hasRevisionsWithoutWriteTimes(lastSegment) &&
     !hasRevisionsWithoutWriteTimes(next) &&
     (next.compacted === undefined || segments.every(({ compacted }) => compacted === undefined)) &&
-    (lastWriteSegment === undefined ||
+    (lastSegmentWithWrites === undefined ||
       next.after === next.to ||
-      ((lastWriteSegment.clockError === undefined) === (next.clockError === undefined) &&
+      ((lastSegmentWithWrites.clockError === undefined) === (next.clockError === undefined) &&
         hasAscendingTimes()))
   );
 }
@@ -55,9 +55,9 @@ export function buildRollUp(segments: readonly SegmentContent[]): SegmentContent
   const headers = segments.map(({ description }) => description);
   const lastHeader = headers.at(-1)!;
   const writeTimes = headers.flatMap((each) => decodeWriteTimes(getEncodedWriteTimes(each)));
-  const hashes = headers.flatMap(({ hashes = [] }) => hashes);
-  const leases = headers.flatMap(({ leases = {} }) => Object.entries(leases));
-  const clockError = Math.max(...headers.map(({ clockError = 0 }) => clockError));
+  const hashKvEntries = headers.flatMap(({ hashes = [] }) => hashes);
+  const leaseTtlEntries = headers.flatMap(({ leases = {} }) => Object.entries(leases));
+  const maxClockErrorMs = Math.max(...headers.map(({ clockError = 0 }) => clockError));
   return {
     description: {
       ...headers[0]!,
@@ -67,14 +67,14 @@ export function buildRollUp(segments: readonly SegmentContent[]): SegmentContent
         Math.floor(atMs / 1000),
       ]),
       writeTimes: encodeWriteTimes(writeTimes, MAX_WRITE_TIMES),
-      clockError: clockError === 0 ? undefined : clockError,
+      clockError: maxClockErrorMs === 0 ? undefined : maxClockErrorMs,
       seenAt: lastHeader.seenAt,
       upToDateAt: headers.findLast(({ to, upToDateAt }) => to === lastHeader.to && upToDateAt !== undefined)
         ?.upToDateAt,
       nextRecordBy: lastHeader.nextRecordBy,
       compacted: headers.findLast(({ compacted }) => compacted !== undefined)?.compacted,
-      hashes: hashes.length === 0 ? undefined : hashes,
-      leases: leases.length === 0 ? undefined : Object.fromEntries(leases),
+      hashes: hashKvEntries.length === 0 ? undefined : hashKvEntries,
+      leases: leaseTtlEntries.length === 0 ? undefined : Object.fromEntries(leaseTtlEntries),
       activity: sumActivity(headers.flatMap(({ activity = [] }) => activity)),
     },
     rows: {
@@ -88,17 +88,20 @@ export function buildRollUp(segments: readonly SegmentContent[]): SegmentContent
 /** @param entries in the order of their revisions */
 function sumActivity(entries: readonly SegmentActivity[]): SegmentActivity[] {
   return Array.from(Map.groupBy(entries, ({ minute, kind }) => `${minute} ${kind}`).values(), (group) => {
-    const namespaces = new Map<string, number>();
+    const deletionCountByNamespace = new Map<string, number>();
     for (const [name, count] of group.flatMap((each) => each.namespaces ?? []))
-      namespaces.set(name, (namespaces.get(name) ?? 0) + count);
+      deletionCountByNamespace.set(name, (deletionCountByNamespace.get(name) ?? 0) + count);
     const terminatingNamespaces = new Set(group.flatMap((each) => each.terminating ?? []));
     return {
       ...group[0]!,
       written: group.reduce((sum, { written }) => sum + written, 0),
       deleted: group.reduce((sum, { deleted }) => sum + deleted, 0),
-      firstDeletion: group.find(({ firstDeletion }) => firstDeletion !== undefined)?.firstDeletion,
-      firstUpdate: group.find(({ firstUpdate }) => firstUpdate !== undefined)?.firstUpdate,
-      namespaces: namespaces.size === 0 ? undefined : [...namespaces],
+      firstDeletion: group.find(
+        ({ firstDeletion: firstDeletionRevision }) => firstDeletionRevision !== undefined,
+      )?.firstDeletion,
+      firstUpdate: group.find(({ firstUpdate: firstUpdateRevision }) => firstUpdateRevision !== undefined)
+        ?.firstUpdate,
+      namespaces: deletionCountByNamespace.size === 0 ? undefined : [...deletionCountByNamespace],
       terminating: terminatingNamespaces.size === 0 ? undefined : [...terminatingNamespaces],
     };
   });

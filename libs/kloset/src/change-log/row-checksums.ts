@@ -27,10 +27,19 @@ export async function readFirstRowChecksums(
     .sort((a, b) => b.firstMain - a.firstMain);
   // The row is nearly always in the chunk that starts last, so the other tables are rarely read.
   for (const chunks of [candidateChunks.slice(0, 1), candidateChunks.slice(1)]) {
-    for await (const { count, main, sub, crc, hash } of iterateLiveRows(chunks, loadTable)) {
-      for (let row = 0; row < count; row++) {
-        if (main[row] !== revision || sub[row] !== 0) continue;
-        return { crc: crc[row]!, hash: Buffer.from(hash.subarray(row * 16, row * 16 + 16)).toString('hex') };
+    for await (const {
+      count,
+      main: mainRevisions,
+      sub: subRevisions,
+      crc: crcColumn,
+      hash: hashColumn,
+    } of iterateLiveRows(chunks, loadTable)) {
+      for (let rowIndex = 0; rowIndex < count; rowIndex++) {
+        if (mainRevisions[rowIndex] !== revision || subRevisions[rowIndex] !== 0) continue;
+        return {
+          crc: crcColumn[rowIndex]!,
+          hash: Buffer.from(hashColumn.subarray(rowIndex * 16, rowIndex * 16 + 16)).toString('hex'),
+        };
       }
     }
   }
@@ -48,17 +57,20 @@ export async function readCheckpoints(
   compactRevision: number,
   revisions: ReadonlySet<number>,
 ): Promise<Checkpoints> {
-  const rowCrcs = new Map<number, number[]>();
-  for await (const { count, main, sub, crc } of iterateLiveRows(
+  const rowCrcsByRevision = new Map<number, number[]>();
+  for await (const { count, main: mainRevisions, sub: subRevisions, crc: crcColumn } of iterateLiveRows(
     rowChunks,
     createTableLoader(cluster, tables),
   ))
-    for (let row = 0; row < count; row++) {
-      if (!revisions.has(main[row]!)) continue;
-      if (sub[row] === 0) rowCrcs.set(main[row]!, []);
-      rowCrcs.get(main[row]!)?.push(crc[row]!);
+    for (let rowIndex = 0; rowIndex < count; rowIndex++) {
+      if (!revisions.has(mainRevisions[rowIndex]!)) continue;
+      if (subRevisions[rowIndex] === 0) rowCrcsByRevision.set(mainRevisions[rowIndex]!, []);
+      rowCrcsByRevision.get(mainRevisions[rowIndex]!)?.push(crcColumn[rowIndex]!);
     }
   return new Map(
-    Array.from(rowCrcs, ([revision, crcs]) => [revision, createCheckpoint(crcs, revision > compactRevision)]),
+    Array.from(rowCrcsByRevision, ([revision, crcs]) => [
+      revision,
+      createCheckpoint(crcs, revision > compactRevision),
+    ]),
   );
 }

@@ -78,12 +78,12 @@ export function toSegmentOutline(header: StoredSegment): SegmentOutline {
 function createLaterRowCrcLookup(
   multiRowRevisions: readonly (readonly number[])[],
 ): SegmentOutline['laterRowCrcs'] {
-  let entries: Map<number, readonly number[]> | undefined;
+  let crcListsByRevision: Map<number, readonly number[]> | undefined;
   return {
     get(revision) {
-      entries ??= new Map(multiRowRevisions.map((each) => [each[0]!, each]));
-      const entry = entries.get(revision);
-      return entry && checksumRowsAfterFirst(entry.slice(1));
+      crcListsByRevision ??= new Map(multiRowRevisions.map((each) => [each[0]!, each]));
+      const revisionAndRowCrcs = crcListsByRevision.get(revision);
+      return revisionAndRowCrcs && checksumRowsAfterFirst(revisionAndRowCrcs.slice(1));
     },
   };
 }

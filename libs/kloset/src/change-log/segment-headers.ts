@@ -1,4 +1,4 @@
-import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrently, mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { ignoreObjectError, isObjectError } from '../errors.ts';
@@ -61,16 +61,16 @@ export async function* readSegmentHeadersByHour(
   const sinceMs = since.getTime();
   // Treat a denied listing as empty, because credentials that were issued before continuous backup was set up may lack
   // permission to list the change log.
-  const { objects: listedObjects = [], series = [] } =
+  const { objects: listedObjects = [], series: recentSeriesIds = [] } =
     (await ignoreObjectError(listChangeLog(cluster, sinceMs, signal), signal)) ?? {};
-  const [indexes, corruptDigests] = await Promise.all([
+  const [headerIndexes, corruptDigests] = await Promise.all([
     listedObjects.length > MAX_READS_WITHOUT_INDEX ? readIndexesSince(cluster, sinceMs, signal) : [],
-    series.length > 0 ? readCorruptDigests(cluster, signal) : new Set<string>(),
+    recentSeriesIds.length > 0 ? readCorruptDigests(cluster, signal) : new Set<string>(),
   ]);
   const newestIds = new Set(listedObjects.slice(-NEWEST_OBJECTS_READ).map(({ id }) => id));
   const headerSource = {
-    readHeaders: createHeaderReader(cluster, indexes, signal, newestIds),
-    series,
+    readHeaders: createHeaderReader(cluster, headerIndexes, signal, newestIds),
+    series: recentSeriesIds,
     corrupt: corruptDigests,
   };
   const objectsByHour = Map.groupBy(listedObjects, ({ id }) => getIdHourPrefix(id));
@@ -84,19 +84,26 @@ export async function* readSegmentHeadersByHour(
       );
       return { headers: sortUniqueById(foundHeaders.flatMap((each) => each.headers)), skipped };
     };
-    if (indexes.length === 0 || corruptDigests.size > 0 || objects.some(({ id }) => newestIds.has(id)))
+    if (headerIndexes.length === 0 || corruptDigests.size > 0 || objects.some(({ id }) => newestIds.has(id)))
       return loadHourHeaders();
     // Cache each hour's result, because a restore iterates over a week of headers several times. An hour with skipped
     // objects is read again each time.
-    const key = `hour ${cluster.id} ${objects.map(({ id, size, modified }) => `${id} ${size} ${+modified}`).join()}`;
-    const result = await readThroughMemo(cluster.store, key, loadHourHeaders);
-    if (result.skipped.length > 0) cluster.store.memo?.results.delete(key);
-    return result;
+    const hourMemoKey = `hour ${cluster.id} ${objects.map(({ id, size, modified }) => `${id} ${size} ${+modified}`).join()}`;
+    const hourHeadersAndSkipped = await readThroughMemo(cluster.store, hourMemoKey, loadHourHeaders);
+    if (hourHeadersAndSkipped.skipped.length > 0) cluster.store.memo?.results.delete(hourMemoKey);
+    return hourHeadersAndSkipped;
   };
-  for await (const { result } of mapInOrder(objectsByHour.values(), HOURS_AT_ONCE, readHourHeadersCached)) {
-    result.skipped.forEach(onSkipped);
-    const firstIndex = result.headers.findIndex(({ id }) => parseIdTime(id) >= since);
-    if (firstIndex !== -1) yield result.headers.slice(firstIndex);
+  for await (const { result: hourHeadersAndSkipped } of mapConcurrentlyInOrder(
+    objectsByHour.values(),
+    HOURS_AT_ONCE,
+    readHourHeadersCached,
+  )) {
+    hourHeadersAndSkipped.skipped.forEach(onSkipped);
+    const firstWantedHeaderPosition = hourHeadersAndSkipped.headers.findIndex(
+      ({ id }) => parseIdTime(id) >= since,
+    );
+    if (firstWantedHeaderPosition !== -1)
+      yield hourHeadersAndSkipped.headers.slice(firstWantedHeaderPosition);
   }
 }
 
@@ -111,11 +118,11 @@ export async function* readSegmentHeaders(
 export async function readHeadersByObject(
   cluster: Cluster,
   objects: readonly ListedSegment[],
-  indexes: readonly HeaderIndex[],
+  headerIndexes: readonly HeaderIndex[],
   signal: AbortSignal | undefined,
 ): Promise<ObjectHeaders[]> {
   const headerSource = {
-    readHeaders: createHeaderReader(cluster, indexes, signal),
+    readHeaders: createHeaderReader(cluster, headerIndexes, signal),
     series: [],
     corrupt: new Set<string>(),
   };
@@ -144,11 +151,11 @@ async function readCorruptDigests(
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
   const { store } = cluster;
-  const prefix = damageNoteName(cluster.id, '');
-  const notedDigests = await readThroughMemo(store, prefix, async () =>
-    readDamagedDigests(cluster, await listIds(store, prefix, signal), () => undefined),
+  const damageNotePrefix = damageNoteName(cluster.id, '');
+  const digestsFromDamageNotes = await readThroughMemo(store, damageNotePrefix, async () =>
+    readDamagedDigests(cluster, await listIds(store, damageNotePrefix, signal), () => undefined),
   );
-  return new Set([...notedDigests, ...(store.memo?.corruptDigests ?? [])]);
+  return new Set([...digestsFromDamageNotes, ...(store.memo?.corruptDigests ?? [])]);
 }
 
 /** @param objects all objects with segments of one hour */
@@ -165,10 +172,12 @@ async function readHeadersOfHour(
     void skippedObjects.push({ ...object, id: getSegmentId(object.id), reason });
   const readValidHeaders = async (object: ListedSegment): Promise<readonly ObjectHeaders[]> => {
     try {
-      const allHeaders = await headerSource.readHeaders(object);
-      const headers = allHeaders.headers.filter((head) => arrivedBeforeRevocation(cluster, head));
-      if (headers.length < allHeaders.headers.length) skipObject(object, 'revoked-key');
-      return [{ ...allHeaders, headers }];
+      const unfilteredObjectHeaders = await headerSource.readHeaders(object);
+      const headers = unfilteredObjectHeaders.headers.filter((head) =>
+        arrivedBeforeRevocation(cluster, head),
+      );
+      if (headers.length < unfilteredObjectHeaders.headers.length) skipObject(object, 'revoked-key');
+      return [{ ...unfilteredObjectHeaders, headers }];
     } catch (error) {
       if (signal?.aborted === true || !isObjectError(error)) throw error;
       if (error.code === 'storage.not-found' || error.code === 'object.missing') missingCount++;
@@ -187,11 +196,11 @@ async function readHeadersOfHour(
   const unmergedObjectHeaders = await readValidHeadersOfObjects(objects.filter(isUnmergedSegment));
   // A prune has merged some objects since they were listed.
   if (missingCount > 0 && !isRetryAfterRelisting) {
-    const currentObjects = [
+    const relistedObjects = [
       ...(await listObjectsOfHour(cluster, objects[0]!.id, signal)),
       ...objects.filter(({ id }) => isRecentSegmentId(id)),
     ];
-    return readHeadersOfHour(cluster, currentObjects, headerSource, signal, true);
+    return readHeadersOfHour(cluster, relistedObjects, headerSource, signal, true);
   }
   const segmentsWithCorruptRows =
     headerSource.corrupt.size === 0
@@ -199,7 +208,7 @@ async function readHeadersOfHour(
       : [...mergedObjectHeaders, ...unmergedObjectHeaders].flatMap(({ headers }) =>
           headers.filter(({ digest }) => headerSource.corrupt.has(digest)),
         );
-  const rolledUpSegments = await listSegmentsReplacedByRollUps(
+  const fallbackRecentSegments = await listSegmentsReplacedByRollUps(
     cluster,
     [...skippedObjects.filter(isUnmergedSegment), ...segmentsWithCorruptRows],
     signal,
@@ -209,7 +218,7 @@ async function readHeadersOfHour(
     found: [
       ...mergedObjectHeaders,
       ...unmergedObjectHeaders,
-      ...(await readValidHeadersOfObjects(rolledUpSegments.filter(isUnmergedSegment))),
+      ...(await readValidHeadersOfObjects(fallbackRecentSegments.filter(isUnmergedSegment))),
     ],
     skipped: skippedObjects,
   };

@@ -75,18 +75,18 @@ export async function listSegmentsInObject(
 
 /** Reads the first bytes of an object, including all headers. */
 export async function readHeaderBytes(
-  { store, id: cluster }: Pick<Cluster, 'store' | 'id'>,
+  { store, id: clusterId }: Pick<Cluster, 'store' | 'id'>,
   { id, size }: ListedSegment,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
-  const name = changeLogObjectName(cluster, id);
+  const name = changeLogObjectName(clusterId, id);
   // A small recent segment is read whole and kept in memory. A replay of the newest writes would otherwise read it
   // twice, for its header and for its rows.
-  const cachedObject =
+  const memoizedBytesPromise =
     isRecentSegmentId(id) && size <= FIRST_BYTES.recent
       ? readObjectIntoMemo(store, name, size, signal)
       : findMemoizedObject(store, name);
-  if (cachedObject !== undefined) return cachedObject;
+  if (memoizedBytesPromise !== undefined) return memoizedBytesPromise;
   const maxBytes = Math.min(size, SEGMENT_BYTES.most);
   const readRange = (offset: number, end: number): Promise<Buffer> =>
     store.storage.get(name, { offset, length: Math.min(end, maxBytes) - offset }, { signal });
@@ -109,10 +109,10 @@ export async function readHeaderBytes(
  * @throws `object.missing`, `object.rotten`, `object.malformed`, `store.newer-format`
  */
 export function readEncryptedChangeLogObject(
-  { store, id: cluster }: Pick<Cluster, 'store' | 'id'>,
+  { store, id: clusterId }: Pick<Cluster, 'store' | 'id'>,
   id: string,
 ): Promise<Buffer> {
-  const name = changeLogObjectName(cluster, id);
+  const name = changeLogObjectName(clusterId, id);
   return readObject(store, name, SEGMENT_BYTES, (bytes) => {
     decodeHeader(getObjectMagic(id), verifyAndStripChecksumTrailer(bytes, name), name);
     return bytes;

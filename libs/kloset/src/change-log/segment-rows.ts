@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { mapConcurrently, mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrently, mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName, isMergedObjectId, getSegmentId } from '../format/object-names.ts';
 import { TRAILER_BYTES, verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
@@ -38,8 +38,8 @@ export async function readSegmentChunk(
     return await readChunkAtKnownOffset(cluster, header, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    const { object } = header.rows;
-    return (await readSegment(cluster, isMergedObjectId(object) ? header.id : object, signal)).chunk;
+    const { object: objectId } = header.rows;
+    return (await readSegment(cluster, isMergedObjectId(objectId) ? header.id : objectId, signal)).chunk;
   }
 }
 
@@ -56,30 +56,30 @@ export async function* readChunksOfSegments<Head extends Omit<StoredSegment, 'ti
 ): AsyncGenerator<{ readonly head: Head; readonly chunk: Uint8Array | undefined }> {
   const readChunksOfGroup = (adjacentSegments: readonly Head[]) =>
     readAdjacentChunks(cluster, adjacentSegments, signal);
-  for await (const { item, result } of mapInOrder(
+  for await (const { item: groupHeaders, result: groupChunks } of mapConcurrentlyInOrder(
     groupSegmentsWithAdjacentChunks(headers),
     RUNS_AT_ONCE,
     readChunksOfGroup,
   ))
-    for (const [index, header] of item.entries()) yield { head: header, chunk: result[index] };
+    for (const [index, header] of groupHeaders.entries()) yield { head: header, chunk: groupChunks[index] };
 }
 
 function groupSegmentsWithAdjacentChunks<Head extends Pick<StoredSegment, 'rows'>>(
   headers: readonly Head[],
 ): readonly (readonly Head[])[] {
   const groups: Head[][] = [];
-  let bytes = 0;
+  let groupSizeBytes = 0;
   for (const header of headers) {
-    const { object, offset, size } = header.rows;
+    const { object: objectId, offset, size } = header.rows;
     const previousChunkLocation = groups.at(-1)?.at(-1)?.rows;
-    bytes += size;
+    groupSizeBytes += size;
     const isAdjacentToPrevious =
-      previousChunkLocation?.object === object &&
+      previousChunkLocation?.object === objectId &&
       previousChunkLocation.offset + previousChunkLocation.size === offset;
-    if (isAdjacentToPrevious && bytes <= TOGETHER_BYTES) groups.at(-1)!.push(header);
+    if (isAdjacentToPrevious && groupSizeBytes <= TOGETHER_BYTES) groups.at(-1)!.push(header);
     else {
       groups.push([header]);
-      bytes = size;
+      groupSizeBytes = size;
     }
   }
   return groups;
@@ -90,9 +90,11 @@ async function readAdjacentChunks(
   adjacentSegments: readonly Omit<StoredSegment, 'times'>[],
   signal: AbortSignal | undefined,
 ): Promise<readonly (Uint8Array | undefined)[]> {
-  const [{ object, offset }] = adjacentSegments.map(({ rows }) => rows) as [StoredSegment['rows']];
-  const length = adjacentSegments.reduce((sum, { rows }) => sum + rows.size, 0);
-  const name = changeLogObjectName(cluster.id, object);
+  const [{ object: objectId, offset }] = adjacentSegments.map(({ rows: chunkLocation }) => chunkLocation) as [
+    StoredSegment['rows'],
+  ];
+  const length = adjacentSegments.reduce((sum, { rows: chunkLocation }) => sum + chunkLocation.size, 0);
+  const name = changeLogObjectName(cluster.id, objectId);
   const { storage } = cluster.store;
   const combinedBytes =
     adjacentSegments.length === 1
@@ -102,8 +104,8 @@ async function readAdjacentChunks(
           signal,
         );
   return mapConcurrently(adjacentSegments, READS_AT_ONCE, async (header) => {
-    const start = header.rows.offset - offset;
-    const chunk = combinedBytes?.subarray(start, start + header.rows.size);
+    const offsetInCombinedBytes = header.rows.offset - offset;
+    const chunk = combinedBytes?.subarray(offsetInCombinedBytes, offsetInCombinedBytes + header.rows.size);
     if (chunk !== undefined && hash('sha256', chunk, 'hex') === header.digest) return chunk;
     return readSegmentChunkIfIntact(cluster, header, signal);
   });
@@ -125,18 +127,18 @@ async function readChunkAtKnownOffset(
   header: Omit<StoredSegment, 'times'>,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
-  const { object, offset, size: length } = header.rows;
-  const name = changeLogObjectName(id, object);
-  const cachedObject = isMergedObjectId(object)
+  const { object: objectId, offset, size: length } = header.rows;
+  const name = changeLogObjectName(id, objectId);
+  const memoizedObjectBytes = isMergedObjectId(objectId)
     ? undefined
     : await readObjectIntoMemo(store, name, offset + length + TRAILER_BYTES, signal);
   // The chunk is copied, because its buffer may be transferred to another thread.
   const chunk =
-    cachedObject === undefined
+    memoizedObjectBytes === undefined
       ? await withMemoryBudget(store.storage.url, length, () =>
           store.storage.get(name, { offset, length }, { signal }),
         )
-      : new Uint8Array(cachedObject.subarray(offset, offset + length));
+      : new Uint8Array(memoizedObjectBytes.subarray(offset, offset + length));
   requireChunkMatchesHeader(header, chunk, name);
   return chunk;
 }
@@ -149,8 +151,8 @@ async function readChunkAtKnownOffset(
 export async function readSegment(cluster: Cluster, id: string, signal?: AbortSignal): Promise<Segment> {
   const name = changeLogObjectName(cluster.id, id);
   try {
-    const openSegmentBytes = (bytes: Buffer): Segment => decodeAndVerifySegment(cluster, id, bytes);
-    return await readObject(cluster.store, name, SEGMENT_BYTES, openSegmentBytes, signal);
+    const decodeAndVerifyBytes = (bytes: Buffer): Segment => decodeAndVerifySegment(cluster, id, bytes);
+    return await readObject(cluster.store, name, SEGMENT_BYTES, decodeAndVerifyBytes, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
     const mergedSegment = await ignoreObjectError(readSegmentFromMergedObject(cluster, id, signal), signal);
@@ -173,8 +175,8 @@ async function readSegmentFromMergedObject(
     const chunk =
       header && (await ignoreObjectError(readChunkAtKnownOffset(cluster, header, signal), signal));
     if (chunk === undefined) continue;
-    const { arrived: _arrived, rows: _rows, ...segment } = header!;
-    return { ...segment, chunk };
+    const { arrived: _arrived, rows: _rows, ...headerFields } = header!;
+    return { ...headerFields, chunk };
   }
   return undefined;
 }

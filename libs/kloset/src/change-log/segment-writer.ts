@@ -53,7 +53,7 @@ export class SegmentWriter {
   #batch: OpenBatch | undefined;
   #isMemoryShort = false;
   #nextIndexAtMs: number | undefined;
-  readonly #failingSubjects = new Set<string>();
+  readonly #failingUploadLabels = new Set<string>();
 
   constructor(options: SegmentWriterOptions) {
     this.#options = options;
@@ -80,7 +80,7 @@ export class SegmentWriter {
       openBatch.number + 1 < MAX_BATCHES;
     const batchToRollUp =
       fitsCurrentSeries && this.#canAppendToBatch(openBatch, content, receivedAt) ? undefined : openBatch;
-    const batch: OpenBatch = !fitsCurrentSeries
+    const targetBatch: OpenBatch = !fitsCurrentSeries
       ? { series: newTimestampedId(receivedAt), number: 0, segments: [] }
       : batchToRollUp === undefined
         ? openBatch
@@ -88,22 +88,22 @@ export class SegmentWriter {
     const fullBatchRollUpId = batchToRollUp && buildRollUpId(batchToRollUp, !fitsCurrentSeries);
     // A new batch names the previous batch's roll-up as its predecessor, because a prune deletes the recent segments
     // that the roll-up replaces.
-    const description =
+    const relinkedDescription =
       batchToRollUp !== undefined && isLastSegmentOfBatch(batchToRollUp, content.description.previous)
         ? { ...content.description, previous: fullBatchRollUpId }
         : content.description;
-    const id = batchPrefix(batch) + newTimestampedId(receivedAt);
+    const id = batchPrefix(targetBatch) + newTimestampedId(receivedAt);
     this.#batch = undefined;
     try {
-      await putSegment(cluster, description, content.rows, receivedAt, id);
-      batch.segments.push({ id, description, rows: content.rows });
-      this.#batch = batch;
+      await putSegment(cluster, relinkedDescription, content.rows, receivedAt, id);
+      targetBatch.segments.push({ id, description: relinkedDescription, rows: content.rows });
+      this.#batch = targetBatch;
     } finally {
       this.#isMemoryShort = this.#options.holdMemory?.(countBatchRowBytes(this.#batch)) === true;
       if (batchToRollUp !== undefined)
         this.#putRollUpInBackground(cluster, batchToRollUp, fullBatchRollUpId!);
     }
-    this.#options.onPut?.(cluster, id, description);
+    this.#options.onPut?.(cluster, id, relinkedDescription);
     return getSegmentId(id);
   }
 
@@ -146,17 +146,17 @@ export class SegmentWriter {
   /** @param id of the newest ordinary segment. The periods before it are complete. */
   #writeHeaderIndexIfDue(cluster: Cluster, id: string): void {
     const { limitConcurrency, signal = new AbortController().signal } = this.#options;
-    const timeMs = +parseIdTime(id);
+    const segmentTimeMs = +parseIdTime(id);
     const getIndexPeriodEndMs = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
     // If the clock has been set back, the next index is due earlier than planned.
     const dueAtMs = Math.min(
       this.#nextIndexAtMs ?? Infinity,
-      getIndexPeriodEndMs(timeMs + FIRST_INDEX_AFTER_MS),
+      getIndexPeriodEndMs(segmentTimeMs + FIRST_INDEX_AFTER_MS),
     );
-    this.#nextIndexAtMs = timeMs < dueAtMs ? dueAtMs : getIndexPeriodEndMs(timeMs);
-    if (timeMs < dueAtMs || signal.aborted) return;
+    this.#nextIndexAtMs = segmentTimeMs < dueAtMs ? dueAtMs : getIndexPeriodEndMs(segmentTimeMs);
+    if (segmentTimeMs < dueAtMs || signal.aborted) return;
     const updateIndexes = async (): Promise<void> =>
-      indexNewPeriods(cluster, Math.min(timeMs, +(await cluster.store.storage.now())), signal);
+      indexNewPeriods(cluster, Math.min(segmentTimeMs, +(await cluster.store.storage.now())), signal);
     this.#runInBackground('an index of the change log', () =>
       (limitConcurrency?.(updateIndexes) ?? updateIndexes()).catch((error: unknown) => {
         if (!signal.aborted) throw error;
@@ -167,13 +167,13 @@ export class SegmentWriter {
   #runInBackground(subject: string, work: () => Promise<void>): void {
     const backgroundTask = work()
       .then(
-        () => void this.#failingSubjects.delete(subject),
+        () => void this.#failingUploadLabels.delete(subject),
         (error: unknown) => {
-          if (!this.#failingSubjects.has(subject))
+          if (!this.#failingUploadLabels.has(subject))
             this.#options.warn?.(
               `${subject} could not be stored. No change is lost, but restores may be slower until the next prune: ${describeError(error)}`,
             );
-          this.#failingSubjects.add(subject);
+          this.#failingUploadLabels.add(subject);
         },
       )
       .finally(() => this.#backgroundUploads.delete(backgroundTask));
@@ -188,8 +188,8 @@ function buildRollUpId({ segments }: OpenBatch, isLastInSeries: boolean): string
   return rollUpId(timeSourceSegment.id, isLastInSeries);
 }
 
-function isLastSegmentOfBatch({ segments }: OpenBatch, segment: string | undefined): boolean {
-  return getSegmentId(segments.at(-1)!.id) === segment;
+function isLastSegmentOfBatch({ segments }: OpenBatch, segmentId: string | undefined): boolean {
+  return getSegmentId(segments.at(-1)!.id) === segmentId;
 }
 
 function countBatchRowBytes(batch: OpenBatch | undefined): number {

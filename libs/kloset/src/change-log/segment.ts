@@ -62,7 +62,7 @@ export const SEGMENT_BYTES: SizeRange = { usual: SMALL_BYTES, most: 256 * 1024 *
  * @returns that id
  */
 export async function putSegment(
-  { ring, id: cluster, store }: Cluster,
+  { ring, id: clusterId, store }: Cluster,
   description: SegmentDescription,
   rows: RawRows,
   now: Date,
@@ -72,30 +72,30 @@ export async function putSegment(
   const chunk = Buffer.concat(
     encryptChunk(
       ring.dataPublicKey(epoch),
-      { store: ring.store, cluster, epoch },
+      { store: ring.store, cluster: clusterId, epoch },
       'rows',
       encodeRowsPayload(rows),
     ),
   );
   const firstRowOfLastRevision = findFirstRowOfRevision(rows, description.to);
-  const rowCrcsByRevision = listRowChecksums(rows);
-  const multiRowRevisions = rowCrcsByRevision.filter((each) => each.length > 2);
+  const revisionAndCrcLists = listRowChecksums(rows);
+  const multiRowRevisionCrcLists = revisionAndCrcLists.filter((each) => each.length > 2);
   const headerFields: z.infer<typeof headerSchema> = {
     format: 1,
     // When a segment is copied, the caller passes its whole header. Parsing keeps only the fields of the description.
     ...descriptionSchema.parse(description),
-    last: firstRowOfLastRevision && hashOfRow(ring.rowHashKey(cluster, epoch), firstRowOfLastRevision),
+    last: firstRowOfLastRevision && hashOfRow(ring.rowHashKey(clusterId, epoch), firstRowOfLastRevision),
     lastCrc: firstRowOfLastRevision && crc32c(firstRowOfLastRevision),
-    rowCrcs: encodeFirstRowCrcs(description, rowCrcsByRevision),
+    rowCrcs: encodeFirstRowCrcs(description, revisionAndCrcLists),
     crc: crc32c(rows.bytes),
     rowBytes: rows.bytes.length,
-    several: multiRowRevisions.length === 0 ? undefined : multiRowRevisions,
+    several: multiRowRevisionCrcLists.length === 0 ? undefined : multiRowRevisionCrcLists,
     chunk: hash('sha256', chunk, 'hex'),
   };
   const encryptedHeader = encryptMetadata(
     {
-      key: ring.metadataKey(cluster, epoch),
-      context: buildEncryptionContext(ring.store, cluster, id, epoch),
+      key: ring.metadataKey(clusterId, epoch),
+      context: buildEncryptionContext(ring.store, clusterId, id, epoch),
     },
     compressWithSizePrefix([Buffer.from(JSON.stringify(headerFields))]),
   );
@@ -108,7 +108,7 @@ export async function putSegment(
     encryptedHeader,
     chunk,
   ]);
-  await store.storage.put(changeLogObjectName(cluster, id), objectParts);
+  await store.storage.put(changeLogObjectName(clusterId, id), objectParts);
   return id;
 }
 
@@ -151,15 +151,15 @@ function findFirstRowOfRevision({ bytes, lengths }: RawRows, revision: number): 
 
 /** Returns, for each revision, its number and the checksums of its rows. */
 function listRowChecksums({ bytes, lengths }: RawRows): number[][] {
-  const rowCrcsByRevision: number[][] = [];
+  const revisionAndCrcLists: number[][] = [];
   let offset = 0;
   for (const length of lengths) {
     const mainRevision = readMainRevision(bytes, offset);
     const crc = crc32c(bytes.subarray(offset, (offset += length)));
-    if (rowCrcsByRevision.at(-1)?.[0] === mainRevision) rowCrcsByRevision.at(-1)!.push(crc);
-    else rowCrcsByRevision.push([mainRevision, crc]);
+    if (revisionAndCrcLists.at(-1)?.[0] === mainRevision) revisionAndCrcLists.at(-1)!.push(crc);
+    else revisionAndCrcLists.push([mainRevision, crc]);
   }
-  return rowCrcsByRevision;
+  return revisionAndCrcLists;
 }
 
 /**
@@ -170,13 +170,19 @@ const MAX_ROW_CRCS = 256;
 
 function encodeFirstRowCrcs(
   { after, to, writeTimes }: SegmentDescription,
-  rowCrcsByRevision: readonly number[][],
+  revisionAndCrcLists: readonly number[][],
 ): string | undefined {
-  const count = rowCrcsByRevision.length;
-  if (count === 0 || count !== to - after || (count > MAX_ROW_CRCS && writeTimes !== '')) return undefined;
-  const crcs = Buffer.alloc(4 * count);
-  for (const [index, [, crc]] of rowCrcsByRevision.entries()) crcs.writeUInt32LE(crc!, 4 * index);
-  return crcs.toString('base64');
+  const revisionCount = revisionAndCrcLists.length;
+  if (
+    revisionCount === 0 ||
+    revisionCount !== to - after ||
+    (revisionCount > MAX_ROW_CRCS && writeTimes !== '')
+  )
+    return undefined;
+  const packedFirstRowCrcs = Buffer.alloc(4 * revisionCount);
+  for (const [index, [, crc]] of revisionAndCrcLists.entries())
+    packedFirstRowCrcs.writeUInt32LE(crc!, 4 * index);
+  return packedFirstRowCrcs.toString('base64');
 }
 
 /** Returns the keyed hash of a row's key and value, in hexadecimal. */
@@ -215,11 +221,19 @@ export function findHeaderEnd(firstBytes: Uint8Array, name: string): number {
 /** @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch` */
 export function decodeAndVerifySegment(cluster: Cluster, id: string, bytes: Uint8Array): Segment {
   const name = changeLogObjectName(cluster.id, id);
-  const body = verifyAndStripChecksumTrailer(bytes, name);
-  const { epoch, head, chunkAt } = splitSegmentObject(body, name);
-  const chunk = body.subarray(chunkAt);
+  const bytesWithoutTrailer = verifyAndStripChecksumTrailer(bytes, name);
+  const {
+    epoch,
+    head: encryptedHeader,
+    chunkAt: chunkOffset,
+  } = splitSegmentObject(bytesWithoutTrailer, name);
+  const chunk = bytesWithoutTrailer.subarray(chunkOffset);
   return {
-    ...requireChunkMatchesHeader(decryptSegmentHeader(cluster, { id, epoch, head }), chunk, name),
+    ...requireChunkMatchesHeader(
+      decryptSegmentHeader(cluster, { id, epoch, head: encryptedHeader }),
+      chunk,
+      name,
+    ),
     chunk,
   };
 }
@@ -239,22 +253,22 @@ export function requireChunkMatchesHeader<Head extends Pick<SegmentHeader, 'dige
 
 /** @throws `object.malformed`, `seal.does-not-open`, `key.epoch` */
 export function decryptSegmentHeader(
-  { ring, id: cluster }: Cluster,
-  { id, epoch, head }: Pick<SegmentParts, 'epoch' | 'head'> & Pick<SegmentHeader, 'id'>,
+  { ring, id: clusterId }: Cluster,
+  { id, epoch, head: encryptedHeader }: Pick<SegmentParts, 'epoch' | 'head'> & Pick<SegmentHeader, 'id'>,
 ): SegmentHeader {
-  const name = changeLogObjectName(cluster, id);
-  const plaintext = decryptMetadata(
+  const name = changeLogObjectName(clusterId, id);
+  const compressedHeaderJson = decryptMetadata(
     {
-      key: ring.metadataKey(cluster, epoch),
-      context: buildEncryptionContext(ring.store, cluster, id, epoch),
+      key: ring.metadataKey(clusterId, epoch),
+      context: buildEncryptionContext(ring.store, clusterId, id, epoch),
     },
-    head,
+    encryptedHeader,
   );
   const {
     format: _format,
     chunk: digest,
     ...fields
-  } = parseJsonKeepingUnknownFields(headerSchema, decompressWithSizePrefix(plaintext, name), name);
+  } = parseJsonKeepingUnknownFields(headerSchema, decompressWithSizePrefix(compressedHeaderJson, name), name);
   return { ...fields, id: getSegmentId(id), epoch, digest };
 }
 

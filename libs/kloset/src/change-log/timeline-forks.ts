@@ -88,25 +88,30 @@ export async function splitTimelineIntoBranches(
 ): Promise<Branch[]> {
   const historySegments = segments.filter(recordsEtcdHistory);
   const segmentEndsWithSuccessor = new Set(
-    historySegments.flatMap(({ after, to, before }) => (to > after ? `${after} ${before}` : [])),
+    historySegments.flatMap(({ after, to, before: startRowCrc }) =>
+      to > after ? `${after} ${startRowCrc}` : [],
+    ),
   );
   const childlessSiblingSnapshots = findChildlessSiblingSnapshots(snapshots);
-  const findConflicts = async (branchPieces: PieceList, piece: HistoryPiece): Promise<HistoryPiece[]> => {
-    const linkedRevision = isSegment(piece)
+  const findConflictingPieces = async (
+    branchPieces: PieceList,
+    piece: HistoryPiece,
+  ): Promise<HistoryPiece[]> => {
+    const continuedFromRevision = isSegment(piece)
       ? piece.after
       : (piece.etcd.linkedRevision ?? piece.compactRevision);
     const earlierPieces = branchPieces.findPiecesReachingRevision(
-      isSegment(piece) ? linkedRevision : Math.max(linkedRevision, piece.compactRevision),
+      isSegment(piece) ? continuedFromRevision : Math.max(continuedFromRevision, piece.compactRevision),
     );
     const uncomparedSnapshots = isSegment(piece)
       ? []
       : [...childlessSiblingSnapshots].filter(
           (each) => each.revision <= piece.revision && branchPieces.pieces.includes(each),
         );
-    const conflicts = [...earlierPieces, ...uncomparedSnapshots].filter((each) =>
+    const conflictingPieces = [...earlierPieces, ...uncomparedSnapshots].filter((each) =>
       haveConflictingHistories(each, piece),
     );
-    if (conflicts.length > 0) return conflicts;
+    if (conflictingPieces.length > 0) return conflictingPieces;
     // Compare a segment from version 0.2 with the earlier snapshots here, because that version's follower did not
     // compare etcd with snapshots taken while it was disconnected.
     if (isSegment(piece))
@@ -117,7 +122,7 @@ export async function splitTimelineIntoBranches(
     // this snapshot, skip earlier snapshots too, because it compared them without recording that.
     const uncomparedPieces = earlierPieces.filter(
       (each) =>
-        getLastRevision(each) > linkedRevision &&
+        getLastRevision(each) > continuedFromRevision &&
         (isSegment(each)
           ? !segmentEndsWithSuccessor.has(`${each.to} ${each.lastCrc}`)
           : piece.etcd.linkedRevision !== undefined),
@@ -144,7 +149,7 @@ export async function splitTimelineIntoBranches(
     for (const branchPieces of olderBranches.toReversed())
       if (
         isBranchContinuedByPiece(branchPieces, piece) &&
-        (await findConflicts(branchPieces, piece)).length === 0
+        (await findConflictingPieces(branchPieces, piece)).length === 0
       )
         return branchPieces;
     return undefined;
@@ -153,39 +158,43 @@ export async function splitTimelineIntoBranches(
   const branches = [new PieceList()];
   for (const piece of [...snapshots, ...historySegments].sort(compareByObservationTime)) {
     const currentBranch = branches.at(-1)!;
-    const conflicts = await findConflicts(currentBranch, piece);
+    const conflictingPieces = await findConflictingPieces(currentBranch, piece);
     const continuedBranch =
-      conflicts.length === 0 ? currentBranch : await findBranchContinuedByPiece(branches.slice(0, -1), piece);
+      conflictingPieces.length === 0
+        ? currentBranch
+        : await findBranchContinuedByPiece(branches.slice(0, -1), piece);
     if (continuedBranch !== undefined)
       branches.push(...branches.splice(branches.indexOf(continuedBranch.add(piece)), 1));
     else if (!isSegment(piece)) branches.push(new PieceList().add(piece));
     else {
       // `conflicts` may be incomplete: if two followers stored the same revisions, the search for conflicts stops at
       // the first copy.
-      const undonePieces = currentBranch.removeMatching(
+      const rolledBackPieces = currentBranch.removeMatching(
         (each) =>
-          conflicts.includes(each) ||
+          conflictingPieces.includes(each) ||
           extendsPastForkPoint(each, piece) ||
           (getLastRevision(each) === piece.after && haveConflictingHistories(each, piece)),
       );
-      if (undonePieces.every(isSegment)) currentBranch.undone.push(...undonePieces);
+      if (rolledBackPieces.every(isSegment)) currentBranch.undone.push(...rolledBackPieces);
       else
         branches.splice(
           -1,
           0,
-          undonePieces.reduce((branchPieces, each) => branchPieces.add(each), new PieceList()),
+          rolledBackPieces.reduce((branchPieces, each) => branchPieces.add(each), new PieceList()),
         );
       currentBranch.add(piece);
     }
   }
   return branches
-    .map(({ pieces, undone }): Branch => {
-      const members = new Set(pieces);
+    .map(({ pieces, undone: rolledBackSegments }): Branch => {
+      const branchPieceSet = new Set(pieces);
       return {
         // Within one history, the revision orders snapshots even if the clocks of their hosts were wrong.
-        snapshots: snapshots.filter((each) => members.has(each)).sort((a, b) => a.revision - b.revision),
-        segments: segments.filter((each) => members.has(each) || !recordsEtcdHistory(each)),
-        undone: undone.length === 0 ? undefined : undone,
+        snapshots: snapshots
+          .filter((each) => branchPieceSet.has(each))
+          .sort((a, b) => a.revision - b.revision),
+        segments: segments.filter((each) => branchPieceSet.has(each) || !recordsEtcdHistory(each)),
+        undone: rolledBackSegments.length === 0 ? undefined : rolledBackSegments,
       };
     })
     .filter((branch) => branch.snapshots.length > 0);
@@ -231,14 +240,14 @@ function haveConflictingHistories(earlier: HistoryPiece, later: HistoryPiece): b
   const earlierLastRevision = getLastRevision(earlier);
   if (isSegment(earlier) && isSegment(later) && earlierLastRevision === later.after)
     return checkpointsDiffer(findEndCheckpoint(earlier), findStartCheckpoint(later));
-  const { hasDiverged, sharedRevision } = compareCheckpoints(
+  const { hasDiverged, sharedRevision: highestMatchingRevision } = compareCheckpoints(
     listCheckpoints(earlier),
     listCheckpoints(later),
   );
   // The rows of a corrupt member differ without any rollback.
   if (hasDiverged) return ![earlier, later].some((each) => !isSegment(each) && each.proof === 'mismatch');
   return (
-    sharedRevision < earlierLastRevision &&
+    highestMatchingRevision < earlierLastRevision &&
     findLastTimeBelowRevision(later, earlierLastRevision) >
       getWriteTimeUpperBoundMs(earlier) + CLOCK_MARGIN_MS
   );
@@ -263,14 +272,14 @@ async function findSnapshotsDivergingFromSegment(
   segment: SegmentOutline,
   signal: AbortSignal | undefined,
 ): Promise<HistoryPiece[]> {
-  const differingPieces: HistoryPiece[] = [];
+  const divergingSnapshots: HistoryPiece[] = [];
   for (const earlierPiece of earlier)
     if (
       !isSegment(earlierPiece) &&
       (await findPiecesDivergingFromSnapshot(cluster, earlierPiece, [segment], signal)).length > 0
     )
-      differingPieces.push(earlierPiece);
-  return differingPieces;
+      divergingSnapshots.push(earlierPiece);
+  return divergingSnapshots;
 }
 
 /** Compares other pieces with the rows that a snapshot still has of their revisions. */
@@ -283,13 +292,13 @@ async function findPiecesDivergingFromSnapshot(
   const comparablePieces = earlier.filter((each) => getLastRevision(each) < snapshot.revision);
   if (comparablePieces.length === 0 || snapshot.encoding !== 'rows' || snapshot.proof === 'mismatch')
     return [];
-  const revisions = comparablePieces.flatMap((each) => [...listCheckpoints(each).keys()]);
+  const checkpointRevisions = comparablePieces.flatMap((each) => [...listCheckpoints(each).keys()]);
   const loadCheckpoints = async () =>
     readCheckpoints(
       cluster,
       (await readSnapshot(cluster, snapshot.id)).map,
       snapshot.compactRevision,
-      new Set(revisions),
+      new Set(checkpointRevisions),
     );
   const snapshotCheckpoints = await ignoreObjectError(loadCheckpoints(), signal);
   return snapshotCheckpoints === undefined

@@ -62,14 +62,14 @@ export async function readTimelinesAndAllSegments(
   // If all snapshots are imported, read the whole change log. An imported file may carry the time of its import, so
   // much older segments can have newer writes.
   const hasOnlyImports = snapshots.every(({ etcd }) => etcd.clusterId === undefined);
-  const oldestMs = hasOnlyImports
+  const readFromMs = hasOnlyImports
     ? 0
     : snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), sinceMs);
   const skippedObjects: SkippedObject[] = [];
   // Start reading before the oldest snapshot, because the write times of its last revisions are in earlier segments.
   const segments = await readSegmentOutlines(
     cluster,
-    new Date(Math.max(1, oldestMs - 2 * SKEW_MS)),
+    new Date(Math.max(1, readFromMs - 2 * SKEW_MS)),
     signal,
     (each) => skippedObjects.push(each),
   );
@@ -88,22 +88,32 @@ async function groupIntoTimelines(
 ): Promise<readonly Timeline[]> {
   const unnumberedSegments = segments.filter(({ timeline }) => timeline === undefined);
   const timelineDrafts = await deriveTimelines(cluster, snapshots, unnumberedSegments, signal);
-  const findTimelineOfSegment = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
-    const clusterDrafts = timelineDrafts.filter((draft) => draft.etcdCluster === etcdCluster);
-    const derivedTimeline =
-      timeline === 1 ? clusterDrafts.findLast(({ number }) => number === undefined) : undefined;
-    return clusterDrafts.findLast(({ number }) => number === timeline) ?? derivedTimeline;
+  const findTimelineOfSegment = ({
+    etcdCluster,
+    timeline: segmentTimelineNumber,
+  }: SegmentOutline): TimelineDraft | undefined => {
+    const etcdClusterTimelines = timelineDrafts.filter(
+      (timelineDraft) => timelineDraft.etcdCluster === etcdCluster,
+    );
+    const unnumberedTimeline =
+      segmentTimelineNumber === 1
+        ? etcdClusterTimelines.findLast(({ number }) => number === undefined)
+        : undefined;
+    return (
+      etcdClusterTimelines.findLast(({ number }) => number === segmentTimelineNumber) ?? unnumberedTimeline
+    );
   };
   for (const segment of segments)
     if (segment.timeline !== undefined) findTimelineOfSegment(segment)?.segments.push(segment);
   const branches: (Branch & Pick<TimelineDraft, 'number'>)[] = [];
-  for (const draft of timelineDrafts) {
+  for (const timelineDraft of timelineDrafts) {
     const hasRecordedTimelineNumber =
-      draft.number !== undefined || draft.segments.some(({ timeline }) => timeline !== undefined);
+      timelineDraft.number !== undefined ||
+      timelineDraft.segments.some(({ timeline }) => timeline !== undefined);
     for (const branch of hasRecordedTimelineNumber
-      ? await splitTimelineIntoBranches(cluster, draft, signal)
-      : [draft])
-      branches.push({ ...branch, number: draft.number });
+      ? await splitTimelineIntoBranches(cluster, timelineDraft, signal)
+      : [timelineDraft])
+      branches.push({ ...branch, number: timelineDraft.number });
   }
   const indexBySnapshot = new Map(snapshots.map((each, index) => [each, index]));
   let timelineNumber = 0;
@@ -125,15 +135,24 @@ export async function readSegmentsAfterSnapshot(
   base: SnapshotSummary,
   signal?: AbortSignal,
 ): Promise<readonly SegmentOutline[]> {
-  const { clusterId, timeline } = base.etcd;
+  const { clusterId, timeline: baseTimelineNumber } = base.etcd;
   if (clusterId === undefined) return [];
   const allSegments = await readSegmentOutlines(cluster, new Date(base.time), signal);
-  const clusterSegments = allSegments.filter(({ etcdCluster }) => etcdCluster === clusterId);
-  if (clusterSegments.length === 0) return clusterSegments;
-  if (timeline !== undefined && clusterSegments.every((segment) => segment.timeline !== undefined)) {
-    const segments = clusterSegments.filter((segment) => segment.timeline === timeline);
-    const [branch] = await splitTimelineIntoBranches(cluster, { snapshots: [base], segments }, signal);
-    if (branch?.segments.length === segments.length) return segments;
+  const sameEtcdClusterSegments = allSegments.filter(({ etcdCluster }) => etcdCluster === clusterId);
+  if (sameEtcdClusterSegments.length === 0) return sameEtcdClusterSegments;
+  if (
+    baseTimelineNumber !== undefined &&
+    sameEtcdClusterSegments.every((segment) => segment.timeline !== undefined)
+  ) {
+    const sameTimelineSegments = sameEtcdClusterSegments.filter(
+      (segment) => segment.timeline === baseTimelineNumber,
+    );
+    const [branch] = await splitTimelineIntoBranches(
+      cluster,
+      { snapshots: [base], segments: sameTimelineSegments },
+      signal,
+    );
+    if (branch?.segments.length === sameTimelineSegments.length) return sameTimelineSegments;
   }
   // The other snapshots decide which segments belong to this one, as they do in the catalog.
   const otherSnapshots = (await listSnapshots([cluster])).snapshots

@@ -49,14 +49,14 @@ function findLongestEndedPeriod(timeMs: number, nowMs: number): IndexPeriod | un
  * @throws StorageError; the signal's reason
  */
 export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal): Promise<void> {
-  const earliestMs = nowMs - (nowMs % DAY_MS) - DAY_MS;
-  const indexes = await listHeaderIndexes(cluster, earliestMs, signal);
-  const indexedUntilMs = indexes
+  const startOfYesterdayMs = nowMs - (nowMs % DAY_MS) - DAY_MS;
+  const listedIndexObjects = await listHeaderIndexes(cluster, startOfYesterdayMs, signal);
+  const indexedUntilMs = listedIndexObjects
     .map(({ id }) => parseIndexPeriod(id).untilMs)
-    .reduce((latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest), earliestMs);
+    .reduce((latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest), startOfYesterdayMs);
   const firstPeriod = findLongestEndedPeriod(indexedUntilMs, nowMs);
   if (firstPeriod !== undefined)
-    await writeIndexes(cluster, indexes, firstPeriod.fromMs, nowMs, 'indexes', signal);
+    await writeIndexes(cluster, listedIndexObjects, firstPeriod.fromMs, nowMs, 'indexes', signal);
 }
 
 /**
@@ -118,23 +118,23 @@ async function writeIndexIfStale(
 ): Promise<void> {
   const { period } = content;
   // Do not reuse indexes from an earlier key epoch. The old key may have been stolen, and a copy of the store would ignore them.
-  const indexes = (await readCurrentIndexes(cluster, listedIndexes, signal)).filter(
+  const currentEpochIndexes = (await readCurrentIndexes(cluster, listedIndexes, signal)).filter(
     ({ epoch }) => epoch >= cluster.ring.epoch,
   );
-  const indexContent = await collectIndexContent(cluster, content, indexes, signal);
+  const indexContent = await collectIndexContent(cluster, content, currentEpochIndexes, signal);
   if (indexContent.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
-  const [index] = indexes;
+  const [existingIndex] = currentEpochIndexes;
   const isUpToDate =
-    indexes.length === 1 &&
+    currentEpochIndexes.length === 1 &&
     withoutSupersededIndexes(listedIndexes).every(({ id }) => containsPeriod(parseIndexPeriod(id), period)) &&
-    indexContent.entries.every(({ id, size }) => index!.objects.get(id)?.size === size) &&
-    indexContent.snapshots.every(({ id }) => index!.snapshots.some((each) => each.id === id));
+    indexContent.entries.every(({ id, size }) => existingIndex!.objects.get(id)?.size === size) &&
+    indexContent.snapshots.every(({ id }) => existingIndex!.snapshots.some((each) => each.id === id));
   if (isUpToDate) return;
-  const { entries, snapshots } =
-    source === 'objects' && indexes.length > 0
+  const { entries: indexEntries, snapshots } =
+    source === 'objects' && currentEpochIndexes.length > 0
       ? await collectIndexContent(cluster, content, [], signal)
       : indexContent;
-  await putHeaderIndexIfItFits(cluster, period, entries, snapshots, signal);
+  await putHeaderIndexIfItFits(cluster, period, indexEntries, snapshots, signal);
 }
 
 async function collectIndexContent(
@@ -143,21 +143,21 @@ async function collectIndexContent(
   indexes: readonly HeaderIndex[],
   signal: AbortSignal | undefined,
 ): Promise<{ readonly entries: IndexEntry[]; readonly snapshots: IndexedSummary[] }> {
-  const entries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(
+  const indexEntries = (await readHeadersByObject(cluster, objects, indexes, signal)).map(
     ({ object, epoch, headers }) => toIndexEntry(object, epoch, headers),
   );
-  const indexedSnapshots = new Map(
+  const indexedSummariesById = new Map(
     indexes.flatMap(({ snapshots }) => snapshots.map((each) => [each.id, each])),
   );
   const readEncryptedSummary = async (id: string): Promise<IndexedSummary[]> => {
-    if (indexedSnapshots.has(id)) return [indexedSnapshots.get(id)!];
+    if (indexedSummariesById.has(id)) return [indexedSummariesById.get(id)!];
     const record = await ignoreObjectError(readRecordWithoutDecrypting(cluster, id), signal);
     return record === undefined
       ? []
       : [{ id, epoch: record.epoch, summary: Buffer.from(record.encryptedSummary).toString('base64') }];
   };
   return {
-    entries,
+    entries: indexEntries,
     snapshots: (await mapConcurrently(snapshotIds, READS_AT_ONCE, readEncryptedSummary)).flat(),
   };
 }

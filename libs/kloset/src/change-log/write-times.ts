@@ -15,10 +15,10 @@ const MAX_ENTRIES = 512;
  */
 export function encodeWriteTimes(times: readonly WriteTime[], maxEntries = MAX_ENTRIES): string {
   const spanMs = (times.at(-1)?.[1] ?? 0) - (times[0]?.[1] ?? 0);
-  const stepMs = times.length <= maxEntries ? 1 : Math.min(1000, Math.ceil((spanMs + 1) / maxEntries));
+  const resolutionMs = times.length <= maxEntries ? 1 : Math.min(1000, Math.ceil((spanMs + 1) / maxEntries));
   const writer = new ByteWriter();
   let previousWrite: WriteTime = [0, 0];
-  for (const entry of keepLastPerInterval(times, stepMs)) {
+  for (const entry of keepLastPerInterval(times, resolutionMs)) {
     writer.varint(entry[0] - previousWrite[0]).varint(entry[1] - previousWrite[1]);
     previousWrite = entry;
   }
@@ -35,13 +35,16 @@ export function keepLastPerInterval(times: readonly WriteTime[], stepMs: number)
 /** Returns the encoded write times of a segment. Version 0.1 recorded only seconds, so the end of the second is the bound. */
 export function getEncodedWriteTimes({
   writeTimes,
-  times,
+  times: secondPrecisionTimes,
 }: Pick<SegmentHeader, 'writeTimes' | 'times'>): string {
   if (writeTimes !== undefined) return writeTimes;
   let latestTime = 0;
-  const sortedTimes = times.toSorted(([a], [b]) => a - b);
+  const sortedTimes = secondPrecisionTimes.toSorted(([a], [b]) => a - b);
   return encodeWriteTimes(
-    sortedTimes.map(([main, second]) => [main, (latestTime = Math.max(latestTime, second * 1000 + 999))]),
+    sortedTimes.map(([revision, second]) => [
+      revision,
+      (latestTime = Math.max(latestTime, second * 1000 + 999)),
+    ]),
   );
 }
 

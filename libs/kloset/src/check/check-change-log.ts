@@ -43,71 +43,79 @@ export async function checkChangeLog(
   listed: readonly ListedSegment[] | undefined,
   snapshots: readonly SnapshotExtent[],
 ): Promise<readonly string[]> {
-  const { id, cluster, storage, options, report } = check;
-  const clusterLocation = { store: { storage, id: '', created: '' }, id };
+  const { id: clusterId, cluster, storage, options, report } = check;
+  const keylessCluster = { store: { storage, id: '', created: '' }, id: clusterId };
   const existingObjects =
-    listed ?? (await catchErrorAsFinding(() => listAllChangeLogObjects(clusterLocation, options.signal)));
+    listed ?? (await catchErrorAsFinding(() => listAllChangeLogObjects(keylessCluster, options.signal)));
   if (isFinding(existingObjects)) {
     report.warnings.push(`the change log could not be listed: ${existingObjects.found.message}`);
     return [];
   }
-  const deletedSegments = new Set(listDeletedSegments(id, check.removed));
+  const deletedSegments = new Set(listDeletedSegments(clusterId, check.removed));
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
   // Damage notes do not name change-log objects, so a repair reads every change-log object.
-  const readsAll =
+  const shouldReadAllObjects =
     options.reads === 'noted' ||
     (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
   // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
   const objectsToRead = allObjects.filter(
-    (each) => readsAll || deletedSegments.has(each) || check.shouldReadObject(getIdSuffix(each.id)),
+    (each) =>
+      shouldReadAllObjects || deletedSegments.has(each) || check.shouldReadObject(getIdSuffix(each.id)),
   );
   const objectsToReadSet = new Set(objectsToRead);
   for (const listedObject of allObjects)
     if (!objectsToReadSet.has(listedObject)) report.countSkippedObject(listedObject.size);
-  const segments: CheckedSegment[] = [];
+  const checkedSegments: CheckedSegment[] = [];
   const listedObjectsById = new Map(objectsToRead.map((each) => [each.id, each]));
   let revokedKeyObjectCount = 0;
-  const indexes = objectsToRead.filter((each) => isIndexId(each.id));
+  const headerIndexObjects = objectsToRead.filter((each) => isIndexId(each.id));
   const segmentObjects = objectsToRead.filter((each) => !isIndexId(each.id));
-  const indexEntryDigests = new Map<string, string>();
+  const expectedEntryDigestByObject = new Map<string, string>();
   const checkSegmentsOfObject = (objectId: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
     decryptUnlessKeyTooOld(check, () => {
-      const openedSegments = decodeAndVerifySegments(cluster, objectId, bytes);
+      const decodedSegments = decodeAndVerifySegments(cluster, objectId, bytes);
       if (options.readData === true)
-        for (const openedSegment of openedSegments) requireDecodableSegmentRows(cluster, openedSegment);
-      const validHeaders = decodeUnrevokedHeaders(cluster, listedObjectsById.get(objectId)!, bytes);
-      if (indexes.length > 0 && validHeaders.length === openedSegments.length) {
-        const entry = toIndexEntry(
+        for (const decodedSegment of decodedSegments) requireDecodableSegmentRows(cluster, decodedSegment);
+      const unrevokedHeaders = decodeUnrevokedHeaders(cluster, listedObjectsById.get(objectId)!, bytes);
+      if (headerIndexObjects.length > 0 && unrevokedHeaders.length === decodedSegments.length) {
+        const expectedIndexEntry = toIndexEntry(
           listedObjectsById.get(objectId)!,
           decodeHeader(getObjectMagic(objectId), bytes, objectId),
-          validHeaders,
+          unrevokedHeaders,
         );
-        indexEntryDigests.set(`${entry.id} ${entry.size}`, digestIndexEntry(entry));
+        expectedEntryDigestByObject.set(
+          `${expectedIndexEntry.id} ${expectedIndexEntry.size}`,
+          digestIndexEntry(expectedIndexEntry),
+        );
       }
-      if (validHeaders.length < openedSegments.length) revokedKeyObjectCount++;
-      const validIds = new Set(validHeaders.map((header) => header.id));
-      for (const header of openedSegments)
-        segments.push({ ...toCheckedSegment(header), isIgnored: !validIds.has(header.id) });
+      if (unrevokedHeaders.length < decodedSegments.length) revokedKeyObjectCount++;
+      const unrevokedSegmentIds = new Set(unrevokedHeaders.map((header) => header.id));
+      for (const header of decodedSegments)
+        checkedSegments.push({ ...toCheckedSegment(header), isIgnored: !unrevokedSegmentIds.has(header.id) });
     });
   };
   for (const [magic, objects] of Map.groupBy(segmentObjects, (each) => getObjectMagic(each.id))) {
-    const names = new Map(objects.map((each) => [each.id, changeLogObjectName(id, each.id)]));
-    await checkSmallObjects(check, magic, names, checkSegmentsOfObject, SEGMENT_BYTES.most);
+    const objectNamesById = new Map(
+      objects.map((each) => [each.id, changeLogObjectName(clusterId, each.id)]),
+    );
+    await checkSmallObjects(check, magic, objectNamesById, checkSegmentsOfObject, SEGMENT_BYTES.most);
   }
-  await checkHeaderIndexes(check, indexes, indexEntryDigests);
+  await checkHeaderIndexes(check, headerIndexObjects, expectedEntryDigestByObject);
   if (cluster === undefined) {
     if (segmentObjects.length > 0)
-      report.warnings.push(`only a check with a key finds missing change-log segments of cluster ${id}`);
+      report.warnings.push(
+        `only a check with a key finds missing change-log segments of cluster ${clusterId}`,
+      );
     return [];
   }
   if (revokedKeyObjectCount > 0)
     report.warnings.push(
-      `${formatCountWithNoun(revokedKeyObjectCount, 'change-log object')} of cluster ${id} arrived after a key rotation with the old key, so restores ignore them. ` +
+      `${formatCountWithNoun(revokedKeyObjectCount, 'change-log object')} of cluster ${clusterId} arrived after a key rotation with the old key, so restores ignore them. ` +
         'If this store is a copy, prune its source and copy again. Otherwise give the follower a new key.',
     );
   const damagedObjects = segmentObjects.filter(
-    (each) => !deletedSegments.has(each) && check.findings.has(changeLogObjectName(id, each.id)),
+    (each) => !deletedSegments.has(each) && check.findings.has(changeLogObjectName(clusterId, each.id)),
   );
   const segmentsInDamagedObjects = await readSegmentsOfDamagedObjects(
     cluster,
@@ -115,7 +123,12 @@ export async function checkChangeLog(
     options.signal,
   );
   if (objectsToRead.length === allObjects.length)
-    await reportHolesAndGaps(check, [...segments, ...segmentsInDamagedObjects], snapshots, existingObjects);
+    await reportHolesAndGaps(
+      check,
+      [...checkedSegments, ...segmentsInDamagedObjects],
+      snapshots,
+      existingObjects,
+    );
   return segmentsInDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
 }
 
@@ -124,10 +137,10 @@ export async function checkChangeLog(
  * indexed headers.
  */
 async function partialCheckSuspectsHole(
-  { cluster, options: { reads, signal } }: ClusterCheck,
+  { cluster, options: { reads: readScope, signal } }: ClusterCheck,
   snapshots: readonly SnapshotExtent[],
 ): Promise<boolean> {
-  if (cluster === undefined || typeof reads !== 'object') return false;
+  if (cluster === undefined || typeof readScope !== 'object') return false;
   const outlines = await ignoreObjectError(readSegmentOutlines(cluster, new Date(1), signal), signal);
   return (
     outlines === undefined ||
@@ -164,49 +177,52 @@ async function reportHolesAndGaps(
   snapshots: readonly SnapshotExtent[],
   listed: readonly ListedSegment[],
 ): Promise<void> {
-  const { id, cluster, report, options } = check;
-  const holes = findClusterHoles(segments, snapshots).filter(({ isAcknowledged }) => !isAcknowledged);
+  const { id: clusterId, cluster, report, options } = check;
+  const unacknowledgedHoles = findClusterHoles(segments, snapshots).filter(
+    ({ isAcknowledged }) => !isAcknowledged,
+  );
   // List the objects again before reporting a hole, because a prune may have deleted or merged some while they were read.
   const currentObjects =
-    holes.length === 0 ? listed : await listAllChangeLogObjects(cluster!, options.signal);
+    unacknowledgedHoles.length === 0 ? listed : await listAllChangeLogObjects(cluster!, options.signal);
   const existingSegmentIds = new Set(currentObjects.map((each) => getSegmentId(each.id)));
   const allListedStillExist = listed.every((each) => existingSegmentIds.has(getSegmentId(each.id)));
-  for (const hole of allListedStillExist ? holes : []) {
-    const { id: nextId, previous } = hole.next;
+  for (const hole of allListedStillExist ? unacknowledgedHoles : []) {
+    const { id: nextId, previous: previousSegmentId } = hole.next;
     // If the preceding segment's object exists, it has already been reported as corrupt.
-    if (previous !== undefined && existingSegmentIds.has(previous)) continue;
-    const objectName = changeLogObjectName(id, previous ?? nextId);
+    if (previousSegmentId !== undefined && existingSegmentIds.has(previousSegmentId)) continue;
+    const objectName = changeLogObjectName(clusterId, previousSegmentId ?? nextId);
     const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${nextId} is missing.`;
     addFinding(check, objectName, { problem: 'missing', message });
   }
-  for (const { missed: retraction, isIgnored } of segments)
-    if (retraction !== undefined && isIgnored !== true)
-      report.gaps.push({ cluster: id, after: retraction[0], to: retraction[1] - 1 });
+  for (const { missed: retractedRange, isIgnored: hasRevokedKey } of segments)
+    if (retractedRange !== undefined && hasRevokedKey !== true)
+      report.gaps.push({ cluster: clusterId, after: retractedRange[0], to: retractedRange[1] - 1 });
   for (const gap of findGaps(
     segments.filter((each) => recordsEtcdHistory(each) && each.isIgnored !== true),
     snapshots,
   ))
-    if (!holes.some(({ after }) => after === gap.after)) report.gaps.push({ cluster: id, ...gap });
+    if (!unacknowledgedHoles.some(({ after }) => after === gap.after))
+      report.gaps.push({ cluster: clusterId, ...gap });
 }
 
 /** @throws KlosetStoreError if the rows cannot be decrypted or decoded */
 function requireDecodableSegmentRows(
   { ring, id }: Cluster,
-  { id: segment, chunk }: Pick<Segment, 'id' | 'chunk'>,
+  { id: segmentId, chunk }: Pick<Segment, 'id' | 'chunk'>,
 ): void {
   const chunkContext = { store: ring.store, cluster: id };
-  const rows = openChunk(
+  const openedChunk = openChunk(
     chunk,
     (epoch) => ring.dataPrivateKey(epoch),
     chunkContext,
-    changeLogObjectName(id, segment),
+    changeLogObjectName(id, segmentId),
   );
-  decodeRowsPayload(rows.decryptIndex(), rows.decryptValues());
+  decodeRowsPayload(openedChunk.decryptIndex(), openedChunk.decryptValues());
 }
 
 function findGaps(segments: readonly CheckedSegment[], snapshots: readonly SnapshotExtent[]): RevisionSpan[] {
   const gaps: RevisionSpan[] = [];
-  for (const [key, timelineSegments] of Map.groupBy(segments, (each) =>
+  for (const [timelineKey, timelineSegments] of Map.groupBy(segments, (each) =>
     buildClusterTimelineKey(each.etcdCluster, each.timeline),
   )) {
     const lastRevision = timelineSegments.reduce((maxRevision, { to }) => Math.max(maxRevision, to), 0);
@@ -215,7 +231,7 @@ function findGaps(segments: readonly CheckedSegment[], snapshots: readonly Snaps
       Infinity,
     );
     const snapshotSpans = snapshots
-      .filter(({ etcd }) => buildClusterTimelineKey(etcd.clusterId, etcd.timeline) === key)
+      .filter(({ etcd }) => buildClusterTimelineKey(etcd.clusterId, etcd.timeline) === timelineKey)
       .map(({ encoding, compactRevision, revision: to }) => ({
         after: encoding === 'rows' ? compactRevision : to,
         to,

@@ -17,7 +17,7 @@ import { type Cluster, listClusterObjects, MAX_DELETION_LIST_BYTES } from '../cl
 import { decryptClusterName } from '../cluster/cluster-config.ts';
 import { classifyRetiredKeyWrite } from '../keys/late-writes-with-retired-keys.ts';
 import { parseIncompleteMarker } from '../damage/snapshot-losses.ts';
-import { decryptMarker } from '../markers/markers.ts';
+import { verifyAndDecryptMarker } from '../markers/markers.ts';
 import { MAX_NOTED_OBJECTS, decryptDamageNote, putDamageNote } from '../damage/damage-notes.ts';
 import {
   readUnverifiedReplacements,
@@ -49,7 +49,7 @@ import {
   type Share,
   computeDigestRangeToRead,
 } from './check-reports.ts';
-import { checkSnapshots } from './check-snapshots.ts';
+import { verifySnapshotHashes } from './check-snapshots.ts';
 import { type CheckOptions, type CheckProblem, type ProblemKind } from './check-types.ts';
 import { createTableSectionComparator, createChunkVerifier } from './verify-chunks.ts';
 import {
@@ -74,13 +74,17 @@ export async function checkCluster(
   cluster: Cluster | undefined,
   options: CheckOptions,
   report: Report,
-  { removed, listings, changeLogs }: Pick<Survey, 'removed' | 'listings' | 'changeLogs'>,
+  {
+    removed: deletedObjectsByName,
+    listings: listingsByCluster,
+    changeLogs: changeLogObjectsByCluster,
+  }: Pick<Survey, 'removed' | 'listings' | 'changeLogs'>,
 ): Promise<void> {
   const listing = withDeletedObjects(
-    listings?.get(id) ??
+    listingsByCluster?.get(id) ??
       (await listClusterObjects({ store: { storage, id: '', created: '' }, id }, options.signal)),
     id,
-    removed,
+    deletedObjectsByName,
   );
   const now = options.now?.() ?? new Date();
   const shouldStoreReport =
@@ -96,7 +100,7 @@ export async function checkCluster(
     incomplete: new Map(),
     lost: new Set(),
   };
-  const check: ClusterCheck = {
+  const clusterCheckState: ClusterCheck = {
     storage,
     options,
     report,
@@ -108,44 +112,51 @@ export async function checkCluster(
       options.reads === 'noted'
         ? knownDamage.damaged.has(digest) || knownDamage.lost.has(digest)
         : isDigestInReadRange(digestRangeToRead, digest),
-    removed,
+    removed: deletedObjectsByName,
     needs: createNeededObjectIndex(),
     findings: new Map(),
     frozenObjectNames: new Set(),
   };
-  const initialCounts = {
+  const totalsBeforeCluster = {
     done: { ...report.readTotals },
     left: { ...report.frozenTotals },
     snapshots: report.snapshots.length,
   };
-  await checkMetadataObjects(check, knownDamage);
+  await checkMetadataObjects(clusterCheckState, knownDamage);
   const snapshotExtents =
-    cluster === undefined ? await checkWithoutKey(check) : await checkWithKey(check, cluster);
+    cluster === undefined
+      ? await checkWithoutKey(clusterCheckState)
+      : await checkWithKey(clusterCheckState, cluster);
   const corruptSegmentDigests = await checkChangeLog(
-    check,
-    changeLogs && (changeLogs.get(id) ?? []),
+    clusterCheckState,
+    changeLogObjectsByCluster && (changeLogObjectsByCluster.get(id) ?? []),
     snapshotExtents,
   );
 
-  const allProblems = await dropProblemsOfPrunedSnapshots(check, collectProblems(check));
-  const knownLosses = new Set(allProblems.filter((problem) => isKnownLoss(check, problem)));
-  const problems = allProblems.filter((problem) => !knownLosses.has(problem));
-  const incompleteSnapshots = [...knownDamage.incomplete.keys()].filter((snapshot) =>
-    listing.snapshots.includes(snapshot),
+  const allProblems = await dropProblemsOfPrunedSnapshots(
+    clusterCheckState,
+    collectProblems(clusterCheckState),
   );
-  report.problems.push(...problems);
+  const knownLosses = new Set(allProblems.filter((problem) => isKnownLoss(clusterCheckState, problem)));
+  const problemsExceptKnownLosses = allProblems.filter((problem) => !knownLosses.has(problem));
+  const incompleteSnapshotIds = [...knownDamage.incomplete.keys()].filter((snapshotId) =>
+    listing.snapshots.includes(snapshotId),
+  );
+  report.problems.push(...problemsExceptKnownLosses);
   report.knownLosses.push(...knownLosses);
-  report.incomplete.push(...incompleteSnapshots.map((snapshot) => ({ cluster: id, snapshot })));
-  addOrphanCountsToReport(check);
+  report.incomplete.push(
+    ...incompleteSnapshotIds.map((snapshotId) => ({ cluster: id, snapshot: snapshotId })),
+  );
+  addOrphanCountsToReport(clusterCheckState);
   if (cluster === undefined) return;
-  await writeDamageNotes(check, cluster, allProblems, knownDamage.damaged, corruptSegmentDigests);
+  await writeDamageNotes(clusterCheckState, cluster, allProblems, knownDamage.damaged, corruptSegmentDigests);
   if (!shouldStoreReport) return;
   const clusterResult: CheckedCluster = {
-    problems,
-    snapshots: report.snapshots.length - initialCounts.snapshots,
-    incomplete: incompleteSnapshots.length,
-    read: subtractObjectAndByteCounts(report.readTotals, initialCounts.done),
-    frozen: subtractObjectAndByteCounts(report.frozenTotals, initialCounts.left),
+    problems: problemsExceptKnownLosses,
+    snapshots: report.snapshots.length - totalsBeforeCluster.snapshots,
+    incomplete: incompleteSnapshotIds.length,
+    read: subtractObjectAndByteCounts(report.readTotals, totalsBeforeCluster.done),
+    frozen: subtractObjectAndByteCounts(report.frozenTotals, totalsBeforeCluster.left),
     rows: options.readData === true,
     changeLog: options.changeLogResults?.get(cluster.id),
     share:
@@ -173,12 +184,13 @@ interface KnownDamage {
 }
 
 function chooseDigestRangeToRead(
-  reads: CheckOptions['reads'],
+  readScope: CheckOptions['reads'],
   now: Date,
   previousProgress: ReadProgress | undefined,
 ): Share {
-  if (typeof reads === 'object') return computeDigestRangeToRead(reads.allWithinMs, now, previousProgress);
-  return reads === undefined || reads === 'all' ? FULL_SHARE : EMPTY_SHARE;
+  if (typeof readScope === 'object')
+    return computeDigestRangeToRead(readScope.allWithinMs, now, previousProgress);
+  return readScope === undefined || readScope === 'all' ? FULL_SHARE : EMPTY_SHARE;
 }
 
 function subtractObjectAndByteCounts<Of extends { readonly objects: number; readonly bytes: number }>(
@@ -212,15 +224,15 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
     [...listing.deletionLists.keys()].map((each) => [each, deletionListName(id, each)]),
   );
   await checkSmallObjects(check, 'KLD', deletionListNamesById, () => undefined, MAX_DELETION_LIST_BYTES);
-  const readsAll = options.reads === undefined || options.reads === 'all';
+  const isFullCheck = options.reads === undefined || options.reads === 'all';
   for (const [kind, ids] of Object.entries(listing.markers) as [MarkerKind, readonly string[]][]) {
     // Only a full check reads the reports, because they are numerous and no snapshot depends on them.
-    if (kind === 'report' && !readsAll) continue;
+    if (kind === 'report' && !isFullCheck) continue;
     const markerNamesById = new Map(ids.map((each) => [each, markerName(id, kind, each)]));
     await checkSmallObjects(check, 'KLM', markerNamesById, (each, bytes) => {
       const marker =
         cluster !== undefined
-          ? decryptUnlessKeyTooOld(check, () => decryptMarker(cluster, kind, each, bytes))
+          ? decryptUnlessKeyTooOld(check, () => verifyAndDecryptMarker(cluster, kind, each, bytes))
           : undefined;
       if (marker !== undefined && kind === 'incomplete')
         knownDamage.incomplete.set(each, new Set(parseIncompleteMarker(marker)?.objects));
@@ -235,10 +247,12 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
         ? await readUnverifiedReplacements(clusterLocation, options.signal)
         : [];
   for (const [digest, replacement] of replacements) knownDamage.replacements.set(digest, replacement);
-  for (const [snapshot, objects] of knownDamage.incomplete) {
-    const lostChunks = await findStillLostChunks(clusterLocation, replacedDigests, [...objects]);
-    knownDamage.incomplete.set(snapshot, lostChunks);
-    for (const digest of lostChunks) knownDamage.lost.add(digest);
+  for (const [snapshotId, markedLostDigests] of knownDamage.incomplete) {
+    const stillLostDigests = await findStillLostChunks(clusterLocation, replacedDigests, [
+      ...markedLostDigests,
+    ]);
+    knownDamage.incomplete.set(snapshotId, stillLostDigests);
+    for (const digest of stillLostDigests) knownDamage.lost.add(digest);
   }
   await checkRootCopies(check);
 }
@@ -260,10 +274,10 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
   const snapshotExtents: SnapshotExtent[] = [];
   await checkRecords(
     check,
-    (snapshot, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshot, record),
-    (snapshot, record, content) => {
-      reportIfMadeWithRetiredKey(check, cluster, snapshot, record);
-      checkSnapshotMap(check, snapshot, record, content, chunkClaims);
+    (snapshotId, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshotId, record),
+    (snapshotId, record, content) => {
+      reportIfMadeWithRetiredKey(check, cluster, snapshotId, record);
+      checkSnapshotMap(check, snapshotId, record, content, chunkClaims);
       if (content === undefined) return;
       const { id, etcd, encoding, compactRevision, revision } = content.summary;
       snapshotExtents.push({
@@ -275,24 +289,25 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
       });
     },
   );
-  for (const { chunk, snapshot } of chunkClaims.contradictions) {
-    const name = snapshotRecordName(check.id, snapshot);
+  for (const { chunk: chunkDigest, snapshot: snapshotId } of chunkClaims.contradictions) {
+    const name = snapshotRecordName(check.id, snapshotId);
     addFinding(check, name, {
       problem: 'inconsistent',
-      message: `${name} and an older record disagree about whether the chunk ${chunk} holds rows or blocks.`,
+      message: `${name} and an older record disagree about whether the chunk ${chunkDigest} holds rows or blocks.`,
     });
   }
   const { tableSectionsByChunk, checkTable } = createTableChecker(check, cluster, chunkClaims);
-  const { readData = false, reads = 'all' } = check.options;
+  const { readData: shouldVerifyRows = false, reads: readScope = 'all' } = check.options;
   // Verifying a chunk's rows needs its table, even if this partial check would otherwise skip the table.
-  const shouldReadTable = (table: string): boolean =>
-    check.shouldReadObject(table) ||
-    (readData && chunkClaims.listClaimsForTable(table).some(({ digest }) => check.shouldReadObject(digest)));
+  const shouldReadTable = (tableDigest: string): boolean =>
+    check.shouldReadObject(tableDigest) ||
+    (shouldVerifyRows &&
+      chunkClaims.listClaimsForTable(tableDigest).some(({ digest }) => check.shouldReadObject(digest)));
   await checkChunkOrTableDigests(check, 'table', checkTable, undefined, shouldReadTable);
   await reportRecordsContradictingTables(check, cluster, chunkClaims);
-  if (!readData) {
-    for (const chunk of tableSectionsByChunk.keys())
-      reportTableDisagreement(check, tableSectionsByChunk, chunk);
+  if (!shouldVerifyRows) {
+    for (const chunkDigest of tableSectionsByChunk.keys())
+      reportTableDisagreement(check, tableSectionsByChunk, chunkDigest);
     await checkChunkOrTableDigests(check, 'chunk', () => undefined);
     return snapshotExtents;
   }
@@ -312,7 +327,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
       createTableSectionComparator(tableSectionsByChunk),
     );
     chunkVerifier.reportUnreadChunkConflicts();
-    if (reads === 'all') await checkSnapshots(check, cluster, chunkVerifier, temporaryFolder);
+    if (readScope === 'all') await verifySnapshotHashes(check, cluster, chunkVerifier, temporaryFolder);
   } finally {
     chunkVerifier.keys.close();
   }
@@ -322,12 +337,12 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
 function reportIfMadeWithRetiredKey(
   check: ClusterCheck,
   { ring }: Cluster,
-  snapshot: string,
+  snapshotId: string,
   { epoch }: PlainRecord,
 ): void {
-  if (classifyRetiredKeyWrite(ring, epoch, snapshot, check.listing.arrivals.get(snapshot)) !== 'after')
+  if (classifyRetiredKeyWrite(ring, epoch, snapshotId, check.listing.arrivals.get(snapshotId)) !== 'after')
     return;
-  const name = snapshotRecordName(check.id, snapshot);
+  const name = snapshotRecordName(check.id, snapshotId);
   addFinding(check, name, {
     problem: 'ended-keys',
     message:
@@ -338,18 +353,21 @@ function reportIfMadeWithRetiredKey(
 
 /** Drops missing objects whose snapshots no longer exist, because they were pruned during the check. */
 async function dropProblemsOfPrunedSnapshots(
-  { storage, id, removed, options }: ClusterCheck,
+  { storage, id, removed: deletedObjectsByName, options }: ClusterCheck,
   problems: readonly CheckProblem[],
 ): Promise<readonly CheckProblem[]> {
   const mayBePruned = ({ kind, problem }: CheckProblem): boolean =>
     problem === 'missing' && (kind === 'chunk' || kind === 'table');
   if (!problems.some(mayBePruned)) return problems;
-  const knownNames = new Set(removed.keys());
-  for await (const { name } of storage.list(`${clusterPrefix(id)}snapshots/`, options)) knownNames.add(name);
+  const listedOrDeletedObjectNames = new Set(deletedObjectsByName.keys());
+  for await (const { name } of storage.list(`${clusterPrefix(id)}snapshots/`, options))
+    listedOrDeletedObjectNames.add(name);
   return problems.flatMap((problem) => {
     if (!mayBePruned(problem)) return [problem];
-    const neededBy = problem.neededBy.filter((snapshot) => knownNames.has(snapshotRecordName(id, snapshot)));
-    return neededBy.length === 0 ? [] : [{ ...problem, neededBy }];
+    const affectedSnapshotIds = problem.neededBy.filter((snapshotId) =>
+      listedOrDeletedObjectNames.has(snapshotRecordName(id, snapshotId)),
+    );
+    return affectedSnapshotIds.length === 0 ? [] : [{ ...problem, neededBy: affectedSnapshotIds }];
   });
 }
 
@@ -357,18 +375,30 @@ async function dropProblemsOfPrunedSnapshots(
  * Whether all affected snapshots already record this loss in an `incomplete` marker, so that it is not
  * reported again.
  */
-function isKnownLoss({ incomplete }: ClusterCheck, { object, neededBy }: CheckProblem): boolean {
-  const { id: digest } = parseObjectName(object);
-  return neededBy.length > 0 && neededBy.every((snapshot) => incomplete.get(snapshot)?.has(digest) === true);
+function isKnownLoss(
+  { incomplete: lostDigestsBySnapshot }: ClusterCheck,
+  { object: objectName, neededBy: affectedSnapshotIds }: CheckProblem,
+): boolean {
+  const { id: digest } = parseObjectName(objectName);
+  return (
+    affectedSnapshotIds.length > 0 &&
+    affectedSnapshotIds.every((snapshotId) => lostDigestsBySnapshot.get(snapshotId)?.has(digest) === true)
+  );
 }
 
-function addOrphanCountsToReport({ listing, needs, report, replacements }: ClusterCheck): void {
-  for (const [kind, listedObjects] of [
+function addOrphanCountsToReport({
+  listing,
+  needs: neededObjects,
+  report,
+  replacements,
+}: ClusterCheck): void {
+  for (const [kind, sizesByDigest] of [
     ['chunk', listing.chunks],
     ['table', listing.tables],
   ] as const) {
-    for (const [digest, size] of listedObjects) {
-      if (needs.get(kind, digest) !== undefined || findReplacement(replacements, kind, digest)) continue;
+    for (const [digest, size] of sizesByDigest) {
+      if (neededObjects.get(kind, digest) !== undefined || findReplacement(replacements, kind, digest))
+        continue;
       report.orphans.count++;
       report.orphans.bytes += size;
     }
@@ -393,14 +423,14 @@ export async function writeDamageNotes(
   corruptSegmentDigests: readonly string[] = [],
 ): Promise<void> {
   if (options.note === false) return;
-  const damagedDigests = problems
+  const newlyDamagedDigests = problems
     .filter(({ kind, problem }) => (kind === 'chunk' || kind === 'table') && !NOT_NOTED.has(problem))
-    .map(({ object }) => parseObjectName(object).id)
+    .map(({ object: objectName }) => parseObjectName(objectName).id)
     .concat(corruptSegmentDigests)
     .filter((digest) => !alreadyNoted.has(digest));
   try {
-    for (let start = 0; start < damagedDigests.length; start += MAX_NOTED_OBJECTS) {
-      const batch = damagedDigests.slice(start, start + MAX_NOTED_OBJECTS);
+    for (let start = 0; start < newlyDamagedDigests.length; start += MAX_NOTED_OBJECTS) {
+      const batch = newlyDamagedDigests.slice(start, start + MAX_NOTED_OBJECTS);
       await putDamageNote(cluster, { type: 'damaged', objects: batch }, options.now?.() ?? new Date());
       report.noted.push(...batch.filter((digest) => !corruptSegmentDigests.includes(digest)));
     }

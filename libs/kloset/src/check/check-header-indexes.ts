@@ -22,24 +22,30 @@ export async function checkHeaderIndexes(
   expectedEntryDigests: ReadonlyMap<string, string>,
 ): Promise<void> {
   const { cluster } = check;
-  const names = new Map(indexes.map(({ id }) => [id, changeLogObjectName(check.id, id)]));
+  const indexObjectNamesById = new Map(indexes.map(({ id }) => [id, changeLogObjectName(check.id, id)]));
   const verifyIndex = (id: string, bytes: Buffer): void => {
     if (cluster === undefined) return;
     decryptUnlessKeyTooOld(check, () => {
       const index = decryptHeaderIndex(cluster, id, bytes);
       for (const entry of index.objects.values()) {
-        const object = { id: entry.id, size: entry.size, modified: new Date(0) };
-        const claimedDigest = digestIndexEntry(
-          toIndexEntry(object, entry.epoch, decodeIndexEntry(index, entry, object)),
+        const syntheticListedObject = { id: entry.id, size: entry.size, modified: new Date(0) };
+        const storedEntryDigest = digestIndexEntry(
+          toIndexEntry(
+            syntheticListedObject,
+            entry.epoch,
+            decodeIndexEntry(index, entry, syntheticListedObject),
+          ),
         );
-        if ((expectedEntryDigests.get(`${entry.id} ${entry.size}`) ?? claimedDigest) === claimedDigest)
+        if (
+          (expectedEntryDigests.get(`${entry.id} ${entry.size}`) ?? storedEntryDigest) === storedEntryDigest
+        )
           continue;
         throw new KlosetStoreError(
           'object.malformed',
-          `${names.get(id)!} differs from the header in ${changeLogObjectName(check.id, entry.id)}`,
+          `${indexObjectNamesById.get(id)!} differs from the header in ${changeLogObjectName(check.id, entry.id)}`,
         );
       }
     });
   };
-  await checkSmallObjects(check, 'KLI', names, verifyIndex, SEGMENT_BYTES.most);
+  await checkSmallObjects(check, 'KLI', indexObjectNamesById, verifyIndex, SEGMENT_BYTES.most);
 }

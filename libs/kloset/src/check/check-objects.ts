@@ -1,5 +1,5 @@
 import { createHash, hash } from 'node:crypto';
-import { mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { isStorageError, type Storage } from '@etcd-kloset/storage';
 import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
@@ -34,32 +34,35 @@ export async function checkChunkOrTableDigests(
   shouldRead = check.shouldReadObject,
 ): Promise<void> {
   const { storage, options, report, listing, needs: neededObjects } = check;
-  const listedObjects = kind === 'chunk' ? listing.chunks : listing.tables;
-  const unlistedObjects = neededObjects.all.filter(
-    (need) => need.kind === kind && !listedObjects.has(need.digest),
+  const listedSizesByDigest = kind === 'chunk' ? listing.chunks : listing.tables;
+  const neededButUnlistedObjects = neededObjects.all.filter(
+    (need) => need.kind === kind && !listedSizesByDigest.has(need.digest),
   );
-  const digests = [...listedObjects.keys(), ...unlistedObjects.map(({ digest }) => digest)].filter(
+  const digests = [
+    ...listedSizesByDigest.keys(),
+    ...neededButUnlistedObjects.map(({ digest }) => digest),
+  ].filter(
     // Skip the originals of replaced objects, which are known to be lost.
     (digest) => findReplacement(check.replacements, kind, digest) === undefined,
   );
   if (order !== undefined) digests.sort(order);
 
-  const readObject = (digest: string) =>
+  const readAndHashUnlessSkipped = (digest: string) =>
     catchErrorAsFinding(async () => {
       const name = getObjectName(check, kind, digest);
-      const size = listedObjects.get(digest) ?? (await statSizeOrZero(check, name));
+      const size = listedSizesByDigest.get(digest) ?? (await statSizeOrZero(check, name));
       const isListedWithExpectedSize =
-        listedObjects.has(digest) && size === (neededObjects.get(kind, digest)?.size ?? size);
+        listedSizesByDigest.has(digest) && size === (neededObjects.get(kind, digest)?.size ?? size);
       if (isListedWithExpectedSize && !shouldRead(digest)) return { listed: size };
       const object = await readUnlessFrozen(() => readAndHashObject(storage, name, size, options.signal));
       if (object === FROZEN) return checkFrozenSize(name, size, neededObjects.get(kind, digest)?.size);
       report.countReadObject(object.size);
       return object;
     });
-  for await (const { item: digest, result: readResult } of mapInOrder(
+  for await (const { item: digest, result: readResult } of mapConcurrentlyInOrder(
     digests,
     READ_CONCURRENCY,
-    readObject,
+    readAndHashUnlessSkipped,
   )) {
     const name = getObjectName(check, kind, digest);
     const neededObject = neededObjects.get(kind, digest);
@@ -77,20 +80,20 @@ export async function checkChunkOrTableDigests(
       : findDigestOrSizeMismatch(readResult, digest, neededObject?.size);
     // An unneeded object that is missing now was pruned after the listing.
     if (damage?.problem === 'missing' && neededObject === undefined) continue;
-    const object =
+    const intactObject =
       damage === undefined
         ? readResult
         : await reportDamageAndFindOlderVersion(check, name, damage, neededObject);
-    if (object === undefined || isFinding(object)) continue;
-    const result = await catchErrorAsFinding(() =>
+    if (intactObject === undefined || isFinding(intactObject)) continue;
+    const contentCheckResult = await catchErrorAsFinding(() =>
       readUnlessFrozen(async () => {
-        decodeHeader(kind === 'chunk' ? 'KLC' : 'KLT', object.head, name);
-        await onIntact(object);
+        decodeHeader(kind === 'chunk' ? 'KLC' : 'KLT', intactObject.head, name);
+        await onIntact(intactObject);
       }),
     );
-    if (isFinding(result)) addFinding(check, name, result.found);
+    if (isFinding(contentCheckResult)) addFinding(check, name, contentCheckResult.found);
     // The thawed copy expired during the check.
-    else if (result === FROZEN) recordSkippedFrozenObject(check, name, object.size);
+    else if (contentCheckResult === FROZEN) recordSkippedFrozenObject(check, name, intactObject.size);
   }
 }
 
@@ -108,7 +111,7 @@ async function reportDamageAndFindOlderVersion(
     addFinding(check, name, finding);
     return undefined;
   }
-  const olderVersion = await tryRecoverFromOlderVersion(
+  const recoveryOutcome = await tryRecoverFromOlderVersion(
     check,
     name,
     finding,
@@ -119,8 +122,8 @@ async function reportDamageAndFindOlderVersion(
       return { name, size: bytes.length, digest: need.digest, head: headerBytes, bytes };
     },
   );
-  addFinding(check, name, olderVersion.found);
-  return olderVersion.result;
+  addFinding(check, name, recoveryOutcome.found);
+  return recoveryOutcome.result;
 }
 
 /**
@@ -128,9 +131,9 @@ async function reportDamageAndFindOlderVersion(
  * after the listing.
  */
 async function statSizeOrZero({ storage, options }: ClusterCheck, name: string): Promise<number> {
-  const info = await storage.stat(name, { signal: options.signal });
+  const objectInfo = await storage.stat(name, { signal: options.signal });
   // If the object is missing, the subsequent read reports it.
-  return info?.size ?? 0;
+  return objectInfo?.size ?? 0;
 }
 
 function getObjectName({ id }: ClusterCheck, kind: Kind, digest: string): string {
@@ -278,24 +281,28 @@ export async function checkSmallObjects(
       report.countReadObject(bytes.length);
       return bytes;
     });
-  for await (const { item, result: bytes } of mapInOrder(names, READ_CONCURRENCY, readObjectBytes)) {
-    const [id, name] = item;
+  for await (const { item: idAndName, result: bytesOrFinding } of mapConcurrentlyInOrder(
+    names,
+    READ_CONCURRENCY,
+    readObjectBytes,
+  )) {
+    const [id, name] = idAndName;
     const verifyObject = (each: Buffer): void => {
       decodeHeader(magic, verifyAndStripChecksumTrailer(each, name), name);
       onIntact(id, each);
     };
-    const result = isFinding(bytes)
-      ? bytes
+    const findingIfDamaged = isFinding(bytesOrFinding)
+      ? bytesOrFinding
       : await catchErrorAsFinding(() => {
-          verifyObject(bytes);
+          verifyObject(bytesOrFinding);
         });
-    if (!isFinding(result)) continue;
+    if (!isFinding(findingIfDamaged)) continue;
     // An object that is missing now was deleted after the listing.
-    if (result.found.problem === 'missing' && !check.removed.has(name)) continue;
+    if (findingIfDamaged.found.problem === 'missing' && !check.removed.has(name)) continue;
     const { found: finding } = await tryRecoverFromOlderVersion(
       check,
       name,
-      result.found,
+      findingIfDamaged.found,
       maxBytes,
       verifyObject,
     );

@@ -1,4 +1,4 @@
-import { countingStorage, type CountingStorage, StorageError } from '@etcd-kloset/storage';
+import { withRequestCounts, type CountingStorage, StorageError } from '@etcd-kloset/storage';
 import { chunkName, markerName, tableName } from '../format/object-names.ts';
 import {
   createCredentialRing,
@@ -26,7 +26,7 @@ const snapshots: SnapshotParts[] = [];
 const undo: (() => Promise<void>)[] = [];
 
 beforeAll(async () => {
-  test = await makeTestStore(countingStorage);
+  test = await makeTestStore(withRequestCounts);
   keeper = createCredentialRing(issueMaintenanceCredential(test.bundle));
   for (let hour = 0; hour < 6; hour++) {
     const kept = snapshots.at(-1);

@@ -11,7 +11,7 @@ import {
 } from '../cluster/cluster-folder.ts';
 import {
   type ClusterCheck,
-  getEffectiveMap,
+  getEffectiveSnapshotMap,
   addFinding,
   decryptUnlessKeyTooOld,
 } from './cluster-check-state.ts';
@@ -27,7 +27,7 @@ export type Claim = Omit<RowChunk, 'live' | 'table'>;
 
 /** The distinct claims in the maps of all snapshots of a cluster. */
 export interface MapClaims {
-  add(snapshot: string, summary: SnapshotSummary, map: SnapshotMap): void;
+  addClaimsOfSnapshot(snapshotId: string, summary: SnapshotSummary, map: SnapshotMap): void;
   listClaimsForTable(digest: string): readonly Claim[];
   /** Records that a table contradicts a claim. */
   markRefuted(table: string, claim: Claim): void;
@@ -42,36 +42,36 @@ export interface MapClaims {
 
 export function createChunkClaimIndex(): MapClaims {
   const claimsByTable = new Map<string, Map<string, Claim>>();
-  const refutedClaims = new Set<string>();
+  const refutedClaimKeys = new Set<string>();
   const kindsByChunk = new Map<string, ChunkKind>();
   const chunkKindConflicts: { chunk: string; snapshot: string }[] = [];
 
-  const recordChunkKind = (chunk: string, kind: ChunkKind, snapshot: string): void => {
+  const recordChunkKind = (chunk: string, kind: ChunkKind, snapshotId: string): void => {
     const knownKind = kindsByChunk.get(chunk) ?? kind;
     kindsByChunk.set(chunk, knownKind);
-    if (knownKind !== kind) chunkKindConflicts.push({ chunk, snapshot });
+    if (knownKind !== kind) chunkKindConflicts.push({ chunk, snapshot: snapshotId });
   };
   return {
     contradictions: chunkKindConflicts,
-    add(snapshot, { encoding, attachments }, map) {
-      for (const { table, live: _, ...claim } of map.rowChunks) {
-        recordChunkKind(claim.digest, encoding === 'rows' ? 'rows' : 'blocks', snapshot);
-        const tableClaims = claimsByTable.get(table) ?? new Map<string, Claim>();
-        claimsByTable.set(table, tableClaims);
-        const key = serializeClaim(claim);
-        if (!tableClaims.has(key)) tableClaims.set(key, claim);
+    addClaimsOfSnapshot(snapshotId, { encoding, attachments }, map) {
+      for (const { table: tableDigest, live: _, ...claim } of map.rowChunks) {
+        recordChunkKind(claim.digest, encoding === 'rows' ? 'rows' : 'blocks', snapshotId);
+        const tableClaims = claimsByTable.get(tableDigest) ?? new Map<string, Claim>();
+        claimsByTable.set(tableDigest, tableClaims);
+        const serializedClaim = serializeClaim(claim);
+        if (!tableClaims.has(serializedClaim)) tableClaims.set(serializedClaim, claim);
       }
-      for (const { digest } of map.bucketChunks) recordChunkKind(digest, 'buckets', snapshot);
+      for (const { digest } of map.bucketChunks) recordChunkKind(digest, 'buckets', snapshotId);
       for (const digest of attachments.flatMap(({ chunks }) => chunks))
-        recordChunkKind(digest, 'blocks', snapshot);
+        recordChunkKind(digest, 'blocks', snapshotId);
     },
     listClaimsForTable: (digest) => [...(claimsByTable.get(digest)?.values() ?? [])],
-    markRefuted: (table, claim) => refutedClaims.add(`${table} ${serializeClaim(claim)}`),
+    markRefuted: (table, claim) => refutedClaimKeys.add(`${table} ${serializeClaim(claim)}`),
     get isAnyRefuted() {
-      return refutedClaims.size > 0;
+      return refutedClaimKeys.size > 0;
     },
     findRefutedChunk: ({ rowChunks }) =>
-      rowChunks.find((chunk) => refutedClaims.has(`${chunk.table} ${serializeClaim(chunk)}`)),
+      rowChunks.find((chunk) => refutedClaimKeys.has(`${chunk.table} ${serializeClaim(chunk)}`)),
     getExpectedChunkKind: (chunk) => kindsByChunk.get(chunk),
   };
 }
@@ -79,13 +79,13 @@ export function createChunkClaimIndex(): MapClaims {
 function serializeClaim({
   digest,
   objectSize,
-  section,
-  rows,
+  section: sectionIndex,
+  rows: rowCount,
   plainBytes,
   firstMain,
   firstSub,
 }: Claim): string {
-  return JSON.stringify([digest, objectSize, section, rows, plainBytes, firstMain, firstSub]);
+  return JSON.stringify([digest, objectSize, sectionIndex, rowCount, plainBytes, firstMain, firstSub]);
 }
 
 /** The table section that describes a chunk. */
@@ -109,7 +109,7 @@ export function createTableChecker(
   cluster: Cluster,
   claims: MapClaims,
 ): { tableSectionsByChunk: ChunkPlaces; checkTable: (table: DigestedObject) => Promise<void> } {
-  const locationsByChunk = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
+  const sectionRefsByChunk = new Map<string, (ChunkPlace & { fingerprint: string })[]>();
 
   const checkTable = async ({ name, digest, size, bytes }: DigestedObject): Promise<void> => {
     const tableBytes =
@@ -124,26 +124,26 @@ export function createTableChecker(
         continue;
       }
       const fingerprint = fingerprints[claim.section]!;
-      const knownLocations = locationsByChunk.get(claim.digest) ?? [];
-      if (knownLocations.some((place) => place.fingerprint === fingerprint)) continue;
-      locationsByChunk.set(claim.digest, [
-        ...knownLocations,
+      const knownSectionRefs = sectionRefsByChunk.get(claim.digest) ?? [];
+      if (knownSectionRefs.some((place) => place.fingerprint === fingerprint)) continue;
+      sectionRefsByChunk.set(claim.digest, [
+        ...knownSectionRefs,
         { table: digest, section: claim.section, fingerprint },
       ]);
     }
   };
-  return { tableSectionsByChunk: locationsByChunk, checkTable };
+  return { tableSectionsByChunk: sectionRefsByChunk, checkTable };
 }
 
 /** @throws KlosetStoreError `object.malformed` if the columns are invalid */
 function fingerprintSection(section: TableSection, name: string): string {
-  const { length, count } = decodeColumns(section);
-  let bytes = 0;
-  for (let row = 0; row < count; row++) bytes += length[row]!;
-  if (bytes !== section.plainBytes) {
+  const { length: rowLengths, count } = decodeColumns(section);
+  let totalRowBytes = 0;
+  for (let row = 0; row < count; row++) totalRowBytes += rowLengths[row]!;
+  if (totalRowBytes !== section.plainBytes) {
     throw new KlosetStoreError(
       'object.malformed',
-      `${name} is inconsistent: its rows add up to ${bytes} bytes.`,
+      `${name} is inconsistent: its rows add up to ${totalRowBytes} bytes.`,
       {
         context: { object: name },
       },
@@ -167,14 +167,14 @@ function claimMatchesSection(claim: Claim, section: TableSection): boolean {
 export function reportTableDisagreement(
   check: ClusterCheck,
   tableSectionsByChunk: ChunkPlaces,
-  chunk: string,
+  chunkDigest: string,
 ): void {
-  const [firstLocation, ...otherLocations] = tableSectionsByChunk.get(chunk) ?? [];
-  for (const { table } of otherLocations) {
-    const name = tableName(check.id, table);
+  const [firstSectionRef, ...conflictingSectionRefs] = tableSectionsByChunk.get(chunkDigest) ?? [];
+  for (const { table: tableDigest } of conflictingSectionRefs) {
+    const name = tableName(check.id, tableDigest);
     addFinding(check, name, {
       problem: 'inconsistent',
-      message: `${name} and ${tableName(check.id, firstLocation!.table)} disagree about the chunk ${chunk}.`,
+      message: `${name} and ${tableName(check.id, firstSectionRef!.table)} disagree about the chunk ${chunkDigest}.`,
     });
   }
 }
@@ -190,24 +190,25 @@ export async function reportRecordsContradictingTables(
 ): Promise<void> {
   if (!claims.isAnyRefuted) return;
   const { id, listing, findings, options } = check;
-  for (const snapshot of listing.snapshots) {
+  for (const snapshotId of listing.snapshots) {
     options.signal?.throwIfAborted();
-    const name = snapshotRecordName(id, snapshot);
+    const name = snapshotRecordName(id, snapshotId);
     if (findings.has(name)) continue;
-    const chunk = await catchErrorAsFinding(async () => {
-      const record = await readRecordWithoutDecrypting(cluster, snapshot);
-      const map = decryptUnlessKeyTooOld(check, () =>
-        getEffectiveMap(check, snapshot, decryptRecordMap(cluster, snapshot, record)),
+    const refutedChunkOrFinding = await catchErrorAsFinding(async () => {
+      const record = await readRecordWithoutDecrypting(cluster, snapshotId);
+      const effectiveSnapshotMap = decryptUnlessKeyTooOld(check, () =>
+        getEffectiveSnapshotMap(check, snapshotId, decryptRecordMap(cluster, snapshotId, record)),
       );
-      return map && claims.findRefutedChunk(map);
+      return effectiveSnapshotMap && claims.findRefutedChunk(effectiveSnapshotMap);
     });
-    if (isFinding(chunk)) {
+    if (isFinding(refutedChunkOrFinding)) {
       // A record that is missing now was pruned in the meantime.
-      if (chunk.found.problem !== 'missing') addFinding(check, name, chunk.found);
-    } else if (chunk !== undefined) {
+      if (refutedChunkOrFinding.found.problem !== 'missing')
+        addFinding(check, name, refutedChunkOrFinding.found);
+    } else if (refutedChunkOrFinding !== undefined) {
       addFinding(check, name, {
         problem: 'inconsistent',
-        message: `${name} and ${tableName(id, chunk.table)} do not agree about the chunk ${chunk.digest}.`,
+        message: `${name} and ${tableName(id, refutedChunkOrFinding.table)} do not agree about the chunk ${refutedChunkOrFinding.digest}.`,
       });
     }
   }

@@ -1,4 +1,4 @@
-import { mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { snapshotRecordName } from '../format/object-names.ts';
 import { type PlainRecord, parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
@@ -15,7 +15,7 @@ import {
 } from '../damage/replaced-object-markers.ts';
 import {
   type ClusterCheck,
-  getEffectiveMap,
+  getEffectiveSnapshotMap,
   addFinding,
   decryptUnlessKeyTooOld,
 } from './cluster-check-state.ts';
@@ -39,15 +39,15 @@ interface Found {
  */
 export async function checkRecords<Content>(
   check: ClusterCheck,
-  decryptRecord: (snapshot: string, record: PlainRecord) => Content,
-  onRecord: (snapshot: string, record: PlainRecord, content: Content) => void,
+  decryptRecord: (snapshotId: string, record: PlainRecord) => Content,
+  onRecord: (snapshotId: string, record: PlainRecord, content: Content) => void,
 ): Promise<void> {
   const { storage, id, listing, needs: neededObjects, options, report } = check;
-  const readRecordBytes = (snapshot: string, maxBytes: number) =>
+  const readRecordBytes = (snapshotId: string, maxBytes: number) =>
     catchErrorAsFinding(async () => {
       const bytes = await readSmallObject(
         storage,
-        snapshotRecordName(id, snapshot),
+        snapshotRecordName(id, snapshotId),
         maxBytes,
         options.signal,
       );
@@ -58,61 +58,67 @@ export async function checkRecords<Content>(
    * Reads small records concurrently. Returns undefined for a large one, which is then read alone to limit
    * memory.
    */
-  const prefetchRecordIfSmall = async (snapshot: string) => {
-    const bytes = await readRecordBytes(snapshot, SMALL_BYTES);
-    return isFinding(bytes) && bytes.found.problem === 'rotten' ? undefined : bytes;
+  const prefetchRecordIfSmall = async (snapshotId: string) => {
+    const bytesOrFinding = await readRecordBytes(snapshotId, SMALL_BYTES);
+    return isFinding(bytesOrFinding) && bytesOrFinding.found.problem === 'rotten'
+      ? undefined
+      : bytesOrFinding;
   };
-  for await (const { item: snapshot, result: prefetchedRecord } of mapInOrder(
+  for await (const { item: snapshotId, result: prefetchedRecord } of mapConcurrentlyInOrder(
     listing.snapshots,
     READ_CONCURRENCY,
     prefetchRecordIfSmall,
   )) {
-    const bytes = prefetchedRecord ?? (await readRecordBytes(snapshot, MAX_RECORD_BYTES));
-    const name = snapshotRecordName(id, snapshot);
+    const bytesOrFinding = prefetchedRecord ?? (await readRecordBytes(snapshotId, MAX_RECORD_BYTES));
+    const name = snapshotRecordName(id, snapshotId);
     // A record that is missing now was pruned after the listing.
-    if (isFinding(bytes) && bytes.found.problem === 'missing' && !check.removed.has(name)) continue;
-    report.snapshots.push(snapshot);
+    if (isFinding(bytesOrFinding) && bytesOrFinding.found.problem === 'missing' && !check.removed.has(name))
+      continue;
+    report.snapshots.push(snapshotId);
     const parseAndDecryptRecord = async (each: Buffer) => {
       const parsedRecord = parseSnapshotRecord(each, name);
       return {
         plain: parsedRecord,
-        content: (await catchErrorAsFinding(() => decryptRecord(snapshot, parsedRecord))) as Content | Found,
+        content: (await catchErrorAsFinding(() => decryptRecord(snapshotId, parsedRecord))) as
+          Content | Found,
       };
     };
-    let record = isFinding(bytes) ? bytes : await catchErrorAsFinding(() => parseAndDecryptRecord(bytes));
-    const recordFinding = isFinding(bytes)
-      ? bytes.found
-      : isFinding(record)
-        ? await preferChecksumFinding(record.found, bytes, name)
-        : isFinding(record.content)
-          ? record.content.found
+    let decodedRecordOrFinding = isFinding(bytesOrFinding)
+      ? bytesOrFinding
+      : await catchErrorAsFinding(() => parseAndDecryptRecord(bytesOrFinding));
+    const recordFinding = isFinding(bytesOrFinding)
+      ? bytesOrFinding.found
+      : isFinding(decodedRecordOrFinding)
+        ? await preferChecksumFinding(decodedRecordOrFinding.found, bytesOrFinding, name)
+        : isFinding(decodedRecordOrFinding.content)
+          ? decodedRecordOrFinding.content.found
           : undefined;
     if (recordFinding !== undefined) {
-      const olderVersion = await tryRecoverFromOlderVersion(
+      const recoveryOutcome = await tryRecoverFromOlderVersion(
         check,
         name,
         recordFinding,
         MAX_RECORD_BYTES,
         (each) => {
           const parsedRecord = parseSnapshotRecord(each, name);
-          return { plain: parsedRecord, content: decryptRecord(snapshot, parsedRecord) };
+          return { plain: parsedRecord, content: decryptRecord(snapshotId, parsedRecord) };
         },
       );
-      addFinding(check, name, olderVersion.found);
-      record = olderVersion.result ?? record;
+      addFinding(check, name, recoveryOutcome.found);
+      decodedRecordOrFinding = recoveryOutcome.result ?? decodedRecordOrFinding;
     }
-    if (isFinding(record)) continue;
+    if (isFinding(decodedRecordOrFinding)) continue;
     for (const { kind, digest, size } of neededObjects.addAndFindSizeConflicts(
-      snapshot,
-      applyReplacementsToNeededObjects(record.plain.needs, check.replacements).needs,
+      snapshotId,
+      applyReplacementsToNeededObjects(decodedRecordOrFinding.plain.needs, check.replacements).needs,
     )) {
       addFinding(check, name, {
         problem: 'inconsistent',
         message: `${name} says that the ${kind} ${digest} has ${size} bytes; an older record says otherwise.`,
       });
     }
-    const { plain, content } = record;
-    if (!isFinding(content)) onRecord(snapshot, plain, content);
+    const { plain: undecryptedRecord, content: decryptedContent } = decodedRecordOrFinding;
+    if (!isFinding(decryptedContent)) onRecord(snapshotId, undecryptedRecord, decryptedContent);
   }
 }
 
@@ -139,41 +145,42 @@ type RecordContent = { readonly summary: SnapshotSummary; readonly map: Snapshot
 export function decryptSummaryAndEffectiveMap(
   check: ClusterCheck,
   cluster: Cluster,
-  snapshot: string,
+  snapshotId: string,
   record: PlainRecord,
 ): RecordContent {
   return decryptUnlessKeyTooOld(check, () => {
-    const summary = decryptRecordSummary(cluster, snapshot, record);
-    const originalMap = decryptRecordMap(cluster, snapshot, record);
-    const loss = check.incomplete.get(snapshot);
+    const summary = decryptRecordSummary(cluster, snapshotId, record);
+    const originalMap = decryptRecordMap(cluster, snapshotId, record);
+    const lostDigests = check.incomplete.get(snapshotId);
     const isCompleteAgain =
-      loss !== undefined &&
-      measureLoss(summary, applyReplacementsToMap(originalMap, check.replacements), loss) === undefined;
+      lostDigests !== undefined &&
+      measureLoss(summary, applyReplacementsToMap(originalMap, check.replacements), lostDigests) ===
+        undefined;
     // The snapshot is complete again if the objects that its `incomplete` marker names have been restored.
-    if (isCompleteAgain) check.incomplete.delete(snapshot);
-    return { summary, map: getEffectiveMap(check, snapshot, originalMap) };
+    if (isCompleteAgain) check.incomplete.delete(snapshotId);
+    return { summary, map: getEffectiveSnapshotMap(check, snapshotId, originalMap) };
   });
 }
 
 /** Checks that a record is self-consistent, and adds its statements about chunks to `claims`. */
 export function checkSnapshotMap(
   check: ClusterCheck,
-  snapshot: string,
+  snapshotId: string,
   record: PlainRecord,
   content: RecordContent,
   claims: MapClaims,
 ): void {
   if (content === undefined) return;
-  claims.add(snapshot, content.summary, content.map);
+  claims.addClaimsOfSnapshot(snapshotId, content.summary, content.map);
   // The counts of an incomplete snapshot are known not to match.
-  if (check.incomplete.has(snapshot)) return;
-  const name = snapshotRecordName(check.id, snapshot);
-  const loss =
+  if (check.incomplete.has(snapshotId)) return;
+  const name = snapshotRecordName(check.id, snapshotId);
+  const unrecordedLoss =
     check.replacements.size === 0 ? undefined : measureLoss(content.summary, content.map, new Set());
-  if (loss !== undefined) {
+  if (unrecordedLoss !== undefined) {
     addFinding(check, name, {
       problem: 'inconsistent',
-      message: `${name} has lost ${describeLoss(loss)}. \`etcd-kloset repair\` recovers the data or records the loss.`,
+      message: `${name} has lost ${describeLoss(unrecordedLoss)}. \`etcd-kloset repair\` recovers the data or records the loss.`,
     });
     return;
   }
@@ -186,17 +193,19 @@ export function checkSnapshotMap(
 }
 
 function findContradictionInRecord(
-  { rows, attachments }: SnapshotSummary,
+  { rows: rowCounts, attachments }: SnapshotSummary,
   map: SnapshotMap,
-  { needs }: PlainRecord,
+  { needs: neededObjects }: PlainRecord,
 ): string | undefined {
   const liveRowCount = map.rowChunks.reduce((sum, chunk) => sum + countLiveRows(chunk), 0);
-  if (liveRowCount !== rows.total)
-    return `its map has ${liveRowCount} live rows, but its summary counts ${rows.total}`;
-  const listedDigests = new Set(needs.filter(({ kind }) => kind === 'chunk').map(({ digest }) => digest));
-  const unlistedDigest = attachments
+  if (liveRowCount !== rowCounts.total)
+    return `its map has ${liveRowCount} live rows, but its summary counts ${rowCounts.total}`;
+  const neededChunkDigests = new Set(
+    neededObjects.filter(({ kind }) => kind === 'chunk').map(({ digest }) => digest),
+  );
+  const undeclaredAttachmentChunk = attachments
     .flatMap(({ chunks }) => chunks)
-    .find((digest) => !listedDigests.has(digest));
-  if (unlistedDigest === undefined) return undefined;
-  return `an attachment uses the chunk ${unlistedDigest}, which is not in its list of needed objects`;
+    .find((digest) => !neededChunkDigests.has(digest));
+  if (undeclaredAttachmentChunk === undefined) return undefined;
+  return `an attachment uses the chunk ${undeclaredAttachmentChunk}, which is not in its list of needed objects`;
 }

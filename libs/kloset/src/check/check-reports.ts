@@ -92,14 +92,14 @@ export interface CheckedCluster extends Pick<
 /**
  * Reads the newest check report.
  *
- * @param reports the ids of all reports of the cluster
+ * @param reportIds the ids of all reports of the cluster
  * @returns undefined if there is no valid one
  */
 export async function readLastCheckReport(
   cluster: Cluster,
-  reports: readonly string[],
+  reportIds: readonly string[],
 ): Promise<CheckReport | undefined> {
-  for (const id of [...reports].sort().reverse().slice(0, MAX_REPORTS_SEARCHED)) {
+  for (const id of [...reportIds].sort().reverse().slice(0, MAX_REPORTS_SEARCHED)) {
     const storedReport = await readCheckReport(cluster, id);
     if (storedReport !== undefined) return storedReport;
   }
@@ -127,12 +127,12 @@ export async function putCheckReport(
   { markers }: Pick<ClusterListing, 'markers'>,
   now: Date,
 ): Promise<string> {
-  const listedIds = new Set(markers.report);
-  const earlierIds =
+  const existingReportIds = new Set(markers.report);
+  const earlierReportIds =
     previousReport === undefined
       ? []
-      : [previousReport.id, ...previousReport.earlier.filter((id) => listedIds.has(id))];
-  const fields: Omit<CheckReport, 'id' | 'time' | 'allReadSince'> = {
+      : [previousReport.id, ...previousReport.earlier.filter((id) => existingReportIds.has(id))];
+  const reportFields: Omit<CheckReport, 'id' | 'time' | 'allReadSince'> = {
     type: 'check',
     sound: problems.length === 0,
     problems: problems.length,
@@ -142,11 +142,11 @@ export async function putCheckReport(
     ...clusterResult,
     share: clusterResult.share ?? previousReport?.share,
     changeLog: clusterResult.changeLog ?? previousReport?.changeLog,
-    earlier: earlierIds.slice(0, MAX_KEPT),
+    earlier: earlierReportIds.slice(0, MAX_KEPT),
   };
-  const id = await putReport(cluster, fields, now);
+  const id = await putReport(cluster, reportFields, now);
   try {
-    for (const oldReportId of earlierIds.slice(MAX_KEPT))
+    for (const oldReportId of earlierReportIds.slice(MAX_KEPT))
       await cluster.store.storage.delete(markerName(cluster.id, 'report', oldReportId));
   } catch (error) {
     // A report that cannot be deleted takes only a few hundred bytes, so leave it.
@@ -227,18 +227,18 @@ export function addDigestRangeToReadProgress(
   now: Date,
   previousProgress: ReadProgress | undefined,
 ): ReadProgress {
-  const run = { width: digestRange.width, time: now.toISOString() };
-  if (digestRange.width === RING) return { next: previousProgress?.next ?? 0, runs: [run] };
-  const nextPosition = (digestRange.from + digestRange.width) % RING;
+  const currentCheckRun = { width: digestRange.width, time: now.toISOString() };
+  if (digestRange.width === RING) return { next: previousProgress?.next ?? 0, runs: [currentCheckRun] };
+  const nextDigestPosition = (digestRange.from + digestRange.width) % RING;
   const continuesLastRun = previousProgress?.next === digestRange.from;
-  const runs = [run];
-  let coveredWidth = run.width;
+  const retainedCheckRuns = [currentCheckRun];
+  let coveredWidth = currentCheckRun.width;
   for (const earlierRun of continuesLastRun ? previousProgress.runs : []) {
     if (coveredWidth >= RING) break;
-    runs.push(earlierRun);
+    retainedCheckRuns.push(earlierRun);
     coveredWidth += earlierRun.width;
   }
-  return { next: nextPosition, runs };
+  return { next: nextDigestPosition, runs: retainedCheckRuns };
 }
 
 /** Returns the time since which checks have read the whole digest range, or undefined if they have not covered it yet. */

@@ -1,8 +1,8 @@
-import { mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { KEYS_PREFIX, parseObjectName, rootCopyName, STORE_FILE } from '../format/object-names.ts';
 import { parseSignedObject } from '../objects/signed-object.ts';
 import { requireKeyFileMatchesDigest, parseKeyFileEpoch } from '../keys/key-file.ts';
-import { parseRemovalMarkerName, withoutRemovedKeyFiles } from '../keys/key-removal-marker.ts';
+import { parseRemovedKeyFileDigest, withoutRemovedKeyFiles } from '../keys/key-removal-marker.ts';
 import {
   decodeRootCopy,
   decodeStoreFile,
@@ -52,14 +52,14 @@ export async function checkRootFiles(
     return bytes;
   };
   const decodeStoreFileBytes = (bytes: Buffer): StoreFile => decodeStoreFile(bytes, storage.url);
-  const storeFile = await catchErrorAsFinding(async () =>
+  const storeFileOrFinding = await catchErrorAsFinding(async () =>
     decodeStoreFileBytes(await readRootFile(STORE_FILE)),
   );
-  const olderStoreFile = isFinding(storeFile)
+  const storeFileRecovery = isFinding(storeFileOrFinding)
     ? await tryRecoverFromOlderVersion(
         context,
         STORE_FILE,
-        storeFile.found,
+        storeFileOrFinding.found,
         MAX_ROOT_BYTES,
         decodeStoreFileBytes,
       )
@@ -75,15 +75,19 @@ export async function checkRootFiles(
     catchErrorAsFinding(async () => {
       verifyRootFile(name, await readRootFile(name));
     });
-  for await (const { item: name, result } of mapInOrder(names, READ_CONCURRENCY, checkRootFile)) {
-    if (!isFinding(result)) {
+  for await (const { item: name, result: findingIfDamaged } of mapConcurrentlyInOrder(
+    names,
+    READ_CONCURRENCY,
+    checkRootFile,
+  )) {
+    if (!isFinding(findingIfDamaged)) {
       if (isOwnerKeyFile(name)) intactOwnerKeyCount++;
       continue;
     }
     const { found: finding } = await tryRecoverFromOlderVersion(
       context,
       name,
-      result.found,
+      findingIfDamaged.found,
       MAX_ROOT_BYTES,
       (bytes) => {
         verifyRootFile(name, bytes);
@@ -101,9 +105,11 @@ export async function checkRootFiles(
     } else if (finding.problem !== 'missing') damagedRootFiles.push({ name, ...finding });
   }
   return {
-    storeFile: isFinding(storeFile) ? olderStoreFile?.result : storeFile,
+    storeFile: isFinding(storeFileOrFinding) ? storeFileRecovery?.result : storeFileOrFinding,
     buildProblems: (allSnapshotIds) => [
-      ...(olderStoreFile === undefined ? [] : [buildStoreFileProblem(olderStoreFile.found, allSnapshotIds)]),
+      ...(storeFileRecovery === undefined
+        ? []
+        : [buildStoreFileProblem(storeFileRecovery.found, allSnapshotIds)]),
       ...recoverableFileProblems,
       ...damagedRootFiles.map((damaged) => buildKeyFileProblem(damaged, intactOwnerKeyCount, allSnapshotIds)),
       ...(intactOwnerKeyCount === 0 && !damagedRootFiles.some(({ name }) => isOwnerKeyFile(name))
@@ -120,7 +126,7 @@ function buildStoreFileProblem(
   { problem, message }: Pick<CheckProblem, 'problem' | 'message'>,
   neededBy: readonly string[],
 ): CheckProblem {
-  const consequence =
+  const consequenceSentence =
     problem === 'newer-format'
       ? 'This version cannot check its content.'
       : problem === 'overwritten' || problem === 'deleted'
@@ -131,7 +137,7 @@ function buildStoreFileProblem(
     kind: 'store',
     cluster: undefined,
     problem,
-    message: `${withFinalPeriod(message)} ${consequence}`,
+    message: `${withFinalPeriod(message)} ${consequenceSentence}`,
     neededBy,
   };
 }
@@ -159,7 +165,7 @@ function buildKeyFileProblem(
   }
   const otherKeysPhrase =
     intactOwnerKeyCount === 1 ? 'the other key file' : `any of the other ${intactOwnerKeyCount} key files`;
-  const consequence =
+  const consequenceSentence =
     intactOwnerKeyCount > 0
       ? `Its owner cannot open the store with it; ${otherKeysPhrase} still opens the store.`
       : 'No other key file is intact: without a copy of one, nothing in this store can be restored.';
@@ -168,7 +174,7 @@ function buildKeyFileProblem(
     kind: 'key',
     cluster: undefined,
     problem,
-    message: `${withFinalPeriod(message)} ${consequence}`,
+    message: `${withFinalPeriod(message)} ${consequenceSentence}`,
     neededBy: intactOwnerKeyCount > 0 ? [] : allSnapshotIds,
   };
 }
@@ -193,18 +199,22 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
   const { storage, report, options, listing, id } = check;
   const copyNamesOldestFirst = [...listing.roots]
     .sort(([, a], [, b]) => +a - +b)
-    .map(([each]) => rootCopyName(id, each));
-  const readCopy = (name: string) =>
+    .map(([rootCopyId]) => rootCopyName(id, rootCopyId));
+  const readRootFilesCopy = (name: string) =>
     catchErrorAsFinding(async () => {
       const bytes = await readSmallObject(storage, name, MAX_ROOT_COPY_BYTES, options.signal);
       report.countReadObject(bytes.length);
       return decodeRootCopy(bytes, name);
     });
   let newestCopy: RootFilesCopy | undefined;
-  for await (const { item: name, result } of mapInOrder(copyNamesOldestFirst, READ_CONCURRENCY, readCopy)) {
-    if (!isFinding(result)) newestCopy = result;
+  for await (const { item: name, result: rootCopyOrFinding } of mapConcurrentlyInOrder(
+    copyNamesOldestFirst,
+    READ_CONCURRENCY,
+    readRootFilesCopy,
+  )) {
+    if (!isFinding(rootCopyOrFinding)) newestCopy = rootCopyOrFinding;
     // A copy that is missing now was pruned after the listing.
-    else if (result.found.problem !== 'missing') addFinding(check, name, result.found);
+    else if (rootCopyOrFinding.found.problem !== 'missing') addFinding(check, name, rootCopyOrFinding.found);
   }
   if (newestCopy !== undefined) report.rootCopies.push(newestCopy);
 }
@@ -218,58 +228,67 @@ export async function checkRootCopies(check: ClusterCheck): Promise<void> {
  */
 export async function reviseProblemsWithRootCopies(
   context: CheckContext,
-  { keyFiles, announcements }: Pick<Survey, 'keyFiles' | 'announcements'>,
+  {
+    keyFiles: keyFileNames,
+    announcements: epochAnnouncementNames,
+  }: Pick<Survey, 'keyFiles' | 'announcements'>,
   storeId: string | undefined,
   foundProblems: readonly CheckProblem[],
 ): Promise<CheckProblem[]> {
-  const allCopies = context.report.rootCopies;
-  const storeIds = new Set(allCopies.map(({ storeFile }) => storeFile.store));
+  const allRootCopies = context.report.rootCopies;
+  const storeIds = new Set(allRootCopies.map(({ storeFile }) => storeFile.store));
   const expectedStoreId = storeId ?? (storeIds.size === 1 ? [...storeIds][0] : undefined);
-  const copies = allCopies.filter(({ storeFile }) => storeFile.store === expectedStoreId);
-  warnAboutReappearedKeyFiles(keyFiles, context.report.warnings);
+  const ownStoreRootCopies = allRootCopies.filter(({ storeFile }) => storeFile.store === expectedStoreId);
+  warnAboutReappearedKeyFiles(keyFileNames, context.report.warnings);
   const damagedNames = new Set(
     foundProblems
       .filter((each) => isObjectUnusable(each) && each.problem !== 'newer-format')
-      .map(({ object }) => object),
+      .map(({ object: objectName }) => objectName),
   );
-  const intactNames = new Set([...keyFiles, ...announcements].filter((name) => !damagedNames.has(name)));
-  const lostFiles = new Map<string, Uint8Array>(findLostRootFiles(copies, intactNames));
-  const [copy] = copies;
-  if (damagedNames.has(STORE_FILE) && copy !== undefined)
-    lostFiles.set(STORE_FILE, encodeStoreFile(copy.storeFile));
-  if (lostFiles.size === 0) return [...foundProblems];
-  const problems = foundProblems.filter(({ object }) => !lostFiles.has(object) && object !== KEYS_PREFIX);
-  for (const [object, bytes] of lostFiles) {
-    const existingProblem = foundProblems.find((problem) => problem.object === object);
+  const intactNames = new Set(
+    [...keyFileNames, ...epochAnnouncementNames].filter((name) => !damagedNames.has(name)),
+  );
+  const recoverableBytesByName = new Map<string, Uint8Array>(
+    findLostRootFiles(ownStoreRootCopies, intactNames),
+  );
+  const [firstRootCopy] = ownStoreRootCopies;
+  if (damagedNames.has(STORE_FILE) && firstRootCopy !== undefined)
+    recoverableBytesByName.set(STORE_FILE, encodeStoreFile(firstRootCopy.storeFile));
+  if (recoverableBytesByName.size === 0) return [...foundProblems];
+  const revisedProblems = foundProblems.filter(
+    ({ object: objectName }) => !recoverableBytesByName.has(objectName) && objectName !== KEYS_PREFIX,
+  );
+  for (const [objectName, bytes] of recoverableBytesByName) {
+    const existingProblem = foundProblems.find((problem) => problem.object === objectName);
     const objectExists = existingProblem !== undefined && existingProblem.problem !== 'missing';
-    const restoreOutcome =
+    const undeleteOutcomeSentence =
       context.options.putBack === true && !objectExists
-        ? await restoreDeletedObject(context.storage, object, Buffer.from(bytes), context.report)
+        ? await restoreDeletedObject(context.storage, objectName, Buffer.from(bytes), context.report)
         : undefined;
     const advice = objectExists
       ? 'Delete it with your storage provider’s tools, and it will be restored from the copy.'
       : 'Backups restore it within a week; a check with --undelete restores it now.';
-    problems.push({
-      object,
-      kind: parseObjectName(object).kind as CheckProblem['kind'],
+    revisedProblems.push({
+      object: objectName,
+      kind: parseObjectName(objectName).kind as CheckProblem['kind'],
       cluster: undefined,
       problem: 'copied',
-      message: `${object} is ${objectExists ? 'damaged' : 'missing'}; the store has an intact copy of it, which is used. ${restoreOutcome ?? advice}`,
+      message: `${objectName} is ${objectExists ? 'damaged' : 'missing'}; the store has an intact copy of it, which is used. ${undeleteOutcomeSentence ?? advice}`,
       neededBy: [],
     });
   }
-  return problems;
+  return revisedProblems;
 }
 
 /**
  * Warns about removed key files that have reappeared, for example through a tool that ignores removal
  * markers.
  */
-function warnAboutReappearedKeyFiles(keyFiles: readonly string[], warnings: string[]): void {
-  const names = keyFiles.map((name) => name.slice(KEYS_PREFIX.length));
-  const activeNames = withoutRemovedKeyFiles(names);
-  for (const name of names) {
-    if (parseRemovalMarkerName(name) !== undefined || activeNames.includes(name)) continue;
+function warnAboutReappearedKeyFiles(keyFileNames: readonly string[], warnings: string[]): void {
+  const keyFileBaseNames = keyFileNames.map((name) => name.slice(KEYS_PREFIX.length));
+  const activeNames = withoutRemovedKeyFiles(keyFileBaseNames);
+  for (const name of keyFileBaseNames) {
+    if (parseRemovedKeyFileDigest(name) !== undefined || activeNames.includes(name)) continue;
     warnings.push(
       `${KEYS_PREFIX}${name} was removed by an owner but has reappeared. It is no longer accepted; remove it again`,
     );

@@ -19,8 +19,8 @@ import {
 import { chunkName, snapshotRecordName, tableName } from '../format/object-names.ts';
 import { countLiveRows, type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
 import { iterateLiveRows, type LoadTable, createTableLoader } from '../rows/live-rows.ts';
-import { type Cluster, readChunk, readSnapshot } from '../cluster/cluster-folder.ts';
-import { type ClusterCheck, getEffectiveMap, addFinding } from './cluster-check-state.ts';
+import { type Cluster, readEncryptedChunk, readSnapshot } from '../cluster/cluster-folder.ts';
+import { type ClusterCheck, getEffectiveSnapshotMap, addFinding } from './cluster-check-state.ts';
 import { type BucketTotals, type ChunkVerifier } from './verify-chunks.ts';
 import { catchErrorAsFinding, isFinding, isObjectUnusable } from './findings.ts';
 import { BLOCK_SIZE, decodeBlocksPayload, type PlainBlock } from '../format/bucket-and-block-payloads.ts';
@@ -32,7 +32,7 @@ import { KlosetStoreError } from '../errors.ts';
  * Recomputes the hashes of every snapshot and compares them with its summary. A snapshot that needs a damaged
  * object is skipped, because that object has already been reported.
  */
-export async function checkSnapshots(
+export async function verifySnapshotHashes(
   check: ClusterCheck,
   cluster: Cluster,
   chunkVerifier: ChunkVerifier,
@@ -43,40 +43,47 @@ export async function checkSnapshots(
     decodeBlocks(
       chunkVerifier.decrypt(
         digest,
-        await readChunk(cluster, digest, neededObjects.get('chunk', digest)?.size),
+        await readEncryptedChunk(cluster, digest, neededObjects.get('chunk', digest)?.size),
       ),
     );
   /** Attachments that are already verified. Many snapshots share the same ones. */
-  const verifiedAttachments = new Set<string>();
+  const verifiedAttachmentKeys = new Set<string>();
   const getObjectName = ({ kind, digest }: NeededObject): string =>
     kind === 'chunk' ? chunkName(id, digest) : tableName(id, digest);
   const isDamaged = (object: NeededObject): boolean => isObjectUnusable(findings.get(getObjectName(object)));
   const isFrozen = (object: NeededObject): boolean => frozenObjectNames.has(getObjectName(object));
 
-  for (const snapshot of listing.snapshots) {
+  for (const snapshotId of listing.snapshots) {
     options.signal?.throwIfAborted();
-    const name = snapshotRecordName(id, snapshot);
+    const name = snapshotRecordName(id, snapshotId);
     // The hashes of an incomplete snapshot cannot match.
-    if (check.incomplete.has(snapshot)) continue;
-    if (isObjectUnusable(findings.get(name)) || neededObjects.snapshotNeedsAny(snapshot, isDamaged)) continue;
-    if (neededObjects.snapshotNeedsAny(snapshot, isFrozen)) {
+    if (check.incomplete.has(snapshotId)) continue;
+    if (isObjectUnusable(findings.get(name)) || neededObjects.snapshotNeedsAny(snapshotId, isDamaged))
+      continue;
+    if (neededObjects.snapshotNeedsAny(snapshotId, isFrozen)) {
       report.frozenTotals.snapshots++;
       continue;
     }
     const mismatchesOrFinding = await catchErrorAsFinding(async () => {
-      const { summary, map: originalMap } = await readSnapshot(cluster, snapshot);
-      const map = getEffectiveMap(check, snapshot, originalMap);
-      const loadTable = createTableLoader(cluster, map.tables);
+      const { summary, map: originalMap } = await readSnapshot(cluster, snapshotId);
+      const effectiveSnapshotMap = getEffectiveSnapshotMap(check, snapshotId, originalMap);
+      const loadTable = createTableLoader(cluster, effectiveSnapshotMap.tables);
       const discrepancies =
         summary.encoding === 'rows'
-          ? await findSnapshotHashMismatches(summary, map, chunkVerifier, loadTable, temporaryFolder)
-          : await findOpaqueSnapshotMismatches(summary, map, readChunkBlocks, loadTable);
+          ? await findSnapshotHashMismatches(
+              summary,
+              effectiveSnapshotMap,
+              chunkVerifier,
+              loadTable,
+              temporaryFolder,
+            )
+          : await findOpaqueSnapshotMismatches(summary, effectiveSnapshotMap, readChunkBlocks, loadTable);
       for (const attachment of summary.attachments) {
         const { chunks, size, sha256 } = attachment;
-        const key = JSON.stringify([chunks, size, sha256]);
-        if (verifiedAttachments.has(key)) continue;
+        const attachmentContentKey = JSON.stringify([chunks, size, sha256]);
+        if (verifiedAttachmentKeys.has(attachmentContentKey)) continue;
         const attachmentMismatches = await findAttachmentMismatches(attachment, readChunkBlocks);
-        if (attachmentMismatches.length === 0) verifiedAttachments.add(key);
+        if (attachmentMismatches.length === 0) verifiedAttachmentKeys.add(attachmentContentKey);
         discrepancies.push(...attachmentMismatches);
       }
       return discrepancies;
@@ -87,7 +94,7 @@ export async function checkSnapshots(
     } else if (mismatchesOrFinding.length > 0) {
       addFinding(check, name, {
         problem: 'not-equal',
-        message: `The data of snapshot ${snapshot} does not match its record: ${mismatchesOrFinding.join('; ')}.`,
+        message: `The data of snapshot ${snapshotId} does not match its record: ${mismatchesOrFinding.join('; ')}.`,
       });
     }
   }
@@ -97,43 +104,45 @@ type OpenBlocks = (digest: string) => Promise<readonly PlainBlock[]>;
 
 /** @returns a description of each mismatch in an opaque snapshot */
 async function findOpaqueSnapshotMismatches(
-  { stream }: SnapshotSummary,
+  { stream: recordedSizeAndHash }: SnapshotSummary,
   { rowChunks }: SnapshotMap,
   readChunkBlocks: OpenBlocks,
   loadTable: LoadTable,
 ): Promise<string[]> {
   const hasher = createHash('sha256');
   const chunkCache = createChunkCache(rowChunks, readChunkBlocks);
-  let size = 0;
+  let hashedByteCount = 0;
   for await (const liveRowBatch of iterateLiveRows(rowChunks, loadTable)) {
     for (let i = 0; i < liveRowBatch.count; i++) {
-      const chunk = liveRowBatch.chunk[i]!;
-      const blocks = chunkCache.getIfLoaded(chunk) ?? (await chunkCache.load(chunk));
+      const chunkIndex = liveRowBatch.chunk[i]!;
+      const blocks = chunkCache.getIfLoaded(chunkIndex) ?? (await chunkCache.load(chunkIndex));
       const storedBlock = blocks[liveRowBatch.index[i]!];
-      if (storedBlock === undefined || storedBlock.number * BLOCK_SIZE !== size) {
-        return [`its file has a gap or a duplicate block at byte ${size}`];
+      if (storedBlock === undefined || storedBlock.number * BLOCK_SIZE !== hashedByteCount) {
+        return [`its file has a gap or a duplicate block at byte ${hashedByteCount}`];
       }
       hasher.update(storedBlock.bytes);
-      size += storedBlock.bytes.length;
-      chunkCache.markRowProcessed(chunk);
+      hashedByteCount += storedBlock.bytes.length;
+      chunkCache.markRowProcessed(chunkIndex);
     }
   }
   const sha256 = hasher.digest('hex');
-  if (sha256 === stream.sha256 && size === stream.bytes) return [];
-  return [`its file has ${size} bytes and SHA-256 ${sha256}, not ${stream.bytes} and ${stream.sha256}`];
+  if (sha256 === recordedSizeAndHash.sha256 && hashedByteCount === recordedSizeAndHash.bytes) return [];
+  return [
+    `its file has ${hashedByteCount} bytes and SHA-256 ${sha256}, not ${recordedSizeAndHash.bytes} and ${recordedSizeAndHash.sha256}`,
+  ];
 }
 
 /** @returns a description of each mismatch in an attachment */
 async function findAttachmentMismatches(
-  { name, size, sha256, chunks }: SnapshotSummary['attachments'][number],
+  { name, size, sha256, chunks: chunkDigests }: SnapshotSummary['attachments'][number],
   readChunkBlocks: OpenBlocks,
 ): Promise<string[]> {
   const hasher = createHash('sha256');
   let bytesRead = 0;
-  let nextIndex = 0;
-  for (const chunk of chunks) {
-    for (const { number, bytes } of await readChunkBlocks(chunk)) {
-      if (number !== nextIndex++)
+  let expectedBlockNumber = 0;
+  for (const chunkDigest of chunkDigests) {
+    for (const { number: blockNumber, bytes } of await readChunkBlocks(chunkDigest)) {
+      if (blockNumber !== expectedBlockNumber++)
         return [`the blocks of its attachment ${JSON.stringify(name)} are out of order`];
       hasher.update(bytes);
       bytesRead += bytes.length;
@@ -171,13 +180,15 @@ async function findSnapshotHashMismatches(
     openSpillFile: () => openAnonymousTempFile(temporaryFolder),
   });
   try {
-    const bytes = await appendLiveRowsToLog(map, chunkVerifier, loadTable, rowLog);
+    const liveRowByteCount = await appendLiveRowsToLog(map, chunkVerifier, loadTable, rowLog);
     const rows = new RowRuns(rowLog);
     if (rowLog.count > 0) rows.add(0, rowLog.count);
-    const otherBuckets = map.bucketChunks.flatMap(({ digest }) => chunkVerifier.buckets.get(digest) ?? []);
+    const nonKeyBucketTotals = map.bucketChunks.flatMap(
+      ({ digest }) => chunkVerifier.buckets.get(digest) ?? [],
+    );
     return [
-      ...findBucketMismatches(summary, otherBuckets, { rows: rows.count, bytes }),
-      ...findStatusHashMismatches(summary, otherBuckets, rows),
+      ...findBucketMismatches(summary, nonKeyBucketTotals, { rows: rows.count, bytes: liveRowByteCount }),
+      ...findStatusHashMismatches(summary, nonKeyBucketTotals, rows),
       ...findHashKvMismatches(summary, rows),
     ];
   } finally {
@@ -199,59 +210,71 @@ async function appendLiveRowsToLog(
       context: { chunk: digest },
     });
   });
-  let bytes = 0;
+  let liveRowByteCount = 0;
   for await (const liveRowBatch of iterateLiveRows(rowChunks, loadTable)) {
     for (let i = 0; i < liveRowBatch.count; i++) {
-      const chunk = liveRowBatch.chunk[i]!;
-      const chunkHashes = keyHashCache.getIfLoaded(chunk) ?? (await keyHashCache.load(chunk));
-      const { batch, index } = rowLog.append();
+      const chunkIndex = liveRowBatch.chunk[i]!;
+      const userKeyHashes = keyHashCache.getIfLoaded(chunkIndex) ?? (await keyHashCache.load(chunkIndex));
+      const { batch: rowLogBatch, index } = rowLog.appendEmptyRow();
       const u32Offset = index * ROW_U32;
-      batch.f64[index * ROW_F64 + MAIN] = liveRowBatch.main[i]!;
-      batch.u32[u32Offset + SUB] = liveRowBatch.sub[i]!;
-      batch.u32[u32Offset + LENGTH] = liveRowBatch.length[i]!;
-      batch.u32[u32Offset + CRC] = liveRowBatch.crc[i]!;
-      batch.u32[u32Offset + FLAGS] = liveRowBatch.tombstone[i]!;
-      batch.u32[u32Offset + KEY_LOW] = chunkHashes[liveRowBatch.index[i]! * 2]!;
-      batch.u32[u32Offset + KEY_HIGH] = chunkHashes[liveRowBatch.index[i]! * 2 + 1]!;
-      bytes += liveRowBatch.length[i]!;
-      keyHashCache.markRowProcessed(chunk);
+      rowLogBatch.f64[index * ROW_F64 + MAIN] = liveRowBatch.main[i]!;
+      rowLogBatch.u32[u32Offset + SUB] = liveRowBatch.sub[i]!;
+      rowLogBatch.u32[u32Offset + LENGTH] = liveRowBatch.length[i]!;
+      rowLogBatch.u32[u32Offset + CRC] = liveRowBatch.crc[i]!;
+      rowLogBatch.u32[u32Offset + FLAGS] = liveRowBatch.tombstone[i]!;
+      rowLogBatch.u32[u32Offset + KEY_LOW] = userKeyHashes[liveRowBatch.index[i]! * 2]!;
+      rowLogBatch.u32[u32Offset + KEY_HIGH] = userKeyHashes[liveRowBatch.index[i]! * 2 + 1]!;
+      liveRowByteCount += liveRowBatch.length[i]!;
+      keyHashCache.markRowProcessed(chunkIndex);
     }
   }
-  return bytes;
+  return liveRowByteCount;
 }
 
 function findBucketMismatches(
   { buckets }: SnapshotSummary,
-  otherBuckets: readonly BucketTotals[],
+  nonKeyBucketTotals: readonly BucketTotals[],
   keyBucketTotals: { rows: number; bytes: number },
 ): string[] {
-  const countsByBucket = new Map(
-    otherBuckets.map(({ name, rows, bytes, sequence }) => [toLatin1(name), `${rows} ${bytes} ${sequence}`]),
+  const computedTotalsByBucket = new Map(
+    nonKeyBucketTotals.map(({ name, rows, bytes, sequence }) => [
+      toLatin1(name),
+      `${rows} ${bytes} ${sequence}`,
+    ]),
   );
-  const sequence = buckets.find(({ name }) => name === KEY_BUCKET)?.sequence ?? '0';
-  countsByBucket.set(KEY_BUCKET, `${keyBucketTotals.rows} ${keyBucketTotals.bytes} ${sequence}`);
-  const recordedBuckets = new Map(
-    buckets.map(({ name, rows, bytes, sequence: s }) => [name, `${rows} ${bytes} ${s}`]),
+  const keyBucketSequence = buckets.find(({ name }) => name === KEY_BUCKET)?.sequence ?? '0';
+  computedTotalsByBucket.set(
+    KEY_BUCKET,
+    `${keyBucketTotals.rows} ${keyBucketTotals.bytes} ${keyBucketSequence}`,
   );
-  return [...new Set([...countsByBucket.keys(), ...recordedBuckets.keys()])]
-    .filter((name) => countsByBucket.get(name) !== recordedBuckets.get(name))
+  const recordedTotalsByBucket = new Map(
+    buckets.map(({ name, rows, bytes, sequence: bucketSequence }) => [
+      name,
+      `${rows} ${bytes} ${bucketSequence}`,
+    ]),
+  );
+  return [...new Set([...computedTotalsByBucket.keys(), ...recordedTotalsByBucket.keys()])]
+    .filter((name) => computedTotalsByBucket.get(name) !== recordedTotalsByBucket.get(name))
     .map((name) => `its bucket ${JSON.stringify(name)} does not have the rows and bytes that were recorded`);
 }
 
 function findStatusHashMismatches(
   { statusHash }: SnapshotSummary,
-  otherBuckets: readonly BucketTotals[],
+  nonKeyBucketTotals: readonly BucketTotals[],
   rows: RowSequence,
 ): string[] {
   const statusHasher = new StatusHash();
   const allBuckets = [
-    ...otherBuckets.map((facts) => ({ name: Buffer.from(facts.name), facts })),
+    ...nonKeyBucketTotals.map((bucketTotals) => ({
+      name: Buffer.from(bucketTotals.name),
+      facts: bucketTotals,
+    })),
     { name: Buffer.from(KEY_BUCKET), facts: undefined },
   ].sort((a, b) => a.name.compare(b.name));
-  for (const { name, facts } of allBuckets) {
+  for (const { name, facts: bucketTotals } of allBuckets) {
     statusHasher.addBucket(name);
-    if (facts === undefined) statusHasher.addRows(rows);
-    else statusHasher.addRowByCrc(facts.crc, facts.bytes);
+    if (bucketTotals === undefined) statusHasher.addRows(rows);
+    else statusHasher.addRowByCrc(bucketTotals.crc, bucketTotals.bytes);
   }
   if (statusHasher.value() === statusHash) return [];
   return [`its rows give the status hash ${statusHasher.value()}, but the record has ${statusHash}`];
@@ -263,13 +286,19 @@ function findHashKvMismatches(summary: SnapshotSummary, rows: RowSequence): stri
   for (const [revision, memberHashes] of Map.groupBy(summary.hashKV, (answer) => answer.revision)) {
     const compactRevisions = [...new Set(memberHashes.map(({ compactRevision }) => compactRevision))];
     const computedHashes = hashKV(rows, revision, compactRevisions);
-    for (const { member, memberId, hash, equal, compactRevision } of memberHashes) {
+    for (const {
+      member,
+      memberId,
+      hash: memberHash,
+      equal: wasRecordedAsEqual,
+      compactRevision,
+    } of memberHashes) {
       const computedHash = computedHashes[compactRevisions.indexOf(compactRevision)]!;
-      if ((hash === computedHash) === equal) continue;
+      if ((memberHash === computedHash) === wasRecordedAsEqual) continue;
       const name = member === '' ? memberId : member;
       mismatches.push(
-        equal
-          ? `its rows give the HashKV ${computedHash}, member ${name} answered ${hash}`
+        wasRecordedAsEqual
+          ? `its rows give the HashKV ${computedHash}, member ${name} answered ${memberHash}`
           : `its rows match the HashKV of member ${name}, but the record says that they differ`,
       );
     }

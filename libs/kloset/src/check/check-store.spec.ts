@@ -1,5 +1,5 @@
 import { chunkName, snapshotRecordName, tableName, STORE_FILE } from '../format/object-names.ts';
-import { withDigest } from '../cluster/cluster-folder.ts';
+import { joinPartsAndComputeDigest } from '../cluster/cluster-folder.ts';
 import { checkStore } from './check-store.ts';
 import { damageObject, flipBit } from './testing/damage.ts';
 import { sampleRows } from './testing/plain-rows.ts';
@@ -120,7 +120,9 @@ describe('a check without a key', () => {
   });
 
   it('counts orphaned objects, and warns about unknown names', async () => {
-    const orphan = withDigest([Buffer.from('KLC\x01\x01\0\0\0\0 of a backup that died', 'latin1')]);
+    const orphan = joinPartsAndComputeDigest([
+      Buffer.from('KLC\x01\x01\0\0\0\0 of a backup that died', 'latin1'),
+    ]);
     await test.storage.put(chunkName(first.cluster.id, orphan.digest), orphan.parts);
     await test.storage.put('lost+found'.replace('+', '-'), Buffer.from('x'));
     undo.push(async () => {

@@ -31,22 +31,22 @@ export async function checkStore(
   { storage }: Pick<Store, 'storage'>,
   options: CheckOptions = {},
 ): Promise<CheckResult> {
-  const { ring, readData = false, cluster, signal, progress } = options;
-  if (readData && ring?.role !== 'owner') throw needsOwnerError(ring?.role);
-  const selectedFolder =
+  const { ring, readData: shouldVerifyRows = false, cluster, signal, progress: onProgress } = options;
+  if (shouldVerifyRows && ring?.role !== 'owner') throw needsOwnerError(ring?.role);
+  const selectedClusterId =
     cluster === undefined ? undefined : await resolveClusterFolder(storage, cluster, ring);
   // A full check takes hours, so it lists each cluster again when it gets there instead of keeping these
   // listings.
   const storeListing = await listStoreContents(
     storage,
-    selectedFolder,
+    selectedClusterId,
     options.reads !== undefined && options.reads !== 'all',
     signal,
   );
   if (!storeListing.hasStoreFile && storeListing.clusters.length === 0)
     throw notAStoreError(storage, storeListing);
 
-  const report = createCheckTracker(storeListing.bytes, progress);
+  const report = createCheckTracker(storeListing.bytes, onProgress);
   const checkContext = { storage, options, report };
   const rootFilesResult = await checkRootFiles(checkContext, [
     ...storeListing.keyFiles,
@@ -93,8 +93,15 @@ export async function checkStore(
   );
   const problems = [
     ...fatalRules.map(({ rule, message }): CheckProblem => {
-      const object = `the lifecycle rule ${JSON.stringify(rule)}`;
-      return { object, kind: 'store', cluster: undefined, problem: 'endangered', message, neededBy: [] };
+      const ruleLabel = `the lifecycle rule ${JSON.stringify(rule)}`;
+      return {
+        object: ruleLabel,
+        kind: 'store',
+        cluster: undefined,
+        problem: 'endangered',
+        message,
+        neededBy: [],
+      };
     }),
     ...rootFileProblems,
     ...report.problems,
@@ -136,9 +143,9 @@ export async function resolveClusterFolder(
   ring: KeyRing | undefined,
 ): Promise<string> {
   const folders = await storage.folders('clusters/');
-  const isFolder = /^[0-9a-f]{32}$/.test(cluster) && folders.includes(cluster);
+  const isExistingClusterId = /^[0-9a-f]{32}$/.test(cluster) && folders.includes(cluster);
   const id =
-    isFolder || ring === undefined
+    isExistingClusterId || ring === undefined
       ? cluster
       : ring.getClusterId(await resolveClusterName({ storage }, ring, cluster));
   if (folders.includes(id)) return id;
@@ -157,11 +164,11 @@ export async function resolveClusterFolder(
   );
 }
 
-function warnAboutUnknownNames({ unknown }: Survey, warnings: string[]): void {
-  for (const name of unknown.names) {
+function warnAboutUnknownNames({ unknown: unknownObjects }: Survey, warnings: string[]): void {
+  for (const name of unknownObjects.names) {
     warnings.push(`${name} is not a kind of object that this version knows, and was skipped`);
   }
-  const unlistedCount = unknown.count - unknown.names.length;
+  const unlistedCount = unknownObjects.count - unknownObjects.names.length;
   if (unlistedCount > 0)
     warnings.push(`${unlistedCount} more objects have names that this version does not know`);
 }

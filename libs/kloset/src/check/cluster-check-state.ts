@@ -37,8 +37,8 @@ export interface ClusterCheck {
   readonly frozenObjectNames: Set<string>;
 }
 
-export function addFinding(check: ClusterCheck, object: string, finding: Finding): void {
-  if (!check.findings.has(object)) check.findings.set(object, finding);
+export function addFinding(check: ClusterCheck, objectName: string, finding: Finding): void {
+  if (!check.findings.has(objectName)) check.findings.set(objectName, finding);
 }
 
 /**
@@ -62,40 +62,47 @@ export function decryptUnlessKeyTooOld<T>(
 /** Turns the findings into problems, each with the snapshots that it affects. */
 export function collectProblems(check: ClusterCheck): CheckProblem[] {
   const { findings, needs: neededObjects, id } = check;
-  const damagedObjects = new Map(
-    [...findings].map(([object, finding]) => [object, { found: finding, ...parseObjectName(object) }]),
+  const parsedFindingsByName = new Map(
+    [...findings].map(([objectName, finding]) => [
+      objectName,
+      { found: finding, ...parseObjectName(objectName) },
+    ]),
   );
   const findingsByDigest = new Map(
-    [...damagedObjects.values()].map(({ kind, id: digest, found }) => [`${kind} ${digest}`, found]),
+    [...parsedFindingsByName.values()].map(({ kind, id: digest, found: finding }) => [
+      `${kind} ${digest}`,
+      finding,
+    ]),
   );
-  const snapshotsNeedingObject = new Map(
+  const snapshotIdsByDamagedObject = new Map(
     [
       ...neededObjects.findSnapshotsNeeding(({ kind, digest }) => findingsByDigest.has(`${kind} ${digest}`)),
     ].map(([{ kind, digest }, snapshots]) => [`${kind} ${digest}`, snapshots]),
   );
-  return [...damagedObjects].flatMap(([object, { found, kind, id: objectId }]) => {
+  return [...parsedFindingsByName].flatMap(([objectName, { found: finding, kind, id: objectId }]) => {
     // An unknown kind of note from a newer version is only a warning, because no snapshot needs it.
-    if (kind === 'note' && found.problem === 'newer-format') {
-      check.report.warnings.push(`${found.message}: it was skipped`);
+    if (kind === 'note' && finding.problem === 'newer-format') {
+      check.report.warnings.push(`${finding.message}: it was skipped`);
       return [];
     }
     return {
-      object,
+      object: objectName,
       kind: kind as Exclude<ObjectKind, 'unknown'>,
       cluster: id,
-      ...found,
-      neededBy: kind === 'snapshot' ? [objectId] : (snapshotsNeedingObject.get(`${kind} ${objectId}`) ?? []),
+      ...finding,
+      neededBy:
+        kind === 'snapshot' ? [objectId] : (snapshotIdsByDamagedObject.get(`${kind} ${objectId}`) ?? []),
     };
   });
 }
 
 /** Returns a snapshot's map with replacements applied and known lost chunks removed. */
-export function getEffectiveMap(
-  { replacements, incomplete }: Pick<ClusterCheck, 'replacements' | 'incomplete'>,
+export function getEffectiveSnapshotMap(
+  { replacements, incomplete: lostDigestsBySnapshot }: Pick<ClusterCheck, 'replacements' | 'incomplete'>,
   snapshot: string,
   map: SnapshotMap,
 ): SnapshotMap {
-  const lostDigests = incomplete.get(snapshot);
+  const lostDigests = lostDigestsBySnapshot.get(snapshot);
   const repairedMap = applyReplacementsToMap(map, replacements);
   return lostDigests === undefined ? repairedMap : withoutChunks(repairedMap, lostDigests);
 }

@@ -62,16 +62,19 @@ const PROBLEM_BY_STORAGE_ERROR: Partial<Record<StorageErrorCode, ProblemKind>> =
 
 /** Converts an object error to a finding, and rethrows any other error. */
 function toFinding(error: unknown): Finding {
-  const problem =
+  const problemKind =
     error instanceof KlosetStoreError
       ? PROBLEM_BY_STORE_ERROR[error.code]
       : isStorageError(error) && !error.retryable
         ? PROBLEM_BY_STORAGE_ERROR[error.code]
         : undefined;
-  if (problem === undefined) throw error;
+  if (problemKind === undefined) throw error;
   const { message, advice } = error as KlosetStoreError | StorageError;
   // Include the advice for this rare problem, because a repair cannot fix it.
-  return { problem, message: problem === 'other-cluster' ? [message, advice].join(' ') : message };
+  return {
+    problem: problemKind,
+    message: problemKind === 'other-cluster' ? [message, advice].join(' ') : message,
+  };
 }
 
 /** Collects the results and progress of a check. */
@@ -173,12 +176,12 @@ export async function tryRecoverFromOlderVersion<T>(
   maxBytes: number,
   verify: Verify<T>,
 ): Promise<RevisedFinding<T>> {
-  let bytes: Buffer | undefined;
+  let olderVersionBytes: Buffer | undefined;
   const intactVersion = await findIntactVersion(
     storage,
     name,
     (each) => {
-      bytes = each;
+      olderVersionBytes = each;
       return verify(each);
     },
     { maxBytes, signal: options.signal },
@@ -200,8 +203,10 @@ export async function tryRecoverFromOlderVersion<T>(
       },
     };
   }
-  const restoreOutcome =
-    options.putBack === true ? await restoreDeletedObject(storage, name, bytes!, report) : undefined;
+  const undeleteOutcomeSentence =
+    options.putBack === true
+      ? await restoreDeletedObject(storage, name, olderVersionBytes!, report)
+      : undefined;
   // Restores find the change log by listing it, and a listing omits deleted objects.
   const effectOnRestores = name.startsWith(CHANGE_LOG_PREFIX)
     ? 'but restores do not find it'
@@ -211,7 +216,7 @@ export async function tryRecoverFromOlderVersion<T>(
     found: {
       problem: 'deleted',
       message: `${name} was deleted; its older ${intactVersionPhrase}, ${effectOnRestores}. ${
-        restoreOutcome ?? 'To fix this, run check with --undelete, or remove the delete marker.'
+        undeleteOutcomeSentence ?? 'To fix this, run check with --undelete, or remove the delete marker.'
       }`,
     },
   };

@@ -18,10 +18,10 @@ import { encodeSnapshotMap, type NeededObject } from '../format/snapshot-map.ts'
 import { encodeSummary } from '../format/snapshot-summary.ts';
 import { encodeTable } from '../format/row-index-table.ts';
 import { type ChunkKind } from '../objects/chunk-object.ts';
-import { encryptObject } from '../objects/metadata-object.ts';
+import { encryptMetadataObject } from '../objects/metadata-object.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { encryptRecordParts } from '../spec-support/record-parts.ts';
-import { withDigest, type EncryptedObject } from '../cluster/cluster-folder.ts';
+import { joinPartsAndComputeDigest, type EncryptedObject } from '../cluster/cluster-folder.ts';
 import { decodeStoreFile } from '../open/root-files.ts';
 import { checkStore } from './check-store.ts';
 import { damageObject } from './testing/damage.ts';
@@ -70,7 +70,9 @@ describe('a check of maliciously crafted objects', () => {
     each(10, async (mutate) => {
       const what = { magic: 'KLT', kind: 'table', id: '' } as const;
       const plain = mutate(Buffer.concat(encodeTable(base.sections)));
-      const table = withDigest(encryptObject(test.ring, base.cluster.id, what, [plain]));
+      const table = joinPartsAndComputeDigest(
+        encryptMetadataObject(test.ring, base.cluster.id, what, [plain]),
+      );
       await withSnapshot({ table }, check);
     }));
 
@@ -119,12 +121,12 @@ describe('a check of maliciously crafted objects', () => {
       const name = { magic: 'KLG', kind: 'config', id: '00000002' } as const;
       await putRaw(
         `clusters/${base.cluster.id}/config/00000002`,
-        encryptObject(test.ring, base.cluster.id, name, [plain]),
+        encryptMetadataObject(test.ring, base.cluster.id, name, [plain]),
         check,
       );
       await test.storage.put(
         damageNoteName(base.cluster.id, id),
-        encryptObject(test.ring, base.cluster.id, what, [plain]),
+        encryptMetadataObject(test.ring, base.cluster.id, what, [plain]),
       );
       await check();
       await test.storage.delete(damageNoteName(base.cluster.id, id));

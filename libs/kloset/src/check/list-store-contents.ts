@@ -48,15 +48,17 @@ export async function listStoreContents(
   keepListings: boolean,
   signal: AbortSignal | undefined,
 ): Promise<Survey> {
-  const clusters = new Set<string>();
-  let listingBuilders = keepListings ? new Map<string, ReturnType<typeof createListingBuilder>>() : undefined;
+  const clusterIds = new Set<string>();
+  let listingBuildersByCluster = keepListings
+    ? new Map<string, ReturnType<typeof createListingBuilder>>()
+    : undefined;
   const changeLogObjects: (ListedSegment & ParsedName)[] = [];
   let clusterObjectCount = 0;
-  const keyFiles: string[] = [];
+  const keyFileNames: string[] = [];
   const unknownNames: string[] = [];
-  const announcements: string[] = [];
+  const epochAnnouncementNames: string[] = [];
   let unknownNameCount = 0;
-  let bytes = 0;
+  let totalSizeBytes = 0;
   let hasStoreFile = false;
   for await (const object of listObjects(storage, clusterId, signal)) {
     const { name, size } = object;
@@ -65,42 +67,44 @@ export async function listStoreContents(
       if (++unknownNameCount <= MAX_UNKNOWN) unknownNames.push(name);
       continue;
     }
-    bytes += size;
+    totalSizeBytes += size;
     if (parsedName.kind === 'monitoring' || parsedName.kind === 'probe') continue;
     if (parsedName.kind === 'store') hasStoreFile = true;
-    else if (parsedName.kind === 'key') keyFiles.push(name);
-    else if (parsedName.cluster === '') announcements.push(name);
+    else if (parsedName.kind === 'key') keyFileNames.push(name);
+    else if (parsedName.cluster === '') epochAnnouncementNames.push(name);
     else {
-      clusters.add(parsedName.cluster);
-      if (listingBuilders !== undefined && ++clusterObjectCount > MAX_KEPT_NAMES) listingBuilders = undefined;
+      clusterIds.add(parsedName.cluster);
+      if (listingBuildersByCluster !== undefined && ++clusterObjectCount > MAX_KEPT_NAMES)
+        listingBuildersByCluster = undefined;
       if (parsedName.kind === 'followed') {
-        if (listingBuilders !== undefined) changeLogObjects.push({ ...object, ...parsedName });
+        if (listingBuildersByCluster !== undefined) changeLogObjects.push({ ...object, ...parsedName });
       } else {
-        if (listingBuilders !== undefined && !listingBuilders.has(parsedName.cluster))
-          listingBuilders.set(parsedName.cluster, createListingBuilder());
-        listingBuilders?.get(parsedName.cluster)!.add(object, parsedName);
+        if (listingBuildersByCluster !== undefined && !listingBuildersByCluster.has(parsedName.cluster))
+          listingBuildersByCluster.set(parsedName.cluster, createListingBuilder());
+        listingBuildersByCluster?.get(parsedName.cluster)!.add(object, parsedName);
       }
     }
-    requireMemoryForNames(clusters.size + keyFiles.length + announcements.length, storage.url);
+    requireMemoryForNames(clusterIds.size + keyFileNames.length + epochAnnouncementNames.length, storage.url);
   }
   const deletedObjects = await listDeletedObjects(storage, clusterId, signal);
   for (const name of deletedObjects.keys()) {
     const parsedName = parseObjectName(name);
-    if (parsedName.kind === 'snapshot') clusters.add(parsedName.cluster);
-    if (parsedName.kind === 'epoch' && parsedName.cluster === '') announcements.push(name);
+    if (parsedName.kind === 'snapshot') clusterIds.add(parsedName.cluster);
+    if (parsedName.kind === 'epoch' && parsedName.cluster === '') epochAnnouncementNames.push(name);
   }
   // Deleted key files matter only if none is left, because owners remove single ones on purpose.
-  if (keyFiles.length === 0)
-    keyFiles.push(...[...deletedObjects.keys()].filter((name) => parseObjectName(name).kind === 'key'));
+  if (keyFileNames.length === 0)
+    keyFileNames.push(...[...deletedObjects.keys()].filter((name) => parseObjectName(name).kind === 'key'));
   return {
-    bytes,
+    bytes: totalSizeBytes,
     hasStoreFile: hasStoreFile || deletedObjects.has(STORE_FILE),
-    keyFiles,
-    announcements,
-    clusters: [...clusters].sort(),
+    keyFiles: keyFileNames,
+    announcements: epochAnnouncementNames,
+    clusters: [...clusterIds].sort(),
     listings:
-      listingBuilders && new Map([...listingBuilders].map(([id, { buildListing }]) => [id, buildListing()])),
-    changeLogs: listingBuilders && Map.groupBy(changeLogObjects, (each) => each.cluster),
+      listingBuildersByCluster &&
+      new Map([...listingBuildersByCluster].map(([id, { buildListing }]) => [id, buildListing()])),
+    changeLogs: listingBuildersByCluster && Map.groupBy(changeLogObjects, (each) => each.cluster),
     removed: deletedObjects,
     unknown: { count: unknownNameCount, names: unknownNames },
   };
@@ -119,8 +123,8 @@ async function* listObjects(
   if ((await listClustersWithChangeLog({ storage }))?.has(clusterId) === true)
     yield* storage.list(changeLogPrefix(clusterId), { signal });
   for (const prefix of ROOT_PREFIXES) yield* storage.list(prefix, { signal });
-  const file = await storage.stat(STORE_FILE, { signal });
-  if (file !== undefined) yield file;
+  const storeFileInfo = await storage.stat(STORE_FILE, { signal });
+  if (storeFileInfo !== undefined) yield storeFileInfo;
 }
 
 /** Extends a listing with the deleted records, configurations, pins and replacement markers that still have an older version. */
@@ -129,18 +133,22 @@ export function withDeletedObjects(
   clusterId: string,
   removed: Survey['removed'],
 ): ClusterListing {
-  const names = [...removed.keys()].map(parseObjectName).filter((name) => name.cluster === clusterId);
+  const parsedDeletedNames = [...removed.keys()]
+    .map(parseObjectName)
+    .filter((name) => name.cluster === clusterId);
   const withDeletedIds = (kind: ParsedName['kind'], ids: readonly string[]): string[] =>
-    [...new Set([...ids, ...names.filter((name) => name.kind === kind).map(({ id }) => id)])].sort();
-  const { snapshots, configs, markers } = listing;
+    [
+      ...new Set([...ids, ...parsedDeletedNames.filter((name) => name.kind === kind).map(({ id }) => id)]),
+    ].sort();
+  const { snapshots, configs: configIds, markers: markerIdsByKind } = listing;
   return {
     ...listing,
     snapshots: withDeletedIds('snapshot', snapshots),
-    configs: withDeletedIds('config', configs),
+    configs: withDeletedIds('config', configIds),
     markers: {
-      ...markers,
-      pinned: withDeletedIds('pinned', markers.pinned),
-      replaced: withDeletedIds('replaced', markers.replaced),
+      ...markerIdsByKind,
+      pinned: withDeletedIds('pinned', markerIdsByKind.pinned),
+      replaced: withDeletedIds('replaced', markerIdsByKind.replaced),
     },
   };
 }
@@ -157,7 +165,7 @@ export function listDeletedSegments(clusterId: string, removed: Survey['removed'
 
 /** Lists the objects behind delete markers in a versioned bucket. Deletions by etcd-kloset leave no delete markers. */
 async function listDeletedObjects(
-  { versions }: Storage,
+  { versions: versioningApi }: Storage,
   clusterId: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Map<string, ObjectInfo>> {
@@ -165,7 +173,7 @@ async function listDeletedObjects(
     clusterId === undefined ? [''] : [clusterPrefix(clusterId), changeLogPrefix(clusterId), ...ROOT_PREFIXES];
   const deletedObjects = new Map<string, ObjectInfo>();
   for (const prefix of prefixes)
-    for (const info of (await versions?.removed?.(prefix, { signal })) ?? [])
+    for (const info of (await versioningApi?.removed?.(prefix, { signal })) ?? [])
       deletedObjects.set(info.name, info);
   return deletedObjects;
 }

@@ -6,7 +6,7 @@ export interface NeededObjectIndex {
    * Adds a snapshot. Call it oldest snapshot first.
    * @returns the objects whose size differs from that in an older record
    */
-  addAndFindSizeConflicts(snapshot: string, needs: readonly NeededObject[]): NeededObject[];
+  addAndFindSizeConflicts(snapshotId: string, needs: readonly NeededObject[]): NeededObject[];
   /** All needed objects, without duplicates. */
   readonly all: readonly NeededObject[];
   /** Returns a needed object, with the size from the first record that lists it. */
@@ -16,7 +16,7 @@ export interface NeededObjectIndex {
     isDamaged: (object: NeededObject) => boolean,
   ): ReadonlyMap<NeededObject, readonly string[]>;
   /** Whether the snapshot needs any object that matches `isDamaged`. */
-  snapshotNeedsAny(snapshot: string, isDamaged: (object: NeededObject) => boolean): boolean;
+  snapshotNeedsAny(snapshotId: string, isDamaged: (object: NeededObject) => boolean): boolean;
   /** Returns a predicate for the objects that any of these snapshots needs. */
   createIsNeededPredicate(
     snapshots: Iterable<string>,
@@ -24,44 +24,47 @@ export interface NeededObjectIndex {
 }
 
 export function createNeededObjectIndex(): NeededObjectIndex {
-  const indexesByKind = { chunk: new Map<string, number>(), table: new Map<string, number>() };
+  const positionsByKindAndDigest = { chunk: new Map<string, number>(), table: new Map<string, number>() };
   const allObjects: NeededObject[] = [];
-  const objectsBySnapshot = new Map<string, Uint32Array>();
+  const objectIndexesBySnapshot = new Map<string, Uint32Array>();
 
   const getOrAssignIndex = (object: NeededObject): number => {
-    const existingIndex = indexesByKind[object.kind].get(object.digest);
+    const existingIndex = positionsByKindAndDigest[object.kind].get(object.digest);
     if (existingIndex !== undefined) return existingIndex;
-    indexesByKind[object.kind].set(object.digest, allObjects.length);
+    positionsByKindAndDigest[object.kind].set(object.digest, allObjects.length);
     return allObjects.push(object) - 1;
   };
   return {
     all: allObjects,
-    addAndFindSizeConflicts(snapshot, needs) {
-      objectsBySnapshot.set(snapshot, Uint32Array.from(needs, getOrAssignIndex));
+    addAndFindSizeConflicts(snapshotId, needs) {
+      objectIndexesBySnapshot.set(snapshotId, Uint32Array.from(needs, getOrAssignIndex));
       return needs.filter((object) => allObjects[getOrAssignIndex(object)]!.size !== object.size);
     },
     get(kind, digest) {
-      const objectIndex = indexesByKind[kind].get(digest);
+      const objectIndex = positionsByKindAndDigest[kind].get(digest);
       return objectIndex === undefined ? undefined : allObjects[objectIndex];
     },
     findSnapshotsNeeding(isDamaged) {
-      const damagedObjects = allObjects.map((object) =>
+      const dependentsByObjectIndex = allObjects.map((object) =>
         isDamaged(object) ? { object, by: new Set<string>() } : undefined,
       );
-      for (const [snapshot, objects] of objectsBySnapshot) {
-        for (const objectIndex of objects) damagedObjects[objectIndex]?.by.add(snapshot);
+      for (const [snapshotId, objectIndexes] of objectIndexesBySnapshot) {
+        for (const objectIndex of objectIndexes) dependentsByObjectIndex[objectIndex]?.by.add(snapshotId);
       }
       return new Map(
-        damagedObjects.flatMap((each) => (each === undefined ? [] : [[each.object, [...each.by]]])),
+        dependentsByObjectIndex.flatMap((each) => (each === undefined ? [] : [[each.object, [...each.by]]])),
       );
     },
     createIsNeededPredicate(snapshots) {
-      const isUsed = new Uint8Array(allObjects.length);
-      for (const snapshot of snapshots)
-        for (const objectIndex of objectsBySnapshot.get(snapshot) ?? []) isUsed[objectIndex] = 1;
-      return (kind, digest) => isUsed[indexesByKind[kind].get(digest) ?? -1] === 1;
+      const neededFlagsByObjectIndex = new Uint8Array(allObjects.length);
+      for (const snapshotId of snapshots)
+        for (const objectIndex of objectIndexesBySnapshot.get(snapshotId) ?? [])
+          neededFlagsByObjectIndex[objectIndex] = 1;
+      return (kind, digest) =>
+        neededFlagsByObjectIndex[positionsByKindAndDigest[kind].get(digest) ?? -1] === 1;
     },
-    snapshotNeedsAny: (snapshot, isDamaged) =>
-      objectsBySnapshot.get(snapshot)?.some((place) => isDamaged(allObjects[place]!)) ?? false,
+    snapshotNeedsAny: (snapshotId, isDamaged) =>
+      objectIndexesBySnapshot.get(snapshotId)?.some((objectIndex) => isDamaged(allObjects[objectIndex]!)) ??
+      false,
   };
 }

@@ -61,10 +61,10 @@ export function createChunkVerifier(
   temporaryFolder: string,
 ): ChunkVerifier {
   const { store, ring, id } = cluster;
-  const verifier = new RowVerifier();
+  const rowVerifier = new RowVerifier();
   const keyHashStore = createKeyHashStore(temporaryFolder);
   const bucketTotalsByChunk = new Map<string, readonly BucketTotals[]>();
-  const verifiedChunks = new Set<string>();
+  const examinedChunkDigests = new Set<string>();
   const readSection = createSectionReader(cluster, check.needs);
   const hasherForEpoch = createRowHasherCache(cluster);
 
@@ -75,33 +75,43 @@ export function createChunkVerifier(
     return openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster: id }, name);
   };
 
-  const verifyChunk = async ({ name, digest, size, head, bytes }: DigestedObject): Promise<void> => {
-    const kind = claims.getExpectedChunkKind(digest);
+  const verifyChunk = async ({
+    name,
+    digest,
+    size,
+    head: headerBytes,
+    bytes,
+  }: DigestedObject): Promise<void> => {
+    const expectedChunkKind = claims.getExpectedChunkKind(digest);
     // A chunk that no map names is an orphan, or belongs to a record that could not be decrypted.
-    if (kind === undefined) return;
+    if (expectedChunkKind === undefined) return;
     const chunk = decryptChunk(digest, bytes ?? (await readUnverifiedObject(store, name, size)));
-    if (chunk.kind !== kind) {
+    if (chunk.kind !== expectedChunkKind) {
       addFinding(
         check,
         name,
-        buildInconsistentFinding(name, `it is a chunk of ${chunk.kind}, but its snapshots expect ${kind}`),
+        buildInconsistentFinding(
+          name,
+          `it is a chunk of ${chunk.kind}, but its snapshots expect ${expectedChunkKind}`,
+        ),
       );
       return;
     }
     // Row hashes use the id key of the chunk's epoch, not the table's, because sections move between tables.
-    const hashRow = hasherForEpoch(decodeHeader('KLC', head, name));
-    const tableLocations = tableSectionsByChunk.get(digest) ?? [undefined];
-    const faults: { readonly place: ChunkPlace | undefined; readonly fault: string }[] = [];
-    for (const location of tableLocations) {
-      const fault = await findContentMismatch(chunk, digest, location, hashRow);
-      if (fault !== undefined) faults.push({ place: location, fault });
+    const hashRow = hasherForEpoch(decodeHeader('KLC', headerBytes, name));
+    const tableSectionRefs = tableSectionsByChunk.get(digest) ?? [undefined];
+    const sectionMismatches: { readonly place: ChunkPlace | undefined; readonly fault: string }[] = [];
+    for (const sectionRef of tableSectionRefs) {
+      const mismatchDescription = await findContentMismatch(chunk, digest, sectionRef, hashRow);
+      if (mismatchDescription !== undefined)
+        sectionMismatches.push({ place: sectionRef, fault: mismatchDescription });
     }
-    verifiedChunks.add(digest);
-    if (faults.length === tableLocations.length)
-      addFinding(check, name, buildInconsistentFinding(name, faults[0]!.fault));
+    examinedChunkDigests.add(digest);
+    if (sectionMismatches.length === tableSectionRefs.length)
+      addFinding(check, name, buildInconsistentFinding(name, sectionMismatches[0]!.fault));
     else
-      for (const { place: location, fault } of faults)
-        reportWrongTable(check, location!.table, digest, fault);
+      for (const { place: sectionRef, fault: mismatchDescription } of sectionMismatches)
+        reportWrongTable(check, sectionRef!.table, digest, mismatchDescription);
   };
 
   /** @returns a description of the difference from the table, if there is one */
@@ -122,23 +132,23 @@ export function createChunkVerifier(
       case 'blocks': {
         const blocks = decodeBlocksPayload(chunk.decryptIndex(), chunk.decryptValues());
         // An attachment has no table. It is verified against the checksum in its snapshots later.
-        return place && verifier.findBlockMismatch(blocks, await readColumns(place), hashRow);
+        return place && rowVerifier.findBlockMismatch(blocks, await readTableSectionColumns(place), hashRow);
       }
       case 'rows': {
         const rows = decodeRowsPayload(chunk.decryptIndex(), chunk.decryptValues());
         if (place === undefined) return undefined;
-        const verification = verifier.verifyRows(rows, await readColumns(place), hashRow);
+        const verification = rowVerifier.verifyRows(rows, await readTableSectionColumns(place), hashRow);
         if ('fault' in verification) return verification.fault;
         keyHashStore.put(digest, verification.keyHashes);
         return undefined;
       }
     }
   };
-  const readColumns = async (place: ChunkPlace): Promise<RowColumns> =>
+  const readTableSectionColumns = async (place: ChunkPlace): Promise<RowColumns> =>
     decodeColumns(await readSection(place));
   const reportUnreadChunkTableConflicts = (): void => {
     for (const digest of tableSectionsByChunk.keys())
-      if (!verifiedChunks.has(digest)) reportTableDisagreement(check, tableSectionsByChunk, digest);
+      if (!examinedChunkDigests.has(digest)) reportTableDisagreement(check, tableSectionsByChunk, digest);
   };
   return {
     keys: keyHashStore,
@@ -150,11 +160,16 @@ export function createChunkVerifier(
 }
 
 /** Reports a table that is wrong about a chunk that another table describes correctly. */
-function reportWrongTable(check: ClusterCheck, table: string, chunk: string, fault: string): void {
+function reportWrongTable(
+  check: ClusterCheck,
+  table: string,
+  chunk: string,
+  mismatchDescription: string,
+): void {
   const name = tableName(check.id, table);
   addFinding(check, name, {
     problem: 'inconsistent',
-    message: `${name} does not match the content of the chunk ${chunk}: ${fault}.`,
+    message: `${name} does not match the content of the chunk ${chunk}: ${mismatchDescription}.`,
   });
 }
 
@@ -164,20 +179,21 @@ function createSectionReader(
   needs: NeededObjectIndex,
 ): (place: ChunkPlace) => Promise<TableSection> {
   let cachedTable: { digest: string; sections: readonly TableSection[] } | undefined;
-  return async ({ table, section }) => {
-    if (cachedTable?.digest !== table) {
-      const sections = await readTable(cluster, table, needs.get('table', table)?.size);
-      cachedTable = { digest: table, sections };
+  return async ({ table: tableDigest, section: sectionIndex }) => {
+    if (cachedTable?.digest !== tableDigest) {
+      const sections = await readTable(cluster, tableDigest, needs.get('table', tableDigest)?.size);
+      cachedTable = { digest: tableDigest, sections };
     }
-    return cachedTable.sections[section]!;
+    return cachedTable.sections[sectionIndex]!;
   };
 }
 
 function createRowHasherCache({ ring, id }: Cluster): (epoch: number) => HashRowInto {
-  const hashers = new Map<number, HashRowInto>();
+  const hashersByEpoch = new Map<number, HashRowInto>();
   return (epoch) => {
-    let hasher = hashers.get(epoch);
-    if (hasher === undefined) hashers.set(epoch, (hasher = createRowHasher(ring.rowHashKey(id, epoch))));
+    let hasher = hashersByEpoch.get(epoch);
+    if (hasher === undefined)
+      hashersByEpoch.set(epoch, (hasher = createRowHasher(ring.rowHashKey(id, epoch))));
     return hasher;
   };
 }
@@ -188,18 +204,18 @@ function computeBucketTotals({
   rows,
 }: ReturnType<typeof decodeBucketsPayload>[number]): BucketTotals {
   let crc = 0;
-  let bytes = 0;
+  let totalRowBytes = 0;
   for (const { key, value } of rows) {
     crc = crc32c(value, crc32c(key, crc));
-    bytes += key.length + value.length;
+    totalRowBytes += key.length + value.length;
   }
-  return { name: Uint8Array.from(name), sequence, rows: rows.length, bytes, crc };
+  return { name: Uint8Array.from(name), sequence, rows: rows.length, bytes: totalRowBytes, crc };
 }
 
-function buildInconsistentFinding(name: string, fault: string) {
+function buildInconsistentFinding(name: string, mismatchDescription: string) {
   return {
     problem: 'inconsistent',
-    message: `${name} does not contain what its snapshots expect: ${fault}.`,
+    message: `${name} does not contain what its snapshots expect: ${mismatchDescription}.`,
   } as const;
 }
 
@@ -208,10 +224,10 @@ export function createTableSectionComparator(
   tableSectionsByChunk: ChunkPlaces,
 ): (a: string, b: string) => number {
   const sortKey = (digest: string): string => {
-    const location = tableSectionsByChunk.get(digest)?.[0];
-    return location === undefined
+    const sectionRef = tableSectionsByChunk.get(digest)?.[0];
+    return sectionRef === undefined
       ? `~${digest}`
-      : `${location.table} ${String(location.section).padStart(8, '0')}`;
+      : `${sectionRef.table} ${String(sectionRef.section).padStart(8, '0')}`;
   };
   return (a, b) => (sortKey(a) < sortKey(b) ? -1 : 1);
 }
@@ -221,35 +237,35 @@ type VerifiedRows = { readonly keyHashes: Uint32Array } | { readonly fault: stri
 
 /** Compares every row of a decrypted chunk with its table entry. */
 class RowVerifier {
-  readonly #keys: KeyHasher = createKeyHasher();
-  readonly #key = { keyStart: 0, keyEnd: 0 };
-  readonly #hash = Buffer.alloc(ROW_HASH_BYTES);
+  readonly #userKeyHasher: KeyHasher = createKeyHasher();
+  readonly #userKeyBounds = { keyStart: 0, keyEnd: 0 };
+  readonly #rowHashBuffer = Buffer.alloc(ROW_HASH_BYTES);
   #scratch = Buffer.alloc(1 << 20);
 
   /** @param hashRow uses the id key of the chunk's epoch */
   verifyRows(rows: DecodedRows, table: RowColumns, hashRow: HashRowInto): VerifiedRows {
     if (rows.count !== table.count) return { fault: `it holds ${rows.count} rows instead of ${table.count}` };
     const keyHashes = new Uint32Array(rows.count * 2);
-    for (let row = 0; row < rows.count; row++) {
-      const size = rows.boltRowSize(row);
+    for (let rowIndex = 0; rowIndex < rows.count; rowIndex++) {
+      const size = rows.boltRowSize(rowIndex);
       if (
-        rows.mainRevision(row) !== table.main[row] ||
-        rows.subRevision(row) !== table.sub[row] ||
-        rows.isTombstone(row) !== (table.tombstone[row] === 1) ||
-        size !== table.length[row]
+        rows.mainRevision(rowIndex) !== table.main[rowIndex] ||
+        rows.subRevision(rowIndex) !== table.sub[rowIndex] ||
+        rows.isTombstone(rowIndex) !== (table.tombstone[rowIndex] === 1) ||
+        size !== table.length[rowIndex]
       ) {
-        return { fault: `its row ${row} is not the expected row of revision ${table.main[row]!}` };
+        return { fault: `its row ${rowIndex} is not the expected row of revision ${table.main[rowIndex]!}` };
       }
       if (size > this.#scratch.length) this.#scratch = Buffer.alloc(size * 2);
-      rows.writeBoltRow(row, this.#scratch, 0);
-      if (!this.#matchesTableRow(this.#scratch, size, table, row, hashRow))
-        return rowMismatchFault(row, table);
-      if (!findUserKey(this.#scratch, rows.revisionKeySize(row), size, this.#key)) {
-        return { fault: `its row ${row} (revision ${table.main[row]!}) has no user key` };
+      rows.writeBoltRow(rowIndex, this.#scratch, 0);
+      if (!this.#matchesTableRow(this.#scratch, size, table, rowIndex, hashRow))
+        return rowMismatchFault(rowIndex, table);
+      if (!findUserKey(this.#scratch, rows.revisionKeySize(rowIndex), size, this.#userKeyBounds)) {
+        return { fault: `its row ${rowIndex} (revision ${table.main[rowIndex]!}) has no user key` };
       }
-      this.#keys.hash(this.#scratch, this.#key.keyStart, this.#key.keyEnd);
-      keyHashes[row * 2] = this.#keys.low;
-      keyHashes[row * 2 + 1] = this.#keys.high;
+      this.#userKeyHasher.hash(this.#scratch, this.#userKeyBounds.keyStart, this.#userKeyBounds.keyEnd);
+      keyHashes[rowIndex * 2] = this.#userKeyHasher.low;
+      keyHashes[rowIndex * 2 + 1] = this.#userKeyHasher.high;
     }
     return { keyHashes };
   }
@@ -261,12 +277,12 @@ class RowVerifier {
     hashRow: HashRowInto,
   ): string | undefined {
     if (blocks.length !== table.count) return `it holds ${blocks.length} blocks instead of ${table.count}`;
-    for (const [row, { number, bytes }] of blocks.entries()) {
-      if (number !== table.main[row] || bytes.length !== table.length[row]) {
-        return `its block ${row} is not the expected block ${table.main[row]!} of the file`;
+    for (const [rowIndex, { number: blockNumber, bytes }] of blocks.entries()) {
+      if (blockNumber !== table.main[rowIndex] || bytes.length !== table.length[rowIndex]) {
+        return `its block ${rowIndex} is not the expected block ${table.main[rowIndex]!} of the file`;
       }
-      if (!this.#matchesTableRow(bytes, bytes.length, table, row, hashRow))
-        return rowMismatchFault(row, table).fault;
+      if (!this.#matchesTableRow(bytes, bytes.length, table, rowIndex, hashRow))
+        return rowMismatchFault(rowIndex, table).fault;
     }
     return undefined;
   }
@@ -275,18 +291,18 @@ class RowVerifier {
     bytes: Uint8Array,
     size: number,
     table: RowColumns,
-    row: number,
+    rowIndex: number,
     hashRow: HashRowInto,
   ): boolean {
-    if (crc32c(bytes.subarray(0, size)) !== table.crc[row]) return false;
-    hashRow(bytes, 0, size, this.#hash, 0);
-    const startOffset = row * ROW_HASH_BYTES;
-    return this.#hash.equals(table.hash.subarray(startOffset, startOffset + ROW_HASH_BYTES));
+    if (crc32c(bytes.subarray(0, size)) !== table.crc[rowIndex]) return false;
+    hashRow(bytes, 0, size, this.#rowHashBuffer, 0);
+    const hashOffset = rowIndex * ROW_HASH_BYTES;
+    return this.#rowHashBuffer.equals(table.hash.subarray(hashOffset, hashOffset + ROW_HASH_BYTES));
   }
 }
 
-function rowMismatchFault(row: number, table: RowColumns): { fault: string } {
-  return { fault: `its row ${row} (revision ${table.main[row]!}) differs from what was backed up` };
+function rowMismatchFault(rowIndex: number, table: RowColumns): { fault: string } {
+  return { fault: `its row ${rowIndex} (revision ${table.main[rowIndex]!}) differs from what was backed up` };
 }
 
 /** Key hashes beyond this size spill to a temporary file. */
@@ -309,7 +325,7 @@ export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_B
   const hashesInMemory = new Map<string, Uint32Array>();
   const spillLocations = new Map<string, { position: number; length: number }>();
   let bytesInMemory = 0;
-  let fd: number | undefined;
+  let spillFileFd: number | undefined;
   let spillFileSize = 0;
   return {
     put(chunk, hashes) {
@@ -318,21 +334,21 @@ export function createKeyHashStore(folder: string, maxMemoryBytes = MAX_MEMORY_B
         bytesInMemory += hashes.byteLength;
         return;
       }
-      fd ??= openAnonymousTempFile(folder);
-      writeFully(fd, asBytes(hashes), spillFileSize);
+      spillFileFd ??= openAnonymousTempFile(folder);
+      writeFully(spillFileFd, asBytes(hashes), spillFileSize);
       spillLocations.set(chunk, { position: spillFileSize, length: hashes.length });
       spillFileSize += hashes.byteLength;
     },
     get(chunk) {
-      const location = spillLocations.get(chunk);
-      if (location === undefined) return hashesInMemory.get(chunk);
-      const hashes = new Uint32Array(location.length);
-      readFully(fd!, asBytes(hashes), location.position);
+      const spillLocation = spillLocations.get(chunk);
+      if (spillLocation === undefined) return hashesInMemory.get(chunk);
+      const hashes = new Uint32Array(spillLocation.length);
+      readFully(spillFileFd!, asBytes(hashes), spillLocation.position);
       return hashes;
     },
     close() {
-      if (fd !== undefined) closeSync(fd);
-      fd = undefined;
+      if (spillFileFd !== undefined) closeSync(spillFileFd);
+      spillFileFd = undefined;
     },
   };
 }

@@ -3,7 +3,7 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { clusterConfigObjectName, snapshotRecordName } from '../format/object-names.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
-import { encryptObject } from '../objects/metadata-object.ts';
+import { encryptMetadataObject } from '../objects/metadata-object.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
@@ -112,7 +112,7 @@ describe('the name of a cluster', () => {
     async (plain) => {
       const { id } = clusterFor('prod');
       const kind = { magic: 'KLG', kind: 'config', id: '00000001' } as const;
-      const bytes = Buffer.concat(encryptObject(test.ring, id, kind, [Buffer.from(plain)]));
+      const bytes = Buffer.concat(encryptMetadataObject(test.ring, id, kind, [Buffer.from(plain)]));
       expect(await captureErrorCode(() => decryptClusterName(clusterFor('prod'), '00000001', bytes))).toBe(
         'object.malformed',
       );

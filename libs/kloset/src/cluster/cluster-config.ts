@@ -17,7 +17,7 @@ import {
 import { type Store } from '../store/store.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decodeHeader, requireClusterNameMatchesFolder } from '../objects/header.ts';
-import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
+import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadata-object.ts';
 import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { listWithinMemoryLimit, putObject, readObject } from '../store/read-object.ts';
 
@@ -48,17 +48,17 @@ interface NamedCluster {
  * Writes a configuration with the cluster's name, unless a readable one exists. If the newest configuration
  * is damaged, the new one carries over the last readable definition.
  *
- * @param configs the numbers of the existing configurations; only the newest is used
+ * @param configIds the numbers of the existing configurations; only the newest is used
  * @param warn called when a damaged configuration has been rewritten
  */
 export async function ensureClusterConfigObject(
   cluster: Cluster,
   name: string,
-  configs: readonly string[],
+  configIds: readonly string[],
   now: Date,
   warn?: (sentence: string) => void,
 ): Promise<void> {
-  const newestConfigNumber = configs.at(-1);
+  const newestConfigNumber = configIds.at(-1);
   const createdAt = now.toISOString();
   if (newestConfigNumber === undefined) {
     await putClusterConfigObject(cluster, 1, { name, created: createdAt });
@@ -66,11 +66,15 @@ export async function ensureClusterConfigObject(
   }
   if (!(await isClusterConfigObjectCorrupt(cluster, newestConfigNumber))) return;
   // Another process may have repaired the configuration or written a new definition since `configs` was listed.
-  const lastNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfigNumber;
-  if (lastNumber !== newestConfigNumber && !(await isClusterConfigObjectCorrupt(cluster, lastNumber))) return;
+  const relistedNewestNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfigNumber;
+  if (
+    relistedNewestNumber !== newestConfigNumber &&
+    !(await isClusterConfigObjectCorrupt(cluster, relistedNewestNumber))
+  )
+    return;
   const previousDefinition = await readClusterDefinition(cluster);
   const carriedDefinition = definitionToCarryOver(previousDefinition);
-  const nextConfigNumber = Number(lastNumber) + 1;
+  const nextConfigNumber = Number(relistedNewestNumber) + 1;
   if (
     (await putClusterConfigObject(cluster, nextConfigNumber, {
       name,
@@ -80,7 +84,7 @@ export async function ensureClusterConfigObject(
   )
     return;
   warn?.(
-    `configuration ${Number(lastNumber)} of cluster ${name} is damaged and was rewritten as configuration ${nextConfigNumber}` +
+    `configuration ${Number(relistedNewestNumber)} of cluster ${name} is damaged and was rewritten as configuration ${nextConfigNumber}` +
       (previousDefinition === undefined || Object.keys(carriedDefinition).length === 0
         ? ''
         : `, with the definition from configuration ${previousDefinition.number}; later changes to the definition are lost`),
@@ -127,10 +131,11 @@ export async function resolveClusterName(
   const normalizedName = name.normalize('NFC');
   const unicodeForms = [...new Set([name, normalizedName, name.normalize('NFD')])];
   if (unicodeForms.length === 1) return name;
-  const { clusterOnly } = ring;
-  if (clusterOnly !== undefined) return unicodeForms.find((form) => form === clusterOnly.name) ?? name;
-  const ids = await listClusterIds(await store);
-  return unicodeForms.find((form) => ids.includes(ring.getClusterId(form))) ?? normalizedName;
+  const { clusterOnly: onlyAllowedCluster } = ring;
+  if (onlyAllowedCluster !== undefined)
+    return unicodeForms.find((form) => form === onlyAllowedCluster.name) ?? name;
+  const existingClusterIds = await listClusterIds(await store);
+  return unicodeForms.find((form) => existingClusterIds.includes(ring.getClusterId(form))) ?? normalizedName;
 }
 
 /** Lists the folder ids of all clusters. This needs no key. */
@@ -163,15 +168,15 @@ async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promi
 
 /** Skips unreadable objects. `check` reports them. */
 async function readClusterName(cluster: Cluster): Promise<string | undefined> {
-  const { configs, snapshots } = await listClusterObjects(cluster);
+  const { configs: configIds, snapshots: snapshotIds } = await listClusterObjects(cluster);
   const nameReaders = [
-    ...configs.map((id) => () => readClusterConfigObject(cluster, id)).reverse(),
-    ...snapshots.map((id) => async () => ({ name: (await readSummary(cluster, id)).cluster })).reverse(),
+    ...configIds.map((id) => () => readClusterConfigObject(cluster, id)).reverse(),
+    ...snapshotIds.map((id) => async () => ({ name: (await readSummary(cluster, id)).cluster })).reverse(),
   ];
-  for (const readConfig of nameReaders) {
+  for (const readNameSource of nameReaders) {
     try {
-      const config: Pick<ConfigObject, 'name' | 'removed'> = await readConfig();
-      return config.removed === true && snapshots.length === 0 ? undefined : config.name;
+      const config: Pick<ConfigObject, 'name' | 'removed'> = await readNameSource();
+      return config.removed === true && snapshotIds.length === 0 ? undefined : config.name;
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
     }
@@ -223,17 +228,17 @@ export async function readClusterDefinition(
   cluster: Cluster,
   beforeConfigNumber = Infinity,
 ): Promise<StoredDefinition | undefined> {
-  const unreadableVersions: number[] = [];
+  const unreadableConfigNumbers: number[] = [];
   let nameOnlyDefinition: StoredDefinition | undefined;
   for (const id of (await listClusterConfigNumbers(cluster)).reverse()) {
     const configNumber = Number(id);
     if (configNumber >= beforeConfigNumber) continue;
     const config = await tryReadClusterConfigObject(cluster, id);
     if (config === undefined) {
-      unreadableVersions.push(configNumber);
+      unreadableConfigNumbers.push(configNumber);
       continue;
     }
-    const definition = toStoredDefinition(configNumber, config, [...unreadableVersions]);
+    const definition = toStoredDefinition(configNumber, config, [...unreadableConfigNumbers]);
     if (definition.removed || definition.definition !== undefined) return definition;
     nameOnlyDefinition ??= definition;
   }
@@ -271,21 +276,21 @@ export async function writeClusterDefinition(
           ),
         };
   // List before reading: a concurrent write then takes the number that we try below, and we get a conflict.
-  const newestVersion = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? 0);
+  const newestConfigNumber = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? 0);
   if (
     expectedConfigNumber !== undefined &&
     expectedConfigNumber !== ((await readClusterDefinition(cluster))?.number ?? 0)
   )
     throw conflictError(name);
-  const nextConfigNumber = newestVersion + 1;
+  const nextConfigNumber = newestConfigNumber + 1;
   if (nextConfigNumber > LAST_NUMBER)
     throw badDefinitionError(name, 'the highest configuration number has been reached');
-  const outcome = await putClusterConfigObject(cluster, nextConfigNumber, {
+  const putOutcome = await putClusterConfigObject(cluster, nextConfigNumber, {
     name,
     created: now.toISOString(),
     ...buildConfigChange(nextConfigNumber),
   });
-  if (outcome === 'exists') throw conflictError(name);
+  if (putOutcome === 'exists') throw conflictError(name);
   return nextConfigNumber;
 }
 
@@ -318,9 +323,12 @@ function toStoredDefinition(
 function toValidatedDefinitionJson(name: string, definition: unknown): unknown {
   const json = JSON.stringify(definition) as string | undefined;
   if (json === undefined || json === 'null') throw badDefinitionError(name, 'it is not valid JSON');
-  const bytes = Buffer.byteLength(json);
-  if (bytes > MAX_DEFINITION_BYTES) {
-    throw badDefinitionError(name, `it has ${bytes} bytes, and at most ${MAX_DEFINITION_BYTES} are allowed`);
+  const sizeBytes = Buffer.byteLength(json);
+  if (sizeBytes > MAX_DEFINITION_BYTES) {
+    throw badDefinitionError(
+      name,
+      `it has ${sizeBytes} bytes, and at most ${MAX_DEFINITION_BYTES} are allowed`,
+    );
   }
   return JSON.parse(json);
 }
@@ -372,7 +380,7 @@ export async function readClusterConfigObject(cluster: Cluster, id: string): Pro
  */
 function decryptClusterConfigObject(cluster: Cluster, id: string, bytes: Uint8Array): ConfigObject {
   const objectName = clusterConfigObjectName(cluster.id, Number(id));
-  const plaintext = decryptObject(
+  const plaintext = decryptMetadataObject(
     cluster.ring,
     cluster.id,
     { magic: 'KLG', kind: 'config', id },
@@ -412,14 +420,19 @@ export async function putClusterConfigObject(
   requireClusterNameMatchesFolder(cluster.ring, cluster.id, config.name, objectName);
   const id = objectName.slice(objectName.lastIndexOf('/') + 1);
   const plaintext = new TextEncoder().encode(JSON.stringify({ format: 1, ...config }));
-  const parts = encryptObject(cluster.ring, cluster.id, { magic: 'KLG', kind: 'config', id }, [plaintext]);
-  const size = parts.reduce((sum, part) => sum + part.length, 0);
+  const encryptedParts = encryptMetadataObject(
+    cluster.ring,
+    cluster.id,
+    { magic: 'KLG', kind: 'config', id },
+    [plaintext],
+  );
+  const size = encryptedParts.reduce((sum, part) => sum + part.length, 0);
   if (size > MAX_CONFIG_BYTES)
     throw badDefinitionError(
       config.name,
       `it has ${size} bytes after compression, and at most ${MAX_CONFIG_BYTES} are allowed`,
     );
-  return putObject(cluster.store, objectName, parts);
+  return putObject(cluster.store, objectName, encryptedParts);
 }
 
 /** An object that needs a newer program or key does not count as damaged. */

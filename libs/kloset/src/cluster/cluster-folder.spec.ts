@@ -1,4 +1,4 @@
-import { countingStorage } from '@etcd-kloset/storage';
+import { withRequestCounts } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import {
@@ -22,11 +22,11 @@ import { buildChunksAndTables } from '../spec-support/stored-chunks.ts';
 import {
   clusterByName,
   listClusterObjects,
-  readChunk,
+  readEncryptedChunk,
   readRecordWithoutDecrypting,
   readSummary,
   readTable,
-  withDigest,
+  joinPartsAndComputeDigest,
   encryptTable,
   type Cluster,
 } from './cluster-folder.ts';
@@ -108,19 +108,19 @@ describe('objects of a cluster', () => {
     await repair();
     await readTable(cluster, digest);
 
-    const chunk = withDigest([Buffer.from('any'), Buffer.from('thing')]);
+    const chunk = joinPartsAndComputeDigest([Buffer.from('any'), Buffer.from('thing')]);
     expect(chunk.size).toBe(8);
     await test.storage.put(chunkName(cluster.id, chunk.digest), chunk.parts);
-    expect((await readChunk(cluster, chunk.digest)).toString()).toBe('anything');
+    expect((await readEncryptedChunk(cluster, chunk.digest)).toString()).toBe('anything');
     await damageObject(test.folder, chunkName(cluster.id, chunk.digest), (bytes) => bytes.subarray(1));
-    expect(await captureErrorCode(() => readChunk(cluster, chunk.digest))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readEncryptedChunk(cluster, chunk.digest))).toBe('object.rotten');
   });
 
   it('are reported by name when they are missing', async () => {
     const digest = 'f'.repeat(64);
     for (const [read, name] of [
       [() => readTable(cluster, digest), tableName(cluster.id, digest)],
-      [() => readChunk(cluster, digest), chunkName(cluster.id, digest)],
+      [() => readEncryptedChunk(cluster, digest), chunkName(cluster.id, digest)],
       [() => readRecordWithoutDecrypting(cluster, 'x'), snapshotRecordName(cluster.id, 'x')],
     ] as const) {
       await expect(read()).rejects.toMatchObject({ code: 'object.missing', context: { object: name } });
@@ -129,7 +129,7 @@ describe('objects of a cluster', () => {
 
   it('are reported as corrupt, without being read, when they exceed their size limit', async () => {
     const big = clusterByName(test.store, test.ring, 'big');
-    const chunk = withDigest([Buffer.from('more than expected')]);
+    const chunk = joinPartsAndComputeDigest([Buffer.from('more than expected')]);
     const table = encryptTable(big, sections!);
     const [note, megabyte] = ['20261124t193145123z-9f86d081', Buffer.alloc(1024 * 1024 + 1)];
     await test.storage.put(chunkName(big.id, chunk.digest), chunk.parts);
@@ -137,7 +137,7 @@ describe('objects of a cluster', () => {
     await test.storage.put(damageNoteName(big.id, note), megabyte);
     const load = createTableLoader(big, [{ size: table.size - 1 }]);
     for (const [read, name] of [
-      [() => readChunk(big, chunk.digest, 17), chunkName(big.id, chunk.digest)],
+      [() => readEncryptedChunk(big, chunk.digest, 17), chunkName(big.id, chunk.digest)],
       [() => load(table.digest), tableName(big.id, table.digest)],
       [() => readDamageNote(big, note), damageNoteName(big.id, note)],
     ] as const) {
@@ -147,7 +147,7 @@ describe('objects of a cluster', () => {
         context: { object: name },
       });
     }
-    await readChunk(big, chunk.digest, 18);
+    await readEncryptedChunk(big, chunk.digest, 18);
   });
 
   it('are rejected if a record is renamed or contains another snapshot id', async () => {
@@ -185,7 +185,7 @@ describe('objects of a cluster', () => {
 describe('the table reader of a snapshot', () => {
   it('reads each table only once if the tables are small', async () => {
     const digest = await putTable();
-    const storage = countingStorage(test.storage);
+    const storage = withRequestCounts(test.storage);
     const counted = { ...cluster, store: { ...test.store, storage } };
     const load = createTableLoader(counted, [{ size: 1000 }]);
     const tables = await Promise.all([load(digest), load(digest)]);
@@ -195,7 +195,7 @@ describe('the table reader of a snapshot', () => {
 
   it('reads a table again on each use if the tables are too large to keep in memory', async () => {
     const digest = await putTable();
-    const storage = countingStorage(test.storage);
+    const storage = withRequestCounts(test.storage);
     const load = createTableLoader({ ...cluster, store: { ...test.store, storage } }, [
       { size: 2 ** 30 },
       { size: 1 },

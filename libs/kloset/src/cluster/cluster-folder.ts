@@ -14,9 +14,9 @@ import {
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { decodeTable, encodeTable, type TableSection } from '../format/row-index-table.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
+import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadata-object.ts';
 import {
-  decryptMap,
+  decryptSnapshotMap,
   decryptSummary,
   type PlainRecord,
   parseSnapshotRecord,
@@ -115,42 +115,42 @@ export function createListingBuilder(): {
   const chunkSizesByDigest = new Map<string, number>();
   const storageClassesByChunk = new Map<string, StoredClass>();
   const tableSizesByDigest = new Map<string, number>();
-  const snapshots: string[] = [];
+  const snapshotIds: string[] = [];
   const damageNoteIds: string[] = [];
   const configIds: string[] = [];
   const recordWriteTimes = new Map<string, Date>();
-  const deletionLists = new Map<string, Date>();
+  const deletionListWriteTimes = new Map<string, Date>();
   const rootCopyWriteTimes = new Map<string, Date>();
-  const markers = createEmptyMarkerIds();
-  let bytes = 0;
+  const markerIdsByKind = createEmptyMarkerIds();
+  let totalSizeBytes = 0;
   const addObject = (object: ObjectInfo, name: ParsedName): void => {
-    bytes += object.size;
+    totalSizeBytes += object.size;
     if (name.kind === 'chunk') {
       chunkSizesByDigest.set(name.id, object.size);
       const { storageClass, modified } = object;
       if (storageClass !== undefined) storageClassesByChunk.set(name.id, { storageClass, modified });
     } else if (name.kind === 'table') tableSizesByDigest.set(name.id, object.size);
     else if (name.kind === 'snapshot') {
-      snapshots.push(name.id);
+      snapshotIds.push(name.id);
       recordWriteTimes.set(name.id, object.modified);
     } else if (name.kind === 'note') damageNoteIds.push(name.id);
     else if (name.kind === 'config') configIds.push(name.id);
-    else if (name.kind === 'doomed') deletionLists.set(name.id, object.modified);
+    else if (name.kind === 'doomed') deletionListWriteTimes.set(name.id, object.modified);
     else if (name.kind === 'roots') rootCopyWriteTimes.set(name.id, object.modified);
-    else if (name.kind in markers) markers[name.kind as MarkerKind].push(name.id);
+    else if (name.kind in markerIdsByKind) markerIdsByKind[name.kind as MarkerKind].push(name.id);
   };
   const buildListing = (): ClusterListing => ({
     chunks: chunkSizesByDigest,
     classes: storageClassesByChunk,
     tables: tableSizesByDigest,
-    snapshots: snapshots.sort(),
+    snapshots: snapshotIds.sort(),
     arrivals: recordWriteTimes,
-    markers,
-    deletionLists,
+    markers: markerIdsByKind,
+    deletionLists: deletionListWriteTimes,
     notes: damageNoteIds.sort(),
     configs: configIds.sort(),
     roots: rootCopyWriteTimes,
-    bytes,
+    bytes: totalSizeBytes,
   });
   return { add: addObject, buildListing };
 }
@@ -236,7 +236,13 @@ export function decryptRecordSummary(
 }
 
 export function decryptRecordMap(cluster: Cluster, snapshot: string, record: PlainRecord): SnapshotMap {
-  return decryptMap(cluster.ring, cluster.id, snapshot, record, snapshotRecordName(cluster.id, snapshot));
+  return decryptSnapshotMap(
+    cluster.ring,
+    cluster.id,
+    snapshot,
+    record,
+    snapshotRecordName(cluster.id, snapshot),
+  );
 }
 
 const TABLE = { magic: 'KLT', kind: 'table', id: '' } as const;
@@ -260,11 +266,15 @@ export async function readTable(
  * @throws `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch`
  */
 export function decryptTable(cluster: Cluster, digest: string, bytes: Uint8Array): TableSection[] {
-  return decodeTable(decryptObject(cluster.ring, cluster.id, TABLE, bytes, tableName(cluster.id, digest)));
+  return decodeTable(
+    decryptMetadataObject(cluster.ring, cluster.id, TABLE, bytes, tableName(cluster.id, digest)),
+  );
 }
 
 export function encryptTable(cluster: Cluster, sections: readonly TableSection[]): EncryptedObject {
-  return withDigest(encryptObject(cluster.ring, cluster.id, TABLE, encodeTable(sections)));
+  return joinPartsAndComputeDigest(
+    encryptMetadataObject(cluster.ring, cluster.id, TABLE, encodeTable(sections)),
+  );
 }
 
 /**
@@ -273,7 +283,7 @@ export function encryptTable(cluster: Cluster, sections: readonly TableSection[]
  * @param maxBytes as for {@link readTable}
  * @throws `object.missing`, `object.rotten`
  */
-export function readChunk(
+export function readEncryptedChunk(
   { store, id }: Pick<Cluster, 'store' | 'id'>,
   digest: string,
   maxBytes: number = MAX_CHUNK_OBJECT_BYTES,
@@ -288,7 +298,7 @@ export interface EncryptedObject {
   readonly parts: readonly Uint8Array[];
 }
 
-export function withDigest(parts: readonly Uint8Array[]): EncryptedObject {
+export function joinPartsAndComputeDigest(parts: readonly Uint8Array[]): EncryptedObject {
   const bytes = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   return { digest: hash('sha256', bytes, 'hex'), size: bytes.length, parts: [bytes] };
 }

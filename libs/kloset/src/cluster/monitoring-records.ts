@@ -6,7 +6,11 @@ import { type Cluster, withoutCacheOrOlderVersions } from './cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { monitoringPrefix } from '../format/object-names.ts';
 import { parseJson } from '../format/parse-json.ts';
-import { decryptObject, encryptObject, type MetadataKind } from '../objects/metadata-object.ts';
+import {
+  decryptMetadataObject,
+  encryptMetadataObject,
+  type MetadataKind,
+} from '../objects/metadata-object.ts';
 import { isStorageError } from '@etcd-kloset/storage';
 import { listWithinMemoryLimit, readObject, SMALL_BYTES } from '../store/read-object.ts';
 
@@ -36,10 +40,10 @@ export async function writeMonitoringRecord(
   topic: MonitoringTopic,
   content: object,
 ): Promise<void> {
-  const ids = await listRecordIds(cluster, topic);
-  let recordNumber = computeNextNumber(ids);
+  const recordIds = await listRecordIds(cluster, topic);
+  let recordNumber = computeNextNumber(recordIds);
   while (!(await createRecordIfAbsent(cluster, topic, recordNumber, content))) recordNumber++;
-  await deleteOldRecords(cluster, ids);
+  await deleteOldRecords(cluster, recordIds);
 }
 
 /**
@@ -54,28 +58,28 @@ export async function updateMonitoringRecord(
   topic: MonitoringTopic,
   update: (current: unknown) => object | undefined,
 ): Promise<unknown> {
-  const ids = await listRecordIds(cluster, topic);
+  const recordIds = await listRecordIds(cluster, topic);
   for (;;) {
-    const currentRecord = await readNewestIntactRecord(cluster, ids);
-    const content = update(currentRecord);
-    if (content === undefined) return currentRecord;
-    const recordNumber = computeNextNumber(ids);
-    if (await createRecordIfAbsent(cluster, topic, recordNumber, content)) {
-      await deleteOldRecords(cluster, ids);
-      return content;
+    const currentRecord = await readNewestIntactRecord(cluster, recordIds);
+    const updatedContent = update(currentRecord);
+    if (updatedContent === undefined) return currentRecord;
+    const recordNumber = computeNextNumber(recordIds);
+    if (await createRecordIfAbsent(cluster, topic, recordNumber, updatedContent)) {
+      await deleteOldRecords(cluster, recordIds);
+      return updatedContent;
     }
-    ids.push(formatRecordId(topic, recordNumber));
+    recordIds.push(formatRecordId(topic, recordNumber));
   }
 }
 
-async function readNewestIntactRecord(cluster: Cluster, ids: readonly string[]): Promise<unknown> {
-  const { store, ring, id: folder } = withoutCacheOrOlderVersions(cluster);
-  for (const id of ids.slice(-KEPT_RECORDS).reverse()) {
-    const name = monitoringPrefix(folder) + id;
+async function readNewestIntactRecord(cluster: Cluster, recordIds: readonly string[]): Promise<unknown> {
+  const { store, ring, id: clusterId } = withoutCacheOrOlderVersions(cluster);
+  for (const id of recordIds.slice(-KEPT_RECORDS).reverse()) {
+    const name = monitoringPrefix(clusterId) + id;
     try {
       return parseJson(
         await readObject(store, name, RECORD_BYTES, (bytes) =>
-          decryptObject(ring, folder, buildRecordMetadataKind(id), bytes, name),
+          decryptMetadataObject(ring, clusterId, buildRecordMetadataKind(id), bytes, name),
         ),
       );
     } catch (error) {
@@ -87,44 +91,47 @@ async function readNewestIntactRecord(cluster: Cluster, ids: readonly string[]):
 
 /** @returns false if a record with that number exists */
 async function createRecordIfAbsent(
-  { store, ring, id: folder }: Cluster,
+  { store, ring, id: clusterId }: Cluster,
   topic: MonitoringTopic,
   recordNumber: number,
   content: object,
 ): Promise<boolean> {
   const id = formatRecordId(topic, recordNumber);
-  const parts = encryptObject(ring, folder, buildRecordMetadataKind(id), [
+  const encryptedParts = encryptMetadataObject(ring, clusterId, buildRecordMetadataKind(id), [
     Buffer.from(JSON.stringify(content)),
   ]);
-  return (await store.storage.put(monitoringPrefix(folder) + id, parts)) === 'created';
+  return (await store.storage.put(monitoringPrefix(clusterId) + id, encryptedParts)) === 'created';
 }
 
-/** @param ids the ids of the records that precede the new one */
-async function deleteOldRecords({ store, id: folder }: Cluster, ids: readonly string[]): Promise<void> {
+/** @param recordIds the ids of the records that precede the new one */
+async function deleteOldRecords(
+  { store, id: clusterId }: Cluster,
+  recordIds: readonly string[],
+): Promise<void> {
   try {
-    for (const id of ids.slice(0, 1 - KEPT_RECORDS))
-      await store.storage.delete(monitoringPrefix(folder) + id);
+    for (const id of recordIds.slice(0, 1 - KEPT_RECORDS))
+      await store.storage.delete(monitoringPrefix(clusterId) + id);
   } catch (error) {
     // Ignore storage errors, because writers may lack permission to delete and objects may be locked.
     if (!isStorageError(error)) throw error;
   }
 }
 
-function computeNextNumber(ids: readonly string[]): number {
-  return Number(ids.at(-1)?.slice(-DIGITS) ?? 0) + 1;
+function computeNextNumber(recordIds: readonly string[]): number {
+  return Number(recordIds.at(-1)?.slice(-DIGITS) ?? 0) + 1;
 }
 
 function formatRecordId(topic: MonitoringTopic, recordNumber: number): string {
   return `${topic}-${String(recordNumber).padStart(DIGITS, '0')}`;
 }
 
-async function listRecordIds({ store, id: folder }: Cluster, topic: MonitoringTopic): Promise<string[]> {
-  const prefix = monitoringPrefix(folder);
+async function listRecordIds({ store, id: clusterId }: Cluster, topic: MonitoringTopic): Promise<string[]> {
+  const prefix = monitoringPrefix(clusterId);
   const pattern = new RegExp(`^${topic}-[0-9]{${DIGITS}}$`);
-  const ids: string[] = [];
+  const recordIds: string[] = [];
   for await (const { name } of listWithinMemoryLimit(store.storage, prefix, {}))
-    if (pattern.test(name.slice(prefix.length))) ids.push(name.slice(prefix.length));
-  return ids.sort();
+    if (pattern.test(name.slice(prefix.length))) recordIds.push(name.slice(prefix.length));
+  return recordIds.sort();
 }
 
 function buildRecordMetadataKind(id: string): MetadataKind {

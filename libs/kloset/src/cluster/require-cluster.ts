@@ -20,8 +20,9 @@ export async function requireKnownClusterName(
 ): Promise<void> {
   if (name === undefined) return;
   const clusterId = ring.getClusterId(await resolveClusterName(store, ring, name));
-  const ids = await listClusterIds(store);
-  if (ids.length > 0 && !ids.includes(clusterId)) throw await noSuchClusterError(store, ring, name);
+  const existingClusterIds = await listClusterIds(store);
+  if (existingClusterIds.length > 0 && !existingClusterIds.includes(clusterId))
+    throw await noSuchClusterError(store, ring, name);
 }
 
 export async function noSuchClusterError(
@@ -42,6 +43,6 @@ export async function buildUnknownClusterAdvice(store: Store, ring: KeyRing, nam
   if (names.length === 0) return 'The store has no backups yet.';
   const suggestion = suggestClosestName(name, names);
   const omittedCount = names.length - MAX_NAMES;
-  const shownNames = `${names.slice(0, MAX_NAMES).join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
-  return `${suggestion === undefined ? '' : `Did you mean ${suggestion}? `}There are backups of ${shownNames}.`;
+  const clusterListText = `${names.slice(0, MAX_NAMES).join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
+  return `${suggestion === undefined ? '' : `Did you mean ${suggestion}? `}There are backups of ${clusterListText}.`;
 }

@@ -64,13 +64,13 @@ export function encryptWithOneTimeKey(key: Uint8Array, aad: Uint8Array, plaintex
   // Node creates a cipher five times faster from a key object than from bytes, even with this conversion.
   const cipher = createCipheriv('aes-256-gcm', createSecretKey(key), NONCE, { authTagLength: TAG_BYTES });
   cipher.setAAD(aad);
-  const ciphertext = Buffer.allocUnsafeSlow(plaintext.length + TAG_BYTES);
+  const ciphertextWithTag = Buffer.allocUnsafeSlow(plaintext.length + TAG_BYTES);
   const encryptedBytes = cipher.update(plaintext);
-  ciphertext.set(encryptedBytes);
+  ciphertextWithTag.set(encryptedBytes);
   releaseBuffer(encryptedBytes);
   cipher.final();
-  ciphertext.set(cipher.getAuthTag(), plaintext.length);
-  return ciphertext;
+  ciphertextWithTag.set(cipher.getAuthTag(), plaintext.length);
+  return ciphertextWithTag;
 }
 
 /** Reverses {@link encryptWithOneTimeKey}. Returns undefined if the key, `aad` or the ciphertext is wrong. */
@@ -80,11 +80,11 @@ export function decryptWithOneTimeKey(
   ciphertext: Uint8Array,
 ): Uint8Array | undefined {
   if (ciphertext.length < TAG_BYTES) return undefined;
-  const length = ciphertext.length - TAG_BYTES;
+  const lengthWithoutTag = ciphertext.length - TAG_BYTES;
   const decipher = createDecipheriv('aes-256-gcm', createSecretKey(key), NONCE, { authTagLength: TAG_BYTES });
   decipher.setAAD(aad);
-  decipher.setAuthTag(ciphertext.subarray(length));
-  const plaintext = decipher.update(ciphertext.subarray(0, length));
+  decipher.setAuthTag(ciphertext.subarray(lengthWithoutTag));
+  const plaintext = decipher.update(ciphertext.subarray(0, lengthWithoutTag));
   try {
     decipher.final();
   } catch {

@@ -60,9 +60,9 @@ function computeKeySchedule(suite: HpkeSuite, sharedSecret: Uint8Array, info: Ui
   const infoHash = labeledExtract(suiteId, EMPTY, 'info_hash', info);
   const keyScheduleContext = Buffer.concat([Buffer.of(MODE_BASE), pskIdHash, infoHash]);
   const secret = labeledExtract(suiteId, sharedSecret, 'secret', EMPTY);
-  const expand = (label: string, length: number): Uint8Array =>
+  const expandScheduleSecret = (label: string, length: number): Uint8Array =>
     labeledExpand(suiteId, secret, label, keyScheduleContext, length);
-  return { suiteId, expand };
+  return { suiteId, expand: expandScheduleSecret };
 }
 
 function labeledExtract(suiteId: Uint8Array, salt: Uint8Array, label: string, ikm: Uint8Array): Uint8Array {

@@ -57,12 +57,12 @@ export function toIdBytes(id: string): Uint8Array {
 
 /** The error for an object that fails authentication with this key and context. */
 export function decryptionError(context: ObjectContext, cause?: unknown): KlosetStoreError {
-  const name = context.id === '' ? `A ${context.kind}` : `The ${context.kind} ${context.id}`;
-  const locationText =
+  const objectDescription = context.id === '' ? `A ${context.kind}` : `The ${context.kind} ${context.id}`;
+  const storeOrClusterText =
     context.cluster === undefined ? `store ${context.store}` : `cluster ${context.cluster}`;
   return new KlosetStoreError(
     'seal.does-not-open',
-    `${name} of ${locationText}, key epoch ${context.epoch}, cannot be decrypted: it was damaged or altered, it was copied` +
+    `${objectDescription} of ${storeOrClusterText}, key epoch ${context.epoch}, cannot be decrypted: it was damaged or altered, it was copied` +
       ' from another name, cluster or store, or the key is wrong.',
     {
       advice:
@@ -124,8 +124,8 @@ export function deriveKey(
   fields: readonly (string | Uint8Array)[] = [],
   salt: Uint8Array = NO_SALT,
 ): Uint8Array {
-  const info = joinLengthPrefixed(`etcd-kloset/v1/${purpose}`, ...fields);
+  const hkdfInfo = joinLengthPrefixed(`etcd-kloset/v1/${purpose}`, ...fields);
   let importedKey = importedKeys.get(key);
   if (importedKey === undefined) importedKeys.set(key, (importedKey = createSecretKey(key)));
-  return new Uint8Array(hkdfSync('sha256', importedKey, salt, info, KEY_BYTES));
+  return new Uint8Array(hkdfSync('sha256', importedKey, salt, hkdfInfo, KEY_BYTES));
 }

@@ -69,15 +69,21 @@ export function expandXWingSeed(seed: Uint8Array): XWingPrivateKey {
     .createHash('shake256', { outputLength: ML_KEM_SEED_BYTES + 32 })
     .update(seed)
     .digest();
-  const mlKem = importPrivateKey(DER.mlKemSeed, expandedSeed.subarray(0, ML_KEM_SEED_BYTES));
-  const x25519 = importPrivateKey(DER.x25519Private, expandedSeed.subarray(ML_KEM_SEED_BYTES));
-  return { mlKem, x25519, x25519PublicBytes: exportRawPublicKey(x25519, DER.x25519Public) };
+  const mlKemPrivateKey = importPrivateKey(DER.mlKemSeed, expandedSeed.subarray(0, ML_KEM_SEED_BYTES));
+  const x25519PrivateKey = importPrivateKey(DER.x25519Private, expandedSeed.subarray(ML_KEM_SEED_BYTES));
+  return {
+    mlKem: mlKemPrivateKey,
+    x25519: x25519PrivateKey,
+    x25519PublicBytes: exportRawPublicKey(x25519PrivateKey, DER.x25519Public),
+  };
 }
 
 /** The public key (1,216 bytes) that belongs to a seed. */
 export function deriveXWingPublicKey(seed: Uint8Array): Uint8Array {
-  const { mlKem, x25519PublicBytes } = expandXWingSeed(seed);
-  return new Uint8Array(Buffer.concat([exportRawPublicKey(mlKem, DER.mlKemPublic), x25519PublicBytes]));
+  const { mlKem: mlKemPrivateKey, x25519PublicBytes } = expandXWingSeed(seed);
+  return new Uint8Array(
+    Buffer.concat([exportRawPublicKey(mlKemPrivateKey, DER.mlKemPublic), x25519PublicBytes]),
+  );
 }
 
 /** Returns a new shared secret (32 bytes) and its encapsulation (1,120 bytes). */

@@ -2,7 +2,7 @@ import { StorageError } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { damageNoteName } from '../format/object-names.ts';
-import { encryptObject } from '../objects/metadata-object.ts';
+import { encryptMetadataObject } from '../objects/metadata-object.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { clusterByName, listClusterObjects, type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests, putDamageNote, readDamageNote } from './damage-notes.ts';
@@ -21,7 +21,7 @@ const digest = (digit: string): string => digit.repeat(64);
 /** Writes a note with arbitrary content. */
 async function putPlain(plain: string): Promise<string> {
   const id = `20261124t19314512${String(Math.floor(Math.random() * 10))}z-9f86d081`;
-  const parts = encryptObject(test.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [
+  const parts = encryptMetadataObject(test.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [
     Buffer.from(plain),
   ]);
   await test.storage.put(damageNoteName(cluster.id, id), parts);

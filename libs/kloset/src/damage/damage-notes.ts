@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { newTimestampedId, damageNoteName } from '../format/object-names.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
-import { decryptObject, encryptObject } from '../objects/metadata-object.ts';
+import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 
@@ -36,7 +36,7 @@ export async function putDamageNote(
   await putObject(
     cluster.store,
     damageNoteName(cluster.id, id),
-    encryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [plaintext]),
+    encryptMetadataObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [plaintext]),
   );
   return id;
 }
@@ -53,7 +53,13 @@ export async function readDamageNote(cluster: Cluster, id: string): Promise<Note
  */
 export function decryptDamageNote(cluster: Cluster, id: string, bytes: Uint8Array): Note {
   const name = damageNoteName(cluster.id, id);
-  const plaintext = decryptObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, bytes, name);
+  const plaintext = decryptMetadataObject(
+    cluster.ring,
+    cluster.id,
+    { magic: 'KLN', kind: 'note', id },
+    bytes,
+    name,
+  );
   const { format, type } = parseJsonWithSchema(kindSchema, plaintext, name, NOT_A_NOTE);
   if (format > 1 || type !== 'damaged') {
     throw new KlosetStoreError(
@@ -100,11 +106,11 @@ export async function removeRepairedFromDamageNotes(
 ): Promise<void> {
   for (const id of noteIds) {
     try {
-      const { objects } = await readDamageNote(cluster, id);
-      const stillDamaged = objects.filter(isDamaged);
-      if (stillDamaged.length === objects.length) continue;
-      if (stillDamaged.length > 0)
-        await putDamageNote(cluster, { type: 'damaged', objects: stillDamaged }, now);
+      const { objects: notedDigests } = await readDamageNote(cluster, id);
+      const stillDamagedDigests = notedDigests.filter(isDamaged);
+      if (stillDamagedDigests.length === notedDigests.length) continue;
+      if (stillDamagedDigests.length > 0)
+        await putDamageNote(cluster, { type: 'damaged', objects: stillDamagedDigests }, now);
       await cluster.store.storage.delete(damageNoteName(cluster.id, id));
       await cluster.store.cache?.evict(damageNoteName(cluster.id, id));
     } catch (error) {

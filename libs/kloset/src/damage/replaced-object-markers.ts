@@ -152,16 +152,18 @@ async function findActiveReplacements(
   cluster: Pick<Cluster, 'store' | 'id'>,
   markedDigests: readonly string[],
   loadMarker: (digest: string) => Promise<Marker | undefined>,
-  { needs, treatFrozenAsLost = false }: ReplacementOptions,
+  { needs: neededObjects, treatFrozenAsLost = false }: ReplacementOptions,
 ): Promise<Replacements> {
   const activeReplacements = new Map<string, Replacement>();
   const unvisitedDigests = new Set(markedDigests);
   const takeUnvisited = (digests: readonly string[]): string[] =>
     digests.filter((digest) => unvisitedDigests.delete(digest));
-  let nextDigests =
-    unvisitedDigests.size === 0 ? [] : takeUnvisited(needs?.map(({ digest }) => digest) ?? markedDigests);
-  while (nextDigests.length > 0) {
-    const replacementDigestLists = await mapConcurrently(nextDigests, READ_CONCURRENCY, async (digest) => {
+  let digestsToVisit =
+    unvisitedDigests.size === 0
+      ? []
+      : takeUnvisited(neededObjects?.map(({ digest }) => digest) ?? markedDigests);
+  while (digestsToVisit.length > 0) {
+    const replacementDigestLists = await mapConcurrently(digestsToVisit, READ_CONCURRENCY, async (digest) => {
       const marker = await cachePerListing(markedDigests, `mark ${digest}`, () => loadMarker(digest));
       const replacement = marker && parseReplacement(marker);
       if (replacement === undefined) return [];
@@ -172,7 +174,7 @@ async function findActiveReplacements(
       activeReplacements.set(digest, replacement);
       return listReplacementObjects(replacement).map((each) => each.digest);
     });
-    nextDigests = takeUnvisited(replacementDigestLists.flat());
+    digestsToVisit = takeUnvisited(replacementDigestLists.flat());
   }
   return activeReplacements;
 }
@@ -204,10 +206,14 @@ export async function findRestoredOriginals(
   markedDigests: readonly string[],
 ): Promise<ReadonlySet<string>> {
   const intactDigestLists = await mapConcurrently(markedDigests, READ_CONCURRENCY, async (digest) => {
-    const isLostResults = [await isMissingOrCorruptCached(cluster, markedDigests, { kind: 'chunk', digest })];
-    if (isLostResults[0] === true)
-      isLostResults.push(await isMissingOrCorruptCached(cluster, markedDigests, { kind: 'table', digest }));
-    return isLostResults.includes(false) ? [digest] : [];
+    const lostAsChunkThenTable = [
+      await isMissingOrCorruptCached(cluster, markedDigests, { kind: 'chunk', digest }),
+    ];
+    if (lostAsChunkThenTable[0] === true)
+      lostAsChunkThenTable.push(
+        await isMissingOrCorruptCached(cluster, markedDigests, { kind: 'table', digest }),
+      );
+    return lostAsChunkThenTable.includes(false) ? [digest] : [];
   });
   return new Set(intactDigestLists.flat());
 }
@@ -230,10 +236,10 @@ function cachePerListing<T>(
   cacheKey: string,
   load: () => Promise<T>,
 ): Promise<T> {
-  const listingCache = cachesByListing.get(listing) ?? new Map<string, Promise<unknown>>();
-  cachesByListing.set(listing, listingCache);
-  const pendingRead = listingCache.get(cacheKey) ?? load();
-  listingCache.set(cacheKey, pendingRead);
+  const readPromisesByKey = cachesByListing.get(listing) ?? new Map<string, Promise<unknown>>();
+  cachesByListing.set(listing, readPromisesByKey);
+  const pendingRead = readPromisesByKey.get(cacheKey) ?? load();
+  readPromisesByKey.set(cacheKey, pendingRead);
   return pendingRead as Promise<T>;
 }
 
@@ -298,7 +304,7 @@ export function applyReplacementsToNeededObjects(
 ): ResolvedNeeds {
   if (replacements.size === 0) return { needs: neededObjects, replaced: [] };
   const neededByDigest = new Map<string, NeededObject>();
-  const replacedByDigest = new Map<string, NeededObject>();
+  const lostOriginalsByDigest = new Map<string, NeededObject>();
   const addNeededObject = (neededObject: NeededObject): void => {
     const replacement = findReplacement(replacements, neededObject.kind, neededObject.digest);
     if (replacement === undefined) {
@@ -306,12 +312,12 @@ export function applyReplacementsToNeededObjects(
       return;
     }
     // A replacement can itself be replaced. This check stops a cycle of markers.
-    if (replacedByDigest.has(neededObject.digest)) return;
-    replacedByDigest.set(neededObject.digest, neededObject);
+    if (lostOriginalsByDigest.has(neededObject.digest)) return;
+    lostOriginalsByDigest.set(neededObject.digest, neededObject);
     listReplacementObjects(replacement).forEach(addNeededObject);
   };
   neededObjects.forEach(addNeededObject);
-  return { needs: [...neededByDigest.values()], replaced: [...replacedByDigest.values()] };
+  return { needs: [...neededByDigest.values()], replaced: [...lostOriginalsByDigest.values()] };
 }
 
 /** Substitutes replacement objects into a snapshot's map. A rebuilt chunk may lack rows; see `Loss`. */
@@ -321,11 +327,11 @@ export function applyReplacementsToMap(map: SnapshotMap, replacements: Replaceme
   const rowChunks = map.rowChunks.flatMap((chunk) =>
     applyReplacementsToChunk(chunk, replacements, tableSizesByDigest, replacements.size),
   );
-  const usedTables = new Set(rowChunks.map(({ table }) => table));
+  const usedTableDigests = new Set(rowChunks.map(({ table: tableDigest }) => tableDigest));
   return {
     ...map,
     rowChunks,
-    tables: [...usedTables].map((digest) => ({ digest, size: tableSizesByDigest.get(digest)! })),
+    tables: [...usedTableDigests].map((digest) => ({ digest, size: tableSizesByDigest.get(digest)! })),
   };
 }
 
@@ -352,18 +358,18 @@ function applyReplacementsToChunk(
       remainingDepth - 1,
     );
   }
-  const { rows, plainBytes, firstMain, firstSub, held: survivingRowBitmap } = replacement;
+  const { rows: rowCount, plainBytes, firstMain, firstSub, held: survivingRowBitmap } = replacement;
   const liveRowBitmap =
     survivingRowBitmap === undefined
       ? chunk.live
-      : remapLiveRowsToReplacement(chunk, Buffer.from(survivingRowBitmap, 'base64'), rows);
+      : remapLiveRowsToReplacement(chunk, Buffer.from(survivingRowBitmap, 'base64'), rowCount);
   if (liveRowBitmap?.every((byte) => byte === 0) === true) return [];
   const replacementChunk = {
     digest: replacement.chunk.digest,
     objectSize: replacement.chunk.size,
     table: table.digest,
     section: 0,
-    rows,
+    rows: rowCount,
     plainBytes,
     firstMain,
     firstSub,
@@ -374,17 +380,21 @@ function applyReplacementsToChunk(
 
 /** Translates a lost chunk's live map to the rows that its replacement contains. */
 function remapLiveRowsToReplacement(
-  { live, rows }: RowChunk,
+  { live: originalLiveBitmap, rows: rowCount }: RowChunk,
   survivingRowMap: Uint8Array,
   survivingCount: number,
 ): Uint8Array {
   const liveRowBitmap = new Uint8Array(Math.ceil(survivingCount / 8));
-  for (let row = 0, targetRow = 0; row < rows && targetRow < survivingCount; row++) {
-    const bit = 1 << (row & 7);
-    if (((survivingRowMap[row >>> 3] ?? 0) & bit) === 0) continue;
-    if (live === undefined || (live[row >>> 3]! & bit) !== 0)
-      liveRowBitmap[targetRow >>> 3]! |= 1 << (targetRow & 7);
-    targetRow++;
+  for (
+    let originalRowIndex = 0, replacementRowIndex = 0;
+    originalRowIndex < rowCount && replacementRowIndex < survivingCount;
+    originalRowIndex++
+  ) {
+    const bitMask = 1 << (originalRowIndex & 7);
+    if (((survivingRowMap[originalRowIndex >>> 3] ?? 0) & bitMask) === 0) continue;
+    if (originalLiveBitmap === undefined || (originalLiveBitmap[originalRowIndex >>> 3]! & bitMask) !== 0)
+      liveRowBitmap[replacementRowIndex >>> 3]! |= 1 << (replacementRowIndex & 7);
+    replacementRowIndex++;
   }
   return liveRowBitmap;
 }

@@ -72,7 +72,7 @@ export async function putIncompleteMarker(
     ...loss,
     objects: loss.objects.slice(0, MAX_OBJECTS),
     keys: names.length,
-    ...(names.length > 0 && { names: encryptKeyNames(cluster, snapshot, names) }),
+    ...(names.length > 0 && { names: encryptLostEtcdKeyNames(cluster, snapshot, names) }),
   };
   await replaceMarker(cluster, 'incomplete', snapshot, fields, now);
 }
@@ -94,7 +94,7 @@ export function withoutChunks(map: SnapshotMap, lostChunks: ReadonlySet<string>)
  * @returns undefined if the snapshot is complete
  */
 export function measureLoss(
-  { rows, attachments }: SnapshotSummary,
+  { rows: rowCounts, attachments }: SnapshotSummary,
   map: SnapshotMap,
   lostChunks: ReadonlySet<string>,
   countRemaining: (chunk: RowChunk) => number = countLiveRows,
@@ -109,11 +109,11 @@ export function measureLoss(
     ...attachments.flatMap(({ chunks }) => chunks),
   ].filter((digest) => lostChunks.has(digest));
   const lostAttachments = attachments.filter(({ chunks }) => chunks.some((digest) => lostChunks.has(digest)));
-  if (lostChunkDigests.length === 0 && remainingRowCount === rows.total) return undefined;
+  if (lostChunkDigests.length === 0 && remainingRowCount === rowCounts.total) return undefined;
   return {
     objects: [...new Set(lostChunkDigests)].sort(),
-    rows: rows.total - remainingRowCount,
-    ofRows: rows.total,
+    rows: rowCounts.total - remainingRowCount,
+    ofRows: rowCounts.total,
     buckets: map.bucketChunks.some(({ digest }) => lostChunks.has(digest)),
     files: lostAttachments.map(({ name }) => name),
   };
@@ -121,17 +121,17 @@ export function measureLoss(
 
 /** Describes a loss, such as `12 of 5000 rows and the attached file "a.yaml"`. */
 export function describeLoss({
-  rows,
+  rows: lostRowCount,
   ofRows: totalRowCount,
   buckets: areBucketsLost,
-  files,
+  files: lostAttachmentNames,
 }: Omit<Loss, 'objects' | 'keys' | 'names'>): string {
-  const parts = [
-    ...(rows === 0 ? [] : [`${rows} of ${totalRowCount} rows`]),
+  const lossPhrases = [
+    ...(lostRowCount === 0 ? [] : [`${lostRowCount} of ${totalRowCount} rows`]),
     ...(areBucketsLost ? ['all buckets but `key`, such as those of users and leases'] : []),
-    ...files.map((name) => `the attached file ${JSON.stringify(name)}`),
+    ...lostAttachmentNames.map((name) => `the attached file ${JSON.stringify(name)}`),
   ];
-  return joinWithAnd(parts);
+  return joinWithAnd(lossPhrases);
 }
 
 /**
@@ -141,34 +141,39 @@ export function describeLoss({
 export function decryptLostEtcdKeyNames(
   { ring, id }: Cluster,
   snapshot: string,
-  { names }: Loss,
+  { names: encryptedKeyNames }: Loss,
 ): Uint8Array[] {
-  if (names === undefined) return [];
-  const { epoch } = names;
+  if (encryptedKeyNames === undefined) return [];
+  const { epoch } = encryptedKeyNames;
   const context = buildLostKeysContext(ring.store, id, snapshot, epoch);
   const decrypter = createSectionDecrypter(
     ring.dataPrivateKey(epoch),
-    Buffer.from(names.key, 'base64'),
+    Buffer.from(encryptedKeyNames.key, 'base64'),
     context,
     1,
   );
-  const description = `the list of lost keys of snapshot ${snapshot}`;
+  const labelForErrors = `the list of lost keys of snapshot ${snapshot}`;
   const reader = new ByteReader(
-    decompressWithSizePrefix(decrypter.decrypt(0, Buffer.from(names.sealed, 'base64')), description),
-    description,
+    decompressWithSizePrefix(
+      decrypter.decrypt(0, Buffer.from(encryptedKeyNames.sealed, 'base64')),
+      labelForErrors,
+    ),
+    labelForErrors,
   );
   return Array.from({ length: reader.readItemCount(1) }, () => reader.readLengthPrefixed());
 }
 
-function encryptKeyNames(
+function encryptLostEtcdKeyNames(
   { ring, id }: Cluster,
   snapshot: string,
   names: readonly Uint8Array[],
 ): Loss['names'] {
   const { epoch } = ring;
-  let bytes = 0;
-  const includedNames = names.slice(0, MAX_NAMES).filter((name) => (bytes += name.length) <= MAX_NAME_BYTES);
-  const writer = new ByteWriter(bytes + includedNames.length * 2 + 8).varint(includedNames.length);
+  let totalNameBytes = 0;
+  const includedNames = names
+    .slice(0, MAX_NAMES)
+    .filter((name) => (totalNameBytes += name.length) <= MAX_NAME_BYTES);
+  const writer = new ByteWriter(totalNameBytes + includedNames.length * 2 + 8).varint(includedNames.length);
   for (const name of includedNames) writer.writeLengthPrefixed(name);
   const { enc: encapsulatedKey, ciphertexts } = encryptSections(
     ring.dataPublicKey(epoch),

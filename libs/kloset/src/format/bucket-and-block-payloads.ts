@@ -20,9 +20,9 @@ export interface PlainBlock {
 }
 
 export function encodeBlocksPayload(blocks: readonly PlainBlock[]): PayloadSections {
-  const index = new ByteWriter().varint(blocks.length);
-  for (const block of blocks) index.varint(block.number).varint(block.bytes.length);
-  return { index: index.finish(), values: Buffer.concat(blocks.map((block) => block.bytes)) };
+  const indexWriter = new ByteWriter().varint(blocks.length);
+  for (const block of blocks) indexWriter.varint(block.number).varint(block.bytes.length);
+  return { index: indexWriter.finish(), values: Buffer.concat(blocks.map((block) => block.bytes)) };
 }
 
 /** @throws KlosetStoreError `object.malformed`. */
@@ -57,16 +57,16 @@ export interface PlainBucketRow {
 }
 
 export function encodeBucketsPayload(buckets: readonly PlainBucket[]): PayloadSections {
-  const index = new ByteWriter().varint(buckets.length);
-  const values = new ByteWriter(4096);
+  const indexWriter = new ByteWriter().varint(buckets.length);
+  const valuesWriter = new ByteWriter(4096);
   for (const bucket of buckets) {
-    index.writeLengthPrefixed(bucket.name).u64(bucket.sequence).varint(bucket.rows.length);
+    indexWriter.writeLengthPrefixed(bucket.name).u64(bucket.sequence).varint(bucket.rows.length);
     for (const { key, value } of bucket.rows) {
-      index.varint(key.length).varint(value.length);
-      values.writeBytes(key).writeBytes(value);
+      indexWriter.varint(key.length).varint(value.length);
+      valuesWriter.writeBytes(key).writeBytes(value);
     }
   }
-  return { index: index.finish(), values: values.finish() };
+  return { index: indexWriter.finish(), values: valuesWriter.finish() };
 }
 
 /** @throws KlosetStoreError `object.malformed`. */

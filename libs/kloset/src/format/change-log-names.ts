@@ -55,17 +55,17 @@ export function isIndexId(id: string): boolean {
   return id.startsWith(INDEX_FOLDER);
 }
 
-export function seriesPrefix(series: string): string {
-  return `${RECENT_FOLDER}${series}/`;
+export function seriesPrefix(seriesId: string): string {
+  return `${RECENT_FOLDER}${seriesId}/`;
 }
 
-export function batchPrefix({ series, number }: Batch): string {
-  return `${seriesPrefix(series)}${String(number).padStart(4, '0')}-`;
+export function batchPrefix({ series: seriesId, number: batchNumber }: Batch): string {
+  return `${seriesPrefix(seriesId)}${String(batchNumber).padStart(4, '0')}-`;
 }
 
 export function parseBatchFromRecentId(recentId: string): Batch {
-  const [, series, file] = recentId.split('/');
-  return { series: series!, number: Number(file!.slice(0, 4)) };
+  const [, seriesId, fileName] = recentId.split('/');
+  return { series: seriesId!, number: Number(fileName!.slice(0, 4)) };
 }
 
 /** An odd number near 2^32 divided by the golden ratio. It spreads suffixes evenly, as a partial check requires. */
@@ -76,9 +76,9 @@ const SUFFIX_STEP = 0x9e3779b9;
  *
  * @param isLastInSeries whether the series has no later batch
  */
-function rollUpSuffix({ series, number }: Batch, isLastInSeries: boolean): string {
+function rollUpSuffix({ series: seriesId, number: batchNumber }: Batch, isLastInSeries: boolean): string {
   const suffix =
-    Number.parseInt(getIdSuffix(series), 16) + (2 * number + (isLastInSeries ? 2 : 1)) * SUFFIX_STEP;
+    Number.parseInt(getIdSuffix(seriesId), 16) + (2 * batchNumber + (isLastInSeries ? 2 : 1)) * SUFFIX_STEP;
   return (suffix % 2 ** 32).toString(16).padStart(8, '0');
 }
 
@@ -96,19 +96,19 @@ export function createRollUpLookup<Segment extends { readonly id: string }>(
 ): (batch: Batch) => { readonly rollUp: Segment; readonly isLast: boolean } | undefined {
   const segmentsBySuffix = Map.groupBy(segments, ({ id }) => getIdSuffix(id));
   return (batch) => {
-    for (const isLast of [false, true]) {
+    for (const isLastInSeries of [false, true]) {
       const rollUp = segmentsBySuffix
-        .get(rollUpSuffix(batch, isLast))
+        .get(rollUpSuffix(batch, isLastInSeries))
         ?.find(({ id }) => isWithinSeriesPeriod(batch.series, parseIdTime(id)));
-      if (rollUp !== undefined) return { rollUp, isLast };
+      if (rollUp !== undefined) return { rollUp, isLast: isLastInSeries };
     }
     return undefined;
   };
 }
 
-export function isWithinSeriesPeriod(series: string, time: Date): boolean {
-  const ageMs = +time - +parseIdTime(series);
-  return ageMs >= 0 && ageMs < SERIES_MS;
+export function isWithinSeriesPeriod(seriesId: string, time: Date): boolean {
+  const msSinceSeriesStart = +time - +parseIdTime(seriesId);
+  return msSinceSeriesStart >= 0 && msSinceSeriesStart < SERIES_MS;
 }
 
 /** The times from `fromMs` up to, but not including, `untilMs`. */
@@ -118,8 +118,8 @@ export interface IndexPeriod {
 }
 
 export function newIndexId({ fromMs, untilMs }: IndexPeriod): string {
-  const minutes = (untilMs - fromMs) / 60_000;
-  return INDEX_FOLDER + newTimestampedId(new Date(untilMs)).replace('-', `-${minutes}-`);
+  const periodMinutes = (untilMs - fromMs) / 60_000;
+  return INDEX_FOLDER + newTimestampedId(new Date(untilMs)).replace('-', `-${periodMinutes}-`);
 }
 
 export function parseIndexPeriod(id: string): IndexPeriod {

@@ -73,13 +73,13 @@ export function prependUncompressedBytesToFrame(plainBytes: Uint8Array, frame: U
   const parts: Uint8Array[] = [JOINED_HEADER];
   for (let offset = 0; offset < plainBytes.length; offset += MAX_BLOCK) {
     const block = plainBytes.subarray(offset, offset + MAX_BLOCK);
-    const header = Buffer.alloc(3);
-    header.writeUIntLE(block.length << 3, 0, 3);
-    parts.push(header, block);
+    const rawBlockHeader = Buffer.alloc(3);
+    rawBlockHeader.writeUIntLE(block.length << 3, 0, 3);
+    parts.push(rawBlockHeader, block);
   }
-  const descriptor = frame[MAGIC.length]!;
-  const hasWindowDescriptor = (descriptor & 0x20) === 0;
-  const contentSizeFieldLength = [hasWindowDescriptor ? 0 : 1, 2, 4, 8][descriptor >>> 6]!;
+  const frameHeaderDescriptor = frame[MAGIC.length]!;
+  const hasWindowDescriptor = (frameHeaderDescriptor & 0x20) === 0;
+  const contentSizeFieldLength = [hasWindowDescriptor ? 0 : 1, 2, 4, 8][frameHeaderDescriptor >>> 6]!;
   return [...parts, frame.subarray(MAGIC.length + 1 + Number(hasWindowDescriptor) + contentSizeFieldLength)];
 }
 
@@ -97,15 +97,18 @@ export function splitUncompressedBytesFromFrame(
   if (!JOINED_HEADER.equals(joinedBytes.subarray(0, offset))) return undefined;
   const blocks: Buffer[] = [];
   for (let bytesLeft = plainLength; bytesLeft > 0; bytesLeft -= MAX_BLOCK) {
-    const size = Math.min(bytesLeft, MAX_BLOCK);
-    if (offset + 3 + size > joinedBytes.length || joinedBytes.readUIntLE(offset, 3) !== size << 3)
+    const blockSize = Math.min(bytesLeft, MAX_BLOCK);
+    if (offset + 3 + blockSize > joinedBytes.length || joinedBytes.readUIntLE(offset, 3) !== blockSize << 3)
       return undefined;
-    blocks.push(joinedBytes.subarray(offset + 3, (offset += 3 + size)));
+    blocks.push(joinedBytes.subarray(offset + 3, (offset += 3 + blockSize)));
   }
   // The descriptor 0x80 declares a four-byte content size.
-  const header = Buffer.from([...MAGIC, 0x80, WINDOW, 0, 0, 0, 0]);
-  header.writeUInt32LE(frameContentSize, JOINED_HEADER.length);
-  return { plain: Buffer.concat(blocks), frame: Buffer.concat([header, joinedBytes.subarray(offset)]) };
+  const rebuiltFrameHeader = Buffer.from([...MAGIC, 0x80, WINDOW, 0, 0, 0, 0]);
+  rebuiltFrameHeader.writeUInt32LE(frameContentSize, JOINED_HEADER.length);
+  return {
+    plain: Buffer.concat(blocks),
+    frame: Buffer.concat([rebuiltFrameHeader, joinedBytes.subarray(offset)]),
+  };
 }
 
 /** Buffers up to this size may come from Node's shared pool and must not be detached. */

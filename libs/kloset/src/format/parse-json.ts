@@ -56,12 +56,12 @@ export function parseJsonKeepingUnknownFields<Schema extends z.ZodType>(
   json: Uint8Array,
   objectName: string,
 ): z.output<Schema> {
-  const validate = (value: unknown): z.output<Schema> => {
+  const validateAndReturnOriginal = (value: unknown): z.output<Schema> => {
     // `validate` builds no copy, and `parse` explains a failure.
     if (!z.validate(schema, value)) schema.parse(value);
     return value as z.output<Schema>;
   };
-  return parseJsonWithSchema(z.unknown().transform(validate), json, objectName);
+  return parseJsonWithSchema(z.unknown().transform(validateAndReturnOriginal), json, objectName);
 }
 
 /** Whether `parseJson` would reject this input. Writers use it to avoid storing unreadable objects. */

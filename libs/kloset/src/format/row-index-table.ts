@@ -76,9 +76,9 @@ export function decodeTable(plaintext: Uint8Array): TableSection[] {
   const version = reader.u8();
   if (version > VERSION) throw newerFormatError();
   if (version < VERSION) throw reader.malformedError('its format version is invalid');
-  const count = reader.readItemCount(38);
-  if (count > MAX_SECTIONS) throw reader.malformedError(`it has ${count} sections`);
-  const sectionHeaders = Array.from({ length: count }, () => ({
+  const sectionCount = reader.readItemCount(38);
+  if (sectionCount > MAX_SECTIONS) throw reader.malformedError(`it has ${sectionCount} sections`);
+  const sectionHeaders = Array.from({ length: sectionCount }, () => ({
     digest: Buffer.from(reader.readBytes(32)).toString('hex'),
     objectSize: reader.varint(),
     rows: reader.varint(),
@@ -87,9 +87,10 @@ export function decodeTable(plaintext: Uint8Array): TableSection[] {
     firstSub: reader.varint(),
     columnBytes: reader.varint(),
   }));
-  const sections = sectionHeaders.map(({ columnBytes, ...head }) => {
-    if (head.rows * 23 > columnBytes) throw reader.malformedError('a section is too small for its rows');
-    return { ...head, columns: reader.readBytes(columnBytes) };
+  const sections = sectionHeaders.map(({ columnBytes: columnsSizeBytes, ...sectionHeader }) => {
+    if (sectionHeader.rows * 23 > columnsSizeBytes)
+      throw reader.malformedError('a section is too small for its rows');
+    return { ...sectionHeader, columns: reader.readBytes(columnsSizeBytes) };
   });
   reader.requireEnd();
   return sections;
@@ -112,29 +113,32 @@ export function encodeColumns(rows: RowColumns, from: number, to: number): Uint8
 /** @throws KlosetStoreError `object.malformed`, also when rows are not in revision order. */
 export function decodeColumns(section: TableSection): RowColumns {
   const reader = new ByteReader(section.columns, 'a table');
-  const rows = newRowColumns(section.rows);
-  rows.count = section.rows;
+  const rowColumns = newRowColumns(section.rows);
+  rowColumns.count = section.rows;
   let mainRevision = 0;
-  for (let i = 0; i < section.rows; i++) rows.main[i] = mainRevision += reader.varint();
+  for (let i = 0; i < section.rows; i++) rowColumns.main[i] = mainRevision += reader.varint();
   if (mainRevision > Number.MAX_SAFE_INTEGER) throw reader.malformedError('a row has a revision above 2^53');
-  for (let i = 0; i < section.rows; i++) rows.sub[i] = reader.u32Varint();
+  for (let i = 0; i < section.rows; i++) rowColumns.sub[i] = reader.u32Varint();
   for (let i = 0; i < section.rows; i++) {
     const lengthAndTombstoneBit = reader.u32Varint();
-    rows.length[i] = lengthAndTombstoneBit >>> 1;
-    rows.tombstone[i] = lengthAndTombstoneBit & 1;
+    rowColumns.length[i] = lengthAndTombstoneBit >>> 1;
+    rowColumns.tombstone[i] = lengthAndTombstoneBit & 1;
   }
-  for (let i = 0; i < section.rows; i++) rows.crc[i] = reader.u32();
-  rows.hash.set(reader.readBytes(section.rows * 16));
+  for (let i = 0; i < section.rows; i++) rowColumns.crc[i] = reader.u32();
+  rowColumns.hash.set(reader.readBytes(section.rows * 16));
   reader.requireEnd();
   for (let i = 1; i < section.rows; i++) {
-    if (rows.main[i] === rows.main[i - 1] && rows.sub[i]! <= rows.sub[i - 1]!) {
+    if (rowColumns.main[i] === rowColumns.main[i - 1] && rowColumns.sub[i]! <= rowColumns.sub[i - 1]!) {
       throw reader.malformedError('its rows are not in revision order');
     }
   }
-  if (section.rows > 0 && (rows.main[0] !== section.firstMain || rows.sub[0] !== section.firstSub)) {
+  if (
+    section.rows > 0 &&
+    (rowColumns.main[0] !== section.firstMain || rowColumns.sub[0] !== section.firstSub)
+  ) {
     throw reader.malformedError('a section does not begin at its declared revision');
   }
-  return rows;
+  return rowColumns;
 }
 
 function newerFormatError(): KlosetStoreError {

@@ -38,19 +38,19 @@ export interface DecodedRows {
 export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefined): DecodedRows {
   const cursor = new RowCursor(index);
   const { count } = cursor;
-  const flags = new Uint8Array(count);
+  const flagsByRow = new Uint8Array(count);
   const mainRevisions = new Float64Array(count);
   const subRevisions = new Uint32Array(count);
   const createRevisions = new Float64Array(count);
   const versions = new Float64Array(count);
   const leaseIds: bigint[] = [];
   const valueOffsets = new Float64Array(count + 1);
-  const keys = new ExpandedKeys(count, cursor.keyBytes);
+  const expandedUserKeys = new ExpandedKeys(count, cursor.keyBytes);
   for (let i = 0; cursor.next(); i++) {
     // All versions of a key are adjacent and share one copy of the key.
-    if (cursor.isNewKey) keys.append(cursor);
-    keys.assignToRow(i);
-    flags[i] = cursor.flags;
+    if (cursor.isNewKey) expandedUserKeys.append(cursor);
+    expandedUserKeys.assignToRow(i);
+    flagsByRow[i] = cursor.flags;
     mainRevisions[i] = cursor.main;
     subRevisions[i] = cursor.sub;
     createRevisions[i] = cursor.createRevision;
@@ -63,7 +63,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
   const indexesInRevisionOrder = sortRowIndexesByRevision(mainRevisions, subRevisions);
   const keyValueFields = { createRevision: 0, modRevision: 0, version: 0, lease: 0n };
   const readKeyValueFields = (i: number) => {
-    const isPut = (flags[i]! & ~ROW_LEASE) === 0;
+    const isPut = (flagsByRow[i]! & ~ROW_LEASE) === 0;
     keyValueFields.createRevision = isPut ? createRevisions[i]! : 0;
     keyValueFields.modRevision = isPut ? mainRevisions[i]! : 0;
     keyValueFields.version = isPut ? versions[i]! : 0;
@@ -71,7 +71,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
     return keyValueFields;
   };
   const getRevisionKeySize = (i: number) =>
-    flags[i]! & ROW_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
+    flagsByRow[i]! & ROW_TOMBSTONE ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
   const getValueSize = (i: number) => valueOffsets[i + 1]! - valueOffsets[i]!;
   const getValue = (i: number) => {
     if (values === undefined) throw new RangeError('the values of this chunk were not read');
@@ -81,40 +81,46 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
     count,
     mainRevision: (row) => mainRevisions[indexesInRevisionOrder[row]!]!,
     subRevision: (row) => subRevisions[indexesInRevisionOrder[row]!]!,
-    isTombstone: (row) => (flags[indexesInRevisionOrder[row]!]! & ROW_TOMBSTONE) !== 0,
+    isTombstone: (row) => (flagsByRow[indexesInRevisionOrder[row]!]! & ROW_TOMBSTONE) !== 0,
     userKey: (row) =>
-      flags[indexesInRevisionOrder[row]!]! & ROW_RAW
+      flagsByRow[indexesInRevisionOrder[row]!]! & ROW_RAW
         ? undefined
-        : keys.keyOfRow(indexesInRevisionOrder[row]!),
+        : expandedUserKeys.keyOfRow(indexesInRevisionOrder[row]!),
     lease: (row) => leaseIds[indexesInRevisionOrder[row]!]!,
     valueSize: (row) => getValueSize(indexesInRevisionOrder[row]!),
     value: (row) => getValue(indexesInRevisionOrder[row]!),
     revisionKeySize: (row) => getRevisionKeySize(indexesInRevisionOrder[row]!),
     boltRowSize(row) {
       const i = indexesInRevisionOrder[row]!;
-      if (flags[i]! & ROW_RAW) return getRevisionKeySize(i) + getValueSize(i);
+      if (flagsByRow[i]! & ROW_RAW) return getRevisionKeySize(i) + getValueSize(i);
       return (
         getRevisionKeySize(i) +
-        computeKeyValueSize(readKeyValueFields(i), keys.keySizeOfRow(i), getValueSize(i))
+        computeKeyValueSize(readKeyValueFields(i), expandedUserKeys.keySizeOfRow(i), getValueSize(i))
       );
     },
     writeBoltRow(row, output, offset) {
       const i = indexesInRevisionOrder[row]!;
-      const writeOffset =
+      const offsetAfterRevisionKey =
         offset +
         writeRevisionKey(
           output,
           offset,
           mainRevisions[i]!,
           subRevisions[i]!,
-          (flags[i]! & ROW_TOMBSTONE) !== 0,
+          (flagsByRow[i]! & ROW_TOMBSTONE) !== 0,
         );
       const value = getValue(i);
-      if (flags[i]! & ROW_RAW) {
-        output.set(value, writeOffset);
-        return writeOffset + value.length;
+      if (flagsByRow[i]! & ROW_RAW) {
+        output.set(value, offsetAfterRevisionKey);
+        return offsetAfterRevisionKey + value.length;
       }
-      return writeKeyValue(output, writeOffset, keys.keyOfRow(i), readKeyValueFields(i), value);
+      return writeKeyValue(
+        output,
+        offsetAfterRevisionKey,
+        expandedUserKeys.keyOfRow(i),
+        readKeyValueFields(i),
+        value,
+      );
     },
   };
 }
@@ -122,22 +128,22 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
 /** Returns the row indexes sorted by revision. */
 function sortRowIndexesByRevision(main: Float64Array, sub: Uint32Array): Uint32Array {
   const count = main.length;
-  let [firstRevision, lastRevision, subRevisionCount] = [Infinity, 0, 1];
+  let [lowestRevision, highestRevision, maxSubRevisionPlusOne] = [Infinity, 0, 1];
   for (let i = 0; i < count; i++) {
-    firstRevision = Math.min(firstRevision, main[i]!);
-    lastRevision = Math.max(lastRevision, main[i]!);
-    subRevisionCount = Math.max(subRevisionCount, sub[i]! + 1);
+    lowestRevision = Math.min(lowestRevision, main[i]!);
+    highestRevision = Math.max(highestRevision, main[i]!);
+    maxSubRevisionPlusOne = Math.max(maxSubRevisionPlusOne, sub[i]! + 1);
   }
-  const order = new Uint32Array(count);
-  if ((lastRevision - firstRevision + 1) * subRevisionCount * count > Number.MAX_SAFE_INTEGER)
-    return order.map((_, i) => i).sort((a, b) => main[a]! - main[b]! || sub[a]! - sub[b]!);
+  const sortedRowIndexes = new Uint32Array(count);
+  if ((highestRevision - lowestRevision + 1) * maxSubRevisionPlusOne * count > Number.MAX_SAFE_INTEGER)
+    return sortedRowIndexes.map((_, i) => i).sort((a, b) => main[a]! - main[b]! || sub[a]! - sub[b]!);
   // Pack revision and index into one number, because sorting without a comparator is five times faster.
   const packedSortKeys = new Float64Array(count);
   for (let i = 0; i < count; i++)
-    packedSortKeys[i] = ((main[i]! - firstRevision) * subRevisionCount + sub[i]!) * count + i;
+    packedSortKeys[i] = ((main[i]! - lowestRevision) * maxSubRevisionPlusOne + sub[i]!) * count + i;
   packedSortKeys.sort();
-  for (let i = 0; i < count; i++) order[i] = packedSortKeys[i]! % count;
-  return order;
+  for (let i = 0; i < count; i++) sortedRowIndexes[i] = packedSortKeys[i]! % count;
+  return sortedRowIndexes;
 }
 
 /**
@@ -295,9 +301,9 @@ export class RowCursor {
 
   /** Writes the suffix of the current key. */
   writeKeySuffix(output: Uint8Array, offset: number): void {
-    const start = this.#keySuffixOffset;
+    const suffixOffset = this.#keySuffixOffset;
     // Suffixes are short, so a loop is faster than a `set` call for each row.
-    for (let i = 0; i < this.keySuffixLength; i++) output[offset + i] = this.#keySuffixes[start + i]!;
+    for (let i = 0; i < this.keySuffixLength; i++) output[offset + i] = this.#keySuffixes[suffixOffset + i]!;
   }
 
   /**
@@ -308,15 +314,19 @@ export class RowCursor {
    */
   overwriteWithCurrentKey(key: Uint8Array, previousKeySize: number): number {
     const { sharedPrefixLength: sharedLength, keySuffixLength } = this;
-    const [keySuffixes, start] = [this.#keySuffixes, this.#keySuffixOffset];
-    const maxLength = Math.min(previousKeySize - sharedLength, keySuffixLength);
+    const [keySuffixes, suffixOffset] = [this.#keySuffixes, this.#keySuffixOffset];
+    const comparableByteCount = Math.min(previousKeySize - sharedLength, keySuffixLength);
     let i = 0;
-    while (i < maxLength && key[sharedLength + i] === keySuffixes[start + i]) i++;
-    const commonLength = sharedLength + i;
-    if (i < maxLength ? keySuffixes[start + i]! < key[commonLength]! : commonLength < previousKeySize)
+    while (i < comparableByteCount && key[sharedLength + i] === keySuffixes[suffixOffset + i]) i++;
+    const actualCommonPrefixLength = sharedLength + i;
+    if (
+      i < comparableByteCount
+        ? keySuffixes[suffixOffset + i]! < key[actualCommonPrefixLength]!
+        : actualCommonPrefixLength < previousKeySize
+    )
       throw this.#reader.malformedError('its keys are not in order');
-    for (; i < keySuffixLength; i++) key[sharedLength + i] = keySuffixes[start + i]!;
-    return commonLength;
+    for (; i < keySuffixLength; i++) key[sharedLength + i] = keySuffixes[suffixOffset + i]!;
+    return actualCommonPrefixLength;
   }
 
   /** @returns false after the last row */

@@ -72,68 +72,68 @@ export function encodeRowsPayload(
     (low, row) => Math.min(low, row.main),
     Number.MAX_SAFE_INTEGER,
   );
-  const flags = new ByteWriter(parsedRows.length);
+  const flagsWriter = new ByteWriter(parsedRows.length);
   const sharedPrefixLengths = new ByteWriter(parsedRows.length);
   const keySuffixLengths = new ByteWriter(parsedRows.length);
   const keySuffixes = new ByteWriter(parsedRows.length * 32);
-  const mainRevisions = new ByteWriter(parsedRows.length * 3);
+  const mainRevisionDeltas = new ByteWriter(parsedRows.length * 3);
   const subRevisions = new ByteWriter(parsedRows.length);
   const createRevisionDeltas = new ByteWriter(parsedRows.length * 3);
-  const versions = new ByteWriter(parsedRows.length);
+  const keyVersionsWriter = new ByteWriter(parsedRows.length);
   const leaseIds = new ByteWriter(16);
   const valueLengths = new ByteWriter(parsedRows.length * 2);
-  const values = allocate(parsedRows.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
+  const valuesSection = allocate(parsedRows.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
 
   let previousKey: Uint8Array = new Uint8Array(0);
-  let filledBytes = 0;
+  let valuesWriteOffset = 0;
   for (const row of parsedRows) {
-    flags.u8(row.flags);
+    flagsWriter.u8(row.flags);
     const sharedLength = computeSharedPrefixLength(previousKey, row.keyBytes);
     sharedPrefixLengths.varint(sharedLength);
     keySuffixLengths.varint(row.keyBytes.length - sharedLength);
     keySuffixes.writeBytes(row.keyBytes.subarray(sharedLength));
     previousKey = row.keyBytes;
-    mainRevisions.varint(row.main - lowestMainRevision);
+    mainRevisionDeltas.varint(row.main - lowestMainRevision);
     subRevisions.varint(row.sub);
     if (row.flags === 0 || row.flags === ROW_LEASE) {
       createRevisionDeltas.varint(row.sinceCreate);
-      versions.varint(row.version);
+      keyVersionsWriter.varint(row.version);
     }
     if (row.flags & ROW_LEASE) leaseIds.u64(row.lease);
-    const size = row.valueEnd - row.valueStart;
-    valueLengths.varint(size);
-    values.set(rows.bytes.subarray(row.valueStart, row.valueEnd), filledBytes);
-    filledBytes += size;
+    const valueSize = row.valueEnd - row.valueStart;
+    valueLengths.varint(valueSize);
+    valuesSection.set(rows.bytes.subarray(row.valueStart, row.valueEnd), valuesWriteOffset);
+    valuesWriteOffset += valueSize;
   }
 
-  const index = new ByteWriter(parsedRows.length * 64)
+  const indexWriter = new ByteWriter(parsedRows.length * 64)
     .varint(parsedRows.length)
     .varint(parsedRows.length === 0 ? 0 : lowestMainRevision);
   for (const column of [
-    flags,
+    flagsWriter,
     sharedPrefixLengths,
     keySuffixLengths,
     keySuffixes,
-    mainRevisions,
+    mainRevisionDeltas,
     subRevisions,
     createRevisionDeltas,
-    versions,
+    keyVersionsWriter,
     leaseIds,
     valueLengths,
   ]) {
-    index.writeLengthPrefixed(column.finish());
+    indexWriter.writeLengthPrefixed(column.finish());
   }
-  return { index: index.finish(), values };
+  return { index: indexWriter.finish(), values: valuesSection };
 }
 
 function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
   const parsedRows: ParsedRow[] = [];
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const fields = createEmptyFields();
+  const keyValueFields = createEmptyFields();
   let offset = 0;
   for (let i = 0; i < lengths.length; i++) {
-    const keySize = tombstones[i] ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-    const valueStart = offset + keySize;
+    const revisionKeySize = tombstones[i] ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
+    const valueStart = offset + revisionKeySize;
     const end = offset + lengths[i]!;
     if (!isRevisionKey(bytes, offset, valueStart)) throw new RangeError('a row has no revision key');
     const row: ParsedRow = {
@@ -148,14 +148,17 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
       valueStart,
       valueEnd: end,
     };
-    if (parseCanonicalKeyValue(bytes, valueStart, end, fields) && canEncodeLosslesslyInColumns(row, fields)) {
-      row.key = buffer.toString('latin1', fields.keyStart, fields.keyEnd);
-      row.keyBytes = bytes.subarray(fields.keyStart, fields.keyEnd);
-      row.sinceCreate = row.main - fields.createRevision;
-      row.version = fields.version;
-      row.lease = fields.lease;
-      row.valueStart = fields.valueStart;
-      row.valueEnd = fields.valueEnd;
+    if (
+      parseCanonicalKeyValue(bytes, valueStart, end, keyValueFields) &&
+      canEncodeLosslesslyInColumns(row, keyValueFields)
+    ) {
+      row.key = buffer.toString('latin1', keyValueFields.keyStart, keyValueFields.keyEnd);
+      row.keyBytes = bytes.subarray(keyValueFields.keyStart, keyValueFields.keyEnd);
+      row.sinceCreate = row.main - keyValueFields.createRevision;
+      row.version = keyValueFields.version;
+      row.lease = keyValueFields.lease;
+      row.valueStart = keyValueFields.valueStart;
+      row.valueEnd = keyValueFields.valueEnd;
       if (row.lease !== 0n) row.flags |= ROW_LEASE;
     } else {
       row.flags |= ROW_RAW;

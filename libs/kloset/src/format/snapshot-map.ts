@@ -47,10 +47,13 @@ export interface SnapshotMap {
 }
 
 /** Counts the rows of a chunk that belong to the snapshot. */
-export function countLiveRows({ live, rows }: Pick<RowChunk, 'live' | 'rows'>): number {
-  if (live === undefined) return rows;
+export function countLiveRows({
+  live: liveRowBitmap,
+  rows: rowCount,
+}: Pick<RowChunk, 'live' | 'rows'>): number {
+  if (liveRowBitmap === undefined) return rowCount;
   let count = 0;
-  for (let byte of live) for (; byte !== 0; byte &= byte - 1) count++;
+  for (let byte of liveRowBitmap) for (; byte !== 0; byte &= byte - 1) count++;
   return count;
 }
 
@@ -116,25 +119,25 @@ export function decodeSnapshotMap(
   };
   const tables = Array.from({ length: readObjectCount(1) }, () => readNeededObject('table'));
   const rowChunks = Array.from({ length: readObjectCount(8) }, (): RowChunk => {
-    const object = readNeededObject('chunk');
+    const chunkObject = readNeededObject('chunk');
     const table = tables[reader.varint()];
     if (table === undefined) throw reader.malformedError('it points to a table that it does not list');
     const sectionIndex = reader.varint();
-    const rows = reader.varint();
-    if (rows > MAX_CHUNK_ROWS) throw reader.malformedError(`a chunk claims ${rows} rows`);
-    const plainBytes = reader.varint();
-    const firstMain = reader.varint();
-    const firstSub = reader.varint();
-    const liveRowBitmap = readLiveRowBitmap(reader, rows);
+    const rowCount = reader.varint();
+    if (rowCount > MAX_CHUNK_ROWS) throw reader.malformedError(`a chunk claims ${rowCount} rows`);
+    const uncompressedSizeBytes = reader.varint();
+    const firstMainRevision = reader.varint();
+    const firstSubRevision = reader.varint();
+    const liveRowBitmap = readLiveRowBitmap(reader, rowCount);
     return {
-      digest: object.digest,
-      objectSize: object.size,
+      digest: chunkObject.digest,
+      objectSize: chunkObject.size,
       table: table.digest,
       section: sectionIndex,
-      rows,
-      plainBytes,
-      firstMain,
-      firstSub,
+      rows: rowCount,
+      plainBytes: uncompressedSizeBytes,
+      firstMain: firstMainRevision,
+      firstSub: firstSubRevision,
       live: liveRowBitmap,
     };
   });
@@ -143,12 +146,12 @@ export function decodeSnapshotMap(
   return { tables, rowChunks, bucketChunks };
 }
 
-function readLiveRowBitmap(reader: ByteReader, rows: number): Uint8Array | undefined {
+function readLiveRowBitmap(reader: ByteReader, rowCount: number): Uint8Array | undefined {
   const liveMapTag = reader.u8();
   if (liveMapTag === 0) return undefined;
   if (liveMapTag !== 1) throw reader.malformedError('a live map is of an unknown kind');
-  const bits = reader.readBytes(Math.ceil(rows / 8));
-  if (rows % 8 !== 0 && bits.at(-1)! >>> (rows % 8) !== 0) {
+  const bits = reader.readBytes(Math.ceil(rowCount / 8));
+  if (rowCount % 8 !== 0 && bits.at(-1)! >>> (rowCount % 8) !== 0) {
     throw reader.malformedError('a live map has more rows than its chunk');
   }
   return bits;

@@ -196,30 +196,30 @@ export function encodeSummary(summary: SnapshotSummary): Uint8Array {
  * history of an incremental snapshot starts one revision after etcd's compaction.
  */
 export function lowestCompactRevision({
-  hashKV,
+  hashKV: memberHashAnswers,
   compactRevision = Infinity,
 }: {
   readonly hashKV: readonly HashAnswer[];
   readonly compactRevision?: number;
 }): number {
-  return Math.min(compactRevision, ...hashKV.map((answer) => answer.compactRevision));
+  return Math.min(compactRevision, ...memberHashAnswers.map((answer) => answer.compactRevision));
 }
 
 /** @throws KlosetStoreError `object.malformed`, `store.newer-format`. */
 export function decodeSummary(plaintext: Uint8Array): SnapshotSummary {
-  let json: unknown;
+  let unvalidatedSummary: unknown;
   try {
-    json = parseJson(plaintext);
+    unvalidatedSummary = parseJson(plaintext);
   } catch (cause) {
     throw new KlosetStoreError('object.malformed', 'the summary of a snapshot is not JSON', { cause });
   }
-  const format = (json as { format?: unknown } | null)?.format;
-  if (typeof format === 'number' && format > 1) {
-    throw new KlosetStoreError('store.newer-format', `a snapshot was written in format ${format}`, {
+  const formatVersion = (unvalidatedSummary as { format?: unknown } | null)?.format;
+  if (typeof formatVersion === 'number' && formatVersion > 1) {
+    throw new KlosetStoreError('store.newer-format', `a snapshot was written in format ${formatVersion}`, {
       advice: 'Use a newer etcd-kloset for this store.',
     });
   }
-  const parseResult = summarySchema.safeParse(json);
+  const parseResult = summarySchema.safeParse(unvalidatedSummary);
   if (!parseResult.success) {
     const firstIssue = parseResult.error.issues[0];
     throw new KlosetStoreError(

@@ -40,18 +40,18 @@ const MAX_ANNOUNCEMENT_BYTES = 65_536;
 
 export function buildAnnouncement(bundle: MasterBundle, epoch: number): AnnouncementFields {
   const epochStart = bundle.epochs.find((each) => each.epoch === epoch)!.created;
-  const keeperPublicKey = Buffer.from(createOwnerRing(bundle).maintenancePublicKey(epoch)).toString(
-    'base64url',
-  );
-  const { dataPrivateKey } = bundle.epochs.find((each) => each.epoch === epoch - 1)!;
+  const maintenancePublicKeyBase64 = Buffer.from(
+    createOwnerRing(bundle).maintenancePublicKey(epoch),
+  ).toString('base64url');
+  const { dataPrivateKey: previousEpochDataKey } = bundle.epochs.find((each) => each.epoch === epoch - 1)!;
   const signature = signInContext(
-    deriveAnnouncementSigningKey(bundle.storeSecret, dataPrivateKey),
+    deriveAnnouncementSigningKey(bundle.storeSecret, previousEpochDataKey),
     buildAnnouncementContext(bundle, epoch),
-    buildBytesToSign({ begins: epochStart, keeperPublicKey }),
+    buildBytesToSign({ begins: epochStart, keeperPublicKey: maintenancePublicKeyBase64 }),
   );
   return {
     begins: epochStart,
-    keeperPublicKey,
+    keeperPublicKey: maintenancePublicKeyBase64,
     ownerSignature: Buffer.from(signature).toString('base64url'),
   };
 }
@@ -61,23 +61,25 @@ function buildAnnouncementContext({ store }: Pick<KeyRing, 'store'>, epoch: numb
   return { format: FORMAT_VERSION, store, kind: 'announcement', id: formatEpochId(epoch), epoch: epoch - 1 };
 }
 
-const buildBytesToSign = ({ begins, keeperPublicKey }: AnnouncementFields): Uint8Array =>
-  Buffer.from(`${begins} ${keeperPublicKey}`);
+const buildBytesToSign = ({
+  begins,
+  keeperPublicKey: maintenancePublicKeyBase64,
+}: AnnouncementFields): Uint8Array => Buffer.from(`${begins} ${maintenancePublicKeyBase64}`);
 
 /** @param previousEpochRing the keys of the previous epoch */
 export function isSignedByOwner(
   previousEpochRing: KeyRing,
   epoch: number,
-  fields: AnnouncementFields,
+  announcementFields: AnnouncementFields,
 ): boolean {
-  const key = previousEpochRing.announcingPublicKey();
-  if (key === undefined || fields.ownerSignature === undefined) return false;
+  const announcingPublicKey = previousEpochRing.announcingPublicKey();
+  if (announcingPublicKey === undefined || announcementFields.ownerSignature === undefined) return false;
   try {
-    const signature = Buffer.from(fields.ownerSignature, 'base64url');
+    const signature = Buffer.from(announcementFields.ownerSignature, 'base64url');
     verifySignature(
-      key,
+      announcingPublicKey,
       buildAnnouncementContext(previousEpochRing, epoch),
-      buildBytesToSign(fields),
+      buildBytesToSign(announcementFields),
       signature,
     );
     return true;
@@ -96,7 +98,7 @@ export function createKeyRingAtEpoch(bundle: MasterBundle, currentEpoch: number)
   });
 }
 
-export const buildAnnouncementKind = (epoch: number) =>
+export const buildAnnouncementObjectIdentity = (epoch: number) =>
   ({ magic: 'KLM', kind: 'epoch', id: formatEpochId(epoch) }) as const;
 
 /**
@@ -116,14 +118,15 @@ export async function readAnnouncement(
       const { epoch: signingEpoch, body } = verifySignedObject(
         previousEpochRing,
         undefined,
-        buildAnnouncementKind(epoch),
+        buildAnnouncementObjectIdentity(epoch),
         bytes,
         name,
       );
-      const fields = signingEpoch === previousEpochRing.epoch ? parseAnnouncement(body) : undefined;
-      return fields === undefined
+      const announcementFields =
+        signingEpoch === previousEpochRing.epoch ? parseAnnouncement(body) : undefined;
+      return announcementFields === undefined
         ? 'another'
-        : { ...fields, isByOwner: isSignedByOwner(previousEpochRing, epoch, fields) };
+        : { ...announcementFields, isByOwner: isSignedByOwner(previousEpochRing, epoch, announcementFields) };
     });
   } catch (error) {
     if (isStorageError(error)) {
@@ -152,8 +155,8 @@ export async function readEpochStartTimes(
     const pendingRead = readObject(store, name, MAX_ANNOUNCEMENT_BYTES, (bytes) =>
       parseAnnouncement(parseSignedObject('KLM', bytes, name).body),
     );
-    const fields = await ignoreObjectError(pendingRead);
-    if (fields !== undefined) startsByEpoch.set(epoch, fields.begins);
+    const announcementFields = await ignoreObjectError(pendingRead);
+    if (announcementFields !== undefined) startsByEpoch.set(epoch, announcementFields.begins);
   }
   // A later rotation ends the overlap of an earlier one, so no epoch begins after its successor.
   let nextEpochStart: string | undefined;
@@ -216,15 +219,22 @@ export async function requireKeysMatchAnnouncements(
   trustedSigner: 'any' | 'owner' = 'any',
 ): Promise<void> {
   for (const { epoch } of bundle.epochs.slice(1)) {
-    const mismatch = await findAnnouncementMismatch(store, bundle, epoch);
-    if (mismatch === undefined || (mismatch === 'unverified' && trustedSigner === 'owner')) continue;
+    const conflictingAnnouncementSigner = await findAnnouncementMismatch(store, bundle, epoch);
+    if (
+      conflictingAnnouncementSigner === undefined ||
+      (conflictingAnnouncementSigner === 'unverified' && trustedSigner === 'owner')
+    )
+      continue;
     throw new KlosetStoreError(
       'key.not-announced',
       `The keys for epoch ${epoch} in the key file ${file} differ from those announced in ${epochAnnouncementName(epoch)}. One of the two was written by someone who is no longer an owner.`,
       {
         advice:
           "Find out who can write to the store. If you are sure that the key file is right, delete the announcement with your storage provider's tools.",
-        context: { object: epochAnnouncementName(epoch), isByOwner: mismatch === 'owner' },
+        context: {
+          object: epochAnnouncementName(epoch),
+          isByOwner: conflictingAnnouncementSigner === 'owner',
+        },
       },
     );
   }
@@ -236,7 +246,7 @@ export async function requireKeysMatchAnnouncements(
  * @returns `owner` if an owner signed the announcement. `unverified` if it has only the maintenance key's
  * signature, so that it is forged or from an earlier release
  */
-export async function findNextAnnouncementSigner(
+export async function classifyNextEpochAnnouncement(
   store: Store,
   bundle: MasterBundle,
 ): Promise<'owner' | 'unverified' | undefined> {

@@ -16,7 +16,7 @@ import { type Store } from '../store/store.ts';
 import {
   type Announcement,
   announcementSchema,
-  findNextAnnouncementSigner,
+  classifyNextEpochAnnouncement,
   isSignedByOwner,
   readAnnouncement,
 } from './epoch-announcements.ts';
@@ -29,7 +29,7 @@ import {
  * @throws `key.ended`
  */
 export async function requireNewestEpoch(store: Store, bundle: MasterBundle): Promise<void> {
-  if ((await findNextAnnouncementSigner(store, bundle)) !== 'owner') return;
+  if ((await classifyNextEpochAnnouncement(store, bundle)) !== 'owner') return;
   throw new KlosetStoreError(
     'key.ended',
     `The keys of this store were rotated, and the given key cannot open epoch ${bundle.current + 1}.`,
@@ -132,16 +132,18 @@ export async function requireCurrentEpoch(
   const nextEpoch = ring.epoch + 1;
   if (!epochMarkerIds.includes(formatEpochId(nextEpoch)))
     return isFirstSnapshot ? requireNextEpochNotStarted(cluster.store, ring, warn) : undefined;
-  const warnIgnored = (name: string, { message }: Error): void => {
+  const warnAboutIgnoredMarker = (name: string, { message }: Error): void => {
     warn(`${name} is ignored: ${message}`);
   };
-  const marker = (await readValidMarkers(cluster, 'epoch', [formatEpochId(nextEpoch)], warnIgnored)).get(
-    formatEpochId(nextEpoch),
-  );
-  if (marker === undefined) return;
+  const nextEpochMarker = (
+    await readValidMarkers(cluster, 'epoch', [formatEpochId(nextEpoch)], warnAboutIgnoredMarker)
+  ).get(formatEpochId(nextEpoch));
+  if (nextEpochMarker === undefined) return;
   // Accept only an announcement signed in our own epoch, because older keys may be stolen.
   const announcement =
-    marker.epoch === ring.epoch ? announcementSchema.safeParse({ ...marker, format: 1 }).data : undefined;
+    nextEpochMarker.epoch === ring.epoch
+      ? announcementSchema.safeParse({ ...nextEpochMarker, format: 1 }).data
+      : undefined;
   if (
     announcement === undefined ||
     !isAnnouncementTrusted(ring, { isByOwner: isSignedByOwner(ring, nextEpoch, announcement) })
@@ -187,8 +189,9 @@ function warnOrThrowForRotatedKeys(
   );
 }
 
-function formatRenewalAdvice({ role, clusterOnly }: KeyRing): string {
+function formatRenewalAdvice({ role, clusterOnly: onlyAllowedCluster }: KeyRing): string {
   if (role === 'owner') return 'ask another owner to add you again with `etcd-kloset keys add`';
-  const clusterFlag = clusterOnly === undefined ? '' : ` --cluster ${JSON.stringify(clusterOnly.name)}`;
+  const clusterFlag =
+    onlyAllowedCluster === undefined ? '' : ` --cluster ${JSON.stringify(onlyAllowedCluster.name)}`;
   return `ask the store's owner to create a new key with \`etcd-kloset keys ${describeRole(role)}${clusterFlag}\``;
 }

@@ -12,7 +12,7 @@ import { putObject } from '../store/read-object.ts';
 import { type KeyFile } from '../open/open-store.ts';
 import { type Store } from '../store/store.ts';
 import {
-  buildAnnouncementKind,
+  buildAnnouncementObjectIdentity,
   buildAnnouncement,
   hasNoConflictingAnnouncement,
   readAnnouncement,
@@ -63,24 +63,27 @@ interface RotateOptions {
 export async function rotateKeys(
   store: Store,
   bundle: MasterBundle,
-  { createRemainingKeyFiles, overlapMs = 0, signal }: RotateOptions = {},
+  { createRemainingKeyFiles: createRemainingOwnerKeyFiles, overlapMs = 0, signal }: RotateOptions = {},
 ): Promise<MasterBundle> {
   await requireNewestEpoch(store, bundle);
   const { storage } = store;
   const now = await storage.now();
   const rotatedBundle = addEpoch(bundle, new Date(now.getTime() + overlapMs));
-  const bytes = await createEpochKeyFile(
+  const epochKeyFileBytes = await createEpochKeyFile(
     rotatedBundle,
-    createRemainingKeyFiles === undefined ? bundle : rotatedBundle,
+    createRemainingOwnerKeyFiles === undefined ? bundle : rotatedBundle,
   );
-  const epochFile = { name: KEY_FOLDER + keyFileName(formatEpochLabel(rotatedBundle.current), bytes), bytes };
-  const keyFiles = [...((await createRemainingKeyFiles?.(rotatedBundle)) ?? []), epochFile];
+  const epochKeyFile = {
+    name: KEY_FOLDER + keyFileName(formatEpochLabel(rotatedBundle.current), epochKeyFileBytes),
+    bytes: epochKeyFileBytes,
+  };
+  const keyFiles = [...((await createRemainingOwnerKeyFiles?.(rotatedBundle)) ?? []), epochKeyFile];
   for (const keyFile of keyFiles) await storage.put(keyFile.name, keyFile.bytes, { signal });
-  const isOwnAnnouncement = await writeMissingAnnouncements(store, rotatedBundle);
-  if (isOwnAnnouncement) await writeEpochMarkersToClusters(store, rotatedBundle, now, signal);
+  const didOwnAnnouncementWin = await writeMissingAnnouncements(store, rotatedBundle);
+  if (didOwnAnnouncementWin) await writeEpochMarkersToClusters(store, rotatedBundle, now, signal);
   // If two owners both replaced a forged announcement, only reading it back shows which of them won.
   if (
-    !isOwnAnnouncement ||
+    !didOwnAnnouncementWin ||
     !(await hasNoConflictingAnnouncement(store, rotatedBundle, rotatedBundle.current))
   ) {
     for (const { name } of keyFiles) await storage.delete(name, { signal });
@@ -108,8 +111,13 @@ async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Pr
     const previousKeyRing = createKeyRingAtEpoch(bundle, epoch - 1);
     const expectedAnnouncement = buildAnnouncement(bundle, epoch);
     const body = Buffer.from(JSON.stringify({ format: 1, ...expectedAnnouncement }));
-    const object = signObject(previousKeyRing, undefined, buildAnnouncementKind(epoch), body);
-    if ((await putObject(store, epochAnnouncementName(epoch), object)) === 'created') continue;
+    const signedAnnouncement = signObject(
+      previousKeyRing,
+      undefined,
+      buildAnnouncementObjectIdentity(epoch),
+      body,
+    );
+    if ((await putObject(store, epochAnnouncementName(epoch), signedAnnouncement)) === 'created') continue;
     const storedAnnouncement = await readAnnouncement(store, previousKeyRing, epoch);
     if (storedAnnouncement === undefined) continue;
     if (typeof storedAnnouncement !== 'string' && storedAnnouncement.isByOwner) {
@@ -123,14 +131,14 @@ async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Pr
       if (!isObjectError(error)) throw error;
       // An announcement from an earlier release is acceptable if it names the same keys.
       if (await hasNoConflictingAnnouncement(store, bundle, epoch)) continue;
-      throw undeletableError(epochAnnouncementName(epoch), error);
+      throw undeletableAnnouncementError(epochAnnouncementName(epoch), error);
     }
-    await putObject(store, epochAnnouncementName(epoch), object);
+    await putObject(store, epochAnnouncementName(epoch), signedAnnouncement);
   }
   return hasNoConflictingAnnouncement(store, bundle, bundle.current);
 }
 
-function undeletableError(name: string, cause: Error): KlosetStoreError {
+function undeletableAnnouncementError(name: string, cause: Error): KlosetStoreError {
   return new KlosetStoreError(
     'key.not-announced',
     `${name} contradicts the owner's keys and cannot be deleted: ${cause.message}`,
@@ -161,23 +169,25 @@ async function writeEpochMarkersToClusters(
     };
   });
   await mapConcurrently(clusterIds, WRITE_CONCURRENCY, async (clusterId) => {
-    for (const { id, ring, fields } of epochMarkers) {
+    for (const { id, ring, fields: announcementFields } of epochMarkers) {
       signal?.throwIfAborted();
       const cluster = clusterById(store, ring, clusterId);
-      if ((await putMarkerUnlessValidExists(cluster, 'epoch', id, { ...fields }, now)) === 'created')
+      if (
+        (await putMarkerUnlessValidExists(cluster, 'epoch', id, { ...announcementFields }, now)) === 'created'
+      )
         continue;
-      const marker = (await readValidMarkers(cluster, 'epoch', [id])).get(id);
+      const existingEpochMarker = (await readValidMarkers(cluster, 'epoch', [id])).get(id);
       // Ed25519 signatures are deterministic, so an equal signature means an equal announcement.
-      if (marker?.['ownerSignature'] === fields.ownerSignature) continue;
+      if (existingEpochMarker?.['ownerSignature'] === announcementFields.ownerSignature) continue;
       const name = markerName(clusterId, 'epoch', id);
       try {
         await store.storage.delete(name, { signal });
-        await putMarkerUnlessValidExists(cluster, 'epoch', id, { ...fields }, now);
+        await putMarkerUnlessValidExists(cluster, 'epoch', id, { ...announcementFields }, now);
       } catch (error) {
         if (!isObjectError(error)) throw error;
         // Continue, so that the other clusters still get their markers.
         store.warn?.(
-          `${undeletableError(name, error).message}. Delete it with your storage provider's tools.`,
+          `${undeletableAnnouncementError(name, error).message}. Delete it with your storage provider's tools.`,
         );
       }
     }

@@ -1,4 +1,4 @@
-import { mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { isStorageError, type ObjectInfo, type Storage, type StorageError } from '@etcd-kloset/storage';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { epochAnnouncementName, KEYS_PREFIX } from '../format/object-names.ts';
@@ -15,9 +15,9 @@ import { type KeyRing, describeRole } from '../keys/key-ring.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
 import { readCredentialFile } from '../keys/credential-file.ts';
 import { readIdentityFile, readPassphraseFile } from '../keys/secret-file.ts';
-import { verifyRemovalMarker, parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
+import { readVerifiedRemovalTime, parseRemovedKeyFileDigest } from '../keys/key-removal-marker.ts';
 import { formatUnsignedAnnouncementWarning } from './epoch-checks.ts';
-import { findNextAnnouncementSigner, requireKeysMatchAnnouncements } from './epoch-announcements.ts';
+import { classifyNextEpochAnnouncement, requireKeysMatchAnnouncements } from './epoch-announcements.ts';
 import { listRootFiles, writeBackRootFiles } from '../open/root-file-copies.ts';
 import { listWithinMemoryLimit, readObject } from '../store/read-object.ts';
 import { findRootCopies, isIntactRootFile, findLostRootFiles } from '../open/root-files.ts';
@@ -54,20 +54,20 @@ export async function readKeyFiles(
   const listedFiles: ObjectInfo[] = [];
   const removalMarkerNamesByDigest = new Map<string, string>();
   for await (const listedObject of listWithinMemoryLimit(storage, KEYS_PREFIX, { signal })) {
-    const removedKeyFileDigest = parseRemovalMarkerName(listedObject.name.slice(KEYS_PREFIX.length));
+    const removedKeyFileDigest = parseRemovedKeyFileDigest(listedObject.name.slice(KEYS_PREFIX.length));
     if (removedKeyFileDigest === undefined) listedFiles.push(listedObject);
     else removalMarkerNamesByDigest.set(removedKeyFileDigest, listedObject.name);
   }
   const readErrors: StorageError[] = [];
-  const findRemovalMarker = (name: string): string | undefined =>
+  const findRemovalMarkerName = (name: string): string | undefined =>
     removalMarkerNamesByDigest.get(digestInKeyFileName(name.slice(KEYS_PREFIX.length)) ?? '');
   const loadKeyFile = async ({ name }: ObjectInfo): Promise<StoredKeyFile> => {
     try {
       const file = await readKeyFile({ storage, onRecovered }, name, signal);
-      const removalMarker = findRemovalMarker(name);
-      return removalMarker === undefined
+      const removalMarkerName = findRemovalMarkerName(name);
+      return removalMarkerName === undefined
         ? file
-        : { ...file, removalMarker: await readKeyFile({ storage }, removalMarker, signal) };
+        : { ...file, removalMarker: await readKeyFile({ storage }, removalMarkerName, signal) };
     } catch (error) {
       if (!isStorageError(error) || error.retryable) throw error;
       readErrors.push(error);
@@ -75,13 +75,17 @@ export async function readKeyFiles(
     }
   };
   const filesByName = new Map<string, StoredKeyFile>();
-  let bytes = 0;
+  let totalBytesRead = 0;
   // Real key files are small, so reading the smallest first defeats an attacker who adds many large ones.
   const filesSmallestFirst = listedFiles.toSorted((a, b) => a.size - b.size);
-  for await (const { item, result } of mapInOrder(filesSmallestFirst, READ_CONCURRENCY, loadKeyFile)) {
-    bytes += result.bytes.length;
-    if (bytes > MAX_KEY_FILES_BYTES) break;
-    filesByName.set(item.name, result);
+  for await (const { item: listedFile, result: loadedKeyFile } of mapConcurrentlyInOrder(
+    filesSmallestFirst,
+    READ_CONCURRENCY,
+    loadKeyFile,
+  )) {
+    totalBytesRead += loadedKeyFile.bytes.length;
+    if (totalBytesRead > MAX_KEY_FILES_BYTES) break;
+    filesByName.set(listedFile.name, loadedKeyFile);
   }
   const files = listedFiles.map(({ name }) => filesByName.get(name) ?? createEmptyKeyFilePlaceholder(name));
   if (readErrors.length > 0 && readErrors.length === files.length) throw readErrors[0]!;
@@ -89,7 +93,7 @@ export async function readKeyFiles(
   // Try the older versions of the deleted key files. Owners cannot remove the last key file, so something else must
   // have deleted all of the files.
   for (const { name } of (await storage.versions?.removed?.(KEYS_PREFIX, { signal })) ?? []) {
-    if (findRemovalMarker(name) !== undefined) continue;
+    if (findRemovalMarkerName(name) !== undefined) continue;
     try {
       files.push(await readKeyFile({ storage, onRecovered }, name, signal));
     } catch (error) {
@@ -148,20 +152,24 @@ export async function readOwnerSecrets(
   onWarning: (sentence: string) => void,
 ): Promise<OwnerSecrets> {
   const identities: string[] = [];
-  const stores: string[] = [];
-  for (const file of identityFiles) {
-    const identityFile = await readIdentityFile(file);
+  const storeIdsFromIdentities: string[] = [];
+  for (const identityPath of identityFiles) {
+    const identityFile = await readIdentityFile(identityPath);
     identityFile.warnings.forEach(onWarning);
     identities.push(...identityFile.identities);
-    stores.push(...(identityFile.stores ?? []));
+    storeIdsFromIdentities.push(...(identityFile.stores ?? []));
   }
   const passphrases: string[] = [];
-  for (const file of passphraseFiles) {
-    const passphraseFile = await readPassphraseFile(file);
+  for (const passphrasePath of passphraseFiles) {
+    const passphraseFile = await readPassphraseFile(passphrasePath);
     passphraseFile.warnings.forEach(onWarning);
     passphrases.push(passphraseFile.passphrase);
   }
-  return { identities, passphrases, ...(stores.length > 0 && { stores }) };
+  return {
+    identities,
+    passphrases,
+    ...(storeIdsFromIdentities.length > 0 && { stores: storeIdsFromIdentities }),
+  };
 }
 
 /**
@@ -179,33 +187,34 @@ export async function decryptMasterKeysAsOwner(
   files = readKeyFiles(store.storage, signal, store.onRecovered),
 ): Promise<MasterBundle> {
   const storedFiles = await files;
-  const bundle = await openStoredKeyFiles(store, storedFiles, secrets, signal);
-  const nextEpochSigner = await findNextAnnouncementSigner(store, bundle);
-  if (nextEpochSigner === undefined) return bundle;
-  const nextEpoch = bundle.current + 1;
+  const masterKeys = await decryptKeyFilesWithFallbacks(store, storedFiles, secrets, signal);
+  const nextAnnouncementSignerKind = await classifyNextEpochAnnouncement(store, masterKeys);
+  if (nextAnnouncementSignerKind === undefined) return masterKeys;
+  const nextEpoch = masterKeys.current + 1;
   const hasNextKeyFile = storedFiles.some(
     ({ name, bytes }) => parseKeyFileEpoch(name) === nextEpoch && isIntactRootFile(KEYS_PREFIX + name, bytes),
   );
-  const newerBundle = hasNextKeyFile
+  const keysFromRootCopies = hasNextKeyFile
     ? undefined
     : await recoverKeysFromRootCopies(store, storedFiles, secrets, signal);
-  if (newerBundle !== undefined && newerBundle.current > bundle.current) return newerBundle;
-  if (nextEpochSigner !== 'owner') {
+  if (keysFromRootCopies !== undefined && keysFromRootCopies.current > masterKeys.current)
+    return keysFromRootCopies;
+  if (nextAnnouncementSignerKind !== 'owner') {
     store.warn?.(
       `${formatUnsignedAnnouncementWarning(epochAnnouncementName(nextEpoch))} If an owner did rotate the keys, first restore the key file of epoch ${nextEpoch} from a copy of the store, or ask another owner to add you again.`,
     );
-    return bundle;
+    return masterKeys;
   }
-  const consequence = `Backups made since key epoch ${nextEpoch} began cannot be read with the given key`;
+  const unreadableBackupsWarning = `Backups made since key epoch ${nextEpoch} began cannot be read with the given key`;
   store.warn?.(
     hasNextKeyFile
-      ? `${consequence}: the keys were rotated without it. Another owner can add you again with \`etcd-kloset keys add\`.`
-      : `${consequence}: the key file of this epoch is lost or damaged, and the store has no copy of it. Restore it from a copy of the store, or ask an owner who was added after the rotation to add you again with \`etcd-kloset keys add\`.`,
+      ? `${unreadableBackupsWarning}: the keys were rotated without it. Another owner can add you again with \`etcd-kloset keys add\`.`
+      : `${unreadableBackupsWarning}: the key file of this epoch is lost or damaged, and the store has no copy of it. Restore it from a copy of the store, or ask an owner who was added after the rotation to add you again with \`etcd-kloset keys add\`.`,
   );
-  return bundle;
+  return masterKeys;
 }
 
-async function openStoredKeyFiles(
+async function decryptKeyFilesWithFallbacks(
   store: Store,
   storedFiles: readonly StoredKeyFile[],
   secrets: OwnerSecrets,
@@ -219,11 +228,11 @@ async function openStoredKeyFiles(
     );
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || error.code === 'key.needs-owner') throw error;
-    const bundle =
+    const masterKeys =
       (await openKeyFileUnlessValidlyRemoved(storedFiles, secrets, store)) ??
       (await recoverKeysFromRootCopies(store, storedFiles, secrets, signal));
-    if (bundle === undefined) throw error;
-    return bundle;
+    if (masterKeys === undefined) throw error;
+    return masterKeys;
   }
 }
 
@@ -238,13 +247,13 @@ async function openKeysThatMatchAnnouncements(
   secrets: OwnerSecrets,
 ): Promise<MasterBundle> {
   const unverifiedAnnouncementNames = new Set<string>();
-  const strictlyMatchedBundle = await unlockNewestMasterKeys(
+  const keysMatchingAllAnnouncements = await unlockNewestMasterKeys(
     files,
     secrets,
     store.id,
-    async (bundle, file) => {
+    async (masterKeys, file) => {
       try {
-        await requireKeysMatchAnnouncements(store, bundle, file);
+        await requireKeysMatchAnnouncements(store, masterKeys, file);
       } catch (error) {
         if (error instanceof KlosetStoreError && error.context['isByOwner'] === false)
           unverifiedAnnouncementNames.add(String(error.context['object']));
@@ -255,29 +264,32 @@ async function openKeysThatMatchAnnouncements(
     if (unverifiedAnnouncementNames.size === 0) throw error;
     return undefined;
   });
-  if (unverifiedAnnouncementNames.size === 0) return strictlyMatchedBundle!;
+  if (unverifiedAnnouncementNames.size === 0) return keysMatchingAllAnnouncements!;
   const serializeMaintenanceKeys = ({ epochs }: MasterBundle, epochCount: number): string =>
     JSON.stringify(
       epochs.slice(0, epochCount).map(({ keeperKey }) => Buffer.from(keeperKey).toString('hex')),
     );
-  const lenientlyMatchedBundle = await unlockNewestMasterKeys(
+  const keysMatchingOwnerAnnouncements = await unlockNewestMasterKeys(
     files,
     secrets,
     store.id,
-    async (bundle, file) => {
-      await requireKeysMatchAnnouncements(store, bundle, file, 'owner');
-      const sharedEpochCount = Math.min(bundle.epochs.length, strictlyMatchedBundle?.epochs.length ?? 0);
+    async (masterKeys, file) => {
+      await requireKeysMatchAnnouncements(store, masterKeys, file, 'owner');
+      const sharedEpochCount = Math.min(
+        masterKeys.epochs.length,
+        keysMatchingAllAnnouncements?.epochs.length ?? 0,
+      );
       if (
-        strictlyMatchedBundle !== undefined &&
-        serializeMaintenanceKeys(bundle, sharedEpochCount) !==
-          serializeMaintenanceKeys(strictlyMatchedBundle, sharedEpochCount)
+        keysMatchingAllAnnouncements !== undefined &&
+        serializeMaintenanceKeys(masterKeys, sharedEpochCount) !==
+          serializeMaintenanceKeys(keysMatchingAllAnnouncements, sharedEpochCount)
       )
-        await requireKeysMatchAnnouncements(store, bundle, file);
+        await requireKeysMatchAnnouncements(store, masterKeys, file);
     },
   );
-  if (lenientlyMatchedBundle.current > (strictlyMatchedBundle?.current ?? 0))
+  if (keysMatchingOwnerAnnouncements.current > (keysMatchingAllAnnouncements?.current ?? 0))
     for (const name of unverifiedAnnouncementNames) store.warn?.(formatUnsignedAnnouncementWarning(name));
-  return lenientlyMatchedBundle;
+  return keysMatchingOwnerAnnouncements;
 }
 
 /**
@@ -290,10 +302,10 @@ async function openKeyFileUnlessValidlyRemoved(
   store: Store,
 ): Promise<MasterBundle | undefined> {
   for (const { removalMarker, ...file } of storedFiles) {
-    const bundle = removalMarker && (await tryOpenKeyFiles([file], secrets, store));
-    if (bundle === undefined) continue;
-    const removedAt = verifyRemovalMarker(bundle, removalMarker!);
-    if (removedAt === undefined) return bundle;
+    const masterKeys = removalMarker && (await tryOpenKeyFiles([file], secrets, store));
+    if (masterKeys === undefined) continue;
+    const removedAt = readVerifiedRemovalTime(masterKeys, removalMarker!);
+    if (removedAt === undefined) return masterKeys;
     throw new KlosetStoreError(
       'key.removed',
       `An owner removed the key file ${file.name} at ${removedAt}. It has reappeared in the store, but is no longer accepted.`,
@@ -310,35 +322,39 @@ async function recoverKeysFromRootCopies(
   signal: AbortSignal | undefined,
 ): Promise<MasterBundle | undefined> {
   const { storage } = store;
-  let lostFiles: ReadonlyMap<string, Buffer>;
+  let recoverableBytesByName: ReadonlyMap<string, Buffer>;
   try {
-    const copies = await findRootCopies(storage, [store.id], signal);
+    const rootFileCopies = await findRootCopies(storage, [store.id], signal);
     const damagedNames = new Set(
       storedFiles
         .map(({ name, bytes }) => [KEYS_PREFIX + name, bytes] as const)
         .filter((each) => !isIntactRootFile(...each))
         .map(([name]) => name),
     );
-    const names = (await listRootFiles(storage, signal)).map(({ name }) => name);
-    lostFiles = findLostRootFiles(copies, new Set(names.filter((name) => !damagedNames.has(name))));
+    const existingRootFileNames = (await listRootFiles(storage, signal)).map(({ name }) => name);
+    recoverableBytesByName = findLostRootFiles(
+      rootFileCopies,
+      new Set(existingRootFileNames.filter((name) => !damagedNames.has(name))),
+    );
   } catch (error) {
     if (isObjectError(error)) return undefined;
     throw error;
   }
-  if (lostFiles.size === 0) return undefined;
-  const recoveredFiles = Array.from(lostFiles, ([name, bytes]) => ({
+  if (recoverableBytesByName.size === 0) return undefined;
+  const recoveredFiles = Array.from(recoverableBytesByName, ([name, bytes]) => ({
     name: name.slice(KEYS_PREFIX.length),
     bytes,
   }));
   // An epoch's key file is encrypted with the previous epoch's keys, so the existing files are needed too.
   const intactFiles = storedFiles.filter(
-    ({ name, removalMarker }) => removalMarker === undefined && !lostFiles.has(KEYS_PREFIX + name),
+    ({ name, removalMarker }) =>
+      removalMarker === undefined && !recoverableBytesByName.has(KEYS_PREFIX + name),
   );
-  const bundle = await tryOpenKeyFiles([...intactFiles, ...recoveredFiles], secrets, store);
+  const masterKeys = await tryOpenKeyFiles([...intactFiles, ...recoveredFiles], secrets, store);
   // If `kloset.json` is also lost, `store.restoreRootFiles` restores all root files together later.
-  if (bundle === undefined || store.restoreRootFiles !== undefined) return bundle;
-  await writeBackRootFiles(store, lostFiles, signal);
-  return bundle;
+  if (masterKeys === undefined || store.restoreRootFiles !== undefined) return masterKeys;
+  await writeBackRootFiles(store, recoverableBytesByName, signal);
+  return masterKeys;
 }
 
 async function tryOpenKeyFiles(

@@ -63,9 +63,9 @@ export async function requireValidRecipient(recipient: string): Promise<void> {
     throw badRecipientError('it is a secret identity, not a public key');
   }
   if (recipient.length > MAX_RECIPIENT_LENGTH || !/^age1(pq1)?[02-9ac-hj-np-z]+$/.test(recipient)) {
-    const shownRecipient = recipient.length > 40 ? `${recipient.slice(0, 40)}…` : recipient;
+    const truncatedRecipient = recipient.length > 40 ? `${recipient.slice(0, 40)}…` : recipient;
     throw badRecipientError(
-      `${JSON.stringify(shownRecipient)} is not a native age recipient (age1… or age1pq1…)`,
+      `${JSON.stringify(truncatedRecipient)} is not a native age recipient (age1… or age1pq1…)`,
     );
   }
   try {
@@ -88,22 +88,22 @@ export function isHybridIdentity(identity: string): boolean {
 
 /** @param identity `AGE-SECRET-KEY-PQ-1…`. The caller must have had the age library verify its checksum */
 export function createHybridIdentity(identity: string): Identity {
-  const key = expandXWingSeed(decodeSeed(identity));
+  const xWingPrivateKey = expandXWingSeed(decodeSeed(identity));
   return {
     unwrapFileKey(stanzas) {
-      for (const { args, body } of stanzas) {
-        if (args[0] !== 'mlkem768x25519') continue;
-        const encapsulation = Buffer.from(args[1] ?? '', 'base64');
+      for (const { args: stanzaArgs, body: wrappedFileKey } of stanzas) {
+        if (stanzaArgs[0] !== 'mlkem768x25519') continue;
+        const encapsulation = Buffer.from(stanzaArgs[1] ?? '', 'base64');
         if (
-          args.length !== 2 ||
+          stanzaArgs.length !== 2 ||
           encapsulation.length !== X_WING.encapsulationBytes ||
-          encapsulation.toString('base64').replace(/=+$/, '') !== args[1] ||
-          body.length !== FILE_KEY_BYTES + TAG_BYTES
+          encapsulation.toString('base64').replace(/=+$/, '') !== stanzaArgs[1] ||
+          wrappedFileKey.length !== FILE_KEY_BYTES + TAG_BYTES
         ) {
           // Skip the malformed stanza. The age library reports it afterwards.
           continue;
         }
-        const fileKey = unwrapHybridFileKey(xWingDecapsulate(key, encapsulation), body);
+        const fileKey = unwrapHybridFileKey(xWingDecapsulate(xWingPrivateKey, encapsulation), wrappedFileKey);
         if (fileKey !== undefined) return fileKey;
       }
       return null;
@@ -111,11 +111,11 @@ export function createHybridIdentity(identity: string): Identity {
   };
 }
 
-function unwrapHybridFileKey(sharedSecret: Uint8Array, body: Uint8Array): Uint8Array | undefined {
-  const { key, nonce } = deriveHpkeKeyAndNonce(AGE_SUITE, sharedSecret, INFO);
-  const decipher = createDecipheriv('chacha20-poly1305', key, nonce, { authTagLength: TAG_BYTES });
-  decipher.setAuthTag(body.subarray(FILE_KEY_BYTES));
-  const fileKey = decipher.update(body.subarray(0, FILE_KEY_BYTES));
+function unwrapHybridFileKey(sharedSecret: Uint8Array, wrappedFileKey: Uint8Array): Uint8Array | undefined {
+  const { key: wrappingKey, nonce } = deriveHpkeKeyAndNonce(AGE_SUITE, sharedSecret, INFO);
+  const decipher = createDecipheriv('chacha20-poly1305', wrappingKey, nonce, { authTagLength: TAG_BYTES });
+  decipher.setAuthTag(wrappedFileKey.subarray(FILE_KEY_BYTES));
+  const fileKey = decipher.update(wrappedFileKey.subarray(0, FILE_KEY_BYTES));
   try {
     decipher.final();
   } catch {
@@ -126,11 +126,11 @@ function unwrapHybridFileKey(sharedSecret: Uint8Array, body: Uint8Array): Uint8A
 }
 
 function decodeSeed(identity: string): Uint8Array {
-  const bits = Array.from(identity.slice(PREFIX.length, -CHECKSUM_CHARACTERS), (character) =>
+  const binaryDigitString = Array.from(identity.slice(PREFIX.length, -CHECKSUM_CHARACTERS), (character) =>
     BECH32.indexOf(character).toString(2).padStart(5, '0'),
   ).join('');
   return Uint8Array.from({ length: X_WING.privateKeyBytes }, (_, i) =>
-    Number.parseInt(bits.slice(i * 8, i * 8 + 8), 2),
+    Number.parseInt(binaryDigitString.slice(i * 8, i * 8 + 8), 2),
   );
 }
 
@@ -149,8 +149,8 @@ export function createScryptRecipient(
         NONCE,
         { authTagLength: TAG_BYTES },
       );
-      const body = Buffer.concat([cipher.update(fileKey), cipher.final(), cipher.getAuthTag()]);
-      return [new StanzaClass(['scrypt', toUnpaddedBase64(salt), String(workFactor)], body)];
+      const wrappedFileKey = Buffer.concat([cipher.update(fileKey), cipher.final(), cipher.getAuthTag()]);
+      return [new StanzaClass(['scrypt', toUnpaddedBase64(salt), String(workFactor)], wrappedFileKey)];
     },
   };
 }
@@ -159,11 +159,13 @@ export function createScryptRecipient(
 export function createScryptIdentity(passphrase: string): Identity {
   return {
     async unwrapFileKey(stanzas) {
-      const stanza = stanzas.find(({ args }) => args[0] === 'scrypt');
+      const stanza = stanzas.find(({ args: stanzaArgs }) => stanzaArgs[0] === 'scrypt');
       if (stanza === undefined) return null;
       const { salt, workFactor } = parseScryptStanza(stanza, stanzas.length);
-      const key = await deriveWrappingKey(passphrase, salt, workFactor);
-      const decipher = createDecipheriv('chacha20-poly1305', key, NONCE, { authTagLength: TAG_BYTES });
+      const wrappingKey = await deriveWrappingKey(passphrase, salt, workFactor);
+      const decipher = createDecipheriv('chacha20-poly1305', wrappingKey, NONCE, {
+        authTagLength: TAG_BYTES,
+      });
       decipher.setAuthTag(stanza.body.subarray(FILE_KEY_BYTES));
       const fileKey = decipher.update(stanza.body.subarray(0, FILE_KEY_BYTES));
       try {
@@ -178,19 +180,19 @@ export function createScryptIdentity(passphrase: string): Identity {
 }
 
 function parseScryptStanza(
-  { args, body }: Stanza,
+  { args: stanzaArgs, body: wrappedFileKey }: Stanza,
   stanzaCount: number,
 ): { salt: Uint8Array; workFactor: number } {
-  const [, saltText = '', factorText = ''] = args;
+  const [, saltText = '', factorText = ''] = stanzaArgs;
   const salt = Buffer.from(saltText, 'base64');
   const workFactor = Number(factorText);
   if (
     stanzaCount !== 1 ||
-    args.length !== 3 ||
+    stanzaArgs.length !== 3 ||
     salt.length !== SALT_BYTES ||
     toUnpaddedBase64(salt) !== saltText ||
     !/^[1-9][0-9]*$/.test(factorText) ||
-    body.length !== FILE_KEY_BYTES + TAG_BYTES
+    wrappedFileKey.length !== FILE_KEY_BYTES + TAG_BYTES
   ) {
     throw new KlosetStoreError('key.unreadable', 'Its passphrase entry is malformed.');
   }

@@ -6,7 +6,7 @@ import { type Credential, type MaintenanceCredential, type WriterCredential } fr
 import { toBase64url, requireEpochsInOrder, requireSupportedKeyFormat } from './master-bundle.ts';
 import { type KeyRole } from './key-ring.ts';
 import { readSecretFileAndCachePipe, readSecretFile, writeSecretFile } from './secret-file.ts';
-import { type Fields, parseFields, unreadableKeyError } from './json-fields.ts';
+import { type Fields, parseJsonToFieldReader, unreadableKeyError } from './json-fields.ts';
 
 const FORMAT = 1;
 const LENGTH_BYTES = 4;
@@ -33,9 +33,9 @@ export function encodeCredential(credential: Credential): string {
   const lengthField = Buffer.alloc(LENGTH_BYTES);
   lengthField.writeUInt32BE(json.length);
   const payload = Buffer.concat([lengthField, json, computeChecksum(json)]).toString('base64url');
-  const creationNote = credential.issued === undefined ? '' : `, made ${credential.issued}`;
+  const issueDateSuffix = credential.issued === undefined ? '' : `, made ${credential.issued}`;
   return [
-    `# etcd-kloset ${credential.role} key of store ${credential.store}, ${describeScope(credential)}, key epoch ${credential.current}${creationNote}.`,
+    `# etcd-kloset ${credential.role} key of store ${credential.store}, ${describeScope(credential)}, key epoch ${credential.current}${issueDateSuffix}.`,
     `# ${ROLE_ABILITIES[credential.role]} Keep it secret.`,
     `ETCD-KLOSET-${credential.role.toUpperCase()}-KEY-${FORMAT}:${payload}`,
     '',
@@ -47,29 +47,30 @@ export function encodeCredential(credential: Credential): string {
  * @throws `key.unreadable`, `key.wrong-kind`, `key.newer-format`
  */
 export function parseCredential(text: string, name: string): Credential {
-  const lines = text
+  const nonCommentLines = text
     .split(/\r\n?|\n/)
     .map((line) => line.trim())
     .filter((line) => line !== '' && !line.startsWith('#'));
-  const [line, ...extraLines] = lines;
-  if (line === undefined) throw unreadableKeyError(`The key file ${name}`, 'it contains no key');
-  if (!line.startsWith('ETCD-KLOSET-')) throw wrongKindError(name, line);
+  const [keyLine, ...extraLines] = nonCommentLines;
+  if (keyLine === undefined) throw unreadableKeyError(`The key file ${name}`, 'it contains no key');
+  if (!keyLine.startsWith('ETCD-KLOSET-')) throw wrongKindError(name, keyLine);
   if (extraLines.length > 0) {
     throw unreadableKeyError(`The key file ${name}`, 'it has more than one line that is not a comment');
   }
-  const match = KEY_LINE.exec(line);
+  const match = KEY_LINE.exec(keyLine);
   if (match === null) {
     throw unreadableKeyError(`The key file ${name}`, 'the key is truncated or contains invalid characters');
   }
-  const [, kind, format, payload] = match;
-  requireSupportedKeyFormat(Number(format), `The key file ${name}`);
-  const description = `The ${kind === 'WRITER' ? 'writer' : 'maintenance'} key in ${name}`;
-  const fields = parseFields(
-    verifyAndExtractJson(Buffer.from(payload!, 'base64url'), description),
-    description,
+  const [, roleTag, formatVersionText, payload] = match;
+  requireSupportedKeyFormat(Number(formatVersionText), `The key file ${name}`);
+  const labelForErrors = `The ${roleTag === 'WRITER' ? 'writer' : 'maintenance'} key in ${name}`;
+  const fieldReader = parseJsonToFieldReader(
+    verifyAndExtractJson(Buffer.from(payload!, 'base64url'), labelForErrors),
+    labelForErrors,
   );
-  const credential = kind === 'WRITER' ? parseWriterCredential(fields) : parseMaintenanceCredential(fields);
-  requireEpochsInOrder(credential, description);
+  const credential =
+    roleTag === 'WRITER' ? parseWriterCredential(fieldReader) : parseMaintenanceCredential(fieldReader);
+  requireEpochsInOrder(credential, labelForErrors);
   return credential;
 }
 
@@ -79,8 +80,8 @@ export function parseCredential(text: string, name: string): Credential {
  */
 export async function detectKeyFileRole(file: string): Promise<KeyRole> {
   const text = await readSecretFileAndCachePipe(file, 'key file');
-  const kind = /^\s*ETCD-KLOSET-(WRITER|KEEPER)-KEY-/m.exec(text)?.[1];
-  return kind === undefined ? 'owner' : kind === 'WRITER' ? 'writer' : 'keeper';
+  const roleTag = /^\s*ETCD-KLOSET-(WRITER|KEEPER)-KEY-/m.exec(text)?.[1];
+  return roleTag === undefined ? 'owner' : roleTag === 'WRITER' ? 'writer' : 'keeper';
 }
 
 /** Writes a credential to a new file, mode 0600. @throws `key.file-exists`, `key.file-failed` */
@@ -96,16 +97,16 @@ export async function readCredentialFile(
   return { credential: parseCredential(text, file), warnings };
 }
 
-function verifyAndExtractJson(payload: Buffer, description: string): Uint8Array {
-  const length = payload.length < LENGTH_BYTES ? Infinity : payload.readUInt32BE(0);
-  const jsonEndOffset = LENGTH_BYTES + length;
+function verifyAndExtractJson(payload: Buffer, labelForErrors: string): Uint8Array {
+  const jsonLength = payload.length < LENGTH_BYTES ? Infinity : payload.readUInt32BE(0);
+  const jsonEndOffset = LENGTH_BYTES + jsonLength;
   if (payload.length < jsonEndOffset + CHECKSUM_BYTES)
-    throw unreadableKeyError(description, 'it is truncated');
+    throw unreadableKeyError(labelForErrors, 'it is truncated');
   if (payload.length > jsonEndOffset + CHECKSUM_BYTES)
-    throw unreadableKeyError(description, 'it has trailing data');
+    throw unreadableKeyError(labelForErrors, 'it has trailing data');
   const json = payload.subarray(LENGTH_BYTES, jsonEndOffset);
   if (!computeChecksum(json).equals(payload.subarray(jsonEndOffset))) {
-    throw unreadableKeyError(description, 'it was altered: its checksum does not match');
+    throw unreadableKeyError(labelForErrors, 'it was altered: its checksum does not match');
   }
   return json;
 }
@@ -115,12 +116,12 @@ function computeChecksum(json: Uint8Array): Buffer {
 }
 
 function toJsonDocument(credential: Credential): object {
-  const { store, current: currentEpoch, issued, announcingPublicKey } = credential;
+  const { store, current: currentEpoch, issued: issuedAt, announcingPublicKey } = credential;
   const announcingKeyField = announcingPublicKey && { announcingPublicKey: toBase64url(announcingPublicKey) };
   if (credential.role === 'keeper') {
     return {
       store,
-      issued,
+      issued: issuedAt,
       nameKey: toBase64url(credential.nameKey),
       ...announcingKeyField,
       current: currentEpoch,
@@ -135,7 +136,7 @@ function toJsonDocument(credential: Credential): object {
   const { reach: clusterScope } = credential;
   return {
     store,
-    issued,
+    issued: issuedAt,
     ...(clusterScope.to === 'store'
       ? { nameKey: toBase64url(clusterScope.nameKey) }
       : { cluster: { id: clusterScope.id, name: clusterScope.name } }),
@@ -153,29 +154,29 @@ function toJsonDocument(credential: Credential): object {
 }
 
 /** Parses the optional fields that credentials from earlier releases lack. */
-function parseOptionalFields(fields: Fields): Pick<Credential, 'issued' | 'announcingPublicKey'> {
+function parseOptionalFields(fieldReader: Fields): Pick<Credential, 'issued' | 'announcingPublicKey'> {
   return {
-    ...(fields.has('issued') && { issued: fields.readString('issued') }),
-    ...(fields.has('announcingPublicKey') && {
-      announcingPublicKey: fields.readBytes('announcingPublicKey', KEY_BYTES),
+    ...(fieldReader.has('issued') && { issued: fieldReader.readString('issued') }),
+    ...(fieldReader.has('announcingPublicKey') && {
+      announcingPublicKey: fieldReader.readBytes('announcingPublicKey', KEY_BYTES),
     }),
   };
 }
 
-function parseWriterCredential(fields: Fields): WriterCredential {
+function parseWriterCredential(fieldReader: Fields): WriterCredential {
   return {
     role: 'writer',
-    store: fields.readHexId('store'),
-    ...parseOptionalFields(fields),
-    reach: fields.has('cluster')
+    store: fieldReader.readHexId('store'),
+    ...parseOptionalFields(fieldReader),
+    reach: fieldReader.has('cluster')
       ? {
           to: 'cluster',
-          id: fields.readObject('cluster').readHexId('id'),
-          name: fields.readObject('cluster').readString('name'),
+          id: fieldReader.readObject('cluster').readHexId('id'),
+          name: fieldReader.readObject('cluster').readString('name'),
         }
-      : { to: 'store', nameKey: fields.readBytes('nameKey', KEY_BYTES) },
-    current: fields.readPositiveInteger('current'),
-    epochs: fields.readObjectList('epochs').map((keys) => ({
+      : { to: 'store', nameKey: fieldReader.readBytes('nameKey', KEY_BYTES) },
+    current: fieldReader.readPositiveInteger('current'),
+    epochs: fieldReader.readObjectList('epochs').map((keys) => ({
       epoch: keys.readPositiveInteger('epoch'),
       created: keys.readString('created'),
       dataPublicKey: keys.readBytes('dataPublicKey', X_WING.publicKeyBytes),
@@ -186,14 +187,14 @@ function parseWriterCredential(fields: Fields): WriterCredential {
   };
 }
 
-function parseMaintenanceCredential(fields: Fields): MaintenanceCredential {
+function parseMaintenanceCredential(fieldReader: Fields): MaintenanceCredential {
   return {
     role: 'keeper',
-    store: fields.readHexId('store'),
-    ...parseOptionalFields(fields),
-    nameKey: fields.readBytes('nameKey', KEY_BYTES),
-    current: fields.readPositiveInteger('current'),
-    epochs: fields.readObjectList('epochs').map((keys) => ({
+    store: fieldReader.readHexId('store'),
+    ...parseOptionalFields(fieldReader),
+    nameKey: fieldReader.readBytes('nameKey', KEY_BYTES),
+    current: fieldReader.readPositiveInteger('current'),
+    epochs: fieldReader.readObjectList('epochs').map((keys) => ({
       epoch: keys.readPositiveInteger('epoch'),
       created: keys.readString('created'),
       metadataKey: keys.readBytes('metadataKey', KEY_BYTES),

@@ -67,23 +67,24 @@ export function issueWriterCredential(
   clusterName?: string,
   now: Date = new Date(),
 ): WriterCredential {
-  const { store, nameKey, current: currentEpoch } = bundle;
+  const { store: storeId, nameKey: clusterNameHmacKey, current: currentEpoch } = bundle;
   const ownerRing = createOwnerRing(bundle);
   const cluster =
     clusterName === undefined ? undefined : { id: ownerRing.getClusterId(clusterName), name: clusterName };
   return {
     role: 'writer',
-    store,
+    store: storeId,
     issued: now.toISOString(),
-    reach: cluster === undefined ? { to: 'store', nameKey } : { to: 'cluster', ...cluster },
+    reach:
+      cluster === undefined ? { to: 'store', nameKey: clusterNameHmacKey } : { to: 'cluster', ...cluster },
     announcingPublicKey: ownerRing.announcingPublicKey(),
     current: currentEpoch,
-    epochs: bundle.epochs.map(({ epoch, created, metadataKey, idKey }) => ({
+    epochs: bundle.epochs.map(({ epoch, created, metadataKey, idKey: epochRowHashKey }) => ({
       epoch,
       created,
       dataPublicKey: ownerRing.dataPublicKey(epoch),
       metadataKey: cluster === undefined ? metadataKey : ownerRing.metadataKey(cluster.id, epoch),
-      idKey: cluster === undefined ? idKey : ownerRing.rowHashKey(cluster.id, epoch),
+      idKey: cluster === undefined ? epochRowHashKey : ownerRing.rowHashKey(cluster.id, epoch),
       keeperPublicKey: ownerRing.maintenancePublicKey(epoch),
     })),
   };
@@ -93,19 +94,19 @@ export function issueMaintenanceCredential(
   bundle: MasterBundle,
   now: Date = new Date(),
 ): MaintenanceCredential {
-  const { store, nameKey, current: currentEpoch, epochs } = bundle;
+  const { store: storeId, nameKey: clusterNameHmacKey, current: currentEpoch, epochs } = bundle;
   return {
     role: 'keeper',
-    store,
+    store: storeId,
     issued: now.toISOString(),
-    nameKey,
+    nameKey: clusterNameHmacKey,
     announcingPublicKey: createOwnerRing(bundle).announcingPublicKey(),
     current: currentEpoch,
-    epochs: epochs.map(({ epoch, created, metadataKey, keeperKey }) => ({
+    epochs: epochs.map(({ epoch, created, metadataKey, keeperKey: maintenancePrivateKey }) => ({
       epoch,
       created,
       metadataKey,
-      keeperKey,
+      keeperKey: maintenancePrivateKey,
     })),
   };
 }
@@ -115,7 +116,7 @@ export function createCredentialRing(credential: Credential): KeyRing {
 }
 
 function createWriterRing({
-  store,
+  store: storeId,
   reach: clusterScope,
   current: currentEpoch,
   epochs,
@@ -123,9 +124,9 @@ function createWriterRing({
 }: WriterCredential): KeyRing {
   // A single-cluster credential already holds the derived keys, and the key ring rejects all other clusters.
   const keyForCluster = (key: Uint8Array, purpose: ClusterKeyPurpose, cluster: string | undefined) =>
-    clusterScope.to === 'cluster' ? key : deriveClusterKey(key, purpose, store, cluster);
+    clusterScope.to === 'cluster' ? key : deriveClusterKey(key, purpose, storeId, cluster);
   return createKeyRing({
-    store,
+    store: storeId,
     role: 'writer',
     currentEpoch,
     announcingPublicKey: () => announcingPublicKey,
@@ -133,7 +134,7 @@ function createWriterRing({
     getClusterId: (name) =>
       clusterScope.to === 'cluster'
         ? getClusterIdOrRejectOtherName(clusterScope, name)
-        : deriveClusterId(clusterScope.nameKey, store, name),
+        : deriveClusterId(clusterScope.nameKey, storeId, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
@@ -146,22 +147,22 @@ function createWriterRing({
 }
 
 function createMaintenanceRing({
-  store,
-  nameKey,
+  store: storeId,
+  nameKey: clusterNameHmacKey,
   current: currentEpoch,
   epochs,
   announcingPublicKey,
 }: MaintenanceCredential): KeyRing {
   return createKeyRing({
-    store,
+    store: storeId,
     role: 'keeper',
     currentEpoch,
     announcingPublicKey: () => announcingPublicKey,
-    getClusterId: (name) => deriveClusterId(nameKey, store, name),
+    getClusterId: (name) => deriveClusterId(clusterNameHmacKey, storeId, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
-      metadataKey: (cluster) => deriveClusterKey(keys.metadataKey, 'cluster-metadata-key', store, cluster),
+      metadataKey: (cluster) => deriveClusterKey(keys.metadataKey, 'cluster-metadata-key', storeId, cluster),
       maintenancePrivateKey: () => keys.keeperKey,
       maintenancePublicKey: () => deriveSigningPublicKey(keys.keeperKey),
     })),

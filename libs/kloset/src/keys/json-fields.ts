@@ -15,7 +15,7 @@ export interface Fields {
 }
 
 /** @param description names the document in errors, such as "The writer key in w.key". */
-export function parseFields(json: Uint8Array, description: string): Fields {
+export function parseJsonToFieldReader(json: Uint8Array, description: string): Fields {
   let value: unknown;
   try {
     value = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(json));

@@ -116,10 +116,10 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
   }
   // This identity is tried last. If it is reached, no secret matched, which distinguishes a wrong key from a
   // damaged file.
-  const identitiesTried = { all: false };
+  const identitiesTriedFlag = { all: false };
   const sentinelIdentity: Identity = {
     unwrapFileKey() {
-      identitiesTried.all = true;
+      identitiesTriedFlag.all = true;
       return null;
     },
   };
@@ -130,7 +130,7 @@ export async function decryptMasterKeys(file: NamedKeyFile, secrets: OwnerSecret
     // command's start-up time.
     plaintext = await buffer(await decrypter.decrypt(new Blob([Buffer.from(file.bytes)]).stream()));
   } catch (error) {
-    if (identitiesTried.all) throw wrongSecretError([file], usesPassphrase, secrets);
+    if (identitiesTriedFlag.all) throw wrongSecretError([file], usesPassphrase, secrets);
     throw damagedFileError(file.name, isKlosetError(error) ? error.message : 'it is damaged', error);
   }
   return parseMasterBundle(plaintext, file.name);
@@ -172,8 +172,8 @@ export async function unlockNewestMasterKeys(
   verify: (bundle: MasterBundle, file: string) => Promise<void> = () => Promise.resolve(),
 ): Promise<MasterBundle> {
   if (secrets.identities.length + secrets.passphrases.length === 0) throw needsOwnerError();
-  const epochFiles = files.filter(({ name }) => parseKeyFileEpoch(name) !== undefined);
-  const newestEpoch = Math.max(1, ...epochFiles.map(({ name }) => parseKeyFileEpoch(name)!));
+  const epochKeyFiles = files.filter(({ name }) => parseKeyFileEpoch(name) !== undefined);
+  const newestEpoch = Math.max(1, ...epochKeyFiles.map(({ name }) => parseKeyFileEpoch(name)!));
   const errorsByFile = new Map<NamedKeyFile, KlosetStoreError>();
   const tryOpenKeyFile = async (
     file: NamedKeyFile,
@@ -193,18 +193,18 @@ export async function unlockNewestMasterKeys(
   };
   let newestBundle: MasterBundle | undefined;
   // Try the epoch files with the secrets too, because an owner's label may look like `epoch-2`.
-  for (const file of [...files.filter((each) => !epochFiles.includes(each)), ...epochFiles]) {
+  for (const file of [...files.filter((each) => !epochKeyFiles.includes(each)), ...epochKeyFiles]) {
     let bundle = await tryOpenKeyFile(file, secrets);
     while (bundle !== undefined) {
       if (newestBundle === undefined || bundle.current > newestBundle.current) newestBundle = bundle;
-      bundle = await decryptNextEpochKeys(bundle, epochFiles, tryOpenKeyFile);
+      bundle = await decryptNextEpochKeys(bundle, epochKeyFiles, tryOpenKeyFile);
     }
     // Keep searching until the newest epoch is reached. An owner may have both an outdated key file and a
     // newer one.
     if (newestBundle !== undefined && newestBundle.current >= newestEpoch) return newestBundle;
   }
   if (newestBundle !== undefined) return newestBundle;
-  const ownerFileErrors = new Map([...errorsByFile].filter(([file]) => !epochFiles.includes(file)));
+  const ownerFileErrors = new Map([...errorsByFile].filter(([file]) => !epochKeyFiles.includes(file)));
   throw noKeyFileOpensError(ownerFileErrors.size === 0 ? errorsByFile : ownerFileErrors, secrets);
 }
 
@@ -214,13 +214,13 @@ export async function unlockNewestMasterKeys(
  */
 async function decryptNextEpochKeys(
   bundle: MasterBundle,
-  epochFiles: readonly NamedKeyFile[],
+  epochKeyFiles: readonly NamedKeyFile[],
   open: (file: NamedKeyFile, ownerSecrets: OwnerSecrets) => Promise<MasterBundle | undefined>,
 ): Promise<MasterBundle | undefined> {
-  const ownerSecrets = { identities: [], passphrases: [derivePassphraseForNextEpoch(bundle)] };
-  for (const file of epochFiles) {
+  const nextEpochSecrets = { identities: [], passphrases: [derivePassphraseForNextEpoch(bundle)] };
+  for (const file of epochKeyFiles) {
     if (parseKeyFileEpoch(file.name) !== bundle.current + 1) continue;
-    const nextEpochKeys = await open(file, ownerSecrets);
+    const nextEpochKeys = await open(file, nextEpochSecrets);
     if (nextEpochKeys !== undefined && nextEpochKeys.current > bundle.current) return nextEpochKeys;
   }
   return undefined;
@@ -231,10 +231,10 @@ function noKeyFileOpensError(
   secrets: OwnerSecrets,
 ): KlosetStoreError {
   const errors = [...errorsByFile.values()];
-  const errorAfterOpening = errors.find(
+  const errorAfterDecryption = errors.find(
     ({ code }) => !WRONG_SECRET_CODES.has(code) && !DAMAGED_CODES.has(code),
   );
-  if (errorAfterOpening !== undefined) return errorAfterOpening;
+  if (errorAfterDecryption !== undefined) return errorAfterDecryption;
   const damageErrors = errors.filter(({ code }) => DAMAGED_CODES.has(code));
   if (damageErrors.length > 0 && damageErrors.length === errors.length) return damageErrors[0]!;
   const intactFiles = [...errorsByFile]
@@ -253,20 +253,20 @@ function wrongSecretError(
   secrets: OwnerSecrets,
   damaged: readonly KlosetStoreError[] = [],
 ): KlosetStoreError {
-  const secretKinds = [
+  const givenSecretKindsText = [
     ...(secrets.identities.length > 0 ? ['identity'] : []),
     ...(secrets.passphrases.length > 0 ? ['passphrase'] : []),
   ].join(' or ');
-  const names = files.map(({ name }) => name).join(', ');
+  const fileNamesText = files.map(({ name }) => name).join(', ');
   const message =
     files.length === 0
       ? 'The store has no key file'
       : files.length === 1
-        ? `The key file ${names} does not open with the ${secretKinds} that was given`
-        : `None of the ${files.length} key files (${names}) opens with the ${secretKinds} that was given`;
-  const damageMessages = damaged.map(({ message }) => ` ${message}`).join('');
+        ? `The key file ${fileNamesText} does not open with the ${givenSecretKindsText} that was given`
+        : `None of the ${files.length} key files (${fileNamesText}) opens with the ${givenSecretKindsText} that was given`;
+  const damageMessagesText = damaged.map(({ message }) => ` ${message}`).join('');
   const code = byPassphrase ? 'key.wrong-passphrase' : 'key.wrong-identity';
-  return new KlosetStoreError(code, `${message}.${damageMessages}`, {
+  return new KlosetStoreError(code, `${message}.${damageMessagesText}`, {
     advice: formatWrongSecretAdvice(files, secrets),
   });
 }
@@ -347,8 +347,8 @@ export function formatEpochLabel(epoch: number): string {
 
 /** Returns the epoch of an epoch key file, or undefined for an owner's key file. */
 export function parseKeyFileEpoch(name: string): number | undefined {
-  const digits = /^epoch-([1-9][0-9]{0,8})$/.exec(parseKeyFileLabel(name) ?? '')?.[1];
-  return digits === undefined ? undefined : Number(digits);
+  const epochNumberText = /^epoch-([1-9][0-9]{0,8})$/.exec(parseKeyFileLabel(name) ?? '')?.[1];
+  return epochNumberText === undefined ? undefined : Number(epochNumberText);
 }
 
 /** Returns the digest in a key file's name. It identifies the file under any label. */

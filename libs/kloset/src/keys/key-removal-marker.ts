@@ -21,7 +21,7 @@ const STANZA = 'kloset-removed';
 /**
  * @returns the digest of the key file that a removal marker refers to, or undefined if `name` is not a marker
  */
-export function parseRemovalMarkerName(name: string): string | undefined {
+export function parseRemovedKeyFileDigest(name: string): string | undefined {
   return MARKER_NAME.exec(name)?.[1];
 }
 
@@ -31,10 +31,12 @@ export function parseRemovalMarkerName(name: string): string | undefined {
  * @param possibleMarkerNames the names to search for markers. Default: `names`
  */
 export function withoutRemovedKeyFiles(names: readonly string[], possibleMarkerNames = names): string[] {
-  const removedDigests = new Set(possibleMarkerNames.flatMap((name) => parseRemovalMarkerName(name) ?? []));
+  const removedDigests = new Set(
+    possibleMarkerNames.flatMap((name) => parseRemovedKeyFileDigest(name) ?? []),
+  );
   return names.filter(
     (name) =>
-      parseRemovalMarkerName(name) === undefined && !removedDigests.has(digestInKeyFileName(name) ?? ''),
+      parseRemovedKeyFileDigest(name) === undefined && !removedDigests.has(digestInKeyFileName(name) ?? ''),
   );
 }
 
@@ -46,14 +48,14 @@ export async function createRemovalMarker(
 ): Promise<NamedKeyFile> {
   const { Encrypter, Stanza } = await import('age-encryption');
   const keyFileDigest = digestInKeyFileName(name)!;
-  const time = now.toISOString();
+  const removedAt = now.toISOString();
   const signature = signInContext(
     deriveRemovalSigningKey(bundle),
     buildRemovalSignatureContext(bundle, keyFileDigest),
-    Buffer.from(time),
+    Buffer.from(removedAt),
   );
   const encrypter = new Encrypter();
-  encrypter.addRecipient({ wrapFileKey: () => [new Stanza([STANZA, keyFileDigest, time], signature)] });
+  encrypter.addRecipient({ wrapFileKey: () => [new Stanza([STANZA, keyFileDigest, removedAt], signature)] });
   const bytes = await encrypter.encrypt('');
   return { name: keyFileName(`removed.${keyFileDigest}`, bytes), bytes };
 }
@@ -63,22 +65,30 @@ export async function createRemovalMarker(
  *
  * @returns undefined if no owner of this store signed the marker
  */
-export function verifyRemovalMarker(bundle: MasterBundle, { name, bytes }: NamedKeyFile): string | undefined {
-  const header = Buffer.from(bytes).toString('latin1');
-  const [, keyFileDigest, time, body = ''] =
-    /\n-> kloset-removed ([0-9a-f]{16}) (\S{1,40})\n([A-Za-z0-9+/\n]*)\n--- /.exec(header) ?? [];
-  const signature = Buffer.from(body.replaceAll('\n', ''), 'base64');
+export function readVerifiedRemovalTime(
+  bundle: MasterBundle,
+  { name, bytes }: NamedKeyFile,
+): string | undefined {
+  const markerText = Buffer.from(bytes).toString('latin1');
+  const [, keyFileDigest, removedAt, signatureBase64 = ''] =
+    /\n-> kloset-removed ([0-9a-f]{16}) (\S{1,40})\n([A-Za-z0-9+/\n]*)\n--- /.exec(markerText) ?? [];
+  const signature = Buffer.from(signatureBase64.replaceAll('\n', ''), 'base64');
   if (
-    time === undefined ||
-    keyFileDigest !== parseRemovalMarkerName(name) ||
+    removedAt === undefined ||
+    keyFileDigest !== parseRemovedKeyFileDigest(name) ||
     signature.length !== SIGNATURE_BYTES
   ) {
     return undefined;
   }
   try {
-    const key = deriveSigningPublicKey(deriveRemovalSigningKey(bundle));
-    verifySignature(key, buildRemovalSignatureContext(bundle, keyFileDigest!), Buffer.from(time), signature);
-    return time;
+    const removalPublicKey = deriveSigningPublicKey(deriveRemovalSigningKey(bundle));
+    verifySignature(
+      removalPublicKey,
+      buildRemovalSignatureContext(bundle, keyFileDigest!),
+      Buffer.from(removedAt),
+      signature,
+    );
+    return removedAt;
   } catch (error) {
     if (error instanceof KlosetStoreError) return undefined;
     throw error;

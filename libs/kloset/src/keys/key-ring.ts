@@ -78,13 +78,13 @@ interface HeldKeys {
 /** Builds a key ring that derives each key once and caches it. */
 export function createKeyRing(keys: HeldKeys): KeyRing {
   const keysByEpoch = new Map(keys.epochs.map((epoch) => [epoch.epoch, epoch]));
-  const derivedKeys = new Map<string, Uint8Array>();
+  const derivedKeyCache = new Map<string, Uint8Array>();
 
   const requireEpochKeys = (epoch: number): HeldEpoch =>
     keysByEpoch.get(epoch) ?? throwError(unknownEpochError(keys, epoch));
   const memoize = (name: string, make: () => Uint8Array): Uint8Array => {
-    let key = derivedKeys.get(name);
-    if (key === undefined) derivedKeys.set(name, (key = make()));
+    let key = derivedKeyCache.get(name);
+    if (key === undefined) derivedKeyCache.set(name, (key = make()));
     return key;
   };
   const requireClusterAccess = (cluster: string | undefined): void => {
@@ -101,8 +101,8 @@ export function createKeyRing(keys: HeldKeys): KeyRing {
     getClusterId: keys.getClusterId,
     metadataKey(cluster, epoch) {
       requireClusterAccess(cluster);
-      const { metadataKey } = requireEpochKeys(epoch);
-      return memoize(`metadata ${epoch} ${cluster ?? ''}`, () => metadataKey(cluster));
+      const { metadataKey: deriveMetadataKey } = requireEpochKeys(epoch);
+      return memoize(`metadata ${epoch} ${cluster ?? ''}`, () => deriveMetadataKey(cluster));
     },
     rowHashKey(cluster, epoch) {
       requireClusterAccess(cluster);
@@ -133,11 +133,11 @@ function throwError(error: KlosetStoreError): never {
 
 /** @param role the role of the given key, or undefined if no key was given */
 export function needsOwnerError(role?: KeyRole): KlosetStoreError {
-  const problem =
+  const givenKeyPhrase =
     role === undefined
       ? 'No key was given'
       : `A ${describeRole(role)} key was given, which cannot decrypt backups`;
-  return new KlosetStoreError('key.needs-owner', `${problem}: this needs the owner's key.`, {
+  return new KlosetStoreError('key.needs-owner', `${givenKeyPhrase}: this needs the owner's key.`, {
     advice: "Give the owner's key with --key-file or --passphrase-file.",
   });
 }
@@ -162,10 +162,13 @@ function needsMaintenanceKeyError({ role }: HeldKeys): KlosetStoreError {
   );
 }
 
-function wrongClusterError({ clusterOnly, role }: HeldKeys, clusterId: string | undefined): KlosetStoreError {
+function wrongClusterError(
+  { clusterOnly: onlyAllowedCluster, role }: HeldKeys,
+  clusterId: string | undefined,
+): KlosetStoreError {
   return new KlosetStoreError(
     'key.wrong-cluster',
-    `This ${describeRole(role)} key is valid only for the cluster ${JSON.stringify(clusterOnly?.name)}, not for ` +
+    `This ${describeRole(role)} key is valid only for the cluster ${JSON.stringify(onlyAllowedCluster?.name)}, not for ` +
       (clusterId === undefined ? 'the store as a whole.' : `the one with the id ${clusterId}.`),
     { advice: "Ask the store's owner for a writer key of that cluster." },
   );
@@ -203,8 +206,8 @@ export function computeMac(
   { ring, cluster, epoch, purpose }: MacKey,
   messageParts: readonly unknown[],
 ): string {
-  const key = hkdfSync('sha256', ring.metadataKey(cluster, epoch), '', purpose, KEY_BYTES);
-  return createHmac('sha256', Buffer.from(key))
+  const hmacKey = hkdfSync('sha256', ring.metadataKey(cluster, epoch), '', purpose, KEY_BYTES);
+  return createHmac('sha256', Buffer.from(hmacKey))
     .update(JSON.stringify([ring.store, ...messageParts]))
     .digest('base64url');
 }

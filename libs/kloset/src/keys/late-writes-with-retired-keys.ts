@@ -66,23 +66,24 @@ export async function dropTrailingRetiredKeySnapshots(
   ids: readonly string[],
   classify: (id: string) => Promise<LateArrival | undefined>,
 ): Promise<TimelySnapshots> {
-  let backdatedEndIndex = 0;
-  for (let end = ids.length; end > 0; end--) {
-    const lateArrival = await classify(ids[end - 1]!);
-    if (lateArrival === undefined) return limitEligibleSnapshots(ids, end, (each) => each === undefined);
-    if (lateArrival === 'backdated') backdatedEndIndex ||= end;
+  let indexAfterNewestBackdated = 0;
+  for (let keptSnapshotCount = ids.length; keptSnapshotCount > 0; keptSnapshotCount--) {
+    const retiredKeyWriteKind = await classify(ids[keptSnapshotCount - 1]!);
+    if (retiredKeyWriteKind === undefined)
+      return limitEligibleSnapshots(ids, keptSnapshotCount, (each) => each === undefined);
+    if (retiredKeyWriteKind === 'backdated') indexAfterNewestBackdated ||= keptSnapshotCount;
   }
-  return limitEligibleSnapshots(ids, backdatedEndIndex, (each) => each !== 'after');
+  return limitEligibleSnapshots(ids, indexAfterNewestBackdated, (each) => each !== 'after');
 }
 
 function limitEligibleSnapshots(
   ids: readonly string[],
-  end: number,
+  keptSnapshotCount: number,
   isEligible: TimelySnapshots['isEligibleAsLatest'],
 ): TimelySnapshots {
   const warning =
-    end === ids.length || end === 0
+    keptSnapshotCount === ids.length || keptSnapshotCount === 0
       ? undefined
-      : `${ids.at(-1)!} was written with retired keys: the latest snapshot is ${ids[end - 1]!}`;
-  return { ids: ids.slice(0, end), isEligibleAsLatest: isEligible, doubt: warning };
+      : `${ids.at(-1)!} was written with retired keys: the latest snapshot is ${ids[keptSnapshotCount - 1]!}`;
+  return { ids: ids.slice(0, keptSnapshotCount), isEligibleAsLatest: isEligible, doubt: warning };
 }

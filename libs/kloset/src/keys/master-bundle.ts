@@ -8,7 +8,7 @@ import {
   deriveClusterKey,
   deriveStoreId,
 } from './derivations.ts';
-import { type Fields, parseFields, unreadableKeyError } from './json-fields.ts';
+import { type Fields, parseJsonToFieldReader, unreadableKeyError } from './json-fields.ts';
 import { deriveSigningPublicKey } from '../crypto/signature.ts';
 import { createKeyRing, type KeyRing } from './key-ring.ts';
 
@@ -63,24 +63,30 @@ export function createMasterBundle(now: Date = new Date()): MasterBundle {
 
 /** Returns a bundle with one more epoch, which becomes the current one. */
 export function addEpoch(bundle: MasterBundle, now: Date = new Date()): MasterBundle {
-  const nextEpoch = generateEpochKeys(bundle.current + 1, now);
+  const nextEpochKeys = generateEpochKeys(bundle.current + 1, now);
   // An earlier rotation with an overlap period may have a start time in the future. Move that time to now, so that no
   // epoch begins after its successor.
   const earlierEpochs = bundle.epochs.map((each) =>
-    Date.parse(each.created) > +now ? { ...each, created: nextEpoch.created } : each,
+    Date.parse(each.created) > +now ? { ...each, created: nextEpochKeys.created } : each,
   );
-  return { ...bundle, current: nextEpoch.epoch, epochs: [...earlierEpochs, nextEpoch] };
+  return { ...bundle, current: nextEpochKeys.epoch, epochs: [...earlierEpochs, nextEpochKeys] };
 }
 
 /** The key ring of the owner, which can do everything. */
-export function createOwnerRing({ store, storeSecret, nameKey, current, epochs }: MasterBundle): KeyRing {
+export function createOwnerRing({
+  store,
+  storeSecret,
+  nameKey: clusterNameHmacKey,
+  current: currentEpoch,
+  epochs,
+}: MasterBundle): KeyRing {
   return createKeyRing({
     store,
     role: 'owner',
-    currentEpoch: current,
+    currentEpoch,
     announcingPublicKey: () =>
       deriveSigningPublicKey(deriveAnnouncementSigningKey(storeSecret, epochs.at(-1)!.dataPrivateKey)),
-    getClusterId: (name) => deriveClusterId(nameKey, store, name),
+    getClusterId: (name) => deriveClusterId(clusterNameHmacKey, store, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
@@ -120,9 +126,9 @@ export function encodeMasterBundle(bundle: MasterBundle): Uint8Array {
  * @throws `key.unreadable`, `key.wrong-kind`, `key.newer-format`
  */
 export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle {
-  const description = `The content of the key file ${name}`;
-  const fields = parseFields(json, description);
-  if (!fields.has('what') || fields.readString('what') !== BUNDLE_TYPE) {
+  const labelForErrors = `The content of the key file ${name}`;
+  const fieldReader = parseJsonToFieldReader(json, labelForErrors);
+  if (!fieldReader.has('what') || fieldReader.readString('what') !== BUNDLE_TYPE) {
     throw new KlosetStoreError(
       'key.wrong-kind',
       `The key file ${name} was decrypted, but it contains no master keys.`,
@@ -131,15 +137,15 @@ export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle 
       },
     );
   }
-  requireSupportedKeyFormat(fields.readPositiveInteger('format'), `The key file ${name}`);
+  requireSupportedKeyFormat(fieldReader.readPositiveInteger('format'), `The key file ${name}`);
   const bundle = {
-    store: fields.readHexId('store'),
-    storeSecret: fields.readBytes('storeSecret', KEY_BYTES),
-    nameKey: fields.readBytes('nameKey', KEY_BYTES),
-    current: fields.readPositiveInteger('current'),
-    epochs: fields.readObjectList('epochs').map(parseEpoch),
+    store: fieldReader.readHexId('store'),
+    storeSecret: fieldReader.readBytes('storeSecret', KEY_BYTES),
+    nameKey: fieldReader.readBytes('nameKey', KEY_BYTES),
+    current: fieldReader.readPositiveInteger('current'),
+    epochs: fieldReader.readObjectList('epochs').map(parseEpochKeys),
   };
-  requireEpochsInOrder(bundle, description);
+  requireEpochsInOrder(bundle, labelForErrors);
   if (deriveStoreId(bundle.storeSecret) !== bundle.store) {
     throw new KlosetStoreError(
       'key.wrong-store',
@@ -152,23 +158,23 @@ export function parseMasterBundle(json: Uint8Array, name: string): MasterBundle 
   return bundle;
 }
 
-function parseEpoch(fields: Fields): MasterEpoch {
+function parseEpochKeys(fieldReader: Fields): MasterEpoch {
   return {
-    epoch: fields.readPositiveInteger('epoch'),
-    created: fields.readString('created'),
-    dataPrivateKey: fields.readBytes('dataPrivateKey', X_WING.privateKeyBytes),
-    metadataKey: fields.readBytes('metadataKey', KEY_BYTES),
-    idKey: fields.readBytes('idKey', KEY_BYTES),
-    keeperKey: fields.readBytes('keeperKey', KEY_BYTES),
+    epoch: fieldReader.readPositiveInteger('epoch'),
+    created: fieldReader.readString('created'),
+    dataPrivateKey: fieldReader.readBytes('dataPrivateKey', X_WING.privateKeyBytes),
+    metadataKey: fieldReader.readBytes('metadataKey', KEY_BYTES),
+    idKey: fieldReader.readBytes('idKey', KEY_BYTES),
+    keeperKey: fieldReader.readBytes('keeperKey', KEY_BYTES),
   };
 }
 
 /** @throws `key.newer-format` */
-export function requireSupportedKeyFormat(format: number, description: string): void {
+export function requireSupportedKeyFormat(format: number, labelForErrors: string): void {
   if (format <= FORMAT) return;
   throw new KlosetStoreError(
     'key.newer-format',
-    `${description} has format ${format}, but this version supports only format ${FORMAT}.`,
+    `${labelForErrors} has format ${format}, but this version supports only format ${FORMAT}.`,
     {
       advice: 'Use a newer etcd-kloset.',
     },
@@ -178,13 +184,16 @@ export function requireSupportedKeyFormat(format: number, description: string): 
 /** Verifies that the epochs ascend and that the last one is the current one. */
 export function requireEpochsInOrder(
   keys: { current: number; epochs: readonly { epoch: number }[] },
-  description: string,
+  labelForErrors: string,
 ): void {
   const isAscending = keys.epochs.every(
     ({ epoch }, index) => index === 0 || epoch > keys.epochs[index - 1]!.epoch,
   );
   if (!isAscending || keys.epochs.at(-1)?.epoch !== keys.current) {
-    throw unreadableKeyError(description, 'its epochs are out of order, or the current one is not the last');
+    throw unreadableKeyError(
+      labelForErrors,
+      'its epochs are out of order, or the current one is not the last',
+    );
   }
 }
 

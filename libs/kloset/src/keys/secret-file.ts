@@ -50,12 +50,12 @@ export async function readSecretFile(
     return cachedSecret;
   }
   let bytes: Uint8Array;
-  let mode: number | undefined;
+  let permissionBitsToCheck: number | undefined;
   try {
     const handle = await open(file, 'r');
     try {
       const stats = await handle.stat();
-      if (stats.isFile() && !hasMountedSecretPermissions(stats)) mode = stats.mode & 0o777;
+      if (stats.isFile() && !hasMountedSecretPermissions(stats)) permissionBitsToCheck = stats.mode & 0o777;
       bytes = await readUpTo(handle, MAX_FILE_BYTES + 1);
     } finally {
       await handle.close();
@@ -83,7 +83,7 @@ export async function readSecretFile(
   }
   return {
     text,
-    warnings: listPermissionWarnings(file, description, mode),
+    warnings: listPermissionWarnings(file, description, permissionBitsToCheck),
   };
 }
 
@@ -139,13 +139,13 @@ async function syncFolder(folder: string): Promise<void> {
 
 async function readUpTo(handle: FileHandle, limit: number): Promise<Uint8Array> {
   const buffer = Buffer.alloc(limit);
-  let length = 0;
-  while (length < limit) {
-    const { bytesRead } = await handle.read(buffer, length, limit - length);
+  let totalBytesRead = 0;
+  while (totalBytesRead < limit) {
+    const { bytesRead } = await handle.read(buffer, totalBytesRead, limit - totalBytesRead);
     if (bytesRead === 0) break;
-    length += bytesRead;
+    totalBytesRead += bytesRead;
   }
-  return buffer.subarray(0, length);
+  return buffer.subarray(0, totalBytesRead);
 }
 
 /**
@@ -158,8 +158,8 @@ function hasMountedSecretPermissions({ uid, mode }: Stats): boolean {
 
 function listPermissionWarnings(file: string, description: string, mode: number | undefined): string[] {
   if (mode === undefined || (mode & 0o077) === 0 || process.platform === 'win32') return [];
-  const octal = mode.toString(8).padStart(4, '0');
-  return [`The ${description} ${file} is accessible to other users (mode ${octal}): chmod 600 ${file}`];
+  const octalMode = mode.toString(8).padStart(4, '0');
+  return [`The ${description} ${file} is accessible to other users (mode ${octalMode}): chmod 600 ${file}`];
 }
 
 function isNotFound(error: unknown): boolean {
@@ -173,8 +173,11 @@ function isNotFound(error: unknown): boolean {
 function mayBeSecretInsteadOfPath(file: string, isPhrase: boolean): boolean {
   if (/AGE-SECRET-KEY-|ETCD-KLOSET-(WRITER|KEEPER)-KEY-/.test(file)) return true;
   const { root } = path.parse(file);
-  const [firstPart, ...otherParts] = file.slice(root.length).split(path.sep);
-  return isPhrase && !(root !== '' && otherParts.length > 0 && existsSync(path.join(root, firstPart!)));
+  const [firstPathSegment, ...laterPathSegments] = file.slice(root.length).split(path.sep);
+  return (
+    isPhrase &&
+    !(root !== '' && laterPathSegments.length > 0 && existsSync(path.join(root, firstPathSegment!)))
+  );
 }
 
 function redactedFileNotFoundError(description: string): KlosetStoreError {
@@ -269,19 +272,19 @@ interface GeneratedIdentity {
 export async function readIdentityFile(file: string): Promise<IdentityFile> {
   const { text, warnings } = await readSecretFile(file, 'identity file');
   const identities: string[] = [];
-  const stores: string[] = [];
+  const storeIds: string[] = [];
   for (const [index, line] of text
     .split(/\r\n?|\n/)
     .map((each) => each.trim())
     .entries()) {
-    const store = STORE_COMMENT.exec(line)?.[1];
-    if (store !== undefined) stores.push(store.toLowerCase());
+    const storeId = STORE_COMMENT.exec(line)?.[1];
+    if (storeId !== undefined) storeIds.push(storeId.toLowerCase());
     if (line === '' || line.startsWith('#')) continue;
     if (!IDENTITY.test(line)) throw notAnIdentityError(file, index + 1, line);
     identities.push(line);
   }
   if (identities.length === 0) throw unusableIdentityError(file, 'there is no identity in it');
-  return { identities, stores: stores.length === 0 ? undefined : stores, warnings };
+  return { identities, stores: storeIds.length === 0 ? undefined : storeIds, warnings };
 }
 
 /** A new identity: hybrid (X25519 and ML-KEM-768), unless a classic X25519 one is asked for. */
@@ -322,10 +325,10 @@ export async function writeIdentityFile(
 }
 
 function notAnIdentityError(file: string, lineNumber: number, line: string): KlosetStoreError {
-  const mistake = COMMON_MISTAKES.find(([beginning]) => beginning.test(line));
+  const knownMistakeEntry = COMMON_MISTAKES.find(([lineStartPattern]) => lineStartPattern.test(line));
   return unusableIdentityError(
     file,
-    mistake?.[1] ?? `line ${lineNumber} is neither an identity nor a comment`,
+    knownMistakeEntry?.[1] ?? `line ${lineNumber} is neither an identity nor a comment`,
   );
 }
 

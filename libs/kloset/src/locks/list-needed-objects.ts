@@ -58,17 +58,19 @@ export async function* listNeededObjects(
   signal?: AbortSignal,
 ): AsyncGenerator<NeededName> {
   const { storage } = store;
-  const storeFile = await storage.stat(STORE_FILE, { signal });
-  yield { name: STORE_FILE, info: storeFile, isDoubtful: undefined };
+  const storeFileInfo = await storage.stat(STORE_FILE, { signal });
+  yield { name: STORE_FILE, info: storeFileInfo, isDoubtful: undefined };
   let hasEpochKeyFiles = false;
-  for await (const info of storage.list(KEYS_PREFIX, { signal })) {
-    if (parseObjectName(info.name).kind === 'key') yield { name: info.name, info, isDoubtful: undefined };
-    hasEpochKeyFiles ||= parseKeyFileEpoch(info.name.slice(KEYS_PREFIX.length)) !== undefined;
+  for await (const objectInfo of storage.list(KEYS_PREFIX, { signal })) {
+    if (parseObjectName(objectInfo.name).kind === 'key')
+      yield { name: objectInfo.name, info: objectInfo, isDoubtful: undefined };
+    hasEpochKeyFiles ||= parseKeyFileEpoch(objectInfo.name.slice(KEYS_PREFIX.length)) !== undefined;
   }
   // The signed announcements of key epochs count as needed objects. Without them, a revoked owner could pass forged keys to the
   // other owners.
-  for await (const info of hasEpochKeyFiles ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
-    if (parseObjectName(info.name).kind === 'epoch') yield { name: info.name, info, isDoubtful: undefined };
+  for await (const objectInfo of hasEpochKeyFiles ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
+    if (parseObjectName(objectInfo.name).kind === 'epoch')
+      yield { name: objectInfo.name, info: objectInfo, isDoubtful: undefined };
   }
   for (const id of cluster === undefined ? await listClustersIncludingDeleted(store, signal) : [cluster]) {
     yield* listNeededInCluster(storage, id, onUnreadable, await forgottenIn(id), signal);
@@ -81,10 +83,10 @@ async function listClustersIncludingDeleted(
   signal: AbortSignal | undefined,
 ): Promise<Set<string>> {
   const deletedObjects = (await store.storage.versions?.removed?.(CLUSTERS_PREFIX, { signal })) ?? [];
-  const records = deletedObjects
+  const deletedSnapshotRecords = deletedObjects
     .map(({ name }) => parseObjectName(name))
     .filter(({ kind }) => kind === 'snapshot');
-  return new Set([...(await listClusterIds(store)), ...records.map(({ cluster }) => cluster)]);
+  return new Set([...(await listClusterIds(store)), ...deletedSnapshotRecords.map(({ cluster }) => cluster)]);
 }
 
 async function* listNeededInCluster(
@@ -96,18 +98,18 @@ async function* listNeededInCluster(
 ): AsyncGenerator<NeededName> {
   const prefix = clusterPrefix(clusterId);
   const objectsByName = new Map<string, NeededName>();
-  for await (const info of listWithinMemoryLimit(storage, prefix, { signal })) {
-    objectsByName.set(info.name, { name: info.name, info, isDoubtful: undefined });
+  for await (const objectInfo of listWithinMemoryLimit(storage, prefix, { signal })) {
+    objectsByName.set(objectInfo.name, { name: objectInfo.name, info: objectInfo, isDoubtful: undefined });
   }
-  for (const info of (await storage.versions?.removed?.(prefix, { signal })) ?? []) {
-    objectsByName.set(info.name, { name: info.name, info, isDoubtful: true });
+  for (const objectInfo of (await storage.versions?.removed?.(prefix, { signal })) ?? []) {
+    objectsByName.set(objectInfo.name, { name: objectInfo.name, info: objectInfo, isDoubtful: true });
   }
-  const records: NeededName[] = [];
+  const unforgottenRecordObjects: NeededName[] = [];
   let newestRootCopy: NeededName | undefined;
   for (const listedObject of objectsByName.values()) {
     const { kind, id: snapshot } = parseObjectName(listedObject.name);
     if (kind === 'config' || kind === 'replaced') yield listedObject;
-    else if (kind === 'snapshot' && !forgotten.has(snapshot)) records.push(listedObject);
+    else if (kind === 'snapshot' && !forgotten.has(snapshot)) unforgottenRecordObjects.push(listedObject);
     // Only the newest copy of the root files needs a lock.
     else if (
       kind === 'roots' &&
@@ -121,26 +123,32 @@ async function* listNeededInCluster(
     { store: { storage, id: '', created: '' }, id: clusterId },
     signal,
   );
-  const seenNames = new Set<string>();
+  const yieldedObjectNames = new Set<string>();
   // Go oldest first, so that each object's time is compared with the first record that needs it.
-  for (const record of records.sort((a, b) => +a.info!.modified - +b.info!.modified)) {
+  for (const recordObject of unforgottenRecordObjects.sort((a, b) => +a.info!.modified - +b.info!.modified)) {
     signal?.throwIfAborted();
-    yield record;
-    const neededObjects = await readObjectsNeededByAnyVersion(storage, record.name, signal);
+    yield recordObject;
+    const neededObjects = await readObjectsNeededByAnyVersion(storage, recordObject.name, signal);
     if (neededObjects === undefined) {
-      onUnreadable(record.name);
+      onUnreadable(recordObject.name);
       continue;
     }
-    const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
+    const digestsNamedByRecord = new Set(neededObjects.map(({ digest }) => digest));
     for (const { kind, digest } of applyReplacementsToNeededObjects(neededObjects, replacements).needs) {
       const name = (kind === 'chunk' ? chunkName : tableName)(clusterId, digest);
-      if (seenNames.has(name)) continue;
-      seenNames.add(name);
-      const entry = objectsByName.get(name);
+      if (yieldedObjectNames.has(name)) continue;
+      yieldedObjectNames.add(name);
+      const listedChunkOrTable = objectsByName.get(name);
       // A replacement object is legitimately newer than the record.
       const isNewerThanRecord =
-        neededDigests.has(digest) && entry?.info !== undefined && entry.info.modified > record.info!.modified;
-      yield { name, info: entry?.info, isDoubtful: entry?.isDoubtful ?? isNewerThanRecord };
+        digestsNamedByRecord.has(digest) &&
+        listedChunkOrTable?.info !== undefined &&
+        listedChunkOrTable.info.modified > recordObject.info!.modified;
+      yield {
+        name,
+        info: listedChunkOrTable?.info,
+        isDoubtful: listedChunkOrTable?.isDoubtful ?? isNewerThanRecord,
+      };
     }
   }
 }
@@ -167,21 +175,28 @@ export async function readObjectsNeededByAnyVersion(
   ];
   let neededObjects: NeededObject[] | undefined;
   for (const readVersion of versionReaders) {
-    const versionNeeds = await ignoreObjectError(
+    const objectsNeededByVersion = await ignoreObjectError(
       readVersion().then((bytes) => parseSnapshotRecord(bytes, recordName).needs),
     );
-    if (versionNeeds !== undefined) neededObjects = [...(neededObjects ?? []), ...versionNeeds];
+    if (objectsNeededByVersion !== undefined)
+      neededObjects = [...(neededObjects ?? []), ...objectsNeededByVersion];
   }
   return neededObjects;
 }
 
 async function sampleOlderVersions(
-  { versions }: Storage,
+  { versions: versioningApi }: Storage,
   recordName: string,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
-  const allVersions = (versions && (await ignoreObjectError(versions.list(recordName, { signal })))) ?? [];
-  const noncurrentVersions = allVersions.filter(({ isCurrent }) => !isCurrent).map(({ version }) => version);
-  if (noncurrentVersions.length <= MAX_VERSIONS) return noncurrentVersions;
-  return [...noncurrentVersions.slice(-MAX_VERSIONS / 2), ...noncurrentVersions.slice(0, MAX_VERSIONS / 2)];
+  const allVersions =
+    (versioningApi && (await ignoreObjectError(versioningApi.list(recordName, { signal })))) ?? [];
+  const noncurrentVersionIds = allVersions
+    .filter(({ isCurrent }) => !isCurrent)
+    .map(({ version }) => version);
+  if (noncurrentVersionIds.length <= MAX_VERSIONS) return noncurrentVersionIds;
+  return [
+    ...noncurrentVersionIds.slice(-MAX_VERSIONS / 2),
+    ...noncurrentVersionIds.slice(0, MAX_VERSIONS / 2),
+  ];
 }

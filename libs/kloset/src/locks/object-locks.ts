@@ -78,17 +78,17 @@ interface LockedObject {
 /** Reads the lock of every needed object, adds it to the survey, and passes it to `visit`. */
 async function surveyAndVisitObjectLocks(
   { storage }: Pick<Store, 'storage'>,
-  { cluster, ring, signal, progress, now = () => new Date() }: LockOptions,
+  { cluster, ring, signal, progress: onProgress, now = () => new Date() }: LockOptions,
   survey: LockSurvey,
   visit: (lockedObject: LockedObject) => Promise<void>,
 ): Promise<void> {
-  const lock = requireLockSupport(storage);
-  const recordUnreadable = (record: string): void => {
+  const objectLockApi = requireLockSupport(storage);
+  const noteUnreadableRecord = (record: string): void => {
     addToCountedNames(survey.unreadable, record);
   };
-  const readForgotten = ring && createForgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
+  const forgottenIdsReader = ring && createForgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
   await forEachConcurrently(
-    listNeededObjects({ storage }, cluster, recordUnreadable, readForgotten, signal),
+    listNeededObjects({ storage }, cluster, noteUnreadableRecord, forgottenIdsReader, signal),
     { atOnce: REQUEST_CONCURRENCY },
     async (neededObject) => {
       const { name, info } = neededObject;
@@ -96,10 +96,10 @@ async function surveyAndVisitObjectLocks(
         addToCountedNames(survey.missing, name);
         return;
       }
-      const state = await lock.getLock(name, { signal });
-      addToSurvey(survey, neededObject, info.size, state, now());
-      await visit({ needed: neededObject, state });
-      progress?.({ objects: survey.objects, bytes: survey.bytes });
+      const lockState = await objectLockApi.getLock(name, { signal });
+      addToSurvey(survey, neededObject, info.size, lockState, now());
+      await visit({ needed: neededObject, state: lockState });
+      onProgress?.({ objects: survey.objects, bytes: survey.bytes });
     },
   );
 }
@@ -115,16 +115,16 @@ function addToSurvey(
   survey: LockSurvey,
   { name, isDoubtful: mayBeTampered }: NeededName,
   bytes: number,
-  state: LockState | undefined,
+  lockState: LockState | undefined,
   now: Date,
 ): void {
   survey.objects++;
   survey.bytes += bytes;
   if (mayBeTampered === true) addToCountedNames(survey.doubtful, name);
-  if (state?.mode === 'unknown') addToCountedNames(survey.unknown, name);
-  if (isLocked(state, now)) survey.locked++;
+  if (lockState?.mode === 'unknown') addToCountedNames(survey.unknown, name);
+  if (isLocked(lockState, now)) survey.locked++;
   else addToCountedNames(survey.unlocked, name);
-  const lockedUntil = state?.until;
+  const lockedUntil = lockState?.until;
   if (lockedUntil === undefined) return;
   if (survey.soonest === undefined || lockedUntil < survey.soonest) survey.soonest = lockedUntil;
   if (survey.latest === undefined || lockedUntil > survey.latest) survey.latest = lockedUntil;
@@ -151,8 +151,8 @@ function addToCountedNames(countedNames: CountedNames, name: string): void {
   if (countedNames.names.length < MAX_NAMED) countedNames.names.push(name);
 }
 
-export function requireLockSupport({ lock, url }: Store['storage']): ObjectLock {
-  if (lock !== undefined) return lock;
+export function requireLockSupport({ lock: objectLockApi, url }: Store['storage']): ObjectLock {
+  if (objectLockApi !== undefined) return objectLockApi;
   throw new KlosetStoreError('store.no-locks', `objects cannot be locked in the store ${url}`, {
     advice:
       'Only S3 and Azure support object locks. Other storages make objects read-only, which protects only against accidents.',
@@ -167,8 +167,8 @@ function describeObjectErrorOrRethrow(error: unknown): string {
   throw error;
 }
 
-function isLocked(state: LockState | undefined, now: Date): boolean {
-  return state !== undefined && (state.until === undefined || state.until > now);
+function isLocked(lockState: LockState | undefined, now: Date): boolean {
+  return lockState !== undefined && (lockState.until === undefined || lockState.until > now);
 }
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -204,31 +204,31 @@ export async function extendLocks(
   { storage }: Pick<Store, 'storage'>,
   options: ExtendOptions,
 ): Promise<ExtendedLocks> {
-  const { days, signal, now = () => new Date() } = options;
-  const lock = requireLockSupport(storage);
+  const { days: lockPeriodDays, signal, now = () => new Date() } = options;
+  const objectLockApi = requireLockSupport(storage);
   const initialSurvey = createLockSurvey();
-  const failures: CountedNames = { count: 0, names: [] };
+  const failedObjectNames: CountedNames = { count: 0, names: [] };
   let firstFailureMessage: string | undefined;
   let extendedCount = 0;
   let unchangedCount = 0;
   const startedAtMs = now().getTime();
   // Servers store whole seconds, and some reject fractions.
-  const lockedUntil = new Date(Math.ceil((startedAtMs + days * DAY_MS) / 1000) * 1000);
-  const minLockExpiry = new Date(startedAtMs + (days * DAY_MS) / 2);
+  const newLockExpiry = new Date(Math.ceil((startedAtMs + lockPeriodDays * DAY_MS) / 1000) * 1000);
+  const extendIfExpiringBefore = new Date(startedAtMs + (lockPeriodDays * DAY_MS) / 2);
 
   const recordFailure = (name: string, error: unknown): void => {
     const failureMessage = describeObjectErrorOrRethrow(error);
     firstFailureMessage ??= failureMessage;
-    addToCountedNames(failures, name);
+    addToCountedNames(failedObjectNames, name);
   };
 
   await surveyAndVisitObjectLocks({ storage }, options, initialSurvey, async (lockedObject) => {
-    if (!(await needsLockExtension(storage, lockedObject, minLockExpiry, signal))) {
+    if (!(await needsLockExtension(storage, lockedObject, extendIfExpiringBefore, signal))) {
       unchangedCount++;
       return;
     }
     try {
-      await lock.extend(lockedObject.needed.name, lockedUntil, { signal });
+      await objectLockApi.extend(lockedObject.needed.name, newLockExpiry, { signal });
       extendedCount++;
     } catch (error) {
       recordFailure(lockedObject.needed.name, error);
@@ -241,34 +241,35 @@ export async function extendLocks(
     .catch((error: unknown) => recordFailure('the older versions of deleted or overwritten objects', error));
   return {
     before: initialSurvey,
-    until: lockedUntil,
+    until: newLockExpiry,
     extended: extendedCount,
     enough: unchangedCount,
-    failed: failures,
+    failed: failedObjectNames,
     reason: firstFailureMessage,
   };
 }
 
 async function needsLockExtension(
   storage: Storage,
-  { needed: { name, isDoubtful: mayBeTampered }, state }: LockedObject,
+  { needed: { name, isDoubtful: mayBeTampered }, state: lockState }: LockedObject,
   minLockExpiry: Date,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   // After an event hold, the server starts its own retention period. The expiry of a held object is therefore not
   // checked, because setting a lock date would replace that period.
-  const isHeld = state?.mode === 'event-hold' || state?.mode === 'unknown';
-  if (!isHeld && (state?.until === undefined || state.until < minLockExpiry)) return true;
+  const isEventHoldOrUnknownMode = lockState?.mode === 'event-hold' || lockState?.mode === 'unknown';
+  if (!isEventHoldOrUnknownMode && (lockState?.until === undefined || lockState.until < minLockExpiry))
+    return true;
   return mayBeTampered ?? (await hasOlderVersion(storage, name, signal));
 }
 
 async function hasOlderVersion(
-  { versions }: Storage,
+  { versions: versioningApi }: Storage,
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   try {
-    return ((await versions?.list(name, { signal }))?.length ?? 0) > 1;
+    return ((await versioningApi?.list(name, { signal }))?.length ?? 0) > 1;
   } catch (error) {
     describeObjectErrorOrRethrow(error);
     // Without permission to list versions, only the object's current version can be locked.
@@ -281,10 +282,10 @@ async function hasOlderVersion(
  * @throws StorageError
  */
 export async function testLockEnforcement(
-  { lock }: Pick<Storage, 'lock'>,
+  { lock: objectLockApi }: Pick<Storage, 'lock'>,
   signal?: AbortSignal,
 ): Promise<LockReport | undefined> {
-  return lock?.verifyEnforcement({ signal });
+  return objectLockApi?.verifyEnforcement({ signal });
 }
 
 /**
@@ -292,8 +293,11 @@ export async function testLockEnforcement(
  * on them.
  * @throws KlosetStoreError `store.not-locked`
  */
-export function requireRequestedLocksEnforced({ lock, url }: Storage, report: LockReport | undefined): void {
-  if (lock?.requestedTerms === undefined || report?.enforced !== false) return;
+export function requireRequestedLocksEnforced(
+  { lock: objectLockApi, url }: Storage,
+  report: LockReport | undefined,
+): void {
+  if (objectLockApi?.requestedTerms === undefined || report?.enforced !== false) return;
   throw new KlosetStoreError(
     'store.not-locked',
     `the store URL requests object locks, but ${url.replace(/\?.*/, '')} does not enforce them: ${report.reason ?? 'a locked object could be deleted'}`,

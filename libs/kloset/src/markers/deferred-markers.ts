@@ -30,31 +30,32 @@ export function withMarkersBufferedIfFull(store: Store): Store {
     }
   };
 
-  const list: Storage['list'] = async function* (prefix, options) {
-    const markers = [...deferredMarkers.values()]
+  const listIncludingDeferredMarkers: Storage['list'] = async function* (prefix, options) {
+    const unyieldedDeferredMarkers = [...deferredMarkers.values()]
       .filter(({ name }) => name.startsWith(prefix) && name > (options?.after ?? ''))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     for await (const info of storage.list(prefix, options)) {
-      while (markers[0] !== undefined && markers[0].name < info.name) yield markers.shift()!;
-      if (markers[0]?.name !== info.name) yield info;
+      while (unyieldedDeferredMarkers[0] !== undefined && unyieldedDeferredMarkers[0].name < info.name)
+        yield unyieldedDeferredMarkers.shift()!;
+      if (unyieldedDeferredMarkers[0]?.name !== info.name) yield info;
     }
-    yield* markers;
+    yield* unyieldedDeferredMarkers;
   };
 
   async function writeDeferredMarkers(cluster: string): Promise<void> {
     for (const { name, bytes } of deferredMarkers.values()) {
-      const marker = parseObjectName(name);
-      if (marker.cluster !== cluster) continue;
+      const parsedMarkerName = parseObjectName(name);
+      if (parsedMarkerName.cluster !== cluster) continue;
       try {
         await storage.put(name, bytes);
         deferredMarkers.delete(name);
       } catch (error) {
         if (!isStoreFull(error)) throw error;
         // An `accepted` marker can be skipped, because the next `forget` writes it again or asks for the acceptance again.
-        if (marker.kind === 'accepted') continue;
+        if (parsedMarkerName.kind === 'accepted') continue;
         throw new KlosetStoreError(
           'prune.store-full',
-          `snapshot ${marker.id} could be neither deleted nor marked as forgotten, because the store is full`,
+          `snapshot ${parsedMarkerName.id} could be neither deleted nor marked as forgotten, because the store is full`,
           { advice: 'Enlarge the store, or repeat the command when the snapshot can be deleted.' },
         );
       }
@@ -69,7 +70,7 @@ export function withMarkersBufferedIfFull(store: Store): Store {
       (_operation, options, send) => send(storage, options),
       {
         put: putOrDefer,
-        list,
+        list: listIncludingDeferredMarkers,
         get: async (name, range, options) =>
           deferredMarkers.get(name)?.bytes ?? storage.get(name, range, options),
         stat: async (name, options) => deferredMarkers.get(name) ?? storage.stat(name, options),

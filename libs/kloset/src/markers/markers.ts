@@ -63,15 +63,19 @@ export async function putMarkerUnlessValidExists(
     ? compressedBytes
     : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, compressedBytes);
   const name = markerName(cluster.id, kind, id);
-  const object = signObject(ring, cluster.id, { magic: 'KLM', kind, id }, body);
-  if ((await putObject(store, name, object)) === 'created') return 'created';
+  const signedMarker = signObject(ring, cluster.id, { magic: 'KLM', kind, id }, body);
+  if ((await putObject(store, name, signedMarker)) === 'created') return 'created';
   // An invalid marker, such as one signed with a retired key, must not block a valid one.
-  const readErrors: Error[] = [];
-  await readValidMarkers(cluster, kind, [id], (_, error) => readErrors.push(error));
-  if (!readErrors.some((error) => error instanceof KlosetStoreError && INVALID_MARKER_CODES.has(error.code)))
+  const existingMarkerErrors: Error[] = [];
+  await readValidMarkers(cluster, kind, [id], (_, error) => existingMarkerErrors.push(error));
+  if (
+    !existingMarkerErrors.some(
+      (error) => error instanceof KlosetStoreError && INVALID_MARKER_CODES.has(error.code),
+    )
+  )
     return 'exists';
   await deleteMarker(cluster, kind, id);
-  return putObject(store, name, object);
+  return putObject(store, name, signedMarker);
 }
 
 /** Like {@link putMarkerUnlessValidExists}, but replaces an existing marker. */
@@ -84,11 +88,11 @@ export async function replaceMarker(...args: Parameters<typeof putMarkerUnlessVa
 
 /** @throws StorageError */
 export async function deleteMarker(
-  { store, id: folder }: Pick<Cluster, 'store' | 'id'>,
+  { store, id: clusterId }: Pick<Cluster, 'store' | 'id'>,
   kind: MarkerKind,
   id: string,
 ): Promise<void> {
-  const name = markerName(folder, kind, id);
+  const name = markerName(clusterId, kind, id);
   await store.storage.delete(name);
   await store.cache?.evict(name);
 }
@@ -123,12 +127,17 @@ export async function putReport(
 export async function readMarker(cluster: Cluster, kind: MarkerKind, id: string): Promise<Marker> {
   const name = markerName(cluster.id, kind, id);
   return readObject(cluster.store, name, MAX_MARKER_BYTES, (bytes) =>
-    decryptMarker(cluster, kind, id, bytes),
+    verifyAndDecryptMarker(cluster, kind, id, bytes),
   );
 }
 
 /** Like {@link readMarker}, for bytes that the caller has already read. */
-export function decryptMarker(cluster: Cluster, kind: MarkerKind, id: string, bytes: Uint8Array): Marker {
+export function verifyAndDecryptMarker(
+  cluster: Cluster,
+  kind: MarkerKind,
+  id: string,
+  bytes: Uint8Array,
+): Marker {
   const { ring } = cluster;
   const name = markerName(cluster.id, kind, id);
   const { epoch, body } = verifySignedObject(ring, cluster.id, { magic: 'KLM', kind, id }, bytes, name);
@@ -160,8 +169,8 @@ export function parseUnverifiedMarker(bytes: Uint8Array, name: string): Marker {
 
 function parseMarkerFields(packed: Uint8Array, name: string): MarkerFields {
   const plaintext = decompressWithSizePrefix(packed, name);
-  const { format } = parseJsonWithSchema(z.object({ format: z.number() }), plaintext, name);
-  if (format > 1) {
+  const { format: formatVersion } = parseJsonWithSchema(z.object({ format: z.number() }), plaintext, name);
+  if (formatVersion > 1) {
     throw new KlosetStoreError('store.newer-format', `${name} was written in a newer format`, {
       advice: 'Use a newer etcd-kloset for this store.',
       context: { object: name },
@@ -209,13 +218,13 @@ async function requireWrittenBeforeEpochEnd(
  * Reads markers and returns only the valid ones. Anyone with write access to the storage can create invalid
  * ones.
  *
- * @param onRefused called for each invalid marker, with the reason
+ * @param onInvalidMarker called for each invalid marker, with the reason
  */
 export async function readValidMarkers(
   cluster: Cluster,
   kind: MarkerKind,
   ids: readonly string[],
-  onRefused: (name: string, error: Error) => void = () => undefined,
+  onInvalidMarker: (name: string, error: Error) => void = () => undefined,
 ): Promise<Map<string, Marker>> {
   const loadMarker = async (id: string): Promise<Marker | undefined> => {
     try {
@@ -226,7 +235,7 @@ export async function readValidMarkers(
     } catch (error) {
       if (!isObjectError(error)) throw error;
       // A missing marker was deleted after the listing, which is not an error.
-      if (error.code !== 'object.missing') onRefused(markerName(cluster.id, kind, id), error);
+      if (error.code !== 'object.missing') onInvalidMarker(markerName(cluster.id, kind, id), error);
       return undefined;
     }
   };
@@ -240,10 +249,10 @@ export function isPinUnexpired(marker: Marker): boolean {
 }
 
 function buildMarkerEncryptionContext(
-  { ring, id: cluster }: Cluster,
+  { ring, id: clusterId }: Cluster,
   kind: string,
   id: string,
   epoch: number,
 ): ObjectContext {
-  return { format: FORMAT_VERSION, store: ring.store, cluster, kind, id, epoch };
+  return { format: FORMAT_VERSION, store: ring.store, cluster: clusterId, kind, id, epoch };
 }

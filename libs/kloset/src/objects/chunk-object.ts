@@ -81,24 +81,27 @@ export function encryptChunk(
   publicKey: Uint8Array,
   key: ChunkKey,
   kind: ChunkKind,
-  { index, values }: PayloadSections | PrecompressedSections,
+  { index: indexSection, values: valuesSection }: PayloadSections | PrecompressedSections,
   level = 3,
 ): Uint8Array[] {
-  const sections = [compress(index, level), 'frame' in values ? values.frame : compress(values, level)];
-  const head = Buffer.alloc(HEAD_BYTES);
-  head.set(encodeHeader('KLC', key.epoch));
-  head[HEADER_BYTES] = CHUNK_KINDS.indexOf(kind) + 1;
-  [index, values].forEach((plaintext, i) => {
-    head.writeUInt32LE(plaintext.length, HEADER_BYTES + 1 + i * 8);
-    head.writeUInt32LE(sections[i]!.length + SECTION_OVERHEAD, HEADER_BYTES + 5 + i * 8);
+  const compressedSections = [
+    compress(indexSection, level),
+    'frame' in valuesSection ? valuesSection.frame : compress(valuesSection, level),
+  ];
+  const headerBytes = Buffer.alloc(HEAD_BYTES);
+  headerBytes.set(encodeHeader('KLC', key.epoch));
+  headerBytes[HEADER_BYTES] = CHUNK_KINDS.indexOf(kind) + 1;
+  [indexSection, valuesSection].forEach((plaintext, i) => {
+    headerBytes.writeUInt32LE(plaintext.length, HEADER_BYTES + 1 + i * 8);
+    headerBytes.writeUInt32LE(compressedSections[i]!.length + SECTION_OVERHEAD, HEADER_BYTES + 5 + i * 8);
   });
   const { enc: encapsulatedKey, ciphertexts } = encryptSections(
     publicKey,
     buildChunkEncryptionContext(key),
-    sections.map((plaintext) => ({ plain: plaintext, aad: head })),
+    compressedSections.map((plaintext) => ({ plain: plaintext, aad: headerBytes })),
   );
-  sections.forEach(releaseBuffer);
-  return [head, encapsulatedKey, ...ciphertexts];
+  compressedSections.forEach(releaseBuffer);
+  return [headerBytes, encapsulatedKey, ...ciphertexts];
 }
 
 /**
@@ -111,16 +114,17 @@ export function encryptChunk(
  */
 export function findChunkTooLargeError(bytes: Uint8Array, name: string): KlosetStoreError | undefined {
   if (bytes.length < HEAD_BYTES) return undefined;
-  const head = new DataView(bytes.buffer, bytes.byteOffset);
-  const plainBytes = head.getUint32(HEADER_BYTES + 1, true) + head.getUint32(HEADER_BYTES + 9, true);
+  const headerView = new DataView(bytes.buffer, bytes.byteOffset);
+  const declaredUncompressedSize =
+    headerView.getUint32(HEADER_BYTES + 1, true) + headerView.getUint32(HEADER_BYTES + 9, true);
   const maxBytes = Math.max(
     ALWAYS_ALLOWED_BYTES,
     Math.floor(getHeapStatistics().heap_size_limit * HEAP_SHARE),
   );
-  if (plainBytes <= maxBytes) return undefined;
+  if (declaredUncompressedSize <= maxBytes) return undefined;
   return new KlosetStoreError(
     'object.too-large',
-    `${name} decompresses to ${plainBytes} bytes, but this process has memory for only ${maxBytes}.`,
+    `${name} decompresses to ${declaredUncompressedSize} bytes, but this process has memory for only ${maxBytes}.`,
     {
       advice:
         'Normal chunks have about 8 MiB, so find out who made this backup. If it is genuine, restore it with the command line on a machine with more memory.',
@@ -151,18 +155,25 @@ export function openChunk(
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ): OpenChunk {
-  const { kind, sizes, reader, opener: decrypter, head } = parseChunkPrefix(bytes, getPrivateKey, key, name);
-  const ciphertexts = sizes.map((size) => reader.readBytes(size.sealed));
+  const {
+    kind,
+    sizes: sectionSizes,
+    reader,
+    opener: decrypter,
+    head: headerBytes,
+  } = parseChunkPrefix(bytes, getPrivateKey, key, name);
+  const ciphertexts = sectionSizes.map((size) => reader.readBytes(size.sealed));
   reader.requireEnd();
   const decryptSection = (i: number): readonly [bytes: Uint8Array, size: number] => {
-    const size = sizes[i]!.plain;
-    if (size > MAX_PLAIN) throw decompressionError(name, new RangeError(`a section claims ${size} bytes`));
-    return [decrypter.decrypt(i, ciphertexts[i]!, head), size];
+    const uncompressedSize = sectionSizes[i]!.plain;
+    if (uncompressedSize > MAX_PLAIN)
+      throw decompressionError(name, new RangeError(`a section claims ${uncompressedSize} bytes`));
+    return [decrypter.decrypt(i, ciphertexts[i]!, headerBytes), uncompressedSize];
   };
-  const readSection = (i: number): Uint8Array => {
-    const section = decryptSection(i);
+  const decryptAndDecompressSection = (i: number): Uint8Array => {
+    const frameAndUncompressedSize = decryptSection(i);
     try {
-      return decompress(...section);
+      return decompress(...frameAndUncompressedSize);
     } catch (cause) {
       throw decompressionError(name, cause);
     }
@@ -170,16 +181,18 @@ export function openChunk(
   const readBothSections = async (): Promise<PayloadSections> => {
     const decryptedSections = [decryptSection(0), decryptSection(1)];
     try {
-      const [index, values] = await Promise.all(decryptedSections.map((each) => decompressAsync(...each)));
-      return { index: index!, values: values! };
+      const [indexSection, valuesSection] = await Promise.all(
+        decryptedSections.map((each) => decompressAsync(...each)),
+      );
+      return { index: indexSection!, values: valuesSection! };
     } catch (cause) {
       throw decompressionError(name, cause);
     }
   };
   return {
     kind,
-    decryptIndex: () => readSection(0),
-    decryptValues: () => readSection(1),
+    decryptIndex: () => decryptAndDecompressSection(0),
+    decryptValues: () => decryptAndDecompressSection(1),
     decryptSections: readBothSections,
   };
 }
@@ -195,15 +208,15 @@ function parseChunkPrefix(
   const reader = new ByteReader(bytes.subarray(HEADER_BYTES), name);
   const kind = CHUNK_KINDS[reader.u8() - 1];
   if (kind === undefined) throw reader.malformedError('its kind is unknown');
-  const sizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
+  const sectionSizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
   const encapsulatedKey = reader.readBytes(ENC_BYTES);
   const decrypter = createSectionDecrypter(
     getPrivateKey(epoch),
     encapsulatedKey,
     buildChunkEncryptionContext({ ...key, epoch }),
-    sizes.length,
+    sectionSizes.length,
   );
-  return { kind, sizes, reader, opener: decrypter, head: bytes.subarray(0, HEAD_BYTES) };
+  return { kind, sizes: sectionSizes, reader, opener: decrypter, head: bytes.subarray(0, HEAD_BYTES) };
 }
 
 /**
@@ -236,16 +249,16 @@ export function decryptIndexSection(
 ): Uint8Array {
   const {
     kind,
-    sizes,
+    sizes: sectionSizes,
     reader,
     opener: decrypter,
-    head,
+    head: headerBytes,
   } = parseChunkPrefix(leadingBytes, getPrivateKey, key, name);
-  const [{ plain: plainSize, sealed: encryptedSize }] = sizes as [(typeof sizes)[0]];
+  const [{ plain: plainSize, sealed: encryptedSize }] = sectionSizes as [(typeof sectionSizes)[0]];
   if (kind !== 'rows' || plainSize > MAX_INDEX)
     throw decompressionError(name, new RangeError('it is not a chunk of rows'));
   try {
-    return decompress(decrypter.decrypt(0, reader.readBytes(encryptedSize), head), plainSize);
+    return decompress(decrypter.decrypt(0, reader.readBytes(encryptedSize), headerBytes), plainSize);
   } catch (cause) {
     throw cause instanceof KlosetStoreError ? cause : decompressionError(name, cause);
   }

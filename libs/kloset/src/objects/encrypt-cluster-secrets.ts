@@ -36,12 +36,19 @@ function buildEncryptionParams({
   ring,
   cluster,
   epoch,
-  boundTo,
+  boundTo: associatedData,
   extraSecret,
 }: CredentialsKey): MetadataKeyAndContext {
   return {
     key: deriveKey(ring.rowHashKey(cluster, epoch), 'etcd-credentials', [extraSecret ?? '']),
-    context: { format: FORMAT_VERSION, store: ring.store, cluster, kind: 'credentials', id: boundTo, epoch },
+    context: {
+      format: FORMAT_VERSION,
+      store: ring.store,
+      cluster,
+      kind: 'credentials',
+      id: associatedData,
+      epoch,
+    },
   };
 }
 
@@ -57,9 +64,12 @@ const NOTICE = Buffer.from('This attachment is encrypted. Restore it with a newe
  * @throws KlosetStoreError `key.needs-writer`
  */
 export function encryptOwnerOnlyAttachment(ring: KeyRing, cluster: string, bytes: Uint8Array): Uint8Array {
-  const key = { store: ring.store, cluster, epoch: ring.epoch };
+  const chunkContext = { store: ring.store, cluster, epoch: ring.epoch };
   const payload = encodeBlocksPayload([{ number: 0, bytes }]);
-  return Buffer.concat([NOTICE, ...encryptChunk(ring.dataPublicKey(ring.epoch), key, 'blocks', payload)]);
+  return Buffer.concat([
+    NOTICE,
+    ...encryptChunk(ring.dataPublicKey(ring.epoch), chunkContext, 'blocks', payload),
+  ]);
 }
 
 /**
@@ -72,10 +82,15 @@ export function decryptOwnerOnlyAttachment(
   encrypted: Uint8Array,
   name: string,
 ): Uint8Array {
-  const bytes = encrypted.subarray(NOTICE.length);
-  const tooLargeError = findChunkTooLargeError(bytes, name);
+  const chunkBytes = encrypted.subarray(NOTICE.length);
+  const tooLargeError = findChunkTooLargeError(chunkBytes, name);
   if (tooLargeError !== undefined) throw tooLargeError;
-  const chunk = openChunk(bytes, (epoch) => ring.dataPrivateKey(epoch), { store: ring.store, cluster }, name);
+  const chunk = openChunk(
+    chunkBytes,
+    (epoch) => ring.dataPrivateKey(epoch),
+    { store: ring.store, cluster },
+    name,
+  );
   const [block, ...extraBlocks] = decodeBlocksPayload(chunk.decryptIndex(), chunk.decryptValues());
   if (block === undefined || extraBlocks.length > 0)
     throw new KlosetStoreError('object.malformed', `The attachment ${name} does not hold exactly one block.`);

@@ -63,26 +63,26 @@ const MAX_SHOWN = 100;
  * holder of one cluster's key can encrypt any name into that folder, so this check runs whenever such an
  * object is read or written.
  *
- * @param cluster the folder id
- * @param name the cluster name in the object
- * @param object the object's name in the store, for the error
+ * @param folderId the folder id
+ * @param clusterName the cluster name in the object
+ * @param objectName the object's name in the store, for the error
  * @throws `object.other-cluster`
  */
 export function requireClusterNameMatchesFolder(
   ring: KeyRing,
-  cluster: string,
-  name: string,
-  object: string,
+  folderId: string,
+  clusterName: string,
+  objectName: string,
 ): void {
-  if (lookUpFolderId(ring, name) === cluster) return;
-  const shownName = name.length > MAX_SHOWN ? `${name.slice(0, MAX_SHOWN)}…` : name;
+  if (lookUpFolderId(ring, clusterName) === folderId) return;
+  const shownName = clusterName.length > MAX_SHOWN ? `${clusterName.slice(0, MAX_SHOWN)}…` : clusterName;
   throw new KlosetStoreError(
     'object.other-cluster',
-    `${object} claims to belong to the cluster ${JSON.stringify(shownName)}, which has another folder.`,
+    `${objectName} claims to belong to the cluster ${JSON.stringify(shownName)}, which has another folder.`,
     {
       advice:
         'etcd-kloset never writes such an object. Find out who holds a writer key for the cluster that owns this folder, and then delete the object with your storage provider’s tools.',
-      context: { object },
+      context: { object: objectName },
     },
   );
 }
@@ -91,13 +91,13 @@ export function requireClusterNameMatchesFolder(
 const lastLookup = new WeakMap<KeyRing, { readonly name: string; readonly folder: string }>();
 
 /** Returns undefined if the name is invalid, or if a single-cluster key does not cover it. */
-function lookUpFolderId(ring: KeyRing, name: string): string | undefined {
+function lookUpFolderId(ring: KeyRing, clusterName: string): string | undefined {
   const lastResult = lastLookup.get(ring);
-  if (lastResult?.name === name) return lastResult.folder;
+  if (lastResult?.name === clusterName) return lastResult.folder;
   try {
-    const folder = ring.getClusterId(name);
-    lastLookup.set(ring, { name, folder });
-    return folder;
+    const folderId = ring.getClusterId(clusterName);
+    lastLookup.set(ring, { name: clusterName, folder: folderId });
+    return folderId;
   } catch (error) {
     if (error instanceof KlosetStoreError && error.code === 'key.wrong-cluster') return undefined;
     throw error;

@@ -4,9 +4,9 @@ import { createCredentialRing, issueWriterCredential } from '../keys/credential.
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import {
   type MetadataKind,
-  decryptObject,
+  decryptMetadataObject,
   compressWithSizePrefix,
-  encryptObject,
+  encryptMetadataObject,
   decompressWithSizePrefix,
 } from './metadata-object.ts';
 import { compress } from '../format/compress.ts';
@@ -62,9 +62,9 @@ const NOTE: MetadataKind = { magic: 'KLN', kind: 'note', id: '20261124t193145123
 const CONFIG: MetadataKind = { magic: 'KLG', kind: 'config', id: '00000001' };
 const plain = Buffer.from('what is told '.repeat(20));
 const encrypt = (what: MetadataKind, by = ring, where = cluster): Buffer =>
-  Buffer.concat(encryptObject(by, where, what, [plain.subarray(0, 9), plain.subarray(9)]));
+  Buffer.concat(encryptMetadataObject(by, where, what, [plain.subarray(0, 9), plain.subarray(9)]));
 const opened = (bytes: Uint8Array, what: MetadataKind, by = ring, where = cluster) =>
-  Buffer.from(decryptObject(by, where, what, bytes, 'x'));
+  Buffer.from(decryptMetadataObject(by, where, what, bytes, 'x'));
 
 describe.each([
   ['a table', TABLE],

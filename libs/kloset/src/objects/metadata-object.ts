@@ -18,7 +18,7 @@ export interface MetadataKind {
  * Encrypts a table, note or configuration: a 9-byte header, followed by the compressed and encrypted content.
  * An object that is not named after its digest also gets a SHA-256 trailer.
  */
-export function encryptObject(
+export function encryptMetadataObject(
   ring: KeyRing,
   cluster: string,
   objectKind: MetadataKind,
@@ -39,7 +39,7 @@ export function encryptObject(
  * @param name the object's name in the store, for errors
  * @throws `object.rotten`, `object.malformed`, `store.newer-format`, `seal.does-not-open`, `key.epoch`
  */
-export function decryptObject(
+export function decryptMetadataObject(
   ring: KeyRing,
   cluster: string,
   objectKind: MetadataKind,
@@ -48,14 +48,14 @@ export function decryptObject(
 ): Uint8Array {
   const body = objectKind.id === '' ? bytes : verifyAndStripChecksumTrailer(bytes, name);
   const epoch = decodeHeader(objectKind.magic, body, name);
-  const plaintext = decryptMetadata(
+  const compressedPlaintext = decryptMetadata(
     {
       key: ring.metadataKey(cluster, epoch),
       context: buildEncryptionContext(ring.store, cluster, objectKind, epoch),
     },
     body.subarray(HEADER_BYTES),
   );
-  return decompressWithSizePrefix(plaintext, name);
+  return decompressWithSizePrefix(compressedPlaintext, name);
 }
 
 function buildEncryptionContext(
@@ -97,9 +97,9 @@ export function compressWithSizePrefix(parts: readonly Uint8Array[]): Uint8Array
 export function decompressWithSizePrefix(packed: Uint8Array, description: string): Uint8Array {
   const buffer = Buffer.from(packed.buffer, packed.byteOffset, packed.byteLength);
   try {
-    const size = buffer.readUInt32LE(0);
-    if (size > MAX_UNPACKED_BYTES) throw new RangeError(`it claims ${size} bytes`);
-    return decompress(buffer.subarray(4), size);
+    const uncompressedSize = buffer.readUInt32LE(0);
+    if (uncompressedSize > MAX_UNPACKED_BYTES) throw new RangeError(`it claims ${uncompressedSize} bytes`);
+    return decompress(buffer.subarray(4), uncompressedSize);
   } catch (cause) {
     throw new KlosetStoreError('object.malformed', `${description} does not decompress`, {
       cause,

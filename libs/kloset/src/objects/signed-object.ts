@@ -72,14 +72,14 @@ export function parseSignedObject(
   name: string,
 ): { readonly epoch: number; readonly body: Uint8Array } {
   const epoch = decodeHeader(magic, bytes, name);
-  const content = verifyAndStripChecksumTrailer(bytes, name);
-  const signatureOffset = content.length - SIGNATURE_BYTES;
+  const bytesWithoutTrailer = verifyAndStripChecksumTrailer(bytes, name);
+  const signatureOffset = bytesWithoutTrailer.length - SIGNATURE_BYTES;
   if (signatureOffset < HEADER_BYTES) {
     throw new KlosetStoreError('object.malformed', `${name} is too short to contain a signature`, {
       context: { object: name },
     });
   }
-  return { epoch, body: content.subarray(HEADER_BYTES, signatureOffset) };
+  return { epoch, body: bytesWithoutTrailer.subarray(HEADER_BYTES, signatureOffset) };
 }
 
 function buildSignatureContext(

@@ -5,7 +5,7 @@ import { type NeededObject, type SnapshotMap } from '../format/snapshot-map.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
-import { decryptMap, decryptSummary, parseSnapshotRecord, encryptRecord } from './snapshot-record.ts';
+import { decryptSnapshotMap, decryptSummary, parseSnapshotRecord, encryptRecord } from './snapshot-record.ts';
 
 const bundle = createMasterBundle();
 const ring = createOwnerRing(bundle);
@@ -42,7 +42,7 @@ function opened(bytes: Uint8Array, id = summary.id, by = ring, where = cluster) 
   return {
     record,
     summary: decryptSummary(by, where, id, record, 'x'),
-    map: decryptMap(by, where, id, record, 'x'),
+    map: decryptSnapshotMap(by, where, id, record, 'x'),
   };
 }
 
@@ -86,14 +86,14 @@ describe('a snapshot record', () => {
     const renamed = summary.id.replace(/.$/, '0');
     expect(await captureErrorCode(() => opened(object, renamed))).toBe('seal.does-not-open');
     const record = parseSnapshotRecord(object, 'x');
-    expect(await captureErrorCode(() => decryptMap(ring, cluster, renamed, record, 'x'))).toBe(
+    expect(await captureErrorCode(() => decryptSnapshotMap(ring, cluster, renamed, record, 'x'))).toBe(
       'seal.does-not-open',
     );
     const elsewhere = ring.getClusterId('test');
     expect(await captureErrorCode(() => opened(object, summary.id, ring, elsewhere))).toBe(
       'seal.does-not-open',
     );
-    expect(await captureErrorCode(() => decryptMap(ring, elsewhere, summary.id, record, 'x'))).toBe(
+    expect(await captureErrorCode(() => decryptSnapshotMap(ring, elsewhere, summary.id, record, 'x'))).toBe(
       'seal.does-not-open',
     );
     const stranger = createOwnerRing(createMasterBundle());
@@ -126,7 +126,7 @@ describe('a snapshot record', () => {
     const forged = Buffer.concat(appendChecksumTrailer([head, encryptedSummary, encryptedMap, shorter]));
     const record = parseSnapshotRecord(forged, 'x');
     expect(record.needs.at(-1)).toMatchObject({ size: 8 });
-    expect(await captureErrorCode(() => decryptMap(ring, cluster, summary.id, record, 'x'))).toBe(
+    expect(await captureErrorCode(() => decryptSnapshotMap(ring, cluster, summary.id, record, 'x'))).toBe(
       'seal.does-not-open',
     );
   });

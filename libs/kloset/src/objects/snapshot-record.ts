@@ -71,12 +71,12 @@ export function encryptRecord(
     buildMapContextId(summary.id, encodedNeededObjects),
     encodeSnapshotMap(map, neededObjects),
   );
-  const head = Buffer.alloc(HEAD_BYTES);
-  head.set(encodeHeader('KLS', ring.epoch));
+  const headerAndSizes = Buffer.alloc(HEAD_BYTES);
+  headerAndSizes.set(encodeHeader('KLS', ring.epoch));
   [encryptedSummary, encryptedMap, encodedNeededObjects].forEach((part, i) =>
-    head.writeUInt32LE(part.length, HEADER_BYTES + i * 4),
+    headerAndSizes.writeUInt32LE(part.length, HEADER_BYTES + i * 4),
   );
-  return appendChecksumTrailer([head, encryptedSummary, encryptedMap, encodedNeededObjects]);
+  return appendChecksumTrailer([headerAndSizes, encryptedSummary, encryptedMap, encodedNeededObjects]);
 }
 
 /** The parts of a record that can be parsed without a key. */
@@ -94,8 +94,8 @@ export function parseSnapshotRecord(bytes: Uint8Array, name: string): PlainRecor
   const epoch = decodeHeader('KLS', bytes, name);
   const body = verifyAndStripChecksumTrailer(bytes, name);
   const reader = new ByteReader(body.subarray(HEADER_BYTES), name);
-  const sizes = [reader.u32(), reader.u32(), reader.u32()];
-  const [encryptedSummary, encryptedMap, encodedNeededObjects] = sizes.map((size) =>
+  const partSizes = [reader.u32(), reader.u32(), reader.u32()];
+  const [encryptedSummary, encryptedMap, encodedNeededObjects] = partSizes.map((size) =>
     reader.readBytes(size),
   ) as [Uint8Array, Uint8Array, Uint8Array];
   reader.requireEnd();
@@ -127,7 +127,7 @@ export function decryptSummary(
 }
 
 /** @throws `seal.does-not-open`, `object.malformed`, `store.newer-format`, `key.epoch` */
-export function decryptMap(
+export function decryptSnapshotMap(
   ring: KeyRing,
   cluster: string,
   id: string,

@@ -95,10 +95,13 @@ async function requireNoStore(storage: Storage): Promise<void> {
 
 async function writeStoreFiles(store: Store, keyFiles: readonly KeyFile[]): Promise<void> {
   const { storage } = store;
-  const bytes = encodeStoreFile(buildStoreFile(store));
+  const storeFileBytes = encodeStoreFile(buildStoreFile(store));
   for (const { name, bytes: encryptedBytes } of keyFiles) await storage.put(name, encryptedBytes);
   // An identical existing file counts as success, because a write that is retried after a lost response finds its own file.
-  if ((await storage.put(STORE_FILE, bytes)) === 'exists' && !(await hasIdenticalStoreFile(storage, bytes))) {
+  if (
+    (await storage.put(STORE_FILE, storeFileBytes)) === 'exists' &&
+    !(await hasIdenticalStoreFile(storage, storeFileBytes))
+  ) {
     throw storeExistsError(storage.url);
   }
 }
@@ -116,11 +119,11 @@ async function hasIdenticalStoreFile(storage: Storage, bytes: Uint8Array): Promi
 async function removeKeyFilesOfFailedInit(
   storage: Storage,
   keyFiles: readonly KeyFile[],
-  bytes: Uint8Array,
+  storeFileBytes: Uint8Array,
   onKeyFileLeftBehind: ((sentence: string) => void) | undefined,
 ): Promise<void> {
   try {
-    if (await hasIdenticalStoreFile(storage, bytes)) return;
+    if (await hasIdenticalStoreFile(storage, storeFileBytes)) return;
   } catch {
     // Keep the key files, because the store may have been created.
     return;
@@ -150,37 +153,38 @@ export async function openStore(
   storage: Storage,
   { cache, onRecovered, warn, expectedIds }: OpenStoreOptions = {},
 ): Promise<Store> {
-  let file: StoreFile;
+  let storeFile: StoreFile;
   let rootFileCopies: readonly RootFilesCopy[] | undefined;
   try {
-    file = await readObject({ storage, onRecovered }, STORE_FILE, MAX_STORE_FILE_BYTES, (bytes) =>
+    storeFile = await readObject({ storage, onRecovered }, STORE_FILE, MAX_STORE_FILE_BYTES, (bytes) =>
       decodeStoreFile(bytes, storage.url),
     );
   } catch (error) {
     if (!isObjectError(error) || error.code === 'store.newer-format') throw error;
-    const knownIds = (await expectedIds?.()) ?? [];
-    rootFileCopies = await tryFindRootCopies(storage, knownIds);
+    const expectedStoreIds = (await expectedIds?.()) ?? [];
+    rootFileCopies = await tryFindRootCopies(storage, expectedStoreIds);
     const [rootFilesCopy] = rootFileCopies;
-    file = rootFilesCopy?.storeFile ?? (await reconstructStoreFile(storage, knownIds, error));
+    storeFile = rootFilesCopy?.storeFile ?? (await reconstructStoreFile(storage, expectedStoreIds, error));
     const fallbackText =
       rootFilesCopy === undefined
-        ? `The store is assumed to be ${file.store}`
+        ? `The store is assumed to be ${storeFile.store}`
         : `Its copy in ${rootFilesCopy.name} is used`;
     warn?.(`${ensureTrailingPeriod(error.message)} ${fallbackText}.`);
   }
   const store: Store = {
     storage,
-    id: file.store,
-    created: file.created,
-    cache: cache && createDiskCache(file.store, cache),
+    id: storeFile.store,
+    created: storeFile.created,
+    cache: cache && createDiskCache(storeFile.store, cache),
     onRecovered,
     warn,
   };
   if (rootFileCopies === undefined) return store;
-  let restorePromise: Promise<void> | undefined;
+  let rootFilesRestorePromise: Promise<void> | undefined;
   const storeOpenedFromCopy: Store = {
     ...store,
-    restoreRootFiles: () => (restorePromise ??= restoreLostRootFiles(storeOpenedFromCopy, rootFileCopies)),
+    restoreRootFiles: () =>
+      (rootFilesRestorePromise ??= restoreLostRootFiles(storeOpenedFromCopy, rootFileCopies)),
   };
   return storeOpenedFromCopy;
 }
@@ -191,10 +195,10 @@ export async function openStore(
  */
 async function tryFindRootCopies(
   storage: Storage,
-  knownIds: readonly string[],
+  expectedStoreIds: readonly string[],
 ): Promise<readonly RootFilesCopy[]> {
   try {
-    return await findRootCopies(storage, knownIds);
+    return await findRootCopies(storage, expectedStoreIds);
   } catch (error) {
     if (isStorageError(error) && isObjectError(error)) return [];
     throw error;
@@ -216,20 +220,20 @@ function storeExistsError(url: string): KlosetStoreError {
  */
 async function reconstructStoreFile(
   storage: Storage,
-  knownIds: readonly string[],
+  expectedStoreIds: readonly string[],
   error: KlosetStoreError | StorageError,
 ): Promise<StoreFile> {
   if (error.code !== 'object.missing') throw error;
   const { url } = storage;
-  const firstListedObject = await findOldestKeyOrClusterObject(storage);
-  if (firstListedObject === undefined) {
+  const oldestObject = await findOldestKeyOrClusterObject(storage);
+  if (oldestObject === undefined) {
     throw new KlosetStoreError('store.not-a-store', `${url} is not a store: it has no ${STORE_FILE}`, {
       advice: 'Check the store URL, or create a store there with `etcd-kloset init`.',
     });
   }
-  const [id, ...otherIds] = knownIds;
-  if (id !== undefined && otherIds.length === 0) {
-    return buildStoreFile({ id, created: firstListedObject.modified.toISOString() });
+  const [id, ...otherStoreIds] = expectedStoreIds;
+  if (id !== undefined && otherStoreIds.length === 0) {
+    return buildStoreFile({ id, created: oldestObject.modified.toISOString() });
   }
   throw new KlosetStoreError(
     'store.not-a-store',
@@ -244,14 +248,13 @@ async function reconstructStoreFile(
 }
 
 async function findOldestKeyOrClusterObject(storage: Storage): Promise<ObjectInfo | undefined> {
-  let firstListedObject: ObjectInfo | undefined;
+  let oldestObject: ObjectInfo | undefined;
   for (const prefix of [KEYS_PREFIX, CLUSTERS_PREFIX]) {
     for await (const info of storage.list(prefix)) {
-      if (firstListedObject === undefined || info.modified < firstListedObject.modified)
-        firstListedObject = info;
+      if (oldestObject === undefined || info.modified < oldestObject.modified) oldestObject = info;
       if (prefix === CLUSTERS_PREFIX) break;
     }
-    if (firstListedObject !== undefined) return firstListedObject;
+    if (oldestObject !== undefined) return oldestObject;
   }
   return undefined;
 }

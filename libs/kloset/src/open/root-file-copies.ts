@@ -13,7 +13,7 @@ import {
 import { digestInKeyFileName } from '../keys/key-file.ts';
 import {
   createRemovalMarker,
-  parseRemovalMarkerName,
+  parseRemovedKeyFileDigest,
   withoutRemovedKeyFiles,
 } from '../keys/key-removal-marker.ts';
 import { type MasterBundle } from '../keys/master-bundle.ts';
@@ -86,17 +86,18 @@ export async function renewRootCopyIfDue(
   { roots: rootCopyTimes }: Pick<ClusterListing, 'roots'>,
   now = new Date(),
 ): Promise<void> {
-  const [newestCopy] = [...rootCopyTimes].sort(([, a], [, b]) => +b - +a);
-  if (newestCopy !== undefined && +now - +newestCopy[1] < RENEWED_AFTER_MS) return;
+  const [newestCopyIdAndTime] = [...rootCopyTimes].sort(([, a], [, b]) => +b - +a);
+  if (newestCopyIdAndTime !== undefined && +now - +newestCopyIdAndTime[1] < RENEWED_AFTER_MS) return;
   await runBestEffort(
     store,
     'The copies of kloset.json and the key files were not renewed',
     async (signal) => {
       const { storage } = store;
       const previousCopy =
-        newestCopy && (await readRootCopy(storage, rootCopyName(id, newestCopy[0]), signal));
-      const copies = previousCopy?.storeFile.store === store.id ? [previousCopy] : [];
-      const files = await restoreAndReadRootFiles(store, copies, signal);
+        newestCopyIdAndTime &&
+        (await readRootCopy(storage, rootCopyName(id, newestCopyIdAndTime[0]), signal));
+      const usableRootCopies = previousCopy?.storeFile.store === store.id ? [previousCopy] : [];
+      const files = await restoreAndReadRootFiles(store, usableRootCopies, signal);
       await storage.put(
         rootCopyName(id, newTimestampedId(now)),
         encodeRootCopy(buildStoreFile(store), files, now),
@@ -117,13 +118,13 @@ export async function writeRootCopies(store: Store, now: Date): Promise<void> {
     store,
     'The copies of kloset.json and the key files were not renewed',
     async (signal) => {
-      const bytes = encodeRootCopy(
+      const encodedRootCopy = encodeRootCopy(
         buildStoreFile(store),
         await restoreAndReadRootFiles(store, [], signal),
         now,
       );
       await mapConcurrently(await listClusterIds(store), CLUSTER_CONCURRENCY, (cluster) =>
-        store.storage.put(rootCopyName(cluster, newTimestampedId(now)), bytes, { signal }),
+        store.storage.put(rootCopyName(cluster, newTimestampedId(now)), encodedRootCopy, { signal }),
       );
     },
   );
@@ -135,20 +136,20 @@ async function restoreAndReadRootFiles(
   copies: readonly RootFilesCopy[],
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Uint8Array>> {
-  const knownFiles = new Map(copies.flatMap(({ files }) => [...files]));
+  const filesFromCopies = new Map(copies.flatMap(({ files }) => [...files]));
   let existingFiles: readonly ObjectInfo[];
   try {
     existingFiles = await listRootFiles(store.storage, signal);
   } catch (error) {
     // Credentials that are limited to one cluster's folder cannot see newer files, so reuse the known ones.
-    if (isStorageError(error) && error.code === 'storage.denied') return knownFiles;
+    if (isStorageError(error) && error.code === 'storage.denied') return filesFromCopies;
     throw error;
   }
   const lostFiles = findLostRootFiles(copies, collectObjectNames(existingFiles));
   const hasStoreFile = (await store.storage.stat(STORE_FILE, { signal })) !== undefined;
   await writeBackRootFiles(store, hasStoreFile ? lostFiles : withStoreFile(store, lostFiles), signal);
   const files = new Map([
-    ...(await readIntactRootFiles(store.storage, existingFiles, knownFiles, signal)),
+    ...(await readIntactRootFiles(store.storage, existingFiles, filesFromCopies, signal)),
     ...lostFiles,
   ]);
   warnIfNoKeyFile(store, [...files.keys()]);
@@ -211,7 +212,7 @@ export async function writeBackRootFiles(
     }
   }
   const restoredNames = writtenNames.filter(
-    (name) => parseRemovalMarkerName(stripKeysPrefix(name)) === undefined,
+    (name) => parseRemovedKeyFileDigest(stripKeysPrefix(name)) === undefined,
   );
   if (restoredNames.length === 0) return;
   const removalHint = restoredNames.some((name) => parseObjectName(name).kind === 'key')
@@ -235,20 +236,23 @@ export async function findObsoleteRootCopies(
   signal?: AbortSignal,
 ): Promise<string[]> {
   if (rootCopyTimes.size <= MAX_COPIES) return [];
-  const newestFirst = [...rootCopyTimes]
+  const copyNamesNewestFirst = [...rootCopyTimes]
     .sort(([, a], [, b]) => +b - +a)
-    .map(([each]) => rootCopyName(id, each));
+    .map(([copyId]) => rootCopyName(id, copyId));
   const listedFiles = await listRootFiles(store.storage, signal);
   const keyFiles = listedFiles.filter(({ name }) => name.startsWith(KEYS_PREFIX));
   const currentKeyFileNames = withoutRemovedKeyFiles(keyFiles.map(({ name }) => stripKeysPrefix(name)));
   let completeCopyCount = 0;
-  for (const [index, name] of newestFirst.entries()) {
+  for (const [index, name] of copyNamesNewestFirst.entries()) {
     const copy =
       currentKeyFileNames.length === 0 ? undefined : await readRootCopy(store.storage, name, signal);
     const belongsToThisStore = copy?.storeFile.store === store.id;
-    if (belongsToThisStore && currentKeyFileNames.every((each) => copy.files.has(KEYS_PREFIX + each)))
+    if (
+      belongsToThisStore &&
+      currentKeyFileNames.every((keyFileName) => copy.files.has(KEYS_PREFIX + keyFileName))
+    )
       completeCopyCount++;
-    if (completeCopyCount === 2) return newestFirst.slice(index + 1);
+    if (completeCopyCount === 2) return copyNamesNewestFirst.slice(index + 1);
   }
   return [];
 }
@@ -269,7 +273,9 @@ export async function removeKeyFiles(
 ): Promise<string[]> {
   const { storage } = store;
   const alreadyMarkedDigests = new Set(
-    (await listRootFiles(storage, signal)).map(({ name }) => parseRemovalMarkerName(stripKeysPrefix(name))),
+    (await listRootFiles(storage, signal)).map(({ name }) =>
+      parseRemovedKeyFileDigest(stripKeysPrefix(name)),
+    ),
   );
   for (const name of names) {
     if (alreadyMarkedDigests.has(digestInKeyFileName(name))) continue;
@@ -279,9 +285,11 @@ export async function removeKeyFiles(
   const remainingFiles = (await listRootFiles(storage, signal)).filter(
     ({ name }) => !names.includes(stripKeysPrefix(name)),
   );
-  const files = await readIntactRootFiles(storage, remainingFiles, new Map(), signal);
-  const failures = await mapConcurrently(await listClusterIds(store), CLUSTER_CONCURRENCY, (cluster) =>
-    replaceRootCopiesOfCluster(store, cluster, files, now, signal),
+  const intactRootFiles = await readIntactRootFiles(storage, remainingFiles, new Map(), signal);
+  const failureMessagesPerCluster = await mapConcurrently(
+    await listClusterIds(store),
+    CLUSTER_CONCURRENCY,
+    (cluster) => replaceRootCopiesOfCluster(store, cluster, intactRootFiles, now, signal),
   );
   for (const name of names) {
     try {
@@ -293,7 +301,7 @@ export async function removeKeyFiles(
       throw error;
     }
   }
-  return failures.flat();
+  return failureMessagesPerCluster.flat();
 }
 
 /** Writes the new copy before deleting the old ones, so that a cluster always has one. */
@@ -305,10 +313,10 @@ async function replaceRootCopiesOfCluster(
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const { storage } = store;
-  const olderCopies: string[] = [];
+  const oldCopyNames: string[] = [];
   for await (const { name } of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal }))
-    olderCopies.push(name);
-  if (olderCopies.length === 0) return [];
+    oldCopyNames.push(name);
+  if (oldCopyNames.length === 0) return [];
   await storage.put(
     rootCopyName(cluster, newTimestampedId(now)),
     encodeRootCopy(buildStoreFile(store), files, now),
@@ -316,16 +324,16 @@ async function replaceRootCopiesOfCluster(
       signal,
     },
   );
-  const failures: string[] = [];
-  for (const name of olderCopies) {
+  const failureMessages: string[] = [];
+  for (const name of oldCopyNames) {
     try {
       await storage.delete(name, { signal });
     } catch (error) {
       if (!isObjectError(error)) throw error;
-      failures.push(`${name} could not be deleted: ${describeError(error)}`);
+      failureMessages.push(`${name} could not be deleted: ${describeError(error)}`);
     }
   }
-  return failures;
+  return failureMessages;
 }
 
 /**
@@ -354,13 +362,13 @@ async function readIntactRootFiles(
 ): Promise<Map<string, Buffer>> {
   let totalBytes = 0;
   const filesWithinLimit = listedFiles.filter(({ size }) => (totalBytes += size) <= MAX_BYTES);
-  const contents = await mapConcurrently(filesWithinLimit, READ_CONCURRENCY, async ({ name }) => {
+  const intactFileEntries = await mapConcurrently(filesWithinLimit, READ_CONCURRENCY, async ({ name }) => {
     const fileBytes =
       knownFiles.get(name) ??
       (await ignoreObjectError(readUnverifiedObject({ storage }, name, MAX_BYTES, signal)));
     return fileBytes !== undefined && isIntactRootFile(name, fileBytes) ? ([[name, fileBytes]] as const) : [];
   });
-  return new Map(contents.flat());
+  return new Map(intactFileEntries.flat());
 }
 
 async function runBestEffort(
@@ -368,11 +376,11 @@ async function runBestEffort(
   failureMessage: string,
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  const timeoutSignal = AbortSignal.timeout(TIMEOUT_MS);
   try {
-    await unlessAborted(work(timeout), timeout);
+    await unlessAborted(work(timeoutSignal), timeoutSignal);
   } catch (error) {
-    if (!isKlosetError(error) && !timeout.aborted) throw error;
+    if (!isKlosetError(error) && !timeoutSignal.aborted) throw error;
     // The surrounding operation has failed and closed the storage. It reports its own error.
     if (isStorageError(error) && error.code === 'storage.closed') return;
     warn?.(`${failureMessage}: ${describeError(error)}`);

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
@@ -7,7 +7,7 @@ import { clusterPrefix, KEYS_PREFIX, parseObjectName, STORE_FILE } from '../form
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { verifyAndStripChecksumTrailer, appendChecksumTrailer } from '../crypto/digests.ts';
 import { parseKeyFileEpoch, requireKeyFileMatchesDigest, digestInKeyFileName } from '../keys/key-file.ts';
-import { parseRemovalMarkerName } from '../keys/key-removal-marker.ts';
+import { parseRemovedKeyFileDigest } from '../keys/key-removal-marker.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { readUnverifiedObject, listWithinMemoryLimit } from '../store/read-object.ts';
 import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
@@ -134,12 +134,12 @@ export function decodeRootCopy(bytes: Uint8Array, name: string): RootFilesCopy {
     'is not a copy of the root files of a store',
   );
   const files = new Map(
-    Object.entries(parsedCopy.files).map(([each, base64]) => [each, Buffer.from(base64, 'base64')]),
+    Object.entries(parsedCopy.files).map(([fileName, base64]) => [fileName, Buffer.from(base64, 'base64')]),
   );
   return {
     name,
     storeFile: decodeStoreFile(files.get(STORE_FILE)!, name),
-    files: new Map([...files].filter(([each, fileBytes]) => isIntactRootFile(each, fileBytes))),
+    files: new Map([...files].filter(([fileName, fileBytes]) => isIntactRootFile(fileName, fileBytes))),
   };
 }
 
@@ -167,13 +167,15 @@ export function findLostRootFiles(
   copies: readonly RootFilesCopy[],
   listedNames: ReadonlySet<string>,
 ): Map<string, Buffer> {
-  const allFiles = new Map(copies.flatMap(({ files }) => [...files]));
+  const filesFromCopies = new Map(copies.flatMap(({ files }) => [...files]));
   const stripKeysPrefix = (name: string): string => name.slice(KEYS_PREFIX.length);
   const removedDigests = new Set(
-    [...listedNames, ...allFiles.keys()].map((name) => parseRemovalMarkerName(stripKeysPrefix(name))),
+    [...listedNames, ...filesFromCopies.keys()].map((name) =>
+      parseRemovedKeyFileDigest(stripKeysPrefix(name)),
+    ),
   );
   return new Map(
-    [...allFiles].filter(([name]) => {
+    [...filesFromCopies].filter(([name]) => {
       const keyFileDigest = digestInKeyFileName(stripKeysPrefix(name));
       return !listedNames.has(name) && (keyFileDigest === undefined || !removedDigests.has(keyFileDigest));
     }),
@@ -191,23 +193,23 @@ export async function findRootCopies(
   expectedIds: readonly string[],
   signal?: AbortSignal,
 ): Promise<RootFilesCopy[]> {
-  const isExpected = ({ storeFile }: RootFilesCopy): boolean =>
+  const isFromExpectedStore = ({ storeFile }: RootFilesCopy): boolean =>
     expectedIds.length === 0 || expectedIds.includes(storeFile.store);
   const readableCopies: RootFilesCopy[] = [];
-  const searchCluster = (cluster: string): Promise<RootFilesCopy | undefined> =>
-    findBestRootCopy(storage, cluster, isExpected, signal);
-  for await (const { result } of mapInOrder(
+  const findCopyInCluster = (cluster: string): Promise<RootFilesCopy | undefined> =>
+    findBestRootCopy(storage, cluster, isFromExpectedStore, signal);
+  for await (const { result } of mapConcurrentlyInOrder(
     await listClusterIds({ storage }),
     CLUSTER_CONCURRENCY,
-    searchCluster,
+    findCopyInCluster,
   )) {
     if (result !== undefined) readableCopies.push(result);
-    if (readableCopies.length >= ENOUGH_CLUSTERS && readableCopies.some(isExpected)) break;
+    if (readableCopies.length >= ENOUGH_CLUSTERS && readableCopies.some(isFromExpectedStore)) break;
   }
-  const matchingCopies = readableCopies.filter(isExpected);
+  const matchingCopies = readableCopies.filter(isFromExpectedStore);
   const candidates = matchingCopies.length > 0 ? matchingCopies : readableCopies;
-  const ids = new Set(candidates.map(({ storeFile }) => storeFile.store));
-  if (ids.size > 1) throw ambiguousCopiesError(storage.url, [...ids]);
+  const storeIds = new Set(candidates.map(({ storeFile }) => storeFile.store));
+  if (storeIds.size > 1) throw ambiguousCopiesError(storage.url, [...storeIds]);
   return candidates;
 }
 
@@ -217,21 +219,21 @@ async function findBestRootCopy(
   isExpected: (copy: RootFilesCopy) => boolean,
   signal: AbortSignal | undefined,
 ): Promise<RootFilesCopy | undefined> {
-  const listedFiles: ObjectInfo[] = [];
+  const listedCopies: ObjectInfo[] = [];
   for await (const listedObject of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, {
     signal,
   })) {
-    if (parseObjectName(listedObject.name).kind === 'roots') listedFiles.push(listedObject);
+    if (parseObjectName(listedObject.name).kind === 'roots') listedCopies.push(listedObject);
   }
-  const newestFirst = listedFiles.sort((a, b) => +b.modified - +a.modified).map(({ name }) => name);
-  const olderCopies = newestFirst.splice(TRIED_FROM_EACH_END).slice(-TRIED_FROM_EACH_END);
-  let firstCopy: RootFilesCopy | undefined;
-  for (const name of [...newestFirst, ...olderCopies]) {
+  const newestCopyNames = listedCopies.sort((a, b) => +b.modified - +a.modified).map(({ name }) => name);
+  const oldestCopyNames = newestCopyNames.splice(TRIED_FROM_EACH_END).slice(-TRIED_FROM_EACH_END);
+  let firstReadableCopy: RootFilesCopy | undefined;
+  for (const name of [...newestCopyNames, ...oldestCopyNames]) {
     const copy = await readRootCopy(storage, name, signal);
     if (copy !== undefined && isExpected(copy)) return copy;
-    firstCopy ??= copy;
+    firstReadableCopy ??= copy;
   }
-  return firstCopy;
+  return firstReadableCopy;
 }
 
 /**
@@ -264,6 +266,6 @@ export function isOwnerKeyFile(name: string): boolean {
   return (
     name.startsWith(KEYS_PREFIX) &&
     parseKeyFileEpoch(fileName) === undefined &&
-    parseRemovalMarkerName(fileName) === undefined
+    parseRemovedKeyFileDigest(fileName) === undefined
   );
 }

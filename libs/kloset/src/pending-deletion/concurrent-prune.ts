@@ -37,18 +37,18 @@ export interface PruneWaitOptions {
  */
 export async function requireSnapshotSurvivesPrune(
   folder: Folder,
-  snapshot: string,
+  snapshotId: string,
   options: PruneWaitOptions = {},
 ): Promise<void> {
   const { storage } = folder.store;
   const recordExists = async (): Promise<boolean> =>
-    (await storage.stat(snapshotRecordName(folder.id, snapshot))) !== undefined;
+    (await storage.stat(snapshotRecordName(folder.id, snapshotId))) !== undefined;
   if (await recordExists()) {
-    const listTimesById = await listDeletionListTimes(folder, options.signal);
+    const deletionListTimesById = await listDeletionListTimes(folder, options.signal);
     const now = await readStoreClock(folder.store);
-    const { digest } = buildDeletionEntryForRecord(snapshot);
-    const announcementTimesMs = [Math.min(+now, findLastFlagDeletionTime(listTimesById, 'records'))];
-    for (const [id, writtenAt] of listTimesById) {
+    const { digest } = buildDeletionEntryForRecord(snapshotId);
+    const announcementTimesMs = [Math.min(+now, findLastFlagDeletionTime(deletionListTimesById, 'records'))];
+    for (const [id, writtenAt] of deletionListTimesById) {
       if (+now - +writtenAt >= getDeletionTimings(folder.store).deletionWindowMs) continue;
       if ((await tryReadDeletionList(folder, id)).some((each) => each.digest === digest))
         announcementTimesMs.push(+writtenAt);
@@ -58,10 +58,10 @@ export async function requireSnapshotSurvivesPrune(
   }
   throw new KlosetStoreError(
     'snapshot.not-found',
-    `${snapshot} no longer exists: a prune has deleted its record`,
+    `${snapshotId} no longer exists: a prune has deleted its record`,
     {
       advice: 'Use `etcd-kloset copy` to get it from another store that has it.',
-      context: { snapshot },
+      context: { snapshot: snapshotId },
     },
   );
 }
@@ -79,8 +79,8 @@ async function waitForRunningPrunes(
   now: Date,
   { signal, onWait }: PruneWaitOptions,
 ): Promise<boolean> {
-  const lastWriteMs = writeTimes.reduce<number>((latest, time) => Math.max(latest, +time), 0);
-  const remainingWaitMs = lastWriteMs + getDeletionTimings(store).deletionWindowMs - now.getTime();
+  const lastAnnouncedAtMs = writeTimes.reduce<number>((latest, time) => Math.max(latest, +time), 0);
+  const remainingWaitMs = lastAnnouncedAtMs + getDeletionTimings(store).deletionWindowMs - now.getTime();
   if (remainingWaitMs <= 0) return false;
   onWait?.(
     `a prune is running in ${store.storage.url}: waiting ${Math.ceil(remainingWaitMs / 1000)} s for it to finish its deletions`,
@@ -113,10 +113,10 @@ export async function listReusableObjects(
   options: PruneWaitOptions = {},
 ): Promise<ReusableObjects> {
   const { graceMs, maxBackupMs, deletionWindowMs } = getDeletionTimings(folder.store);
-  const listTimesById = await listDeletionListTimes(folder, options.signal);
+  const deletionListTimesById = await listDeletionListTimes(folder, options.signal);
   const storeTime = await readStoreClock(folder.store);
   const expiringObjects = new Map<string, NeededObject>();
-  for (const [id, writtenAt] of listTimesById) {
+  for (const [id, writtenAt] of deletionListTimesById) {
     // Skip a recent deletion list, because its grace period outlasts the time that the copy has to write its record.
     if (+storeTime - +writtenAt < graceMs - maxBackupMs - deletionWindowMs) continue;
     for (const object of await tryReadDeletionList(folder, id)) expiringObjects.set(object.digest, object);
@@ -152,11 +152,16 @@ export async function protectFromPrune(
   const neededDigests = new Set(neededObjects.map(({ digest }) => digest));
   if (!expiringObjects.some(({ digest }) => neededDigests.has(digest)))
     return isListingStale ? { since: listedAt, listing, expiring: expiringObjects } : previousReusable;
-  const listTimesById = await listDeletionListTimes(folder, options.signal);
+  const deletionListTimesById = await listDeletionListTimes(folder, options.signal);
   // Protect all expiring objects, even those that this record does not need, so that the next copied snapshot does not
   // have to wait again.
   await restartGracePeriod(folder, expiringObjects, listedAt);
-  await waitForRunningPrunes(folder, [...listTimesById.values()], await readStoreClock(store), options);
+  await waitForRunningPrunes(
+    folder,
+    [...deletionListTimesById.values()],
+    await readStoreClock(store),
+    options,
+  );
   return { since: listedAt, listing: await listClusterObjects(folder, options.signal), expiring: [] };
 }
 
@@ -179,20 +184,25 @@ export async function waitForPrunesAndListObjects(
 ): Promise<ClusterListing> {
   const listing = await listClusterObjects(folder, options.signal);
   const { maxBackupMs, deletionWindowMs } = getDeletionTimings(folder.store);
-  const getArrivalMs = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
+  const getRecordWrittenAtMs = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
   const getStartToCommitMs = (id: string): number =>
-    getArrivalMs(id) - +(startTimesBySnapshot.get(id) ?? NaN);
+    getRecordWrittenAtMs(id) - +(startTimesBySnapshot.get(id) ?? NaN);
   const isBackupSafeFromPrune = (id: string): boolean => {
     if (options.backup === undefined || !(getStartToCommitMs(id) <= maxBackupMs / 2)) return false;
     // A prune that did not see the new record still saw the parent snapshot, and so keeps the reused objects. The
     // objects that the backup uploaded are too recent to be deleted.
-    const { parent } = options.backup;
-    return parent === undefined || getArrivalMs(parent) + deletionWindowMs <= getArrivalMs(id);
+    const { parent: parentSnapshotId } = options.backup;
+    return (
+      parentSnapshotId === undefined ||
+      getRecordWrittenAtMs(parentSnapshotId) + deletionWindowMs <= getRecordWrittenAtMs(id)
+    );
   };
   const flagDeletedAtMs = findLastFlagDeletionTime(listing.deletionLists, 'data');
   const announcementTimesMs = [...startTimesBySnapshot.keys()]
-    .filter((id) => flagDeletedAtMs + deletionWindowMs > getArrivalMs(id) && !isBackupSafeFromPrune(id))
-    .map((id) => Math.min(flagDeletedAtMs, getArrivalMs(id)));
+    .filter(
+      (id) => flagDeletedAtMs + deletionWindowMs > getRecordWrittenAtMs(id) && !isBackupSafeFromPrune(id),
+    )
+    .map((id) => Math.min(flagDeletedAtMs, getRecordWrittenAtMs(id)));
   const hasLateCommit = [...startTimesBySnapshot.keys()].some((id) => getStartToCommitMs(id) > maxBackupMs);
   if (!hasLateCommit && announcementTimesMs.length === 0) return listing;
   const deletionListTimes = hasLateCommit

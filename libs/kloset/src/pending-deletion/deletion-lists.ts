@@ -27,8 +27,8 @@ const MAX_LIST_ENTRIES = 100_000;
  * Returns the list entry for a snapshot record that is about to be deleted. It looks like an empty table, so
  * that older versions ignore it.
  */
-export function buildDeletionEntryForRecord(snapshot: string): NeededObject {
-  return { kind: 'table', digest: hash('sha256', snapshot, 'hex'), size: 0 };
+export function buildDeletionEntryForRecord(snapshotId: string): NeededObject {
+  return { kind: 'table', digest: hash('sha256', snapshotId, 'hex'), size: 0 };
 }
 
 /**
@@ -42,9 +42,9 @@ export async function putDeletionList(
   objects: readonly NeededObject[],
   now: Date,
 ): Promise<void> {
-  const { ring, id: folder } = cluster;
+  const { ring, id: clusterId } = cluster;
   await putDeletionListsInBatches(cluster, objects, now, (id, body) =>
-    signObject(ring, folder, { magic: 'KLD', kind: 'doomed', id }, body),
+    signObject(ring, clusterId, { magic: 'KLD', kind: 'doomed', id }, body),
   );
 }
 
@@ -63,7 +63,7 @@ export async function restartGracePeriod(
 }
 
 async function putDeletionListsInBatches(
-  { store, id: folder }: Folder,
+  { store, id: clusterId }: Folder,
   objects: readonly NeededObject[],
   now: Date,
   sign: (id: string, body: Uint8Array) => Uint8Array[],
@@ -72,7 +72,7 @@ async function putDeletionListsInBatches(
     const id = newTimestampedId(now);
     await putObject(
       store,
-      deletionListName(folder, id),
+      deletionListName(clusterId, id),
       sign(id, encodeNeededObjects(objects.slice(start, start + MAX_LIST_ENTRIES))),
     );
   }
@@ -80,11 +80,13 @@ async function putDeletionListsInBatches(
 
 /** Returns the id of each deletion list and when it was written, by the store's clock. */
 export async function listDeletionListTimes(
-  { store, id: folder }: Folder,
+  { store, id: clusterId }: Folder,
   signal?: AbortSignal,
 ): Promise<ReadonlyMap<string, Date>> {
   const listTimesById = new Map<string, Date>();
-  for await (const { name, modified } of store.storage.list(`${clusterPrefix(folder)}doomed/`, { signal })) {
+  for await (const { name, modified } of store.storage.list(`${clusterPrefix(clusterId)}doomed/`, {
+    signal,
+  })) {
     const { kind, id } = parseObjectName(name);
     if (kind === 'doomed') listTimesById.set(id, modified);
   }
@@ -145,7 +147,10 @@ export class DeletionLists {
    * Returns the lists written before `before` that are obsolete: `isStillPending` (still pending deletion) is false
    * for all of their objects.
    */
-  findObsolete(before: Date, isStillPending: (object: NeededObject, writtenAt: Date) => boolean): string[] {
+  findObsoleteListIds(
+    before: Date,
+    isStillPending: (object: NeededObject, writtenAt: Date) => boolean,
+  ): string[] {
     return [...this.#lists].flatMap(([id, list]) =>
       list !== undefined &&
       list.written <= before &&
@@ -156,14 +161,14 @@ export class DeletionLists {
   }
 
   async #readList(id: string, writtenAt: Date): Promise<DeletionList | undefined> {
-    const { ring, store, id: folder } = this.#cluster;
-    const name = deletionListName(folder, id);
+    const { ring, store, id: clusterId } = this.#cluster;
+    const name = deletionListName(clusterId, id);
     const objectKind = { magic: 'KLD', kind: 'doomed', id } as const;
     try {
       return await readObject(store, name, MAX_DELETION_LIST_BYTES, (bytes) => {
         const objects = decodeNeededObjects(parseSignedObject('KLD', bytes, name).body, name);
         try {
-          verifySignedObject(ring, folder, objectKind, bytes, name);
+          verifySignedObject(ring, clusterId, objectKind, bytes, name);
           return { written: writtenAt, objects, isSigned: true };
         } catch (error) {
           // An unsigned list is accepted, because it can only postpone deletions.
@@ -181,10 +186,10 @@ export class DeletionLists {
 
 /** Reads a deletion list without a key. The signature is not verified, so the list may be forged. */
 export async function readUnverifiedDeletionList(
-  { store, id: folder }: Folder,
+  { store, id: clusterId }: Folder,
   id: string,
 ): Promise<NeededObject[]> {
-  const name = deletionListName(folder, id);
+  const name = deletionListName(clusterId, id);
   return readObject(store, name, MAX_DELETION_LIST_BYTES, (bytes) =>
     decodeNeededObjects(parseSignedObject('KLD', bytes, name).body, name),
   );

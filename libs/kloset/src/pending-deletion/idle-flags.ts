@@ -54,14 +54,14 @@ export function findLastFlagDeletionTime(listTimesById: ListTimes, flag: IdleFla
  * @throws StorageError
  */
 export async function writeMissingIdleFlags(
-  { store, id: folder }: Pick<Cluster, 'store' | 'id'>,
+  { store, id: clusterId }: Pick<Cluster, 'store' | 'id'>,
   listTimesById: ListTimes,
   signal?: AbortSignal,
 ): Promise<void> {
   const writeIfMissing = async (id: string): Promise<void> => {
     if (listTimesById.has(id)) return;
     const emptyList = buildUnsignedObject('KLD', encodeNeededObjects([]));
-    await store.storage.put(deletionListName(folder, id), emptyList, { signal });
+    await store.storage.put(deletionListName(clusterId, id), emptyList, { signal });
   };
   await Promise.all(Object.values(IDLE_FLAGS).map(writeIfMissing));
   await writeIfMissing(FLAG_BASELINE);

@@ -14,10 +14,10 @@ export async function deleteForgottenRecords(
   listing: PruneListing,
   history: History,
 ): Promise<void> {
-  const { forgotten, forgottenIds, present: presentSnapshots, pinned } = history;
+  const { forgotten: forgottenSnapshots, forgottenIds, present: presentSnapshots, pinned } = history;
   // A forgotten record is deleted even if it cannot be decrypted.
-  const candidates = listing.snapshots.filter((id) => forgottenIds.has(id));
-  if (candidates.length === 0) return;
+  const forgottenRecordIds = listing.snapshots.filter((id) => forgottenIds.has(id));
+  if (forgottenRecordIds.length === 0) return;
   const anomaly = findAnomaly(presentSnapshots, {
     accepted: history.lastAccepted?.arrived,
     every: history.lastAccepted?.every,
@@ -27,12 +27,14 @@ export async function deleteForgottenRecords(
     run.recordFailure(notDeletedError(`no forgotten snapshot was deleted: ${anomaly.message}`, advice));
     return;
   }
-  const allSnapshots = [...presentSnapshots, ...forgotten].sort((a, b) => +a.time - +b.time);
-  const keepReasons = await findAlwaysKeptSnapshots(run.cluster, allSnapshots, listing.snapshots);
+  const allSnapshots = [...presentSnapshots, ...forgottenSnapshots].sort((a, b) => +a.time - +b.time);
+  const keepReasonsById = await findAlwaysKeptSnapshots(run.cluster, allSnapshots, listing.snapshots);
   const hasVerifiedSnapshot = presentSnapshots.some(({ retentionRank }) => retentionRank === 2);
-  const removableIds = candidates.filter((id) => {
+  const removableIds = forgottenRecordIds.filter((id) => {
     const reasons = [
-      ...(keepReasons.get(id) ?? []).filter((reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot),
+      ...(keepReasonsById.get(id) ?? []).filter(
+        (reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot,
+      ),
       ...(pinned.has(id) ? (['pinned'] as const) : []),
     ];
     if (reasons.length > 0) run.kept.push({ snapshot: id, reasons });
@@ -55,7 +57,7 @@ export async function deleteForgottenRecords(
       ),
     ];
     let flagDeletedAt: Date | undefined;
-    if (!(await run.runUntilStoreFull(() => run.announceDeletions(deletionListEntries)))) {
+    if (!(await run.runStepCatchingStoreFull(() => run.announceDeletions(deletionListEntries)))) {
       flagDeletedAt = await announceByDeletingIdleFlag(run, 'records');
       if (flagDeletedAt === undefined) break;
       const idsDeletableWithoutList = await filterDeletableWithoutNewList(
@@ -71,7 +73,7 @@ export async function deleteForgottenRecords(
       remainingIds = idsDeletableWithoutList;
     }
     remainingIds = await filterStillForgotten(run, remainingIds);
-    const previousCount = remainingIds.length;
+    const countBeforeDeleting = remainingIds.length;
     while (remainingIds.length > 0 && (await run.isAnnouncementFresh(flagDeletedAt))) {
       await forEachConcurrently(
         remainingIds.slice(0, DELETE_CONCURRENCY),
@@ -84,7 +86,7 @@ export async function deleteForgottenRecords(
       if (flagDeletedAt !== undefined && remainingIds.length > 0)
         remainingIds = await filterStillForgotten(run, remainingIds);
     }
-    if (remainingIds.length > 0 && remainingIds.length === previousCount)
+    if (remainingIds.length > 0 && remainingIds.length === countBeforeDeleting)
       throw pruneTooSlowError(run.cluster);
   }
   run.deletedSnapshotIds.sort();
@@ -113,9 +115,11 @@ async function filterStillForgotten(run: PruneRun, ids: readonly string[]): Prom
     return new Set(ids.filter((id) => existingMarkerNames.has(markerName(run.cluster.id, kind, id))));
   };
   const forgottenIds = await findIdsWithMarker('forgotten');
-  const pins = await readValidMarkers(run.cluster, 'pinned', [...(await findIdsWithMarker('pinned'))]);
+  const pinsBySnapshotId = await readValidMarkers(run.cluster, 'pinned', [
+    ...(await findIdsWithMarker('pinned')),
+  ]);
   return ids.filter((id) => {
-    const pin = pins.get(id);
+    const pin = pinsBySnapshotId.get(id);
     const hasActivePin = pin !== undefined && isPinUnexpired(pin);
     if (hasActivePin) run.kept.push({ snapshot: id, reasons: ['pinned'] });
     return forgottenIds.has(id) && !hasActivePin;

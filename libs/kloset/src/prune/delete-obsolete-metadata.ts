@@ -18,31 +18,34 @@ export async function deleteObsoleteMetadata(
   listing: PruneListing,
   pruneStartedAt: Date,
 ): Promise<void> {
-  const existingIds = new Set(listing.snapshots.filter((id) => !run.deletedSnapshotIds.includes(id)));
-  const { markers } = listing;
-  const orphanedMarkers = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
-    markers[kind].filter((id) => !existingIds.has(id)).map((id) => markerName(run.cluster.id, kind, id)),
+  const existingSnapshotIds = new Set(listing.snapshots.filter((id) => !run.deletedSnapshotIds.includes(id)));
+  const { markers: markerIdsByKind } = listing;
+  const orphanedMarkerNames = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
+    markerIdsByKind[kind]
+      .filter((id) => !existingSnapshotIds.has(id))
+      .map((id) => markerName(run.cluster.id, kind, id)),
   );
-  const restoredDigests = await findRestoredOriginals(
+  const restoredOriginalDigests = await findRestoredOriginals(
     run.cluster,
-    markers.replaced.filter((digest) => !run.replacements.has(digest)),
+    markerIdsByKind.replaced.filter((digest) => !run.replacements.has(digest)),
   );
-  const obsoleteReplacementMarkers = markers.replaced
+  const obsoleteReplacementMarkers = markerIdsByKind.replaced
     .filter(
       (digest) =>
-        restoredDigests.has(digest) || (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
+        restoredOriginalDigests.has(digest) ||
+        (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
     )
     .map((digest) => markerName(run.cluster.id, 'replaced', digest));
-  const obsoleteRootCopies = await findObsoleteRootCopies(run.cluster, listing.roots, run.options.signal);
-  const obsoleteLists = findObsoleteDeletionLists(run, listing, pruneStartedAt);
+  const obsoleteRootCopyNames = await findObsoleteRootCopies(run.cluster, listing.roots, run.options.signal);
+  const obsoleteDeletionListIds = findObsoleteDeletionLists(run, listing, pruneStartedAt);
   const canDeleteLists =
-    obsoleteLists.length > 0 &&
+    obsoleteDeletionListIds.length > 0 &&
     (await run.isWithinMaxAgeOrDryRun(pruneStartedAt, getDeletionTimings(run.cluster.store).maxBackupMs));
   const deletableListNames = canDeleteLists
-    ? obsoleteLists.map((id) => deletionListName(run.cluster.id, id))
+    ? obsoleteDeletionListIds.map((id) => deletionListName(run.cluster.id, id))
     : [];
   await forEachConcurrently(
-    [...orphanedMarkers, ...obsoleteReplacementMarkers, ...obsoleteRootCopies, ...deletableListNames],
+    [...orphanedMarkerNames, ...obsoleteReplacementMarkers, ...obsoleteRootCopyNames, ...deletableListNames],
     { atOnce: DELETE_CONCURRENCY },
     async (name) => {
       await run.deleter.tryDelete(name, undefined);
@@ -69,11 +72,11 @@ async function removeDeletedFromDamageNotes(run: PruneRun, listing: PruneListing
  */
 function findObsoleteDeletionLists(run: PruneRun, listing: PruneListing, pruneStartedAt: Date): string[] {
   const { graceMs, deletionWindowMs } = getDeletionTimings(run.cluster.store);
-  const isPruneRunning = [...listing.deletionLists.values()].some(
+  const mayOtherPruneBeRunning = [...listing.deletionLists.values()].some(
     ({ modified }) => +pruneStartedAt - +modified < deletionWindowMs,
   );
-  if (isPruneRunning) return [];
-  return run.deletionLists.findObsolete(
+  if (mayOtherPruneBeRunning) return [];
+  return run.deletionLists.findObsoleteListIds(
     new Date(+pruneStartedAt - graceMs),
     ({ kind, digest }, listWrittenAt) => {
       const info = listing[kind].get(digest);

@@ -40,39 +40,43 @@ export async function deleteRolledUpSegments(
   signal: AbortSignal | undefined,
 ): Promise<RemainingSegments> {
   const segmentsWithoutRollUp: ListedSegment[] = [];
-  let firstRefusedSeriesMs = Infinity;
+  let firstUndeletableSeriesMs = Infinity;
   const segmentsBySeries = [
     ...Map.groupBy(recentSegments, ({ id }) => parseBatchFromRecentId(id).series),
   ].sort(([a], [b]) => (a < b ? -1 : 1));
-  for (const [series, seriesSegments] of segmentsBySeries) {
+  for (const [seriesId, seriesSegments] of segmentsBySeries) {
     // Search an extra hour for merged objects, because a merged object has the time of its last segment, which may be
     // an hour later than the roll-up.
-    const nearbySegments = nonRecentObjects.filter(({ id }) => {
-      const msAfterSeriesStart = +parseIdTime(id) - +parseIdTime(series);
+    const objectsInSeriesPeriod = nonRecentObjects.filter(({ id }) => {
+      const msAfterSeriesStart = +parseIdTime(id) - +parseIdTime(seriesId);
       return msAfterSeriesStart >= 0 && msAfterSeriesStart < (isMergedObjectId(id) ? 2 : 1) * SERIES_MS;
     });
     const rollUpCandidates: { readonly id: string; readonly object: ListedSegment }[] = [];
-    for (const object of nearbySegments)
+    for (const object of objectsInSeriesPeriod)
       for (const { id } of await listSegmentsInObject(cluster, object, signal))
         rollUpCandidates.push({ id, object });
     const findRollUp = createRollUpLookup(
       rollUpCandidates.sort((a, b) => +a.object.modified - +b.object.modified),
     );
     const intactIdsByObject = new Map<ListedSegment, ReadonlySet<string>>();
-    for (const batch of Map.groupBy(seriesSegments, ({ id }) =>
+    for (const segmentsOfOneRollUp of Map.groupBy(seriesSegments, ({ id }) =>
       batchPrefix(parseBatchFromRecentId(id)),
     ).values()) {
-      const { id, object } = findRollUp(parseBatchFromRecentId(batch[0]!.id))?.rollUp ?? {};
-      if (object !== undefined && (firstRefusedSeriesMs < Infinity || +now - +object.modified < SETTLED_MS))
+      const { id, object: rollUpObject } =
+        findRollUp(parseBatchFromRecentId(segmentsOfOneRollUp[0]!.id))?.rollUp ?? {};
+      if (
+        rollUpObject !== undefined &&
+        (firstUndeletableSeriesMs < Infinity || +now - +rollUpObject.modified < SETTLED_MS)
+      )
         continue;
-      if (object !== undefined && !intactIdsByObject.has(object))
-        intactIdsByObject.set(object, await readIntactSegmentIds(cluster, object, signal));
-      if (object === undefined || !intactIdsByObject.get(object)!.has(id!))
-        segmentsWithoutRollUp.push(...batch);
-      else if (!(await remove(batch))) firstRefusedSeriesMs = +parseIdTime(series);
+      if (rollUpObject !== undefined && !intactIdsByObject.has(rollUpObject))
+        intactIdsByObject.set(rollUpObject, await readIntactSegmentIds(cluster, rollUpObject, signal));
+      if (rollUpObject === undefined || !intactIdsByObject.get(rollUpObject)!.has(id!))
+        segmentsWithoutRollUp.push(...segmentsOfOneRollUp);
+      else if (!(await remove(segmentsOfOneRollUp))) firstUndeletableSeriesMs = +parseIdTime(seriesId);
     }
   }
-  return { segmentsWithoutRollUp, firstRefusedSeriesMs };
+  return { segmentsWithoutRollUp, firstRefusedSeriesMs: firstUndeletableSeriesMs };
 }
 
 /** Reads and verifies a whole object, and returns the ids of the segments in it that readers accept. */

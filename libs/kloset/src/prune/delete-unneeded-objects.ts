@@ -14,7 +14,7 @@ const DAY_MS = 86_400_000;
 /** Deletes the objects whose grace period has ended and that no record needs. */
 export async function deleteDueObjects(run: PruneRun, listing: PruneListing, now: Date): Promise<void> {
   const { graceMs, maxListingAgeMs } = getDeletionTimings(run.cluster.store);
-  let remainingObjects: NeededObject[] = [];
+  let objectsLeftToDelete: NeededObject[] = [];
   for (const object of listUnneededObjects(run, listing)) {
     const { modified, storageClass } = listing[object.kind].get(object.digest)!;
     const pendingSince = run.deletionLists.getGracePeriodStart(object.digest, modified);
@@ -24,34 +24,37 @@ export async function deleteDueObjects(run: PruneRun, listing: PruneListing, now
     if (now < deletableAt) run.deleter.recordPostponed('grace', [object], deletableAt);
     else if (minimumStorageEnd > now)
       run.deleter.recordPostponed('minimum-storage', [object], minimumStorageEnd);
-    else remainingObjects.push(object);
+    else objectsLeftToDelete.push(object);
   }
-  while (remainingObjects.length > 0) {
+  while (objectsLeftToDelete.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
     const refreshedAt = await readStoreClock(run.cluster.store);
     // List the folder again. Since `listing` was listed, another prune may have deleted an object and its deletion list,
     // and a copy may then upload the object again.
     const currentListing = run.options.dryRun ? listing : await listForPrune(run.cluster, run.options.signal);
     await refreshRecordsAndLists(run);
-    remainingObjects = remainingObjects.filter(
+    objectsLeftToDelete = objectsLeftToDelete.filter(
       (object) =>
         currentListing[object.kind].has(object.digest) && isDueForDeletion(run, currentListing, object, now),
     );
-    const previousCount = remainingObjects.length;
-    while (remainingObjects.length > 0 && (await run.isWithinMaxAgeOrDryRun(refreshedAt, maxListingAgeMs))) {
+    const countBeforeDeleting = objectsLeftToDelete.length;
+    while (
+      objectsLeftToDelete.length > 0 &&
+      (await run.isWithinMaxAgeOrDryRun(refreshedAt, maxListingAgeMs))
+    ) {
       await forEachConcurrently(
-        remainingObjects.slice(0, DELETE_CONCURRENCY),
+        objectsLeftToDelete.slice(0, DELETE_CONCURRENCY),
         { atOnce: DELETE_CONCURRENCY },
-        (object) => deleteObject(run, object),
+        (object) => deleteChunkOrTable(run, object),
       );
-      remainingObjects = remainingObjects.slice(DELETE_CONCURRENCY);
+      objectsLeftToDelete = objectsLeftToDelete.slice(DELETE_CONCURRENCY);
     }
-    if (remainingObjects.length > 0 && remainingObjects.length === previousCount)
+    if (objectsLeftToDelete.length > 0 && objectsLeftToDelete.length === countBeforeDeleting)
       throw pruneTooSlowError(run.cluster);
   }
 }
 
-export async function deleteObject(run: PruneRun, object: NeededObject): Promise<void> {
+export async function deleteChunkOrTable(run: PruneRun, object: NeededObject): Promise<void> {
   const name = (object.kind === 'chunk' ? chunkName : tableName)(run.cluster.id, object.digest);
   if (await run.deleter.tryDelete(name, object)) run.deleter.addToFreedTotals(object.size);
 }

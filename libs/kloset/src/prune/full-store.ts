@@ -14,7 +14,7 @@ import {
   writeMissingIdleFlags,
 } from '../pending-deletion/idle-flags.ts';
 import { getDeletionTimings, readStoreClock, type Store } from '../store/store.ts';
-import { deleteObject, isDueForDeletion, listUnneededObjects } from './delete-unneeded-objects.ts';
+import { deleteChunkOrTable, isDueForDeletion, listUnneededObjects } from './delete-unneeded-objects.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { cannotAnnounceDeletionsError, pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
@@ -67,12 +67,13 @@ export async function announceByDeletingIdleFlag(run: PruneRun, flag: IdleFlag):
   const { cluster, options } = run;
   const { signal } = options;
   try {
-    const listTimesById = await listDeletionListTimes(cluster, signal);
-    const baselineWrittenAt = listTimesById.get(FLAG_BASELINE);
-    if (baselineWrittenAt === undefined) await writeMissingIdleFlags(cluster, listTimesById, signal);
+    const deletionListTimesById = await listDeletionListTimes(cluster, signal);
+    const flagBaselineWrittenAt = deletionListTimesById.get(FLAG_BASELINE);
+    if (flagBaselineWrittenAt === undefined)
+      await writeMissingIdleFlags(cluster, deletionListTimesById, signal);
     if (
-      baselineWrittenAt === undefined ||
-      +(await readStoreClock(cluster.store)) - +baselineWrittenAt <= MIN_BASELINE_AGE_MS
+      flagBaselineWrittenAt === undefined ||
+      +(await readStoreClock(cluster.store)) - +flagBaselineWrittenAt <= MIN_BASELINE_AGE_MS
     )
       await sleep(MIN_BASELINE_AGE_MS, undefined, { signal });
     const announcedAt = await readStoreClock(cluster.store);
@@ -122,8 +123,8 @@ export function listFreeableObjects(
   initialListing: PruneListing,
   now: Date,
 ): NeededObject[] {
-  const { parents, writtenBefore } = findPossibleParentSnapshots(run, initialListing, now);
-  const isNeededByParent = run.needs.createIsNeededPredicate(parents);
+  const { parents: possibleParentIds, writtenBefore } = findPossibleParentSnapshots(run, initialListing, now);
+  const isNeededByParent = run.needs.createIsNeededPredicate(possibleParentIds);
   return listUnneededObjects(run, listing).filter(
     (object) =>
       !isNeededByParent(object.kind, object.digest) &&
@@ -144,25 +145,27 @@ export async function deleteFreeableObjects(
 ): Promise<PruneListing> {
   const listing = await listForPrune(run.cluster, run.options.signal);
   const remainingListing = { ...listing, chunk: new Map(listing.chunk), table: new Map(listing.table) };
-  let remainingObjects = listFreeableObjects(run, listing, initialListing, now);
-  while (remainingObjects.length > 0) {
+  let objectsLeftToDelete = listFreeableObjects(run, listing, initialListing, now);
+  while (objectsLeftToDelete.length > 0) {
     const announcedAt = await announceByDeletingIdleFlag(run, 'data');
     if (announcedAt === undefined) break;
     // List the records twice, because a listing is not atomic. A single listing can miss both a new record and its
     // parent, if another prune deletes the parent meanwhile.
     await refreshRecordsAndLists(run);
-    remainingObjects = await refreshAndFilterUnneeded(run, remainingObjects);
-    const countBeforeDeleting = remainingObjects.length;
-    while (remainingObjects.length > 0 && (await run.isAnnouncementFresh(announcedAt))) {
-      const batch = remainingObjects.splice(0, DELETE_CONCURRENCY);
-      await forEachConcurrently(batch, { atOnce: DELETE_CONCURRENCY }, (object) => deleteObject(run, object));
+    objectsLeftToDelete = await refreshAndFilterUnneeded(run, objectsLeftToDelete);
+    const countBeforeDeleting = objectsLeftToDelete.length;
+    while (objectsLeftToDelete.length > 0 && (await run.isAnnouncementFresh(announcedAt))) {
+      const batch = objectsLeftToDelete.splice(0, DELETE_CONCURRENCY);
+      await forEachConcurrently(batch, { atOnce: DELETE_CONCURRENCY }, (object) =>
+        deleteChunkOrTable(run, object),
+      );
       for (const { kind, digest } of batch) remainingListing[kind].delete(digest);
       // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the records again
       // after each batch, to notice as early as possible that version 0.2.0 has copied a snapshot.
-      if (remainingObjects.length > 0)
-        remainingObjects = await refreshAndFilterUnneeded(run, remainingObjects);
+      if (objectsLeftToDelete.length > 0)
+        objectsLeftToDelete = await refreshAndFilterUnneeded(run, objectsLeftToDelete);
     }
-    if (remainingObjects.length > 0 && remainingObjects.length === countBeforeDeleting)
+    if (objectsLeftToDelete.length > 0 && objectsLeftToDelete.length === countBeforeDeleting)
       throw pruneTooSlowError(run.cluster);
   }
   return remainingListing;
@@ -183,13 +186,17 @@ async function refreshAndFilterUnneeded(
  */
 function findPossibleParentSnapshots(
   run: PruneRun,
-  { snapshots, arrivals }: PruneListing,
+  { snapshots, arrivals: recordWriteTimesById }: PruneListing,
   now: Date,
 ): { readonly parents: readonly string[]; readonly writtenBefore: Date } {
-  const earliestStart = new Date(+now - getDeletionTimings(run.cluster.store).maxBackupMs);
-  const isRecent = (id: string): boolean => arrivals.get(id)! > earliestStart;
-  const oldestParent = snapshots.findLast((id) => !isRecent(id) && !isBackdatedId(id));
-  const parents = snapshots.filter((id) => id === oldestParent || isRecent(id));
-  if (!snapshots.some(isRecent)) return { parents, writtenBefore: earliestStart };
-  return { parents, writtenBefore: oldestParent === undefined ? new Date(0) : arrivals.get(oldestParent)! };
+  const earliestRunningBackupStart = new Date(+now - getDeletionTimings(run.cluster.store).maxBackupMs);
+  const isRecent = (id: string): boolean => recordWriteTimesById.get(id)! > earliestRunningBackupStart;
+  const oldestParentId = snapshots.findLast((id) => !isRecent(id) && !isBackdatedId(id));
+  const possibleParentIds = snapshots.filter((id) => id === oldestParentId || isRecent(id));
+  if (!snapshots.some(isRecent))
+    return { parents: possibleParentIds, writtenBefore: earliestRunningBackupStart };
+  return {
+    parents: possibleParentIds,
+    writtenBefore: oldestParentId === undefined ? new Date(0) : recordWriteTimesById.get(oldestParentId)!,
+  };
 }

@@ -62,9 +62,9 @@ export async function joinOldSegments(
     let singleSegments = objectsOfHour.filter(({ id }) => !isMergedObjectId(id));
     for (const joinedObject of singleSegments.length === 0 ? [] : joinedObjects) {
       const containedIds = await readSegmentIds(cluster, joinedObject, signal);
-      const segments = singleSegments.filter(({ id }) => containedIds.has(getSegmentId(id)));
-      if (segments.length > 0 && isOldEnoughToJoin(joinedObject))
-        redundantObjectGroups.push({ containingObject: joinedObject, segments });
+      const alreadyJoinedSegments = singleSegments.filter(({ id }) => containedIds.has(getSegmentId(id)));
+      if (alreadyJoinedSegments.length > 0 && isOldEnoughToJoin(joinedObject))
+        redundantObjectGroups.push({ containingObject: joinedObject, segments: alreadyJoinedSegments });
       singleSegments = singleSegments.filter(({ id }) => !containedIds.has(getSegmentId(id)));
     }
     if (!singleSegments.every(isOldEnoughToJoin)) continue;
@@ -90,21 +90,21 @@ async function renewSignaturesAfterRotation(
   const rotatedAtMs = epochStarts.findLast((each) => each <= now.getTime()) ?? -Infinity;
   const predatesRotation = ({ modified }: ListedSegment): boolean => modified.getTime() < rotatedAtMs;
   const joinedObjects = listedObjects.filter(({ id }) => isMergedObjectId(id));
-  const signedObjectsByHour = Map.groupBy(
+  const postRotationObjectsByHour = Map.groupBy(
     joinedObjects.filter((each) => !predatesRotation(each)),
     ({ id }) => getIdHourPrefix(id),
   );
   const redundantObjectGroups: Covered[] = [];
-  const limits = {
+  const concurrencyLimits = {
     atOnce: READ_CONCURRENCY,
     bytes: 2 * MAX_BYTES,
     sizeOf: ({ size }: ListedSegment) => size,
   };
-  await forEachConcurrently(joinedObjects.filter(predatesRotation), limits, async (each) => {
+  await forEachConcurrently(joinedObjects.filter(predatesRotation), concurrencyLimits, async (each) => {
     const containingObject = await findContainingObject(
       cluster,
       each,
-      signedObjectsByHour.get(getIdHourPrefix(each.id)) ?? [],
+      postRotationObjectsByHour.get(getIdHourPrefix(each.id)) ?? [],
       signal,
     );
     if (containingObject === undefined) await rejoinIntactSegments(cluster, each.id, signal);
@@ -124,8 +124,8 @@ async function findContainingObject(
   const segmentIds = [...(await readSegmentIds(cluster, object, signal))];
   if (segmentIds.length === 0) return undefined;
   for (const otherObject of others) {
-    const ids = await readSegmentIds(cluster, otherObject, signal);
-    if (segmentIds.every((id) => ids.has(id))) return otherObject;
+    const otherSegmentIds = await readSegmentIds(cluster, otherObject, signal);
+    if (segmentIds.every((id) => otherSegmentIds.has(id))) return otherObject;
   }
   return undefined;
 }
@@ -136,11 +136,11 @@ async function readSegmentIds(
   object: ListedSegment,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  const heads = await ignoreObjectError(
+  const segmentHeaders = await ignoreObjectError(
     readHeadersOfObject(withoutCacheOrOlderVersions(cluster), object, signal),
     signal,
   );
-  return new Set(heads?.map(({ id }) => id));
+  return new Set(segmentHeaders?.map(({ id }) => id));
 }
 
 /** Splits segments into groups that each fit into one joined object. */
@@ -148,13 +148,13 @@ function splitIntoSizeLimitedGroups(
   segments: readonly ListedSegment[],
 ): readonly (readonly ListedSegment[])[] {
   const groups: ListedSegment[][] = [];
-  let remainingBytes = 0;
+  let bytesLeftInGroup = 0;
   for (const segment of segments) {
-    remainingBytes -= segment.size;
-    if (remainingBytes >= 0) groups.at(-1)!.push(segment);
+    bytesLeftInGroup -= segment.size;
+    if (bytesLeftInGroup >= 0) groups.at(-1)!.push(segment);
     else {
       groups.push([segment]);
-      remainingBytes = MAX_BYTES - segment.size;
+      bytesLeftInGroup = MAX_BYTES - segment.size;
     }
   }
   return groups;

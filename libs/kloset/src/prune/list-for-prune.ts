@@ -20,10 +20,10 @@ export async function listForPrune(
 ): Promise<PruneListing> {
   const chunksByDigest = new Map<string, ObjectInfo>();
   const tablesByDigest = new Map<string, ObjectInfo>();
-  const deletionLists = new Map<string, ObjectInfo>();
+  const deletionListInfosById = new Map<string, ObjectInfo>();
   const recordsById = new Map<string, ObjectInfo>();
   const rootCopyTimes = new Map<string, Date>();
-  const markers = createEmptyMarkerIds();
+  const markerIdsByKind = createEmptyMarkerIds();
   const damageNoteIds: string[] = [];
   const unknownNames: string[] = [];
   for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
@@ -31,9 +31,10 @@ export async function listForPrune(
     if (parsedName.kind === 'chunk') chunksByDigest.set(parsedName.id, info);
     else if (parsedName.kind === 'table') tablesByDigest.set(parsedName.id, info);
     else if (parsedName.kind === 'snapshot') recordsById.set(parsedName.id, info);
-    else if (parsedName.kind === 'doomed') deletionLists.set(parsedName.id, info);
+    else if (parsedName.kind === 'doomed') deletionListInfosById.set(parsedName.id, info);
     else if (parsedName.kind === 'roots') rootCopyTimes.set(parsedName.id, info.modified);
-    else if (parsedName.kind in markers) markers[parsedName.kind as MarkerKind].push(parsedName.id);
+    else if (parsedName.kind in markerIdsByKind)
+      markerIdsByKind[parsedName.kind as MarkerKind].push(parsedName.id);
     else if (parsedName.kind === 'note') damageNoteIds.push(parsedName.id);
     else if (parsedName.kind === 'unknown') unknownNames.push(info.name);
   }
@@ -42,9 +43,9 @@ export async function listForPrune(
     chunk: chunksByDigest,
     table: tablesByDigest,
     record: recordsById,
-    deletionLists,
+    deletionLists: deletionListInfosById,
     notes: damageNoteIds,
-    markers,
+    markers: markerIdsByKind,
     roots: rootCopyTimes,
     unknown: unknownNames,
     arrivals: recordWriteTimes,

@@ -29,7 +29,7 @@ export class ObjectDeleter {
   readonly #store: Store;
   readonly #options: RemovalOptions;
   readonly #onFailure: (error: KlosetStoreError) => void;
-  readonly #waiting = new Map<DeferredDeletions['why'], Omit<DeferredDeletions, 'why'>>();
+  readonly #postponedByReason = new Map<DeferredDeletions['why'], Omit<DeferredDeletions, 'why'>>();
   #freed: Amount = { objects: 0, bytes: 0 };
 
   constructor(store: Store, options: RemovalOptions, onFailure: (error: KlosetStoreError) => void) {
@@ -43,7 +43,7 @@ export class ObjectDeleter {
   }
 
   get waiting(): DeferredDeletions[] {
-    return [...this.#waiting].map(([why, each]) => ({ why, ...each }));
+    return [...this.#postponedByReason].map(([why, postponedTotals]) => ({ why, ...postponedTotals }));
   }
 
   /** Adds a deleted object to the total of freed space. */
@@ -57,15 +57,15 @@ export class ObjectDeleter {
     signal?.throwIfAborted();
     if (dryRun) return true;
     const store = this.#store;
-    const timeout = AbortSignal.timeout(getDeletionTimings(store).maxListingAgeMs);
+    const timeoutSignal = AbortSignal.timeout(getDeletionTimings(store).maxListingAgeMs);
     try {
       await store.storage.delete(name, {
-        signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+        signal: signal === undefined ? timeoutSignal : AbortSignal.any([signal, timeoutSignal]),
       });
       await store.cache?.evict(name);
       return true;
     } catch (error) {
-      if (timeout.aborted && signal?.aborted !== true) {
+      if (timeoutSignal.aborted && signal?.aborted !== true) {
         this.#onFailure(
           notDeletedError(`${name} could not be removed in time`, 'The next prune tries again.'),
         );
@@ -77,11 +77,11 @@ export class ObjectDeleter {
         this.#onFailure(notDeletedError(`${name} could not be removed: ${reason}`, error.advice));
         return false;
       }
-      const { until } = error.context;
+      const { until: lockedUntil } = error.context;
       this.recordPostponed(
         'locked',
         [{ size: info?.size ?? 0 }],
-        typeof until === 'string' ? new Date(until) : undefined,
+        typeof lockedUntil === 'string' ? new Date(lockedUntil) : undefined,
       );
       return false;
     }
@@ -89,24 +89,24 @@ export class ObjectDeleter {
 
   /** Discards totals that a later step will count again. */
   clearPostponed(...reasons: readonly DeferredDeletions['why'][]): void {
-    for (const reason of reasons) this.#waiting.delete(reason);
+    for (const reason of reasons) this.#postponedByReason.delete(reason);
   }
 
   recordPostponed(
     why: DeferredDeletions['why'],
     objects: readonly { readonly size: number }[],
-    from: Date | undefined,
+    deletableAt: Date | undefined,
   ): void {
     if (objects.length === 0) return;
-    const previousTotals = this.#waiting.get(why);
-    const earliestTime =
-      previousTotals?.from === undefined || (from !== undefined && from < previousTotals.from)
-        ? from
+    const previousTotals = this.#postponedByReason.get(why);
+    const earliestDeletableAt =
+      previousTotals?.from === undefined || (deletableAt !== undefined && deletableAt < previousTotals.from)
+        ? deletableAt
         : previousTotals.from;
-    this.#waiting.set(why, {
+    this.#postponedByReason.set(why, {
       objects: (previousTotals?.objects ?? 0) + objects.length,
       bytes: (previousTotals?.bytes ?? 0) + objects.reduce((bytes, { size }) => bytes + size, 0),
-      from: earliestTime,
+      from: earliestDeletableAt,
     });
   }
 }

@@ -102,20 +102,21 @@ export async function pruneChangeLog(
   });
   if (dryRun) return removedCount;
   const remainingObjects = segmentObjects.filter((each) => !isExpired(each));
-  const indexes = allObjects.filter(({ id }) => isIndexId(id));
-  await tryDeleteInBatches(cluster, findObsoleteIndexes(indexes, remainingObjects, window.now), deleter);
+  const indexObjects = allObjects.filter(({ id }) => isIndexId(id));
+  await tryDeleteInBatches(cluster, findObsoleteIndexes(indexObjects, remainingObjects, window.now), deleter);
   try {
     const recentSegments = remainingObjects.filter(({ id }) => isRecentSegmentId(id));
     const nonRecentObjects = remainingObjects.filter(({ id }) => !isRecentSegmentId(id));
     const removeSegments = (segments: readonly ListedSegment[]) =>
       tryDeleteInBatches(cluster, segments, deleter);
-    const { segmentsWithoutRollUp, firstRefusedSeriesMs } = await deleteRolledUpSegments(
-      cluster,
-      { recent: recentSegments, ordinary: nonRecentObjects },
-      window.now,
-      removeSegments,
-      signal,
-    );
+    const { segmentsWithoutRollUp, firstRefusedSeriesMs: firstUndeletableSeriesMs } =
+      await deleteRolledUpSegments(
+        cluster,
+        { recent: recentSegments, ordinary: nonRecentObjects },
+        window.now,
+        removeSegments,
+        signal,
+      );
     const redundantObjectGroups = await joinOldSegments(
       cluster,
       sortBySegmentId([...nonRecentObjects, ...segmentsWithoutRollUp]),
@@ -124,7 +125,7 @@ export async function pruneChangeLog(
     );
     for (const { containingObject, segments } of redundantObjectGroups) {
       // A listing cannot show a roll-up inside a merged object, so the recent segments must be deleted before their roll-ups.
-      if (+parseIdTime(containingObject.id) >= firstRefusedSeriesMs) continue;
+      if (+parseIdTime(containingObject.id) >= firstUndeletableSeriesMs) continue;
       if (!(await isJoinedObjectIntact(cluster, containingObject, signal))) continue;
       if (!(await tryDeleteInBatches(cluster, segments, deleter))) break;
     }
@@ -145,10 +146,10 @@ function findObsoleteIndexes(
 ): ListedSegment[] {
   const hourOldIndexes = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
   const currentIndexes = new Set(withoutSupersededIndexes(hourOldIndexes));
-  const oldestMs = segments[0] === undefined ? Infinity : +parseIdTime(segments[0].id);
+  const oldestSegmentTimeMs = segments[0] === undefined ? Infinity : +parseIdTime(segments[0].id);
   const supersededIndexes = new Set(hourOldIndexes.filter((each) => !currentIndexes.has(each)));
   return indexes.filter(
-    (each) => supersededIndexes.has(each) || parseIndexPeriod(each.id).untilMs <= oldestMs,
+    (each) => supersededIndexes.has(each) || parseIndexPeriod(each.id).untilMs <= oldestSegmentTimeMs,
   );
 }
 
@@ -160,9 +161,9 @@ async function removeEmptySeriesFolders(
 ): Promise<void> {
   const { storage } = cluster.store;
   if (storage.removeEmptyFolder === undefined) return;
-  for (const series of await listRecentSegmentSeries(cluster, signal))
-    if (+now - +parseIdTime(series) >= SERIES_MS)
-      await storage.removeEmptyFolder(changeLogObjectName(cluster.id, seriesPrefix(series)), { signal });
+  for (const seriesId of await listRecentSegmentSeries(cluster, signal))
+    if (+now - +parseIdTime(seriesId) >= SERIES_MS)
+      await storage.removeEmptyFolder(changeLogObjectName(cluster.id, seriesPrefix(seriesId)), { signal });
 }
 
 /**
@@ -209,8 +210,8 @@ export async function extendWindowForMassDeletions(
 ): Promise<RecoveryWindow> {
   const { now, keepMs } = window;
   if (policy === undefined || keepMs === 0 || policy.hold <= keepMs) return window;
-  const [oldestDeletion] = await readMassDeletions(cluster, policy, new Date(+now - policy.hold), signal);
-  return oldestDeletion === undefined
+  const [oldestMassDeletion] = await readMassDeletions(cluster, policy, new Date(+now - policy.hold), signal);
+  return oldestMassDeletion === undefined
     ? window
-    : { ...window, keepMs: Math.max(keepMs, +now - +oldestDeletion.since + MASS_DELETION_LOOKBACK_MS) };
+    : { ...window, keepMs: Math.max(keepMs, +now - +oldestMassDeletion.since + MASS_DELETION_LOOKBACK_MS) };
 }

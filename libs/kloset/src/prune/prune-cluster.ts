@@ -70,13 +70,13 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   await run.deletionLists.refresh(getModificationTimes(listing.deletionLists));
   await deleteForgottenRecords(run, listing, history);
   if (run.options.hasChangeLog)
-    await run.runUntilStoreFull(() => runChangeLogPrune(run, listing, history, startedAt));
+    await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, history, startedAt));
   await requireNeededObjectsPresent(run, listing, history);
   if (!run.isStoreFull)
-    await run.runUntilStoreFull(() => deleteDueAndScheduleUnneeded(run, listing, startedAt));
+    await run.runStepCatchingStoreFull(() => deleteDueAndScheduleUnneeded(run, listing, startedAt));
   if (run.isStoreFull || (await shouldSkipGraceToFreeSpace(run, listing, startedAt)))
     await pruneObjectsOfFullStore(run, listing, startedAt);
-  await run.runUntilStoreFull(() => deleteObsoleteMetadata(run, listing, startedAt));
+  await run.runStepCatchingStoreFull(() => deleteObsoleteMetadata(run, listing, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
 }
@@ -103,7 +103,7 @@ async function pruneObjectsOfFullStore(run: PruneRun, listing: PruneListing, now
     await writeMissingIdleFlags(run.cluster, await listDeletionListTimes(run.cluster), run.options.signal);
     await deleteDueAndScheduleUnneeded(run, remainingListing, now);
   };
-  if (await run.runUntilStoreFull(restoreFlagsAndPrune)) return;
+  if (await run.runStepCatchingStoreFull(restoreFlagsAndPrune)) return;
   run.deleter.clearPostponed('grace', 'minimum-storage');
   const { maxBackupMs } = getDeletionTimings(run.cluster.store);
   run.deleter.recordPostponed(
@@ -117,14 +117,18 @@ async function pruneObjectsOfFullStore(run: PruneRun, listing: PruneListing, now
 /** Returns the damaged snapshots after the last intact one. The recovery window needs the change log from that intact snapshot on. */
 async function findTrailingDamagedSnapshots(
   cluster: Cluster,
-  { chunk, table, markers, notes }: PruneListing,
+  { chunk: chunksByDigest, table: tablesByDigest, markers, notes: damageNoteIds }: PruneListing,
   oldestFirst: History['present'],
 ): Promise<History['present']> {
   if (oldestFirst.length < 2) return [];
-  const toSizes = (objects: PruneListing['chunk']): Map<string, number> =>
+  const toSizesByDigest = (objects: PruneListing['chunk']): Map<string, number> =>
     new Map(Array.from(objects, ([digest, { size }]) => [digest, size]));
-  const listing = { markers, chunks: toSizes(chunk), tables: toSizes(table) };
-  const corruptDigests = await readDamagedDigests(cluster, notes, () => undefined);
+  const listing = {
+    markers,
+    chunks: toSizesByDigest(chunksByDigest),
+    tables: toSizesByDigest(tablesByDigest),
+  };
+  const corruptDigests = await readDamagedDigests(cluster, damageNoteIds, () => undefined);
   for (let index = oldestFirst.length - 1; index >= 0; index--)
     if (!(await isSnapshotDamaged(cluster, listing, corruptDigests, oldestFirst[index]!.id)))
       return oldestFirst.slice(index + 1);
@@ -137,10 +141,15 @@ async function runChangeLogPrune(
   history: History,
   now: Date,
 ): Promise<void> {
-  const { keepChangeLogMs: keepMs = KEEP_CHANGE_LOG_MS, massDeletion, dryRun, signal } = run.options;
+  const {
+    keepChangeLogMs: keepMs = KEEP_CHANGE_LOG_MS,
+    massDeletion: massDeletionPolicy,
+    dryRun,
+    signal,
+  } = run.options;
   const baseSnapshots = history.present.filter(canBeBaseSnapshot);
   const snapshotTimes = baseSnapshots.map(({ time }) => time);
-  const window = {
+  const recoveryWindow = {
     now,
     keepMs,
     baseSnapshotTimes: snapshotTimes,
@@ -149,7 +158,12 @@ async function runChangeLogPrune(
   try {
     const warn = (sentence: string): void => void run.warnings.add(sentence);
     const options = { dryRun, signal, warn };
-    const extendedWindow = await extendWindowForMassDeletions(run.cluster, window, massDeletion, signal);
+    const extendedWindow = await extendWindowForMassDeletions(
+      run.cluster,
+      recoveryWindow,
+      massDeletionPolicy,
+      signal,
+    );
     const snapshotsBeforeWindow = baseSnapshots.filter(({ time }) => +time <= +now - extendedWindow.keepMs);
     const damagedBases = await findTrailingDamagedSnapshots(run.cluster, listing, snapshotsBeforeWindow);
     run.deletedChangeLogObjects = await pruneChangeLog(

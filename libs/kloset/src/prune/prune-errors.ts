@@ -52,12 +52,12 @@ export function notDeletedError(message: string, advice: string | undefined): Kl
 
 /** @param cause why the idle flags could not be written, or one of them could not be deleted */
 export function cannotAnnounceDeletionsError(cause: KlosetError): KlosetStoreError {
-  const isWithoutFlags = cause.code === 'storage.full';
+  const lacksIdleFlags = cause.code === 'storage.full';
   return new KlosetStoreError(
     'prune.store-full',
     `the store is full, and prune cannot announce its deletions: ${cause.message.replace(/\.$/, '')}`,
     {
-      advice: isWithoutFlags
+      advice: lacksIdleFlags
         ? 'Only an older version has written this cluster. Make space for a few small objects once, for example with --keep-change-log 0, and prune again.'
         : cause.advice,
     },

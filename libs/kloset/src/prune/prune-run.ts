@@ -93,16 +93,16 @@ export class PruneRun {
     this.reportedError ??= error;
   }
 
-  addRecordNeeds(snapshot: string, needs: readonly NeededObject[]): void {
-    if (this.records.has(snapshot)) return;
-    this.records.add(snapshot);
+  addRecordNeeds(snapshotId: string, needs: readonly NeededObject[]): void {
+    if (this.records.has(snapshotId)) return;
+    this.records.add(snapshotId);
     // Keep a damaged original as long as its replacement, because older versions do not know about
     // replacements.
     const { needs: effectiveNeeds, replaced: replacedOriginals } = applyReplacementsToNeededObjects(
       needs,
       this.replacements,
     );
-    this.needs.addAndFindSizeConflicts(snapshot, [...effectiveNeeds, ...replacedOriginals]);
+    this.needs.addAndFindSizeConflicts(snapshotId, [...effectiveNeeds, ...replacedOriginals]);
   }
 
   /**
@@ -117,7 +117,7 @@ export class PruneRun {
   }
 
   /** Runs a step that writes to the store. @returns false if the step ended early because the store is full */
-  async runUntilStoreFull(step: () => Promise<void>): Promise<boolean> {
+  async runStepCatchingStoreFull(step: () => Promise<void>): Promise<boolean> {
     try {
       await step();
       return true;

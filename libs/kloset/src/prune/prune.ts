@@ -38,22 +38,28 @@ const CLUSTER_CONCURRENCY = 4;
  * reason
  */
 export async function prune(store: Store, ring: KeyRing, options: PruneOptions = {}): Promise<PruneReport> {
-  const { dryRun = false, keepChangeLogMs, massDeletion, signal, now = () => new Date() } = options;
+  const {
+    dryRun = false,
+    keepChangeLogMs,
+    massDeletion: massDeletionPolicy,
+    signal,
+    now = () => new Date(),
+  } = options;
   // This throws before anything is read if the ring has no maintenance key.
   ring.maintenancePrivateKey(ring.epoch);
   const clusters = await selectClusters(store, ring, options.cluster);
-  const clustersWithChangeLog = await listClustersWithChangeLog(store);
-  let storeFullProbe: Promise<boolean> | undefined;
+  const clusterIdsWithChangeLog = await listClustersWithChangeLog(store);
+  let isStoreFullPromise: Promise<boolean> | undefined;
   return {
     clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => {
       // If the change logs could not be listed, try anyway, so that each cluster reports the error.
-      const hasChangeLog = clustersWithChangeLog?.has(cluster.id) ?? true;
+      const hasChangeLog = clusterIdsWithChangeLog?.has(cluster.id) ?? true;
       return pruneCluster(cluster, {
         dryRun,
-        isStoreTooFullForChunk: () => (storeFullProbe ??= isStoreTooFullForChunk(store, signal)),
+        isStoreTooFullForChunk: () => (isStoreFullPromise ??= isStoreTooFullForChunk(store, signal)),
         hasChangeLog,
         keepChangeLogMs,
-        massDeletion,
+        massDeletion: massDeletionPolicy,
         signal,
         now,
       });

@@ -19,11 +19,11 @@ import { type PruneRun } from './prune-run.ts';
 /** Reads every record once. Its needed objects are protected even if its summary cannot be decrypted. */
 export async function loadHistoryAndNeededObjects(run: PruneRun, listing: PruneListing): Promise<History> {
   const { signal } = run.options;
-  const { store, id: cluster } = run.cluster;
+  const { store, id: clusterId } = run.cluster;
   run.replacements = await readActiveReplacements(run.cluster, listing.markers.replaced, {
     treatFrozenAsLost: true,
   });
-  const recordUnreadable = (name: string, error: Error): void => {
+  const noteUnreadableObject = (name: string, error: Error): void => {
     if (error instanceof KlosetStoreError && error.code === 'key.ended') {
       const { id } = parseObjectName(name);
       if (listing.record.has(id)) run.forgottenWithRetiredKey.add(id);
@@ -31,19 +31,25 @@ export async function loadHistoryAndNeededObjects(run: PruneRun, listing: PruneL
     }
     run.warnings.add(`${name} is ignored: ${error.message}`);
   };
-  const readRecordSummary: ReadSummary = async (id) => {
+  const readSummaryAndRegisterNeeds: ReadSummary = async (id) => {
     signal?.throwIfAborted();
-    const name = snapshotRecordName(cluster, id);
+    const name = snapshotRecordName(clusterId, id);
     return readObject(store, name, RECORD_BYTES, (bytes) => {
       const record = parseSnapshotRecord(bytes, name);
       run.addRecordNeeds(id, record.needs);
       return { summary: decryptRecordSummary(run.cluster, id, record), epoch: record.epoch };
     });
   };
-  const history = await readSnapshotHistory(run.cluster, listing, readRecordSummary, recordUnreadable);
+  const history = await readSnapshotHistory(
+    run.cluster,
+    listing,
+    readSummaryAndRegisterNeeds,
+    noteUnreadableObject,
+  );
   // In a versioned bucket, a record that something else deleted can be undeleted, so its objects must be
   // kept.
-  const deletedObjects = (await store.storage.versions?.removed?.(clusterPrefix(cluster), { signal })) ?? [];
+  const deletedObjects =
+    (await store.storage.versions?.removed?.(clusterPrefix(clusterId), { signal })) ?? [];
   for (const { name } of deletedObjects) {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot') continue;
@@ -69,7 +75,7 @@ export async function requireNeededObjectsPresent(
   const unreadableRecordIds = listing.snapshots.filter(
     (id) => !run.records.has(id) && !run.deletedSnapshotIds.includes(id),
   );
-  await retryUnreadableRecords(run, unreadableRecordIds);
+  await reloadRecordNeedsOrThrow(run, unreadableRecordIds);
   run.isNeeded = run.needs.createIsNeededPredicate(run.records);
   const isNeededByCompleteSnapshot = run.needs.createIsNeededPredicate(
     [...run.records].filter((id) => !incomplete.has(id) && listing.record.has(id)),
@@ -95,22 +101,22 @@ export async function requireNeededObjectsPresent(
  * Throws if one of these records exists and is still unreadable. A concurrent prune may have deleted a record, and a
  * copy may have written it again since.
  */
-async function retryUnreadableRecords(run: PruneRun, snapshots: readonly string[]): Promise<void> {
+async function reloadRecordNeedsOrThrow(run: PruneRun, snapshotIds: readonly string[]): Promise<void> {
   const unreadableIds: string[] = [];
-  for (const id of await filterExistingRecords(run, snapshots))
+  for (const id of await filterExistingRecords(run, snapshotIds))
     if (!(await tryLoadRecordNeeds(run, id))) unreadableIds.push(id);
-  const remainingIds = await filterExistingRecords(run, unreadableIds);
-  if (remainingIds.length > 0) throw unreadableRecordError(remainingIds);
+  const existingUnreadableIds = await filterExistingRecords(run, unreadableIds);
+  if (existingUnreadableIds.length > 0) throw unreadableRecordError(existingUnreadableIds);
 }
 
-async function filterExistingRecords(run: PruneRun, snapshots: readonly string[]): Promise<string[]> {
-  if (snapshots.length === 0) return [];
+async function filterExistingRecords(run: PruneRun, snapshotIds: readonly string[]): Promise<string[]> {
+  if (snapshotIds.length === 0) return [];
   const { store, id } = run.cluster;
   const existingNames = new Set<string>();
   const prefix = `${clusterPrefix(id)}snapshots/`;
   for await (const { name } of store.storage.list(prefix, { signal: run.options.signal }))
     existingNames.add(name);
-  return snapshots.filter((each) => existingNames.has(snapshotRecordName(id, each)));
+  return snapshotIds.filter((each) => existingNames.has(snapshotRecordName(id, each)));
 }
 
 /** Protects the objects that a record needs. Returns false if the record cannot be read. */
@@ -126,13 +132,13 @@ async function tryLoadRecordNeeds(run: PruneRun, id: string): Promise<boolean> {
  * prune lists a record's objects before it deletes the record.
  */
 export async function refreshRecordsAndLists(run: PruneRun): Promise<void> {
-  const { store, id: cluster } = run.cluster;
+  const { store, id: clusterId } = run.cluster;
   const { signal, dryRun } = run.options;
   if (dryRun) return;
-  for await (const { name } of store.storage.list(`${clusterPrefix(cluster)}snapshots/`, { signal })) {
+  for await (const { name } of store.storage.list(`${clusterPrefix(clusterId)}snapshots/`, { signal })) {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'snapshot' || run.records.has(id)) continue;
-    if (!(await tryLoadRecordNeeds(run, id))) await retryUnreadableRecords(run, [id]);
+    if (!(await tryLoadRecordNeeds(run, id))) await reloadRecordNeedsOrThrow(run, [id]);
   }
   run.isNeeded = run.needs.createIsNeededPredicate(run.records);
   await run.deletionLists.refresh(await listDeletionListTimes(run.cluster, signal));

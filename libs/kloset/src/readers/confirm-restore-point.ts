@@ -50,9 +50,9 @@ export async function chooseAndConfirmRestorePoint<Point extends ChosenPoint>(
       memo.hasSeenRecentSegments && memo.corruptDigests.size > initialCorruptCount;
     try {
       const point = await choose();
-      const isConfirmed = await verifyIndexesForRestorePoint(memo, point, time, signal);
-      if (isConfirmed && !mayHaveCorruptRollUp()) return point;
-      if (isConfirmed) continue;
+      const doIndexesMatchObjects = await verifyIndexesForRestorePoint(memo, point, time, signal);
+      if (doIndexesMatchObjects && !mayHaveCorruptRollUp()) return point;
+      if (doIndexesMatchObjects) continue;
     } catch (error) {
       if (signal?.aborted === true || isStorageError(error)) throw error;
       if (memo.unverifiedIndexEntries.size === 0 && !mayHaveCorruptRollUp()) throw error;
@@ -70,12 +70,12 @@ async function verifyIndexesForRestorePoint(
 ): Promise<boolean> {
   const baseSnapshot = await ignoreObjectError(readSummary(cluster, snapshot), signal);
   if (baseSnapshot === undefined) return memo.unverifiedIndexEntries.size === 0;
-  const timesMs = [Date.parse(baseSnapshot.time), +parseIdTime(snapshot)];
-  if (time !== undefined) timesMs.push(time === 'now' ? Infinity : +time);
+  const timesToCoverMs = [Date.parse(baseSnapshot.time), +parseIdTime(snapshot)];
+  if (time !== undefined) timesToCoverMs.push(time === 'now' ? Infinity : +time);
   if (revision !== undefined && revision < baseSnapshot.revision) {
-    const startTime = new Date(Math.max(1, Date.parse(baseSnapshot.time) - LEASE_LOOKBACK_MS));
-    await readSegmentOutlines(cluster, startTime, signal);
-    timesMs.push(+startTime);
+    const leaseLookbackStart = new Date(Math.max(1, Date.parse(baseSnapshot.time) - LEASE_LOOKBACK_MS));
+    await readSegmentOutlines(cluster, leaseLookbackStart, signal);
+    timesToCoverMs.push(+leaseLookbackStart);
   }
   if (revision !== undefined && revision > baseSnapshot.revision) {
     const { replayedSegments, segmentsWithHashes } = findNeededSegments(
@@ -86,11 +86,11 @@ async function verifyIndexesForRestorePoint(
     // The replay needs these objects anyway, so one request per object serves both the verification and the replay.
     if (memo.unverifiedIndexEntries.size > 0 || memo.hasSeenRecentSegments)
       await prefetchSegments(cluster, replayedSegments, signal);
-    for (const { rows } of [...replayedSegments, ...segmentsWithHashes])
-      timesMs.push(+parseIdTime(rows.object));
+    for (const { rows: chunkLocation } of [...replayedSegments, ...segmentsWithHashes])
+      timesToCoverMs.push(+parseIdTime(chunkLocation.object));
   }
-  const fromMs = timesMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
-  const untilMs = timesMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
+  const fromMs = timesToCoverMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
+  const untilMs = timesToCoverMs.reduce((a, b) => Math.max(a, b)) + SKEW_MS;
   // Compare the start of a merged object's hour with `untilMs`, because the object's own time is that of its last segment.
   return verifyIndexEntries(
     memo,
@@ -125,10 +125,11 @@ async function prefetchSegments(
   segments: readonly SegmentOutline[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  let bytes = 0;
+  let cumulativeBytes = 0;
   const segmentsWithinBudget = segments.filter(
-    ({ rows }) =>
-      !isMergedObjectId(rows.object) && (bytes += rows.offset + rows.size) <= MAX_HELD_OBJECT_BYTES,
+    ({ rows: chunkLocation }) =>
+      !isMergedObjectId(chunkLocation.object) &&
+      (cumulativeBytes += chunkLocation.offset + chunkLocation.size) <= MAX_HELD_OBJECT_BYTES,
   );
   await mapConcurrently(segmentsWithinBudget, READS_AT_ONCE, (segment) =>
     readSegmentChunkIfIntact(cluster, segment, signal),
@@ -142,9 +143,9 @@ async function verifyIndexEntries(
   const indexEntriesToVerify = [...unverifiedIndexEntries].filter(([name, { timeMs }]) =>
     isNeeded(name, timeMs),
   );
-  const verdicts = await mapConcurrently(indexEntriesToVerify, READS_AT_ONCE, ([, claim]) =>
-    claim.matchesStoredObject(),
+  const entryMatchResults = await mapConcurrently(indexEntriesToVerify, READS_AT_ONCE, ([, indexEntry]) =>
+    indexEntry.matchesStoredObject(),
   );
   for (const [name] of indexEntriesToVerify) unverifiedIndexEntries.delete(name);
-  return verdicts.every(Boolean);
+  return entryMatchResults.every(Boolean);
 }

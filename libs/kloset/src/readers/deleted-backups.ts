@@ -19,26 +19,31 @@ import {
  */
 export async function countDeletedNewerBackups(
   cluster: Pick<Cluster, 'store' | 'id'>,
-  snapshot: string,
+  snapshotId: string,
   signal: AbortSignal | undefined,
   includesRecent = false,
 ): Promise<number> {
-  const { versions } = cluster.store.storage;
-  if (versions?.removed === undefined) return 0;
-  const listDeleted = async (prefix: string, after: string): Promise<string[]> =>
-    (await versions.removed!(prefix, { after, signal })).flatMap(({ name }) => (name > after ? name : []));
+  const { versions: versioningApi } = cluster.store.storage;
+  if (versioningApi?.removed === undefined) return 0;
+  const listDeletedNamesAfter = async (prefix: string, after: string): Promise<string[]> =>
+    (await versioningApi.removed!(prefix, { after, signal })).flatMap(({ name }) =>
+      name > after ? name : [],
+    );
   const countDeletedAfterSnapshot = async (
     toName: (cluster: string, id: string) => string,
-  ): Promise<number> => (await listDeleted(toName(cluster.id, ''), toName(cluster.id, snapshot))).length;
+  ): Promise<number> =>
+    (await listDeletedNamesAfter(toName(cluster.id, ''), toName(cluster.id, snapshotId))).length;
   const countDeletedRecentSegments = async (): Promise<number> => {
-    const listedObjects = await listSegmentObjects(cluster, { sinceMs: +parseIdTime(snapshot), signal });
-    const endMs = +parseIdTime(listedObjects.findLast(({ id }) => !isRecentSegmentId(id))?.id ?? snapshot);
+    const listedObjects = await listSegmentObjects(cluster, { sinceMs: +parseIdTime(snapshotId), signal });
+    const lastRollUpTimeMs = +parseIdTime(
+      listedObjects.findLast(({ id }) => !isRecentSegmentId(id))?.id ?? snapshotId,
+    );
     const prefix = changeLogObjectName(cluster.id, RECENT_FOLDER);
-    const firstSeries = getIdMillisecondPrefix(newTimestampedId(new Date(endMs - SERIES_MS)));
-    const deletedObjects = await listDeleted(prefix, prefix + firstSeries);
-    return deletedObjects
+    const firstSeriesId = getIdMillisecondPrefix(newTimestampedId(new Date(lastRollUpTimeMs - SERIES_MS)));
+    const deletedObjectNames = await listDeletedNamesAfter(prefix, prefix + firstSeriesId);
+    return deletedObjectNames
       .map(parseObjectName)
-      .filter(({ kind, id }) => kind === 'followed' && +parseIdTime(id) > endMs).length;
+      .filter(({ kind, id }) => kind === 'followed' && +parseIdTime(id) > lastRollUpTimeMs).length;
   };
   try {
     const counts = await Promise.all([

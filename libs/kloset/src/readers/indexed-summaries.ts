@@ -34,11 +34,19 @@ export async function readIndexedSummaries(
     const indexedSnapshots = (await readIndexesSince(cluster, 0, undefined)).flatMap(
       ({ snapshots }) => snapshots,
     );
-    for (const { id, epoch, summary } of indexedSnapshots.filter((each) => olderIds.has(each.id))) {
-      const record = { epoch, encryptedSummary: Buffer.from(summary, 'base64') };
+    for (const { id, epoch, summary: encryptedSummaryBase64 } of indexedSnapshots.filter((each) =>
+      olderIds.has(each.id),
+    )) {
+      const encryptedSummaryWithEpoch = {
+        epoch,
+        encryptedSummary: Buffer.from(encryptedSummaryBase64, 'base64'),
+      };
       try {
         const name = snapshotRecordName(cluster.id, id);
-        const claimedSummary = { epoch, summary: decryptSummary(cluster.ring, cluster.id, id, record, name) };
+        const claimedSummary = {
+          epoch,
+          summary: decryptSummary(cluster.ring, cluster.id, id, encryptedSummaryWithEpoch, name),
+        };
         const matchesStoredRecord = async (): Promise<boolean> =>
           isDeepStrictEqual(claimedSummary, await ignoreObjectError(readSummaryAndEpoch(cluster, id)));
         summariesById.set(id, claimedSummary);

@@ -26,9 +26,9 @@ export function withReadMemo(store: Store): Store {
  * from indexes. The other readers do not, because they must report corrupt records.
  */
 export function withRestoreMemo(store: Store): Store {
-  const handle = withReadMemo(store);
-  handle.memo!.readIndexedSummaries = readIndexedSummaries;
-  return handle;
+  const storeWithMemo = withReadMemo(store);
+  storeWithMemo.memo!.readIndexedSummaries = readIndexedSummaries;
+  return storeWithMemo;
 }
 
 /**

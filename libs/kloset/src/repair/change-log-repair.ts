@@ -48,9 +48,9 @@ export async function planHoleRepairs(
     otherStoreCluster && holes.length > 0
       ? await readSegmentOutlines(otherStoreCluster, new Date(0), signal)
       : [];
-  const steps = new Map<string, RepairStep>();
+  const stepsByObjectName = new Map<string, RepairStep>();
   for (const { after, to, next: segmentAfterHole, isAcknowledged } of holes) {
-    const segmentsInGap = otherStoreSegments.filter(
+    const otherStoreSegmentsInHole = otherStoreSegments.filter(
       (each) =>
         each.etcdCluster === segmentAfterHole.etcdCluster &&
         each.timeline === segmentAfterHole.timeline &&
@@ -58,17 +58,32 @@ export async function planHoleRepairs(
         each.to > Math.max(after, each.after),
     );
     let hasCopy = false;
-    for (const id of new Set(segmentsInGap.map(({ rows }) => rows.object))) {
-      const object = changeLogObjectName(cluster.id, id);
-      if ((await cluster.store.storage.stat(object, { signal })) !== undefined) continue;
-      const copy = await findIntactCopy(cluster, object, SEGMENT_BYTES.most, true, otherStore, signal);
-      if (typeof copy !== 'object') continue;
+    for (const id of new Set(
+      otherStoreSegmentsInHole.map(({ rows: chunkLocation }) => chunkLocation.object),
+    )) {
+      const objectName = changeLogObjectName(cluster.id, id);
+      if ((await cluster.store.storage.stat(objectName, { signal })) !== undefined) continue;
+      const intactCopy = await findIntactCopy(
+        cluster,
+        objectName,
+        SEGMENT_BYTES.most,
+        true,
+        otherStore,
+        signal,
+      );
+      if (typeof intactCopy !== 'object') continue;
       hasCopy = true;
-      steps.set(object, { cluster, object, do: 'put back', from: copy.place, size: SEGMENT_BYTES.most });
+      stepsByObjectName.set(objectName, {
+        cluster,
+        object: objectName,
+        do: 'put back',
+        from: intactCopy.place,
+        size: SEGMENT_BYTES.most,
+      });
     }
     const object = changeLogObjectName(cluster.id, segmentAfterHole.previous ?? segmentAfterHole.id);
     if (!hasCopy && !isAcknowledged)
-      steps.set(object, {
+      stepsByObjectName.set(object, {
         cluster,
         object,
         do: 'mark lost',
@@ -76,7 +91,7 @@ export async function planHoleRepairs(
         next: segmentAfterHole,
       });
   }
-  return [...steps.values()];
+  return [...stepsByObjectName.values()];
 }
 
 /** Records that revisions are lost for good, so that later checks list them as a gap. A copy that turns up later can still fill it. */

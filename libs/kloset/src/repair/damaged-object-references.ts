@@ -19,33 +19,33 @@ export interface Uses {
   readonly locationsByChunk: ReadonlyMap<string, { readonly table: string; readonly section: number }>;
 }
 
-export type ReadContent = (snapshot: string) => Promise<SnapshotContent | undefined>;
+export type ReadContent = (snapshotId: string) => Promise<SnapshotContent | undefined>;
 
 export async function collectObjectReferences(
   readContent: ReadContent,
-  snapshots: readonly string[],
-  objects: readonly string[],
+  snapshotIds: readonly string[],
+  damagedDigests: readonly string[],
 ): Promise<Uses> {
-  const requestedDigests = new Set(objects);
-  const sizes = new Map<string, number>();
+  const requestedDigests = new Set(damagedDigests);
+  const sizesByDigest = new Map<string, number>();
   const sectionsByTable = new Map<string, Map<number, Claim>>();
   const opaqueTableDigests = new Set<string>();
   const locationsByChunk = new Map<string, { table: string; section: number }>();
-  for (const snapshot of snapshots) {
-    const content = await readContent(snapshot);
+  for (const snapshotId of snapshotIds) {
+    const content = await readContent(snapshotId);
     if (content === undefined) continue;
     for (const { digest, size } of content.record.needs)
-      if (requestedDigests.has(digest)) sizes.set(digest, size);
-    for (const { table, live: _, ...chunkEntry } of content.map.rowChunks) {
+      if (requestedDigests.has(digest)) sizesByDigest.set(digest, size);
+    for (const { table: tableDigest, live: _, ...chunkEntry } of content.map.rowChunks) {
       if (requestedDigests.has(chunkEntry.digest))
-        locationsByChunk.set(chunkEntry.digest, { table, section: chunkEntry.section });
-      if (!requestedDigests.has(table)) continue;
-      const chunkEntriesBySection = sectionsByTable.get(table) ?? new Map<number, Claim>();
-      sectionsByTable.set(table, chunkEntriesBySection.set(chunkEntry.section, chunkEntry));
-      if (content.summary.encoding === 'opaque') opaqueTableDigests.add(table);
+        locationsByChunk.set(chunkEntry.digest, { table: tableDigest, section: chunkEntry.section });
+      if (!requestedDigests.has(tableDigest)) continue;
+      const chunkEntriesBySection = sectionsByTable.get(tableDigest) ?? new Map<number, Claim>();
+      sectionsByTable.set(tableDigest, chunkEntriesBySection.set(chunkEntry.section, chunkEntry));
+      if (content.summary.encoding === 'opaque') opaqueTableDigests.add(tableDigest);
     }
   }
-  return { sizes, sectionsByTable, opaque: opaqueTableDigests, locationsByChunk };
+  return { sizes: sizesByDigest, sectionsByTable, opaque: opaqueTableDigests, locationsByChunk };
 }
 
 /**
@@ -56,10 +56,10 @@ export async function collectObjectReferences(
  */
 export async function readWithReplacements(
   cluster: Cluster,
-  snapshot: string,
+  snapshotId: string,
   replacements: Replacements,
 ): Promise<SnapshotContent | undefined> {
-  const content = await ignoreObjectError(readSnapshot(cluster, snapshot));
+  const content = await ignoreObjectError(readSnapshot(cluster, snapshotId));
   if (content === undefined) return undefined;
   const { record, summary, map } = content;
   const { needs: neededObjects, replaced: replacedOriginals } = applyReplacementsToNeededObjects(

@@ -15,7 +15,7 @@ import { isObjectError } from '../errors.ts';
 import { SEGMENT_BYTES } from '../change-log/segment.ts';
 import { decodeAndVerifySegments } from '../change-log/segment-rows.ts';
 import { readUnverifiedObject, readObject, findIntactVersion } from '../store/read-object.ts';
-import { decryptMarker } from '../markers/markers.ts';
+import { verifyAndDecryptMarker } from '../markers/markers.ts';
 import { decryptDamageNote } from '../damage/damage-notes.ts';
 import { type CopyPlace } from './repair-types.ts';
 import { type Store } from '../store/store.ts';
@@ -39,7 +39,7 @@ function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
     decryptRecordMap(cluster, id, record);
   } else if (kind === 'config') decryptClusterName(cluster, id, bytes);
   else if (kind === 'note') decryptDamageNote(cluster, id, bytes);
-  else if (kind === 'report') decryptMarker(cluster, kind, id, bytes);
+  else if (kind === 'report') verifyAndDecryptMarker(cluster, kind, id, bytes);
   else if (kind === 'doomed') verifyAndStripChecksumTrailer(bytes, name);
   else if (kind === 'followed' && isIndexId(id)) decryptHeaderIndex(cluster, id, bytes);
   else if (kind === 'followed') decodeAndVerifySegments(cluster, id, bytes);
@@ -77,8 +77,11 @@ export async function findIntactCopy(
   let isFrozen = false;
   if (otherStore !== undefined) {
     try {
-      const source = { storage: otherStore.storage, onRecovered: () => undefined };
-      return { bytes: await readObject(source, name, maxBytes, verifyBytes, signal), place: 'other store' };
+      const uncachedOtherStore = { storage: otherStore.storage, onRecovered: () => undefined };
+      return {
+        bytes: await readObject(uncachedOtherStore, name, maxBytes, verifyBytes, signal),
+        place: 'other store',
+      };
     } catch (error) {
       if (!isObjectError(error)) throw error;
       isFrozen = isStorageError(error) && error.code === 'storage.frozen';

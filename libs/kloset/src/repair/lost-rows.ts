@@ -25,11 +25,11 @@ interface RowFinder {
  * @param lostSections the table sections of the lost chunks
  */
 export function createLostRowFinder(lostSections: readonly TableSection[]): RowFinder {
-  const missingRows = new Map<
+  const lostRowsByIdentity = new Map<
     string,
     { rebuild: ChunkRebuild & { rows: RowPlaces; found: number }; row: number }[]
   >();
-  const rebuilds = new Map<string, ChunkRebuild>();
+  const rebuildsByLostDigest = new Map<string, ChunkRebuild>();
   let [firstRevision, lastRevision] = [Infinity, 0];
   for (const section of lostSections) {
     const columns = decodeColumns(section);
@@ -38,24 +38,28 @@ export function createLostRowFinder(lostSections: readonly TableSection[]): RowF
       held: new Uint8Array(Math.ceil(columns.count / 8)),
       found: 0,
     };
-    rebuilds.set(section.digest, rebuild);
-    for (let row = 0; row < columns.count; row++) {
-      const key = buildRowIdentity(columns, row);
-      missingRows.set(key, [...(missingRows.get(key) ?? []), { rebuild, row }]);
-      firstRevision = Math.min(firstRevision, columns.main[row]!);
-      lastRevision = Math.max(lastRevision, columns.main[row]!);
+    rebuildsByLostDigest.set(section.digest, rebuild);
+    for (let rowIndex = 0; rowIndex < columns.count; rowIndex++) {
+      const rowIdentity = buildRowIdentity(columns, rowIndex);
+      lostRowsByIdentity.set(rowIdentity, [
+        ...(lostRowsByIdentity.get(rowIdentity) ?? []),
+        { rebuild, row: rowIndex },
+      ]);
+      firstRevision = Math.min(firstRevision, columns.main[rowIndex]!);
+      lastRevision = Math.max(lastRevision, columns.main[rowIndex]!);
     }
   }
   return {
-    rebuilds,
+    rebuilds: rebuildsByLostDigest,
     matchLostRows(section) {
-      if (section.firstMain > lastRevision || rebuilds.has(section.digest)) return;
+      if (section.firstMain > lastRevision || rebuildsByLostDigest.has(section.digest)) return;
       const columns = decodeColumns(section);
       if (columns.count === 0 || columns.main[columns.count - 1]! < firstRevision) return;
-      for (let sourceRow = 0; sourceRow < columns.count; sourceRow++) {
-        for (const { rebuild, row } of missingRows.get(buildRowIdentity(columns, sourceRow)) ?? []) {
+      for (let sourceRowIndex = 0; sourceRowIndex < columns.count; sourceRowIndex++) {
+        for (const { rebuild, row } of lostRowsByIdentity.get(buildRowIdentity(columns, sourceRowIndex)) ??
+          []) {
           if (rebuild.rows[row] !== undefined) continue;
-          rebuild.rows[row] = { chunk: section.digest, row: sourceRow };
+          rebuild.rows[row] = { chunk: section.digest, row: sourceRowIndex };
           rebuild.held[row >>> 3]! |= 1 << (row & 7);
           rebuild.found++;
         }
@@ -66,9 +70,9 @@ export function createLostRowFinder(lostSections: readonly TableSection[]): RowF
 
 type RowPlaces = ({ chunk: string; row: number } | undefined)[];
 
-function buildRowIdentity({ main, sub, hash }: RowColumns, row: number): string {
+function buildRowIdentity({ main, sub, hash: rowHashes }: RowColumns, row: number): string {
   const startOffset = row * ROW_HASH_BYTES;
-  return `${main[row]!}/${sub[row]!}/${Buffer.from(hash.buffer, hash.byteOffset + startOffset, ROW_HASH_BYTES).toString('latin1')}`;
+  return `${main[row]!}/${sub[row]!}/${Buffer.from(rowHashes.buffer, rowHashes.byteOffset + startOffset, ROW_HASH_BYTES).toString('latin1')}`;
 }
 
 /** A cluster's lost chunks, and the rows that existing or planned replacements recover. */
@@ -82,16 +86,16 @@ export interface LostChunks {
 export function computeLossAfterRepair(
   summary: SnapshotSummary,
   map: SnapshotMap,
-  { lostChunks, rebuilds }: LostChunks,
+  { lostChunks, rebuilds: rebuildsByLostDigest }: LostChunks,
 ): Omit<Loss, 'keys' | 'names'> | undefined {
-  const unrebuiltChunks = new Set([...lostChunks].filter((digest) => !rebuilds.has(digest)));
-  return measureLoss(summary, map, unrebuiltChunks, ({ digest, live, rows }) => {
-    const recoveredRowBitmap = rebuilds.get(digest)?.held;
+  const unrebuiltChunks = new Set([...lostChunks].filter((digest) => !rebuildsByLostDigest.has(digest)));
+  return measureLoss(summary, map, unrebuiltChunks, ({ digest, live: liveRowBitmap, rows: rowCount }) => {
+    const recoveredRowBitmap = rebuildsByLostDigest.get(digest)?.held;
     const remainingRowBitmap =
       recoveredRowBitmap === undefined
-        ? live
-        : (live?.map((byte, at) => byte & recoveredRowBitmap[at]!) ?? recoveredRowBitmap);
-    return countLiveRows({ live: remainingRowBitmap, rows });
+        ? liveRowBitmap
+        : (liveRowBitmap?.map((byte, at) => byte & recoveredRowBitmap[at]!) ?? recoveredRowBitmap);
+    return countLiveRows({ live: remainingRowBitmap, rows: rowCount });
   });
 }
 
@@ -101,18 +105,18 @@ export function computeLossAfterRepair(
  */
 export function createLostKeyReader(
   cluster: Cluster,
-  { lostChunks, rebuilds }: LostChunks,
+  { lostChunks, rebuilds: rebuildsByLostDigest }: LostChunks,
 ): (map: SnapshotMap) => Promise<Uint8Array[]> {
   const keysByChunk = new Map<string, Promise<readonly (Uint8Array | undefined)[]>>();
   return async (map) => {
     const lostUserKeys = new Map<string, Uint8Array>();
     for (const { digest, live: liveRowBitmap } of map.rowChunks) {
       if (!lostChunks.has(digest)) continue;
-      const pendingRead = keysByChunk.get(digest) ?? tryReadUserKeys(cluster, digest);
-      keysByChunk.set(digest, pendingRead);
-      const recoveredRowBitmap = rebuilds.get(digest)?.held;
-      for (const [row, key] of (await pendingRead).entries()) {
-        const isBitSet = (bits: Uint8Array): boolean => (bits[row >>> 3]! & (1 << (row & 7))) !== 0;
+      const userKeysPromise = keysByChunk.get(digest) ?? tryReadUserKeys(cluster, digest);
+      keysByChunk.set(digest, userKeysPromise);
+      const recoveredRowBitmap = rebuildsByLostDigest.get(digest)?.held;
+      for (const [rowIndex, key] of (await userKeysPromise).entries()) {
+        const isBitSet = (bits: Uint8Array): boolean => (bits[rowIndex >>> 3]! & (1 << (rowIndex & 7))) !== 0;
         if (
           key === undefined ||
           (liveRowBitmap !== undefined && !isBitSet(liveRowBitmap)) ||

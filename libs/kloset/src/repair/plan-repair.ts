@@ -78,7 +78,7 @@ export async function planRepair(
   const {
     problems,
     known: knownDamage,
-    frozen,
+    frozen: frozenTotals,
   } = await checkStore(store, {
     ring,
     readData: true,
@@ -94,12 +94,16 @@ export async function planRepair(
   const unrepairedDamage: UnrepairedDamage[] = allProblems
     .filter(({ cluster }) => cluster === undefined)
     .map(({ object, message }) => ({ object, why: message }));
-  const notes: RepairPlan['notes'][number][] = [];
+  const remainingDamagePerCluster: RepairPlan['notes'][number][] = [];
   const { cluster: onlyCluster } = options;
   for (const id of onlyCluster === undefined
     ? await listClusterIds(store)
     : [await resolveClusterFolder(store.storage, onlyCluster, ring)]) {
-    const cluster = clusterById({ ...store, onRecovered: store.onRecovered ?? ignoreRecovery }, ring, id);
+    const cluster = clusterById(
+      { ...store, onRecovered: store.onRecovered ?? ignoreRecoveredObject },
+      ring,
+      id,
+    );
     const clusterPlan = await planClusterRepair(
       cluster,
       allProblems.filter(
@@ -113,19 +117,20 @@ export async function planRepair(
     steps.push(...clusterPlan.steps, ...(await planHoleRepairs(cluster, options, hasChangeLogRepairs)));
     unrepairedDamage.push(...clusterPlan.unrepairedDamage);
     // Keep the damage notes if any object was frozen, because it could not be verified.
-    if (frozen.objects === 0) notes.push({ cluster, damaged: clusterPlan.stillDamagedDigests });
+    if (frozenTotals.objects === 0)
+      remainingDamagePerCluster.push({ cluster, damaged: clusterPlan.stillDamagedDigests });
   }
   // Mark losses before writing partial replacements, so that an interrupted repair never leaves a snapshot
   // that only seems complete.
   steps.sort((a, b) => STEP_ORDER.indexOf(a.do) - STEP_ORDER.indexOf(b.do));
-  return { steps, left: unrepairedDamage, notes };
+  return { steps, left: unrepairedDamage, notes: remainingDamagePerCluster };
 }
 
 /**
  * A no-op `onRecovered` callback, which enables reading from older versions. It reports nothing, because deleted
  * objects are reported as repair steps.
  */
-const ignoreRecovery = (): void => undefined;
+const ignoreRecoveredObject = (): void => undefined;
 
 const STEP_ORDER: readonly RepairStep['do'][] = [
   ...([
@@ -158,7 +163,7 @@ async function planClusterRepair(
   options: RepairOptions,
 ): Promise<RepairPlanner> {
   const listing = await listClusterObjects(cluster, options.signal);
-  const planner: RepairPlanner = {
+  const planningState: RepairPlanner = {
     cluster,
     options,
     listing,
@@ -174,14 +179,14 @@ async function planClusterRepair(
     [...replacements].filter(([, replacement]) => isPartialReplacementChunk(replacement)),
   );
   const replacementsToRepair = options.from === undefined ? partialReplacements : replacements;
-  const rebuiltTables = await readRebuiltTables(cluster, replacements);
-  if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planner;
+  const rebuiltTablesByLostDigest = await readRebuiltTables(cluster, replacements);
+  if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planningState;
   const neededObjectProblems: CheckProblem[] = [];
   for (const problem of problems) {
     const isNeededChunkOrTable =
       problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
     if (isNeededChunkOrTable) neededObjectProblems.push(problem);
-    else await planStandaloneObjectRepair(planner, problem);
+    else await planStandaloneObjectRepair(planningState, problem);
   }
   neededObjectProblems.push(
     ...[...replacementsToRepair].map(([digest, { kind }]) =>
@@ -189,7 +194,7 @@ async function planClusterRepair(
     ),
   );
   const incompleteMarkers = await readValidMarkers(cluster, 'incomplete', listing.markers.incomplete);
-  const affectedSnapshots =
+  const affectedSnapshotIds =
     replacements.size > 0
       ? listing.snapshots
       : [
@@ -199,92 +204,92 @@ async function planClusterRepair(
           ]),
         ].sort();
   const fullReplacements = new Map([...replacements].filter(([digest]) => !partialReplacements.has(digest)));
-  const readContent = (snapshot: string): Promise<SnapshotContent | undefined> =>
+  const readSnapshotContent = (snapshot: string): Promise<SnapshotContent | undefined> =>
     readWithReplacements(cluster, snapshot, fullReplacements);
-  const objectReferences = await collectObjectReferences(readContent, affectedSnapshots, [
+  const objectReferences = await collectObjectReferences(readSnapshotContent, affectedSnapshotIds, [
     ...neededObjectProblems.map(({ object }) => parseObjectName(object).id),
-    ...[...rebuiltTables.values()].map(({ table }) => table),
+    ...[...rebuiltTablesByLostDigest.values()].map(({ table }) => table),
   ]);
 
-  const lostChunks = new Set<string>();
-  const lostTables = new Set<string>();
-  const partialReplacementObjects = new Set(
+  const lostChunkDigests = new Set<string>();
+  const lostTableDigests = new Set<string>();
+  const partialReplacementDigests = new Set(
     [...partialReplacements.values()].flatMap(listReplacementObjects).map(({ digest }) => digest),
   );
   for (const problem of neededObjectProblems) {
     const { id: digest } = parseObjectName(problem.object);
     const size = objectReferences.sizes.get(digest);
-    if (size !== undefined && (await tryPlanRestoreFromCopy(planner, problem, size))) continue;
-    planner.stillDamagedDigests.add(digest);
+    if (size !== undefined && (await tryPlanRestoreFromCopy(planningState, problem, size))) continue;
+    planningState.stillDamagedDigests.add(digest);
     // Skip an object that has a complete replacement, or is an unneeded part of a partial replacement.
     if (
       fullReplacements.has(digest) ||
-      (size === undefined && (partialReplacements.has(digest) || partialReplacementObjects.has(digest)))
+      (size === undefined && (partialReplacements.has(digest) || partialReplacementDigests.has(digest)))
     )
       continue;
     // Without a readable record, the expected content is unknown.
     if (size === undefined || !isPermanentlyLost(problem)) {
-      planner.unrepairedDamage.push({ object: problem.object, why: problem.message });
-      planner.maybeReadableDigests.add(digest);
-    } else (problem.kind === 'chunk' ? lostChunks : lostTables).add(digest);
+      planningState.unrepairedDamage.push({ object: problem.object, why: problem.message });
+      planningState.maybeReadableDigests.add(digest);
+    } else (problem.kind === 'chunk' ? lostChunkDigests : lostTableDigests).add(digest);
   }
-  const rebuilds = findRowsAlreadyRecovered(planner, partialReplacements, lostChunks);
+  const rebuildsByLostDigest = findRowsAlreadyRecovered(planningState, partialReplacements, lostChunkDigests);
   for (const [digest, rebuild] of await searchForLostRows(
-    planner,
-    lostChunks,
-    lostTables,
+    planningState,
+    lostChunkDigests,
+    lostTableDigests,
     objectReferences,
   )) {
-    if (rebuild.found <= (rebuilds.get(digest)?.found ?? 0)) continue;
-    rebuilds.set(digest, rebuild);
-    const object = neededObjectProblems.find(
+    if (rebuild.found <= (rebuildsByLostDigest.get(digest)?.found ?? 0)) continue;
+    rebuildsByLostDigest.set(digest, rebuild);
+    const lostChunkName = neededObjectProblems.find(
       (problem) => parseObjectName(problem.object).id === digest,
     )!.object;
-    planner.steps.push({ cluster, object, do: 'make chunk', rebuild });
+    planningState.steps.push({ cluster, object: lostChunkName, do: 'make chunk', rebuild });
   }
   await planIncompleteMarkers(
-    planner,
-    readContent,
-    affectedSnapshots,
-    { lostChunks, rebuilds },
+    planningState,
+    readSnapshotContent,
+    affectedSnapshotIds,
+    { lostChunks: lostChunkDigests, rebuilds: rebuildsByLostDigest },
     incompleteMarkers,
   );
   const listSectionsOfSurvivingChunks = (table: string): Claim[] =>
     [...(objectReferences.sectionsByTable.get(table)?.values() ?? [])].filter(
-      (claim) => !lostChunks.has(claim.digest),
+      (claim) => !lostChunkDigests.has(claim.digest),
     );
-  for (const [lostDigest, { table, described: describedChunkDigests }] of rebuiltTables) {
-    const object = tableName(cluster.id, lostDigest);
+  for (const [lostDigest, { table, described: describedChunkDigests }] of rebuiltTablesByLostDigest) {
+    const lostTableName = tableName(cluster.id, lostDigest);
     const sections = listSectionsOfSurvivingChunks(table);
     const hasUndescribedChunks = sections.some(({ digest }) => !describedChunkDigests.has(digest));
     if (
       !hasUndescribedChunks ||
-      lostTables.has(table) ||
-      planner.steps.some((step) => step.object === object)
+      lostTableDigests.has(table) ||
+      planningState.steps.some((step) => step.object === lostTableName)
     )
       continue;
-    planner.steps.push({
+    planningState.steps.push({
       cluster,
-      object,
+      object: lostTableName,
       do: 'make table',
       sections,
       isOpaque: objectReferences.opaque.has(table),
     });
   }
-  for (const digest of lostTables) {
+  for (const digest of lostTableDigests) {
     const sections = listSectionsOfSurvivingChunks(digest);
-    const object = neededObjectProblems.find(
+    const lostTableName = neededObjectProblems.find(
       (problem) => parseObjectName(problem.object).id === digest,
     )!.object;
-    planner.steps.push({
+    planningState.steps.push({
       cluster,
-      object,
+      object: lostTableName,
       do: 'make table',
       sections,
       isOpaque: objectReferences.opaque.has(digest),
     });
   }
-  return planner;
+  return planningState;
 }
 
 function isPartialReplacementChunk(replacement: Replacement): boolean {
@@ -299,16 +304,16 @@ async function readRebuiltTables(
   cluster: Cluster,
   replacements: Replacements,
 ): Promise<Map<string, { readonly table: string; readonly described: ReadonlySet<string> }>> {
-  const rebuiltTables = new Map<string, { table: string; described: Set<string> }>();
+  const rebuiltTablesByLostDigest = new Map<string, { table: string; described: Set<string> }>();
   for (const [lostDigest, { kind, table }] of replacements) {
     if (kind !== 'table') continue;
     const sections = await tryReadSections(cluster, table.digest);
-    rebuiltTables.set(lostDigest, {
+    rebuiltTablesByLostDigest.set(lostDigest, {
       table: table.digest,
       described: new Set(sections.map(({ digest }) => digest)),
     });
   }
-  return rebuiltTables;
+  return rebuiltTablesByLostDigest;
 }
 
 /** Builds a problem for the lost original of a replacement, which a check does not report. */
@@ -318,9 +323,16 @@ function buildLostOriginalProblem(
   kind: Replacement['kind'],
   digest: string,
 ): CheckProblem {
-  const object = (kind === 'chunk' ? chunkName : tableName)(cluster, digest);
-  const problem = (kind === 'chunk' ? chunks : tables).has(digest) ? 'rotten' : 'missing';
-  return { object, kind, cluster, problem, message: `${object} is lost.`, neededBy: [] };
+  const objectName = (kind === 'chunk' ? chunkName : tableName)(cluster, digest);
+  const problemCode = (kind === 'chunk' ? chunks : tables).has(digest) ? 'rotten' : 'missing';
+  return {
+    object: objectName,
+    kind,
+    cluster,
+    problem: problemCode,
+    message: `${objectName} is lost.`,
+    neededBy: [],
+  };
 }
 
 /** Returns the rows of each lost chunk that its intact partial replacement already has. */
@@ -356,9 +368,8 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
     ['rotten', 'malformed', 'does-not-open'].includes(problem.problem)
   )
     return void steps.push({ cluster, object, do: 'remove' });
-  const canRestoreFromCopy = kind === 'snapshot' || kind === 'config' || kind === 'followed';
-  if (canRestoreFromCopy && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object))))
-    return;
+  const isRestorableKind = kind === 'snapshot' || kind === 'config' || kind === 'followed';
+  if (isRestorableKind && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
   const isSupersededConfig = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // A damaged object can be deleted if no snapshot needs it or a newer object supersedes it.
   const isDeletable =
@@ -401,13 +412,13 @@ async function tryPlanRestoreFromCopy(
   ].includes(problem);
   if (!isRestorable) return false;
   const isMissing = problem === 'missing' || problem === 'deleted';
-  const copy = await findIntactCopy(cluster, object, size, isMissing, options.from, options.signal);
-  if (copy === undefined) return false;
-  if (copy === 'frozen') {
+  const intactCopy = await findIntactCopy(cluster, object, size, isMissing, options.from, options.signal);
+  if (intactCopy === undefined) return false;
+  if (intactCopy === 'frozen') {
     remainingProblems.push({ object, why: 'A copy of it is in a cold storage class: thaw that copy first.' });
     planner.stillDamagedDigests.add(parseObjectName(object).id);
     planner.maybeReadableDigests.add(parseObjectName(object).id);
-  } else steps.push({ cluster, object, do: 'put back', from: copy.place, size });
+  } else steps.push({ cluster, object, do: 'put back', from: intactCopy.place, size });
   return true;
 }
 
@@ -435,9 +446,9 @@ async function searchForLostRows(
   }
   if (lostSections.length === 0) return new Map();
   const finder = createLostRowFinder(lostSections);
-  for (const table of listing.tables.keys()) {
+  for (const tableDigest of listing.tables.keys()) {
     options.signal?.throwIfAborted();
-    for (const section of await tryReadSections(cluster, table)) {
+    for (const section of await tryReadSections(cluster, tableDigest)) {
       const isIntact =
         listing.chunks.get(section.digest) === section.objectSize && !stillDamagedDigests.has(section.digest);
       if (isIntact) finder.matchLostRows(section);
@@ -447,8 +458,8 @@ async function searchForLostRows(
 }
 
 /** Returns the sections of a table, or none if it cannot be read. */
-async function tryReadSections(cluster: Cluster, table: string): Promise<readonly TableSection[]> {
-  return (await ignoreObjectError(readTable(cluster, table))) ?? [];
+async function tryReadSections(cluster: Cluster, tableDigest: string): Promise<readonly TableSection[]> {
+  return (await ignoreObjectError(readTable(cluster, tableDigest))) ?? [];
 }
 
 /**
@@ -457,28 +468,28 @@ async function tryReadSections(cluster: Cluster, table: string): Promise<readonl
 async function planIncompleteMarkers(
   { cluster, steps, options, maybeReadableDigests }: RepairPlanner,
   readContent: ReadContent,
-  affected: readonly string[],
+  affectedSnapshotIds: readonly string[],
   lostChunks: LostChunks,
   incompleteMarkers: ReadonlyMap<string, Marker>,
 ): Promise<void> {
   const readLostKeys = createLostKeyReader(cluster, lostChunks);
-  for (const snapshot of affected) {
+  for (const snapshot of affectedSnapshotIds) {
     options.signal?.throwIfAborted();
     const content = await readContent(snapshot);
     if (content === undefined || content.record.needs.some(({ digest }) => maybeReadableDigests.has(digest)))
       continue;
-    const object = snapshotRecordName(cluster.id, snapshot);
+    const recordName = snapshotRecordName(cluster.id, snapshot);
     const marker = incompleteMarkers.get(snapshot);
     const previousLoss = marker && parseIncompleteMarker(marker);
     const loss = computeLossAfterRepair(content.summary, content.map, lostChunks);
     if (loss === undefined) {
-      if (marker !== undefined) steps.push({ cluster, object, do: 'mark whole', snapshot });
+      if (marker !== undefined) steps.push({ cluster, object: recordName, do: 'mark whole', snapshot });
     } else if (
       previousLoss === undefined ||
       JSON.stringify(toComparableLoss(previousLoss)) !== JSON.stringify(toComparableLoss(loss))
     ) {
-      const keys = await readLostKeys(content.map);
-      steps.push({ cluster, object, do: 'mark incomplete', snapshot, loss, keys });
+      const lostUserKeys = await readLostKeys(content.map);
+      steps.push({ cluster, object: recordName, do: 'mark incomplete', snapshot, loss, keys: lostUserKeys });
     }
   }
 }

@@ -9,7 +9,12 @@ import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk, type OpenChunk, encryptChunk } from '../objects/chunk-object.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { type HashRowInto, createRowHasher } from '../crypto/digests.ts';
-import { type Cluster, readChunk, withDigest, encryptTable } from '../cluster/cluster-folder.ts';
+import {
+  type Cluster,
+  readEncryptedChunk,
+  joinPartsAndComputeDigest,
+  encryptTable,
+} from '../cluster/cluster-folder.ts';
 import { putObject } from '../store/read-object.ts';
 import { putReplacementMarker } from '../damage/replaced-object-markers.ts';
 import { type ChunkRebuild } from './repair-types.ts';
@@ -18,16 +23,16 @@ import { type ChunkRebuild } from './repair-types.ts';
 export async function rebuildTable(
   cluster: Cluster,
   lostDigest: string,
-  { sections, isOpaque }: { readonly sections: readonly Claim[]; readonly isOpaque: boolean },
+  { sections: chunkEntries, isOpaque }: { readonly sections: readonly Claim[]; readonly isOpaque: boolean },
   now: Date,
 ): Promise<void> {
-  const sectionCount = Math.max(0, ...sections.map(({ section }) => section + 1));
+  const sectionCount = Math.max(0, ...chunkEntries.map(({ section: sectionIndex }) => sectionIndex + 1));
   // Records refer to sections by index, so an unneeded section is left as an empty placeholder.
   const rebuiltSections = Array.from({ length: sectionCount }, (): TableSection => NO_SECTION);
-  for (const chunkEntry of sections)
+  for (const chunkEntry of chunkEntries)
     rebuiltSections[chunkEntry.section] = await rebuildTableSection(cluster, chunkEntry, isOpaque);
-  const table = await putTable(cluster, rebuiltSections);
-  await putReplacementMarker(cluster, lostDigest, { kind: 'table', table }, now);
+  const tableDigestAndSize = await putTable(cluster, rebuiltSections);
+  await putReplacementMarker(cluster, lostDigest, { kind: 'table', table: tableDigestAndSize }, now);
 }
 
 /**
@@ -41,28 +46,30 @@ export async function rebuildChunk(
   now: Date,
 ): Promise<void> {
   const { ring, id } = cluster;
-  const encodedRows = new Map<number, Buffer>();
-  const tombstones = new Map<number, boolean>();
+  const encodedRowsByIndex = new Map<number, Buffer>();
+  const isTombstoneByRowIndex = new Map<number, boolean>();
   const locatedRows = rowSources.flatMap((place, row) => (place === undefined ? [] : [{ place, row }]));
-  for (const [digest, chunkRows] of Map.groupBy(locatedRows, ({ place }) => place.chunk)) {
+  for (const [digest, rowsInSourceChunk] of Map.groupBy(locatedRows, ({ place }) => place.chunk)) {
     const { chunk } = await readAndOpenChunk(cluster, digest);
     const decodedRows = decodeRowsPayload(chunk.decryptIndex(), chunk.decryptValues());
-    for (const { place: location, row } of chunkRows) {
+    for (const { place: location, row } of rowsInSourceChunk) {
       const bytes = Buffer.alloc(decodedRows.boltRowSize(location.row));
       decodedRows.writeBoltRow(location.row, bytes, 0);
-      encodedRows.set(row, bytes);
-      tombstones.set(row, decodedRows.isTombstone(location.row));
+      encodedRowsByIndex.set(row, bytes);
+      isTombstoneByRowIndex.set(row, decodedRows.isTombstone(location.row));
     }
   }
   const rowIndexes = locatedRows.map(({ row }) => row);
-  const rowBuffers = rowIndexes.map((row) => encodedRows.get(row)!);
+  const rowBuffers = rowIndexes.map((row) => encodedRowsByIndex.get(row)!);
   const payload = encodeRowsPayload({
     bytes: Buffer.concat(rowBuffers),
     lengths: Uint32Array.from(rowBuffers, ({ length }) => length),
-    tombstones: Uint8Array.from(rowIndexes, (row) => (tombstones.get(row)! ? 1 : 0)),
+    tombstones: Uint8Array.from(rowIndexes, (row) => (isTombstoneByRowIndex.get(row)! ? 1 : 0)),
   });
-  const key = { store: ring.store, cluster: id, epoch: ring.epoch };
-  const encryptedChunk = withDigest(encryptChunk(ring.dataPublicKey(ring.epoch), key, 'rows', payload));
+  const chunkContext = { store: ring.store, cluster: id, epoch: ring.epoch };
+  const encryptedChunk = joinPartsAndComputeDigest(
+    encryptChunk(ring.dataPublicKey(ring.epoch), chunkContext, 'rows', payload),
+  );
   await putObject(cluster.store, chunkName(id, encryptedChunk.digest), encryptedChunk.parts);
 
   const columns = computeRowColumns(
@@ -70,7 +77,7 @@ export async function rebuildChunk(
     createRowHasher(ring.rowHashKey(id, ring.epoch)),
   );
   const section = buildTableSection(encryptedChunk, columns);
-  const table = await putTable(cluster, [section]);
+  const tableDigestAndSize = await putTable(cluster, [section]);
   const { rows: rowCount, plainBytes, firstMain, firstSub } = section;
   await putReplacementMarker(
     cluster,
@@ -78,7 +85,7 @@ export async function rebuildChunk(
     {
       kind: 'chunk',
       chunk: { digest: encryptedChunk.digest, size: encryptedChunk.size },
-      table,
+      table: tableDigestAndSize,
       rows: rowCount,
       plainBytes,
       firstMain,
@@ -141,7 +148,7 @@ async function readAndOpenChunk(
 ): Promise<{ readonly chunk: OpenChunk; readonly hashRow: HashRowInto }> {
   const { ring, id } = cluster;
   const name = chunkName(id, digest);
-  const bytes = await readChunk(cluster, digest, maxBytes);
+  const bytes = await readEncryptedChunk(cluster, digest, maxBytes);
   const chunk = openChunk(
     bytes,
     (epoch) => ring.dataPrivateKey(epoch),

@@ -24,7 +24,7 @@ import { isIndexId } from '../format/change-log-names.ts';
  * in the result
  */
 export async function repair(
-  { steps, left: unrepairedDamage, notes }: RepairPlan,
+  { steps, left: unrepairedDamage, notes: remainingDamagePerCluster }: RepairPlan,
   options: Pick<RepairOptions, 'from' | 'signal' | 'now'> = {},
   onStep: (step: RepairStep) => void = () => undefined,
 ): Promise<RepairResult> {
@@ -43,16 +43,23 @@ export async function repair(
       failedSteps.push({ step, error });
     }
   }
-  const failedObjects = failedSteps.map(({ step }) => step.object);
-  const failedObjectIds = new Set(failedObjects.map((object) => parseObjectName(object).id));
-  const unrepairedObjects = new Set([...failedObjects, ...unrepairedDamage.map(({ object }) => object)]);
-  for (const { cluster, damaged } of notes) {
+  const failedObjectNames = failedSteps.map(({ step }) => step.object);
+  const failedObjectIds = new Set(failedObjectNames.map((object) => parseObjectName(object).id));
+  const unrepairedObjectNames = new Set([
+    ...failedObjectNames,
+    ...unrepairedDamage.map(({ object }) => object),
+  ]);
+  for (const { cluster, damaged: stillDamagedDigests } of remainingDamagePerCluster) {
     const { notes: damageNoteIds } = await listClusterObjects(cluster);
     if (damageNoteIds.length === 0) continue;
-    const segmentDigests = await readSegmentDigestsInObjects(cluster, unrepairedObjects, options.signal);
-    if (segmentDigests === undefined) continue;
+    const unrepairedSegmentDigests = await readSegmentDigestsInObjects(
+      cluster,
+      unrepairedObjectNames,
+      options.signal,
+    );
+    if (unrepairedSegmentDigests === undefined) continue;
     const isDamaged = (digest: string): boolean =>
-      damaged.has(digest) || failedObjectIds.has(digest) || segmentDigests.has(digest);
+      stillDamagedDigests.has(digest) || failedObjectIds.has(digest) || unrepairedSegmentDigests.has(digest);
     await removeRepairedFromDamageNotes(cluster, damageNoteIds, isDamaged, options.now?.() ?? new Date());
   }
   return { done: completedSteps, failed: failedSteps };
@@ -73,7 +80,9 @@ async function readSegmentDigestsInObjects(
   if (segments === undefined) return undefined;
   return new Set(
     segments
-      .filter(({ rows }) => objectNames.has(changeLogObjectName(cluster.id, rows.object)))
+      .filter(({ rows: chunkLocation }) =>
+        objectNames.has(changeLogObjectName(cluster.id, chunkLocation.object)),
+      )
       .map(({ digest }) => digest),
   );
 }
@@ -85,14 +94,14 @@ async function executeRepairStep(
 ): Promise<void> {
   const { cluster, object } = step;
   const now = options.now?.() ?? new Date();
-  const digest = parseObjectName(object).id;
+  const digestOrId = parseObjectName(object).id;
   switch (step.do) {
     case 'put back':
       return restoreFromCopy(cluster, object, step.size, options);
     case 'make chunk':
-      return rebuildChunk(cluster, digest, step.rebuild, now);
+      return rebuildChunk(cluster, digestOrId, step.rebuild, now);
     case 'make table':
-      return rebuildTable(cluster, digest, step, now);
+      return rebuildTable(cluster, digestOrId, step, now);
     case 'mark incomplete':
       for (const lostDigest of step.loss.objects) {
         if (!digestsMarkedLost.has(lostDigest)) await recordNoReplacement(cluster, lostDigest, now);
@@ -104,10 +113,10 @@ async function executeRepairStep(
     case 'mark lost':
       return recordRevisionsAsLost(cluster, step.revisions, step.next);
     case 'remove':
-      if (isMergedObjectId(digest)) await rejoinIntactSegments(cluster, digest, options.signal);
+      if (isMergedObjectId(digestOrId)) await rejoinIntactSegments(cluster, digestOrId, options.signal);
       // Delete a header index without confirming the damage. An index that decrypts may still differ from the segment
       // headers, and nothing depends on it.
-      if (isIndexId(digest)) await cluster.store.storage.delete(object);
+      if (isIndexId(digestOrId)) await cluster.store.storage.delete(object);
       else await deleteIfDamaged(cluster, object, getMaxObjectBytes(object));
   }
 }
@@ -120,8 +129,8 @@ async function restoreFromCopy(
   { from: otherStore, signal }: Pick<RepairOptions, 'from' | 'signal'>,
 ): Promise<void> {
   const isMissing = (await cluster.store.storage.stat(name, { signal })) === undefined;
-  const copy = await findIntactCopy(cluster, name, size, isMissing, otherStore, signal);
-  if (copy === undefined || copy === 'frozen') {
+  const intactCopy = await findIntactCopy(cluster, name, size, isMissing, otherStore, signal);
+  if (intactCopy === undefined || intactCopy === 'frozen') {
     throw new KlosetStoreError('object.missing', `the copy of ${name} is no longer available`, {
       advice: 'Run the repair again. It will look for another source of the data.',
       context: { object: name },
@@ -129,6 +138,6 @@ async function restoreFromCopy(
   }
   if (!isMissing && !(await deleteIfDamaged(cluster, name, size))) return;
   if (parseObjectName(name).kind === 'followed')
-    await putChangeLogCopy(cluster, name, copy.bytes, otherStore);
-  else await putObject(cluster.store, name, copy.bytes);
+    await putChangeLogCopy(cluster, name, intactCopy.bytes, otherStore);
+  else await putObject(cluster.store, name, intactCopy.bytes);
 }

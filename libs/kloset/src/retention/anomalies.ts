@@ -69,17 +69,17 @@ function findKeyCountDrop(
       (summary.parent === undefined ? undefined : summariesById.get(summary.parent)) ?? previousSnapshot;
     previousSnapshot = summary;
     if (!isNew(candidate) || parent === undefined || parent.encoding === 'opaque') continue;
-    const [parentCount, currentCount] = getComparableKeyOrRowCounts(parent, summary);
-    if (!hasLostOverHalfOfKeys(parentCount, currentCount) || isExplainedByCompaction(parent, summary))
+    const [parentKeyCount, currentKeyCount] = getComparableKeyOrRowCounts(parent, summary);
+    if (!hasLostOverHalfOfKeys(parentKeyCount, currentKeyCount) || isExplainedByCompaction(parent, summary))
       continue;
-    const message = `${summary.id} has ${currentCount} keys; ${parent.id}, the one before it, had ${parentCount}`;
+    const message = `${summary.id} has ${currentKeyCount} keys; ${parent.id}, the one before it, had ${parentKeyCount}`;
     return { code: 'retention.collapse', message, snapshot: summary.id };
   }
   return undefined;
 }
 
-function hasLostOverHalfOfKeys(previousCount: number, currentCount: number): boolean {
-  return previousCount >= MIN_KEYS && currentCount * 2 < previousCount;
+function hasLostOverHalfOfKeys(previousCount: number, currentKeyCount: number): boolean {
+  return previousCount >= MIN_KEYS && currentKeyCount * 2 < previousCount;
 }
 
 /**
@@ -88,13 +88,13 @@ function hasLostOverHalfOfKeys(previousCount: number, currentCount: number): boo
  * estimates the objects that existed at the last compaction.
  */
 function isExplainedByCompaction(parent: SnapshotSummary, summary: SnapshotSummary): boolean {
-  const [parentCount = 0, currentCount = 0] = [parent.kubernetes?.keys, summary.kubernetes?.keys];
-  if (currentCount < MIN_KEYS || parentCount === 0 || summary.compactRevision <= parent.compactRevision)
+  const [parentKeyCount = 0, currentKeyCount = 0] = [parent.kubernetes?.keys, summary.kubernetes?.keys];
+  if (currentKeyCount < MIN_KEYS || parentKeyCount === 0 || summary.compactRevision <= parent.compactRevision)
     return false;
-  const compactedRevisions = Math.min(parent.revision, summary.compactRevision) - parent.compactRevision;
+  const compactedRevisionCount = Math.min(parent.revision, summary.compactRevision) - parent.compactRevision;
   return !hasLostOverHalfOfKeys(
-    parentCount - compactedRevisions,
-    currentCount - (summary.revision - summary.compactRevision),
+    parentKeyCount - compactedRevisionCount,
+    currentKeyCount - (summary.revision - summary.compactRevision),
   );
 }
 
@@ -107,8 +107,8 @@ function getComparableKeyOrRowCounts(
   summary: SnapshotSummary,
 ): [had: number, has: number] {
   if (parent.kubernetes !== undefined) return [parent.kubernetes.keys, summary.kubernetes?.keys ?? 0];
-  const compactedRevisions = Math.max(0, summary.compactRevision - parent.compactRevision);
-  return [parent.rows.total - compactedRevisions, summary.rows.total];
+  const compactedRevisionCount = Math.max(0, summary.compactRevision - parent.compactRevision);
+  return [parent.rows.total - compactedRevisionCount, summary.rows.total];
 }
 
 function findTooManySnapshotsAnomaly(
@@ -117,20 +117,20 @@ function findTooManySnapshotsAnomaly(
 ): RetentionAnomaly | undefined {
   const { every: intervalMs } = schedule;
   if (intervalMs === undefined) return undefined;
-  const onTimeSnapshots = oldestFirst.filter(wasStoredSoonAfterTaken);
-  const tooCloseIds = findSnapshotsCloserThanScheduled(onTimeSnapshots, schedule);
-  const [firstTooCloseSnapshot] = onTimeSnapshots.filter(({ id }) => tooCloseIds.has(id));
+  const promptlyStoredSnapshots = oldestFirst.filter(wasStoredSoonAfterTaken);
+  const tooCloseIds = findSnapshotsCloserThanScheduled(promptlyStoredSnapshots, schedule);
+  const [firstTooCloseSnapshot] = promptlyStoredSnapshots.filter(({ id }) => tooCloseIds.has(id));
   if (firstTooCloseSnapshot === undefined) return undefined;
   // For each run of close snapshots, compare their number with what the schedule allows in that time.
   let maxExcessCount = 0;
   let firstInRun: SummarizedCandidate | undefined;
   let countInRun = 0;
-  for (const candidate of [...onTimeSnapshots, undefined]) {
+  for (const candidate of [...promptlyStoredSnapshots, undefined]) {
     if (candidate !== undefined && tooCloseIds.has(candidate.id)) {
       firstInRun ??= candidate;
       countInRun++;
-      const scheduledCount = Math.floor((+candidate.time - +firstInRun.time) / intervalMs) + 1;
-      maxExcessCount = Math.max(maxExcessCount, countInRun - scheduledCount);
+      const countAllowedBySchedule = Math.floor((+candidate.time - +firstInRun.time) / intervalMs) + 1;
+      maxExcessCount = Math.max(maxExcessCount, countInRun - countAllowedBySchedule);
     } else {
       firstInRun = undefined;
       countInRun = 0;
@@ -168,8 +168,8 @@ export function estimateBackupInterval(oldestFirst: readonly SummarizedCandidate
         !regularAncestorByExtraBase.has(each.id),
     )
     .flatMap(({ time, summary }) => {
-      const parent = skipExtraBases(summary.parent);
-      return parent === undefined ? [] : [+time - +parseIdTime(parent)];
+      const parentId = skipExtraBases(summary.parent);
+      return parentId === undefined ? [] : [+time - +parseIdTime(parentId)];
     })
     .filter((distance) => distance > 0)
     .slice(-MAX_SAMPLES);

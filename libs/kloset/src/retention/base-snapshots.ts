@@ -56,41 +56,52 @@ export async function findRequiredBaseSnapshots(
       segments.filter(({ digest }) => corruptDigests.has(digest)).map(({ id }) => id),
     );
     // The last kept snapshot from which the change log leads to the current one. Its record is read only if a decision depends on it.
-    let base: { readonly summary: SnapshotSummary; isDamaged?: boolean; replayBytes: number } | undefined;
+    let lastKeptBase:
+      { readonly summary: SnapshotSummary; isDamaged?: boolean; replayBytes: number } | undefined;
     for (const [index, summary] of snapshots.entries()) {
-      const nextSnapshot = snapshots[index + 1];
-      const targetRevision = nextSnapshot?.revision ?? Infinity;
-      const successor = nextSnapshot ?? oldestFirst[oldestFirst.indexOf(summary) + 1];
-      const untilMs = successor === undefined ? Infinity : Date.parse(successor.time);
+      const nextInTimeline = snapshots[index + 1];
+      const targetRevision = nextInTimeline?.revision ?? Infinity;
+      const nextInAnyTimeline = nextInTimeline ?? oldestFirst[oldestFirst.indexOf(summary) + 1];
+      const nextSnapshotTimeMs =
+        nextInAnyTimeline === undefined ? Infinity : Date.parse(nextInAnyTimeline.time);
       // A repair may restore a corrupt segment, so its base snapshot is still needed.
       const replayPlan = planReplay(summary, targetRevision, segments);
       const hasSegmentsToReplay = replayPlan.segments.length > 0;
       const replayBytes = estimateReplayCost(replayPlan.segments);
-      if (base !== undefined) base.replayBytes += replayBytes;
+      if (lastKeptBase !== undefined) lastKeptBase.replayBytes += replayBytes;
       if (
         !isKeptByPolicy(summary.id) &&
-        (hasSegmentsToReplay || holdsRevisionCompactedInNext(summary, nextSnapshot, segments))
+        (hasSegmentsToReplay || holdsRevisionCompactedInNext(summary, nextInTimeline, segments))
       ) {
-        if (base !== undefined)
-          base.isDamaged ??= await isSnapshotDamaged(cluster, listing, corruptDigests, base.summary.id);
-        if (base === undefined || base.isDamaged === true) requiredBaseIds.add(summary.id);
+        if (lastKeptBase !== undefined)
+          lastKeptBase.isDamaged ??= await isSnapshotDamaged(
+            cluster,
+            listing,
+            corruptDigests,
+            lastKeptBase.summary.id,
+          );
+        if (lastKeptBase === undefined || lastKeptBase.isDamaged === true) requiredBaseIds.add(summary.id);
         else if (hasSegmentsToReplay) {
-          const isTooOld = untilMs - Date.parse(base.summary.time) > MAX_REPLAY_MS;
-          if (isTooOld || base.replayBytes > computeMaxReplayCost(base.summary, minReplayLimitBytes))
+          const isBaseTooOld = nextSnapshotTimeMs - Date.parse(lastKeptBase.summary.time) > MAX_REPLAY_MS;
+          if (
+            isBaseTooOld ||
+            lastKeptBase.replayBytes > computeMaxReplayCost(lastKeptBase.summary, minReplayLimitBytes)
+          )
             requiredBaseIds.add(summary.id);
         }
       }
       const hasWritesAfterChangeLog =
-        nextSnapshot === undefined &&
+        nextInTimeline === undefined &&
         segments.length > 0 &&
         segments.every(({ to }) => to < summary.revision);
       if (hasWritesAfterChangeLog && !isKeptByPolicy(summary.id)) requiredBaseIds.add(summary.id);
-      if (isKeptByPolicy(summary.id) || requiredBaseIds.has(summary.id)) base = { summary, replayBytes };
+      if (isKeptByPolicy(summary.id) || requiredBaseIds.has(summary.id))
+        lastKeptBase = { summary, replayBytes };
       const { reached: reachedRevision } =
         corruptSegmentIds.size === 0
           ? replayPlan
           : planReplay(summary, targetRevision, segments, corruptSegmentIds);
-      if (reachedRevision < targetRevision) base = undefined;
+      if (reachedRevision < targetRevision) lastKeptBase = undefined;
     }
   }
   return requiredBaseIds;
@@ -102,7 +113,10 @@ function holdsRevisionCompactedInNext(
   next: SnapshotSummary | undefined,
   segments: readonly SegmentOutline[],
 ): boolean {
-  const span = getSnapshotRevisionSpan(summary);
-  const endRevision = Math.min(span.to, next === undefined ? Infinity : getSnapshotRevisionSpan(next).after);
-  return segments.some(({ after, to }) => Math.max(after, span.after) < Math.min(to, endRevision));
+  const revisionSpan = getSnapshotRevisionSpan(summary);
+  const endRevision = Math.min(
+    revisionSpan.to,
+    next === undefined ? Infinity : getSnapshotRevisionSpan(next).after,
+  );
+  return segments.some(({ after, to }) => Math.max(after, revisionSpan.after) < Math.min(to, endRevision));
 }

@@ -94,14 +94,14 @@ export function chooseSnapshotsToKeep(
     slots: getPeriodKeys(each.time),
   }));
   const tooCloseIds = findSnapshotsCloserThanScheduled(oldestFirst.filter(wasStoredSoonAfterTaken), schedule);
-  for (const [batch, batchSnapshots] of Map.groupBy(batchedCandidates, (each) => each.batch)) {
+  for (const [batchNumber, batchSnapshots] of Map.groupBy(batchedCandidates, (each) => each.batch)) {
     const lastArrivalMs = Math.max(...batchSnapshots.map(({ arrived }) => +arrived));
-    const competitors =
-      batch === ON_TIME_BATCH
+    const competingSnapshots =
+      batchNumber === ON_TIME_BATCH
         ? batchSnapshots
-        : batchedCandidates.filter((each) => each.batch <= batch || +each.time > lastArrivalMs);
-    applyRules(competitors, tooCloseIds, rules, (each, reason) => {
-      if (each.batch !== batch) return;
+        : batchedCandidates.filter((each) => each.batch <= batchNumber || +each.time > lastArrivalMs);
+    markSnapshotsKeptByRules(competingSnapshots, tooCloseIds, rules, (each, reason) => {
+      if (each.batch !== batchNumber) return;
       const reasons = keepReasonsById.get(each.id) ?? [];
       if (!reasons.includes(reason)) reasons.push(reason);
       keepReasonsById.set(each.id, reasons);
@@ -122,20 +122,20 @@ const ON_TIME_BATCH = 0;
  * import or copy.
  */
 function assignArrivalBatches(candidates: readonly Candidate[]): ReadonlyMap<string, number> {
-  const batches = new Map<string, number>();
-  let batch = ON_TIME_BATCH + 1;
+  const batchNumberById = new Map<string, number>();
+  let batchNumber = ON_TIME_BATCH + 1;
   let previousArrival: Date | undefined;
   for (const candidate of candidates.toSorted((a, b) => +a.arrived - +b.arrived)) {
     if (wasStoredSoonAfterTaken(candidate)) {
-      batches.set(candidate.id, ON_TIME_BATCH);
+      batchNumberById.set(candidate.id, ON_TIME_BATCH);
       continue;
     }
     if (previousArrival !== undefined && +candidate.arrived - +previousArrival > MAX_ARRIVAL_DELAY_MS)
-      batch++;
-    batches.set(candidate.id, batch);
+      batchNumber++;
+    batchNumberById.set(candidate.id, batchNumber);
     previousArrival = candidate.arrived;
   }
-  return batches;
+  return batchNumberById;
 }
 
 export function wasStoredSoonAfterTaken({ time, arrived }: Pick<Candidate, 'time' | 'arrived'>): boolean {
@@ -166,19 +166,19 @@ export function findSnapshotsCloserThanScheduled(
 
 type Keep = (each: BatchedCandidate, reason: KeepReason) => void;
 
-function applyRules(
+function markSnapshotsKeptByRules(
   oldestFirst: readonly BatchedCandidate[],
   tooCloseIds: ReadonlySet<string>,
   rules: RetentionRules,
-  keep: Keep,
+  markKept: Keep,
 ): void {
   const [oldestSnapshot, newestSnapshot] = [oldestFirst[0]!, oldestFirst.at(-1)!];
   if (rules.within !== undefined) {
     const windowStart = subtractDuration(rules.within, newestSnapshot.time);
-    for (const candidate of oldestFirst) if (candidate.time > windowStart) keep(candidate, 'within');
+    for (const candidate of oldestFirst) if (candidate.time > windowStart) markKept(candidate, 'within');
   }
   const newestFirst = oldestFirst.toReversed();
-  const keepOptions = { isClose: tooCloseIds, keep, oldest: oldestSnapshot };
+  const keepOptions = { isClose: tooCloseIds, keep: markKept, oldest: oldestSnapshot };
   keepBestOfGroups(
     newestFirst.map((each) => [each]),
     rules.last,
@@ -187,9 +187,11 @@ function applyRules(
   );
   for (const period of PERIODS) {
     if ((rules[period] ?? 0) === 0) continue;
-    const groups = [...Map.groupBy(newestFirst, ({ slots: periodKeys }) => periodKeys[period]).values()];
+    const snapshotsPerPeriod = [
+      ...Map.groupBy(newestFirst, ({ slots: periodKeys }) => periodKeys[period]).values(),
+    ];
     keepBestOfGroups(
-      groups.map((group) => group.toSorted(compareByPrecedence)),
+      snapshotsPerPeriod.map((group) => group.toSorted(compareByPrecedence)),
       rules[period],
       period,
       keepOptions,
@@ -220,7 +222,7 @@ function keepBestOfGroups(
   reason: KeepReason,
   {
     isClose: tooCloseIds,
-    keep,
+    keep: markKept,
     oldest,
   }: { readonly isClose: ReadonlySet<string>; readonly keep: Keep; readonly oldest: BatchedCandidate },
 ): void {
@@ -233,13 +235,13 @@ function keepBestOfGroups(
         tooCloseIds.has(candidate.id) &&
         (bestCandidate === undefined || candidate.time > bestCandidate.time)
       )
-        keep(candidate, 'close-together');
+        markKept(candidate, 'close-together');
     }
     // A group of only suspicious snapshots does not count, or an attacker could use up the limit.
     if (bestCandidate === undefined) continue;
-    keep(bestCandidate, reason);
+    markKept(bestCandidate, reason);
     remainingCount--;
   }
   // While the rule has not reached its limit, also keep the oldest snapshot, as restic does.
-  if (remainingCount > 0) keep(oldest, reason);
+  if (remainingCount > 0) markKept(oldest, reason);
 }

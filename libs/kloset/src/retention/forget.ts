@@ -92,9 +92,9 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const {
     present: presentSnapshots,
     retiredKeySnapshots,
-    unreadable,
-    pinned,
-    lastAccepted,
+    unreadable: unreadableIds,
+    pinned: pinnedIds,
+    lastAccepted: lastAcceptedHistory,
     observedIntervalMs,
   } = await withSummaryCache(cluster, listing, (read) =>
     readSnapshotHistory(cluster, listing, (id) => {
@@ -102,9 +102,9 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
       return read(id);
     }),
   );
-  const schedule = {
-    accepted: lastAccepted?.arrived,
-    every: options.every ?? lastAccepted?.every ?? observedIntervalMs,
+  const backupSchedule = {
+    accepted: lastAcceptedHistory?.arrived,
+    every: options.every ?? lastAcceptedHistory?.every ?? observedIntervalMs,
   };
 
   const matchesLabelFilter = ({ summary }: SummarizedCandidate): boolean =>
@@ -112,31 +112,31 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const ruleKeepReasons = applyRulesWithExtraBaseFallback(
     presentSnapshots.filter(matchesLabelFilter),
     rules,
-    schedule,
+    backupSchedule,
   );
   const alwaysKeepReasons = await findAlwaysKeptSnapshots(cluster, presentSnapshots, listing.snapshots);
   const consideredSnapshots = [...presentSnapshots, ...retiredKeySnapshots]
     .filter(matchesLabelFilter)
     .sort(compareByTime);
-  const reasonsById = new Map(
+  const keepReasonsById = new Map(
     consideredSnapshots.map(({ id }): [string, KeepReason[]] => [
       id,
       [
         ...(retiredKeySnapshots.some((each) => each.id === id) ? (['ended-keys'] as const) : []),
         ...(alwaysKeepReasons.get(id) ?? []),
-        ...(pinned.has(id) ? (['pinned'] as const) : []),
+        ...(pinnedIds.has(id) ? (['pinned'] as const) : []),
         ...(notYetCopiedIds?.has(id) === true ? (['not-copied'] as const) : []),
         ...(ruleKeepReasons.get(id) ?? []),
       ],
     ]),
   );
   const possibleBases = presentSnapshots.filter(canBeBaseSnapshot);
-  const isKept = (id: string): boolean => reasonsById.get(id)?.length !== 0;
+  const isKept = (id: string): boolean => keepReasonsById.get(id)?.length !== 0;
   const lastHostFilesSnapshot = presentSnapshots.findLast(
     ({ retentionRank, summary }) => retentionRank > 0 && hasHostFiles(summary),
   );
   if (lastHostFilesSnapshot !== undefined && !isKept(lastHostFilesSnapshot.id))
-    reasonsById.set(lastHostFilesSnapshot.id, ['host-files']);
+    keepReasonsById.set(lastHostFilesSnapshot.id, ['host-files']);
   for (const id of await findRequiredBaseSnapshots(
     cluster,
     listing,
@@ -144,30 +144,30 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     isKept,
     options,
   ))
-    reasonsById.set(id, ['followed']);
+    keepReasonsById.set(id, ['followed']);
   const decisions = consideredSnapshots.map(({ id, summary }): ForgetDecision => ({
     snapshot: summary,
     keep: isKept(id),
-    reasons: reasonsById.get(id)!,
+    reasons: keepReasonsById.get(id)!,
   }));
-  const anomaly = findAnomaly(presentSnapshots, schedule);
+  const anomaly = findAnomaly(presentSnapshots, backupSchedule);
   const lastWrittenSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
   const hasBackupIntervalGrown =
-    lastAccepted?.every !== undefined &&
+    lastAcceptedHistory?.every !== undefined &&
     observedIntervalMs !== undefined &&
-    observedIntervalMs > lastAccepted.every * NEW_SCHEDULE_FACTOR;
+    observedIntervalMs > lastAcceptedHistory.every * NEW_SCHEDULE_FACTOR;
   return {
     cluster,
     decisions,
     stopped: anomaly,
-    unreadable,
-    history: schedule,
+    unreadable: unreadableIds,
+    history: backupSchedule,
     current: lastWrittenSnapshot && {
       upTo: lastWrittenSnapshot.id,
       arrived: lastWrittenSnapshot.arrived,
       every: observedIntervalMs,
     },
-    shouldAcceptCurrent: lastAccepted === undefined || hasBackupIntervalGrown,
+    shouldAcceptCurrent: lastAcceptedHistory === undefined || hasBackupIntervalGrown,
   };
 }
 
@@ -189,10 +189,10 @@ function applyRulesWithExtraBaseFallback(
     schedule,
   );
   if (extraBaseIds.size === 0) return keepReasonsById;
-  const rankedCandidates = candidates.map((each) =>
+  const candidatesWithExtrasDemoted = candidates.map((each) =>
     extraBaseIds.has(each.id) ? { ...each, retentionRank: 0 as const } : each,
   );
-  for (const [id, reasons] of chooseSnapshotsToKeep(rankedCandidates, rules))
+  for (const [id, reasons] of chooseSnapshotsToKeep(candidatesWithExtrasDemoted, rules))
     if (extraBaseIds.has(id)) keepReasonsById.set(id, reasons);
   return keepReasonsById;
 }
@@ -230,7 +230,10 @@ export async function acceptSnapshotAnomalies(
   { upTo: lastAcceptedId, arrived, every: intervalMs }: AcceptedHistory,
   now: Date,
 ): Promise<void> {
-  const fields = { arrived: arrived.toISOString(), ...(intervalMs !== undefined && { every: intervalMs }) };
+  const markerFields = {
+    arrived: arrived.toISOString(),
+    ...(intervalMs !== undefined && { every: intervalMs }),
+  };
   // Replace an existing marker, because it may record another backup interval.
-  await replaceMarker(cluster, 'accepted', lastAcceptedId, fields, now);
+  await replaceMarker(cluster, 'accepted', lastAcceptedId, markerFields, now);
 }

@@ -12,32 +12,32 @@ import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history
  * @throws `snapshot.stays` if it is pinned, the newest or the newest verified one; `key.needs-keeper`;
  * StorageError
  */
-export async function forgetSnapshot(cluster: Cluster, snapshot: string, now = new Date()): Promise<void> {
-  await requireForgettable(cluster, snapshot);
-  await putMarkerUnlessValidExists(cluster, 'forgotten', snapshot, {}, now);
+export async function forgetSnapshot(cluster: Cluster, snapshotId: string, now = new Date()): Promise<void> {
+  await requireForgettable(cluster, snapshotId);
+  await putMarkerUnlessValidExists(cluster, 'forgotten', snapshotId, {}, now);
 }
 
 /** @throws KlosetStoreError `snapshot.stays` */
-export async function requireForgettable(cluster: Cluster, snapshot: string): Promise<void> {
+export async function requireForgettable(cluster: Cluster, snapshotId: string): Promise<void> {
   const listing = await listClusterObjects(cluster);
-  const { present: presentSnapshots, pinned } = await withSummaryCache(cluster, listing, (read) =>
+  const { present: presentSnapshots, pinned: pinnedIds } = await withSummaryCache(cluster, listing, (read) =>
     readSnapshotHistory(cluster, listing, read),
   );
   const [keepReason] = [
-    ...((await findAlwaysKeptSnapshots(cluster, presentSnapshots, listing.snapshots)).get(snapshot) ?? []),
-    ...(pinned.has(snapshot) ? (['pinned'] as const) : []),
+    ...((await findAlwaysKeptSnapshots(cluster, presentSnapshots, listing.snapshots)).get(snapshotId) ?? []),
+    ...(pinnedIds.has(snapshotId) ? (['pinned'] as const) : []),
   ];
   if (keepReason !== undefined) {
     const reasonPhrase =
       keepReason === 'pinned'
         ? 'is pinned'
         : `is the ${keepReason === 'newest' ? 'newest' : 'newest verified'} snapshot of its cluster`;
-    throw new KlosetStoreError('snapshot.stays', `${snapshot} ${reasonPhrase} and cannot be forgotten`, {
+    throw new KlosetStoreError('snapshot.stays', `${snapshotId} ${reasonPhrase} and cannot be forgotten`, {
       advice:
         keepReason === 'pinned'
           ? 'Unpin it first with `etcd-kloset pin --undo`.'
           : 'Make another verified backup first.',
-      context: { snapshot },
+      context: { snapshot: snapshotId },
     });
   }
 }
@@ -50,11 +50,11 @@ export async function requireForgettable(cluster: Cluster, snapshot: string): Pr
  */
 export async function unforget(
   cluster: Cluster,
-  snapshot: string,
+  snapshotId: string,
   options?: PruneWaitOptions,
 ): Promise<void> {
-  await deleteMarker(cluster, 'forgotten', snapshot);
-  await requireSnapshotSurvivesPrune(cluster, snapshot, options);
+  await deleteMarker(cluster, 'forgotten', snapshotId);
+  await requireSnapshotSurvivesPrune(cluster, snapshotId, options);
 }
 
 /**
@@ -65,16 +65,16 @@ export async function unforget(
  */
 export async function pinSnapshot(
   cluster: Cluster,
-  snapshot: string,
+  snapshotId: string,
   { until, ...options }: { readonly until?: Date | undefined } & PruneWaitOptions = {},
   now = new Date(),
 ): Promise<void> {
-  const fields = until === undefined ? {} : { until: until.toISOString() };
-  await replaceMarker(cluster, 'pinned', snapshot, fields, now);
-  await requireSnapshotSurvivesPrune(cluster, snapshot, options);
+  const markerFields = until === undefined ? {} : { until: until.toISOString() };
+  await replaceMarker(cluster, 'pinned', snapshotId, markerFields, now);
+  await requireSnapshotSurvivesPrune(cluster, snapshotId, options);
 }
 
 /** @throws StorageError */
-export function unpinSnapshot(cluster: Cluster, snapshot: string): Promise<void> {
-  return deleteMarker(cluster, 'pinned', snapshot);
+export function unpinSnapshot(cluster: Cluster, snapshotId: string): Promise<void> {
+  return deleteMarker(cluster, 'pinned', snapshotId);
 }

@@ -26,17 +26,17 @@ const DAY_MS = 86_400_000;
  * Whether the rules would keep no snapshot. Check user input with this: people write `0` or `0d` to mean "no
  * limit", but such rules would forget everything except the newest snapshot.
  */
-export function keepsNothing({ timeZone: _, within = '', ...counts }: RetentionRules): boolean {
+export function keepsNothing({ timeZone: _, within = '', ...keepCountsByRule }: RetentionRules): boolean {
   return (
     !/[1-9]/.test(within) &&
-    Object.values(counts).every((count?: number) => count === undefined || count === 0)
+    Object.values(keepCountsByRule).every((count?: number) => count === undefined || count === 0)
   );
 }
 
 /** @throws KlosetStoreError `retention.bad-rules` */
 export function validateRetentionRules(rules: RetentionRules): void {
-  const counts = [rules.last, ...PERIODS.map((period) => rules[period])];
-  for (const count of counts) {
+  const keepCounts = [rules.last, ...PERIODS.map((period) => rules[period])];
+  for (const count of keepCounts) {
     if (count !== undefined && (!Number.isSafeInteger(count) || count < -1)) {
       throw badRulesError(
         `${count} is not a number of snapshots to keep`,
@@ -83,9 +83,9 @@ export type PeriodKeys = Readonly<Record<Period, string>>;
 
 /** @throws KlosetStoreError `retention.bad-rules` for an unknown time zone */
 export function createPeriodClassifier(timeZone = 'UTC'): (time: Date) => PeriodKeys {
-  let format: Intl.DateTimeFormat;
+  let dateFormatter: Intl.DateTimeFormat;
   try {
-    format = new Intl.DateTimeFormat('en-US', {
+    dateFormatter = new Intl.DateTimeFormat('en-US', {
       timeZone,
       calendar: 'gregory',
       numberingSystem: 'latn',
@@ -105,15 +105,19 @@ export function createPeriodClassifier(timeZone = 'UTC'): (time: Date) => Period
     );
   }
   return (time) => {
-    const parts = new Map(format.formatToParts(time).map(({ type, value }) => [type, value]));
-    const [year, month, day] = (['year', 'month', 'day'] as const).map((part) => Number(parts.get(part)));
+    const datePartsByType = new Map(
+      dateFormatter.formatToParts(time).map(({ type, value }) => [type, value]),
+    );
+    const [year, month, day] = (['year', 'month', 'day'] as const).map((part) =>
+      Number(datePartsByType.get(part)),
+    );
     const midnightUtcMs = Date.UTC(year!, month! - 1, day);
-    const weekday = (new Date(midnightUtcMs).getUTCDay() + 6) % 7;
+    const daysSinceMonday = (new Date(midnightUtcMs).getUTCDay() + 6) % 7;
     return {
-      hourly: `${midnightUtcMs} ${parts.get('hour')!} ${parts.get('timeZoneName')!}`,
+      hourly: `${midnightUtcMs} ${datePartsByType.get('hour')!} ${datePartsByType.get('timeZoneName')!}`,
       daily: String(midnightUtcMs),
       // Weeks begin on Monday.
-      weekly: String(midnightUtcMs - weekday * DAY_MS),
+      weekly: String(midnightUtcMs - daysSinceMonday * DAY_MS),
       monthly: `${year} ${month}`,
       yearly: String(year),
     };

@@ -51,44 +51,55 @@ export function compareByTime(a: SummarizedCandidate, b: SummarizedCandidate): n
 
 /**
  * @param read returns the summary of a snapshot and the key epoch of its record
- * @param onRefused called for each invalid `forgotten` marker, with the reason
+ * @param onInvalidForgottenMarker called for each invalid `forgotten` marker, with the reason
  */
 export async function readSnapshotHistory(
   cluster: Cluster,
-  { snapshots, arrivals, markers }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers'>,
+  {
+    snapshots,
+    arrivals: recordWriteTimesById,
+    markers: markerIdsByKind,
+  }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers'>,
   read: ReadSummary,
-  onRefused?: (name: string, error: Error) => void,
+  onInvalidForgottenMarker?: (name: string, error: Error) => void,
 ): Promise<History> {
   const [forgottenMarkers, pinMarkers, acceptedMarkers] = (await Promise.all(
     (['forgotten', 'pinned', 'accepted'] as const).map((kind) =>
-      readValidMarkers(cluster, kind, markers[kind], kind === 'forgotten' ? onRefused : undefined),
+      readValidMarkers(
+        cluster,
+        kind,
+        markerIdsByKind[kind],
+        kind === 'forgotten' ? onInvalidForgottenMarker : undefined,
+      ),
     ),
   )) as [Map<string, Marker>, Map<string, Marker>, Map<string, Marker>];
-  const incompleteIds = await readIncompleteIds(cluster, markers);
+  const incompleteIds = await readIncompleteIds(cluster, markerIdsByKind);
   const unreadableIds: string[] = [];
   const retiredKeySnapshotIds = new Set<string>();
   const readRetentionCandidate = async (id: string): Promise<SummarizedCandidate[]> => {
     try {
       const { summary, epoch } = await read(id);
-      if (classifyRetiredKeyWrite(cluster.ring, epoch, id, arrivals.get(id)) === 'after')
+      if (classifyRetiredKeyWrite(cluster.ring, epoch, id, recordWriteTimesById.get(id)) === 'after')
         retiredKeySnapshotIds.add(id);
       const retentionRank = incompleteIds.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
-      return [{ id, time: new Date(summary.time), arrived: arrivals.get(id)!, retentionRank, summary }];
+      return [
+        { id, time: new Date(summary.time), arrived: recordWriteTimesById.get(id)!, retentionRank, summary },
+      ];
     } catch (error) {
       if (!isObjectError(error)) throw error;
       unreadableIds.push(id);
       return [];
     }
   };
-  const datedSnapshots = (await mapConcurrently(snapshots, READ_CONCURRENCY, readRetentionCandidate))
+  const readableSnapshots = (await mapConcurrently(snapshots, READ_CONCURRENCY, readRetentionCandidate))
     .flat()
     .sort(compareByTime);
-  const unforgottenSnapshots = datedSnapshots.filter(({ id }) => !forgottenMarkers.has(id));
+  const unforgottenSnapshots = readableSnapshots.filter(({ id }) => !forgottenMarkers.has(id));
   const presentSnapshots = unforgottenSnapshots.filter(({ id }) => !retiredKeySnapshotIds.has(id));
   return {
     present: presentSnapshots,
     retiredKeySnapshots: unforgottenSnapshots.filter(({ id }) => retiredKeySnapshotIds.has(id)),
-    forgotten: datedSnapshots.filter(({ id }) => forgottenMarkers.has(id)),
+    forgotten: readableSnapshots.filter(({ id }) => forgottenMarkers.has(id)),
     forgottenIds: new Set(forgottenMarkers.keys()),
     unreadable: unreadableIds,
     pinned: new Set([...pinMarkers].filter(([, marker]) => isPinUnexpired(marker)).map(([id]) => id)),
@@ -103,17 +114,17 @@ export async function readSnapshotHistory(
  * newest verified one.
  *
  * @param present oldest first
- * @param all the ids of all records, including unreadable ones
+ * @param allRecordIds the ids of all records, including unreadable ones
  */
 export async function findAlwaysKeptSnapshots(
   { store }: Pick<Cluster, 'store'>,
   present: readonly SummarizedCandidate[],
-  all: readonly string[],
+  allRecordIds: readonly string[],
 ): Promise<Map<string, KeepReason[]>> {
   const summariesById = new Map(present.map((each) => [each.id, each.summary]));
-  const ids = [...summariesById.keys()].sort();
+  const sortedPresentIds = [...summariesById.keys()].sort();
   const latestSnapshot = await chooseLatestSnapshot({
-    ids,
+    ids: sortedPresentIds,
     readSnapshot: (id) => Promise.resolve(summariesById.get(id)),
     readStoreClock: () => store.storage.now().catch(() => new Date()),
   });
@@ -123,11 +134,11 @@ export async function findAlwaysKeptSnapshots(
   };
   // Keep the snapshot with the last id, because older releases use it as the parent of the next backup.
   addKeepReason(
-    all.findLast((id) => !isBackdatedId(id)),
+    allRecordIds.findLast((id) => !isBackdatedId(id)),
     'newest',
   );
   addKeepReason(
-    ids.findLast((id) => !isBackdatedId(id)),
+    sortedPresentIds.findLast((id) => !isBackdatedId(id)),
     'newest',
   );
   addKeepReason(latestSnapshot?.id, 'newest');

@@ -15,7 +15,7 @@ export function buildTableSection(
   columns: RowColumns,
 ): TableSection {
   let plainBytes = 0;
-  for (let row = 0; row < columns.count; row++) plainBytes += columns.length[row]!;
+  for (let rowIndex = 0; rowIndex < columns.count; rowIndex++) plainBytes += columns.length[rowIndex]!;
   return {
     digest: chunk.digest,
     objectSize: chunk.size,
@@ -34,37 +34,37 @@ export function buildTableSection(
  */
 export function computeRowColumns(rows: DecodedRows, hashRow?: HashRowInto): RowColumns {
   const columns = newRowColumns(rows.count);
-  let buffer = new Uint8Array(0);
-  for (let row = 0; row < rows.count; row++) {
-    const size = rows.boltRowSize(row);
-    if (size > buffer.length) buffer = new Uint8Array(size * 2);
-    rows.writeBoltRow(row, buffer, 0);
-    columns.main[row] = rows.mainRevision(row);
-    columns.sub[row] = rows.subRevision(row);
-    columns.tombstone[row] = rows.isTombstone(row) ? 1 : 0;
-    setRowLengthAndChecksums(columns, row, buffer.subarray(0, size), hashRow);
+  let rowScratchBuffer = new Uint8Array(0);
+  for (let rowIndex = 0; rowIndex < rows.count; rowIndex++) {
+    const size = rows.boltRowSize(rowIndex);
+    if (size > rowScratchBuffer.length) rowScratchBuffer = new Uint8Array(size * 2);
+    rows.writeBoltRow(rowIndex, rowScratchBuffer, 0);
+    columns.main[rowIndex] = rows.mainRevision(rowIndex);
+    columns.sub[rowIndex] = rows.subRevision(rowIndex);
+    columns.tombstone[rowIndex] = rows.isTombstone(rowIndex) ? 1 : 0;
+    setRowLengthAndChecksums(columns, rowIndex, rowScratchBuffer.subarray(0, size), hashRow);
   }
   return { ...columns, count: rows.count };
 }
 
 export function computeBlockColumns(blocks: readonly PlainBlock[], hashRow: HashRowInto): RowColumns {
   const columns = newRowColumns(blocks.length);
-  for (const [row, { number, bytes }] of blocks.entries()) {
-    columns.main[row] = number;
-    setRowLengthAndChecksums(columns, row, bytes, hashRow);
+  for (const [rowIndex, { number, bytes }] of blocks.entries()) {
+    columns.main[rowIndex] = number;
+    setRowLengthAndChecksums(columns, rowIndex, bytes, hashRow);
   }
   return { ...columns, count: blocks.length };
 }
 
 function setRowLengthAndChecksums(
   columns: RowColumns,
-  row: number,
+  rowIndex: number,
   bytes: Uint8Array,
   hashRow?: HashRowInto,
 ): void {
-  columns.length[row] = bytes.length;
-  columns.crc[row] = crc32c(bytes);
+  columns.length[rowIndex] = bytes.length;
+  columns.crc[rowIndex] = crc32c(bytes);
   if (hashRow === undefined) return;
-  const hashes = Buffer.from(columns.hash.buffer, columns.hash.byteOffset, columns.hash.byteLength);
-  hashRow(bytes, 0, bytes.length, hashes, row * ROW_HASH_BYTES);
+  const hashColumnBuffer = Buffer.from(columns.hash.buffer, columns.hash.byteOffset, columns.hash.byteLength);
+  hashRow(bytes, 0, bytes.length, hashColumnBuffer, rowIndex * ROW_HASH_BYTES);
 }

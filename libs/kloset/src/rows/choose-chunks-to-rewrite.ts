@@ -40,45 +40,54 @@ export function chooseChunksToRewrite(
   policy: RewritePolicy,
   isWithinMinStorage: (digest: string) => boolean = () => false,
 ): boolean[] {
-  const usedChunks = chunkUses.map((chunkUse, i) => ({ use: chunkUse, i })).filter(({ use }) => use.rows > 0);
-  const shouldRewrite = chunkUses.map(() => false);
-  const chunksPastMinStorage = usedChunks.filter(({ use }) => !isWithinMinStorage(use.chunk.digest));
-  for (const { use, i } of chunksPastMinStorage) {
-    if (use.bytes < use.chunk.plainBytes * policy.minChunkLive) shouldRewrite[i] = true;
+  const usedChunks = chunkUses
+    .map((chunkUse, i) => ({ use: chunkUse, i }))
+    .filter(({ use: chunkUsage }) => chunkUsage.rows > 0);
+  const shouldRewriteByChunkIndex = chunkUses.map(() => false);
+  const chunksPastMinStorage = usedChunks.filter(
+    ({ use: chunkUsage }) => !isWithinMinStorage(chunkUsage.chunk.digest),
+  );
+  for (const { use: chunkUsage, i } of chunksPastMinStorage) {
+    if (chunkUsage.bytes < chunkUsage.chunk.plainBytes * policy.minChunkLive)
+      shouldRewriteByChunkIndex[i] = true;
   }
 
   // Chunks that are still within their minimum storage duration are left out of the totals, because rewriting other
   // chunks cannot remove their dead rows.
   let liveBytes = newBytes;
   let totalBytes = newBytes;
-  for (const { use, i } of chunksPastMinStorage) {
-    liveBytes += use.bytes;
-    totalBytes += shouldRewrite[i] ? use.bytes : use.chunk.plainBytes;
+  for (const { use: chunkUsage, i } of chunksPastMinStorage) {
+    liveBytes += chunkUsage.bytes;
+    totalBytes += shouldRewriteByChunkIndex[i] ? chunkUsage.bytes : chunkUsage.chunk.plainBytes;
   }
   const chunksByLiveRatio = chunksPastMinStorage
-    .filter(({ i }) => !shouldRewrite[i])
+    .filter(({ i }) => !shouldRewriteByChunkIndex[i])
     .sort((a, b) => a.use.bytes / a.use.chunk.plainBytes - b.use.bytes / b.use.chunk.plainBytes);
-  for (const { use, i } of chunksByLiveRatio) {
+  for (const { use: chunkUsage, i } of chunksByLiveRatio) {
     if (liveBytes >= totalBytes * policy.minTotalLive) break;
-    shouldRewrite[i] = true;
-    totalBytes -= use.chunk.plainBytes - use.bytes;
+    shouldRewriteByChunkIndex[i] = true;
+    totalBytes -= chunkUsage.chunk.plainBytes - chunkUsage.bytes;
   }
 
   const markSmallChunksForMerge = (candidateChunks: typeof usedChunks, minItemsToMerge?: number): void => {
     // A chunk with many short rows counts as full. Rewriting it would produce the same chunk every time.
     const smallChunks = candidateChunks.filter(
-      ({ use, i }) => !shouldRewrite[i] && use.rows < policy.chunkRows / 2,
+      ({ use: chunkUsage, i }) => !shouldRewriteByChunkIndex[i] && chunkUsage.rows < policy.chunkRows / 2,
     );
-    const sizes = smallChunks.map(({ use }) => use.bytes);
-    for (const index of chooseIndexesForSizeTieredMerge(sizes, policy.chunkBytes / 2, minItemsToMerge))
-      shouldRewrite[smallChunks[index]!.i] = true;
+    const liveBytesPerSmallChunk = smallChunks.map(({ use: chunkUsage }) => chunkUsage.bytes);
+    for (const index of chooseIndexesForSizeTieredMerge(
+      liveBytesPerSmallChunk,
+      policy.chunkBytes / 2,
+      minItemsToMerge,
+    ))
+      shouldRewriteByChunkIndex[smallChunks[index]!.i] = true;
   };
   markSmallChunksForMerge(chunksPastMinStorage);
   markSmallChunksForMerge(
-    usedChunks.filter(({ use }) => isWithinMinStorage(use.chunk.digest)),
+    usedChunks.filter(({ use: chunkUsage }) => isWithinMinStorage(chunkUsage.chunk.digest)),
     YOUNG_MERGE_THRESHOLD,
   );
-  return shouldRewrite;
+  return shouldRewriteByChunkIndex;
 }
 
 /**
@@ -96,16 +105,16 @@ export function chooseIndexesForSizeTieredMerge(
   fullSize: number,
   minItemsToMerge = 8,
 ): number[] {
-  const tiers = new Map<number, number[]>();
+  const itemIndexesByTier = new Map<number, number[]>();
   sizes.forEach((size, i) => {
     if (size >= fullSize) return;
     const tier = Math.floor(Math.log2(Math.max(1, size)) / 2);
-    const members = tiers.get(tier);
-    if (members === undefined) tiers.set(tier, [i]);
-    else members.push(i);
+    const itemIndexes = itemIndexesByTier.get(tier);
+    if (itemIndexes === undefined) itemIndexesByTier.set(tier, [i]);
+    else itemIndexes.push(i);
   });
-  return [...tiers.values()]
-    .filter((members) => members.length >= minItemsToMerge)
+  return [...itemIndexesByTier.values()]
+    .filter((itemIndexes) => itemIndexes.length >= minItemsToMerge)
     .flat()
     .sort((a, b) => a - b);
 }

@@ -10,7 +10,13 @@ import {
   type StoredChunks,
   type StoredRow,
 } from '../spec-support/stored-chunks.ts';
-import { createEmptyLiveRowTrackers, MinHeap, iterateLiveRows, markLive, withLiveMap } from './live-rows.ts';
+import {
+  createEmptyLiveRowTrackers,
+  MinHeap,
+  iterateLiveRows,
+  markRowLive,
+  withLiveMap,
+} from './live-rows.ts';
 
 describe('the usage of a chunk by a snapshot', () => {
   const rows = Array.from({ length: 19 }, (_, i) => ({ main: 1 + i, sub: 0, content: i, live: i % 2 === 0 }));
@@ -24,14 +30,14 @@ describe('the usage of a chunk by a snapshot', () => {
       [8, 28],
       [18, 38],
     ] as const)
-      markLive(use!, row, size);
+      markRowLive(use!, row, size);
     expect(use).toMatchObject({ rows: 4, bytes: 113 });
     expect(withLiveMap(use!)).toEqual({ ...chunk, live: Uint8Array.of(0b1000_0001, 0b1, 0b100) });
   });
 
   it('needs no live map if all rows are live, even if the parent had one', () => {
     const [use] = createEmptyLiveRowTrackers([chunk!]);
-    rows.forEach(({ content }, i) => markLive(use!, i, 20 + content));
+    rows.forEach(({ content }, i) => markRowLive(use!, i, 20 + content));
     expect(withLiveMap(use!).live).toBeUndefined();
     expect(use!.bytes).toBe(chunk!.plainBytes);
   });

@@ -43,28 +43,25 @@ export async function* iterateLiveRows(
   chunks: readonly RowChunk[],
   loadTable: LoadTable,
 ): AsyncGenerator<StoredRows & { count: number }> {
-  const pendingChunks = chunks
+  const unopenedChunks = chunks
     .map((chunk, i) => ({ chunk, i }))
     .sort((a, b) =>
       compareRevisions(a.chunk.firstMain, a.chunk.firstSub, b.chunk.firstMain, b.chunk.firstSub),
     )
     .reverse();
   const sectionLoader = createSectionLoader(chunks, loadTable);
-  const block = {
+  const outputRowBatch = {
     ...newRowColumns(BLOCK_ROWS),
     chunk: new Uint32Array(BLOCK_ROWS),
     index: new Uint32Array(BLOCK_ROWS),
   };
   const activeCursors = new MinHeap(cursorPrecedes);
 
-  while (activeCursors.size > 0 || pendingChunks.length > 0) {
-    const nextChunk = pendingChunks.at(-1);
-    let firstCursor = activeCursors.peekMin();
-    if (
-      nextChunk !== undefined &&
-      (firstCursor === undefined || !isBeforeChunk(firstCursor, nextChunk.chunk))
-    ) {
-      pendingChunks.pop();
+  while (activeCursors.size > 0 || unopenedChunks.length > 0) {
+    const nextChunk = unopenedChunks.at(-1);
+    let minCursor = activeCursors.peekMin();
+    if (nextChunk !== undefined && (minCursor === undefined || !isBeforeChunk(minCursor, nextChunk.chunk))) {
+      unopenedChunks.pop();
       const cursor = {
         chunk: nextChunk.i,
         rows: await sectionLoader.open(nextChunk.chunk),
@@ -75,31 +72,31 @@ export async function* iterateLiveRows(
       if (cursor.rowIndex < cursor.rows.count) activeCursors.add(cursor);
       continue;
     }
-    firstCursor = firstCursor!;
-    const secondCursor = activeCursors.peekSecondMin();
-    if (secondCursor !== undefined && !cursorPrecedes(firstCursor, secondCursor))
-      throw duplicateRowError(firstCursor, chunks[firstCursor.chunk]!);
-    while (firstCursor.rowIndex < firstCursor.rows.count) {
-      if (secondCursor !== undefined && !cursorPrecedes(firstCursor, secondCursor)) break;
-      if (nextChunk !== undefined && !isBeforeChunk(firstCursor, nextChunk.chunk)) break;
-      copyRow(firstCursor, block);
-      advanceToLiveRow(firstCursor);
-      if (block.count === BLOCK_ROWS) {
-        yield block;
-        block.count = 0;
+    minCursor = minCursor!;
+    const secondMinCursor = activeCursors.peekSecondMin();
+    if (secondMinCursor !== undefined && !cursorPrecedes(minCursor, secondMinCursor))
+      throw duplicateRowError(minCursor, chunks[minCursor.chunk]!);
+    while (minCursor.rowIndex < minCursor.rows.count) {
+      if (secondMinCursor !== undefined && !cursorPrecedes(minCursor, secondMinCursor)) break;
+      if (nextChunk !== undefined && !isBeforeChunk(minCursor, nextChunk.chunk)) break;
+      copyRow(minCursor, outputRowBatch);
+      advanceToLiveRow(minCursor);
+      if (outputRowBatch.count === BLOCK_ROWS) {
+        yield outputRowBatch;
+        outputRowBatch.count = 0;
       }
     }
-    if (firstCursor.rowIndex < firstCursor.rows.count) activeCursors.siftDownMin();
+    if (minCursor.rowIndex < minCursor.rows.count) activeCursors.siftDownMin();
     else activeCursors.removeMin();
   }
-  if (block.count > 0) yield block;
+  if (outputRowBatch.count > 0) yield outputRowBatch;
 }
 
 /** Decodes sections on demand, and releases a table once its last chunk has been opened. */
 function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) {
-  const unopenedChunksByTable = new Map<string, number>();
-  for (const { table } of chunks)
-    unopenedChunksByTable.set(table, (unopenedChunksByTable.get(table) ?? 0) + 1);
+  const unopenedChunkCountByTable = new Map<string, number>();
+  for (const { table: tableDigest } of chunks)
+    unopenedChunkCountByTable.set(tableDigest, (unopenedChunkCountByTable.get(tableDigest) ?? 0) + 1);
   const loadedTables = new Map<string, readonly TableSection[]>();
   return {
     async open(chunk: RowChunk): Promise<RowColumns> {
@@ -113,8 +110,8 @@ function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable) 
 
   async function loadColumns(chunk: RowChunk): Promise<RowColumns> {
     const sections = loadedTables.get(chunk.table) ?? (await loadTable(chunk.table));
-    const unopenedChunkCount = unopenedChunksByTable.get(chunk.table)! - 1;
-    unopenedChunksByTable.set(chunk.table, unopenedChunkCount);
+    const unopenedChunkCount = unopenedChunkCountByTable.get(chunk.table)! - 1;
+    unopenedChunkCountByTable.set(chunk.table, unopenedChunkCount);
     if (unopenedChunkCount > 0) loadedTables.set(chunk.table, sections);
     else loadedTables.delete(chunk.table);
     const section = sections[chunk.section];
@@ -140,17 +137,25 @@ function sectionMatchesChunk(section: TableSection, chunk: RowChunk): boolean {
 }
 
 /** Adds the table's digest to an error, so that a backup knows which of the parent's tables is unusable. */
-function addTableDigestToError(error: unknown, table: string): unknown {
+function addTableDigestToError(error: unknown, tableDigest: string): unknown {
   if (error instanceof KlosetStoreError) {
     const { code, message, advice, context } = error;
-    return new KlosetStoreError(code, message, { advice, cause: error, context: { ...context, table } });
+    return new KlosetStoreError(code, message, {
+      advice,
+      cause: error,
+      context: { ...context, table: tableDigest },
+    });
   }
   if (isStorageError(error) && (error.code === 'storage.io' || error.code === 'storage.not-an-object')) {
-    return new KlosetStoreError('object.unreadable', `table ${table} cannot be read: ${error.message}`, {
-      advice: 'Restore an intact copy of this object, and check the health of the storage.',
-      cause: error,
-      context: { table },
-    });
+    return new KlosetStoreError(
+      'object.unreadable',
+      `table ${tableDigest} cannot be read: ${error.message}`,
+      {
+        advice: 'Restore an intact copy of this object, and check the health of the storage.',
+        cause: error,
+        context: { table: tableDigest },
+      },
+    );
   }
   return error;
 }
@@ -158,17 +163,20 @@ function addTableDigestToError(error: unknown, table: string): unknown {
 /** Moves to the next live row. */
 function advanceToLiveRow(cursor: Cursor): void {
   cursor.rowIndex++;
-  const { live: liveMap } = cursor;
-  if (liveMap === undefined) return;
-  while (cursor.rowIndex < cursor.rows.count && !isLive(liveMap, cursor.rowIndex)) cursor.rowIndex++;
+  const { live: liveRowBitmap } = cursor;
+  if (liveRowBitmap === undefined) return;
+  while (cursor.rowIndex < cursor.rows.count && !isRowLive(liveRowBitmap, cursor.rowIndex)) cursor.rowIndex++;
 }
 
 /** Returns the error for two rows with the same revision. etcd never writes such rows, and the merge could not order them. */
-function duplicateRowError({ rows, rowIndex }: Cursor, { table, digest }: RowChunk): KlosetStoreError {
+function duplicateRowError(
+  { rows, rowIndex }: Cursor,
+  { table: tableDigest, digest }: RowChunk,
+): KlosetStoreError {
   return new KlosetStoreError(
     'object.malformed',
     `the row of revision ${rows.main[rowIndex]!}/${rows.sub[rowIndex]!} is in chunk ${digest} and also in another chunk`,
-    { context: { table, chunk: digest } },
+    { context: { table: tableDigest, chunk: digest } },
   );
 }
 
@@ -288,7 +296,7 @@ export function createEmptyLiveRowTrackers(chunks: readonly RowChunk[]): ChunkUs
   }));
 }
 
-export function markLive(chunkUse: ChunkUse, row: number, size: number): void {
+export function markRowLive(chunkUse: ChunkUse, row: number, size: number): void {
   chunkUse.bits[row >>> 3]! |= 1 << (row & 7);
   chunkUse.rows++;
   chunkUse.bytes += size;
@@ -300,7 +308,7 @@ export function withLiveMap(chunkUse: ChunkUse): RowChunk {
 }
 
 /** @param row the row's index in revision order */
-export function isLive(live: RowChunk['live'], row: number): boolean {
+export function isRowLive(live: RowChunk['live'], row: number): boolean {
   return live === undefined || (live[row >>> 3]! & (1 << (row & 7))) !== 0;
 }
 
@@ -317,8 +325,8 @@ export function createTableLoader(cluster: Cluster, tables: readonly { readonly 
   if (tables.reduce((sum, { size }) => sum + size, 0) > MAX_CACHED_TABLE_BYTES) return loadTable;
   const loadedTables = new Map<string, Promise<readonly TableSection[]>>();
   return (digest) => {
-    let table = loadedTables.get(digest);
-    if (table === undefined) loadedTables.set(digest, (table = loadTable(digest)));
-    return table;
+    let sectionsPromise = loadedTables.get(digest);
+    if (sectionsPromise === undefined) loadedTables.set(digest, (sectionsPromise = loadTable(digest)));
+    return sectionsPromise;
   };
 }

@@ -27,7 +27,7 @@ function scanned(columns: RowColumns): RowSequence {
   });
   const words = new Uint32Array(columns.hash.buffer);
   for (let i = 0; i < columns.count; i++) {
-    const { batch, index } = log.append();
+    const { batch, index } = log.appendEmptyRow();
     const u = index * ROW_U32;
     batch.f64[index * ROW_F64 + MAIN] = columns.main[i]!;
     batch.u32[u + SUB] = columns.sub[i]!;

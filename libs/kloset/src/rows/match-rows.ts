@@ -34,71 +34,76 @@ export async function* matchRowsAgainstParent(
   rows: RowSequence,
   parent: AsyncIterable<StoredRows>,
 ): AsyncGenerator<MatchedRows> {
-  const blocks = parent[Symbol.asyncIterator]();
-  let block: StoredRows | undefined;
-  let hashes: Uint32Array = new Uint32Array(0);
+  const parentBlockIterator = parent[Symbol.asyncIterator]();
+  let parentRowBlock: StoredRows | undefined;
+  let parentHashWords: Uint32Array = new Uint32Array(0);
   let indexInBlock = 0;
   const readNextBlock = async (): Promise<void> => {
-    const iteratorResult = await blocks.next();
+    const iteratorResult = await parentBlockIterator.next();
     indexInBlock = 0;
     if (iteratorResult.done === true) {
-      block = undefined;
+      parentRowBlock = undefined;
       return;
     }
-    block = iteratorResult.value;
-    hashes = new Uint32Array(block.hash.buffer, block.hash.byteOffset, block.hash.length / 4);
+    parentRowBlock = iteratorResult.value;
+    parentHashWords = new Uint32Array(
+      parentRowBlock.hash.buffer,
+      parentRowBlock.hash.byteOffset,
+      parentRowBlock.hash.length / 4,
+    );
   };
   await readNextBlock();
 
-  let chunk = new Int32Array(0);
-  let index = new Uint32Array(0);
+  let parentChunkIndexes = new Int32Array(0);
+  let parentRowIndexes = new Uint32Array(0);
   for (const batch of rows.batches()) {
     const { f64, u32 } = batch;
-    if (chunk.length < batch.count) {
-      chunk = new Int32Array(batch.count);
-      index = new Uint32Array(batch.count);
+    if (parentChunkIndexes.length < batch.count) {
+      parentChunkIndexes = new Int32Array(batch.count);
+      parentRowIndexes = new Uint32Array(batch.count);
     }
     for (let i = 0; i < batch.count; i++) {
       const mainRevision = f64[i * ROW_F64 + MAIN]!;
       const rowOffset = i * ROW_U32;
       const subRevision = u32[rowOffset + SUB]!;
-      while (block !== undefined) {
-        if (indexInBlock === block.count) await readNextBlock();
+      while (parentRowBlock !== undefined) {
+        if (indexInBlock === parentRowBlock.count) await readNextBlock();
         else if (
-          block.main[indexInBlock]! < mainRevision ||
-          (block.main[indexInBlock] === mainRevision && block.sub[indexInBlock]! < subRevision)
+          parentRowBlock.main[indexInBlock]! < mainRevision ||
+          (parentRowBlock.main[indexInBlock] === mainRevision &&
+            parentRowBlock.sub[indexInBlock]! < subRevision)
         )
           indexInBlock++;
         else break;
       }
       const isInParent =
-        block?.main[indexInBlock] === mainRevision &&
-        block.sub[indexInBlock] === subRevision &&
-        isSameRow(u32, rowOffset, block, hashes, indexInBlock);
-      chunk[i] = isInParent ? block!.chunk[indexInBlock]! : -1;
-      index[i] = isInParent ? block!.index[indexInBlock]! : 0;
+        parentRowBlock?.main[indexInBlock] === mainRevision &&
+        parentRowBlock.sub[indexInBlock] === subRevision &&
+        isSameRow(u32, rowOffset, parentRowBlock, parentHashWords, indexInBlock);
+      parentChunkIndexes[i] = isInParent ? parentRowBlock!.chunk[indexInBlock]! : -1;
+      parentRowIndexes[i] = isInParent ? parentRowBlock!.index[indexInBlock]! : 0;
     }
-    yield { batch, chunk, index };
+    yield { batch, chunk: parentChunkIndexes, index: parentRowIndexes };
   }
-  await blocks.return?.(undefined);
+  await parentBlockIterator.return?.(undefined);
 }
 
 function isSameRow(
   u32: Uint32Array,
   rowOffset: number,
-  block: StoredRows,
-  hashes: Uint32Array,
+  parentRowBlock: StoredRows,
+  parentHashWords: Uint32Array,
   blockRowIndex: number,
 ): boolean {
   const hashOffset = blockRowIndex * 4;
   return (
-    block.length[blockRowIndex] === u32[rowOffset + LENGTH] &&
-    block.crc[blockRowIndex] === u32[rowOffset + CRC] &&
-    block.tombstone[blockRowIndex] === (u32[rowOffset + FLAGS]! & FLAG_TOMBSTONE) &&
-    hashes[hashOffset] === u32[rowOffset + HASH] &&
-    hashes[hashOffset + 1] === u32[rowOffset + HASH + 1] &&
-    hashes[hashOffset + 2] === u32[rowOffset + HASH + 2] &&
-    hashes[hashOffset + 3] === u32[rowOffset + HASH + 3]
+    parentRowBlock.length[blockRowIndex] === u32[rowOffset + LENGTH] &&
+    parentRowBlock.crc[blockRowIndex] === u32[rowOffset + CRC] &&
+    parentRowBlock.tombstone[blockRowIndex] === (u32[rowOffset + FLAGS]! & FLAG_TOMBSTONE) &&
+    parentHashWords[hashOffset] === u32[rowOffset + HASH] &&
+    parentHashWords[hashOffset + 1] === u32[rowOffset + HASH + 1] &&
+    parentHashWords[hashOffset + 2] === u32[rowOffset + HASH + 2] &&
+    parentHashWords[hashOffset + 3] === u32[rowOffset + HASH + 3]
   );
 }
 

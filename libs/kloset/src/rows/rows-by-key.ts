@@ -1,6 +1,6 @@
 import { RowCursor } from '../format/rows-payload-reader.ts';
 import { ROW_RAW, ROW_TOMBSTONE, computeSharedPrefixLength } from '../format/rows-payload.ts';
-import { isLive } from './live-rows.ts';
+import { isRowLive } from './live-rows.ts';
 
 /** The index section of a chunk of rows, and its live map. */
 export interface IndexedChunk {
@@ -59,12 +59,17 @@ export function* iterateRowsByKey(
       .filter((cursor) => cursor.next() !== ENDED && cursor.skipTo(startKey)),
   );
   let previousKeySize = ENDED;
-  for (let run = loserTree.smallestRun; run !== undefined; run = loserTree.smallestRun) {
-    run.isNewKey = run.keySize !== previousKeySize || loserTree.sharedPrefixLength !== previousKeySize;
-    if (run.isNewKey && endKey !== undefined && !isKeyBefore(run, endKey)) return;
-    previousKeySize = run.keySize;
-    yield run;
-    loserTree.replayAfterAdvance(run.next());
+  for (
+    let smallestCursor = loserTree.smallestRun;
+    smallestCursor !== undefined;
+    smallestCursor = loserTree.smallestRun
+  ) {
+    smallestCursor.isNewKey =
+      smallestCursor.keySize !== previousKeySize || loserTree.sharedPrefixLength !== previousKeySize;
+    if (smallestCursor.isNewKey && endKey !== undefined && !isKeyBefore(smallestCursor, endKey)) return;
+    previousKeySize = smallestCursor.keySize;
+    yield smallestCursor;
+    loserTree.replayAfterAdvance(smallestCursor.next());
   }
 }
 
@@ -76,18 +81,18 @@ interface RankedRow {
 }
 
 /** Yields all versions of one key in a chunk, live or not. */
-export function* iterateRowsOfKey(index: Uint8Array, key: string): Generator<RankedRow> {
-  const row = new Cursor({ index, live: undefined }, 0, undefined);
-  if (row.next() === ENDED || !row.skipTo(Buffer.from(key, 'latin1')) || row.key !== key) return;
-  const ranks = computeRevisionRanks(index);
-  do yield { row, rank: ranks[row.at]! };
-  while (row.next() !== ENDED && row.key === key);
+export function* iterateRowsOfKey(indexSection: Uint8Array, key: string): Generator<RankedRow> {
+  const cursor = new Cursor({ index: indexSection, live: undefined }, 0, undefined);
+  if (cursor.next() === ENDED || !cursor.skipTo(Buffer.from(key, 'latin1')) || cursor.key !== key) return;
+  const revisionRankByRow = computeRevisionRanks(indexSection);
+  do yield { row: cursor, rank: revisionRankByRow[cursor.at]! };
+  while (cursor.next() !== ENDED && cursor.key === key);
 }
 
 function isKeyBefore({ keyBytes, keySize }: KeyRow, otherKey: Uint8Array): boolean {
-  const maxLength = Math.min(keySize, otherKey.length);
-  const sharedLength = computeSharedPrefixLength(keyBytes, otherKey, maxLength);
-  return sharedLength < maxLength
+  const shorterKeyLength = Math.min(keySize, otherKey.length);
+  const sharedLength = computeSharedPrefixLength(keyBytes, otherKey, shorterKeyLength);
+  return sharedLength < shorterKeyLength
     ? keyBytes[sharedLength]! < otherKey[sharedLength]!
     : keySize < otherKey.length;
 }
@@ -104,16 +109,20 @@ class Cursor implements KeyRow, KeyRun {
   /** The current row's index in the chunk's stored order. */
   at = -1;
   readonly #rowCursor: RowCursor;
-  readonly #live: Uint8Array | undefined;
+  readonly #liveRowBitmap: Uint8Array | undefined;
   /** Each row's index in revision order, which the live map uses. */
   readonly #ranks: Uint32Array | undefined;
   readonly #onUndecodedRow: (() => void) | undefined;
 
-  constructor({ index, live }: IndexedChunk, chunk: number, onUndecodedRow: (() => void) | undefined) {
+  constructor(
+    { index: indexSection, live }: IndexedChunk,
+    chunk: number,
+    onUndecodedRow: (() => void) | undefined,
+  ) {
     this.chunk = chunk;
-    this.#rowCursor = new RowCursor(index);
-    this.#live = live;
-    this.#ranks = live === undefined ? undefined : computeRevisionRanks(index);
+    this.#rowCursor = new RowCursor(indexSection);
+    this.#liveRowBitmap = live;
+    this.#ranks = live === undefined ? undefined : computeRevisionRanks(indexSection);
     this.#onUndecodedRow = onUndecodedRow;
   }
 
@@ -149,7 +158,8 @@ class Cursor implements KeyRow, KeyRun {
     while (rowCursor.next()) {
       this.at++;
       if (rowCursor.isNewKey) commonLength = Math.min(commonLength, this.#decodePrefixCompressedKey());
-      if (this.#live !== undefined && !isLive(this.#live, this.#ranks![this.at]!)) continue;
+      if (this.#liveRowBitmap !== undefined && !isRowLive(this.#liveRowBitmap, this.#ranks![this.at]!))
+        continue;
       if (rowCursor.flags & ROW_RAW) {
         if (rowCursor.valueEnd > rowCursor.valueStart) this.#onUndecodedRow?.();
         continue;
@@ -180,8 +190,8 @@ class Cursor implements KeyRow, KeyRun {
   }
 }
 
-function computeRevisionRanks(index: Uint8Array): Uint32Array {
-  const rowCursor = new RowCursor(index);
+function computeRevisionRanks(indexSection: Uint8Array): Uint32Array {
+  const rowCursor = new RowCursor(indexSection);
   const { count } = rowCursor;
   const mainRevisions = new Float64Array(count);
   const subRevisions = new Uint32Array(count);
@@ -189,12 +199,12 @@ function computeRevisionRanks(index: Uint8Array): Uint32Array {
     mainRevisions[i] = rowCursor.main;
     subRevisions[i] = rowCursor.sub;
   }
-  const order = Uint32Array.from({ length: count }, (_, i) => i).sort(
+  const rowIndexesByRevision = Uint32Array.from({ length: count }, (_, i) => i).sort(
     (a, b) => mainRevisions[a]! - mainRevisions[b]! || subRevisions[a]! - subRevisions[b]!,
   );
-  const ranks = new Uint32Array(count);
-  order.forEach((row, rank) => (ranks[row] = rank));
-  return ranks;
+  const revisionRankByRow = new Uint32Array(count);
+  rowIndexesByRevision.forEach((row, rank) => (revisionRankByRow[row] = rank));
+  return revisionRankByRow;
 }
 
 /** The current row of a run of rows that are sorted by key and then by revision. */
@@ -251,15 +261,15 @@ class LoserTree<Run extends KeyRun> {
   replayAfterAdvance(commonLength: number): void {
     const runIndexByNode = this.#runIndexByNode;
     const commonLengths = this.#commonLengths;
-    let winner = runIndexByNode[0]!;
-    commonLengths[winner] = commonLength;
-    for (let nodeIndex = (commonLengths.length + winner) >>> 1; nodeIndex > 0; nodeIndex >>>= 1) {
-      const opponent = runIndexByNode[nodeIndex]!;
-      if (this.#runPrecedes(winner, opponent)) continue;
-      runIndexByNode[nodeIndex] = winner;
-      winner = opponent;
+    let winnerRunIndex = runIndexByNode[0]!;
+    commonLengths[winnerRunIndex] = commonLength;
+    for (let nodeIndex = (commonLengths.length + winnerRunIndex) >>> 1; nodeIndex > 0; nodeIndex >>>= 1) {
+      const opponentRunIndex = runIndexByNode[nodeIndex]!;
+      if (this.#runPrecedes(winnerRunIndex, opponentRunIndex)) continue;
+      runIndexByNode[nodeIndex] = winnerRunIndex;
+      winnerRunIndex = opponentRunIndex;
     }
-    runIndexByNode[0] = winner;
+    runIndexByNode[0] = winnerRunIndex;
   }
 
   #buildSubtreeAndGetWinner(nodeIndex: number): number {
@@ -286,10 +296,10 @@ class LoserTree<Run extends KeyRun> {
     const [leftRun, rightRun] = [this.#runs[a]!, this.#runs[b]!];
     const { keyBytes: leftKey, keySize: leftSize } = leftRun;
     const { keyBytes: rightKey, keySize: rightSize } = rightRun;
-    const maxLength = Math.min(leftSize, rightSize);
-    const sharedLength = computeSharedPrefixLength(leftKey, rightKey, maxLength, from);
+    const shorterKeyLength = Math.min(leftSize, rightSize);
+    const sharedLength = computeSharedPrefixLength(leftKey, rightKey, shorterKeyLength, from);
     let leftPrecedes: boolean;
-    if (sharedLength < maxLength) leftPrecedes = leftKey[sharedLength]! < rightKey[sharedLength]!;
+    if (sharedLength < shorterKeyLength) leftPrecedes = leftKey[sharedLength]! < rightKey[sharedLength]!;
     else if (leftSize !== rightSize) leftPrecedes = leftSize < rightSize;
     else
       leftPrecedes =

@@ -1,4 +1,4 @@
-import { mapInOrder } from '@etcd-kloset/timing';
+import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import { type Cluster, listClusterObjects, readSummary } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { isBackdatedId } from '../format/object-names.ts';
@@ -17,14 +17,21 @@ export interface SnapshotSearch {
 export async function findNewestSnapshot(
   cluster: Cluster,
   matches: (summary: SnapshotSummary) => boolean,
-  { before, after = '', limit = 100 }: SnapshotSearch = {},
+  { before: beforeSnapshotId, after: afterSnapshotId = '', limit = 100 }: SnapshotSearch = {},
 ): Promise<SnapshotSummary | undefined> {
   const { snapshots } = await listClusterObjects(cluster);
-  const newestFirst = snapshots
-    .filter((id) => id > after && (before === undefined || id < before) && !isBackdatedId(id))
+  const idsNewestFirst = snapshots
+    .filter(
+      (id) =>
+        id > afterSnapshotId &&
+        (beforeSnapshotId === undefined || id < beforeSnapshotId) &&
+        !isBackdatedId(id),
+    )
     .slice(-limit)
     .reverse();
-  for await (const { result } of mapInOrder(newestFirst, 4, (id) => readSummaryIfIntact(cluster, id))) {
+  for await (const { result } of mapConcurrentlyInOrder(idsNewestFirst, 4, (id) =>
+    readSummaryIfIntact(cluster, id),
+  )) {
     if (result !== undefined && matches(result)) return result;
   }
   return undefined;

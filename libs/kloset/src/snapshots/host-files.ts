@@ -5,5 +5,5 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
  * be replaced without them.
  */
 export function hasHostFiles({ attachments }: Pick<SnapshotSummary, 'attachments'>): boolean {
-  return attachments.some(({ wholePath }) => wholePath === true);
+  return attachments.some(({ wholePath: isHostFile }) => isHostFile === true);
 }

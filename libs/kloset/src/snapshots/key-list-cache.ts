@@ -3,7 +3,7 @@ import { chunkName, keyListCacheName, keySectionCacheName } from '../format/obje
 import { deriveKey } from '../crypto/object-context.ts';
 import { type MetadataKeyAndContext, decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { FORMAT_VERSION } from '../objects/header.ts';
-import { type Cluster, readChunk } from '../cluster/cluster-folder.ts';
+import { type Cluster, readEncryptedChunk } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { readIndexEndOffset, CHUNK_PREFIX_BYTES, decryptIndexSection } from '../objects/chunk-object.ts';
@@ -25,14 +25,14 @@ const MAX_BYTES = 256 * 1024 * 1024;
  */
 export async function readCachedKeyList(
   cluster: Cluster,
-  snapshot: string,
+  snapshotId: string,
   sourceFingerprint: string,
 ): Promise<Uint8Array | undefined> {
-  const encryption = buildEncryptionParams(cluster, sourceFingerprint);
-  const ciphertext = await cluster.store.cache?.get(keyListCacheName(cluster.id, snapshot), MAX_BYTES);
+  const encryptionParams = buildEncryptionParams(cluster, sourceFingerprint);
+  const ciphertext = await cluster.store.cache?.get(keyListCacheName(cluster.id, snapshotId), MAX_BYTES);
   if (ciphertext === undefined) return undefined;
   try {
-    return decryptMetadata(encryption, ciphertext);
+    return decryptMetadata(encryptionParams, ciphertext);
   } catch {
     return undefined;
   }
@@ -41,12 +41,12 @@ export async function readCachedKeyList(
 /** @param sourceFingerprint see {@link readCachedKeyList} */
 export async function cacheKeyList(
   cluster: Cluster,
-  snapshot: string,
+  snapshotId: string,
   sourceFingerprint: string,
   list: Uint8Array,
 ): Promise<void> {
   await cluster.store.cache?.put(
-    keyListCacheName(cluster.id, snapshot),
+    keyListCacheName(cluster.id, snapshotId),
     encryptMetadata(buildEncryptionParams(cluster, sourceFingerprint), list),
   );
 }
@@ -76,7 +76,7 @@ export async function readChunkIndexSection(
   const { store, ring, id } = cluster;
   const name = chunkName(id, chunk.digest);
   const cacheName = keySectionCacheName(id, chunk.digest);
-  const decryptKeySection = (beginning: Uint8Array): Uint8Array =>
+  const decryptIndexFromPrefix = (beginning: Uint8Array): Uint8Array =>
     decryptIndexSection(
       beginning,
       (epoch) => ring.dataPrivateKey(epoch),
@@ -86,7 +86,7 @@ export async function readChunkIndexSection(
   const cachedBytes = await store.cache?.get(cacheName);
   if (cachedBytes !== undefined) {
     try {
-      return decryptKeySection(cachedBytes);
+      return decryptIndexFromPrefix(cachedBytes);
     } catch (error) {
       rethrowKeyError(error);
       await store.cache?.evict(cacheName);
@@ -94,9 +94,9 @@ export async function readChunkIndexSection(
   }
   try {
     const prefixBytes = await readChunkPrefix(cluster, chunk, name, signal);
-    const index = decryptKeySection(prefixBytes);
+    const indexSection = decryptIndexFromPrefix(prefixBytes);
     await store.cache?.put(cacheName, prefixBytes);
-    return index;
+    return indexSection;
   } catch (error) {
     rethrowKeyError(error);
     const isBadObject =
@@ -104,7 +104,7 @@ export async function readChunkIndexSection(
       (error instanceof StorageError && ['storage.not-found', 'storage.bad-range'].includes(error.code));
     if (!isBadObject) throw error;
     // Reading the whole chunk gives a precise error, or recovers the chunk from an older version.
-    return decryptKeySection(await readChunk(cluster, chunk.digest, chunk.objectSize));
+    return decryptIndexFromPrefix(await readEncryptedChunk(cluster, chunk.digest, chunk.objectSize));
   }
 }
 
@@ -115,14 +115,20 @@ function rethrowKeyError(error: unknown): void {
 
 async function readChunkPrefix(
   { store: { storage } }: Cluster,
-  { objectSize, rows }: Pick<RowChunk, 'objectSize' | 'rows'>,
+  { objectSize, rows: rowCount }: Pick<RowChunk, 'objectSize' | 'rows'>,
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
   const readRange = (offset: number, end: number): Promise<Buffer> =>
     storage.get(name, { offset, length: end - offset }, { signal });
-  const firstBytes = await readRange(0, Math.min(objectSize, CHUNK_PREFIX_BYTES + rows * USUAL_ROW_BYTES));
-  const end = readIndexEndOffset(firstBytes, name);
-  if (end <= firstBytes.length) return firstBytes.subarray(0, end);
-  return Buffer.concat([firstBytes, await readRange(firstBytes.length, Math.min(end, objectSize))]);
+  const firstBytes = await readRange(
+    0,
+    Math.min(objectSize, CHUNK_PREFIX_BYTES + rowCount * USUAL_ROW_BYTES),
+  );
+  const indexEndOffset = readIndexEndOffset(firstBytes, name);
+  if (indexEndOffset <= firstBytes.length) return firstBytes.subarray(0, indexEndOffset);
+  return Buffer.concat([
+    firstBytes,
+    await readRange(firstBytes.length, Math.min(indexEndOffset, objectSize)),
+  ]);
 }

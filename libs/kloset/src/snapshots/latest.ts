@@ -45,16 +45,16 @@ export async function chooseLatestSnapshot({
   readSnapshot,
   readStoreClock,
 }: LatestInput): Promise<Latest | undefined> {
-  const records = new Map<string, Promise<DatedSnapshot | undefined>>();
+  const summaryPromisesById = new Map<string, Promise<DatedSnapshot | undefined>>();
   const readMemoized = (id: string): Promise<DatedSnapshot | undefined> => {
-    const record = records.get(id) ?? readSnapshot(id);
-    records.set(id, record);
-    return record;
+    const summaryPromise = summaryPromisesById.get(id) ?? readSnapshot(id);
+    summaryPromisesById.set(id, summaryPromise);
+    return summaryPromise;
   };
   const eligibleIds = ids.filter((id) => !isBackdatedId(id));
-  const completeIds = await dropTruncatedImports(eligibleIds, readMemoized);
-  const latestSnapshot = await findLatestByTime(completeIds, readMemoized, readStoreClock);
-  if (latestSnapshot === undefined || completeIds.length === eligibleIds.length) return latestSnapshot;
+  const untruncatedIds = await dropTruncatedImports(eligibleIds, readMemoized);
+  const latestSnapshot = await findLatestByTime(untruncatedIds, readMemoized, readStoreClock);
+  if (latestSnapshot === undefined || untruncatedIds.length === eligibleIds.length) return latestSnapshot;
   const warning = `${eligibleIds.at(-1)!} was imported from a truncated file: the latest snapshot is ${latestSnapshot.id}`;
   return { ...latestSnapshot, doubt: latestSnapshot.doubt ?? warning };
 }
@@ -81,18 +81,18 @@ async function dropTruncatedImports(
 async function findLatestByTime(
   ids: readonly string[],
   readDated: LatestInput['readSnapshot'],
-  now: LatestInput['readStoreClock'],
+  readStoreClock: LatestInput['readStoreClock'],
 ): Promise<Latest | undefined> {
   const lastId = ids.at(-1);
   if (lastId === undefined) return undefined;
-  const firstInFuture = await findFirstFutureIndex(ids, now);
-  if (firstInFuture === ids.length) return chooseNewerOfLastTwoSnapshots(ids, readDated);
+  const firstFutureIndex = await findFirstFutureIndex(ids, readStoreClock);
+  if (firstFutureIndex === ids.length) return chooseNewerOfLastTwoSnapshots(ids, readDated);
 
-  const pastIds = ids.slice(0, firstInFuture);
+  const pastIds = ids.slice(0, firstFutureIndex);
   const lastPastId = pastIds.at(-1);
   const isPastSnapshotNewer =
     lastPastId !== undefined &&
-    (await wasTakenAfterFutureDatedSnapshots(pastIds, ids.slice(firstInFuture), readDated));
+    (await wasTakenAfterFutureDatedSnapshots(pastIds, ids.slice(firstFutureIndex), readDated));
   const clockWarning = `snapshot ${lastId} is dated in the future, so a clock was wrong`;
   return isPastSnapshotNewer
     ? { id: lastPastId, doubt: `${clockWarning}: the latest snapshot is ${lastPastId}, which came after it` }
@@ -100,13 +100,18 @@ async function findLatestByTime(
 }
 
 /** Returns the index of the first future-dated id, or `ids.length` if there is none. */
-async function findFirstFutureIndex(ids: readonly string[], now: () => Promise<Date>): Promise<number> {
+async function findFirstFutureIndex(
+  ids: readonly string[],
+  readStoreClock: () => Promise<Date>,
+): Promise<number> {
   const findFirstIndexAfter = (time: number): number => {
     const index = ids.findIndex((id) => parseIdTime(id).getTime() > time + MAX_SKEW_MS);
     return index === -1 ? ids.length : index;
   };
   const indexByLocalClock = findFirstIndexAfter(Date.now());
-  return indexByLocalClock === ids.length ? indexByLocalClock : findFirstIndexAfter((await now()).getTime());
+  return indexByLocalClock === ids.length
+    ? indexByLocalClock
+    : findFirstIndexAfter((await readStoreClock()).getTime());
 }
 
 /**
@@ -171,15 +176,15 @@ async function wasTakenAfterFutureDatedSnapshots(
   readDated: LatestInput['readSnapshot'],
 ): Promise<boolean> {
   const firstFutureSnapshot = await readDated(future[0]!);
-  const parent = firstFutureSnapshot?.copiedFrom === undefined ? firstFutureSnapshot?.parent : undefined;
-  const parentIndex = parent === undefined ? -1 : past.indexOf(parent);
+  const parentId = firstFutureSnapshot?.copiedFrom === undefined ? firstFutureSnapshot?.parent : undefined;
+  const parentIndex = parentId === undefined ? -1 : past.indexOf(parentId);
   // Skip the parent of the first future-dated snapshot and all snapshots before that parent. They are older, because
   // they existed before the clock went wrong.
-  const candidates = past
+  const candidatePastIds = past
     .slice(parentIndex + 1)
     .slice(-MAX_RECORDS_READ)
     .reverse();
-  for (const id of candidates) {
+  for (const id of candidatePastIds) {
     const candidate = await readDated(id);
     if (candidate?.source !== 'cluster') continue;
     if (parentIndex !== -1) return true;
@@ -212,9 +217,9 @@ function isSameEtcdCluster(a: DatedSnapshot, b: DatedSnapshot): boolean {
  */
 export function sortByCreation<S extends Pick<SnapshotSummary, 'id' | 'revision' | 'parent'>>(
   snapshots: readonly S[],
-  latest: string | undefined,
+  latestId: string | undefined,
 ): readonly S[] {
-  const misdatedSnapshots = latest === undefined ? [] : snapshots.filter(({ id }) => id > latest);
+  const misdatedSnapshots = latestId === undefined ? [] : snapshots.filter(({ id }) => id > latestId);
   const [firstMisdated] = misdatedSnapshots;
   if (firstMisdated === undefined) return snapshots;
   const earlierSnapshots = snapshots.slice(0, -misdatedSnapshots.length);

@@ -14,29 +14,29 @@ type ObjectSizes = Pick<ClusterListing, 'markers' | 'chunks' | 'tables'>;
  * detect corruption.
  *
  * @param listing must have begun after the snapshot was committed
- * @param corrupt digests of objects that count as missing, because a check found them corrupt
+ * @param corruptDigests digests of objects that count as missing, because a check found them corrupt
  * @throws StorageError
  */
 export async function listMissingObjects(
   cluster: Cluster,
   listing: ObjectSizes,
   id: string,
-  corrupt: ReadonlySet<string> = new Set(),
+  corruptDigests: ReadonlySet<string> = new Set(),
 ): Promise<string[]> {
-  const { markers } = listing;
+  const { markers: markerIdsByKind } = listing;
   if (
-    markers.incomplete.includes(id) &&
-    (await readSnapshotWithRepairs({ cluster, id, markers }, true)).loss !== undefined
+    markerIdsByKind.incomplete.includes(id) &&
+    (await readSnapshotWithRepairs({ cluster, id, markers: markerIdsByKind }, true)).loss !== undefined
   )
     return [markerName(cluster.id, 'incomplete', id)];
   const { needs } = await readRecordWithoutDecrypting(cluster, id);
   return applyReplacementsToNeededObjects(
     needs,
-    await readActiveReplacements(cluster, markers.replaced, { needs }),
+    await readActiveReplacements(cluster, markerIdsByKind.replaced, { needs }),
   )
     .needs.filter(
       ({ kind, digest, size }) =>
-        listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size || corrupt.has(digest),
+        listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size || corruptDigests.has(digest),
     )
     .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest));
 }
@@ -44,9 +44,9 @@ export async function listMissingObjects(
 /** Whether a restore can do without these objects, because it reads the older version of one that was overwritten or deleted. */
 export async function allHaveOlderVersions({ store }: Cluster, names: readonly string[]): Promise<boolean> {
   for (const name of names) {
-    const versions = parseObjectName(name).kind === 'incomplete' ? undefined : store.storage.versions;
-    const olderVersions = versions && (await ignoreObjectError(versions.list(name)));
-    if (olderVersions?.some(({ isCurrent }) => !isCurrent) !== true) return false;
+    const versioningApi = parseObjectName(name).kind === 'incomplete' ? undefined : store.storage.versions;
+    const allVersions = versioningApi && (await ignoreObjectError(versioningApi.list(name)));
+    if (allVersions?.some(({ isCurrent }) => !isCurrent) !== true) return false;
   }
   return true;
 }
@@ -54,15 +54,15 @@ export async function allHaveOlderVersions({ store }: Cluster, names: readonly s
 /**
  * Whether a listing or a check shows that a snapshot cannot be restored.
  *
- * @param corrupt digests of the objects that a check found corrupt
+ * @param corruptDigests digests of the objects that a check found corrupt
  * @throws StorageError
  */
 export async function isSnapshotDamaged(
   cluster: Cluster,
   listing: ObjectSizes,
-  corrupt: ReadonlySet<string>,
+  corruptDigests: ReadonlySet<string>,
   id: string,
 ): Promise<boolean> {
-  const missingObjects = await ignoreObjectError(listMissingObjects(cluster, listing, id, corrupt));
+  const missingObjects = await ignoreObjectError(listMissingObjects(cluster, listing, id, corruptDigests));
   return missingObjects === undefined || !(await allHaveOlderVersions(cluster, missingObjects));
 }

@@ -1,4 +1,4 @@
-import { countingStorage, StorageError } from '@etcd-kloset/storage';
+import { withRequestCounts, StorageError } from '@etcd-kloset/storage';
 import { damageObject, flipBit } from '../check/testing/damage.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { newBackdatedId, newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
@@ -107,7 +107,7 @@ describe('finding a snapshot', () => {
     const others = Array.from({ length: 5000 }, (_, i) =>
       newTimestampedId(new Date(Date.parse('2024-01-01') + i * 60_000)),
     );
-    const counting = countingStorage({
+    const counting = withRequestCounts({
       ...storage,
       async *list(prefix, options) {
         for (const id of others)

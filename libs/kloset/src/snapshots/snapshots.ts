@@ -96,13 +96,18 @@ export async function listSnapshots(
       forEachConcurrently(ids, { atOnce: READ_CONCURRENCY }, async (id) => {
         try {
           const { summary, epoch } = await loadSummary(id);
-          const lateArrival = classifyRetiredKeyWrite(cluster.ring, epoch, id, listing.arrivals.get(id));
-          const marker = pinMarkers.get(id);
+          const retiredKeyWriteKind = classifyRetiredKeyWrite(
+            cluster.ring,
+            epoch,
+            id,
+            listing.arrivals.get(id),
+          );
+          const pinMarker = pinMarkers.get(id);
           snapshots.push({
             cluster,
             summary,
-            ...(lateArrival !== undefined && { late: lateArrival }),
-            isPinned: marker !== undefined && isPinUnexpired(marker),
+            ...(retiredKeyWriteKind !== undefined && { late: retiredKeyWriteKind }),
+            isPinned: pinMarker !== undefined && isPinUnexpired(pinMarker),
             isIncomplete: incompleteIds.has(id),
           });
         } catch (error) {
@@ -123,10 +128,10 @@ export async function readForgottenIds(
   { markers, snapshots }: Pick<ClusterListing, 'markers' | 'snapshots'>,
 ): Promise<ReadonlySet<string>> {
   const listedIds = new Set(snapshots);
-  const forgottenIds = markers.forgotten.filter((id) => listedIds.has(id));
-  return forgottenIds.length === 0
+  const idsWithForgottenMarker = markers.forgotten.filter((id) => listedIds.has(id));
+  return idsWithForgottenMarker.length === 0
     ? new Set()
-    : new Set((await readValidMarkers(cluster, 'forgotten', forgottenIds)).keys());
+    : new Set((await readValidMarkers(cluster, 'forgotten', idsWithForgottenMarker)).keys());
 }
 
 /** The latest snapshot of a cluster. `content` is set if its record was read during the search. */
@@ -139,34 +144,34 @@ export interface LatestOfCluster extends Latest {
  * the caller needs anyway. Snapshots written with the keys of an ended epoch are not eligible.
  *
  * @param ids all snapshot ids of the cluster, sorted
- * @param arrivals when each record was written, by the store's clock
+ * @param recordWriteTimesById when each record was written, by the store's clock
  * @returns undefined if no snapshot is eligible
  */
 export async function findLatestSnapshot(
   cluster: Cluster,
   ids: readonly string[],
-  arrivals: ReadonlyMap<string, Date>,
+  recordWriteTimesById: ReadonlyMap<string, Date>,
 ): Promise<LatestOfCluster | undefined> {
   const { ring } = cluster;
-  const contents = new Map<string, SnapshotContent>();
+  const contentCacheById = new Map<string, SnapshotContent>();
   const loadContent = async (id: string): Promise<SnapshotContent | undefined> => {
-    const content = contents.get(id) ?? (await ignoreObjectError(readSnapshot(cluster, id)));
-    if (content !== undefined) contents.set(id, content);
+    const content = contentCacheById.get(id) ?? (await ignoreObjectError(readSnapshot(cluster, id)));
+    if (content !== undefined) contentCacheById.set(id, content);
     return content;
   };
-  const classifyLateArrival = async (id: string): Promise<LateArrival | undefined> => {
-    const arrivedAt = arrivals.get(id);
+  const classifyRetiredKeyUse = async (id: string): Promise<LateArrival | undefined> => {
+    const arrivedAt = recordWriteTimesById.get(id);
     // A record that was written before any epoch ended cannot be late, so it is not read here.
     const mayUseRetiredKey =
       arrivedAt !== undefined && arrivedAfterEpochEnd(ring, ring.epochs[0]!.epoch, arrivedAt);
     const content = mayUseRetiredKey ? await loadContent(id) : undefined;
     return content && classifyRetiredKeyWrite(ring, content.record.epoch, id, arrivedAt);
   };
-  const eligibleSnapshots = await dropTrailingRetiredKeySnapshots(ids, classifyLateArrival);
+  const retiredKeyFilterResult = await dropTrailingRetiredKeySnapshots(ids, classifyRetiredKeyUse);
   const latestSnapshot = await chooseLatestSnapshot({
-    ids: eligibleSnapshots.ids,
+    ids: retiredKeyFilterResult.ids,
     readSnapshot: async (id) =>
-      eligibleSnapshots.isEligibleAsLatest(await classifyLateArrival(id))
+      retiredKeyFilterResult.isEligibleAsLatest(await classifyRetiredKeyUse(id))
         ? (await loadContent(id))?.summary
         : undefined,
     // Some backends need write permission to read their clock, so fall back to the local clock.
@@ -175,8 +180,8 @@ export async function findLatestSnapshot(
   return (
     latestSnapshot && {
       ...latestSnapshot,
-      doubt: latestSnapshot.doubt ?? eligibleSnapshots.doubt,
-      content: contents.get(latestSnapshot.id),
+      doubt: latestSnapshot.doubt ?? retiredKeyFilterResult.doubt,
+      content: contentCacheById.get(latestSnapshot.id),
     }
   );
 }
@@ -229,12 +234,16 @@ async function applyRepairs(
   const recordedLoss =
     markers?.incomplete.includes(id) === true ? await readIncompleteMarker(cluster, id) : undefined;
   if (replacements.size === 0 && recordedLoss === undefined) return { summary, map };
-  const lostChunks = await findStillLostChunks(cluster, markers?.replaced ?? [], recordedLoss?.objects ?? []);
-  const loss = measureLoss(summary, repairedMap, lostChunks);
+  const lostChunkDigests = await findStillLostChunks(
+    cluster,
+    markers?.replaced ?? [],
+    recordedLoss?.objects ?? [],
+  );
+  const loss = measureLoss(summary, repairedMap, lostChunkDigests);
   if (loss === undefined) return { summary, map: repairedMap };
   return {
     summary,
-    map: withoutChunks(repairedMap, lostChunks),
+    map: withoutChunks(repairedMap, lostChunkDigests),
     loss: { ...loss, keys: recordedLoss?.keys ?? 0, names: recordedLoss?.names },
   };
 }
@@ -293,10 +302,10 @@ export async function findSnapshot(
 ): Promise<FoundSnapshot> {
   const clusters = await selectClusters(store, ring, clusterName);
   const candidates: { cluster: Cluster; id: string }[] = [];
-  const listings = new Map<string, ClusterListing>();
+  const listingsByClusterId = new Map<string, ClusterListing>();
   for (const cluster of clusters) {
     const listing = await listClusterObjects(cluster);
-    listings.set(cluster.id, listing);
+    listingsByClusterId.set(cluster.id, listing);
     // A forgotten snapshot can still be used by id until it is pruned.
     const forgottenIds = reference === 'latest' ? await readForgottenIds(cluster, listing) : new Set();
     for (const id of listing.snapshots) if (!forgottenIds.has(id)) candidates.push({ cluster, id });
@@ -325,10 +334,10 @@ export async function findSnapshot(
     const latestSnapshot = await findLatestCompleteSnapshot(
       cluster,
       candidates.map(({ id }) => id),
-      listings.get(cluster.id)!,
+      listingsByClusterId.get(cluster.id)!,
     );
     if (latestSnapshot !== undefined)
-      return { ...latestSnapshot, cluster, markers: listings.get(cluster.id)?.markers };
+      return { ...latestSnapshot, cluster, markers: listingsByClusterId.get(cluster.id)?.markers };
     throw new KlosetStoreError('snapshot.none', `no snapshot in ${locationPhrase} can be used as "latest"`, {
       advice:
         'The existing snapshots were imported from damaged files or have permanently lost data. Specify one by its id.',
@@ -349,11 +358,11 @@ export async function findSnapshot(
     );
   }
   if (matches.length > 1) {
-    const ids = [...new Set(matches.map(({ id }) => id))].sort();
+    const ambiguousIds = [...new Set(matches.map(({ id }) => id))].sort();
     throw new KlosetStoreError(
       'snapshot.ambiguous',
       `${matches.length} snapshots begin with ${JSON.stringify(reference)}: ${
-        ids.slice(0, 5).join(', ') + (ids.length > 5 ? ', …' : '')
+        ambiguousIds.slice(0, 5).join(', ') + (ambiguousIds.length > 5 ? ', …' : '')
       }`,
       {
         advice: 'Use a longer prefix of the id.',
@@ -361,7 +370,7 @@ export async function findSnapshot(
     );
   }
   const [match] = matches as [(typeof matches)[0]];
-  return { ...match, markers: listings.get(match.cluster.id)?.markers };
+  return { ...match, markers: listingsByClusterId.get(match.cluster.id)?.markers };
 }
 
 /**
@@ -384,12 +393,12 @@ export async function findLatestEligibleSnapshot(
 async function findLatestCompleteSnapshot(
   cluster: Cluster,
   ids: readonly string[],
-  { markers, arrivals }: Pick<ClusterListing, 'markers' | 'arrivals'>,
+  { markers, arrivals: recordWriteTimesById }: Pick<ClusterListing, 'markers' | 'arrivals'>,
 ): Promise<LatestOfCluster | undefined> {
   let remainingIds = ids;
   let skippedReason: string | undefined;
   for (;;) {
-    const latestSnapshot = await findLatestSnapshot(cluster, remainingIds, arrivals);
+    const latestSnapshot = await findLatestSnapshot(cluster, remainingIds, recordWriteTimesById);
     const loss =
       latestSnapshot !== undefined && markers.incomplete.includes(latestSnapshot.id)
         ? (await readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers }, true)).loss

@@ -1,6 +1,6 @@
 import { readdirSync, rmSync, truncateSync, utimesSync } from 'node:fs';
 import path from 'node:path';
-import { countingStorage, type CountingStorage } from '@etcd-kloset/storage';
+import { withRequestCounts, type CountingStorage } from '@etcd-kloset/storage';
 import { createDiskCache } from '../cache/disk-cache.ts';
 import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { snapshotRecordName } from '../format/object-names.ts';
@@ -14,7 +14,7 @@ let test: TestStore & { readonly storage: CountingStorage };
 let cluster: Cluster;
 let cache: string;
 beforeEach(async () => {
-  test = await makeTestStore(countingStorage);
+  test = await makeTestStore(withRequestCounts);
   cache = path.join(test.folder, '../', `${path.basename(test.folder)}-cache`);
   const kept = createDiskCache(test.store.id, { folder: cache, isBesideStore: true, warn: fail });
   cluster = { ...clusterByName(test.store, test.ring, 'prod'), store: { ...test.store, cache: kept } };

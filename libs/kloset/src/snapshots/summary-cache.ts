@@ -33,44 +33,44 @@ const MAX_CACHE_FILE_BYTES = 256 * 1024 * 1024;
 /** Calls `work` with a summary reader that uses the cache, and updates the cache afterwards. */
 export async function withSummaryCache<T>(
   cluster: Cluster,
-  { arrivals }: Pick<ClusterListing, 'arrivals'>,
+  { arrivals: recordWriteTimesById }: Pick<ClusterListing, 'arrivals'>,
   work: (loadSummary: ReadSummary) => Promise<T>,
 ): Promise<T> {
-  const { store, ring, id: folder } = cluster;
-  const cacheFileName = summariesCacheName(folder);
+  const { store, ring, id: clusterId } = cluster;
+  const cacheFileName = summariesCacheName(clusterId);
   const cachedSummaries = decryptCacheFile(
     cluster,
     await store.cache?.get(cacheFileName, MAX_CACHE_FILE_BYTES),
   );
-  const seenSummaries = new Map<string, CachedSummary>();
-  let newCount = 0;
+  const summariesToCacheById = new Map<string, CachedSummary>();
+  let cacheMissCount = 0;
   const indexedSummaries = await store.memo?.readIndexedSummaries?.(
     cluster,
-    [...arrivals.keys()].filter((id) => !cachedSummaries.has(id)).sort(),
+    [...recordWriteTimesById.keys()].filter((id) => !cachedSummaries.has(id)).sort(),
   );
   const loadSummary: ReadSummary = async (id) => {
-    const name = snapshotRecordName(folder, id);
-    const modifiedAt = arrivals.get(id)?.getTime() ?? 0;
+    const name = snapshotRecordName(clusterId, id);
+    const recordWrittenAtMs = recordWriteTimesById.get(id)?.getTime() ?? 0;
     const cachedSummary = cachedSummaries.get(id);
-    if (cachedSummary?.modified === modifiedAt) {
-      seenSummaries.set(id, cachedSummary);
+    if (cachedSummary?.modified === recordWrittenAtMs) {
+      summariesToCacheById.set(id, cachedSummary);
       return cachedSummary;
     }
     if (indexedSummaries?.has(id) === true) return indexedSummaries.get(id)!;
-    const cacheEntry = await readThroughMemo(store, `summary ${name} ${modifiedAt}`, () =>
+    const cacheEntry = await readThroughMemo(store, `summary ${name} ${recordWrittenAtMs}`, () =>
       readObject(store, name, RECORD_BYTES, (bytes) => {
         const record = parseSnapshotRecord(bytes, name);
-        const summary = decryptSummary(ring, folder, id, record, name);
-        return { id, modified: modifiedAt, epoch: record.epoch, summary };
+        const summary = decryptSummary(ring, clusterId, id, record, name);
+        return { id, modified: recordWrittenAtMs, epoch: record.epoch, summary };
       }),
     );
-    newCount++;
-    seenSummaries.set(id, cacheEntry);
+    cacheMissCount++;
+    summariesToCacheById.set(id, cacheEntry);
     return cacheEntry;
   };
   const result = await work(loadSummary);
-  if (newCount > 0) {
-    const plaintext = Buffer.from(JSON.stringify([...seenSummaries.values()]));
+  if (cacheMissCount > 0) {
+    const plaintext = Buffer.from(JSON.stringify([...summariesToCacheById.values()]));
     await store.cache?.put(
       cacheFileName,
       encryptMetadata(buildEncryptionParams(cluster), compress(plaintext)),

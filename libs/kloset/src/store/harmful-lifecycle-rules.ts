@@ -72,9 +72,9 @@ export async function requireNoFatalLifecycleRules(
   storage: Storage,
   signal?: AbortSignal,
 ): Promise<string[]> {
-  const rules = (await findHarmfulRules(storage, signal)) ?? [];
-  const fatalRule = rules.find(({ isFatal }) => isFatal);
-  if (fatalRule === undefined) return rules.map(({ message }) => message);
+  const harmfulRules = (await findHarmfulRules(storage, signal)) ?? [];
+  const fatalRule = harmfulRules.find(({ isFatal }) => isFatal);
+  if (fatalRule === undefined) return harmfulRules.map(({ message }) => message);
   throw new KlosetStoreError(
     'store.endangered',
     `A store in ${storage.url} would not be safe. ${fatalRule.message}`,
@@ -94,28 +94,29 @@ function describeRuleIfHarmful(
   const affectedObjectKinds = new Set(
     NEEDED_OBJECTS.filter(
       ({ name, maxBytes }) => canPatternStartWith(name, rule.prefix) && rule.minBytes <= maxBytes,
-    ).map(({ what }) => what),
+    ).map(({ what: objectKindLabel }) => objectKindLabel),
   );
   // If the store URL selects a cold class for chunks, the owner wants them archived.
   if (action === 'move' && isFrozenClass(coldStorage?.chunkClass)) affectedObjectKinds.delete('chunks');
   if (affectedObjectKinds.size === 0) return [];
   const affectedText = [...affectedObjectKinds].join(', ');
   // In the access tiers of INTELLIGENT_TIERING, each read restarts the period.
-  const unreadSuffix = storageClass?.endsWith('_ACCESS') === true ? ' without being read' : '';
-  const timePhrase = afterDays === 0 ? 'on a certain date' : `after ${afterDays} days${unreadSuffix}`;
-  const ruleName = `The lifecycle rule ${JSON.stringify(id)} of the bucket`;
+  const withoutBeingReadPhrase = storageClass?.endsWith('_ACCESS') === true ? ' without being read' : '';
+  const timePhrase =
+    afterDays === 0 ? 'on a certain date' : `after ${afterDays} days${withoutBeingReadPhrase}`;
+  const ruleSubjectPhrase = `The lifecycle rule ${JSON.stringify(id)} of the bucket`;
   if (action === 'delete') {
-    const message = `${ruleName} deletes ${affectedText} ${timePhrase}. Data is deduplicated, so even the newest snapshot needs the oldest of these objects. Remove the rule or exclude the store from it.`;
+    const message = `${ruleSubjectPhrase} deletes ${affectedText} ${timePhrase}. Data is deduplicated, so even the newest snapshot needs the oldest of these objects. Remove the rule or exclude the store from it.`;
     return [{ rule: id, does: action, afterDays, message, isFatal: true }];
   }
   if (rule.mayFreeze === true) {
-    const message = `${ruleName} moves ${affectedText} to ${storageClass!} ${timePhrase}. If the bucket archives unread objects in that class, backups and restores will fail later. Checking this requires the permission s3:GetIntelligentTieringConfiguration.`;
+    const message = `${ruleSubjectPhrase} moves ${affectedText} to ${storageClass!} ${timePhrase}. If the bucket archives unread objects in that class, backups and restores will fail later. Checking this requires the permission s3:GetIntelligentTieringConfiguration.`;
     return [{ rule: id, does: 'freeze', afterDays, message, isFatal: false }];
   }
   const affectsOnlyChunks = affectedObjectKinds.size === 1 && affectedObjectKinds.has('chunks');
   const message = affectsOnlyChunks
-    ? `${ruleName} moves chunks to ${storageClass!} ${timePhrase}. Restoring any snapshot, even the newest, then requires a thaw first.`
-    : `${ruleName} moves ${affectedText} to ${storageClass!} ${timePhrase}, where they cannot be read, so backups and listings will fail. Limit the rule to chunks or, better, remove it and set chunk-class in the store URL.`;
+    ? `${ruleSubjectPhrase} moves chunks to ${storageClass!} ${timePhrase}. Restoring any snapshot, even the newest, then requires a thaw first.`
+    : `${ruleSubjectPhrase} moves ${affectedText} to ${storageClass!} ${timePhrase}, where they cannot be read, so backups and listings will fail. Limit the rule to chunks or, better, remove it and set chunk-class in the store URL.`;
   return [
     { rule: id, does: 'freeze', afterDays, message, isFatal: !affectsOnlyChunks || afterDays < EARLY_DAYS },
   ];

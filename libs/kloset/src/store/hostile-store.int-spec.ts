@@ -9,12 +9,12 @@ import { createCredentialRing, issueWriterCredential } from '../keys/credential.
 import { encodeCredential } from '../keys/credential-file.ts';
 import { encryptChunk } from '../objects/chunk-object.ts';
 import { encodeHeader } from '../objects/header.ts';
-import { encryptObject } from '../objects/metadata-object.ts';
+import { encryptMetadataObject } from '../objects/metadata-object.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { appendChecksumTrailer } from '../crypto/digests.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { encryptRecordParts, type PlainParts } from '../spec-support/record-parts.ts';
-import { withDigest, type Cluster } from '../cluster/cluster-folder.ts';
+import { joinPartsAndComputeDigest, type Cluster } from '../cluster/cluster-folder.ts';
 
 const PROGRAM = resolveTestProgram(path.join(import.meta.dirname, '../spec-support/hostile-reads-main.ts'));
 const MIB = 1024 * 1024;
@@ -134,7 +134,7 @@ describe('a store with decompression bombs that were written with one cluster’
     const kind = { magic: 'KLG', kind: 'config', id: '00000001' } as const;
     await test.storage.put(
       clusterConfigObjectName(mine().id, 1),
-      encryptObject(mine().ring, mine().id, kind, [summary]),
+      encryptMetadataObject(mine().ring, mine().id, kind, [summary]),
     );
     expect(await readIt('summaries', 'lists')).toEqual([['object.malformed'], [1, 0, 3]]);
   });
@@ -159,8 +159,8 @@ describe('a store with decompression bombs that were written with one cluster’
     const head = new ByteWriter(99).u8(1).varint(1_700_000).finish();
     for (let at = 0; at < 3; at++) {
       const plain = filled(head, () => Buffer.alloc(38_000), 63);
-      const { digest, parts } = withDigest(
-        encryptObject(mine().ring, mine().id, { magic: 'KLT', kind: 'table', id: '' }, [plain]),
+      const { digest, parts } = joinPartsAndComputeDigest(
+        encryptMetadataObject(mine().ring, mine().id, { magic: 'KLT', kind: 'table', id: '' }, [plain]),
       );
       await test.storage.put(tableName(mine().id, digest), parts);
     }
@@ -171,7 +171,9 @@ describe('a store with decompression bombs that were written with one cluster’
     const { ring, id } = mine();
     const key = { store: ring.store, cluster: id, epoch: 1 };
     const payload = { index: NO_NEEDS, values: Buffer.alloc(480 * MIB) };
-    const { digest, size, parts } = withDigest(encryptChunk(ring.dataPublicKey(1), key, 'buckets', payload));
+    const { digest, size, parts } = joinPartsAndComputeDigest(
+      encryptChunk(ring.dataPublicKey(1), key, 'buckets', payload),
+    );
     await test.storage.put(chunkName(id, digest), parts);
     const map = { tables: [], rowChunks: [], bucketChunks: [{ digest, size }] };
     const rows = { total: 0, new: 0 };

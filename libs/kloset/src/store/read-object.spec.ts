@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { countingStorage, type ObjectVersion, type Storage, StorageError } from '@etcd-kloset/storage';
+import { withRequestCounts, type ObjectVersion, type Storage, StorageError } from '@etcd-kloset/storage';
 import { flipBit } from '../check/testing/damage.ts';
 import { sampleRows } from '../check/testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
@@ -17,7 +17,13 @@ import {
 import { createOwnerRing } from '../keys/master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
-import { type Cluster, readChunk, readSnapshot, readSummary, readTable } from '../cluster/cluster-folder.ts';
+import {
+  type Cluster,
+  readEncryptedChunk,
+  readSnapshot,
+  readSummary,
+  readTable,
+} from '../cluster/cluster-folder.ts';
 import { readClusterConfigObject } from '../cluster/cluster-config.ts';
 import { findSnapshot } from '../snapshots/snapshots.ts';
 import { findIntactVersion, withMemoryBudget } from './read-object.ts';
@@ -107,7 +113,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     await test.storage.hide(tableName(cluster.id, need('table')));
     await corrupt(record());
     await corrupt(clusterConfigObjectName(cluster.id, 1));
-    await readChunk(cluster, need('chunk'));
+    await readEncryptedChunk(cluster, need('chunk'));
     await readTable(cluster, need('table'));
     await readSnapshot(cluster, parts.summary.id);
     expect((await readClusterConfigObject(cluster, '00000001')).name).toBe('prod');
@@ -122,7 +128,9 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
   it('is not recovered unless the store was opened with onRecovered', async () => {
     await corrupt(chunkName(cluster.id, need('chunk')));
     await test.storage.hide(tableName(cluster.id, need('table')));
-    expect(await captureErrorCode(() => readChunk(parts.cluster, need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readEncryptedChunk(parts.cluster, need('chunk')))).toBe(
+      'object.rotten',
+    );
     expect(await captureErrorCode(() => readTable(parts.cluster, need('table')))).toBe('object.missing');
     expect(test.storage.versionsRead).toEqual([]);
   });
@@ -175,7 +183,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       expect(await captureErrorCode(() => openStore(test.storage))).toBe(refusal);
       await openStore(test.storage, { onRecovered: (found) => recovered.push(found) });
       await readSnapshot(cluster, parts.summary.id);
-      await readChunk(cluster, need('chunk'));
+      await readEncryptedChunk(cluster, need('chunk'));
       expect(recovered.map(({ name, was }) => [name, was])).toEqual(
         names.map((name) => [name, 'overwritten']),
       );
@@ -195,7 +203,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       [() => test.storage.hide(name), 'object.missing'],
     ] as const) {
       await tamper();
-      await expect(readChunk(cluster, need('chunk'))).rejects.toMatchObject({
+      await expect(readEncryptedChunk(cluster, need('chunk'))).rejects.toMatchObject({
         code,
         message: expect.stringMatching(
           /\. Its older version v\d+ of 2026.* exists, but is in cold storage\.$/,
@@ -251,7 +259,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     const bundle = await decryptMasterKeysAsOwner(store, { identities: [], passphrases: ['open sesame'] });
     const found = await findSnapshot(store, createOwnerRing(bundle), parts.summary.id, 'prod');
     expect((await readSnapshot(found.cluster, found.id)).summary.id).toBe(parts.summary.id);
-    await readChunk(found.cluster, need('chunk'));
+    await readEncryptedChunk(found.cluster, need('chunk'));
     expect(recovered.every(({ was }) => was === 'deleted')).toBe(true);
   });
 
@@ -260,7 +268,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     await test.storage.delete(name);
     await test.storage.put(name, Buffer.from('rot'));
     await test.storage.overwrite(name, Buffer.from('more rot'));
-    expect(await captureErrorCode(() => readChunk(cluster, need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readEncryptedChunk(cluster, need('chunk')))).toBe('object.rotten');
     expect(recovered).toEqual([]);
   });
 
@@ -268,7 +276,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     const name = chunkName(cluster.id, need('chunk'));
     const size = (await test.storage.get(name)).length;
     for (let i = 0; i < 1000; i++) await test.storage.overwrite(name, Buffer.alloc(size, i % 7));
-    await readChunk(cluster, need('chunk'));
+    await readEncryptedChunk(cluster, need('chunk'));
     expect(test.storage.versionsRead).toHaveLength(1);
 
     const reads: string[] = [];
@@ -290,7 +298,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
         },
       },
     };
-    expect(await captureErrorCode(() => readChunk(withRecoveryOn(hostile), need('chunk')))).toBe(
+    expect(await captureErrorCode(() => readEncryptedChunk(withRecoveryOn(hostile), need('chunk')))).toBe(
       'object.rotten',
     );
     expect(reads).toHaveLength(16);
@@ -310,7 +318,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     };
     await corrupt(chunkName(cluster.id, need('chunk')));
     const shy = withRecoveryOn({ ...test.storage, versions: { list: denied, get: denied } });
-    expect(await captureErrorCode(() => readChunk(shy, need('chunk')))).toBe('object.rotten');
+    expect(await captureErrorCode(() => readEncryptedChunk(shy, need('chunk')))).toBe('object.rotten');
   });
 
   const withRecoveryOn = (storage: Storage): Cluster => withRecovery({ ...test.store, storage });
@@ -322,7 +330,7 @@ describe('an object in the cache', () => {
   afterEach(() => rm(folder, { recursive: true }));
 
   const cached = () => {
-    const storage = countingStorage(test.storage);
+    const storage = withRequestCounts(test.storage);
     const warnings: string[] = [];
     const cache = createDiskCache(test.store.id, { folder, warn: (sentence) => warnings.push(sentence) });
     return { storage, cache, cluster: { ...parts.cluster, store: { ...test.store, storage, cache } } };

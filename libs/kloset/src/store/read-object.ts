@@ -62,29 +62,32 @@ async function readWithinSizeLimit<T>(
   bounds: { readonly limit: number; readonly most: number; readonly signal: AbortSignal | undefined },
   verify: Verify<T>,
 ): Promise<T | typeof EXCEEDS_LIMIT> {
-  const { limit, most: maxSize, signal } = bounds;
-  const cachedValue = await readFromCache(store, name, limit, verify);
+  const { limit: readLimitBytes, most: absoluteLimitBytes, signal } = bounds;
+  const cachedValue = await readFromCache(store, name, readLimitBytes, verify);
   if (cachedValue !== undefined) return cachedValue.result;
   try {
-    const bytes = await readUnverifiedObject(store, name, limit, signal);
+    const bytes = await readUnverifiedObject(store, name, readLimitBytes, signal);
     const result = await verify(bytes);
     await store.cache?.put(name, bytes);
     return result;
   } catch (error) {
-    if (limit < maxSize && isTooLargeError(error)) return EXCEEDS_LIMIT;
+    if (readLimitBytes < absoluteLimitBytes && isTooLargeError(error)) return EXCEEDS_LIMIT;
     // Also try older versions if the storage refuses the read. An attacker can overwrite an object with an
     // unreadable one, using a cold storage class or their own encryption key.
     if (store.onRecovered === undefined || !isObjectError(error)) throw error;
     // An older version may be of any allowed size, so first reserve memory for the maximum.
-    if (limit < maxSize) return EXCEEDS_LIMIT;
-    const intactVersion = await findIntactVersion(store.storage, name, verify, { maxBytes: maxSize, signal });
+    if (readLimitBytes < absoluteLimitBytes) return EXCEEDS_LIMIT;
+    const intactVersion = await findIntactVersion(store.storage, name, verify, {
+      maxBytes: absoluteLimitBytes,
+      signal,
+    });
     if (intactVersion === undefined) throw error;
     if (!('result' in intactVersion)) throw addColdVersionHint(error, intactVersion);
-    const { version, modified, result } = intactVersion;
+    const { version: versionId, modified, result } = intactVersion;
     store.onRecovered({
       name,
       was: error.code === 'object.missing' ? 'deleted' : 'overwritten',
-      version,
+      version: versionId,
       modified,
     });
     return result;
@@ -215,19 +218,22 @@ export async function findIntactVersion<T>(
   verify: Verify<T>,
   { maxBytes, signal }: { readonly maxBytes: number; readonly signal?: AbortSignal | undefined },
 ): Promise<IntactVersion<T> | FrozenVersion | undefined> {
-  const { versions } = storage;
-  if (versions === undefined) return undefined;
-  const listedVersions = await catchPermanentError(() => versions.list(name, { signal }));
+  const { versions: versioningApi } = storage;
+  if (versioningApi === undefined) return undefined;
+  const listedVersions = await catchPermanentError(() => versioningApi.list(name, { signal }));
   if (listedVersions instanceof StorageError) return undefined;
   let frozenVersion: FrozenVersion | undefined;
-  for (const { version, modified } of selectVersionsToTry(listedVersions, maxBytes)) {
-    const bytes = await catchPermanentError(() => versions.get(name, version, { maxBytes, signal }));
-    if (bytes instanceof StorageError) {
-      if (bytes.code === 'storage.frozen') frozenVersion ??= { version, modified, advice: bytes.advice };
+  for (const { version: versionId, modified } of selectVersionsToTry(listedVersions, maxBytes)) {
+    const bytesOrError = await catchPermanentError(() =>
+      versioningApi.get(name, versionId, { maxBytes, signal }),
+    );
+    if (bytesOrError instanceof StorageError) {
+      if (bytesOrError.code === 'storage.frozen')
+        frozenVersion ??= { version: versionId, modified, advice: bytesOrError.advice };
       continue;
     }
     try {
-      return { version, modified, result: await verify(bytes) };
+      return { version: versionId, modified, result: await verify(bytesOrError) };
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
     }
@@ -235,8 +241,8 @@ export async function findIntactVersion<T>(
   return frozenVersion;
 }
 
-export function describeColdVersion({ version, modified }: FrozenVersion): string {
-  return `Its older version ${version} of ${modified.toISOString()} exists, but is in cold storage.`;
+export function describeColdVersion({ version: versionId, modified }: FrozenVersion): string {
+  return `Its older version ${versionId} of ${modified.toISOString()} exists, but is in cold storage.`;
 }
 
 /** Returns the oldest versions first and then the newest, without the current one. */
@@ -282,14 +288,14 @@ const budgets = new Map<string, Semaphore>();
  */
 export async function withMemoryBudget<T>(url: string, bytes: number, work: () => Promise<T>): Promise<T> {
   if (bytes <= SMALL_BYTES) return work();
-  const budget = budgets.get(url) ?? new Semaphore(MEMORY_BUDGET_BYTES);
-  budgets.set(url, budget);
-  const release = await budget.acquire({ weight: bytes });
+  const budgetSemaphore = budgets.get(url) ?? new Semaphore(MEMORY_BUDGET_BYTES);
+  budgets.set(url, budgetSemaphore);
+  const release = await budgetSemaphore.acquire({ weight: bytes });
   try {
     return await work();
   } finally {
     release();
-    if (budget.isIdle && budgets.get(url) === budget) budgets.delete(url);
+    if (budgetSemaphore.isIdle && budgets.get(url) === budgetSemaphore) budgets.delete(url);
   }
 }
 

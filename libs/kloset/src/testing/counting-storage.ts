@@ -12,34 +12,34 @@ export interface CountingStorage extends Storage {
 
 /** Returns a storage in memory that is fast enough for days of change log. */
 export function createCountingStorage(clock: TestClock): CountingStorage {
-  const objects: CountingStorage['objects'] = new Map();
-  const requests: string[] = [];
+  const objectsByName: CountingStorage['objects'] = new Map();
+  const requestLog: string[] = [];
   const recordAndRunRequest = async <T>(description: string, handle: () => T): Promise<T> => {
-    requests.push(description);
+    requestLog.push(description);
     await Promise.resolve();
     return handle();
   };
   const listNames = (prefix: string, after = ''): string[] =>
-    [...objects.keys()].filter((name) => name > after && name.startsWith(prefix)).sort();
+    [...objectsByName.keys()].filter((name) => name > after && name.startsWith(prefix)).sort();
   const getObjectInfo = (name: string): ObjectInfo | undefined => {
-    const object = objects.get(name);
+    const object = objectsByName.get(name);
     return object && { name, size: object.bytes.length, modified: object.modified };
   };
   return {
-    objects,
-    requests,
+    objects: objectsByName,
+    requests: requestLog,
     url: `memory://${crypto.randomUUID()}`,
     capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: true },
     put: (name, parts) =>
       recordAndRunRequest(`put ${name}`, () => {
-        if (objects.has(name)) return 'exists';
+        if (objectsByName.has(name)) return 'exists';
         const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
-        objects.set(name, { name, bytes, size: bytes.length, modified: clock.now });
+        objectsByName.set(name, { name, bytes, size: bytes.length, modified: clock.now });
         return 'created';
       }),
     get: (name, range) =>
       recordAndRunRequest(`get ${name}`, () => {
-        const bytes = objects.get(name)?.bytes;
+        const bytes = objectsByName.get(name)?.bytes;
         if (bytes === undefined) throw new StorageError('storage.not-found', `${name} does not exist.`);
         const { offset = 0, length = bytes.length } = range ?? {};
         if (offset + length > bytes.length)
@@ -50,7 +50,7 @@ export function createCountingStorage(clock: TestClock): CountingStorage {
     async *list(prefix, { after } = {}) {
       const names = await recordAndRunRequest(`list ${prefix}`, () => listNames(prefix, after));
       for (const [index, name] of names.entries()) {
-        if (index > 0 && index % PAGE_SIZE === 0) requests.push(`list ${prefix}`);
+        if (index > 0 && index % PAGE_SIZE === 0) requestLog.push(`list ${prefix}`);
         const info = getObjectInfo(name);
         if (info !== undefined) yield info;
       }
@@ -58,13 +58,13 @@ export function createCountingStorage(clock: TestClock): CountingStorage {
     folders: (prefix) =>
       recordAndRunRequest(`list ${prefix}`, () => {
         const folders = new Set<string>();
-        for (const name of objects.keys()) {
-          const end = name.startsWith(prefix) ? name.indexOf('/', prefix.length) : -1;
-          if (end !== -1) folders.add(name.slice(prefix.length, end));
+        for (const name of objectsByName.keys()) {
+          const folderNameEnd = name.startsWith(prefix) ? name.indexOf('/', prefix.length) : -1;
+          if (folderNameEnd !== -1) folders.add(name.slice(prefix.length, folderNameEnd));
         }
         return [...folders].sort();
       }),
-    delete: (name) => recordAndRunRequest(`delete ${name}`, () => void objects.delete(name)),
+    delete: (name) => recordAndRunRequest(`delete ${name}`, () => void objectsByName.delete(name)),
     now: () => Promise.resolve(clock.now),
     close: () => Promise.resolve(),
   };

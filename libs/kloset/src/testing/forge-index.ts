@@ -20,7 +20,7 @@ export async function forgeIndexes(
     [],
     undefined,
   );
-  for (const [day, objectsOfDay] of Map.groupBy(objectsWithHeaders, ({ object }) =>
+  for (const [daysSinceUnixEpoch, objectsOfDay] of Map.groupBy(objectsWithHeaders, ({ object }) =>
     Math.floor(+parseIdTime(object.id) / DAY_MS),
   )) {
     const entries = objectsOfDay.map(({ object, epoch, headers }) =>
@@ -28,7 +28,7 @@ export async function forgeIndexes(
     );
     await putHeaderIndexIfItFits(
       cluster,
-      { fromMs: day * DAY_MS, untilMs: (day + 1) * DAY_MS },
+      { fromMs: daysSinceUnixEpoch * DAY_MS, untilMs: (daysSinceUnixEpoch + 1) * DAY_MS },
       entries,
       [],
       undefined,

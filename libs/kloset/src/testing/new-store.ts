@@ -22,8 +22,11 @@ export async function newStore(
   owner: Parameters<typeof encryptMasterKeys>[1] = { passphrase: 'open sesame', workFactor: 4 },
 ): Promise<NewStore> {
   const bundle = createMasterBundle();
-  const bytes = await encryptMasterKeys(bundle, owner);
-  const keyFile = { name: KEY_FOLDER + keyFileName('owner', bytes), bytes };
+  const encryptedMasterKeys = await encryptMasterKeys(bundle, owner);
+  const keyFile = {
+    name: KEY_FOLDER + keyFileName('owner', encryptedMasterKeys),
+    bytes: encryptedMasterKeys,
+  };
   return {
     store: await createStore(storage, bundle.store, [keyFile]),
     bundle,

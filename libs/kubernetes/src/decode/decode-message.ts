@@ -18,7 +18,7 @@ export class MessageDecoder {
 
   #decodeMessage(wire: WireReader, end: number, typeName: string): Json {
     const { fields, byNumber, isWrapper } = getMessageType(typeName);
-    const values: (Json | undefined)[] = new Array<undefined>(fields.length).fill(undefined);
+    const valuesByFieldIndex: (Json | undefined)[] = new Array<undefined>(fields.length).fill(undefined);
     while (wire.offset < end) {
       const tag = Number(wire.readVarint());
       const field = byNumber.get(tag >>> 3);
@@ -28,11 +28,18 @@ export class MessageDecoder {
         continue;
       }
       if (field.name !== '') this.#path.push(field.name);
-      values[field.index] = this.#decodeField(wire, field, tag & 7, values[field.index]);
+      valuesByFieldIndex[field.index] = this.#decodeField(
+        wire,
+        field,
+        tag & 7,
+        valuesByFieldIndex[field.index],
+      );
       if (field.name !== '') this.#path.pop();
     }
     if (wire.offset !== end) throw new RangeError('a field extends past the end of its message');
-    return isWrapper ? (values[0] ?? (fields[0]!.isList ? [] : {})) : this.#buildObject(fields, values);
+    return isWrapper
+      ? (valuesByFieldIndex[0] ?? (fields[0]!.isList ? [] : {}))
+      : this.#buildObject(fields, valuesByFieldIndex);
   }
 
   #buildObject(fields: readonly Field[], values: readonly (Json | undefined)[]): Json {
@@ -108,7 +115,7 @@ export class MessageDecoder {
       case 'd':
         return wire.readDouble();
       case 'y':
-        return wire.readBase64();
+        return wire.readBytesAsBase64();
       default: {
         if (typeName.length > 1) {
           const size = wire.readLength();
@@ -124,31 +131,31 @@ export class MessageDecoder {
    * times.
    */
   #decodeCustomJsonType(wire: WireReader, typeName: string): Json {
-    let firstField: number | bigint = 0;
-    let secondField: number | bigint = 0;
-    let text = '';
-    let bytes: Uint8Array | undefined;
+    let secondsOrTypeTag: number | bigint = 0;
+    let nanosOrIntValue: number | bigint = 0;
+    let quantityOrStringValue = '';
+    let rawExtensionBytes: Uint8Array | undefined;
     const isEmpty = wire.length === 0;
     while (wire.offset < wire.length) {
       const tag = Number(wire.readVarint());
-      if (tag === 0x08) firstField = wire.readVarint();
-      else if (tag === 0x10) secondField = wire.readVarint();
-      else if (tag === 0x0a && typeName === 'r') bytes = wire.readBytes();
+      if (tag === 0x08) secondsOrTypeTag = wire.readVarint();
+      else if (tag === 0x10) nanosOrIntValue = wire.readVarint();
+      else if (tag === 0x0a && typeName === 'r') rawExtensionBytes = wire.readBytes();
       else if ((tag === 0x0a && typeName === 'q') || (tag === 0x1a && typeName === 'o'))
-        text = wire.readString();
+        quantityOrStringValue = wire.readString();
       else wire.skip(tag & 7);
     }
     switch (typeName) {
       case 'q':
-        return text === '' ? '0' : text;
+        return quantityOrStringValue === '' ? '0' : quantityOrStringValue;
       case 'o':
-        return firstField === 0 ? secondField : text;
+        return secondsOrTypeTag === 0 ? nanosOrIntValue : quantityOrStringValue;
       case 'r':
-        return bytes === undefined ? null : this.#decodeRawExtension(bytes);
+        return rawExtensionBytes === undefined ? null : this.#decodeRawExtension(rawExtensionBytes);
       default:
         return isEmpty
           ? null
-          : formatGoTime(Number(firstField), typeName === 'u' ? Number(secondField) : undefined);
+          : formatGoTime(Number(secondsOrTypeTag), typeName === 'u' ? Number(nanosOrIntValue) : undefined);
     }
   }
 
@@ -202,9 +209,9 @@ function isOmitted(field: Field, value: Json): boolean {
 
 /** @param nanoseconds Given only for MicroTime, which is printed with microseconds. */
 function formatGoTime(seconds: number, nanoseconds?: number): Json {
-  const YEAR_ONE = -62_135_596_800;
-  if (seconds === YEAR_ONE && (nanoseconds ?? 0) === 0) return null;
-  const text = new Date(seconds * 1000).toISOString().slice(0, -'.000Z'.length);
-  if (nanoseconds === undefined) return `${text}Z`;
-  return `${text}.${String(Math.floor(nanoseconds / 1000)).padStart(6, '0')}Z`;
+  const GO_ZERO_TIME_SECONDS = -62_135_596_800;
+  if (seconds === GO_ZERO_TIME_SECONDS && (nanoseconds ?? 0) === 0) return null;
+  const isoTimeToSeconds = new Date(seconds * 1000).toISOString().slice(0, -'.000Z'.length);
+  if (nanoseconds === undefined) return `${isoTimeToSeconds}Z`;
+  return `${isoTimeToSeconds}.${String(Math.floor(nanoseconds / 1000)).padStart(6, '0')}Z`;
 }

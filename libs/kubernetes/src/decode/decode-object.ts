@@ -37,11 +37,12 @@ const ENCRYPTED = Buffer.from('k8s:enc:');
 export function decodeObject(value: Uint8Array): KubernetesObject | undefined {
   if (value[0] === BRACE) return decodeJsonObject(value);
   const envelope = parseEnvelope(value);
-  const type = envelope === undefined ? undefined : findMessageTypeName(envelope.apiVersion, envelope.kind);
-  if (envelope === undefined || type === undefined) return undefined;
+  const messageTypeName =
+    envelope === undefined ? undefined : findMessageTypeName(envelope.apiVersion, envelope.kind);
+  if (envelope === undefined || messageTypeName === undefined) return undefined;
   const { apiVersion, kind, raw } = envelope;
   const decoder = new MessageDecoder();
-  const fields = undefinedIfMalformed(() => decoder.decode(new WireReader(raw), type));
+  const fields = undefinedIfMalformed(() => decoder.decode(new WireReader(raw), messageTypeName));
   if (fields === undefined) return undefined;
   const object = { apiVersion, kind, ...(fields as JsonObject) };
   return { apiVersion, kind, object, encoding: 'protobuf', unknownFields: [...decoder.unknown] };
@@ -126,7 +127,7 @@ function convertCrdToV1(object: JsonObject): JsonObject {
     ...otherFields
   } = spec;
   // In v1beta1, settings that all versions share appear only once.
-  const sharedFields = withoutUndefined({
+  const fieldsSharedByVersions = withoutUndefined({
     schema: validation,
     subresources,
     additionalPrinterColumns,
@@ -140,7 +141,7 @@ function convertCrdToV1(object: JsonObject): JsonObject {
     apiVersion: 'apiextensions.k8s.io/v1',
     spec: withoutUndefined({
       ...otherFields,
-      versions: versions.map((each) => convertCrdVersionToV1({ ...each, ...sharedFields })),
+      versions: versions.map((each) => convertCrdVersionToV1({ ...each, ...fieldsSharedByVersions })),
       conversion: isObject(conversion) ? convertCrdConversionToV1(conversion) : conversion,
       preserveUnknownFields: otherFields['preserveUnknownFields'] === true ? true : undefined,
     }),

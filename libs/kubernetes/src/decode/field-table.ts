@@ -36,8 +36,8 @@ function findFieldTableEntry(name: string): string | undefined {
     FIELDS.trim()
       .split('\n')
       .map((line) => {
-        const end = line.indexOf(' ');
-        return end < 0 ? [line, ''] : [line.slice(0, end), line.slice(end + 1)];
+        const nameEndIndex = line.indexOf(' ');
+        return nameEndIndex < 0 ? [line, ''] : [line.slice(0, nameEndIndex), line.slice(nameEndIndex + 1)];
       }),
   );
   return lines.get(name);
@@ -66,11 +66,15 @@ export function listApiVersionsOfKind(group: string, kind: string): readonly str
 export function getMessageType(name: string): MessageType {
   const cachedType = types.get(name);
   if (cachedType !== undefined) return cachedType;
-  const line = findFieldTableEntry(name)!;
+  const fieldDefinitionsText = findFieldTableEntry(name)!;
   const packageName = name.slice(0, name.lastIndexOf('.'));
   const fieldsByNumber = new Map<number, Field>();
   const fields =
-    line === '' ? [] : line.split(' ').map((text, at) => parseField(text, at, packageName, fieldsByNumber));
+    fieldDefinitionsText === ''
+      ? []
+      : fieldDefinitionsText
+          .split(' ')
+          .map((text, at) => parseAndRegisterField(text, at, packageName, fieldsByNumber));
   const type = {
     fields,
     byNumber: fieldsByNumber,
@@ -86,7 +90,12 @@ export function isCollection({ isList, isMap }: Field): boolean {
 
 const FIELD = /^(\d+)(\w*)([*%?^!~-]*)(?::(.*))?$/;
 
-function parseField(text: string, index: number, packageName: string, byNumber: Map<number, Field>): Field {
+function parseAndRegisterField(
+  text: string,
+  index: number,
+  packageName: string,
+  byNumber: Map<number, Field>,
+): Field {
   const [, number, name, modifiers, typeName = 's'] = FIELD.exec(text) as unknown as [
     string,
     string,

@@ -50,7 +50,7 @@ export class WireReader {
     return this.#readBytesAsText('utf8');
   }
 
-  readBase64(): string {
+  readBytesAsBase64(): string {
     return this.#readBytesAsText('base64');
   }
 

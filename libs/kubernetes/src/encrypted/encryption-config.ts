@@ -92,17 +92,17 @@ function parseProviderKeys(provider: Json): EncryptionKey[] {
 
 function parseKey(provider: KeyProvider, key: Json): EncryptionKey {
   const name = getAtPath(key, 'name');
-  const secret = getAtPath(key, 'secret');
-  if (typeof name !== 'string' || typeof secret !== 'string')
+  const secretBase64 = getAtPath(key, 'secret');
+  if (typeof name !== 'string' || typeof secretBase64 !== 'string')
     throw invalidConfigError(
       `The EncryptionConfiguration has a key without a name or a secret for the provider ${provider}.`,
     );
-  const bytes = Buffer.from(secret, 'base64');
-  if (!SIZES[provider].includes(bytes.length))
+  const decodedSecret = Buffer.from(secretBase64, 'base64');
+  if (!SIZES[provider].includes(decodedSecret.length))
     throw invalidConfigError(
-      `The ${provider} key "${name}" has ${bytes.length} bytes, but must have ${SIZES[provider].join(', ').replace(/, (\d+)$/, ' or $1')}.`,
+      `The ${provider} key "${name}" has ${decodedSecret.length} bytes, but must have ${SIZES[provider].join(', ').replace(/, (\d+)$/, ' or $1')}.`,
     );
-  return { provider, name, secret: bytes };
+  return { provider, name, secret: decodedSecret };
 }
 
 function asList(json: Json | undefined): readonly Json[] {

@@ -20,13 +20,13 @@ export interface ValueDecryptor {
  * @throws {@link KubernetesError} `encryption-config.bad`
  */
 export function createDecryptor(encryptionConfigs: readonly string[]): ValueDecryptor {
-  const keys = encryptionConfigs.flatMap(parseEncryptionKeys);
+  const encryptionKeys = encryptionConfigs.flatMap(parseEncryptionKeys);
   return {
     decrypt: (etcdKey, value) => {
       if (!isEncrypted(value)) return value;
       const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
       let hasKeyWithName = false;
-      for (const key of keys) {
+      for (const key of encryptionKeys) {
         const encryptionPrefix = `k8s:enc:${key.provider}:v1:${key.name}:`;
         if (!bytes.subarray(0, encryptionPrefix.length).equals(Buffer.from(encryptionPrefix))) continue;
         hasKeyWithName = true;
@@ -43,14 +43,14 @@ const DECRYPT: Readonly<
   Record<KeyProvider, (key: Buffer, ciphertext: Buffer, etcdKey: Uint8Array) => Uint8Array>
 > = {
   aescbc: (key, ciphertext) => {
-    const cipher = createDecipheriv(`aes-${key.length * 8}-cbc`, key, ciphertext.subarray(0, 16));
-    return Buffer.concat([cipher.update(ciphertext.subarray(16)), cipher.final()]);
+    const decipher = createDecipheriv(`aes-${key.length * 8}-cbc`, key, ciphertext.subarray(0, 16));
+    return Buffer.concat([decipher.update(ciphertext.subarray(16)), decipher.final()]);
   },
   aesgcm: (key, ciphertext, etcdKey) => {
-    const name = `aes-${key.length * 8}-gcm` as 'aes-256-gcm';
-    const cipher = createDecipheriv(name, key, ciphertext.subarray(0, 12), { authTagLength: 16 });
-    cipher.setAAD(etcdKey).setAuthTag(ciphertext.subarray(-16));
-    return Buffer.concat([cipher.update(ciphertext.subarray(12, -16)), cipher.final()]);
+    const algorithmName = `aes-${key.length * 8}-gcm` as 'aes-256-gcm';
+    const decipher = createDecipheriv(algorithmName, key, ciphertext.subarray(0, 12), { authTagLength: 16 });
+    decipher.setAAD(etcdKey).setAuthTag(ciphertext.subarray(-16));
+    return Buffer.concat([decipher.update(ciphertext.subarray(12, -16)), decipher.final()]);
   },
   secretbox: (key, ciphertext) =>
     xsalsa20poly1305(key, ciphertext.subarray(0, 24)).decrypt(ciphertext.subarray(24)),
@@ -91,7 +91,7 @@ function missingKeyError(value: Buffer, hasKeyWithName: boolean): KubernetesErro
 function describeMissingKey(
   provider: string | undefined,
   version: string | undefined,
-  key: string | undefined,
+  keyName: string | undefined,
   hasKeyWithName: boolean,
 ): readonly [message: string, advice: string] {
   if (provider === undefined)
@@ -101,14 +101,14 @@ function describeMissingKey(
     ];
   if (provider === 'kms')
     return [
-      `The value is encrypted by the KMS plugin "${key}" (${version}).`,
+      `The value is encrypted by the KMS plugin "${keyName}" (${version}).`,
       'Only that KMS can decrypt it. Restore the cluster and read the value through an API server that uses this plugin.',
     ];
-  const sentence = `The value is encrypted with the ${provider} key "${key}"`;
+  const messageStart = `The value is encrypted with the ${provider} key "${keyName}"`;
   return hasKeyWithName
     ? [
-        `${sentence}, but the given key with that name does not decrypt it.`,
+        `${messageStart}, but the given key with that name does not decrypt it.`,
         'Provide the EncryptionConfiguration that the API server used when the value was written.',
       ]
-    : [`${sentence}.`, "Provide the API server's EncryptionConfiguration, which contains this key."];
+    : [`${messageStart}.`, "Provide the API server's EncryptionConfiguration, which contains this key."];
 }

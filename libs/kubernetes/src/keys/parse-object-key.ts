@@ -21,22 +21,23 @@ let byKeyPath: ReadonlyMap<string, Resource> | undefined;
  * @returns undefined if the key is under none of the prefixes.
  */
 export function parseObjectKey(key: string, prefixes: readonly string[]): ObjectKey | undefined {
-  let prefix = '';
+  let longestMatchingPrefix = '';
   for (const candidatePrefix of prefixes)
-    if (candidatePrefix.length > prefix.length && key.startsWith(candidatePrefix)) prefix = candidatePrefix;
-  const firstSegment = readSegment(key, prefix.length);
-  if (prefix === '' || firstSegment === '') return undefined;
+    if (candidatePrefix.length > longestMatchingPrefix.length && key.startsWith(candidatePrefix))
+      longestMatchingPrefix = candidatePrefix;
+  const firstSegment = readSegment(key, longestMatchingPrefix.length);
+  if (longestMatchingPrefix === '' || firstSegment === '') return undefined;
   // The list is reversed so that the first resource with a given path wins.
   byKeyPath ??= new Map(
     listBuiltInResources()
       .toReversed()
       .map((each) => [each.keyPath, each]),
   );
-  const secondSegmentStart = prefix.length + firstSegment.length + 1;
+  const secondSegmentStart = longestMatchingPrefix.length + firstSegment.length + 1;
   const oneSegmentResource = byKeyPath.get(firstSegment);
   if (oneSegmentResource !== undefined)
     return buildObjectKey(
-      prefix,
+      longestMatchingPrefix,
       oneSegmentResource.group,
       oneSegmentResource.name,
       key,
@@ -48,7 +49,7 @@ export function parseObjectKey(key: string, prefixes: readonly string[]): Object
   const twoSegmentResource = byKeyPath.get(`${firstSegment}/${secondSegment}`);
   if (twoSegmentResource !== undefined)
     return buildObjectKey(
-      prefix,
+      longestMatchingPrefix,
       twoSegmentResource.group,
       twoSegmentResource.name,
       key,
@@ -58,7 +59,7 @@ export function parseObjectKey(key: string, prefixes: readonly string[]): Object
   // The group of a custom resource always contains a dot.
   return firstSegment.includes('.')
     ? buildObjectKey(
-        prefix,
+        longestMatchingPrefix,
         firstSegment,
         secondSegment,
         key,
@@ -66,7 +67,7 @@ export function parseObjectKey(key: string, prefixes: readonly string[]): Object
         key.includes('/', thirdSegmentStart),
       )
     : buildObjectKey(
-        prefix,
+        longestMatchingPrefix,
         '',
         firstSegment,
         key,

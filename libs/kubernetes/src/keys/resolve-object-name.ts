@@ -1,5 +1,5 @@
 import { KubernetesError } from '../kubernetes-error.ts';
-import { listBuiltInResources, isOpenshift, type Resource } from './resources.ts';
+import { listBuiltInResources, isOpenshiftGroup, type Resource } from './resources.ts';
 
 interface ResolveOptions {
   /** Defaults to `default` for a named object, and to all namespaces if no name is given. */
@@ -23,18 +23,18 @@ export function listEtcdKeysForKubectlName(
   kubectlName: string,
   { namespace, prefixes, customResources = [] }: ResolveOptions,
 ): readonly string[] {
-  const [, type, name = ''] = WORDS.exec(kubectlName) ?? [];
-  if (type === undefined) throw invalidNameError(`"${kubectlName}" is not a valid object name.`);
-  const matchingResources = findOrGuessResources(type.toLowerCase(), [
+  const [, resourceTypeText, name = ''] = WORDS.exec(kubectlName) ?? [];
+  if (resourceTypeText === undefined) throw invalidNameError(`"${kubectlName}" is not a valid object name.`);
+  const matchingResources = findOrGuessResources(resourceTypeText.toLowerCase(), [
     ...listBuiltInResources(),
     ...customResources,
   ]);
   if (matchingResources.length === 0)
-    throw invalidNameError(`Kubernetes has no built-in resource "${type}".`);
+    throw invalidNameError(`Kubernetes has no built-in resource "${resourceTypeText}".`);
   const keys = matchingResources.flatMap((resource) => {
-    const objectPath = buildObjectPath(resource, namespace, name);
+    const namespaceAndNamePath = buildObjectPath(resource, namespace, name);
     return sortPrefixesByLikelihood(resource, prefixes).map(
-      (prefix) => `${prefix}${resource.keyPath}/${objectPath}`,
+      (prefix) => `${prefix}${resource.keyPath}/${namespaceAndNamePath}`,
     );
   });
   return [...new Set(keys)];
@@ -42,8 +42,8 @@ export function listEtcdKeysForKubectlName(
 
 const WORDS = /^\s*([A-Za-z][\w.-]*)(?:(?:\/|\s+)([^\s/]*))?\s*$/;
 
-function findOrGuessResources(type: string, resources: readonly Resource[]): readonly Resource[] {
-  const [resourceName = '', ...groupParts] = type.split('.');
+function findOrGuessResources(resourceTypeText: string, resources: readonly Resource[]): readonly Resource[] {
+  const [resourceName = '', ...groupParts] = resourceTypeText.split('.');
   // kubectl accepts a version before the group, as in deployments.v1.apps.
   const group = (
     /^v\d+((alpha|beta)\d+)?$/.test(groupParts[0] ?? '') ? groupParts.slice(1) : groupParts
@@ -57,7 +57,7 @@ function findOrGuessResources(type: string, resources: readonly Resource[]): rea
   // is a custom resource in some clusters.
   const [firstResource] = matchingResources;
   if (firstResource !== undefined)
-    return isOpenshift(firstResource.group)
+    return isOpenshiftGroup(firstResource.group)
       ? [firstResource, asCustomResource(firstResource)]
       : [firstResource];
   if (!group.includes('.')) return [];
@@ -91,9 +91,9 @@ function buildObjectPath({ isNamespaced }: Resource, namespace: string | undefin
  * OpenShift's API server uses a separate key prefix, so that prefix is tried first for OpenShift resources.
  */
 function sortPrefixesByLikelihood({ group }: Resource, prefixes: readonly string[]): readonly string[] {
-  const matchesDistribution = (prefix: string): number =>
-    Number(prefix.includes('openshift') === isOpenshift(group));
-  return prefixes.toSorted((a, b) => matchesDistribution(b) - matchesDistribution(a));
+  const scoreOpenshiftMatch = (prefix: string): number =>
+    Number(prefix.includes('openshift') === isOpenshiftGroup(group));
+  return prefixes.toSorted((a, b) => scoreOpenshiftMatch(b) - scoreOpenshiftMatch(a));
 }
 
 function invalidNameError(message: string): KubernetesError {

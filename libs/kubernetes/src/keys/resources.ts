@@ -116,8 +116,8 @@ export function listBuiltInResources(): readonly Resource[] {
 }
 
 function parseResourceLine(line: string): Resource {
-  const [path, kind, scope] = line.split(' ') as [string, string, string];
-  const [group, name] = path.split('/') as [string, string];
+  const [groupAndResourceName, kind, scope] = line.split(' ') as [string, string, string];
+  const [group, name] = groupAndResourceName.split('/') as [string, string];
   const shortName = SHORT_NAMES[name];
   return {
     group,
@@ -135,7 +135,7 @@ function parseResourceLine(line: string): Resource {
  */
 function compareByPrecedence(a: Resource, b: Resource): number {
   const getPrecedenceRank = ({ group }: Resource): number =>
-    group === 'extensions' ? 2 : Number(isOpenshift(group));
+    group === 'extensions' ? 2 : Number(isOpenshiftGroup(group));
   return getPrecedenceRank(a) - getPrecedenceRank(b);
 }
 
@@ -163,15 +163,15 @@ let byKind: ReadonlyMap<string, readonly Resource[]> | undefined;
  */
 export function listFirstKeySegmentsOfKind(kind: string): readonly string[] {
   byKind ??= Map.groupBy(listBuiltInResources(), (resource) => resource.kind);
-  const knownFolders = byKind.get(kind)?.map(({ keyPath }) => keyPath.split('/', 1)[0]!) ?? [];
-  const firstSegments = [...knownFolders, ...(getOwnProperty(UNLISTED, kind) ?? [])];
+  const builtInFirstSegments = byKind.get(kind)?.map(({ keyPath }) => keyPath.split('/', 1)[0]!) ?? [];
+  const firstSegments = [...builtInFirstSegments, ...(getOwnProperty(UNLISTED, kind) ?? [])];
   if (firstSegments.length > 0) return firstSegments;
   // The kind comes from a later release, so its resource name is guessed.
   const name = kind.toLowerCase();
   return [name, `${name}s`, `${name}es`, name.replace(/y$/, 'ies')];
 }
 
-export function isOpenshift(group: string): boolean {
+export function isOpenshiftGroup(group: string): boolean {
   return group.endsWith('.openshift.io');
 }
 

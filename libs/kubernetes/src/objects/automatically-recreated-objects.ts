@@ -8,16 +8,18 @@ import { formatKindAndGroup } from './manifest.ts';
  * same contents.
  */
 export function findRecreatingComponent(object: JsonObject): string | undefined {
-  const type = formatKindAndGroup(object);
-  const recreator =
-    getOwnProperty(ALWAYS_RECREATED, type) ??
-    getOwnProperty(SOMETIMES, type)?.(object) ??
+  const kindAndGroup = formatKindAndGroup(object);
+  const recreatingComponentName =
+    getOwnProperty(ALWAYS_RECREATED, kindAndGroup) ??
+    getOwnProperty(SOMETIMES, kindAndGroup)?.(object) ??
     findBootstrapRecreator(object);
   // A custom resource is not assumed to be recreated by its owner, because operators may use custom resources to track what they
   // created outside the cluster.
   return (
-    recreator ??
-    (NEVER_RECREATED.has(type) || !isBuiltInKind(type) ? undefined : findControllingOwner(object))
+    recreatingComponentName ??
+    (NEVER_RECREATED.has(kindAndGroup) || !isBuiltInKind(kindAndGroup)
+      ? undefined
+      : findControllingOwner(object))
   );
 }
 
@@ -51,8 +53,10 @@ const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefi
   Endpoints: (object) => {
     // API servers record their own addresses in nameless Endpoints objects, which the API does not expose.
     if (getName(object) === '') return API_SERVER;
-    const subsets = toJson(object['subsets'] ?? null);
-    return subsets === 'null' || subsets.includes('"kind":"Pod"') ? 'the endpoints controller' : undefined;
+    const subsetsJsonText = toJson(object['subsets'] ?? null);
+    return subsetsJsonText === 'null' || subsetsJsonText.includes('"kind":"Pod"')
+      ? 'the endpoints controller'
+      : undefined;
   },
   ConfigMap: (object) =>
     ['kube-root-ca.crt', 'openshift-service-ca.crt'].includes(getName(object))
@@ -61,10 +65,10 @@ const SOMETIMES: Readonly<Record<string, (object: JsonObject) => string | undefi
   Secret: (object) => {
     // Only OpenShift generates Secrets for service accounts. Kubernetes fills in existing token Secrets, but has not created any
     // since 1.24.
-    const isGenerated = /-dockercfg-[a-z0-9]{5}$/.test(getName(object));
-    const account = getAnnotation(object, 'kubernetes.io/service-account.name');
-    return isGenerated && account !== undefined
-      ? `the token controller, for ServiceAccount/${account}`
+    const isGeneratedPullSecret = /-dockercfg-[a-z0-9]{5}$/.test(getName(object));
+    const serviceAccountName = getAnnotation(object, 'kubernetes.io/service-account.name');
+    return isGeneratedPullSecret && serviceAccountName !== undefined
+      ? `the token controller, for ServiceAccount/${serviceAccountName}`
       : undefined;
   },
   ServiceAccount: (object) => {
@@ -116,7 +120,7 @@ function hasUserLabels(object: JsonObject): boolean {
 function findControllingOwner(object: JsonObject): string | undefined {
   const owners = getAtPath(object, 'metadata', 'ownerReferences');
   const owner = (Array.isArray(owners) ? (owners as readonly JsonObject[]) : []).find(
-    ({ controller }) => controller === true,
+    ({ controller: isController }) => isController === true,
   );
   return owner === undefined
     ? undefined

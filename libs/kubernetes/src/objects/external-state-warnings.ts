@@ -7,8 +7,8 @@ import { formatKindAndGroup } from './manifest.ts';
  * @returns Advice for the user, or undefined if the object has no state outside etcd.
  */
 export function findExternalStateAdvice(object: JsonObject): string | undefined {
-  const type = formatKindAndGroup(object);
-  return MACHINES.test(type) ? MACHINE : getOwnProperty(ADVICE_BY_TYPE, type)?.(object);
+  const kindAndGroup = formatKindAndGroup(object);
+  return MACHINES.test(kindAndGroup) ? MACHINE : getOwnProperty(ADVICE_BY_TYPE, kindAndGroup)?.(object);
 }
 
 /** The machine kinds of Cluster API and OpenShift. */
@@ -18,24 +18,27 @@ const MACHINE =
 
 const ADVICE_BY_TYPE: Readonly<Record<string, (object: JsonObject) => string | undefined>> = {
   PersistentVolume: (object) => {
-    const handle = getStringAtPath(object, 'spec', 'csi', 'volumeHandle');
+    const csiVolumeHandle = getStringAtPath(object, 'spec', 'csi', 'volumeHandle');
     const driver = getStringAtPath(object, 'spec', 'csi', 'driver');
-    const volume = handle === '' ? 'The storage behind it' : `Volume ${handle} of ${driver}`;
-    return `${volume} is not restored: it has its current data, or no longer exists.`;
+    const volumeDescription =
+      csiVolumeHandle === '' ? 'The storage behind it' : `Volume ${csiVolumeHandle} of ${driver}`;
+    return `${volumeDescription} is not restored: it has its current data, or no longer exists.`;
   },
   PersistentVolumeClaim: (object) => {
-    const volume = getStringAtPath(object, 'spec', 'volumeName');
-    return volume === ''
+    const volumeName = getStringAtPath(object, 'spec', 'volumeName');
+    return volumeName === ''
       ? undefined
-      : `Check that volume ${volume} exists and that the claim is bound to it.`;
+      : `Check that volume ${volumeName} exists and that the claim is bound to it.`;
   },
   'VolumeAttachment.storage.k8s.io': (object) =>
     `Check whether the volume is still attached to ${getStringAtPath(object, 'spec', 'nodeName')}.`,
   'VolumeSnapshotContent.snapshot.storage.k8s.io': () => 'The volume snapshot may no longer exist.',
   Service: (object) => {
     if (getAtPath(object, 'spec', 'type') !== 'LoadBalancer') return undefined;
-    const ingress = getAtPath(object, 'status', 'loadBalancer', 'ingress');
-    const [firstIngress] = Array.isArray(ingress) ? (ingress as readonly JsonObject[]) : [];
+    const loadBalancerIngresses = getAtPath(object, 'status', 'loadBalancer', 'ingress');
+    const [firstIngress] = Array.isArray(loadBalancerIngresses)
+      ? (loadBalancerIngresses as readonly JsonObject[])
+      : [];
     const address = getStringAtPath(firstIngress, 'ip') || getStringAtPath(firstIngress, 'hostname');
     return address === ''
       ? 'Check that it gets a load balancer.'

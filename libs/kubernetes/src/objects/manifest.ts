@@ -38,19 +38,23 @@ const NOTHING_KNOWN: KnownTypes = { apiServices: new Set(), customResources: [] 
  */
 export function toManifest(
   storedObject: JsonObject,
-  { types = NOTHING_KNOWN, recreate = [] }: ManifestOptions = {},
+  { types: servedTypes = NOTHING_KNOWN, recreate: allocationsToRecreate = [] }: ManifestOptions = {},
 ): Manifest {
-  const { object, hasStatusSubresource, remark } = toServedVersion(storedObject, types);
+  const {
+    object,
+    hasStatusSubresource,
+    remark: conversionRemark,
+  } = toServedVersion(storedObject, servedTypes);
   const mutableObject = structuredClone(object) as Draft;
   const removedFields: string[] = [];
-  const remarks: string[] = remark === undefined ? [] : [remark];
+  const remarks: string[] = conversionRemark === undefined ? [] : [conversionRemark];
   if (hasStatusSubresource) delete mutableObject['status'];
   cleanMetadata(mutableObject, removedFields, remarks);
   removeNullTimestamps(mutableObject);
   getOwnProperty(
     RULES,
     formatKindAndGroup(object),
-  )?.({ draft: mutableObject, object, removed: removedFields, remarks, recreate });
+  )?.({ draft: mutableObject, object, removed: removedFields, remarks, recreate: allocationsToRecreate });
   if (isTooLargeForApply(mutableObject as JsonObject)) remarks.push(TOO_LARGE_REMARK);
   return { manifest: mutableObject as JsonObject, removed: removedFields, remarks };
 }
@@ -76,10 +80,10 @@ function isTooLargeForApply(manifest: JsonObject): boolean {
   const lastAppliedText = `kubectl.kubernetes.io/last-applied-configuration${toJson(manifest)}"annotations":{},`;
   if (lastAppliedText.length * 6 <= MAX_ANNOTATION_BYTES) return false;
   const otherAnnotations = getAtPath(manifest, 'metadata', 'annotations');
-  const bytes = Buffer.byteLength(
+  const annotationByteCount = Buffer.byteLength(
     lastAppliedText + (otherAnnotations === undefined ? '' : toJson(otherAnnotations)),
   );
-  return bytes + 5 * (lastAppliedText.match(/[<>&]/g)?.length ?? 0) > MAX_ANNOTATION_BYTES;
+  return annotationByteCount + 5 * (lastAppliedText.match(/[<>&]/g)?.length ?? 0) > MAX_ANNOTATION_BYTES;
 }
 
 /** A mutable copy of an object. */
@@ -123,15 +127,15 @@ const INTERNAL_ANNOTATIONS = [
  */
 const OWN_FINALIZER = /(^|\.)(kubernetes|k8s)\.io\/|^(foregroundDeletion|orphan|kubernetes)$/;
 
-function cleanMetadata(draft: Draft, removed: string[], remarks: string[]): void {
-  const metadata = getObjectField(draft, 'metadata');
+function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], remarks: string[]): void {
+  const metadata = getObjectField(mutableManifest, 'metadata');
   if (metadata === undefined) return;
   if (metadata['deletionTimestamp'] !== undefined) remarks.push('The object was already being deleted.');
   deleteFields(metadata, SET_BY_SERVER);
   if (metadata['name'] !== undefined) delete metadata['generateName'];
   if (metadata['ownerReferences'] !== undefined) {
     delete metadata['ownerReferences'];
-    removed.push('metadata.ownerReferences');
+    removedFieldPaths.push('metadata.ownerReferences');
     remarks.push(
       'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately. If the object still exists, `kubectl apply` keeps its current owner, but `kubectl replace` does not.',
     );
@@ -148,56 +152,67 @@ export function formatKindAndGroup(object: JsonObject): string {
 }
 
 const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
-  Namespace: ({ draft }) => delete draft['spec'],
+  Namespace: ({ draft: mutableManifest }) => delete mutableManifest['spec'],
   Service: cleanService,
   Pod: cleanPod,
   'Job.batch': cleanJob,
   Secret: cleanSecret,
-  ServiceAccount: ({ draft, object }) => {
+  ServiceAccount: ({ draft: mutableManifest, object }) => {
     const namePrefix = `${getStringAtPath(object, 'metadata', 'name')}-`;
     const isGeneratedPullSecret = (reference: Json): boolean => {
       const name = getStringAtPath(reference, 'name');
       return name.startsWith(namePrefix) && /^dockercfg-[a-z0-9]{5}$/.test(name.slice(namePrefix.length));
     };
     for (const listFieldName of ['secrets', 'imagePullSecrets'])
-      filterListField(draft, listFieldName, (each) => !isGeneratedPullSecret(each));
+      filterListField(mutableManifest, listFieldName, (each) => !isGeneratedPullSecret(each));
   },
-  PersistentVolumeClaim: ({ draft, object, removed, remarks, recreate }) => {
-    const volume = getStringAtPath(object, 'spec', 'volumeName');
-    if (volume === '') return;
-    if (recreate.includes('volumes')) {
-      deleteNestedFields(draft, 'spec', ['volumeName']);
-      removed.push('spec.volumeName');
+  PersistentVolumeClaim: ({
+    draft: mutableManifest,
+    object,
+    removed: removedFieldPaths,
+    remarks,
+    recreate: allocationsToRecreate,
+  }) => {
+    const volumeName = getStringAtPath(object, 'spec', 'volumeName');
+    if (volumeName === '') return;
+    if (allocationsToRecreate.includes('volumes')) {
+      deleteNestedFields(mutableManifest, 'spec', ['volumeName']);
+      removedFieldPaths.push('spec.volumeName');
       return;
     }
     // The user pastes this command into a shell, so it is offered only for a valid name.
-    if (/^[a-z0-9][a-z0-9.-]*$/.test(volume))
+    if (/^[a-z0-9][a-z0-9.-]*$/.test(volumeName))
       remarks.push(
-        `If volume ${volume} still exists, it is reserved for the old claim. ${FREE_VOLUME}kubectl patch pv ${volume} --type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`,
+        `If volume ${volumeName} still exists, it is reserved for the old claim. ${FREE_VOLUME}kubectl patch pv ${volumeName} --type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`,
       );
     remarks.push(
       'If its volume was deleted too, the claim stays pending. Remove spec.volumeName (--recreate volumes) to get a new, empty volume.',
     );
   },
-  PersistentVolume: ({ draft }) => {
+  PersistentVolume: ({ draft: mutableManifest }) => {
     // Remove the claim's UID from `claimRef`, so that the volume stays reserved for the claim of the same name,
     // whatever its new UID is.
-    deleteNestedFields(getObjectField(draft, 'spec'), 'claimRef', ['uid', 'resourceVersion']);
+    deleteNestedFields(getObjectField(mutableManifest, 'spec'), 'claimRef', ['uid', 'resourceVersion']);
   },
-  'StatefulSet.apps': ({ draft }) => {
-    for (const claim of getListField(getObjectField(draft, 'spec'), 'volumeClaimTemplates'))
-      delete claim['status'];
+  'StatefulSet.apps': ({ draft: mutableManifest }) => {
+    for (const claimTemplate of getListField(getObjectField(mutableManifest, 'spec'), 'volumeClaimTemplates'))
+      delete claimTemplate['status'];
   },
   'CustomResourceDefinition.apiextensions.k8s.io': cleanCrd,
 };
 
-function cleanService({ draft, removed, remarks, recreate }: CleanupContext): void {
-  const spec = getObjectField(draft, 'spec');
+function cleanService({
+  draft: mutableManifest,
+  removed: removedFieldPaths,
+  remarks,
+  recreate: allocationsToRecreate,
+}: CleanupContext): void {
+  const spec = getObjectField(mutableManifest, 'spec');
   if (spec === undefined) return;
   const hasClusterIp = !['None', '', undefined].includes(spec['clusterIP'] as string | undefined);
-  if (hasClusterIp && recreate.includes('addresses')) {
+  if (hasClusterIp && allocationsToRecreate.includes('addresses')) {
     deleteFields(spec, ['clusterIP', 'clusterIPs']);
-    removed.push('spec.clusterIP');
+    removedFieldPaths.push('spec.clusterIP');
   } else if (hasClusterIp) {
     remarks.push(
       'The Service keeps its cluster IP. If the API server rejects it, remove spec.clusterIP and spec.clusterIPs (--recreate addresses) to get a new one.',
@@ -212,7 +227,7 @@ function cleanService({ draft, removed, remarks, recreate }: CleanupContext): vo
     hadNodePorts ||= port['nodePort'] !== undefined;
     delete port['nodePort'];
   }
-  if (hadNodePorts) removed.push('spec.ports.nodePort');
+  if (hadNodePorts) removedFieldPaths.push('spec.ports.nodePort');
 }
 
 const SET_FOR_PODS = 'nodeName priority preemptionPolicy overhead ephemeralContainers serviceAccount'.split(
@@ -221,17 +236,17 @@ const SET_FOR_PODS = 'nodeName priority preemptionPolicy overhead ephemeralConta
 const TOKENS = '/var/run/secrets/kubernetes.io/serviceaccount';
 const TOKEN_VOLUME = /^kube-api-access-[a-z0-9]{5}$|-token-[a-z0-9]{5}$/;
 
-function cleanPod({ draft }: CleanupContext): void {
-  const spec = getObjectField(draft, 'spec');
+function cleanPod({ draft: mutableManifest }: CleanupContext): void {
+  const spec = getObjectField(mutableManifest, 'spec');
   if (spec === undefined) return;
   // Remove the fields that the scheduler and admission plugins set again, because they reject values that differ from their own.
   deleteFields(spec, SET_FOR_PODS);
   const tokenVolumeNames = new Set<string>();
   for (const container of [...getListField(spec, 'initContainers'), ...getListField(spec, 'containers')])
     filterListField(container, 'volumeMounts', (mount) => {
-      const volume = getStringAtPath(mount, 'name');
-      const isTokenMount = getAtPath(mount, 'mountPath') === TOKENS && TOKEN_VOLUME.test(volume);
-      if (isTokenMount) tokenVolumeNames.add(volume);
+      const volumeName = getStringAtPath(mount, 'name');
+      const isTokenMount = getAtPath(mount, 'mountPath') === TOKENS && TOKEN_VOLUME.test(volumeName);
+      if (isTokenMount) tokenVolumeNames.add(volumeName);
       return !isTokenMount;
     });
   filterListField(spec, 'volumes', (volume) => !tokenVolumeNames.has(getStringAtPath(volume, 'name')));
@@ -239,8 +254,8 @@ function cleanPod({ draft }: CleanupContext): void {
 
 const JOB_LABELS = ['controller-uid', 'job-name'].flatMap((name) => [name, `batch.kubernetes.io/${name}`]);
 
-function cleanJob({ draft, object, remarks }: CleanupContext): void {
-  const spec = getObjectField(draft, 'spec');
+function cleanJob({ draft: mutableManifest, object, remarks }: CleanupContext): void {
+  const spec = getObjectField(mutableManifest, 'spec');
   const conditions = getAtPath(object, 'status', 'conditions');
   const hasFailed =
     Array.isArray(conditions) &&
@@ -251,16 +266,20 @@ function cleanJob({ draft, object, remarks }: CleanupContext): void {
   // The server generates the selector from the job's new UID, and rejects any other selector.
   if (spec === undefined || spec['manualSelector'] === true) return;
   delete spec['selector'];
-  deleteNestedFields(getObjectField(draft, 'metadata'), 'labels', JOB_LABELS);
+  deleteNestedFields(getObjectField(mutableManifest, 'metadata'), 'labels', JOB_LABELS);
   deleteNestedFields(getObjectField(getObjectField(spec, 'template'), 'metadata'), 'labels', JOB_LABELS);
 }
 
-function cleanSecret({ draft, removed, remarks }: CleanupContext): void {
-  if (draft['type'] !== 'kubernetes.io/service-account-token' || draft['data'] === undefined) return;
+function cleanSecret({ draft: mutableManifest, removed: removedFieldPaths, remarks }: CleanupContext): void {
+  if (
+    mutableManifest['type'] !== 'kubernetes.io/service-account-token' ||
+    mutableManifest['data'] === undefined
+  )
+    return;
   // Remove the old token, because it contains the UID of the old service account. Kubernetes generates a new token if the data
   // is missing.
-  delete draft['data'];
-  removed.push('data');
+  delete mutableManifest['data'];
+  removedFieldPaths.push('data');
   remarks.push(
     'Kubernetes generates a new token for this Secret. Clients that use the old token need the new one.',
   );
@@ -270,8 +289,8 @@ function cleanSecret({ draft, removed, remarks }: CleanupContext): void {
  * Since Kubernetes 1.22, a new definition must have a schema, and only the schema can preserve unknown
  * fields.
  */
-function cleanCrd({ draft }: CleanupContext): void {
-  const spec = getObjectField(draft, 'spec');
+function cleanCrd({ draft: mutableManifest }: CleanupContext): void {
+  const spec = getObjectField(mutableManifest, 'spec');
   if (spec?.['preserveUnknownFields'] !== true) return;
   delete spec['preserveUnknownFields'];
   for (const version of getListField(spec, 'versions')) {
@@ -282,8 +301,8 @@ function cleanCrd({ draft }: CleanupContext): void {
 }
 
 function getObjectField(parent: Draft | undefined, name: string): Draft | undefined {
-  const fields = parent?.[name];
-  return isObject(fields) ? fields : undefined;
+  const fieldValue = parent?.[name];
+  return isObject(fieldValue) ? fieldValue : undefined;
 }
 
 function getListField(parent: Draft | undefined, name: string): readonly Draft[] {
@@ -297,10 +316,10 @@ function deleteFields(fields: Draft, names: readonly string[]): void {
 
 /** Removes fields from a nested object, and removes that object too if it becomes empty. */
 function deleteNestedFields(parent: Draft | undefined, name: string, names: readonly string[]): void {
-  const fields = getObjectField(parent, name);
-  if (parent === undefined || fields === undefined) return;
-  deleteFields(fields, names);
-  if (Object.keys(fields).length === 0) deleteFields(parent, [name]);
+  const nestedObject = getObjectField(parent, name);
+  if (parent === undefined || nestedObject === undefined) return;
+  deleteFields(nestedObject, names);
+  if (Object.keys(nestedObject).length === 0) deleteFields(parent, [name]);
 }
 
 /** Filters a list, and removes it if it becomes empty. */

@@ -42,11 +42,11 @@ const key = randomBytes(32);
  * value.
  */
 export function maskSecrets(object: JsonObject): JsonObject {
-  const fields = getOwnProperty(SECRET, formatKindAndGroup(object));
-  if (fields === undefined) return object;
+  const secretFieldNames = getOwnProperty(SECRET, formatKindAndGroup(object));
+  if (secretFieldNames === undefined) return object;
   const qualifiedName = `${getStringAtPath(object, 'metadata', 'namespace')}/${getStringAtPath(object, 'metadata', 'name')}`;
   const maskedObject: Record<string, Json> = { ...object };
-  for (const name of fields)
+  for (const name of secretFieldNames)
     if (object[name] !== undefined) maskedObject[name] = maskValue(object[name], `${qualifiedName}/${name}`);
   const annotations = getAtPath(object, 'metadata', 'annotations');
   if (!isObject(annotations)) return maskedObject;

@@ -17,7 +17,7 @@ export function buildNodeCommands(object: JsonObject): readonly (readonly string
   const name = getStringAtPath(object, 'metadata', 'name');
   const labels = getAtPath(object, 'metadata', 'labels');
   const isCloudNode = getStringAtPath(object, 'spec', 'providerID') !== '';
-  const userLabels = Object.keys(isObject(labels) ? labels : {})
+  const userLabelArguments = Object.keys(isObject(labels) ? labels : {})
     .filter((label) => !OWN_LABEL.test(label) && !(isCloudNode && CLOUD_LABEL.test(label)))
     .map((label) => `${label}=${getStringAtPath(labels, label)}`);
   const taints = getAtPath(object, 'spec', 'taints');
@@ -28,7 +28,9 @@ export function buildNodeCommands(object: JsonObject): readonly (readonly string
         `${getStringAtPath(taint, 'key')}=${getStringAtPath(taint, 'value')}:${getStringAtPath(taint, 'effect')}`,
     );
   return [
-    ...(userLabels.length === 0 ? [] : [['kubectl', 'label', '--overwrite', 'node', name, ...userLabels]]),
+    ...(userLabelArguments.length === 0
+      ? []
+      : [['kubectl', 'label', '--overwrite', 'node', name, ...userLabelArguments]]),
     ...(taintArguments.length === 0
       ? []
       : [['kubectl', 'taint', '--overwrite', 'node', name, ...taintArguments]]),

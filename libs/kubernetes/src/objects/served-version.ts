@@ -50,22 +50,23 @@ function convertCustomResource(
   { versions = [], ...resource }: Resource,
 ): ServedObject {
   const versionIndex = versions.findIndex(({ name }) => name === version);
-  const storedVersion = versions[versionIndex];
+  const versionOfObject = versions[versionIndex];
   const servedVersion =
-    storedVersion?.isServed === true
-      ? storedVersion
+    versionOfObject?.isServed === true
+      ? versionOfObject
       : versions.find((each) => each.isServed && each.isStored);
   const targetVersion = servedVersion ?? versions.find(({ isServed }) => isServed);
-  const hasStatusSubresource = (targetVersion ?? storedVersion)?.hasStatus === true;
-  if (targetVersion === undefined || targetVersion === storedVersion) return { object, hasStatusSubresource };
+  const hasStatusSubresource = (targetVersion ?? versionOfObject)?.hasStatus === true;
+  if (targetVersion === undefined || targetVersion === versionOfObject)
+    return { object, hasStatusSubresource };
   if (resource.isConverted !== true)
     return {
       object: { ...object, apiVersion: `${resource.group}/${targetVersion.name}` },
       hasStatusSubresource,
     };
-  const name = `${resource.name}.${resource.group}`;
-  const patchCommand = `kubectl patch crd ${name} --type json -p '[{"op":"replace","path":"/spec/versions/${versionIndex}/served","value":true}]'`;
-  const canSuggestPatch = versionIndex >= 0 && /^[a-z0-9.-]+$/.test(name);
+  const crdName = `${resource.name}.${resource.group}`;
+  const patchCommand = `kubectl patch crd ${crdName} --type json -p '[{"op":"replace","path":"/spec/versions/${versionIndex}/served","value":true}]'`;
+  const canSuggestPatch = versionIndex >= 0 && /^[a-z0-9.-]+$/.test(crdName);
   return {
     object,
     hasStatusSubresource,
@@ -107,18 +108,20 @@ function convertBuiltInToServedVersion(
   if (isStable(apiVersion)) return { object };
   if (apiVersion === 'apiregistration.k8s.io/v1beta1')
     return { object: { ...object, apiVersion: 'apiregistration.k8s.io/v1' } };
-  const versions = [...(getOwnProperty(MOVED_GROUPS, group) ?? []), group]
+  const candidateApiVersions = [...(getOwnProperty(MOVED_GROUPS, group) ?? []), group]
     .flatMap((each) => listApiVersionsOfKind(each, kind))
     .sort((a, b) => getVersionRank(a) - getVersionRank(b));
   const areServedVersionsKnown = apiServices.size > 0;
-  const servedVersions = versions.filter((each) =>
+  const servedVersions = candidateApiVersions.filter((each) =>
     areServedVersionsKnown
       ? apiServices.has(each.split('/').reverse().join('.'))
-      : isStable(each) || !versions.some(isStable),
+      : isStable(each) || !candidateApiVersions.some(isStable),
   );
   const prefersStableVersion =
     !areServedVersionsKnown ||
-    Object.entries(STABLE_WITH).some(([service, kinds]) => apiServices.has(service) && kinds.includes(kind));
+    Object.entries(STABLE_WITH).some(
+      ([apiServiceName, kinds]) => apiServices.has(apiServiceName) && kinds.includes(kind),
+    );
   if (!prefersStableVersion && servedVersions.includes(apiVersion)) return { object };
   for (const servedVersion of prefersStableVersion ? servedVersions : servedVersions.toReversed()) {
     if (servedVersion === apiVersion) return { object };
@@ -128,14 +131,14 @@ function convertBuiltInToServedVersion(
     if (matchesMessageType(fields, findMessageTypeName(servedVersion, kind)!))
       return { object: { ...convertedObject, apiVersion: servedVersion } };
   }
-  const [newestVersion] = servedVersions;
-  if (newestVersion === undefined && !areServedVersionsKnown) return { object };
+  const [preferredServedVersion] = servedVersions;
+  if (preferredServedVersion === undefined && !areServedVersionsKnown) return { object };
   return {
     object,
     remark:
-      newestVersion === undefined
+      preferredServedVersion === undefined
         ? `The cluster no longer supports this kind: ${apiVersion} is not served.`
-        : `Version ${apiVersion} is no longer served. Convert the file with the kubectl convert plugin: kubectl convert -f FILE --output-version ${newestVersion}`,
+        : `Version ${apiVersion} is no longer served. Convert the file with the kubectl convert plugin: kubectl convert -f FILE --output-version ${preferredServedVersion}`,
   };
 }
 
@@ -197,8 +200,11 @@ const CONVERSIONS: Readonly<Record<string, (object: JsonObject) => JsonObject>> 
     const spec = getSpec(object);
     if (!isObject(spec['selector']) || Object.keys(spec['selector']).length > 0) return object;
     // An empty selector matched no pods in v1beta1, but would match all pods in v1.
-    const key = 'pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match';
-    return { ...object, spec: { ...spec, selector: { matchExpressions: [{ key, operator: 'Exists' }] } } };
+    const matchNothingLabelKey = 'pdb.kubernetes.io/deprecated-v1beta1-empty-selector-match';
+    return {
+      ...object,
+      spec: { ...spec, selector: { matchExpressions: [{ key: matchNothingLabelKey, operator: 'Exists' }] } },
+    };
   },
   DaemonSet: (object) => {
     const { templateGeneration: _, ...spec } = getSpec(object);

@@ -35,7 +35,7 @@ export function loggedRows(rows: readonly ReferenceRow[], keyHash = hashUserKey)
     },
   });
   for (const row of rows) {
-    const { batch, index } = log.append();
+    const { batch, index } = log.appendEmptyRow();
     const { f64, u32 } = batch;
     const bytes = Buffer.concat([row.key, row.value]);
     const [low, high] = keyHash(row.userKey);

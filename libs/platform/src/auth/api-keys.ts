@@ -16,9 +16,9 @@ export interface ApiKeys {
 const LONGEST_TOKEN = 256;
 
 export function createApiKeyAuthenticator(configs: readonly ApiKeyConfig[]): ApiKeys {
-  const knownKeys = configs.map(({ hash, clusters, ...key }) => ({
+  const knownKeys = configs.map(({ hash, clusters, ...principalFields }) => ({
     hash: Buffer.from(hash),
-    principal: { ...key, clusters } satisfies Principal,
+    principal: { ...principalFields, clusters } satisfies Principal,
   }));
   return {
     size: knownKeys.length,

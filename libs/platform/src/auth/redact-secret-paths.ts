@@ -2,7 +2,7 @@ import path from 'node:path';
 import { hasRole } from './authorize.ts';
 import { type Principal } from '../config/principal.ts';
 import { type Configuration } from '../config/configuration.ts';
-import { rebuildOnChange } from '../config/live-configuration.ts';
+import { memoizeUntilInputChanges } from '../config/live-configuration.ts';
 import { getWebhookFilesBySetting } from '../config/schema/webhooks-schema.ts';
 
 /**
@@ -23,7 +23,7 @@ type SectionsWithSecrets = Pick<
 
 export function createSecretPathRedactor(config: SectionsWithSecrets): FileNames {
   // Watching `clusters` is enough to detect a reload, because a reload replaces all reloadable sections together.
-  const getRedactor = rebuildOnChange(
+  const getRedactor = memoizeUntilInputChanges(
     () => config.clusters,
     () => buildSecretPathRedactor(config),
   );
@@ -35,7 +35,9 @@ export function createSecretPathRedactor(config: SectionsWithSecrets): FileNames
 
 function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
   const settingNamesByPath = new Map(
-    listSecretFiles(config).flatMap(([key, file]) => (file === undefined ? [] : [[file, key]])),
+    listSecretFiles(config).flatMap(([settingName, filePath]) =>
+      filePath === undefined ? [] : [[filePath, settingName]],
+    ),
   );
   // Match the longest first, because one path may be a prefix of another.
   const pathPatterns = [...settingNamesByPath.keys()]
@@ -55,7 +57,7 @@ function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
     text.includes('/')
       ? text.replace(
           secretPathPattern,
-          (_, file) => `[${settingNamesByPath.get(String(file)) ?? 'a file in secrets.folder'}]`,
+          (_, filePath) => `[${settingNamesByPath.get(String(filePath)) ?? 'a file in secrets.folder'}]`,
         )
       : text;
   const redactDeep = <Value>(value: Value): Value => mapStrings(value, redactPaths) as Value;
@@ -69,7 +71,7 @@ function buildSecretPathRedactor(config: SectionsWithSecrets): FileNames {
 function listSecretFiles({
   api,
   clusters,
-  definitions,
+  definitions: definitionKeyFiles,
   stores,
   webhooks,
 }: SectionsWithSecrets): (readonly [string, string | undefined])[] {
@@ -82,7 +84,7 @@ function listSecretFiles({
         'auth.passwordFile': auth?.passwordFile,
       }),
       // An attachment can be a folder, whose files are then hidden too.
-      ...attach.map((file) => [`clusters.${name}.attach`, file] as const),
+      ...attach.map((filePath) => [`clusters.${name}.attach`, filePath] as const),
     ]),
     ...Object.values(stores).flatMap(
       ({ name, url, writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile, s3 }) => [
@@ -102,7 +104,7 @@ function listSecretFiles({
         // The SFTP credentials are file paths in the URL's query.
         ...[...(URL.parse(url)?.searchParams ?? [])]
           .filter(([, value]) => path.isAbsolute(value))
-          .map(([key, value]) => [`stores.${name}: ${key}`, value] as const),
+          .map(([queryParameterName, value]) => [`stores.${name}: ${queryParameterName}`, value] as const),
       ],
     ),
     ...webhooks.flatMap((webhook) =>
@@ -111,7 +113,7 @@ function listSecretFiles({
         caFile: webhook.caFile,
       }),
     ),
-    ...listSectionFiles('definitions', { ...definitions }),
+    ...listSectionFiles('definitions', { ...definitionKeyFiles }),
     ...listSectionFiles('api.openid', { clientSecretFile: api.openid?.clientSecretFile }),
   ];
 }
@@ -120,7 +122,7 @@ function listSectionFiles(
   section: string,
   files: Readonly<Record<string, string | undefined>>,
 ): (readonly [string, string | undefined])[] {
-  return Object.entries(files).map(([key, file]) => [`${section}.${key}`, file]);
+  return Object.entries(files).map(([key, filePath]) => [`${section}.${key}`, filePath]);
 }
 
 function mapStrings(value: unknown, clean: (text: string) => string): unknown {

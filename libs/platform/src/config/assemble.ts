@@ -27,17 +27,23 @@ interface AssembleOptions {
  */
 export function assembleConfiguration(
   fileConfig: FileConfiguration,
-  { file, folder, redis, unknownVariables, tolerated }: AssembleOptions,
+  {
+    file: configFilePath,
+    folder: baseFolder,
+    redis,
+    unknownVariables,
+    tolerated: toleratedProblems,
+  }: AssembleOptions,
 ): Configuration {
-  const toAbsolutePath = (each: string): string => path.resolve(folder, each);
-  const { definitions, controller } = fileConfig;
+  const toAbsolutePath = (each: string): string => path.resolve(baseFolder, each);
+  const { definitions: definitionKeyFiles, controller } = fileConfig;
   const { keeper: deprecatedMaintenanceSection, ...workers } = fileConfig.workers;
   return {
     ...fileConfig,
-    file,
+    file: configFilePath,
     isFileEmpty: false,
     unknownVariables,
-    tolerated,
+    tolerated: toleratedProblems,
     redis: {
       ...redis,
       prefix: fileConfig.redis.prefix,
@@ -80,9 +86,9 @@ export function assembleConfiguration(
     })),
     secrets: { folder: toAbsolutePath(fileConfig.secrets.folder) },
     definitions: {
-      signingKeyFile: mapIfDefined(definitions.signingKeyFile, toAbsolutePath),
-      publicKeyFile: mapIfDefined(definitions.publicKeyFile, toAbsolutePath),
-      credentialsKeyFile: mapIfDefined(definitions.credentialsKeyFile, toAbsolutePath),
+      signingKeyFile: mapIfDefined(definitionKeyFiles.signingKeyFile, toAbsolutePath),
+      publicKeyFile: mapIfDefined(definitionKeyFiles.publicKeyFile, toAbsolutePath),
+      credentialsKeyFile: mapIfDefined(definitionKeyFiles.credentialsKeyFile, toAbsolutePath),
     },
     controller: {
       ...controller,
@@ -103,7 +109,7 @@ type StoreInFile = FileConfiguration['stores'][string];
 function toStoreConfig(name: string, store: StoreInFile, resolvePath: Absolute): StoreConfig {
   const { url, id, writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile, s3, sftp, azblob } =
     store;
-  const { replicateTo, retention, retentionFor = [], maintenance } = store;
+  const { replicateTo, retention, retentionFor: retentionByLabels = [], maintenance } = store;
   return {
     name,
     // A value without a URL scheme is a local path, and is made absolute.
@@ -120,7 +126,10 @@ function toStoreConfig(name: string, store: StoreInFile, resolvePath: Absolute):
     replicateTo: replicateTo ?? [],
     retention: mapIfDefined(retention, toRulesOrKeepAll),
     massDeletion: store.massDeletion,
-    retentionFor: retentionFor.map(({ labels, ...rules }) => ({ labels, rules: toRulesOrKeepAll(rules) })),
+    retentionFor: retentionByLabels.map(({ labels, ...rules }) => ({
+      labels,
+      rules: toRulesOrKeepAll(rules),
+    })),
     maintenance,
   };
 }
@@ -179,11 +188,11 @@ function withCredentialParameters(
     'sas-token-file': mapIfDefined(azblob.sasTokenFile, resolvePath),
     'connection-string-file': mapIfDefined(azblob.connectionStringFile, resolvePath),
   };
-  const parameters = Object.entries(credentialParameters).flatMap(([name, value]) =>
+  const encodedQueryPairs = Object.entries(credentialParameters).flatMap(([name, value]) =>
     value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
   );
-  if (parameters.length === 0) return url;
-  return `${url}${url.includes('?') ? '&' : '?'}${parameters.join('&')}`;
+  if (encodedQueryPairs.length === 0) return url;
+  return `${url}${url.includes('?') ? '&' : '?'}${encodedQueryPairs.join('&')}`;
 }
 
 function toClusterDefinition(
@@ -191,7 +200,14 @@ function toClusterDefinition(
   cluster: FileConfiguration['clusters'][string],
   resolvePath: Absolute,
 ): ClusterDefinition {
-  const { tls, auth, schedule, objective, follow, fullEvery } = cluster;
+  const {
+    tls,
+    auth,
+    schedule,
+    objective: rpoMs,
+    follow: followIntervalMs,
+    fullEvery: fullSnapshotIntervalMs,
+  } = cluster;
   return {
     name,
     store: cluster.store,
@@ -209,12 +225,12 @@ function toClusterDefinition(
       jitterSeconds: Math.round(jitter / 1000),
       paused,
     })),
-    objectiveSeconds: mapIfDefined(objective, (ms) => Math.round(ms / 1000)),
-    followSeconds: mapIfDefined(follow, (ms) => Math.round(ms / 1000)),
+    objectiveSeconds: mapIfDefined(rpoMs, (ms) => Math.round(ms / 1000)),
+    followSeconds: mapIfDefined(followIntervalMs, (ms) => Math.round(ms / 1000)),
     labels: cluster.labels,
     proof: cluster.proof,
     requireProof: cluster.requireProof,
-    fullEverySeconds: mapIfDefined(fullEvery, (ms) => Math.round(ms / 1000)),
+    fullEverySeconds: mapIfDefined(fullSnapshotIntervalMs, (ms) => Math.round(ms / 1000)),
     attach: cluster.attach?.map(resolvePath),
     hostFiles: mapIfDefined(cluster.hostFiles, resolvePath),
     retention: mapIfDefined(cluster.retention, toRulesOrKeepAll),

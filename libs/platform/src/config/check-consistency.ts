@@ -28,7 +28,7 @@ interface AcrossOptions {
 /** Finds conflicts between settings that are each valid alone. */
 export function checkConsistency(
   validSections: ValidSections,
-  { folder, stores, clusters }: AcrossOptions,
+  { folder: baseFolder, stores, clusters }: AcrossOptions,
 ): Finding[] {
   const storeNames = Object.keys(stores);
   return [
@@ -47,7 +47,7 @@ export function checkConsistency(
     ...checkWebhooks(validSections),
     ...checkReaderRestrictions(validSections),
     ...checkOpenIdHasPublicUrl(validSections),
-    ...checkSecretsOutsideSharedFolder(validSections, folder),
+    ...checkSecretsOutsideSharedFolder(validSections, baseFolder),
     ...checkControllerRuleClusters(validSections),
   ];
 }
@@ -80,16 +80,16 @@ function checkCertificateKeyPair(
 }
 
 function checkDuplicateStoreUrls({ stores = {} }: ValidSections): Finding[] {
-  const storeByUrl = new Map<string, string>();
+  const storeNameByUrl = new Map<string, string>();
   return Object.entries(stores).flatMap(([name, { url }]) => {
-    const otherStore = storeByUrl.get(url);
-    if (otherStore === undefined) storeByUrl.set(url, name);
-    return otherStore === undefined
+    const storeNameWithSameUrl = storeNameByUrl.get(url);
+    if (storeNameWithSameUrl === undefined) storeNameByUrl.set(url, name);
+    return storeNameWithSameUrl === undefined
       ? []
       : [
           {
             path: ['stores', name, 'url'],
-            message: `is also the URL of the store ${otherStore}: configure each store once.`,
+            message: `is also the URL of the store ${storeNameWithSameUrl}: configure each store once.`,
           },
         ];
   });
@@ -101,8 +101,8 @@ function checkStoreCredentials({ stores = {} }: ValidSections): Finding[] {
   return Object.entries(stores).flatMap(([name, { url, s3, sftp, azblob }]) => {
     const buildSettingPath = (...keys: string[]) => ['stores', name, ...keys];
     const findings: Finding[] = [];
-    for (const [kind, section] of Object.entries({ s3, sftp, azblob })) {
-      if (section !== undefined && detectStoreKind(url) !== kind)
+    for (const [kind, credentialSettings] of Object.entries({ s3, sftp, azblob })) {
+      if (credentialSettings !== undefined && detectStoreKind(url) !== kind)
         findings.push({
           path: buildSettingPath(kind),
           message: `applies only to a store whose URL begins with ${kind}://.`,
@@ -211,21 +211,23 @@ export function findPoliciesThatKeepNothing({
   stores = {},
   clusters = {},
 }: ValidSections): (Finding & { readonly isTolerated: boolean })[] {
-  const policies: [Finding['path'], RetentionInFile | undefined][] = [
-    ...Object.entries(stores).flatMap(([name, { retention, retentionFor = [] }]): typeof policies => [
-      [['stores', name, 'retention'], retention],
-      ...retentionFor.map(({ labels: _, ...rules }, index): (typeof policies)[number] => [
-        ['stores', name, 'retentionFor', index],
-        rules,
-      ]),
-    ]),
-    ...Object.entries(clusters).map(([name, { retention }]): (typeof policies)[number] => [
+  const settingPathsAndPolicies: [Finding['path'], RetentionInFile | undefined][] = [
+    ...Object.entries(stores).flatMap(
+      ([name, { retention, retentionFor = [] }]): typeof settingPathsAndPolicies => [
+        [['stores', name, 'retention'], retention],
+        ...retentionFor.map(({ labels: _, ...rules }, index): (typeof settingPathsAndPolicies)[number] => [
+          ['stores', name, 'retentionFor', index],
+          rules,
+        ]),
+      ],
+    ),
+    ...Object.entries(clusters).map(([name, { retention }]): (typeof settingPathsAndPolicies)[number] => [
       ['clusters', name, 'retention'],
       retention,
     ]),
   ];
   const message = 'keeps nothing. Add a rule such as keepDaily: 7, or omit it to keep everything.';
-  return policies.flatMap(([path, rules]) =>
+  return settingPathsAndPolicies.flatMap(([path, rules]) =>
     rules === undefined || !keepsNothing(toRetentionRules(rules))
       ? []
       : [{ path, message, isTolerated: rules.keepWithin !== undefined }],
@@ -318,13 +320,13 @@ function checkDeprecatedNameConflicts({ workers, stores = {} }: ValidSections): 
  */
 function checkControllerRuleClusters({ controller }: ValidSections): Finding[] {
   const knownClusters = Object.keys(controller?.clusters ?? {});
-  return (controller?.rules ?? []).flatMap(({ clusters = [] }, rule) =>
+  return (controller?.rules ?? []).flatMap(({ clusters = [] }, ruleIndex) =>
     clusters.flatMap((cluster, index) =>
       knownClusters.includes(cluster)
         ? []
         : [
             {
-              path: ['controller', 'rules', rule, 'clusters', index],
+              path: ['controller', 'rules', ruleIndex, 'clusters', index],
               message: 'is not a name in controller.clusters.',
             },
           ],
@@ -341,13 +343,13 @@ function checkRequiredStoresExist({ ops }: ValidSections, stores: readonly strin
 }
 
 function checkDuplicateNames({ api, webhooks = [] }: ValidSections): Finding[] {
-  const keys = api?.keys ?? [];
+  const apiKeys = api?.keys ?? [];
   return [
-    ...findDuplicateIndexes(keys.map(({ name }) => name)).map((index) => ({
+    ...findDuplicateIndexes(apiKeys.map(({ name }) => name)).map((index) => ({
       path: ['api', 'keys', index, 'name'],
       message: 'is already used by another API key.',
     })),
-    ...findDuplicateIndexes(keys.map(({ hash }) => hash)).map((index) => ({
+    ...findDuplicateIndexes(apiKeys.map(({ hash }) => hash)).map((index) => ({
       path: ['api', 'keys', index, 'hash'],
       message: 'is also the hash of another key.',
     })),
@@ -372,11 +374,11 @@ function checkWebhooks({ webhooks = [] }: ValidSections): Finding[] {
  * Reader restrictions are rejected where they would not hold, because operators can download whole snapshots.
  */
 function checkReaderRestrictions({ api }: ValidSections): Finding[] {
-  const grantLists = [
+  const keyAndGroupListsWithPaths = [
     [['api', 'keys'], api?.keys],
     [['api', 'openid', 'groups'], api?.openid?.groups],
   ] as const;
-  return grantLists.flatMap(([path, entries = []]) =>
+  return keyAndGroupListsWithPaths.flatMap(([path, entries = []]) =>
     entries.flatMap((entry, index) => {
       const roles = listRoles(entry);
       const createFinding = (name: string, message: string): Finding[] => [
@@ -413,38 +415,43 @@ function findDuplicateIndexes(names: readonly string[]): number[] {
  * password and send it to their own server.
  */
 function checkSecretsOutsideSharedFolder(
-  { api, definitions, redis, secrets, stores = {}, webhooks = [] }: ValidSections,
-  folder: string,
+  { api, definitions: definitionKeyFiles, redis, secrets, stores = {}, webhooks = [] }: ValidSections,
+  baseFolder: string,
 ): Finding[] {
   if (secrets === undefined) return [];
-  const secretsFolder = path.resolve(folder, secrets.folder);
-  const files: [Finding['path'], string | undefined][] = [
+  const secretsFolder = path.resolve(baseFolder, secrets.folder);
+  const settingPathsAndSecretFiles: [Finding['path'], string | undefined][] = [
     [['redis', 'urlFile'], redis?.urlFile],
     [['redis', 'tls', 'keyFile'], redis?.tls?.keyFile],
-    [['definitions', 'signingKeyFile'], definitions?.signingKeyFile],
-    [['definitions', 'credentialsKeyFile'], definitions?.credentialsKeyFile],
+    [['definitions', 'signingKeyFile'], definitionKeyFiles?.signingKeyFile],
+    [['definitions', 'credentialsKeyFile'], definitionKeyFiles?.credentialsKeyFile],
     [['api', 'openid', 'clientSecretFile'], api?.openid?.clientSecretFile],
     ...Object.entries(stores).flatMap(([name, store]) =>
       (
         ['writerKeyFile', 'maintenanceKeyFile', 'keeperKeyFile', 'identityFile', 'passphraseFile'] as const
-      ).map((key): (typeof files)[number] => [['stores', name, key], store[key]]),
+      ).map((key): (typeof settingPathsAndSecretFiles)[number] => [['stores', name, key], store[key]]),
     ),
     ...Object.entries(stores).flatMap(([name, { s3 = {}, sftp = {}, azblob = {} }]) =>
       [
         ...listCredentialFiles('s3', s3),
         ...listCredentialFiles('sftp', sftp),
         ...listCredentialFiles('azblob', azblob),
-      ].map(([kind, key, file]): (typeof files)[number] => [['stores', name, kind, key], file]),
-    ),
-    ...webhooks.flatMap((webhook, index) =>
-      Object.entries(getWebhookFilesBySetting(webhook)).map(([key, file]): (typeof files)[number] => [
-        ['webhooks', index, ...key.split('.')],
+      ].map(([kind, key, file]): (typeof settingPathsAndSecretFiles)[number] => [
+        ['stores', name, kind, key],
         file,
       ]),
     ),
+    ...webhooks.flatMap((webhook, index) =>
+      Object.entries(getWebhookFilesBySetting(webhook)).map(
+        ([key, file]): (typeof settingPathsAndSecretFiles)[number] => [
+          ['webhooks', index, ...key.split('.')],
+          file,
+        ],
+      ),
+    ),
   ];
-  return files.flatMap(([settingPath, file]) =>
-    file !== undefined && isInsideFolder(path.resolve(folder, file), secretsFolder)
+  return settingPathsAndSecretFiles.flatMap(([settingPath, file]) =>
+    file !== undefined && isInsideFolder(path.resolve(baseFolder, file), secretsFolder)
       ? [
           {
             path: settingPath,

@@ -103,7 +103,10 @@ export function redactConfigurationForLog(config: Configuration): Record<string,
     redis: { ...config.redis, url: redactUrl(config.redis.url) },
     stores: Object.values(config.stores).map((store) => ({ ...store, url: redactUrl(store.url) })),
     clusters: Object.values(config.clusters),
-    api: { ...config.api, keys: config.api.keys.map(({ hash: _hash, ...key }) => key) },
+    api: {
+      ...config.api,
+      keys: config.api.keys.map(({ hash: _hash, ...apiKeyWithoutHash }) => apiKeyWithoutHash),
+    },
     // The path of a webhook URL is often its secret.
     webhooks: config.webhooks.map((webhook) => ({
       ...webhook,

@@ -56,8 +56,8 @@ export function formatPath(path: Path): string {
   return path
     .map((segment, index) => {
       if (typeof segment === 'number') return `[${segment}]`;
-      const key = /^[\w-]{1,60}$/.test(segment) ? segment : JSON.stringify(segment.slice(0, 60));
-      return index === 0 ? key : `.${key}`;
+      const printableKey = /^[\w-]{1,60}$/.test(segment) ? segment : JSON.stringify(segment.slice(0, 60));
+      return index === 0 ? printableKey : `.${printableKey}`;
     })
     .join('');
 }

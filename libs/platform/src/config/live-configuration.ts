@@ -49,25 +49,25 @@ export class LiveConfiguration {
     readonly changed: boolean;
     readonly needsRestart: string[];
   } {
-    const problems = Object.values(next.clusters)
+    const unknownStoreProblems = Object.values(next.clusters)
       .filter(({ store }) => !Object.hasOwn(this.view.stores, store))
       .map(({ name }) => ({
         path: `clusters.${name}.store`,
         message: 'is a new store, which needs a restart.',
       }));
-    if (problems.length > 0) throw invalidConfigurationError(next.file, problems);
+    if (unknownStoreProblems.length > 0) throw invalidConfigurationError(next.file, unknownStoreProblems);
 
     const previousSettings = this.#current;
     const { openid } = previousSettings.api;
     // Drop all groups if the issuer changed. The old provider stays in use until a restart, and the new group names do
     // not apply to it.
-    const groups = next.api.openid?.issuer === openid?.issuer ? next.api.openid?.groups : undefined;
-    const api = {
+    const nextOpenIdGroups = next.api.openid?.issuer === openid?.issuer ? next.api.openid?.groups : undefined;
+    const mergedApiSettings = {
       ...previousSettings.api,
       keys: next.api.keys,
-      openid: openid && { ...openid, groups: groups ?? [] },
+      openid: openid && { ...openid, groups: nextOpenIdGroups ?? [] },
     };
-    const nextSettings = { api, clusters: next.clusters, webhooks: next.webhooks };
+    const nextSettings = { api: mergedApiSettings, clusters: next.clusters, webhooks: next.webhooks };
     const hasChanged = !isDeepStrictEqual(previousSettings, nextSettings);
     if (hasChanged) {
       this.#current = nextSettings;
@@ -97,14 +97,14 @@ function getSectionForRestartCheck(config: Configuration, key: keyof Configurati
 }
 
 /** A getter that calls `build` again only when the result of `readInput` is another object. */
-export function rebuildOnChange<Input, Output>(
+export function memoizeUntilInputChanges<Input, Output>(
   readInput: () => Input,
   build: (input: Input) => Output,
 ): () => Output {
-  let input = readInput();
-  let output = build(input);
+  let lastInput = readInput();
+  let cachedOutput = build(lastInput);
   return () => {
-    if (readInput() !== input) output = build((input = readInput()));
-    return output;
+    if (readInput() !== lastInput) cachedOutput = build((lastInput = readInput()));
+    return cachedOutput;
   };
 }

@@ -46,14 +46,14 @@ export function loadConfiguration(
   if (chosenFile === undefined) return buildConfigurationFromObject({}, { environment });
   const absolutePath = path.resolve(chosenFile);
   const text = readConfigurationText(absolutePath);
-  const source = parseYamlSource(text, createVariableLookup(environment));
-  if (source.unreadable.length > 0)
-    throw invalidConfigurationError(absolutePath, [...source.unreadable, ...source.variables]);
-  const config = validateAndAssemble(source.value ?? {}, {
+  const parsedYaml = parseYamlSource(text, createVariableLookup(environment));
+  if (parsedYaml.unreadable.length > 0)
+    throw invalidConfigurationError(absolutePath, [...parsedYaml.unreadable, ...parsedYaml.variables]);
+  const config = validateAndAssemble(parsedYaml.value ?? {}, {
     environment,
     folder: path.dirname(absolutePath),
     file: absolutePath,
-    source,
+    source: parsedYaml,
   });
   return { ...config, isFileEmpty: text.trim() === '' && statSync(absolutePath).isFile() };
 }
@@ -67,9 +67,9 @@ interface ConfigurationFromOptions {
 /** Builds a configuration from an object instead of a file. @throws PlatformError `config.invalid` */
 export function buildConfigurationFromObject(
   input: ConfigurationInput,
-  { environment = {}, folder = process.cwd() }: ConfigurationFromOptions = {},
+  { environment = {}, folder: baseFolder = process.cwd() }: ConfigurationFromOptions = {},
 ): Configuration {
-  return validateAndAssemble(input, { environment, folder, file: undefined, source: undefined });
+  return validateAndAssemble(input, { environment, folder: baseFolder, file: undefined, source: undefined });
 }
 
 interface BuildOptions {
@@ -81,7 +81,7 @@ interface BuildOptions {
 
 function validateAndAssemble(
   input: unknown,
-  { environment, folder, file, source }: BuildOptions,
+  { environment, folder: baseFolder, file, source: parsedYaml }: BuildOptions,
 ): Configuration {
   const schema = configurationJsonSchema();
   if (typeof input !== 'object' || input === null || Array.isArray(input)) {
@@ -89,10 +89,10 @@ function validateAndAssemble(
       { path: '', line: 1, column: 1, message: 'This is not a map of keys and values.' },
     ]);
   }
-  const environmentSettings = listEnvironmentSettings(schema);
-  const { value: mergedInput, setBy: variableByPath } = withEnvironmentOverrides(
+  const envOverridableSettings = listEnvironmentSettings(schema);
+  const { value: mergedInput, setBy: envVariableBySettingPath } = withEnvironmentOverrides(
     withoutEmptySections(input),
-    environmentSettings,
+    envOverridableSettings,
     environment,
   );
   const parseResult = fileSchema.safeParse(mergedInput);
@@ -103,7 +103,7 @@ function validateAndAssemble(
       listAllowedKeysAtPath(schema, settingPath),
     ),
     ...checkConsistency(validSections, {
-      folder,
+      folder: baseFolder,
       stores: getSection(mergedInput, 'stores'),
       clusters: getSection(mergedInput, 'clusters'),
     }),
@@ -111,18 +111,18 @@ function validateAndAssemble(
   ];
   const redisUrlOrFinding = resolveRedisUrl(
     parseResult.data?.redis,
-    variableByPath.has('redis.url') || variableByPath.has('redis.urlFile'),
-    folder,
+    envVariableBySettingPath.has('redis.url') || envVariableBySettingPath.has('redis.urlFile'),
+    baseFolder,
   );
   if ('message' in redisUrlOrFinding) findings.push(redisUrlOrFinding);
   const toleratedProblems = retentionFindings
     .filter(({ isTolerated }) => isTolerated)
-    .map((finding) => addSourceLocationToFinding(finding, source, variableByPath));
-  const variableProblems = source?.variables ?? [];
+    .map((finding) => addSourceLocationToFinding(finding, parsedYaml, envVariableBySettingPath));
+  const variableProblems = parsedYaml?.variables ?? [];
   const problems = [
     ...variableProblems,
     ...findings
-      .map((finding) => addSourceLocationToFinding(finding, source, variableByPath))
+      .map((finding) => addSourceLocationToFinding(finding, parsedYaml, envVariableBySettingPath))
       // A missing variable is reported once, without the follow-up error about its empty value.
       .filter((problem) => !variableProblems.some(({ path: settingPath }) => settingPath === problem.path)),
   ];
@@ -130,9 +130,9 @@ function validateAndAssemble(
     throw invalidConfigurationError(file, [...problems, ...toleratedProblems]);
   return assembleConfiguration(parseResult.data, {
     file,
-    folder,
+    folder: baseFolder,
     redis: redisUrlOrFinding,
-    unknownVariables: findUnknownVariables(environmentSettings, Object.keys(environment)),
+    unknownVariables: findUnknownVariables(envOverridableSettings, Object.keys(environment)),
     tolerated: toleratedProblems,
   });
 }
@@ -141,13 +141,16 @@ function readConfigurationText(file: string): string {
   const bytes = readConfigurationBytes(file);
   const text = decodeText(bytes);
   if (text !== undefined) return text.replace(/\r\n?/g, '\n');
-  const precedingLines = bytes
+  const linesBeforeInvalidUtf8 = bytes
     .toString('utf8')
     .split('\ufffd', 1)[0]!
     .split(/\r\n?|\n/);
-  const position = { line: precedingLines.length, column: precedingLines.at(-1)!.length + 1 };
+  const invalidUtf8Position = {
+    line: linesBeforeInvalidUtf8.length,
+    column: linesBeforeInvalidUtf8.at(-1)!.length + 1,
+  };
   throw invalidConfigurationError(file, [
-    { path: '', ...position, message: 'This character is not in UTF-8: save the file as UTF-8.' },
+    { path: '', ...invalidUtf8Position, message: 'This character is not in UTF-8: save the file as UTF-8.' },
   ]);
 }
 
@@ -184,8 +187,8 @@ function parseValidSections(value: Readonly<Record<string, unknown>>): ValidSect
   // Validate entries separately, so that one invalid entry does not hide the errors of another.
   for (const name of ['stores', 'clusters'] as const) {
     validSections[name] = Object.fromEntries(
-      Object.entries(getSection(value, name)).flatMap(([key, each]) =>
-        Object.entries(sections[name].safeParse({ [key]: each }).data ?? {}),
+      Object.entries(getSection(value, name)).flatMap(([entryName, rawEntry]) =>
+        Object.entries(sections[name].safeParse({ [entryName]: rawEntry }).data ?? {}),
       ),
     );
   }
@@ -204,14 +207,14 @@ function getSection(
 function resolveRedisUrl(
   redis: FileConfiguration['redis'] | undefined,
   isSetByEnvironment: boolean,
-  folder: string,
+  baseFolder: string,
 ): Pick<RedisConfig, 'url' | 'urlFile' | 'source'> | Finding {
-  const source = isSetByEnvironment ? 'environment' : 'configuration';
-  if (redis?.url !== undefined) return { url: redis.url, source };
+  const urlOrigin = isSetByEnvironment ? 'environment' : 'configuration';
+  if (redis?.url !== undefined) return { url: redis.url, source: urlOrigin };
   if (redis?.urlFile === undefined) return { url: DEFAULT_REDIS, source: 'default' };
   const settingPath = ['redis', 'urlFile'];
   try {
-    const urlFile = path.resolve(folder, redis.urlFile);
+    const urlFile = path.resolve(baseFolder, redis.urlFile);
     const url = readSecretSync(urlFile, 'redis.urlFile');
     const problem =
       findRedisUrlProblem(url) ??
@@ -219,7 +222,7 @@ function resolveRedisUrl(
         ? undefined
         : 'does not begin with rediss://, which redis.tls requires.');
     return problem === undefined
-      ? { url, urlFile, source }
+      ? { url, urlFile, source: urlOrigin }
       : { path: settingPath, message: `names a file whose text ${problem}` };
   } catch (error) {
     if (!isKlosetError(error)) throw error;
@@ -229,11 +232,13 @@ function resolveRedisUrl(
 
 function addSourceLocationToFinding(
   { path: settingPath, message }: Finding,
-  source: Source | undefined,
-  variableByPath: ReadonlyMap<string, string>,
+  parsedYaml: Source | undefined,
+  envVariableBySettingPath: ReadonlyMap<string, string>,
 ): Problem {
-  const variable = variableByPath.get(settingPath.filter((segment) => typeof segment === 'string').join('.'));
-  if (variable !== undefined)
-    return { path: `${formatPath(settingPath)} (of the variable ${variable})`, message };
-  return { path: formatPath(settingPath), ...source?.findKeyPosition(settingPath), message };
+  const envVariableName = envVariableBySettingPath.get(
+    settingPath.filter((segment) => typeof segment === 'string').join('.'),
+  );
+  if (envVariableName !== undefined)
+    return { path: `${formatPath(settingPath)} (of the variable ${envVariableName})`, message };
+  return { path: formatPath(settingPath), ...parsedYaml?.findKeyPosition(settingPath), message };
 }

@@ -17,11 +17,11 @@ const VALUES_SCHEMA = path.resolve(docs, '../charts/etcd-kloset/values.schema.js
 const TABLES = /(<!-- keys: .*? -->\n).*?(<!-- end of keys -->)/s;
 
 /** The page with its tables regenerated. */
-export function regenerateKeyTables(page: string): string {
+export function regenerateSettingsTables(page: string): string {
   if (!TABLES.test(page)) throw new Error('docs/reference/configuration.md has no place for the tables');
   return page.replace(
     TABLES,
-    (_, before: string, after: string) => `${before}\n${formatKeyTables()}\n\n${after}`,
+    (_, before: string, after: string) => `${before}\n${formatSettingsTables()}\n\n${after}`,
   );
 }
 
@@ -30,10 +30,10 @@ export function regenerateKeyTables(page: string): string {
  * applying anything.
  */
 export function embedConfigurationSchema(valuesSchema: string): string {
-  const schema = JSON.parse(valuesSchema) as { definitions: Record<string, unknown> };
-  schema.definitions['configuration'] = { ...configurationJsonSchema(), $schema: undefined };
+  const helmValuesSchema = JSON.parse(valuesSchema) as { definitions: Record<string, unknown> };
+  helmValuesSchema.definitions['configuration'] = { ...configurationJsonSchema(), $schema: undefined };
   // Helm uses Go regular expressions, which do not support \u.
-  return JSON.stringify(schema).replaceAll(/\\\\u00(?=[0-9a-f]{2})/g, '\\\\x');
+  return JSON.stringify(helmValuesSchema).replaceAll(/\\\\u00(?=[0-9a-f]{2})/g, '\\\\x');
 }
 
 /** The contents of docs/etcd-kloset.schema.json. */
@@ -42,7 +42,7 @@ function buildSchemaDocument(): string {
 }
 
 /** The tables of docs/reference/configuration.md: a heading and a table for each section. */
-function formatKeyTables(): string {
+function formatSettingsTables(): string {
   const variableByPath = new Map(
     listEnvironmentSettings(configurationJsonSchema()).map(({ path, variable }) => [
       path.join('.'),
@@ -50,21 +50,21 @@ function formatKeyTables(): string {
     ]),
   );
   return Object.entries(configurationJsonSchema().properties ?? {})
-    .map(([section, schema]) => {
-      const rows = listKeyRows(schema, section)
+    .map(([sectionName, schema]) => {
+      const markdownRows = listKeyRows(schema, sectionName)
         .filter((row) => row.schema.deprecated !== true)
         .map(
           ({ path, schema: keySchema, isRequired }) =>
             `| \`${path}\` | ${describeType(keySchema)} | ${isRequired ? 'required' : describeDefault(keySchema)} | ${escapeMarkdownTableCell(keySchema.description ?? '')} | ${formatVariableCell(variableByPath.get(path))} |`,
         );
       return [
-        `### \`${section}\``,
+        `### \`${sectionName}\``,
         '',
         schema.description ?? '',
         '',
         '| key | value | default | description | variable |',
         '| --- | --- | --- | --- | --- |',
-        ...rows,
+        ...markdownRows,
       ].join('\n');
     })
     .join('\n\n');
@@ -109,9 +109,9 @@ function describeType(schema: JsonSchema): string {
   return primarySchema.pattern?.includes('ms') === true ? 'duration' : 'text';
 }
 
-function describeDefault({ default: fallback }: JsonSchema): string {
-  if (fallback === undefined) return '';
-  return `\`${typeof fallback === 'string' ? fallback : JSON.stringify(fallback)}\``;
+function describeDefault({ default: defaultValue }: JsonSchema): string {
+  if (defaultValue === undefined) return '';
+  return `\`${typeof defaultValue === 'string' ? defaultValue : JSON.stringify(defaultValue)}\``;
 }
 
 function escapeMarkdownTableCell(text: string): string {
@@ -126,7 +126,7 @@ if (import.meta.main) {
   const schema = path.join(docs, 'etcd-kloset.schema.json');
   const page = path.join(docs, 'reference/configuration.md');
   await writeFormattedFile(schema, buildSchemaDocument());
-  await writeFormattedFile(page, regenerateKeyTables(readFileSync(page, 'utf8')));
+  await writeFormattedFile(page, regenerateSettingsTables(readFileSync(page, 'utf8')));
   await writeFormattedFile(VALUES_SCHEMA, embedConfigurationSchema(readFileSync(VALUES_SCHEMA, 'utf8')));
 }
 

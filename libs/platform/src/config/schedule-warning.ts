@@ -19,9 +19,9 @@ export function findScheduleMissesRpoWarning(
   now = new Date(),
 ): string | undefined {
   if (schedule === undefined || objectiveSeconds === undefined) return undefined;
-  const gapSeconds = computeLongestIntervalSeconds(schedule, now);
-  if (gapSeconds <= objectiveSeconds) return undefined;
-  return `The schedule leaves up to ${formatDuration(gapSeconds * 1000)} between backups, so it will miss the RPO of ${formatDuration(objectiveSeconds * 1000)}.`;
+  const longestIntervalSeconds = computeLongestIntervalSeconds(schedule, now);
+  if (longestIntervalSeconds <= objectiveSeconds) return undefined;
+  return `The schedule leaves up to ${formatDuration(longestIntervalSeconds * 1000)} between backups, so it will miss the RPO of ${formatDuration(objectiveSeconds * 1000)}.`;
 }
 
 /**
@@ -41,25 +41,29 @@ export function getEffectiveRpoSeconds({
   objectiveSeconds,
 }: Pick<ClusterDefinition, 'schedule' | 'objectiveSeconds'>): number | undefined {
   if (objectiveSeconds !== undefined || schedule === undefined || schedule.paused) return objectiveSeconds;
-  const key = `${schedule.timeZone} ${schedule.cron}`;
+  const intervalCacheKey = `${schedule.timeZone} ${schedule.cron}`;
   if (intervals.size >= MAX_CACHED) intervals.clear();
-  if (!intervals.has(key)) intervals.set(key, computeLongestIntervalSeconds(schedule, new Date()));
-  return Math.max(MIN_IMPLIED_RPO_SECONDS, 2 * intervals.get(key)! + schedule.jitterSeconds);
+  if (!intervals.has(intervalCacheKey))
+    intervals.set(intervalCacheKey, computeLongestIntervalSeconds(schedule, new Date()));
+  return Math.max(MIN_IMPLIED_RPO_SECONDS, 2 * intervals.get(intervalCacheKey)! + schedule.jitterSeconds);
 }
 
 function computeLongestIntervalSeconds(
   { cron, timeZone }: NonNullable<ClusterDefinition['schedule']>,
   now: Date,
 ): number {
-  const expression = CronExpressionParser.parse(cron, { tz: timeZone, currentDate: now });
-  const runTimes = expression.take(RUNS_CHECKED).map((run) => run.getTime());
-  const gaps = runTimes.slice(1).map((time, index) => time - runTimes[index]!);
+  const cronIterator = CronExpressionParser.parse(cron, { tz: timeZone, currentDate: now });
+  const runTimes = cronIterator.take(RUNS_CHECKED).map((run) => run.getTime());
+  const intervalsMs = runTimes.slice(1).map((time, index) => time - runTimes[index]!);
   const runsEveryHour = /(\s+\*){4}$/.test(cron);
   // The runs of a frequent schedule do not reach its next night or weekend, so the rest of a week is sampled hourly.
-  for (let time = runTimes.at(-1)!; !runsEveryHour && time < +now + MIN_PERIOD_CHECKED_MS;) {
-    expression.reset(new Date(time + HOUR_MS));
-    time = expression.next().getTime();
-    gaps.push(time - expression.prev().getTime());
+  for (
+    let sampledRunTimeMs = runTimes.at(-1)!;
+    !runsEveryHour && sampledRunTimeMs < +now + MIN_PERIOD_CHECKED_MS;
+  ) {
+    cronIterator.reset(new Date(sampledRunTimeMs + HOUR_MS));
+    sampledRunTimeMs = cronIterator.next().getTime();
+    intervalsMs.push(sampledRunTimeMs - cronIterator.prev().getTime());
   }
-  return Math.max(...gaps) / 1000;
+  return Math.max(...intervalsMs) / 1000;
 }

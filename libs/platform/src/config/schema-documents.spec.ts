@@ -4,7 +4,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { parse } from 'yaml';
 import { configurationJsonSchema, type JsonSchema } from './json-schema.ts';
 import { loadConfiguration } from './load-configuration.ts';
-import { listKeyRows, embedConfigurationSchema, regenerateKeyTables } from './publish.ts';
+import { listKeyRows, embedConfigurationSchema, regenerateSettingsTables } from './publish.ts';
 import { listEnvironmentSettings } from './source/environment-overrides.ts';
 
 const docs = path.resolve(import.meta.dirname, '../../../../docs');
@@ -42,7 +42,7 @@ describe('the published schema', () => {
 
   it('matches the tables of docs/reference/configuration.md (to regenerate: npx node libs/platform/src/config/publish.ts)', () => {
     const page = read('reference/configuration.md');
-    expect(unaligned(page)).toBe(unaligned(regenerateKeyTables(page)));
+    expect(unaligned(page)).toBe(unaligned(regenerateSettingsTables(page)));
   });
 
   it('has a variable of its own for every key that can be set by one', () => {

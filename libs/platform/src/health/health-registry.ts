@@ -53,14 +53,16 @@ function registerCheck(checks: Map<string, Registered>, name: string, check: Reg
 }
 
 async function buildReport(checks: ReadonlyMap<string, Registered>): Promise<HealthReport> {
-  const reports = await Promise.all(
+  const nameAndReportPairs = await Promise.all(
     [...checks].map(async ([name, { critical, runOrGetCached, getLastReport }]) => {
       const pendingReport = runOrGetCached();
       return [name, { critical, ...(critical ? await pendingReport : getLastReport()) }] as const;
     }),
   );
-  const hasCriticalFailure = reports.some(([, { status, critical }]) => critical && status === 'failed');
-  return { status: hasCriticalFailure ? 'failed' : 'ok', checks: Object.fromEntries(reports) };
+  const hasCriticalFailure = nameAndReportPairs.some(
+    ([, { status, critical }]) => critical && status === 'failed',
+  );
+  return { status: hasCriticalFailure ? 'failed' : 'ok', checks: Object.fromEntries(nameAndReportPairs) };
 }
 
 interface CheckOptions {
@@ -113,10 +115,10 @@ function createCachedCheck(
 }
 
 async function runCheck(name: string, check: HealthCheck, timeoutMs: number): Promise<CheckReport> {
-  const controller = new AbortController();
+  const timeoutAbortController = new AbortController();
   try {
-    const details = await withTimeout(check(controller.signal), timeoutMs, () => {
-      controller.abort();
+    const details = await withTimeout(check(timeoutAbortController.signal), timeoutMs, () => {
+      timeoutAbortController.abort();
       return new Error(`${name} did not answer within ${timeoutMs / 1000} s.`);
     });
     return details === undefined ? { status: 'ok' } : { status: 'ok', details };

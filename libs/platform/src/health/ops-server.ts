@@ -15,7 +15,7 @@ export interface OpsServer {
 interface OpsServerOptions {
   readonly service: string;
   readonly health: HealthRegistry;
-  readonly telemetry: Pick<Telemetry, 'metricsText'>;
+  readonly telemetry: Pick<Telemetry, 'renderPrometheusMetrics'>;
   readonly log: Logger;
   /** Port 0 selects any free port. */
   readonly listen: ListenConfig;
@@ -62,7 +62,7 @@ async function buildOpsResponse(
     return {
       status: 200,
       type: 'text/plain; version=0.0.4; charset=utf-8',
-      body: await telemetry.metricsText(),
+      body: await telemetry.renderPrometheusMetrics(),
     };
   }
   if (path !== '/healthz' && path !== '/readyz') return undefined;

@@ -89,17 +89,17 @@ function wrapPino(pinoLogger: pino.Logger, boundFields: LogFields): Logger {
 const RESERVED_FIELDS = new Set(['level', 'time', 'service', 'msg', 'trace_id', 'span_id']);
 
 function buildLineFields({ error, ...fields }: LogFields): object {
-  const line: Record<string, unknown> = {};
-  const span = trace.getActiveSpan()?.spanContext();
-  if (span !== undefined && isSpanContextValid(span)) {
-    line.trace_id = span.traceId;
-    line.span_id = span.spanId;
+  const lineFields: Record<string, unknown> = {};
+  const activeSpanContext = trace.getActiveSpan()?.spanContext();
+  if (activeSpanContext !== undefined && isSpanContextValid(activeSpanContext)) {
+    lineFields.trace_id = activeSpanContext.traceId;
+    lineFields.span_id = activeSpanContext.spanId;
   }
   for (const [name, value] of Object.entries(redact(fields) as object)) {
-    line[RESERVED_FIELDS.has(name) ? `${name}_` : name] = value as unknown;
+    lineFields[RESERVED_FIELDS.has(name) ? `${name}_` : name] = value as unknown;
   }
-  if (error !== undefined) line.error = redact(buildErrorFields(error));
-  return line;
+  if (error !== undefined) lineFields.error = redact(buildErrorFields(error));
+  return lineFields;
 }
 
 /**
@@ -136,9 +136,9 @@ function formatTerminalLine(line: string): string {
 function formatTerminalError(error: unknown): string {
   if (typeof error !== 'object' || error === null) return '';
   const { message, stack, code } = error as Record<string, unknown>;
-  const text = typeof stack === 'string' ? stack : String(message);
+  const stackOrMessage = typeof stack === 'string' ? stack : String(message);
   const codeSuffix = typeof code === 'string' ? ` (${code})` : '';
-  return `${text}${codeSuffix}`.replace(/^/gm, '  ') + '\n';
+  return `${stackOrMessage}${codeSuffix}`.replace(/^/gm, '  ') + '\n';
 }
 
 /** Adapts our logger for Nest. Nest's startup messages are logged at debug level. */
@@ -146,11 +146,11 @@ export function createNestLogger(log: Logger): LoggerService {
   const createLevelWriter =
     (level: 'debug' | 'warn' | 'error') =>
     (message: unknown, ...extraArguments: unknown[]) => {
-      const context = extraArguments.findLast((each) => typeof each === 'string');
+      const nestContextName = extraArguments.findLast((each) => typeof each === 'string');
       const error = message instanceof Error ? message : extraArguments.find((each) => each instanceof Error);
       const text = message instanceof Error ? message.message : asText(message);
       log[level](text, {
-        ...(context === undefined ? {} : { context }),
+        ...(nestContextName === undefined ? {} : { context: nestContextName }),
         ...(error === undefined ? {} : { error }),
       });
     };

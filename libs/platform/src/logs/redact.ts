@@ -112,9 +112,9 @@ const SECRET_PATTERNS: readonly RegExp[] = [
 /** Redacts everything in a text that looks like a secret. */
 export function withoutSecrets(text: string): string {
   return SECRET_PATTERNS.reduce(
-    (redactedText, format) =>
+    (redactedText, secretPattern) =>
       redactedText.replace(
-        format,
+        secretPattern,
         (_match, keptPrefix: unknown) => (typeof keptPrefix === 'string' ? keptPrefix : '') + REDACTED,
       ),
     text,

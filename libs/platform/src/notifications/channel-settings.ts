@@ -9,11 +9,11 @@ import { PlatformError } from '../errors.ts';
 type Installation = Pick<Configuration, 'api' | 'events' | 'webhooks'>;
 
 /** The webhooks of a configuration, as `@etcd-kloset/notify` takes them. */
-export function listChannelSettings({ api, events, webhooks }: Installation) {
+export function listChannelSettings({ api, events: eventsConfig, webhooks }: Installation) {
   return webhooks.map((webhook) => ({
     ...webhook,
     selects: webhook.clusters && ((labels: Labels) => hasLabels(labels, webhook.clusters)),
-    source: events.source,
+    source: eventsConfig.source,
     publicUrl: api.publicUrl,
     readSecrets: () => readWebhookSecrets(webhook),
   }));
@@ -23,9 +23,9 @@ export function listChannelSettings({ api, events, webhooks }: Installation) {
 export function requireChannelSettings(config: Installation, name: string) {
   const settings = listChannelSettings(config).find((each) => each.name === name);
   if (settings !== undefined) return settings;
-  const names = config.webhooks.map((each) => each.name).join(', ');
+  const webhookNamesText = config.webhooks.map((each) => each.name).join(', ');
   throw new PlatformError('webhook.unknown', `The configuration has no webhook ${JSON.stringify(name)}.`, {
-    advice: names === '' ? 'Add one below webhooks.' : `It has: ${names}.`,
+    advice: webhookNamesText === '' ? 'Add one below webhooks.' : `It has: ${webhookNamesText}.`,
   });
 }
 
@@ -62,11 +62,11 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
     (readOptionalSecret(file)?.split('\n') ?? []).map((line) => line.trim()).filter((line) => line !== '');
 
   const url = readOptionalSecret(webhook.urlFile)?.trim() ?? webhook.url ?? PAGERDUTY_URL;
-  const problem = findWebhookUrlProblem(url, webhook.format);
-  if (problem !== undefined)
+  const urlProblemText = findWebhookUrlProblem(url, webhook.format);
+  if (urlProblemText !== undefined)
     throw invalidFileError(
       webhook.urlFile!,
-      `contains a value that ${problem}`,
+      `contains a value that ${urlProblemText}`,
       'Write only the URL into it.',
     );
   const headers = readLines(webhook.headersFile).map((line) => {

@@ -79,42 +79,45 @@ interface Signing {
 
 export function buildSignedEnvelope(
   ring: KeyRing,
-  name: string,
+  clusterName: string,
   definition: unknown,
   { secretsFolder }: Pick<Author, 'secretsFolder'> = {},
   signing?: Signing,
   olderReleaseDefinition?: unknown,
 ): DefinitionEnvelope {
-  const signValue = (value: unknown): Envelope =>
-    buildEnvelope(ring, name, JSON.stringify(value), secretsFolder, signing);
+  const wrapInSignedEnvelope = (value: unknown): Envelope =>
+    buildEnvelope(ring, clusterName, JSON.stringify(value), secretsFolder, signing);
   return olderReleaseDefinition === undefined
-    ? signValue(definition)
-    : { ...signValue(olderReleaseDefinition), full: signValue(definition) };
+    ? wrapInSignedEnvelope(definition)
+    : { ...wrapInSignedEnvelope(olderReleaseDefinition), full: wrapInSignedEnvelope(definition) };
 }
 
 /** Re-signs an existing definition with the API's key. @throws TypeError if it is not a definition */
 export function signExistingDefinition(
   ring: KeyRing,
-  name: string,
+  clusterName: string,
   rawEnvelope: unknown,
   signing: Signing,
 ): DefinitionEnvelope {
   const envelope = readEnvelope(rawEnvelope);
   if (envelope === undefined) throw new TypeError('this is no definition');
-  const signedEnvelope = buildEnvelope(ring, name, envelope.text, envelope.secretsFolder, signing);
+  const signedEnvelope = buildEnvelope(ring, clusterName, envelope.text, envelope.secretsFolder, signing);
   // The stored fallback is not what the administrator reviewed, so it is built again.
   const { data: definition } = storedDefinitionSchema.safeParse(tryParseJson(envelope.text));
   const olderReleaseDefinition =
     definition && buildDefinitionForOlderReleases(definition, envelope.secretsFolder);
   return olderReleaseDefinition === undefined
     ? signedEnvelope
-    : { ...buildSignedEnvelope(ring, name, olderReleaseDefinition, envelope, signing), full: signedEnvelope };
+    : {
+        ...buildSignedEnvelope(ring, clusterName, olderReleaseDefinition, envelope, signing),
+        full: signedEnvelope,
+      };
 }
 
 function buildEnvelope(
   ring: KeyRing,
-  name: string,
-  text: string,
+  clusterName: string,
+  definitionJson: string,
   secretsFolder: string | undefined,
   signing: Signing | undefined,
 ): Envelope {
@@ -122,26 +125,31 @@ function buildEnvelope(
   return {
     v: 1,
     epoch,
-    text,
+    text: definitionJson,
     ...(ring.clusterOnly === undefined
-      ? { store: computeDefinitionMac(ring, undefined, epoch, name, text) }
+      ? { store: computeDefinitionMac(ring, undefined, epoch, clusterName, definitionJson) }
       : {}),
-    cluster: computeDefinitionMac(ring, ring.getClusterId(name), epoch, name, text),
+    cluster: computeDefinitionMac(ring, ring.getClusterId(clusterName), epoch, clusterName, definitionJson),
     ...(secretsFolder === undefined ? {} : { secretsFolder }),
-    ...(signing === undefined ? {} : { api: signAsApi(ring, name, text, secretsFolder, signing) }),
+    ...(signing === undefined
+      ? {}
+      : { api: signAsApi(ring, clusterName, definitionJson, secretsFolder, signing) }),
   };
 }
 
 function signAsApi(
   { store }: KeyRing,
-  name: string,
-  text: string,
+  clusterName: string,
+  definitionJson: string,
   secretsFolder: string | undefined,
   { key, number: versionNumber }: Signing,
 ): DefinitionEnvelope['api'] {
   return {
     number: versionNumber,
-    signature: signFields({ store, name, number: versionNumber, text, secretsFolder }, key),
+    signature: signFields(
+      { store, name: clusterName, number: versionNumber, text: definitionJson, secretsFolder },
+      key,
+    ),
   };
 }
 
@@ -151,35 +159,43 @@ function signAsApi(
  * @returns undefined if the MAC or the format is invalid
  * @throws KlosetStoreError `key.epoch` if it needs a newer key; `key.wrong-cluster`
  */
-export function verifyAndReadDefinition(ring: KeyRing, name: string, rawEnvelope: unknown): unknown {
+export function verifyAndReadDefinition(ring: KeyRing, clusterName: string, rawEnvelope: unknown): unknown {
   const envelope = readEnvelope(rawEnvelope);
   if (envelope === undefined) return undefined;
-  const { epoch, text } = envelope;
+  const { epoch, text: definitionJson } = envelope;
   const isStoreWideKey = ring.clusterOnly === undefined;
   const givenMac = isStoreWideKey ? envelope.store : envelope.cluster;
   const expectedMac = computeDefinitionMac(
     ring,
-    isStoreWideKey ? undefined : ring.getClusterId(name),
+    isStoreWideKey ? undefined : ring.getClusterId(clusterName),
     epoch,
-    name,
-    text,
+    clusterName,
+    definitionJson,
   );
   if (givenMac === undefined || !isSameMac(givenMac, expectedMac)) return undefined;
-  return tryParseJson(text);
+  return tryParseJson(definitionJson);
 }
 
 /** The version number that the API signed, or undefined if none of these keys verifies the signature. */
 export function readSignedVersion(
   { store }: Pick<KeyRing, 'store'>,
-  name: string,
+  clusterName: string,
   rawEnvelope: unknown,
   keys: readonly KeyObject[],
 ): number | undefined {
   const envelope = readEnvelope(rawEnvelope);
   if (envelope?.api === undefined) return undefined;
-  const { api, text, secretsFolder } = envelope;
-  const signedFields = { store, name, number: api.number, text, secretsFolder };
-  return hasValidSignature(signedFields, api.signature, keys) ? api.number : undefined;
+  const { api: apiSignatureInfo, text: definitionJson, secretsFolder } = envelope;
+  const signedFields = {
+    store,
+    name: clusterName,
+    number: apiSignatureInfo.number,
+    text: definitionJson,
+    secretsFolder,
+  };
+  return hasValidSignature(signedFields, apiSignatureInfo.signature, keys)
+    ? apiSignatureInfo.number
+    : undefined;
 }
 
 /** The contents of a definition, without any verification. */
@@ -198,9 +214,9 @@ export function readSecretsFolder(rawEnvelope: unknown): string | undefined {
   return readEnvelope(rawEnvelope)?.secretsFolder;
 }
 
-function tryParseJson(text: string): unknown {
+function tryParseJson(definitionJson: string): unknown {
   try {
-    return JSON.parse(text);
+    return JSON.parse(definitionJson);
   } catch {
     return undefined;
   }
@@ -214,10 +230,13 @@ function computeDefinitionMac(
   ring: KeyRing,
   clusterId: string | undefined,
   epoch: number,
-  name: string,
-  text: string,
+  clusterName: string,
+  definitionJson: string,
 ): string {
-  return computeMac({ ring, cluster: clusterId, epoch, purpose: 'etcd-kloset definition v1' }, [name, text]);
+  return computeMac({ ring, cluster: clusterId, epoch, purpose: 'etcd-kloset definition v1' }, [
+    clusterName,
+    definitionJson,
+  ]);
 }
 
 /** The fields that the API signs. */
@@ -240,13 +259,26 @@ function hasValidSignature(
   signature: string,
   publicKeys: readonly KeyObject[],
 ): boolean {
-  const bytes = toSignedBytes(signedFields);
+  const signedBytes = toSignedBytes(signedFields);
   const signatureBytes = Buffer.from(signature, 'base64url');
-  return publicKeys.some((key) => verify(null, bytes, key, signatureBytes));
+  return publicKeys.some((key) => verify(null, signedBytes, key, signatureBytes));
 }
 
-function toSignedBytes({ store, name, number, text, secretsFolder }: SignedFields): Buffer {
-  const signedFields = ['etcd-kloset definition v1', store, name, number, text, secretsFolder ?? null];
+function toSignedBytes({
+  store,
+  name: clusterName,
+  number: versionNumber,
+  text: definitionJson,
+  secretsFolder,
+}: SignedFields): Buffer {
+  const signedFields = [
+    'etcd-kloset definition v1',
+    store,
+    clusterName,
+    versionNumber,
+    definitionJson,
+    secretsFolder ?? null,
+  ];
   return Buffer.from(JSON.stringify(signedFields));
 }
 
@@ -262,18 +294,19 @@ export async function isRewrittenByBackup(
   { known: trustedPublicKeys }: Pick<DefinitionKeys, 'known'>,
 ): Promise<boolean> {
   if (signedVersion > version) return false;
-  let currentVersion = version;
+  let searchBelowVersion = version;
   for (;;) {
-    const previousDefinition = await readClusterDefinition(cluster, currentVersion);
+    const previousDefinition = await readClusterDefinition(cluster, searchBelowVersion);
     if (previousDefinition === undefined || previousDefinition.number <= signedVersion) return true;
     if (previousDefinition.removed) return false;
-    const { name, number, definition } = previousDefinition;
-    const isSignedByApi = readSignedVersion(cluster.ring, name, definition, trustedPublicKeys) !== undefined;
+    const { name: clusterName, number: versionNumber, definition: previousRawEnvelope } = previousDefinition;
+    const isSignedByApi =
+      readSignedVersion(cluster.ring, clusterName, previousRawEnvelope, trustedPublicKeys) !== undefined;
     if (
       isSignedByApi &&
-      !isDeepStrictEqual(withoutSecretsPayload(definition), withoutSecretsPayload(rawEnvelope))
+      !isDeepStrictEqual(withoutSecretsPayload(previousRawEnvelope), withoutSecretsPayload(rawEnvelope))
     )
       return false;
-    currentVersion = number;
+    searchBelowVersion = versionNumber;
   }
 }

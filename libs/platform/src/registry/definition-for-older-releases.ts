@@ -26,24 +26,26 @@ export function buildDefinitionForOlderReleases(
   // Older releases cannot filter advertised URLs. The given endpoints were checked when the definition was saved.
   if (allowedEndpoints !== undefined) compatibleDefinition.onlyEndpoints = true;
 
-  const placeholder = secretsFolder === undefined ? PLACEHOLDER : `${secretsFolder}/${PLACEHOLDER}`;
+  const nonexistentFilePath = secretsFolder === undefined ? PLACEHOLDER : `${secretsFolder}/${PLACEHOLDER}`;
   const hasSameFolderAndEndpoints =
     previous?.secretsFolder === secretsFolder && previous?.endpoints.join() === definition.endpoints.join();
   const previousDefinition = hasSameFolderAndEndpoints ? previous : undefined;
-  for (const field of storedSecrets?.credentials?.fields ?? []) {
-    if (field === 'password')
+  for (const credentialField of storedSecrets?.credentials?.fields ?? []) {
+    if (credentialField === 'password')
       compatibleDefinition.auth = {
         user: definition.auth!.user,
-        passwordFile: previousDefinition?.auth?.passwordFile ?? placeholder,
+        passwordFile: previousDefinition?.auth?.passwordFile ?? nonexistentFilePath,
       };
     else
       compatibleDefinition.tls = {
         ...compatibleDefinition.tls,
-        [`${field}File`]: previousDefinition?.tls?.[`${field}File`] ?? placeholder,
+        [`${credentialField}File`]:
+          previousDefinition?.tls?.[`${credentialField}File`] ?? nonexistentFilePath,
       };
   }
   const attachedPaths = (storedSecrets?.attachments ?? []).map(
-    ({ name }) => previousDefinition?.attach?.find((file) => file.split('/').at(-1) === name) ?? placeholder,
+    ({ name }) =>
+      previousDefinition?.attach?.find((file) => file.split('/').at(-1) === name) ?? nonexistentFilePath,
   );
   if (attachedPaths.length > 0)
     compatibleDefinition.attach = [

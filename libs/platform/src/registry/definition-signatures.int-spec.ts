@@ -17,7 +17,7 @@ import { parseDefinitionKeys, generateDefinitionKeyPair } from './definition-sig
 import { buildSignedEnvelope } from './definition-envelope.ts';
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
-import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
+import { signAndStoreDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
 import {
   captureErrorCode,
   sampleDefinition,
@@ -257,7 +257,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       const ring = createCredentialRing(issueWriterCredential(place.main.bundle));
       const store = await openStore(storage);
       const [found] = await listUnsignedDefinitions(store, ring, api.known);
-      await signDefinition(store, ring, found!, api.signing!, new Date());
+      await signAndStoreDefinition(store, ring, found!, api.signing!, new Date());
       await storage.close();
       expect(await reader.get('prod')).toMatchObject({ version: 2 });
       expect((await copied()).version).toBe(2);

@@ -124,11 +124,26 @@ export function isOrderSignedAndUnexpired(
   now = Date.now(),
 ): boolean {
   if (Math.abs(now - Date.parse(orderFields.requestedAt)) > ORDER_LIFETIME_MS) return false;
-  const bytes = toSignedBytes(orderFields);
-  return trustedPublicKeys.some((key) => verify(null, bytes, key, Buffer.from(signature, 'base64url')));
+  const signedBytes = toSignedBytes(orderFields);
+  return trustedPublicKeys.some((key) => verify(null, signedBytes, key, Buffer.from(signature, 'base64url')));
 }
 
-function toSignedBytes({ store, task, folder, snapshot, until, requestedAt }: Ordered): Buffer {
-  const signedFields = ['etcd-kloset order v1', store, task, folder, snapshot, until ?? null, requestedAt];
+function toSignedBytes({
+  store,
+  task: orderKind,
+  folder: clusterFolderId,
+  snapshot,
+  until,
+  requestedAt,
+}: Ordered): Buffer {
+  const signedFields = [
+    'etcd-kloset order v1',
+    store,
+    orderKind,
+    clusterFolderId,
+    snapshot,
+    until ?? null,
+    requestedAt,
+  ];
   return Buffer.from(JSON.stringify(signedFields));
 }

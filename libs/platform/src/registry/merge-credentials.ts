@@ -26,35 +26,36 @@ export async function mergeCredentials(
   givenCredentials: ClusterRequest['credentials'] = {},
   previous?: PreviousCredentials,
 ): Promise<{ definition: ClusterDefinition; credentials: Credentials }> {
-  const files = getCredentialFilePaths(requested);
-  const keptFields = (previous?.definition.storedSecrets?.credentials?.fields ?? []).filter(
+  const filePathsByCredential = getCredentialFilePaths(requested);
+  const reusedStoredFields = (previous?.definition.storedSecrets?.credentials?.fields ?? []).filter(
     (field) =>
       givenCredentials[field] === undefined &&
-      files[field] === undefined &&
+      filePathsByCredential[field] === undefined &&
       (field !== 'password' || requested.auth !== undefined),
   );
-  const storedCredentials = keptFields.length === 0 ? {} : await previous!.decrypt();
-  const credentials: Partial<Record<CredentialField, string>> = {};
+  const storedCredentials = reusedStoredFields.length === 0 ? {} : await previous!.decrypt();
+  const mergedCredentials: Partial<Record<CredentialField, string>> = {};
   for (const field of CREDENTIAL_FIELDS) {
-    const value = keptFields.includes(field) ? storedCredentials[field] : givenCredentials[field];
-    if (typeof value === 'string') credentials[field] = field === 'password' ? value : normalizePem(value);
+    const value = reusedStoredFields.includes(field) ? storedCredentials[field] : givenCredentials[field];
+    if (typeof value === 'string')
+      mergedCredentials[field] = field === 'password' ? value : normalizePem(value);
   }
-  const usesTls = (credentials.ca ?? credentials.cert) !== undefined;
+  const usesTls = (mergedCredentials.ca ?? mergedCredentials.cert) !== undefined;
   const definition = { ...requested, tls: requested.tls ?? (usesTls ? DEFAULT_TLS : undefined) };
 
-  const keptSecretFields = keptFields.filter((field) => field === 'key' || field === 'password');
+  const keptSecretFields = reusedStoredFields.filter((field) => field === 'key' || field === 'password');
   const isSameDestination = (before: ClusterDefinition): boolean =>
     serializeCredentialDestination(before) === serializeCredentialDestination(definition) &&
-    (storedCredentials.ca && normalizePem(storedCredentials.ca)) === credentials.ca;
+    (storedCredentials.ca && normalizePem(storedCredentials.ca)) === mergedCredentials.ca;
   if (keptSecretFields.length > 0 && !isSameDestination(previous!.definition))
     throw credentialsRequiredError(keptSecretFields);
 
   const findings = [
-    ...findMissingOrConflictingCredentials(definition, credentials),
-    ...findPemProblems(credentials),
+    ...findMissingOrConflictingCredentials(definition, mergedCredentials),
+    ...findPemProblems(mergedCredentials),
   ];
   if (findings.length > 0) throw invalidDefinitionError(findings);
-  return { definition, credentials };
+  return { definition, credentials: mergedCredentials };
 }
 
 /** All settings of a definition that decide which server receives the credentials, as one comparable text. */
@@ -93,9 +94,9 @@ function findMissingOrConflictingCredentials(
   definition: ClusterDefinition,
   credentials: Credentials,
 ): Finding[] {
-  const files = getCredentialFilePaths(definition);
+  const filePathsByCredential = getCredentialFilePaths(definition);
   const findings = CREDENTIAL_FIELDS.filter(
-    (field) => credentials[field] !== undefined && files[field] !== undefined,
+    (field) => credentials[field] !== undefined && filePathsByCredential[field] !== undefined,
   ).map((field) => buildCredentialFinding(field, `and ${field}File exclude each other.`));
   if (credentials.cert !== undefined && credentials.key === undefined)
     findings.push(buildCredentialFinding('key', 'is missing: a client certificate needs its private key.'));
@@ -103,7 +104,7 @@ function findMissingOrConflictingCredentials(
     findings.push(buildCredentialFinding('cert', 'is missing: a private key needs its client certificate.'));
   if (definition.auth === undefined && credentials.password !== undefined)
     findings.push({ path: ['auth', 'user'], message: 'is missing: a password needs a user.' });
-  if (definition.auth !== undefined && (credentials.password ?? files.password) === undefined)
+  if (definition.auth !== undefined && (credentials.password ?? filePathsByCredential.password) === undefined)
     findings.push(
       buildCredentialFinding('password', 'is missing: auth.user needs a password, or auth.passwordFile.'),
     );
@@ -126,13 +127,13 @@ function findPemProblems({ ca, cert, key }: Credentials): Finding[] {
 }
 
 function describeBadPem(text: string, expected: 'certificate' | 'private key'): string {
-  const label = /-----BEGIN ([A-Z0-9 ]+)-----/.exec(text)?.[1]?.toLowerCase();
-  if (label === undefined) return `is not a ${expected} in PEM form, which starts with -----BEGIN.`;
+  const pemBlockType = /-----BEGIN ([A-Z0-9 ]+)-----/.exec(text)?.[1]?.toLowerCase();
+  if (pemBlockType === undefined) return `is not a ${expected} in PEM form, which starts with -----BEGIN.`;
   if (expected === 'private key' && text.includes('ENCRYPTED'))
     return 'is protected by a passphrase. Remove it with `openssl pkey`.';
-  return label.endsWith(expected)
+  return pemBlockType.endsWith(expected)
     ? 'is incomplete or corrupt. Copy it again, from -----BEGIN to -----END.'
-    : `is not a ${expected}: it starts with BEGIN ${label.toUpperCase()}.`;
+    : `is not a ${expected}: it starts with BEGIN ${pemBlockType.toUpperCase()}.`;
 }
 
 function parseCertificate(pem: string): X509Certificate | undefined {
@@ -156,13 +157,13 @@ function buildCredentialFinding(field: CredentialField, message: string): Findin
 }
 
 function credentialsRequiredError(fields: readonly CredentialField[]): PlatformError {
-  const paths = fields.map((field) => `credentials.${field}`);
+  const settingPaths = fields.map((field) => `credentials.${field}`);
   return new PlatformError(
     'cluster.credentials-required',
     'The endpoints, the user or the TLS settings changed, and stored credentials are not sent to a new destination.',
     {
-      advice: `Enter ${paths.join(' and ')} again, or send null to remove the stored value.`,
-      problems: paths.map((path) => ({ path, message: 'must be entered again.' })),
+      advice: `Enter ${settingPaths.join(' and ')} again, or send null to remove the stored value.`,
+      problems: settingPaths.map((path) => ({ path, message: 'must be entered again.' })),
     },
   );
 }

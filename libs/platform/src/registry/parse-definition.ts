@@ -39,7 +39,9 @@ function parseDefinitionWithSchema(
   const parseResult = schema.safeParse(input);
   const findings = parseResult.success
     ? findRuleViolations(parseResult.data, author)
-    : toFindings(parseResult.error.issues, input, (at) => listAllowedKeysAtPath(getJsonSchema(), at));
+    : toFindings(parseResult.error.issues, input, (at) =>
+        listAllowedKeysAtPath(getClusterRequestJsonSchema(), at),
+      );
   if (!parseResult.success || findings.length > 0) throw invalidDefinitionError(findings);
   const { data } = parseResult;
   return {
@@ -114,19 +116,19 @@ function findRuleViolations(
   { secretsFolder }: Author,
 ): Finding[] {
   const findings: Finding[] = [];
-  const filter = allowedEndpoints && new EndpointFilter(allowedEndpoints);
+  const allowedEndpointFilter = allowedEndpoints && new EndpointFilter(allowedEndpoints);
   for (const [index, endpoint] of endpoints.entries()) {
-    if (filter?.allows(parseEndpoint(endpoint)) === false)
+    if (allowedEndpointFilter?.allows(parseEndpoint(endpoint)) === false)
       findings.push({ path: ['endpoints', index], message: 'matches no pattern of allowedEndpoints.' });
   }
-  const files: [Finding['path'], string | undefined][] = [
+  const fieldPathsAndFiles: [Finding['path'], string | undefined][] = [
     [['tls', 'caFile'], tls?.caFile],
     [['tls', 'certFile'], tls?.certFile],
     [['tls', 'keyFile'], tls?.keyFile],
     [['auth', 'passwordFile'], auth?.passwordFile],
-    ...attach.map((file, index): (typeof files)[number] => [['attach', index], file]),
+    ...attach.map((file, index): (typeof fieldPathsAndFiles)[number] => [['attach', index], file]),
   ];
-  for (const [fieldPath, file] of files) {
+  for (const [fieldPath, file] of fieldPathsAndFiles) {
     if (file !== undefined && !isCanonicalRelativePath(file)) {
       findings.push({
         path: fieldPath,
@@ -157,7 +159,7 @@ function findRuleViolations(
 }
 
 export function invalidDefinitionError(findings: readonly Finding[]): PlatformError {
-  const problems = findings.map(({ path: at, message }) => ({ path: formatPath(at), message }));
+  const problems = findings.map(({ path: fieldPath, message }) => ({ path: formatPath(fieldPath), message }));
   return new PlatformError(
     'cluster.invalid',
     ['The cluster definition is invalid:', ...problems.map((each) => `  ${formatProblem(each)}`)].join('\n'),
@@ -166,6 +168,6 @@ export function invalidDefinitionError(findings: readonly Finding[]): PlatformEr
 }
 
 let cachedSchema: JsonSchema | undefined;
-function getJsonSchema(): JsonSchema {
+function getClusterRequestJsonSchema(): JsonSchema {
   return (cachedSchema ??= z.toJSONSchema(clusterRequestSchema, { io: 'input' }) as JsonSchema);
 }

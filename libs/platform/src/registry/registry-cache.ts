@@ -34,11 +34,16 @@ export function encodeEntry({ version, sealed: rawEnvelope }: RegistryEntry): st
 
 /** @returns undefined for a malformed entry */
 function decodeEntry(field: string, text: string): RegistryEntry | undefined {
-  const slash = field.indexOf('/');
-  if (slash < 1) return undefined;
+  const slashIndex = field.indexOf('/');
+  if (slashIndex < 1) return undefined;
   try {
     const { version, sealed: rawEnvelope } = cachedEntrySchema.parse(JSON.parse(text));
-    return { store: field.slice(0, slash), name: field.slice(slash + 1), version, sealed: rawEnvelope };
+    return {
+      store: field.slice(0, slashIndex),
+      name: field.slice(slashIndex + 1),
+      version,
+      sealed: rawEnvelope,
+    };
   } catch {
     return undefined;
   }
@@ -105,24 +110,26 @@ export function createRegistryCache({
     find: (name, stores) =>
       withCacheTimeout(async () => {
         if (stores.length === 0) return { entries: [], unread: [] };
-        const fields = stores.map((store) => toCacheField({ store, name }));
-        const [texts, uncachedStores] = await Promise.all([
-          client.hmget(registryKey, ...fields),
+        const hashFieldNames = stores.map((store) => toCacheField({ store, name }));
+        const [encodedEntries, uncachedStores] = await Promise.all([
+          client.hmget(registryKey, ...hashFieldNames),
           listUncachedStores(stores),
         ]);
         return {
-          entries: texts.flatMap((text, index) => parseCachedEntry(fields[index]!, text)),
+          entries: encodedEntries.flatMap((text, index) => parseCachedEntry(hashFieldNames[index]!, text)),
           unread: uncachedStores,
         };
       }),
     listEntries: (stores) =>
       withCacheTimeout(async () => {
-        const [fields, uncachedStores] = await Promise.all([
+        const [encodedEntriesByField, uncachedStores] = await Promise.all([
           client.hgetall(registryKey),
           listUncachedStores(stores),
         ]);
         return {
-          entries: Object.entries(fields).flatMap(([field, text]) => parseCachedEntry(field, text)),
+          entries: Object.entries(encodedEntriesByField).flatMap(([field, text]) =>
+            parseCachedEntry(field, text),
+          ),
           unread: uncachedStores,
         };
       }),
@@ -132,14 +139,14 @@ export function createRegistryCache({
       }),
     compareAndSwap: (oldEntry, entry) =>
       withCacheTimeout(async () => {
-        const value = entry === undefined ? '' : encodeEntry(entry);
+        const encodedEntryOrEmpty = entry === undefined ? '' : encodeEntry(entry);
         await client.eval(
           COMPARE_AND_SWAP_SCRIPT,
           1,
           registryKey,
           toCacheField(oldEntry),
           oldEntry.raw,
-          value,
+          encodedEntryOrEmpty,
         );
       }),
     markStoreCached: (store) =>

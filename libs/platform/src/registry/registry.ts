@@ -93,12 +93,12 @@ class Registry implements ClusterRegistry {
   async get(name: string): Promise<RegisteredCluster | undefined> {
     const configuredCluster = this.#findClusterInConfigFile(name);
     if (configuredCluster !== undefined) return configuredCluster;
-    const { uncachedStores: unreadStores, outdatedStores } = await this.#refreshFromRedis(
+    const { uncachedStores: storesNotCachedInRedis, outdatedStores } = await this.#refreshFromRedis(
       () => this.#cache.find(name, this.#stores.names),
       (store) => [this.#knownDefinitions.get(store, name)].filter((entry) => entry !== undefined),
     );
     if (this.#knownDefinitions.findByName(name).length === 0)
-      await this.#syncStoresForLookup([...unreadStores, ...outdatedStores]);
+      await this.#syncStoresForLookup([...storesNotCachedInRedis, ...outdatedStores]);
     else void this.#syncStores(this.#excludeRecentlyFailedStores(outdatedStores));
     const entriesWithName = this.#knownDefinitions.findByName(name);
     for (const entry of entriesWithName) {
@@ -124,11 +124,11 @@ class Registry implements ClusterRegistry {
       clusterByName(store, ring, cluster.name),
       cluster.version + 1,
     );
-    const payload = readSecretsPayload(storedDefinition?.definition);
+    const encryptedSecretsPayload = readSecretsPayload(storedDefinition?.definition);
     const cipher = new SecretsCipher(ring, this.#credentialsKeyFile);
     return {
-      credentials: cipher.decryptCredentials(cluster, payload),
-      attachments: cipher.extractAttachments(cluster, payload),
+      credentials: cipher.decryptCredentials(cluster, encryptedSecretsPayload),
+      attachments: cipher.extractAttachments(cluster, encryptedSecretsPayload),
     };
   }
 
@@ -153,7 +153,7 @@ class Registry implements ClusterRegistry {
   }
 
   async list(): Promise<RegisteredCluster[]> {
-    const { uncachedStores: unreadStores, outdatedStores } = await this.#refreshFromRedis(
+    const { uncachedStores: storesNotCachedInRedis, outdatedStores } = await this.#refreshFromRedis(
       async () => {
         const cachedRegistry = await this.#cache.listEntries(this.#stores.names);
         for (const store of this.#stores.names)
@@ -163,7 +163,7 @@ class Registry implements ClusterRegistry {
       (store) => this.#knownDefinitions.listForStore(store),
     );
     await waitBriefly(
-      this.#syncStores(this.#excludeRecentlyFailedStores([...unreadStores, ...outdatedStores])),
+      this.#syncStores(this.#excludeRecentlyFailedStores([...storesNotCachedInRedis, ...outdatedStores])),
     );
     const clustersByName = new Map<string, RegisteredCluster>();
     for (const name of Object.keys(this.#config.clusters))
@@ -249,18 +249,18 @@ class Registry implements ClusterRegistry {
   }
 
   listProblems(): RegistryProblem[] {
-    const entries = this.#knownDefinitions.listLiveDefinitions();
-    const storeByName = new Map<string, string>();
-    const duplicateNameProblems = entries.flatMap(({ name, store }): RegistryProblem[] => {
-      const firstStore = storeByName.get(name);
-      if (firstStore === undefined) storeByName.set(name, store);
+    const liveDefinitionEntries = this.#knownDefinitions.listLiveDefinitions();
+    const firstStoreByClusterName = new Map<string, string>();
+    const duplicateNameProblems = liveDefinitionEntries.flatMap(({ name, store }): RegistryProblem[] => {
+      const firstStore = firstStoreByClusterName.get(name);
+      if (firstStore === undefined) firstStoreByClusterName.set(name, store);
       if (Object.hasOwn(this.#config.clusters, name))
         return [refusals.shadowedDefinitionProblem(name, store)];
       return firstStore === undefined ? [] : [refusals.duplicateProblem(name, store, firstStore)];
     });
     return [
       ...[...this.#readProblems.values()].flat(),
-      ...this.#openedDefinitions.listProblems(entries),
+      ...this.#openedDefinitions.listProblems(liveDefinitionEntries),
       ...duplicateNameProblems,
     ];
   }
@@ -282,7 +282,7 @@ class Registry implements ClusterRegistry {
   ): Promise<Missing> {
     try {
       await this.#flushToRedis();
-      const { entries, unread } = await queryCache();
+      const { entries, unread: storesNotCachedInRedis } = await queryCache();
       for (const entry of entries) {
         const knownEntry = this.#knownDefinitions.get(entry.store, entry.name);
         if (entry.version < (knownEntry?.version ?? 0)) continue;
@@ -292,13 +292,14 @@ class Registry implements ClusterRegistry {
           labels: entry.version === knownEntry?.version ? knownEntry.labels : undefined,
         });
       }
-      const cachedVersions = new Map(entries.map((entry) => [toCacheField(entry), entry.version]));
+      const redisVersionsByField = new Map(entries.map((entry) => [toCacheField(entry), entry.version]));
       const isNewerThanInRedis = (entry: RegistryEntry): boolean =>
-        entry.version > (cachedVersions.get(toCacheField(entry)) ?? 0);
+        entry.version > (redisVersionsByField.get(toCacheField(entry)) ?? 0);
       const outdatedStores = this.#stores.names.filter(
-        (store) => !unread.includes(store) && listCoveredEntries(store).some(isNewerThanInRedis),
+        (store) =>
+          !storesNotCachedInRedis.includes(store) && listCoveredEntries(store).some(isNewerThanInRedis),
       );
-      return { uncachedStores: unread, outdatedStores };
+      return { uncachedStores: storesNotCachedInRedis, outdatedStores };
     } catch (error) {
       if (!isJobsError(error) || !error.retryable) throw error;
       // Redis is unavailable. Use the remembered entries, and read the stores that this process has never
@@ -336,10 +337,13 @@ class Registry implements ClusterRegistry {
    * so that a long outage does not delay every lookup.
    */
   async #syncStoresForLookup(stores: readonly string[]): Promise<void> {
-    const dueStores = this.#excludeRecentlyFailedStores(stores);
-    const failedStores = dueStores.filter((store) => this.#failedAt.has(store));
-    const otherStores = dueStores.filter((store) => !this.#failedAt.has(store));
-    await Promise.all([this.#syncStores(otherStores), waitBriefly(this.#syncStores(failedStores))]);
+    const storesToSync = this.#excludeRecentlyFailedStores(stores);
+    const previouslyFailedStores = storesToSync.filter((store) => this.#failedAt.has(store));
+    const storesWithoutFailure = storesToSync.filter((store) => !this.#failedAt.has(store));
+    await Promise.all([
+      this.#syncStores(storesWithoutFailure),
+      waitBriefly(this.#syncStores(previouslyFailedStores)),
+    ]);
   }
 
   /** Never rejects. A store's error is recorded as one of its problems. */
@@ -358,13 +362,13 @@ class Registry implements ClusterRegistry {
   async #syncStore(store: string): Promise<void> {
     try {
       const openedStore = await this.#stores.open(store, 'read');
-      const problems = await syncDefinitionsFromStore(
+      const definitionReadProblems = await syncDefinitionsFromStore(
         openedStore,
         this.#cache,
         this.#knownDefinitions,
         this.#warn,
       );
-      this.#readProblems.set(store, problems);
+      this.#readProblems.set(store, definitionReadProblems);
       this.#loadedStores.add(store);
       this.#failedAt.delete(store);
     } catch (error) {

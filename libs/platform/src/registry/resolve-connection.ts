@@ -47,14 +47,14 @@ export async function resolveConnection(
   endpoints.forEach(parseEndpoint);
   if (definition.storedSecrets?.credentials !== undefined && options.credentials === undefined)
     throw unreadableSecretError(definition.name, 'its stored credentials');
-  const { password: _, ...pem } = options.credentials ?? {};
+  const { password: _, ...storedTlsPems } = options.credentials ?? {};
   const resolveSecretPath = async (file: string): Promise<string> =>
     origin === 'configuration' ? file : resolveFileInSecretsFolder(secretsFolder, file, definition);
   return {
     endpoints,
     onlyEndpoints,
     allowedEndpoints,
-    tls: tls === undefined ? undefined : { ...(await resolveTls(tls, resolveSecretPath)), ...pem },
+    tls: tls === undefined ? undefined : { ...(await resolveTls(tls, resolveSecretPath)), ...storedTlsPems },
     auth: auth === undefined ? undefined : await resolveAuth(definition, auth, resolveSecretPath, options),
   };
 }
@@ -71,13 +71,13 @@ export async function resolveAttachments(
 ): Promise<readonly string[]> {
   const { name, attach = [], origin } = definition;
   if (origin === 'configuration') return attach;
-  const files: string[] = [];
-  for (const attachment of attach) {
-    const file = await resolveFileInSecretsFolder(secretsFolder, attachment, definition);
+  const resolvedPaths: string[] = [];
+  for (const relativePath of attach) {
+    const file = await resolveFileInSecretsFolder(secretsFolder, relativePath, definition);
     if (!(await stat(file)).isFile()) throw unreadableSecretError(name, `a regular file at ${file}`);
-    files.push(file);
+    resolvedPaths.push(file);
   }
-  return files;
+  return resolvedPaths;
 }
 
 type Find = (file: string) => Promise<string>;
@@ -140,28 +140,28 @@ const SECRET_MOUNT_RETRY_MS = 60_000;
 async function resolveFileInSecretsFolder(
   folder: string,
   file: string,
-  { name: cluster, secretsFolder: clusterFolder }: Pick<ConnectionFields, 'name' | 'secretsFolder'>,
+  { name: cluster, secretsFolder: allowedSubfolder }: Pick<ConnectionFields, 'name' | 'secretsFolder'>,
 ): Promise<string> {
   const outsideFolderError = (): PlatformError =>
     new PlatformError(
       'secret.outside-folder',
-      `The definition of the cluster ${JSON.stringify(cluster)} names a file outside of the folder for ${clusterFolder === undefined ? '' : 'its '}secrets: ${absolutePath}`,
+      `The definition of the cluster ${JSON.stringify(cluster)} names a file outside of the folder for ${allowedSubfolder === undefined ? '' : 'its '}secrets: ${absolutePath}`,
       {
         advice:
-          clusterFolder === undefined
+          allowedSubfolder === undefined
             ? 'Put the file below secrets.folder, and name it relative to that.'
             : 'Put the file below the secretsFolder of the API key that registers the cluster.',
-        context: { cluster, file, folder, own: clusterFolder },
+        context: { cluster, file, folder, own: allowedSubfolder },
       },
     );
   const absolutePath = path.resolve(folder, file);
-  const allowedFolder = path.resolve(folder, clusterFolder ?? '');
+  const allowedFolder = path.resolve(folder, allowedSubfolder ?? '');
   if (path.isAbsolute(file) || !isInsideFolder(absolutePath, allowedFolder)) throw outsideFolderError();
   let realPath: string;
-  let root: string;
+  let realSecretsFolder: string;
   let realAllowedFolder: string;
   try {
-    [root, realAllowedFolder] = await Promise.all([realpath(folder), realpath(allowedFolder)]);
+    [realSecretsFolder, realAllowedFolder] = await Promise.all([realpath(folder), realpath(allowedFolder)]);
     // Continue from the resolved folder, because Kubernetes can repoint the folder's link at any time.
     realPath = await realpath(path.join(realAllowedFolder, path.relative(allowedFolder, absolutePath)));
   } catch (cause) {
@@ -170,7 +170,7 @@ async function resolveFileInSecretsFolder(
       retryAfterMs: SECRET_MOUNT_RETRY_MS,
     });
   }
-  if (!isInsideFolder(realPath, root) || !isInsideFolder(realPath, realAllowedFolder))
+  if (!isInsideFolder(realPath, realSecretsFolder) || !isInsideFolder(realPath, realAllowedFolder))
     throw outsideFolderError();
   // Return the unresolved path, so that rotated certificates are picked up.
   return absolutePath;

@@ -58,16 +58,16 @@ export class SecretsCipher {
       throw invalidAttachmentsError('has two files with the same name.');
     if (sumNumbers(files.map(({ content }) => Buffer.byteLength(content, 'base64'))) > MAX_ATTACHMENT_BYTES)
       throw invalidAttachmentsError(`has more than ${MAX_ATTACHMENT_BYTES / 1024} KiB in total.`);
-    const attachments = files.map(({ name, content }) => {
+    const encryptedAttachments = files.map(({ name, content }) => {
       const bytes = Buffer.from(content, 'base64');
       const ciphertext = encryptOwnerOnlyAttachment(this.#ring, this.#ring.getClusterId(cluster), bytes);
       return { name, size: bytes.length, encrypted: ciphertext };
     });
-    if (sumNumbers(attachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
+    if (sumNumbers(encryptedAttachments.map(({ encrypted }) => encrypted.length)) > MAX_ENCRYPTED_BYTES)
       throw invalidAttachmentsError(
         `has more than ${MAX_ENCRYPTED_BYTES / 1024} KiB in total after compression.`,
       );
-    return attachments;
+    return encryptedAttachments;
   }
 
   /** @returns the summary for the signed definition and the ciphertext to store beside it; neither if there is nothing to store */
@@ -76,42 +76,49 @@ export class SecretsCipher {
     credentials: Credentials,
     attachments: readonly EncryptedAttachment[],
   ): { storedSecrets?: StoredSecrets; payload?: SecretsPayload } {
-    const fields = CREDENTIAL_FIELDS.filter((field) => credentials[field] !== undefined);
-    if (fields.length === 0 && attachments.length === 0) return {};
-    const payload: SecretsPayload = {};
+    const presentCredentialFields = CREDENTIAL_FIELDS.filter((field) => credentials[field] !== undefined);
+    if (presentCredentialFields.length === 0 && attachments.length === 0) return {};
+    const ciphertextsByDigest: SecretsPayload = {};
     const addToPayload = (bytes: Uint8Array): string => {
       const digest = hash('sha256', bytes, 'hex');
-      payload[digest] = Buffer.from(bytes).toString('base64');
+      ciphertextsByDigest[digest] = Buffer.from(bytes).toString('base64');
       return digest;
     };
-    const storedSecrets: StoredSecrets = {
+    const secretsMetadata: StoredSecrets = {
       attachments: attachments.map(({ name, size, encrypted }) => ({
         name,
         size,
         sha256: addToPayload(encrypted),
       })),
     };
-    if (fields.length > 0) {
+    if (presentCredentialFields.length > 0) {
       const { epoch } = this.#ring;
-      const key = this.#buildEncryptionParams(definition, epoch, this.#readExtraSecrets()[0]);
-      const sha256 = addToPayload(encryptEtcdCredentials(key, Buffer.from(JSON.stringify(credentials))));
+      const encryptionParams = this.#buildEncryptionParams(definition, epoch, this.#readExtraSecrets()[0]);
+      const credentialsCiphertextDigest = addToPayload(
+        encryptEtcdCredentials(encryptionParams, Buffer.from(JSON.stringify(credentials))),
+      );
       const certificateExpiresAt =
         credentials.cert && new X509Certificate(credentials.cert).validToDate.toISOString();
-      storedSecrets.credentials = { fields, epoch, sha256, certificateExpiresAt };
+      secretsMetadata.credentials = {
+        fields: presentCredentialFields,
+        epoch,
+        sha256: credentialsCiphertextDigest,
+        certificateExpiresAt,
+      };
     }
-    return { storedSecrets, payload };
+    return { storedSecrets: secretsMetadata, payload: ciphertextsByDigest };
   }
 
   /** @throws PlatformError `credentials.unreadable`; KlosetStoreError `key.needs-writer`, `key.epoch` */
   decryptCredentials(definition: ClusterDefinition, payload: SecretsPayload): Credentials {
-    const storedCredentials = definition.storedSecrets?.credentials;
-    if (storedCredentials === undefined) return {};
-    const ciphertext = readVerifiedSecret(definition, payload, storedCredentials.sha256);
+    const credentialsMetadata = definition.storedSecrets?.credentials;
+    if (credentialsMetadata === undefined) return {};
+    const ciphertext = readVerifiedCiphertext(definition, payload, credentialsMetadata.sha256);
     // Credentials that were stored before the key file was configured have no extra secret.
     for (const extraSecret of [...this.#readExtraSecrets(), undefined]) {
       try {
         const plaintext = decryptEtcdCredentials(
-          this.#buildEncryptionParams(definition, storedCredentials.epoch, extraSecret),
+          this.#buildEncryptionParams(definition, credentialsMetadata.epoch, extraSecret),
           ciphertext,
         );
         return JSON.parse(Buffer.from(plaintext).toString()) as Credentials;
@@ -131,7 +138,7 @@ export class SecretsCipher {
     return (definition.storedSecrets?.attachments ?? []).map(({ name, size, sha256 }) => ({
       name,
       size,
-      encrypted: readVerifiedSecret(definition, payload, sha256),
+      encrypted: readVerifiedCiphertext(definition, payload, sha256),
     }));
   }
 
@@ -156,8 +163,9 @@ export class SecretsCipher {
    */
   #readExtraSecrets(): string[] {
     if (this.#keyFile === undefined) return [];
-    const lines = readSecretSync(this.#keyFile, 'definitions.credentialsKeyFile').match(/\S.*\S|\S/g) ?? [];
-    if (lines.length > 0 && lines.every((line) => line.length >= 32)) return lines;
+    const secretLines =
+      readSecretSync(this.#keyFile, 'definitions.credentialsKeyFile').match(/\S.*\S|\S/g) ?? [];
+    if (secretLines.length > 0 && secretLines.every((line) => line.length >= 32)) return secretLines;
     throw new PlatformError(
       'secret.unreadable',
       'Each line of definitions.credentialsKeyFile must be a secret of at least 32 characters.',
@@ -170,9 +178,13 @@ export class SecretsCipher {
  * Returns one ciphertext from the payload after checking its SHA-256. The definition's signature covers these digests,
  * but not the payload itself.
  */
-function readVerifiedSecret(definition: ClusterDefinition, payload: SecretsPayload, sha256: string): Buffer {
-  const bytes = Buffer.from(payload[sha256] ?? '', 'base64');
-  if (hash('sha256', bytes, 'hex') === sha256) return bytes;
+function readVerifiedCiphertext(
+  definition: ClusterDefinition,
+  payload: SecretsPayload,
+  sha256: string,
+): Buffer {
+  const ciphertext = Buffer.from(payload[sha256] ?? '', 'base64');
+  if (hash('sha256', ciphertext, 'hex') === sha256) return ciphertext;
   throw unreadableCredentialsError(
     definition,
     'do not match its signed definition',

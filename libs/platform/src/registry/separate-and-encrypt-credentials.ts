@@ -33,22 +33,26 @@ export async function splitDefinitionAndEncryptSecrets(
   previousEnvelope: unknown,
   cipher: SecretsCipher,
 ): Promise<PreparedDefinition> {
-  const { credentials: givenCredentials, attachments: files, ...plainFields } = request;
+  const { credentials: givenCredentials, attachments: givenAttachments, ...plainFields } = request;
   const previousDefinition = tryParsePreviousDefinition(previousEnvelope);
-  const oldPayload = readSecretsPayload(previousEnvelope);
+  const previousEncryptedSecrets = readSecretsPayload(previousEnvelope);
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(request, author),
     givenCredentials,
     previousDefinition && {
       definition: previousDefinition,
-      decrypt: () => cipher.decryptCredentials(previousDefinition, oldPayload),
+      decrypt: () => cipher.decryptCredentials(previousDefinition, previousEncryptedSecrets),
     },
   );
-  const attachments =
-    files === undefined && previousDefinition !== undefined
-      ? cipher.extractAttachments(previousDefinition, oldPayload)
-      : cipher.encryptAttachments(definition, files ?? []);
-  const { storedSecrets, payload } = cipher.buildEncryptedPayload(definition, credentials, attachments);
+  const encryptedAttachments =
+    givenAttachments === undefined && previousDefinition !== undefined
+      ? cipher.extractAttachments(previousDefinition, previousEncryptedSecrets)
+      : cipher.encryptAttachments(definition, givenAttachments ?? []);
+  const { storedSecrets, payload } = cipher.buildEncryptedPayload(
+    definition,
+    credentials,
+    encryptedAttachments,
+  );
   const definitionToSign = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
   // Validate again, because some rules also involve the attachments that were kept from the previous definition.
   parseDefinition(definitionToSign, author);

@@ -53,9 +53,9 @@ export async function listUnsignedDefinitions(
   ring: KeyRing,
   keys: readonly KeyObject[],
 ): Promise<UnsignedDefinition[]> {
-  const ids = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
+  const clusterIds = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
   const unsignedDefinitions: UnsignedDefinition[] = [];
-  for (const id of ids) {
+  for (const id of clusterIds) {
     const storedDefinition = await readClusterDefinition(clusterById(store, ring, id));
     const unsignedDefinition =
       storedDefinition === undefined ? undefined : toUnsignedDefinition(storedDefinition, ring, keys);
@@ -65,7 +65,7 @@ export async function listUnsignedDefinitions(
 }
 
 function toUnsignedDefinition(
-  { name, number, created, definition: rawEnvelope }: StoredDefinition,
+  { name, number: versionNumber, created, definition: rawEnvelope }: StoredDefinition,
   ring: KeyRing,
   keys: readonly KeyObject[],
 ): UnsignedDefinition | undefined {
@@ -77,7 +77,7 @@ function toUnsignedDefinition(
     );
     return reviewedFields === undefined
       ? undefined
-      : { name, number, created, reach: reviewedFields, rawEnvelope };
+      : { name, number: versionNumber, created, reach: reviewedFields, rawEnvelope };
   } catch (error) {
     // Skip a definition that needs a newer key epoch, because only a holder of that key can sign it.
     if (!(error instanceof KlosetStoreError)) throw error;
@@ -91,10 +91,10 @@ function toUnsignedDefinition(
  * @returns the new number
  * @throws KlosetStoreError `store.conflict` if the definition has changed since
  */
-export async function signDefinition(
+export async function signAndStoreDefinition(
   store: Store,
   ring: KeyRing,
-  { name, number, rawEnvelope }: UnsignedDefinition,
+  { name, number: versionNumber, rawEnvelope }: UnsignedDefinition,
   key: KeyObject,
   now: Date,
 ): Promise<number> {
@@ -106,6 +106,6 @@ export async function signDefinition(
       payload: readSecretsPayload(rawEnvelope),
     }),
     now,
-    number,
+    versionNumber,
   );
 }

@@ -29,7 +29,7 @@ import { type DefinitionEnvelope, readSecretsPayload, buildSignedEnvelope } from
 import { toEditableDefinition } from './parse-definition.ts';
 import { createRegistryCache } from './registry-cache.ts';
 import { SecretsCipher } from './secrets-cipher.ts';
-import { signDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
+import { signAndStoreDefinition, listUnsignedDefinitions } from './sign-definitions.ts';
 
 await describeWith(requireRedis(), 'stored credentials and attachments', (program) => {
   let server: RedisServer;
@@ -202,7 +202,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const keys = parseDefinitionKeys(signingKey, publicKey);
     const { store, ring } = await openCluster();
     const [unsigned] = await listUnsignedDefinitions(store, ring, keys.known);
-    await signDefinition(store, ring, unsigned!, keys.signing!, new Date());
+    await signAndStoreDefinition(store, ring, unsigned!, keys.signing!, new Date());
     expect((await read(place.newRegistry({ definitionKeys: keys }))).credentials).toEqual(credentials);
   });
 

@@ -28,37 +28,39 @@ export async function syncDefinitionsFromStore(
   knownDefinitions: KnownDefinitions,
   warn: (sentence: string) => void,
 ): Promise<readonly RegistryProblem[]> {
-  const store = openedStore.config.name;
-  const cachedEntries = await readCachedEntries(store, cache, warn);
-  const rememberedEntries = new Map(knownDefinitions.listForStore(store).map((entry) => [entry.name, entry]));
+  const storeName = openedStore.config.name;
+  const redisEntriesByName = await readCachedEntries(storeName, cache, warn);
+  const inMemoryEntriesBeforeSync = new Map(
+    knownDefinitions.listForStore(storeName).map((entry) => [entry.name, entry]),
+  );
   const { entries, problems } = await readStoreDefinitions(openedStore);
-  const entriesByName = new Map(entries.map((entry) => [entry.name, entry]));
+  const storeEntriesByName = new Map(entries.map((entry) => [entry.name, entry]));
 
   // A higher cached version means either a concurrent write or a restored store. Reading again decides which.
   const namesToReread = new Set(
-    [...rememberedEntries.values(), ...(cachedEntries?.values() ?? [])].flatMap(({ name, version }) =>
-      version > (entriesByName.get(name)?.version ?? -1) ? [name] : [],
+    [...inMemoryEntriesBeforeSync.values(), ...(redisEntriesByName?.values() ?? [])].flatMap(
+      ({ name, version }) => (version > (storeEntriesByName.get(name)?.version ?? -1) ? [name] : []),
     ),
   );
   for (const name of namesToReread) {
     const { entry } = await rereadClusterEntry(openedStore, name);
-    if (entry === undefined) entriesByName.delete(name);
-    else entriesByName.set(name, entry);
+    if (entry === undefined) storeEntriesByName.delete(name);
+    else storeEntriesByName.set(name, entry);
   }
 
-  for (const name of new Set([...entriesByName.keys(), ...rememberedEntries.keys()])) {
-    const currentEntry = knownDefinitions.get(store, name);
-    if (currentEntry !== rememberedEntries.get(name)) continue;
-    const entry = entriesByName.get(name);
-    if (entry === undefined) knownDefinitions.delete(store, name);
+  for (const name of new Set([...storeEntriesByName.keys(), ...inMemoryEntriesBeforeSync.keys()])) {
+    const currentInMemoryEntry = knownDefinitions.get(storeName, name);
+    if (currentInMemoryEntry !== inMemoryEntriesBeforeSync.get(name)) continue;
+    const entry = storeEntriesByName.get(name);
+    if (entry === undefined) knownDefinitions.delete(storeName, name);
     else knownDefinitions.set(entry);
   }
-  if (cachedEntries !== undefined) {
+  if (redisEntriesByName !== undefined) {
     try {
-      await updateRedisCache(cache, cachedEntries, entriesByName);
-      await cache.markStoreCached(store);
+      await updateRedisCache(cache, redisEntriesByName, storeEntriesByName);
+      await cache.markStoreCached(storeName);
     } catch (error) {
-      warnOnRedisErrorOrRethrow(error, store, warn);
+      warnOnRedisErrorOrRethrow(error, storeName, warn);
     }
   }
   return problems;
@@ -66,18 +68,18 @@ export async function syncDefinitionsFromStore(
 
 async function updateRedisCache(
   cache: RegistryCache,
-  cachedEntries: ReadonlyMap<string, CachedEntry>,
-  entriesByName: ReadonlyMap<string, RegistryEntry>,
+  redisEntriesByName: ReadonlyMap<string, CachedEntry>,
+  storeEntriesByName: ReadonlyMap<string, RegistryEntry>,
 ): Promise<void> {
-  for (const entry of entriesByName.values()) {
-    const oldEntry = cachedEntries.get(entry.name);
+  for (const entry of storeEntriesByName.values()) {
+    const oldEntry = redisEntriesByName.get(entry.name);
     if (oldEntry?.raw === encodeEntry(entry)) continue;
     if (oldEntry !== undefined && oldEntry.version > entry.version)
       await cache.compareAndSwap(oldEntry, entry);
     else await cache.putUnlessOutdated(entry);
   }
-  for (const oldEntry of cachedEntries.values())
-    if (!entriesByName.has(oldEntry.name)) await cache.compareAndSwap(oldEntry, undefined);
+  for (const oldEntry of redisEntriesByName.values())
+    if (!storeEntriesByName.has(oldEntry.name)) await cache.compareAndSwap(oldEntry, undefined);
 }
 
 /** The store's entries in Redis, or undefined if Redis is unavailable. */
@@ -115,8 +117,8 @@ async function readStoreDefinitions({
   store,
   ring,
 }: OpenedStore): Promise<{ entries: RegistryEntry[]; problems: RegistryProblem[] }> {
-  const ids = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-  const results = await mapConcurrently(ids, MAX_CONCURRENT_REQUESTS, (id) =>
+  const clusterIds = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
+  const results = await mapConcurrently(clusterIds, MAX_CONCURRENT_REQUESTS, (id) =>
     readClusterEntry(config.name, clusterById(store, ring, id)),
   );
   return {
@@ -139,21 +141,31 @@ export async function readClusterEntry(
   try {
     const storedDefinition = await readClusterDefinition(cluster);
     if (storedDefinition === undefined) return {};
-    const { name, number, definition, removed: isRemoved, unreadable: newerUnreadable } = storedDefinition;
+    const {
+      name,
+      number: versionNumber,
+      definition: rawEnvelope,
+      removed: isRemoved,
+      unreadable: unreadableNewerVersions,
+    } = storedDefinition;
     const problem =
-      newerUnreadable.length === 0
+      unreadableNewerVersions.length === 0
         ? undefined
         : buildUnreadableProblem(
             name,
-            `configuration ${newerUnreadable.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
+            `configuration ${unreadableNewerVersions.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
           );
     // A CLI backup stores only the cluster's name, without a definition.
-    if (!isRemoved && definition === undefined) return { problem };
-    const previousDefinition = isRemoved ? await readClusterDefinition(cluster, number) : undefined;
+    if (!isRemoved && rawEnvelope === undefined) return { problem };
+    const definitionBeforeRemoval = isRemoved
+      ? await readClusterDefinition(cluster, versionNumber)
+      : undefined;
     const labels =
-      previousDefinition === undefined ? {} : { labels: readUnverifiedLabels(previousDefinition.definition) };
+      definitionBeforeRemoval === undefined
+        ? {}
+        : { labels: readUnverifiedLabels(definitionBeforeRemoval.definition) };
     return {
-      entry: { store, name, version: number, sealed: withoutSecretsPayload(definition), ...labels },
+      entry: { store, name, version: versionNumber, sealed: withoutSecretsPayload(rawEnvelope), ...labels },
       problem,
     };
   } catch (error) {

@@ -71,13 +71,13 @@ export class KnownDefinitions {
    * removal, takes precedence.
    */
   isReplicatedDefinition({ store, name, sealed: rawEnvelope }: RegistryEntry): boolean {
-    const originalStore = readOriginalStoreName(rawEnvelope);
-    if (originalStore === store) return false;
+    const homeStoreName = readOriginalStoreName(rawEnvelope);
+    if (homeStoreName === store) return false;
     const replicationSources = this.#listReplicationSources(store);
     const homeStoreEntries =
-      originalStore === undefined ? undefined : this.#entriesByStore.get(originalStore);
+      homeStoreName === undefined ? undefined : this.#entriesByStore.get(homeStoreName);
     if (homeStoreEntries !== undefined)
-      return homeStoreEntries.has(name) || replicationSources.includes(originalStore!);
+      return homeStoreEntries.has(name) || replicationSources.includes(homeStoreName!);
     // The home store has been renamed in the configuration.
     return replicationSources.some(
       (source) =>
@@ -113,13 +113,13 @@ export class OpenedDefinitions {
   async verifyAndParse(entry: RegistryEntry): Promise<RegisteredCluster | undefined> {
     const cacheKey = toCacheField(entry);
     const encodedEntry = encodeEntry(entry);
-    const previousDefinition = this.#openedDefinitions.get(cacheKey);
-    const result =
-      previousDefinition?.text === encodedEntry
-        ? previousDefinition.result
+    const cachedVerification = this.#openedDefinitions.get(cacheKey);
+    const clusterOrProblem =
+      cachedVerification?.text === encodedEntry
+        ? cachedVerification.result
         : await this.#verifyAndParseEntry(entry);
-    this.#openedDefinitions.set(cacheKey, { text: encodedEntry, result });
-    return 'kind' in result ? undefined : result;
+    this.#openedDefinitions.set(cacheKey, { text: encodedEntry, result: clusterOrProblem });
+    return 'kind' in clusterOrProblem ? undefined : clusterOrProblem;
   }
 
   /** Like `verifyAndParse`, but skips verification if the store key is unavailable. Use it only for display. */
@@ -128,19 +128,19 @@ export class OpenedDefinitions {
       return await this.verifyAndParse(entry);
     } catch (error) {
       if (!isKlosetError(error)) throw error;
-      const result = parseRegistryEntry(entry, readUnverifiedDefinition(entry.sealed), undefined);
-      return 'kind' in result ? undefined : result;
+      const clusterOrProblem = parseRegistryEntry(entry, readUnverifiedDefinition(entry.sealed), undefined);
+      return 'kind' in clusterOrProblem ? undefined : clusterOrProblem;
     }
   }
 
   /** The recorded problems of the entries that have not changed since they were opened. */
   listProblems(entries: readonly RegistryEntry[]): RegistryProblem[] {
     return entries.flatMap((entry) => {
-      const openedDefinition = this.#openedDefinitions.get(toCacheField(entry));
-      return openedDefinition !== undefined &&
-        openedDefinition.text === encodeEntry(entry) &&
-        'kind' in openedDefinition.result
-        ? [openedDefinition.result]
+      const cachedVerification = this.#openedDefinitions.get(toCacheField(entry));
+      return cachedVerification !== undefined &&
+        cachedVerification.text === encodeEntry(entry) &&
+        'kind' in cachedVerification.result
+        ? [cachedVerification.result]
         : [];
     });
   }

@@ -52,17 +52,22 @@ export async function planRetention(
   if (rules === undefined) return undefined;
   const schedule = definition?.store === store ? definition.schedule : undefined;
   const intervalMs = schedule === undefined ? undefined : computeShortestIntervalMs(schedule);
-  const plan = await planForget(cluster, { rules, every: intervalMs, signal });
-  const pendingIds = await findSnapshotsAwaitingReplication(
+  const planIgnoringReplication = await planForget(cluster, { rules, every: intervalMs, signal });
+  const idsAwaitingReplication = await findSnapshotsAwaitingReplication(
     context,
     { store, definition, every: intervalMs },
-    plan,
+    planIgnoringReplication,
     signal,
   );
-  if (pendingIds.size === 0) return { rules, plan };
+  if (idsAwaitingReplication.size === 0) return { rules, plan: planIgnoringReplication };
   return {
     rules,
-    plan: await planForget(cluster, { rules, every: intervalMs, wantedElsewhere: pendingIds, signal }),
+    plan: await planForget(cluster, {
+      rules,
+      every: intervalMs,
+      wantedElsewhere: idsAwaitingReplication,
+      signal,
+    }),
   };
 }
 
@@ -84,30 +89,34 @@ async function findSnapshotsAwaitingReplication(
   { cluster, decisions }: Pick<ForgetPlan, 'cluster' | 'decisions'>,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  const pendingIds = new Set<string>();
+  const idsAwaitingReplication = new Set<string>();
   const expiringIds = decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-  if (expiringIds.length === 0) return pendingIds;
-  for (const target of config.stores[store]!.replicateTo) {
-    const targetSnapshots = new Map<string, Candidate>();
-    const { storage } = await stores.openWithoutKey(target);
+  if (expiringIds.length === 0) return idsAwaitingReplication;
+  for (const targetStoreName of config.stores[store]!.replicateTo) {
+    const targetCandidatesById = new Map<string, Candidate>();
+    const { storage } = await stores.openWithoutKey(targetStoreName);
     for await (const { name, modified } of storage.list(`${clusterPrefix(cluster.id)}snapshots/`, {
       signal,
     })) {
       const { id } = parseObjectName(name);
       // The target is opened without a key, so the snapshot's proof cannot be read and it counts as unverified.
-      targetSnapshots.set(id, { id, time: parseIdTime(id), arrived: modified, retentionRank: 1 });
+      targetCandidatesById.set(id, { id, time: parseIdTime(id), arrived: modified, retentionRank: 1 });
     }
-    const missingIds = expiringIds.filter((id) => !targetSnapshots.has(id));
-    if (missingIds.length === 0) continue;
-    const rules = selectRetentionRules(config, target, definition);
-    for (const { snapshot } of decisions) targetSnapshots.set(snapshot.id, toRetentionCandidate(snapshot));
-    const keptInTarget =
-      rules === undefined
+    const expiringIdsMissingInTarget = expiringIds.filter((id) => !targetCandidatesById.has(id));
+    if (expiringIdsMissingInTarget.length === 0) continue;
+    const targetRetentionRules = selectRetentionRules(config, targetStoreName, definition);
+    for (const { snapshot } of decisions)
+      targetCandidatesById.set(snapshot.id, toRetentionCandidate(snapshot));
+    const targetKeepReasonsById =
+      targetRetentionRules === undefined
         ? undefined
-        : chooseSnapshotsToKeep([...targetSnapshots.values()], rules, { every: intervalMs });
-    for (const id of missingIds) if (keptInTarget?.has(id) !== false) pendingIds.add(id);
+        : chooseSnapshotsToKeep([...targetCandidatesById.values()], targetRetentionRules, {
+            every: intervalMs,
+          });
+    for (const id of expiringIdsMissingInTarget)
+      if (targetKeepReasonsById?.has(id) !== false) idsAwaitingReplication.add(id);
   }
-  return pendingIds;
+  return idsAwaitingReplication;
 }
 
 /** Treats the snapshot as if it had arrived in the target on time. */
@@ -135,11 +144,14 @@ export function selectRetentionRules(
   if (retention === undefined || retentionFor.length === 0 || cluster !== undefined) {
     return retentionFor.find(({ labels }) => hasLabels(cluster?.labels ?? {}, labels))?.rules ?? retention;
   }
-  return retentionFor.reduce((mergedRules, { rules }) => mergeRules(mergedRules, rules), retention);
+  return retentionFor.reduce(
+    (mergedRules, { rules }) => mergeRulesKeepingMost(mergedRules, rules),
+    retention,
+  );
 }
 
 /** A policy that keeps everything that either policy keeps. */
-function mergeRules(first: RetentionRules, second: RetentionRules): RetentionRules {
+function mergeRulesKeepingMost(first: RetentionRules, second: RetentionRules): RetentionRules {
   const largerKeepCount = (a = 0, b = 0): number => (a === -1 || b === -1 ? -1 : Math.max(a, b));
   return {
     last: largerKeepCount(first.last, second.last),
@@ -154,9 +166,9 @@ function mergeRules(first: RetentionRules, second: RetentionRules): RetentionRul
 }
 
 function toHours(duration = ''): number {
-  const numbers = ['y', 'm', 'd', 'h'].map((unit) =>
+  const amountsPerUnit = ['y', 'm', 'd', 'h'].map((unit) =>
     Number(new RegExp(`(\\d+)${unit}`).exec(duration)?.[1] ?? 0),
   );
-  const [years, months, days, hours] = numbers as [number, number, number, number];
+  const [years, months, days, hours] = amountsPerUnit as [number, number, number, number];
   return (years * 365.25 + months * 30.5 + days) * 24 + hours;
 }

@@ -57,14 +57,14 @@ export interface Stop {
 
 /** @param drainMs the drain timeout: the delay from aborting the `asked` signal to aborting the `now` signal */
 export function createShutdownController(drainMs: number): Stop {
-  const stopRequest = new AbortController();
+  const stopRequestController = new AbortController();
   const drainTimeoutController = new AbortController();
   return {
-    asked: stopRequest.signal,
+    asked: stopRequestController.signal,
     now: drainTimeoutController.signal,
     requestShutdown() {
-      if (stopRequest.signal.aborted) return;
-      stopRequest.abort();
+      if (stopRequestController.signal.aborted) return;
+      stopRequestController.abort();
       setTimeout(() => drainTimeoutController.abort(), drainMs).unref();
     },
   };

@@ -59,8 +59,9 @@ export async function checkDependencies(
     giveUpAfterMs: TIMEOUT_MS / 3,
     onWarning: (store, sentence) => options.onWarning(`${store}: ${sentence}`),
   });
-  const { api, definitions, webhooks, clusters } = config;
-  const hasDefinitionKeys = (definitions.signingKeyFile ?? definitions.publicKeyFile) !== undefined;
+  const { api, definitions: definitionKeyFiles, webhooks, clusters } = config;
+  const hasDefinitionKeys =
+    (definitionKeyFiles.signingKeyFile ?? definitionKeyFiles.publicKeyFile) !== undefined;
   const checks: (readonly [DependencyResult['kind'], string | undefined, () => Promise<unknown>])[] = [
     ['redis', undefined, () => checkRedis(config)],
     ...(hasDefinitionKeys
@@ -147,22 +148,22 @@ async function checkStoreAndKeys(
   { onWarning }: ReachOptions,
 ): Promise<void> {
   await stores.openWithoutKey(name);
-  for (const purpose of ['backup', 'keep', 'decrypt'] as const)
-    if (stores.hasKeyFor(name, purpose)) await stores.open(name, purpose);
+  for (const keyPurpose of ['backup', 'keep', 'decrypt'] as const)
+    if (stores.hasKeyFor(name, keyPurpose)) await stores.open(name, keyPurpose);
   if (!stores.hasKeyFor(name, 'backup')) return;
   const { ring } = await stores.open(name, 'backup');
-  const onlyCluster = ring.clusterOnly?.name;
-  if (onlyCluster === undefined) return;
-  const otherCluster = Object.values(clusters).find(
-    (cluster) => cluster.store === name && cluster.name !== onlyCluster,
+  const writerKeyClusterName = ring.clusterOnly?.name;
+  if (writerKeyClusterName === undefined) return;
+  const clusterNotCoveredByKey = Object.values(clusters).find(
+    (cluster) => cluster.store === name && cluster.name !== writerKeyClusterName,
   );
-  const problem = `writer key is valid only for the cluster ${JSON.stringify(onlyCluster)}`;
-  if (otherCluster !== undefined) {
-    const message = `Its ${problem}, not for ${JSON.stringify(otherCluster.name)}.`;
+  const keyLimitPhrase = `writer key is valid only for the cluster ${JSON.stringify(writerKeyClusterName)}`;
+  if (clusterNotCoveredByKey !== undefined) {
+    const message = `Its ${keyLimitPhrase}, not for ${JSON.stringify(clusterNotCoveredByKey.name)}.`;
     throw new KlosetError('key.wrong-cluster', message, { advice: WIDER_KEY_NEEDED });
   }
   onWarning(
-    `${name}: its ${problem}, so no other cluster can be registered in this store. ${WIDER_KEY_NEEDED}`,
+    `${name}: its ${keyLimitPhrase}, so no other cluster can be registered in this store. ${WIDER_KEY_NEEDED}`,
   );
 }
 
@@ -181,12 +182,12 @@ async function checkOpenId({
       });
     },
   );
-  const discovery = (await response.json().catch(() => undefined)) as
+  const discoveryDocument = (await response.json().catch(() => undefined)) as
     { readonly issuer?: unknown } | undefined;
-  if (response.ok && discovery?.issuer === issuer) return;
+  if (response.ok && discoveryDocument?.issuer === issuer) return;
   const errorMessage =
-    typeof discovery?.issuer === 'string'
-      ? `The provider calls itself ${discovery.issuer}.`
+    typeof discoveryDocument?.issuer === 'string'
+      ? `The provider calls itself ${discoveryDocument.issuer}.`
       : `${discoveryUrl} is not an OpenID Connect discovery document.`;
   throw new KlosetError('openid.other-issuer', errorMessage, {
     advice: 'Set api.openid.issuer to exactly the issuer that the provider reports.',

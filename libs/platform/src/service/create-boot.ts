@@ -56,19 +56,21 @@ export async function createServiceInfrastructure({
       name: service,
       ...buildRedisTlsOptions(config.redis),
     };
-    return connectWithLogging(log, (onError) => connectRedis({ ...connectionOptions, failFast, onError }));
+    return connectRedisWithLogging(log, (onError) =>
+      connectRedis({ ...connectionOptions, failFast, onError }),
+    );
   };
   const redis = openRedis(false);
-  let fastRedis = runsApi(service) ? openRedis(true) : undefined;
+  let failFastRedis = runsApi(service) ? openRedis(true) : undefined;
   const stores = createStorePool({
     stores: config.stores,
     giveUpAfterMs: config.limits.storeGiveUp,
     cache: toCacheOptions(config.limits),
     ...createStoreMonitoringCallbacks(metrics, log, new FullStores(redis)),
   });
-  const registry = createClusterRegistry({
+  const clusterRegistry = createClusterRegistry({
     config,
-    redis: fastRedis ?? redis,
+    redis: failFastRedis ?? redis,
     stores,
     definitionKeys,
     credentialsKeyFile: config.definitions.credentialsKeyFile,
@@ -87,14 +89,14 @@ export async function createServiceInfrastructure({
     health,
     redis,
     get fastRedis() {
-      return (fastRedis ??= openRedis(true));
+      return (failFastRedis ??= openRedis(true));
     },
     stores,
-    registry,
+    registry: clusterRegistry,
     definitionKeys,
     stop: shutdownController,
     async close() {
-      await Promise.all([redis.close(), fastRedis?.close(), stores.close()]);
+      await Promise.all([redis.close(), failFastRedis?.close(), stores.close()]);
       await telemetry.shutdown();
     },
   };
@@ -128,24 +130,28 @@ const RECONNECT_LOG_INTERVAL_MS = 10_000;
  * Logs when an established Redis connection is lost and when it is back. The first connection is logged by
  * `waitForRedis`.
  */
-function connectWithLogging(
+function connectRedisWithLogging(
   log: Logger,
   connect: (onError: (error: Error) => void) => RedisHandle,
 ): RedisHandle {
-  let state: 'new' | 'ready' | 'lost' = 'new';
-  let loggedAt = -Infinity;
-  const handle = connect((error) => {
-    if (state === 'new' || (state === 'lost' && performance.now() - loggedAt < RECONNECT_LOG_INTERVAL_MS))
+  let connectionState: 'new' | 'ready' | 'lost' = 'new';
+  let lossLoggedAtMs = -Infinity;
+  const redisHandle = connect((error) => {
+    if (
+      connectionState === 'new' ||
+      (connectionState === 'lost' && performance.now() - lossLoggedAtMs < RECONNECT_LOG_INTERVAL_MS)
+    )
       return;
-    state = 'lost';
-    loggedAt = performance.now();
-    log.warn('The connection to Redis is lost. Reconnecting.', { redis: handle.address, error });
+    connectionState = 'lost';
+    lossLoggedAtMs = performance.now();
+    log.warn('The connection to Redis is lost. Reconnecting.', { redis: redisHandle.address, error });
   });
-  handle.client.on('ready', () => {
-    if (state === 'lost') log.info('The connection to Redis is back.', { redis: handle.address });
-    state = 'ready';
+  redisHandle.client.on('ready', () => {
+    if (connectionState === 'lost')
+      log.info('The connection to Redis is back.', { redis: redisHandle.address });
+    connectionState = 'ready';
   });
-  return handle;
+  return redisHandle;
 }
 
 /** Error codes that are normal results and do not count as store errors. */

@@ -25,11 +25,11 @@ const REDIS_FRESH_MS = 1000;
 export function registerReadinessChecks(
   boot: Pick<Boot, 'service' | 'config' | 'health' | 'redis' | 'stores' | 'stop'>,
 ): void {
-  const { config, health, redis, stores, stop } = boot;
+  const { config, health, redis, stores, stop: shutdownController } = boot;
   health.registerReadinessCheck(
     'process',
     () =>
-      stop.asked.aborted
+      shutdownController.asked.aborted
         ? Promise.reject(new Error('The service is shutting down.'))
         : Promise.resolve(undefined),
     { critical: true, freshMs: 0 },
@@ -93,10 +93,10 @@ function withReplicationSources(
   { stores }: Pick<Configuration, 'stores'>,
   targets: readonly string[],
 ): string[] {
-  const sources = Object.values(stores).filter(({ replicateTo }) =>
+  const sourceStoreConfigs = Object.values(stores).filter(({ replicateTo }) =>
     replicateTo.some((target) => targets.includes(target)),
   );
-  return [...new Set([...targets, ...sources.map(({ name }) => name)])];
+  return [...new Set([...targets, ...sourceStoreConfigs.map(({ name }) => name)])];
 }
 
 /** Checks that Redis answers, accepts writes, and is configured not to lose jobs. */

@@ -14,7 +14,13 @@ const POLL_MS = 2000;
  * @returns a function that reloads at once, for SIGHUP
  */
 export function reloadOnChange(
-  { config, live, log, metrics, stop }: Pick<Boot, 'config' | 'live' | 'log' | 'metrics' | 'stop'>,
+  {
+    config,
+    live: liveConfiguration,
+    log,
+    metrics,
+    stop: shutdownController,
+  }: Pick<Boot, 'config' | 'live' | 'log' | 'metrics' | 'stop'>,
   load: () => Configuration | Promise<Configuration>,
 ): () => void {
   let lastPolledFingerprint: string | undefined;
@@ -24,15 +30,16 @@ export function reloadOnChange(
     try {
       const nextConfiguration = await load();
       if (!config.isFileEmpty) requireNonEmptyConfigurationFile(nextConfiguration);
-      const { changed, needsRestart } = live.applyReloadableSettings(nextConfiguration);
-      if (changed || isRequested || live.rejection !== undefined)
+      const { changed, needsRestart: sectionsNeedingRestart } =
+        liveConfiguration.applyReloadableSettings(nextConfiguration);
+      if (changed || isRequested || liveConfiguration.rejection !== undefined)
         log.info('The configuration was reloaded.', { changed });
       if (changed) logConfigurationWarnings(nextConfiguration, log);
-      if (needsRestart.length > 0)
-        log.warn('Some changes to the configuration need a restart.', { sections: needsRestart });
-      live.rejection = undefined;
+      if (sectionsNeedingRestart.length > 0)
+        log.warn('Some changes to the configuration need a restart.', { sections: sectionsNeedingRestart });
+      liveConfiguration.rejection = undefined;
     } catch (error) {
-      live.rejection = describeError(error);
+      liveConfiguration.rejection = describeError(error);
       log.error('The new configuration is invalid. The previous one stays in force.', { error });
     }
   }
@@ -52,8 +59,10 @@ export function reloadOnChange(
 
   const runSerially = createLimiter(1);
   const pollTimer = setInterval(() => void runSerially(() => reloadIfChanged(false)), POLL_MS).unref();
-  stop.asked.addEventListener('abort', () => clearInterval(pollTimer));
-  metrics.reloadFailed.observe(() => [{ value: Number(live.rejection !== undefined), labels: {} }]);
+  shutdownController.asked.addEventListener('abort', () => clearInterval(pollTimer));
+  metrics.reloadFailed.observe(() => [
+    { value: Number(liveConfiguration.rejection !== undefined), labels: {} },
+  ]);
   return () => void runSerially(() => reloadIfChanged(true));
 }
 

@@ -50,13 +50,13 @@ async function bootAndServe(
   options: RunOptions,
 ): Promise<number> {
   const { argv = process.argv.slice(2), env = process.env, createApplication, graceMs } = options;
-  const { config: file, help } = parseArguments(argv);
+  const { config: configFile, help } = parseArguments(argv);
   if (help) {
     process.stdout.write(formatUsage(service));
     return 0;
   }
   countBuffersAsHeap();
-  const config = loadConfiguration(file, env);
+  const config = loadConfiguration(configFile, env);
   requireUsableConfigurationFile(config, service);
   const boot = await createServiceInfrastructure({ service, config, env });
   installSignalAndCrashHandlers(boot, {
@@ -149,7 +149,7 @@ const GRACE_MS = 15_000;
  * @param options.reload called on SIGHUP
  */
 export function installSignalAndCrashHandlers(
-  { log, stop, config }: Pick<Boot, 'log' | 'stop' | 'config'>,
+  { log, stop: shutdownController, config }: Pick<Boot, 'log' | 'stop' | 'config'>,
   {
     graceMs = GRACE_MS,
     reload,
@@ -158,19 +158,19 @@ export function installSignalAndCrashHandlers(
   const hasTerminal = process.stdout.isTTY;
   process.on('SIGHUP', () => {
     // In a terminal, SIGHUP means that the terminal was closed.
-    if (hasTerminal) stop.requestShutdown();
+    if (hasTerminal) shutdownController.requestShutdown();
     else if (reload === undefined) log.warn('This service needs a restart to read a new configuration.');
     else reload();
   });
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.on(signal, () => {
       // A second signal exits immediately.
-      if (stop.asked.aborted) process.exit(128 + constants.signals[signal]);
+      if (shutdownController.asked.aborted) process.exit(128 + constants.signals[signal]);
       log.info('Shutting down.', { signal, drain_ms: config.limits.drain });
-      stop.requestShutdown();
+      shutdownController.requestShutdown();
     });
   }
-  stop.asked.addEventListener('abort', () => {
+  shutdownController.asked.addEventListener('abort', () => {
     const forcedExitAfterMs = config.limits.drain + graceMs;
     setTimeout(() => {
       log.error('Forced exit, because the shutdown timed out.', { limit_ms: forcedExitAfterMs });

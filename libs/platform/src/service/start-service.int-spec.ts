@@ -151,7 +151,7 @@ await describeWith(requireRedis(), 'services within a process', (program) => {
   it('count the requests to stores and their errors', async () => {
     const made = await boot({ stores: { main: { url: './away' } } });
     await made.stores.checkHealth('main');
-    const text = await made.telemetry.metricsText();
+    const text = await made.telemetry.renderPrometheusMetrics();
     await made.close();
     expect(text).toMatch(/^kloset_store_request_seconds_count\{store="main",operation="[a-z]+"\} [1-9]/m);
     expect(text).toMatch(/^kloset_store_errors_total\{store="main",code="storage\.[a-z-]+"\} [1-9]/m);

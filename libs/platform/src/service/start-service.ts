@@ -54,12 +54,12 @@ export async function startService(
     log.info('Health and metrics are served.', { host: config.ops.host, port: opsServer.port });
     await requireSameKeysForReplication(boot);
     let interimService: Pick<RunningService, 'stop'> | undefined;
-    const timer = setTimeout(
+    const interimServiceTimer = setTimeout(
       () => (interimService = createApplication.whileWaitingForRedis?.(boot)),
       WAIT_LOG_INTERVAL_MS,
     );
     const isRedisReady = await waitForRedis(boot).finally(() => {
-      clearTimeout(timer);
+      clearTimeout(interimServiceTimer);
       return interimService?.stop();
     });
     if (isRedisReady) app = await createApplication(moduleFactory(boot), boot);
@@ -112,7 +112,7 @@ const REDIS_RETRY_INTERVAL_MS = 1000;
  * @throws JobsError for a Redis that must not be used, such as `redis.evicts`
  */
 async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'>): Promise<boolean> {
-  const { log, redis, stop } = boot;
+  const { log, redis, stop: shutdownController } = boot;
   let lastError: unknown;
   const logWaiting = (): void => log.warn('Waiting for Redis.', { redis: redis.address, error: lastError });
   const recordLastError = (error: unknown): void => {
@@ -122,12 +122,12 @@ async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'
   const firstLogTimer = setTimeout(logWaiting, REDIS_RETRY_INTERVAL_MS);
   const repeatLogTimer = setInterval(logWaiting, WAIT_LOG_INTERVAL_MS);
   try {
-    const stopOutcome = waitForAbort(stop.asked).then(() => 'ended' as const);
+    const shutdownRequestPromise = waitForAbort(shutdownController.asked).then(() => 'ended' as const);
     for (;;) {
-      const probeResult = await Promise.race([stopOutcome, probeRedis(boot)]);
+      const probeResult = await Promise.race([shutdownRequestPromise, probeRedis(boot)]);
       if (probeResult === 'good' || probeResult === 'ended') return probeResult === 'good';
       lastError = probeResult;
-      await Promise.race([stopOutcome, sleep(REDIS_RETRY_INTERVAL_MS)]);
+      await Promise.race([shutdownRequestPromise, sleep(REDIS_RETRY_INTERVAL_MS)]);
     }
   } finally {
     clearTimeout(firstLogTimer);
@@ -183,9 +183,9 @@ export async function requireSameKeysForReplication({
   const replicationPairs = Object.values(config.stores).flatMap(({ name, replicateTo }) =>
     replicateTo.map((target) => [name, target] as const),
   );
-  const names = [...new Set(replicationPairs.flat())];
+  const replicatedStoreNames = [...new Set(replicationPairs.flat())];
   const storeIdsByName = new Map(
-    await Promise.all(names.map(async (name) => [name, await readStoreId(name)] as const)),
+    await Promise.all(replicatedStoreNames.map(async (name) => [name, await readStoreId(name)] as const)),
   );
   for (const [name, target] of replicationPairs) {
     const [sourceId, targetId] = [storeIdsByName.get(name), storeIdsByName.get(target)];

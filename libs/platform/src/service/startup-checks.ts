@@ -46,9 +46,12 @@ export function logConfigurationWarnings(config: Configuration, log: Boot['log']
       configuration: config.file,
     });
   for (const cluster of Object.values(config.clusters)) {
-    const reason = findScheduleMissesRpoWarning(cluster);
-    if (reason !== undefined)
-      log.warn('A schedule cannot meet the RPO of its cluster.', { cluster: cluster.name, reason });
+    const rpoWarning = findScheduleMissesRpoWarning(cluster);
+    if (rpoWarning !== undefined)
+      log.warn('A schedule cannot meet the RPO of its cluster.', {
+        cluster: cluster.name,
+        reason: rpoWarning,
+      });
   }
 }
 
@@ -57,8 +60,8 @@ export function logStartup({ service, config, log }: Pick<Boot, 'service' | 'con
   log.info('Started.', { configuration: config.file ?? 'none' });
   if (config.isFileEmpty) log.warn(EMPTY_FILE_MESSAGE, { configuration: config.file });
   logConfigurationWarnings(config, log);
-  for (const variable of config.unknownVariables)
-    log.warn(`The variable ${variable} matches no setting.`, {
+  for (const unknownEnvVariable of config.unknownVariables)
+    log.warn(`The variable ${unknownEnvVariable} matches no setting.`, {
       advice: 'See docs/reference/configuration.md for the valid variables.',
     });
   for (const [name] of findLookAlikeNames(Object.keys(config.clusters)))

@@ -43,8 +43,8 @@ export class FullStores {
   /** Records a write that failed with `storage.full`, and emits `store.full` for the first one. */
   async markFull(store: string, cause: unknown, bytes = 0): Promise<void> {
     const error = toJobFailure(cause);
-    const args = [formatFailure(error), bytes, FULL_MARKER_TTL_MS];
-    if ((await runScript(this.#redis.client, MARK_FULL_SCRIPT, this.#buildRedisKey(store), args)) === 0)
+    const scriptArgs = [formatFailure(error), bytes, FULL_MARKER_TTL_MS];
+    if ((await runScript(this.#redis.client, MARK_FULL_SCRIPT, this.#buildRedisKey(store), scriptArgs)) === 0)
       await emitEvent(this.#redis, 'store.full', { store, error });
   }
 

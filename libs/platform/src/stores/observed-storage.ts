@@ -45,15 +45,15 @@ export function createObservedStorage(storage: Storage, report: ReportRequest): 
   }
 
   async function* list(prefix: string, options?: ListOptions): AsyncGenerator<ObjectInfo> {
-    const objects = storage.list(prefix, options)[Symbol.asyncIterator]();
+    const objectIterator = storage.list(prefix, options)[Symbol.asyncIterator]();
     let elapsedMs = 0;
-    const state = { failed: false };
+    const listingStatus = { failed: false };
     const readNextObject = async (): Promise<IteratorResult<ObjectInfo>> => {
       const startedAt = performance.now();
       try {
-        return await objects.next();
+        return await objectIterator.next();
       } catch (error) {
-        state.failed = true;
+        listingStatus.failed = true;
         if (options?.signal?.aborted !== true)
           report('list', elapsedMs + performance.now() - startedAt, error);
         throw error;
@@ -62,13 +62,17 @@ export function createObservedStorage(storage: Storage, report: ReportRequest): 
       }
     };
     try {
-      for (let step = await readNextObject(); step.done !== true; step = await readNextObject())
-        yield step.value;
+      for (
+        let iteratorResult = await readNextObject();
+        iteratorResult.done !== true;
+        iteratorResult = await readNextObject()
+      )
+        yield iteratorResult.value;
     } finally {
       // This also runs when the consumer stops early.
-      if (!state.failed) {
+      if (!listingStatus.failed) {
         report('list', elapsedMs);
-        await objects.return?.();
+        await objectIterator.return?.();
       }
     }
   }

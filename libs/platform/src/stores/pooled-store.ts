@@ -117,9 +117,9 @@ export class PooledStore {
     await this.#storageWithRetries.close();
   }
 
-  readonly #warnRecovered = ({ name, was, version, modified }: RecoveredObject): void => {
+  readonly #warnRecovered = ({ name, was: damageKind, version, modified }: RecoveredObject): void => {
     this.#warn(
-      `${name} was ${was} outside of etcd-kloset: its intact version ${version} of ${modified.toISOString()} is used. Run \`etcd-kloset check\` to see how to fix this.`,
+      `${name} was ${damageKind} outside of etcd-kloset: its intact version ${version} of ${modified.toISOString()} is used. Run \`etcd-kloset check\` to see how to fix this.`,
     );
   };
 
@@ -129,8 +129,8 @@ export class PooledStore {
       warn: this.#warn,
       expectedIds: () => Promise.resolve(this.#expectedStoreId === undefined ? [] : [this.#expectedStoreId]),
     });
-    const endpointOverride = describeEndpointOverride(storage);
-    if (endpointOverride !== undefined) this.#warn(endpointOverride);
+    const endpointOverrideWarning = describeEndpointOverride(storage);
+    if (endpointOverrideWarning !== undefined) this.#warn(endpointOverrideWarning);
     this.#expectedStoreId ??= store.id;
     if (store.id !== this.#expectedStoreId) throw this.#storeReplacedError(store.id);
     return store;

@@ -103,10 +103,10 @@ export function createReopeningStorage(
       async close() {
         isClosed = true;
         await Promise.allSettled(requestsInFlight);
-        const lastOpening = storagePromise;
+        const lastStoragePromise = storagePromise;
         storagePromise = openedStorage = undefined;
         // A storage that failed to open does not need to be closed.
-        const storage = await lastOpening?.catch(() => undefined);
+        const storage = await lastStoragePromise?.catch(() => undefined);
         await storage?.close();
       },
     },

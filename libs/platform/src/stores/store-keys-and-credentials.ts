@@ -63,14 +63,14 @@ export class StoreKeys {
     if (role === undefined) throw this.#noKeyError();
     const keyFileNames = role === 'owner' ? await this.#readKeyFileNames(store) : '';
     const keyFilesFingerprint = `${await fingerprintFiles(this.#listKeyFilesForRole(role))} ${keyFileNames}`;
-    const cachedRing = this.#cachedRings.get(role);
-    if (cachedRing?.fingerprint === keyFilesFingerprint) return cachedRing.ring;
-    const newRing: KeptRing = { fingerprint: keyFilesFingerprint, ring: this.#readRing(store, role) };
-    this.#cachedRings.set(role, newRing);
+    const cachedRingEntry = this.#cachedRings.get(role);
+    if (cachedRingEntry?.fingerprint === keyFilesFingerprint) return cachedRingEntry.ring;
+    const newRingEntry: KeptRing = { fingerprint: keyFilesFingerprint, ring: this.#readRing(store, role) };
+    this.#cachedRings.set(role, newRingEntry);
     try {
-      return await newRing.ring;
+      return await newRingEntry.ring;
     } catch (error) {
-      if (this.#cachedRings.get(role) === newRing) this.#cachedRings.delete(role);
+      if (this.#cachedRings.get(role) === newRingEntry) this.#cachedRings.delete(role);
       throw error;
     }
   }
@@ -122,12 +122,12 @@ export class StoreKeys {
 
   #listKeyFilesForRole(role: Role): string[] {
     const { writerKeyFile, maintenanceKeyFile, identityFile, passphraseFile } = this.#config;
-    const files = {
+    const keyFilesByRole = {
       writer: [writerKeyFile],
       keeper: [maintenanceKeyFile],
       owner: [identityFile, passphraseFile],
     };
-    return files[role].filter((file) => file !== undefined);
+    return keyFilesByRole[role].filter((file) => file !== undefined);
   }
 
   async #readRing(store: Store, role: Role): Promise<KeyRing> {
@@ -148,12 +148,12 @@ export class StoreKeys {
    */
   async #requireExpectedStore(store: Store): Promise<void> {
     const { name, id, writerKeyFile, maintenanceKeyFile } = this.#config;
-    const otherRing = await this.readWriterOrMaintenanceRing().catch(() => undefined);
-    if (otherRing !== undefined)
+    const nonOwnerRing = await this.readWriterOrMaintenanceRing().catch(() => undefined);
+    if (nonOwnerRing !== undefined)
       requireKeyBelongsToStore(
         store,
-        otherRing,
-        (otherRing.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!,
+        nonOwnerRing,
+        (nonOwnerRing.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!,
       );
     else if (id === undefined) {
       this.#onWarning(
@@ -164,11 +164,11 @@ export class StoreKeys {
 
   #needsOwnerKeyError(): KlosetStoreError {
     const { name } = this.#config;
-    const files = this.#listKeyFilesForRole('owner');
-    if (files.length > 0) {
+    const ownerKeyFiles = this.#listKeyFilesForRole('owner');
+    if (ownerKeyFiles.length > 0) {
       return new KlosetStoreError(
         'key.needs-owner',
-        `This needs the owner's key of the store ${name}, which is not in ${files.join(' or ')}.`,
+        `This needs the owner's key of the store ${name}, which is not in ${ownerKeyFiles.join(' or ')}.`,
         {
           advice:
             'Put the owner key in that file for as long as it is needed, or restore with the command line.',
@@ -236,18 +236,24 @@ const AWS_REFRESH_MARGIN_MS = 5 * 60_000;
  * @throws StorageError `storage.bad-credentials`, which names the file or variable but never the value
  */
 export async function readS3Credentials(
-  { name, from, accessKeyId, secretAccessKey, sessionToken }: S3SignIn & Pick<StoreConfig, 'name'>,
+  {
+    name,
+    from: credentialSourceKind,
+    accessKeyId,
+    secretAccessKey,
+    sessionToken,
+  }: S3SignIn & Pick<StoreConfig, 'name'>,
   environment: Readonly<Record<string, string | undefined>> = process.env,
 ): Promise<S3Credentials> {
-  const readText = (fileOrVariable: string): Promise<string> =>
-    from === 'files'
+  const readCredential = (fileOrVariable: string): Promise<string> =>
+    credentialSourceKind === 'files'
       ? readCredentialText(fileOrVariable, name)
       : Promise.resolve(readCredentialVariable(environment, fileOrVariable, name));
   return {
-    accessKeyId: await readText(accessKeyId),
-    secretAccessKey: await readText(secretAccessKey),
-    ...(sessionToken === undefined ? {} : { sessionToken: await readText(sessionToken) }),
-    ...(from === 'files'
+    accessKeyId: await readCredential(accessKeyId),
+    secretAccessKey: await readCredential(secretAccessKey),
+    ...(sessionToken === undefined ? {} : { sessionToken: await readCredential(sessionToken) }),
+    ...(credentialSourceKind === 'files'
       ? { expiration: new Date(Date.now() + AWS_REFRESH_MARGIN_MS + CREDENTIAL_REREAD_MS) }
       : {}),
   };

@@ -82,16 +82,16 @@ const HEALTH_TIMEOUT_MS = 5000;
 
 export function createStorePool(options: StorePoolOptions): StorePool {
   const { stores, giveUpAfterMs = GIVE_UP_AFTER_MS, healthTimeoutMs = HEALTH_TIMEOUT_MS } = options;
-  const pooledStores = new Map(
+  const pooledStoresByName = new Map(
     Object.values(stores).map((config) => [
       config.name,
       new PooledStore(config, { ...options, giveUpAfterMs }),
     ]),
   );
   const requireStore = (name: string): PooledStore =>
-    pooledStores.get(name) ?? throwUnknownStore(name, [...pooledStores.keys()]);
+    pooledStoresByName.get(name) ?? throwUnknownStore(name, [...pooledStoresByName.keys()]);
   return {
-    names: [...pooledStores.keys()],
+    names: [...pooledStoresByName.keys()],
     config: (name) => requireStore(name).config,
     hasKeyFor: (name, purpose) => requireStore(name).hasKeyFor(purpose),
     open: async (name, purpose) => requireStore(name).open(purpose),
@@ -99,7 +99,7 @@ export function createStorePool(options: StorePoolOptions): StorePool {
     openWithoutKey: async (name) => requireStore(name).openWithoutKey(),
     checkHealth: async (name) => checkHealth(requireStore(name), healthTimeoutMs),
     async close() {
-      await Promise.all([...pooledStores.values()].map((store) => store.close()));
+      await Promise.all([...pooledStoresByName.values()].map((store) => store.close()));
     },
   };
 }

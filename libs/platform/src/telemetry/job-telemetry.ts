@@ -87,11 +87,11 @@ export async function withJobContext<T>(log: Logger, job: AnyJob, work: () => Pr
     } catch (error) {
       if (error instanceof Error && JOB_DEFERRAL_ERRORS.has(error.name)) throw error;
       if (span !== undefined) failSpan(span, error);
-      const fields = { tries: job.attemptsMade + 1, tries_at_most: job.opts.attempts ?? 1, error };
+      const failureLogFields = { tries: job.attemptsMade + 1, tries_at_most: job.opts.attempts ?? 1, error };
       const code = isKlosetError(error) ? error.code : undefined;
-      if (code === 'job.interrupted') log.info('A job was returned to its queue.', fields);
-      else if (code === 'backup.cancelled') log.info('A job was cancelled.', fields);
-      else log.warn('A job failed.', fields);
+      if (code === 'job.interrupted') log.info('A job was returned to its queue.', failureLogFields);
+      else if (code === 'backup.cancelled') log.info('A job was cancelled.', failureLogFields);
+      else log.warn('A job failed.', failureLogFields);
       throw error;
     }
   });
@@ -178,8 +178,8 @@ class RecordedJobSpan extends BullMQOTelSpan {
   }
 
   override addEvent(name: string, attributes: Attributes = {}): void {
-    const reason = attributes['bullmq.job.failed.reason'];
-    if (typeof reason === 'string') markSpanFailed(this.span, reason);
+    const jobFailureReason = attributes['bullmq.job.failed.reason'];
+    if (typeof jobFailureReason === 'string') markSpanFailed(this.span, jobFailureReason);
     this.span.addEvent(name);
   }
 

@@ -78,10 +78,10 @@ export function parsePositive(text: string | undefined): number | undefined {
 export function isExportEnabled(signal: 'traces' | 'metrics', env: Environment): boolean {
   if (env.OTEL_SDK_DISABLED?.trim().toLowerCase() === 'true') return false;
   const upperCaseSignal = signal.toUpperCase();
-  const exporter = env[`OTEL_${upperCaseSignal}_EXPORTER`]?.trim();
-  if (exporter === 'none') return false;
+  const exporterName = env[`OTEL_${upperCaseSignal}_EXPORTER`]?.trim();
+  if (exporterName === 'none') return false;
   return (
-    isSet(exporter) ||
+    isSet(exporterName) ||
     isSet(env.OTEL_EXPORTER_OTLP_ENDPOINT) ||
     isSet(env[`OTEL_EXPORTER_OTLP_${upperCaseSignal}_ENDPOINT`])
   );

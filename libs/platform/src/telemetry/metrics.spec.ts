@@ -32,7 +32,7 @@ function useAll(): void {
 describe('the metrics for Prometheus', () => {
   it('have exactly the names, types and labels of the table', async () => {
     useAll();
-    const text = await telemetry.metricsText();
+    const text = await telemetry.renderPrometheusMetrics();
     const types = [...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => `${name} ${type}`);
     expect(types.sort()).toEqual(
       all.map(([, { name, kind }]) => `${name} ${kind.replace('observed ', '')}`).sort(),
@@ -48,22 +48,24 @@ describe('the metrics for Prometheus', () => {
   });
 
   it('start at zero if they have no labels', async () => {
-    expect(await telemetry.metricsText()).toMatch(/^kloset_schedule_missed_total 0$/m);
+    expect(await telemetry.renderPrometheusMetrics()).toMatch(/^kloset_schedule_missed_total 0$/m);
   });
 
   it('drop samples that an observer no longer returns', async () => {
     const seen = [{ value: 5, labels: { cluster: 'a', store: 's' } }];
     const end = telemetry.metrics.backupAge.observe(() => Promise.resolve(seen));
-    expect(await telemetry.metricsText()).toContain('kloset_backup_age_seconds{cluster="a",store="s"} 5');
+    expect(await telemetry.renderPrometheusMetrics()).toContain(
+      'kloset_backup_age_seconds{cluster="a",store="s"} 5',
+    );
     seen.length = 0;
-    expect(await telemetry.metricsText()).not.toContain('cluster="a"');
+    expect(await telemetry.renderPrometheusMetrics()).not.toContain('cluster="a"');
     end();
   });
 
   it('omit a metric that cannot be read, and log that', async () => {
     telemetry.metrics.queueJobs.observe(() => Promise.reject(new Error('Redis is away')));
     telemetry.metrics.streamBytes.add(7);
-    expect(await telemetry.metricsText()).toContain('kloset_stream_bytes_total 7');
+    expect(await telemetry.renderPrometheusMetrics()).toContain('kloset_stream_bytes_total 7');
     expect(logged.join('')).toContain('kloset_queue_jobs');
     expect(logged.join('')).toContain('Redis is away');
   });
@@ -71,7 +73,7 @@ describe('the metrics for Prometheus', () => {
   it('keep a bounded number of series, however many label values occur', async () => {
     for (let at = 0; at < 5000; at++) telemetry.metrics.backupFailures.add(1, { code: `code-${at}` });
     expect(
-      (await telemetry.metricsText()).match(/^kloset_backup_failures_total/gm)?.length,
+      (await telemetry.renderPrometheusMetrics()).match(/^kloset_backup_failures_total/gm)?.length,
     ).toBeLessThanOrEqual(2001);
   });
 });

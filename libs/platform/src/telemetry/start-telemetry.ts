@@ -18,7 +18,7 @@ export interface Telemetry {
   /** For queues and workers: carries the trace through jobs; undefined when nothing is traced. */
   readonly bullmq: BullMQTelemetry<Context> | undefined;
   /** Metrics in the text format of Prometheus. */
-  metricsText(): Promise<string>;
+  renderPrometheusMetrics(): Promise<string>;
   /** Flushes pending telemetry and stops. */
   shutdown(): Promise<void>;
 }
@@ -37,10 +37,10 @@ export async function startTelemetry(
   log: Logger,
 ): Promise<Telemetry> {
   const endTracing = await startTracing(service, env, log);
-  const reader = new TextReader();
+  const prometheusReader = new TextReader();
   const meterProvider = new MeterProvider({
     resource: await buildOtelResource(service),
-    readers: [reader, ...(await createOtlpReaders(env))],
+    readers: [prometheusReader, ...(await createOtlpReaders(env))],
   });
   const meter = meterProvider.getMeter(NAME);
   const metrics = createInstruments(meter, METRICS, (metric, error) => {
@@ -55,8 +55,8 @@ export async function startTelemetry(
     meter,
     metrics,
     bullmq: endTracing === undefined ? undefined : createJobTelemetry(tracer),
-    async metricsText() {
-      const { resourceMetrics, errors } = await reader.collect();
+    async renderPrometheusMetrics() {
+      const { resourceMetrics, errors } = await prometheusReader.collect();
       for (const error of errors) log.warn('Not all metrics could be read.', { error });
       // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- the same enum, of another copy of the package
       return prometheusSerializer.serialize(resourceMetrics);

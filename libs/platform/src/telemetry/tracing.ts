@@ -27,11 +27,11 @@ export async function startTracing(
 ): Promise<(() => Promise<void>) | undefined> {
   if (!isExportEnabled('traces', env)) return undefined;
   runningTracer ??= { serviceTokens: new Set(), stop: await startSdk(service, log) };
-  const { serviceTokens, stop } = runningTracer;
-  const serviceToken = Symbol(service);
-  serviceTokens.add(serviceToken);
+  const { serviceTokens: servicesUsingSdk, stop } = runningTracer;
+  const serviceSymbol = Symbol(service);
+  servicesUsingSdk.add(serviceSymbol);
   return async () => {
-    if (!serviceTokens.delete(serviceToken) || serviceTokens.size > 0) return;
+    if (!servicesUsingSdk.delete(serviceSymbol) || servicesUsingSdk.size > 0) return;
     runningTracer = undefined;
     await stop();
   };
@@ -65,16 +65,22 @@ const REPEAT_MS = 60_000;
 
 /** Logs OpenTelemetry's own warnings, each at most once a minute. */
 function createDiagnosticsLogger(log: Logger): Parameters<typeof diag.setLogger>[0] {
-  const lastWarnedAt = new Map<string, number>();
-  const warn = (message: string, ...extraArguments: unknown[]): void => {
+  const lastWarnedAtByMessage = new Map<string, number>();
+  const warnRateLimited = (message: string, ...extraArguments: unknown[]): void => {
     const now = Date.now();
-    if (now - (lastWarnedAt.get(message) ?? 0) < REPEAT_MS) return;
-    if (lastWarnedAt.size > 100) lastWarnedAt.clear();
-    lastWarnedAt.set(message, now);
+    if (now - (lastWarnedAtByMessage.get(message) ?? 0) < REPEAT_MS) return;
+    if (lastWarnedAtByMessage.size > 100) lastWarnedAtByMessage.clear();
+    lastWarnedAtByMessage.set(message, now);
     log.warn('OpenTelemetry reports a problem.', { problem: message, details: extraArguments });
   };
   const ignoreMessage = (): void => undefined;
-  return { error: warn, warn, info: ignoreMessage, debug: ignoreMessage, verbose: ignoreMessage };
+  return {
+    error: warnRateLimited,
+    warn: warnRateLimited,
+    info: ignoreMessage,
+    debug: ignoreMessage,
+    verbose: ignoreMessage,
+  };
 }
 
 /** Describes this process. `OTEL_SERVICE_NAME` and `OTEL_RESOURCE_ATTRIBUTES` override the defaults. */

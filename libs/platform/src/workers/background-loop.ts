@@ -31,25 +31,25 @@ export function startBackgroundLoop(
   { name, log, everyMs }: BackgroundOptions,
   work: (signal: AbortSignal) => Promise<void>,
 ): Rounds {
-  const controller = new AbortController();
-  const { signal } = controller;
+  const stopController = new AbortController();
+  const { signal } = stopController;
   let isWoken = false;
   let pauseController = new AbortController();
   const runLoop = async (): Promise<void> => {
-    let lastError: string | undefined;
+    let lastErrorMessage: string | undefined;
     while (!signal.aborted) {
       let pauseMs = everyMs;
       try {
         await work(signal);
-        if (lastError !== undefined) log.info('A background task has recovered.', { task: name });
-        lastError = undefined;
+        if (lastErrorMessage !== undefined) log.info('A background task has recovered.', { task: name });
+        lastErrorMessage = undefined;
       } catch (caughtError) {
         if (isStopped(signal)) return;
         const error = toRedisError(caughtError) ?? caughtError;
         const message = error instanceof Error ? error.message : String(error);
-        if (message !== lastError)
+        if (message !== lastErrorMessage)
           log.warn('A background task failed and will be retried.', { task: name, error });
-        lastError = message;
+        lastErrorMessage = message;
         pauseMs = Math.max(everyMs, MIN_PAUSE_AFTER_ERROR_MS);
       }
       if (!isWoken)
@@ -65,7 +65,7 @@ export function startBackgroundLoop(
       pauseController.abort();
     },
     async stop() {
-      controller.abort();
+      stopController.abort();
       pauseController.abort();
       await runningLoop;
     },

@@ -67,21 +67,24 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
  *
  * @returns a function that removes the liveness check
  */
-export function monitorWorker({ health, metrics, stop }: Boot, worker: Worker): () => void {
-  const { name: queue } = worker;
+export function monitorWorker(
+  { health, metrics, stop: shutdownController }: Boot,
+  worker: Worker,
+): () => void {
+  const { name: queueName } = worker;
   worker.on('active', (job: Job) => {
     // Measure only a job's first start. For a retry, or a job that resumes after its child jobs, the elapsed time was
     // not spent waiting for a free worker.
     if (job.attemptsStarted > 1 || job.processedOn === undefined) return;
     const dueAt = job.timestamp + (job.opts.delay ?? 0);
-    metrics.jobWait.record(Math.max(0, job.processedOn - dueAt) / 1000, { queue });
+    metrics.jobWait.record(Math.max(0, job.processedOn - dueAt) / 1000, { queue: queueName });
   });
   worker.on('failed', (job) => {
-    if (job !== undefined && job.finishedOn === undefined) metrics.jobRetries.add(1, { queue });
+    if (job !== undefined && job.finishedOn === undefined) metrics.jobRetries.add(1, { queue: queueName });
   });
-  return health.registerLivenessCheck(`worker of ${queue}`, () => {
-    if (worker.isRunning() || stop.asked.aborted) return Promise.resolve(undefined);
-    return Promise.reject(new Error(`The worker of the queue ${queue} has stopped.`));
+  return health.registerLivenessCheck(`worker of ${queueName}`, () => {
+    if (worker.isRunning() || shutdownController.asked.aborted) return Promise.resolve(undefined);
+    return Promise.reject(new Error(`The worker of the queue ${queueName} has stopped.`));
   });
 }
 

@@ -1,6 +1,6 @@
 import { KlosetError } from '@etcd-kloset/errors';
 import { StorageError, type StorageErrorCode } from '@etcd-kloset/storage';
-import { isStoreOutage, resolveOutageDeadline, makeOutageRetryableUntil } from './store-outage.ts';
+import { isStoreOutage, recordOutageAndGetDeadline, makeOutageRetryableUntil } from './store-outage.ts';
 
 const failed = (code: StorageErrorCode, retryable = false): StorageError =>
   new StorageError(code, 'It fails.', { retryable, advice: 'Repair it.' });
@@ -59,14 +59,14 @@ describe('the outage deadline of a job', () => {
 
   it('counts from the first attempt that hit the outage', async () => {
     const job = jobThat(1000);
-    const deadline = await resolveOutageDeadline(job, HOUR);
+    const deadline = await recordOutageAndGetDeadline(job, HOUR);
     expect(deadline).toBe(Date.parse(job.data.outageSince!) + HOUR);
-    expect(await resolveOutageDeadline(job, HOUR)).toBe(deadline);
+    expect(await recordOutageAndGetDeadline(job, HOUR)).toBe(deadline);
   });
 
   it('restarts if an attempt ran for longer than the timeout', async () => {
     const before = new Date(Date.now() - 1.2 * HOUR).toISOString();
-    expect(await resolveOutageDeadline(jobThat(1000, before), HOUR)).toBeLessThan(Date.now());
-    expect(await resolveOutageDeadline(jobThat(1.1 * HOUR, before), HOUR)).toBeGreaterThan(Date.now());
+    expect(await recordOutageAndGetDeadline(jobThat(1000, before), HOUR)).toBeLessThan(Date.now());
+    expect(await recordOutageAndGetDeadline(jobThat(1.1 * HOUR, before), HOUR)).toBeGreaterThan(Date.now());
   });
 });

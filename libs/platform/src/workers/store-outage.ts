@@ -59,7 +59,7 @@ export function isStoreOutage(error: unknown): boolean {
  * which is recorded in the job. If an attempt ran for longer than that, the store was available meanwhile and
  * the period restarts.
  */
-export async function resolveOutageDeadline<Data extends { readonly outageSince?: string | undefined }>(
+export async function recordOutageAndGetDeadline<Data extends { readonly outageSince?: string | undefined }>(
   job: Pick<Job<Data>, 'data' | 'updateData'> & { readonly processedOn?: number | undefined },
   outageMs: number,
 ): Promise<number> {

@@ -25,20 +25,20 @@ export function openPerStoreQueues<Name extends QueueName>(
     readonly store: string;
   }) => Name,
 ): StoreQueues<Name> {
-  const openQueues = new Map<string, JobQueue<Name>>();
+  const queuesByStore = new Map<string, JobQueue<Name>>();
   return {
     getQueue: (store) => {
       const queue =
-        openQueues.get(store) ??
+        queuesByStore.get(store) ??
         openQueue(redis, getQueueName({ kind: stores.config(store).kind, store }), {
           telemetry: telemetry.bullmq,
           onError: (error) => log.warn('A queue reported an error.', { store, error }),
         });
-      openQueues.set(store, queue);
+      queuesByStore.set(store, queue);
       return queue;
     },
     close: async () => {
-      await Promise.all([...openQueues.values()].map((queue) => queue.close()));
+      await Promise.all([...queuesByStore.values()].map((queue) => queue.close()));
     },
   };
 }
@@ -71,12 +71,12 @@ export function openCopyQueues({
 }: Pick<Boot, 'config' | 'log' | 'redis' | 'stores' | 'telemetry'>): CopyQueues {
   const queues = openPerStoreQueues({ log, redis, stores, telemetry }, copiesQueue);
   return {
-    enqueueReplication: async ({ store: from, cluster, folder, snapshot }) => {
-      for (const targetStore of config.stores[from]?.replicateTo ?? []) {
+    enqueueReplication: async ({ store: sourceStoreName, cluster, folder, snapshot }) => {
+      for (const targetStore of config.stores[sourceStoreName]?.replicateTo ?? []) {
         try {
           await addCopy(queues.getQueue(targetStore), {
             version: 1,
-            from,
+            from: sourceStoreName,
             to: targetStore,
             cluster,
             folder,
@@ -85,7 +85,7 @@ export function openCopyQueues({
         } catch (error) {
           log.warn('The copy of a snapshot could not be queued. The API will queue it later.', {
             store: targetStore,
-            from,
+            from: sourceStoreName,
             cluster,
             snapshot,
             error,

@@ -45,16 +45,16 @@ export class KubernetesChecks {
   }
 
   async run(): Promise<Check[]> {
-    const checks = [
+    const namedCheckFunctions = [
       ['api-server', () => this.#checkApiServers()],
       ['service', () => this.#checkServiceEndpoints()],
       ['leaders', () => this.#checkLeaderLeases()],
       ['nodes', () => this.#checkNodes()],
     ] as const;
     return Promise.all(
-      checks.map(async ([name, check]): Promise<Check> => {
+      namedCheckFunctions.map(async ([name, runCheck]): Promise<Check> => {
         try {
-          return { name, ...(await check()) };
+          return { name, ...(await runCheck()) };
         } catch (error) {
           if (!(error instanceof UnreadableError)) throw error;
           return { name, ...failedOutcome(error.message, 'Repair the API server first.') };
@@ -72,13 +72,13 @@ export class KubernetesChecks {
           `On ${name}, read its log (\`crictl logs\`) and that of the kubelet (\`journalctl -u kubelet\`).`,
         );
       }
-      const cacheResponse = await probes.getFromApiServer({
+      const watchCacheResponse = await probes.getFromApiServer({
         server: localServerUrl,
         path: ROOT_CA_FROM_CACHE,
       });
-      if (!cacheResponse.ok) {
+      if (!watchCacheResponse.ok) {
         return failedOutcome(
-          `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${cacheResponse.text}`,
+          `the API server on ${name} does not serve ConfigMaps yet, so pods cannot start: ${watchCacheResponse.text}`,
           `A large database takes minutes to load. If this lasts, read the API server's log on ${name} (\`crictl logs\`).`,
         );
       }
@@ -100,13 +100,13 @@ export class KubernetesChecks {
       '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes',
     );
     const addresses = (endpointSlice.endpoints ?? []).flatMap((endpoint) => endpoint.addresses);
-    const answers = await Promise.all(
+    const livezResponses = await Promise.all(
       addresses.map((address) => {
-        const server = `https://${address.includes(':') ? `[${address}]` : address}:${endpointSlice.ports?.[0]?.port ?? 6443}`;
-        return this.#hosts[0].probes.getFromApiServer({ server, path: '/livez' });
+        const apiServerUrl = `https://${address.includes(':') ? `[${address}]` : address}:${endpointSlice.ports?.[0]?.port ?? 6443}`;
+        return this.#hosts[0].probes.getFromApiServer({ server: apiServerUrl, path: '/livez' });
       }),
     );
-    const unreachableAddresses = addresses.filter((_, at) => !answers[at]!.ok);
+    const unreachableAddresses = addresses.filter((_, at) => !livezResponses[at]!.ok);
     if (addresses.length === 0) {
       return failedOutcome('the Service kubernetes lists no API server', 'Read the logs of the API servers.');
     }
@@ -119,8 +119,8 @@ export class KubernetesChecks {
   }
 
   async #checkLeaderLeases(): Promise<Result> {
-    const renewedLeases = await this.#listRenewedLeases('kube-system');
-    const missingLeaders = LEADER_LEASE_NAMES.filter((name) => !renewedLeases.has(name));
+    const renewedLeaseNames = await this.#listRenewedLeases('kube-system');
+    const missingLeaders = LEADER_LEASE_NAMES.filter((name) => !renewedLeaseNames.has(name));
     if (missingLeaders.length === 0)
       return passedOutcome(`${formatNameList(LEADER_LEASE_NAMES)} renew their leases`);
     return failedOutcome(
@@ -130,14 +130,14 @@ export class KubernetesChecks {
   }
 
   async #checkNodes(): Promise<Result> {
-    const renewedLeases = await this.#listRenewedLeases('kube-node-lease');
+    const renewedLeaseNames = await this.#listRenewedLeases('kube-node-lease');
     const { items } = await this.#getFromAnyApiServer<{ items: Pick<Lease, 'metadata'>[] | null }>(
       '/api/v1/nodes',
     );
-    const nodes = (items ?? []).map(({ metadata }) => metadata.name);
-    const nodesNotRenewingLease = nodes.filter((name) => !renewedLeases.has(name));
+    const nodeNames = (items ?? []).map(({ metadata }) => metadata.name);
+    const nodesNotRenewingLease = nodeNames.filter((name) => !renewedLeaseNames.has(name));
     const unexpectedlyDownNodes = nodesNotRenewingLease.filter((name) => !this.#leftBehind.includes(name));
-    if (nodes.length === 0)
+    if (nodeNames.length === 0)
       return failedOutcome('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
     if (unexpectedlyDownNodes.length > 0) {
       return failedOutcome(
@@ -145,7 +145,7 @@ export class KubernetesChecks {
         'Run `systemctl restart kubelet` there. If a node is gone for good, run `kubectl delete node NAME`.',
       );
     }
-    const detail = `the kubelets of ${formatCountWithNoun(nodes.length - nodesNotRenewingLease.length, 'node')} renew their leases`;
+    const detail = `the kubelets of ${formatCountWithNoun(nodeNames.length - nodesNotRenewingLease.length, 'node')} renew their leases`;
     if (nodesNotRenewingLease.length === 0) return passedOutcome(detail);
     return {
       status: 'warning',
@@ -170,13 +170,13 @@ export class KubernetesChecks {
 
   /** Asks a host's own API server, because the load balancer may still lead to an old cluster. */
   async #getFromAnyApiServer<T>(path: string): Promise<T> {
-    let reason = '';
+    let lastFailureText = '';
     for (const { local: localServerUrl, probes } of this.#hosts) {
       const { ok, text } = await probes.getFromApiServer({ server: localServerUrl, path });
       if (ok) return JSON.parse(text) as T;
-      reason = text;
+      lastFailureText = text;
     }
-    throw new UnreadableError(`no API server answers: ${reason}`);
+    throw new UnreadableError(`no API server answers: ${lastFailureText}`);
   }
 }
 

@@ -59,30 +59,33 @@ export async function pollChecksUntilPassOrTimeout(
   const deadlineMs =
     Date.now() + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
   let etcdCheckResult: EtcdCheck | undefined;
-  let lastNote = { check: '', at: 0 };
+  let lastNotedCheckAndTime = { check: '', at: 0 };
   const runRound = async (): Promise<Check[] | undefined> => {
-    const kubernetesChecks = (await kubernetesChecker?.run()) ?? [NO_KUBERNETES];
+    const kubernetesCheckResults = (await kubernetesChecker?.run()) ?? [NO_KUBERNETES];
     const isLastRound = Date.now() >= deadlineMs;
     // Hashing and backing up read the whole database, so they wait until Kubernetes has started.
-    const isEtcdCheckDue = isLastRound || !kubernetesChecks.some(hasFailed);
+    const isEtcdCheckDue = isLastRound || !kubernetesCheckResults.some(hasFailed);
     if (isEtcdCheckDue && (etcdCheckResult === undefined || hasFailed(etcdCheckResult.check))) {
       etcdCheckResult = await checkEtcdOnHosts(hosts, excludedMembers);
       if (startsBackup && !hasFailed(etcdCheckResult.check))
         await Promise.all(hosts.map(({ probes }) => probes.startBackups()));
     }
-    const checks =
+    const checkResults =
       etcdCheckResult === undefined
-        ? kubernetesChecks
+        ? kubernetesCheckResults
         : [
             etcdCheckResult.check,
-            ...kubernetesChecks,
+            ...kubernetesCheckResults,
             await checkBackups(cluster, etcdCheckResult.clusterId, backupUnits),
           ];
-    const failedCheck = checks.find(hasFailed);
-    if (failedCheck === undefined || isLastRound) return checks;
-    if (failedCheck.name !== lastNote.check || Date.now() - lastNote.at > REPEAT_NOTE_MS) {
+    const failedCheck = checkResults.find(hasFailed);
+    if (failedCheck === undefined || isLastRound) return checkResults;
+    if (
+      failedCheck.name !== lastNotedCheckAndTime.check ||
+      Date.now() - lastNotedCheckAndTime.at > REPEAT_NOTE_MS
+    ) {
       report.note(`waiting for the ${failedCheck.name} check: ${failedCheck.detail}`);
-      lastNote = { check: failedCheck.name, at: Date.now() };
+      lastNotedCheckAndTime = { check: failedCheck.name, at: Date.now() };
     }
     return undefined;
   };
@@ -106,30 +109,30 @@ async function findApiServerHosts(hosts: readonly CheckedHost[]): Promise<ApiHos
 }
 
 async function listBackupServiceUnits(hosts: readonly CheckedHost[]): Promise<string[]> {
-  const units = await Promise.all(
+  const unitLabelsPerHost = await Promise.all(
     hosts.map(async ({ name, probes }) =>
       (await probes.listBackupUnits()).map((unit) => `${unit.replace(/timer$/, 'service')} on ${name}`),
     ),
   );
-  return units.flat();
+  return unitLabelsPerHost.flat();
 }
 
 async function checkEtcdOnHosts(
   hosts: readonly CheckedHost[],
   excludedMembers: readonly KnownMember[],
 ): Promise<EtcdCheck> {
-  const firstHost = hosts.find(({ member }) => member !== undefined);
-  if (firstHost?.member === undefined) {
+  const firstEtcdHost = hosts.find(({ member }) => member !== undefined);
+  if (firstEtcdHost?.member === undefined) {
     const detail = `etcd does not run on ${formatNameList(hosts.map(({ name }) => name))}`;
     return { check: { name: 'etcd', status: 'skipped', detail } };
   }
   const otherMembers = hosts.flatMap(({ member }) =>
-    member === undefined || member === firstHost.member
+    member === undefined || member === firstEtcdHost.member
       ? []
       : [{ id: '', learner: false, name: member.name, peerUrls: member.peerUrls }],
   );
-  return firstHost.probes.checkEtcd({
-    host: firstHost.member,
+  return firstEtcdHost.probes.checkEtcd({
+    host: firstEtcdHost.member,
     others: otherMembers,
     leftBehind: excludedMembers,
   });

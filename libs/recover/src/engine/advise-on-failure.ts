@@ -29,20 +29,21 @@ export function registerRecoveryFailureAdvice(
 }
 
 function describeRecoveryState(participants: readonly Participant[]): string {
-  const hosts = formatNameList(participants.map(({ name }) => name));
+  const hostNamesText = formatNameList(participants.map(({ name }) => name));
   const journals = participants.map(({ journal }) => journal);
-  const haveAllCompletedStep = (step: string): boolean => journals.every(({ done }) => done.includes(step));
-  const isControlPlaneStopped = ({ host, done }: Journal): boolean =>
-    hasControlPlanePods(host) && !done.includes('clients');
+  const haveAllCompletedStep = (step: string): boolean =>
+    journals.every(({ done: completedSteps }) => completedSteps.includes(step));
+  const isControlPlaneStopped = ({ host, done: completedSteps }: Journal): boolean =>
+    hasControlPlanePods(host) && !completedSteps.includes('clients');
   if (journals.every(({ state }) => state === 'done'))
-    return `The recovered data is still in use on ${hosts}.`;
+    return `The recovered data is still in use on ${hostNamesText}.`;
   if (journals[0]!.way === 'snapshot' && !haveAllCompletedStep('files'))
-    return `Nothing was stopped on ${hosts}, and etcd still has its old data.`;
+    return `Nothing was stopped on ${hostNamesText}, and etcd still has its old data.`;
   if (!haveAllCompletedStep('start'))
-    return `THE CLUSTER IS DOWN: etcd and the control plane are stopped or stopping on ${hosts}, and a reboot does not start them. The old data is kept.`;
+    return `THE CLUSTER IS DOWN: etcd and the control plane are stopped or stopping on ${hostNamesText}, and a reboot does not start them. The old data is kept.`;
   if (journals.some(isControlPlaneStopped))
-    return `THE CLUSTER IS DOWN: etcd was started with the restored data on ${hosts}, but the control plane has not finished starting.`;
-  return `The cluster was started with the restored data on ${hosts}, but the checks have not confirmed that it works.`;
+    return `THE CLUSTER IS DOWN: etcd was started with the restored data on ${hostNamesText}, but the control plane has not finished starting.`;
+  return `The cluster was started with the restored data on ${hostNamesText}, but the checks have not confirmed that it works.`;
 }
 
 export function registerUndoFailureAdvice(session: Session, participants: readonly Participant[]): void {
@@ -53,11 +54,13 @@ export function registerUndoFailureAdvice(session: Session, participants: readon
 }
 
 function describeUndoState(participants: readonly Participant[]): string {
-  const hosts = formatNameList(participants.map(({ name }) => name));
+  const hostNamesText = formatNameList(participants.map(({ name }) => name));
   const journals = participants.map(({ journal }) => journal);
-  if (journals.every(({ undone }) => undone?.includes('start')))
-    return `The cluster was started with its old data on ${hosts}, but the checks have not confirmed that it works.`;
-  if (journals.some(({ state, done }) => state === 'undoing' && done.includes('stop')))
-    return `THE CLUSTER IS DOWN: the undo is unfinished on ${hosts}, where etcd and the control plane are stopped or stopping.`;
+  if (journals.every(({ undone: completedUndoSteps }) => completedUndoSteps?.includes('start')))
+    return `The cluster was started with its old data on ${hostNamesText}, but the checks have not confirmed that it works.`;
+  if (
+    journals.some(({ state, done: completedSteps }) => state === 'undoing' && completedSteps.includes('stop'))
+  )
+    return `THE CLUSTER IS DOWN: the undo is unfinished on ${hostNamesText}, where etcd and the control plane are stopped or stopping.`;
   return describeRecoveryState(participants);
 }

@@ -48,9 +48,10 @@ export class AttachedFiles {
    * it uses the newest snapshot that has host files. With the fallback `earlier`, only older snapshots are considered.
    */
   readHostFiles(fallback: 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
-    const key = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary) ? 'own' : fallback;
-    if (!this.#sets.has(key)) this.#sets.set(key, this.#findHostFiles(key));
-    return this.#sets.get(key)!;
+    const snapshotChoice =
+      this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary) ? 'own' : fallback;
+    if (!this.#sets.has(snapshotChoice)) this.#sets.set(snapshotChoice, this.#findHostFiles(snapshotChoice));
+    return this.#sets.get(snapshotChoice)!;
   }
 
   /**
@@ -76,7 +77,7 @@ export class AttachedFiles {
       );
     }
     const address = await host.operations.chooseAddress([...oldAddresses, hostFileSet.origin.address]);
-    const { files, setup } = adaptFilesToNewHost(
+    const { files, setup: newHostSetup } = adaptFilesToNewHost(
       selectAttachmentsForHost(hostFileSet.files, undefined),
       hostFileSet.origin,
       {
@@ -84,7 +85,7 @@ export class AttachedFiles {
         address,
       },
     );
-    return { member: (await detectMemberFromAttachedFiles(files))!, newHost: setup };
+    return { member: (await detectMemberFromAttachedFiles(files))!, newHost: newHostSetup };
   }
 
   /** Compares a host with the files that it should have after the recovery in this journal. */
@@ -92,22 +93,22 @@ export class AttachedFiles {
     host: Pick<Host, 'name' | 'operations'>,
     journal: Pick<Journal, 'host' | 'newHost' | 'replacedFiles'>,
   ): Promise<FileComparison> {
-    const { host: member, newHost, replacedFiles = [] } = journal;
+    const { host: member, newHost: newHostSetup, replacedFiles = [] } = journal;
     const snapshotHasHostFiles = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary);
     const hostFileSet =
-      newHost !== undefined || snapshotHasHostFiles ? await this.readHostFiles('newest') : undefined;
+      newHostSetup !== undefined || snapshotHasHostFiles ? await this.readHostFiles('newest') : undefined;
     if (hostFileSet === undefined) return { missing: [], lines: [] };
-    const files =
-      newHost === undefined
+    const expectedFiles =
+      newHostSetup === undefined
         ? selectAttachmentsForHost(hostFileSet.files, member.name)
         : adaptFilesToNewHost(
             selectAttachmentsForHost(hostFileSet.files, undefined),
             hostFileSet.origin!,
-            newHost,
+            newHostSetup,
           ).files;
     return compareAttachedFilesWithHost(
       host,
-      files.filter(({ name }) => !replacedFiles.includes(`/${name}`)),
+      expectedFiles.filter(({ name }) => !replacedFiles.includes(`/${name}`)),
       hostFileSet.summary.id,
     );
   }
@@ -116,9 +117,9 @@ export class AttachedFiles {
     const { requireStore, report, signal } = this.#session;
     let sourceSnapshot = this.#snapshot;
     if (sourceSnapshot !== undefined && snapshotChoice !== 'own') {
-      const beforeId = snapshotChoice === 'earlier' ? sourceSnapshot.summary.id : undefined;
+      const beforeSnapshotId = snapshotChoice === 'earlier' ? sourceSnapshot.summary.id : undefined;
       const summary = await findNewestSnapshot(sourceSnapshot.cluster, hasHostFiles, {
-        before: beforeId,
+        before: beforeSnapshotId,
         limit: Infinity,
       });
       sourceSnapshot =
@@ -127,11 +128,11 @@ export class AttachedFiles {
     if (sourceSnapshot === undefined) return undefined;
     const files = await readAttachments(sourceSnapshot, signal);
     const member = await detectMemberFromAttachedFiles(selectAttachmentsForHost(files, undefined));
-    const origin =
+    const originHostIdentity =
       member?.kind === 'kubeadm'
         ? { name: member.name, address: parsePeerAddress(member.peerUrls) }
         : undefined;
-    return { summary: sourceSnapshot.summary, files, origin };
+    return { summary: sourceSnapshot.summary, files, origin: originHostIdentity };
   }
 }
 
@@ -144,7 +145,7 @@ export async function compareAttachedFilesWithHost(
   const comparison = await operations.compareFiles(
     files.map((file) => ({ ...file, bytes: new Uint8Array(0) })),
   );
-  const differingFiles = files
+  const differingFileNames = files
     .filter(({ name, bytes }) => ![undefined, hash('sha256', bytes)].includes(comparison.sha256s[name]))
     .map(({ name }) => name);
   const describeFiles = (text: string, names: readonly string[], suffix = ''): string[] =>
@@ -154,8 +155,8 @@ export async function compareAttachedFilesWithHost(
     lines: [
       ...describeFiles(`The recovery gives ${host} the attached files that it lacks`, comparison.missing),
       ...describeFiles(
-        `It leaves ${formatCountWithNoun(differingFiles.length, 'file')} on ${host} unchanged, although the backup has other content`,
-        differingFiles,
+        `It leaves ${formatCountWithNoun(differingFileNames.length, 'file')} on ${host} unchanged, although the backup has other content`,
+        differingFileNames,
       ),
       ...describeFiles(
         'Not restored, because they are outside the folders of every preset',

@@ -9,7 +9,7 @@ import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
 /** `recover --check`: runs the checks that end a recovery, and changes nothing. */
-export async function checkHosts(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
+export async function runPostRecoveryChecks(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
   const { report } = session;
   if (hosts.every(({ role }) => role !== 'member' && role !== 'api-server')) {
     throw new RecoverError(
@@ -25,12 +25,12 @@ export async function checkHosts(session: Session, { hosts, unreachable }: Hosts
     journal === undefined
       ? []
       : listExcludedMembers(journal.oldMembers ?? [], parseJournalPlan(journal).members, journal.host);
-  const leftBehind = excludedMembers.filter(
+  const stillExcludedMembers = excludedMembers.filter(
     (oldMember) => !hosts.some(({ member }) => member !== undefined && isSameMember(member, oldMember)),
   );
   const clusterChecks = await verifyCluster(session, {
     hosts: hosts.map(({ name, operations, member }) => ({ name, probes: operations, member })),
-    leftBehind,
+    leftBehind: stillExcludedMembers,
     clusterName: journal?.choices.cluster,
     startsBackup: false,
   });

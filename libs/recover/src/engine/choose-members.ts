@@ -36,40 +36,43 @@ export interface OldMembers {
  * @param previousJournal the journal of this host's previous recovery
  */
 export async function findOldMembers(
-  { data, cluster }: MemberState,
+  { data: memberDataOrProblem, cluster }: MemberState,
   snapshot: OpenedSnapshot | undefined,
   previousJournal: Journal | undefined,
 ): Promise<OldMembers> {
   const liveMembers = cluster?.members ?? [];
   const snapshotMembers = snapshot?.summary.etcd.members ?? [];
-  const storedMembers = typeof data === 'string' ? [] : data.members;
+  const allDatabaseMembers = typeof memberDataOrProblem === 'string' ? [] : memberDataOrProblem.members;
   // After a restore with etcdctl 3.4, the database also lists the members from before that restore.
-  const confirmedMembers = storedMembers.filter(({ id }) =>
+  const databaseMembersStillLive = allDatabaseMembers.filter(({ id }) =>
     liveMembers.some((liveMember) => liveMember.id === id),
   );
-  const databaseMembers = confirmedMembers.length > 0 ? confirmedMembers : storedMembers;
-  const knownMembers = [...databaseMembers, ...snapshotMembers];
+  const databaseMembers = databaseMembersStillLive.length > 0 ? databaseMembersStillLive : allDatabaseMembers;
+  const databaseAndSnapshotMembers = [...databaseMembers, ...snapshotMembers];
   // Two different clusters may have been backed up under one name, so the snapshot must share a member.
   const newestSnapshot =
     snapshot &&
     (await findNewestSnapshot(snapshot.cluster, ({ etcd: { members } }) =>
       members.some(
         (member) =>
-          knownMembers.length === 0 || knownMembers.some((knownMember) => isSameMember(knownMember, member)),
+          databaseAndSnapshotMembers.length === 0 ||
+          databaseAndSnapshotMembers.some((knownMember) => isSameMember(knownMember, member)),
       ),
     ));
-  const backupMembers =
+  const newestBackupMembers =
     newestSnapshot?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
   // If member ids match, the database and the snapshot are of the same cluster, and the newer one is used.
   // Otherwise the database was created from scratch, and the snapshot is used.
   const isDatabaseNewerThanBackup =
-    typeof data !== 'string' &&
-    backupMembers.some(({ id }) => databaseMembers.some((databaseMember) => databaseMember.id === id)) &&
-    data.writtenAt.getTime() > Date.parse(newestSnapshot?.time ?? '');
+    typeof memberDataOrProblem !== 'string' &&
+    newestBackupMembers.some(({ id }) =>
+      databaseMembers.some((databaseMember) => databaseMember.id === id),
+    ) &&
+    memberDataOrProblem.writtenAt.getTime() > Date.parse(newestSnapshot?.time ?? '');
   const allMembers = [
     ...liveMembers,
-    ...knownMembers,
-    ...backupMembers,
+    ...databaseAndSnapshotMembers,
+    ...newestBackupMembers,
     ...(previousJournal === undefined ? [] : listJournalMembers(previousJournal)),
   ];
   const namedMembers = allMembers.filter(({ name }) => name !== '');
@@ -86,7 +89,7 @@ export async function findOldMembers(
   return {
     inDatabase: correctNamesAndLearnerFlags(databaseMembers),
     latestMembership: correctNamesAndLearnerFlags(
-      isDatabaseNewerThanBackup || backupMembers.length === 0 ? databaseMembers : backupMembers,
+      isDatabaseNewerThanBackup || newestBackupMembers.length === 0 ? databaseMembers : newestBackupMembers,
     ),
     all: listUniqueMembers(correctNamesAndLearnerFlags(allMembers)),
   };
@@ -125,7 +128,7 @@ function listJournalMembers(journal: Journal): readonly KnownMember[] {
 export function chooseNewMembers(
   memberLists: readonly (readonly KnownMember[])[],
   host: Pick<RecoverableMember, 'name' | 'peerUrls'>,
-  { initialCluster, alone }: Pick<PlanChoices, 'initialCluster' | 'alone'>,
+  { initialCluster, alone: dropsOtherMembers }: Pick<PlanChoices, 'initialCluster' | 'alone'>,
 ): InitialCluster {
   const { name } = host;
   const voters = memberLists
@@ -133,20 +136,20 @@ export function chooseNewMembers(
       members.filter((member) => !member.learner && member.name !== '' && member.peerUrls.length > 0),
     )
     .find((members) => members.some((member) => member.name === name));
-  const previousVoter = voters?.find((voter) => voter.name === name);
+  const ownOldVoterEntry = voters?.find((voter) => voter.name === name);
   // This host's address may have changed.
-  const ownPeerUrls = host.peerUrls.length > 0 ? host.peerUrls : previousVoter?.peerUrls;
-  const members = alone
+  const ownPeerUrls = host.peerUrls.length > 0 ? host.peerUrls : ownOldVoterEntry?.peerUrls;
+  const peerUrlsByMemberName = dropsOtherMembers
     ? new Map(ownPeerUrls && [[name, ownPeerUrls]])
     : initialCluster !== undefined
       ? parseInitialCluster(initialCluster)
       : new Map(
           [...(voters ?? [])]
             .sort((a, b) => (a.name < b.name ? -1 : 1))
-            .map((member) => [member.name, member === previousVoter ? ownPeerUrls! : member.peerUrls]),
+            .map((member) => [member.name, member === ownOldVoterEntry ? ownPeerUrls! : member.peerUrls]),
         );
-  if (members.has(name)) return members;
-  if (alone) {
+  if (peerUrlsByMemberName.has(name)) return peerUrlsByMemberName;
+  if (dropsOtherMembers) {
     throw new UsageError(
       `The peer URL of this host's member, ${name}, is not known.`,
       'Give it with --initial-advertise-peer-urls.',

@@ -10,9 +10,15 @@ import { type MemberState } from '../host/inspect-host.ts';
 import { type Session } from './session.ts';
 
 /** Returns the highest revision in this member's data or in the answer of any member. */
-export function findHighestMemberRevision({ data, cluster }: Pick<MemberState, 'data' | 'cluster'>): number {
+export function findHighestMemberRevision({
+  data: memberDataOrProblem,
+  cluster,
+}: Pick<MemberState, 'data' | 'cluster'>): number {
   const liveRevisions = cluster?.members.map(({ status }) => status?.revision ?? 0) ?? [];
-  return Math.max(typeof data === 'string' ? 0 : data.revision, ...liveRevisions);
+  return Math.max(
+    typeof memberDataOrProblem === 'string' ? 0 : memberDataOrProblem.revision,
+    ...liveRevisions,
+  );
 }
 
 /**
@@ -20,13 +26,13 @@ export function findHighestMemberRevision({ data, cluster }: Pick<MemberState, '
  * empty data directory and starts a new, empty etcd on it.
  */
 export function hasLostData(
-  state: Pick<MemberState, 'data' | 'cluster'>,
+  memberState: Pick<MemberState, 'data' | 'cluster'>,
   summary: SnapshotSummary | undefined,
 ): boolean {
   return (
-    state.cluster?.quorum === true &&
+    memberState.cluster?.quorum === true &&
     summary !== undefined &&
-    findHighestMemberRevision(state) < summary.revision
+    findHighestMemberRevision(memberState) < summary.revision
   );
 }
 
@@ -57,21 +63,32 @@ export interface SourceChoice {
  * @throws RecoverError `recover.not-agreed`, `recover.no-member`
  */
 export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<RecoverySource> {
-  const { requestedSource, state, summary, commands, ask, explain } = sourceInputs;
-  const isMemberDataReadable = typeof state.data !== 'string';
+  const {
+    requestedSource,
+    state: memberState,
+    summary,
+    commands: commandBySource,
+    ask,
+    explain,
+  } = sourceInputs;
+  const isMemberDataReadable = typeof memberState.data !== 'string';
   if (requestedSource === 'member' && !isMemberDataReadable) {
-    throw new RecoverError('recover.no-member', `cannot recover from this member's data: ${state.data}`, {
-      advice: 'Omit --from-member to recover from a snapshot.',
-    });
+    throw new RecoverError(
+      'recover.no-member',
+      `cannot recover from this member's data: ${memberState.data}`,
+      {
+        advice: 'Omit --from-member to recover from a snapshot.',
+      },
+    );
   }
-  if (hasLostData(state, summary)) return chooseSourceAfterDataLoss(sourceInputs, summary!);
+  if (hasLostData(memberState, summary)) return chooseSourceAfterDataLoss(sourceInputs, summary!);
   if (requestedSource !== undefined) return requestedSource;
-  if (state.cluster?.quorum === true) {
+  if (memberState.cluster?.quorum === true) {
     throw new RecoverError(
       'recover.not-agreed',
       'this cluster is serving, so it needs no recovery unless you want to roll it back',
       {
-        advice: `To roll it back to ${formatRestorePoint(sourceInputs.point!)}, run: ${commands.snapshot}`,
+        advice: `To roll it back to ${formatRestorePoint(sourceInputs.point!)}, run: ${commandBySource.snapshot}`,
       },
     );
   }
@@ -82,7 +99,7 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       'recover.not-agreed',
       'you can recover from a member or from a snapshot, and the command chose neither',
       {
-        advice: `Run: ${commands.member}\nor:  ${commands.snapshot}`,
+        advice: `Run: ${commandBySource.member}\nor:  ${commandBySource.snapshot}`,
       },
     );
   }
@@ -101,44 +118,52 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
  * with `--yes` must still name the snapshot.
  */
 function chooseSourceAfterDataLoss(
-  { requestedSource, state, commands, ask, explain }: SourceChoice,
+  { requestedSource, state: memberState, commands: commandBySource, ask, explain }: SourceChoice,
   { id, time, revision }: SnapshotSummary,
 ): RecoverySource {
   explain(
-    `\nThis etcd has lost data. It serves at revision ${formatCount(findHighestMemberRevision(state))}, but snapshot ${id} of ${formatTime(time)} has ` +
+    `\nThis etcd has lost data. It serves at revision ${formatCount(findHighestMemberRevision(memberState))}, but snapshot ${id} of ${formatTime(time)} has ` +
       `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
       `${requestedSource === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`,
   );
   if (requestedSource !== undefined) return requestedSource;
   if (ask !== undefined) return 'snapshot';
   throw new RecoverError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
-    advice: `Recover from the snapshot: ${commands.snapshot}`,
+    advice: `Recover from the snapshot: ${commandBySource.snapshot}`,
   });
 }
 
-function formatRecoverySourceChoices({ state, point, silentMembers, commands }: SourceChoice): string {
+function formatRecoverySourceChoices({
+  state: memberState,
+  point,
+  silentMembers: unresponsiveMemberNames,
+  commands: commandBySource,
+}: SourceChoice): string {
   return [
     '',
-    `1. From this member: ${describeRecoveryFromMember(state, false)}`,
-    `    ${commands.member}`,
-    `2. From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(state, point!)}`,
-    `    ${commands.snapshot}`,
+    `1. From this member: ${describeRecoveryFromMember(memberState, false)}`,
+    `    ${commandBySource.member}`,
+    `2. From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(memberState, point!)}`,
+    `    ${commandBySource.snapshot}`,
     '',
-    ...(silentMembers.length === 0
+    ...(unresponsiveMemberNames.length === 0
       ? []
       : [
-          `If ${silentMembers.join(' and ')} are permanently lost, add --drop-other-members to make this host a single-member cluster.`,
+          `If ${unresponsiveMemberNames.join(' and ')} are permanently lost, add --drop-other-members to make this host a single-member cluster.`,
           '',
         ]),
   ].join('\n');
 }
 
 /** Says what a recovery from a member's data restores, and what it loses. */
-export function describeRecoveryFromMember({ data, differences }: MemberState, isDataLost: boolean): string {
-  if (typeof data === 'string') return data;
-  const missingKeyCount = differences?.onlyThere ?? 0;
+export function describeRecoveryFromMember(
+  { data: memberDataOrProblem, differences: keyDiffAgainstBackup }: MemberState,
+  isDataLost: boolean,
+): string {
+  if (typeof memberDataOrProblem === 'string') return memberDataOrProblem;
+  const missingKeyCount = keyDiffAgainstBackup?.onlyThere ?? 0;
   return [
-    `revision ${formatCount(data.revision)}, last written ${formatTime(data.writtenAt.toISOString())}.`,
+    `revision ${formatCount(memberDataOrProblem.revision)}, last written ${formatTime(memberDataOrProblem.writtenAt.toISOString())}.`,
     isDataLost
       ? 'The data that it has lost stays lost.'
       : 'Only writes that it had not yet received when it stopped are lost.',
@@ -151,32 +176,37 @@ export function describeRecoveryFromMember({ data, differences }: MemberState, i
 }
 
 /** Says what a restore point is, and what a recovery to it loses. */
-export function describeRestorePointAndLoss(state: MemberState, point: RestorePlan): string {
-  return `${formatRestorePoint(point)}. ${describeLostWrites(state, point.time)}`;
+export function describeRestorePointAndLoss(memberState: MemberState, point: RestorePlan): string {
+  return `${formatRestorePoint(point)}. ${describeLostWrites(memberState, point.time)}`;
 }
 
 /**
  * Describes the loss as a number of keys and a duration. Revision numbers would mislead, because a recovery reuses or
  * bumps them.
  */
-function describeLostWrites({ data, differences }: MemberState, time: Date | undefined): string {
-  if (typeof data === 'string' || differences === undefined) return 'Later writes are lost.';
-  const lostKeyCount = differences.onlyHere + differences.changed;
+function describeLostWrites(
+  { data: memberDataOrProblem, differences: keyDiffAgainstBackup }: MemberState,
+  time: Date | undefined,
+): string {
+  if (typeof memberDataOrProblem === 'string' || keyDiffAgainstBackup === undefined)
+    return 'Later writes are lost.';
+  const lostKeyCount = keyDiffAgainstBackup.onlyHere + keyDiffAgainstBackup.changed;
   if (lostKeyCount === 0) return "It contains all of this member's data.";
-  const lostPeriodMs = time === undefined ? -1 : data.writtenAt.getTime() - time.getTime();
+  const lostPeriodMs = time === undefined ? -1 : memberDataOrProblem.writtenAt.getTime() - time.getTime();
   return `Later writes are lost: ${formatCountWithNoun(lostKeyCount, 'key')} changed${lostPeriodMs < 0 ? '' : ` in ${formatDuration(lostPeriodMs)}`}.`;
 }
 
 /** Warns about the alarms and passwords that a recovery from a member's data keeps. */
 export function listMemberAlarmAndAuthWarnings({
-  data,
+  data: memberDataOrProblem,
   cluster,
 }: Pick<MemberState, 'data' | 'cluster'>): string[] {
-  if (typeof data === 'string') return [];
+  if (typeof memberDataOrProblem === 'string') return [];
   // A running etcd writes an alarm to its database slightly later than it raises it, so its answer is preferred.
   const alarms =
-    cluster?.alarms?.map(({ memberId, type }) => ({ memberId, alarm: type })) ?? data.state.alarms;
-  return listAlarmAndAuthWarnings({ ...data.state, alarms }, 'member');
+    cluster?.alarms?.map(({ memberId, type }) => ({ memberId, alarm: type })) ??
+    memberDataOrProblem.state.alarms;
+  return listAlarmAndAuthWarnings({ ...memberDataOrProblem.state, alarms }, 'member');
 }
 
 /**

@@ -42,6 +42,10 @@ export function suggestRecoverForSameHosts(
 export function describeHowToResumeRetention({ repeatedOptions }: Session, cluster: string): string {
   const { store, storeId, keyFile, passphraseFile } = repeatedOptions;
   const storeAccessOptions = { store, storeId, cluster, keyFile, passphraseFile };
-  const command = suggestCommand('forget', [], { keepLast: -1, accept: true, ...storeAccessOptions });
-  return `If etcd was backed up without its data, retention has stopped. When you have checked the recovered data, resume it. This removes no snapshot: ${command}`;
+  const forgetAcceptCommand = suggestCommand('forget', [], {
+    keepLast: -1,
+    accept: true,
+    ...storeAccessOptions,
+  });
+  return `If etcd was backed up without its data, retention has stopped. When you have checked the recovered data, resume it. This removes no snapshot: ${forgetAcceptCommand}`;
 }

@@ -56,12 +56,12 @@ export async function prepareDistributionRestore(
       },
     );
   }
-  const seenRevision =
+  const highestMemberRevision =
     host === undefined
       ? 0
       : findHighestMemberRevision(await host.operations.inspectMember({ member: host.member }));
   const restorePlan = await planRestoreForRecovery(session, request.point, {
-    seenRevision,
+    seenRevision: highestMemberRevision,
     bumpRevision: options.bumpRevision,
   });
   const { summary } = restorePlan.snapshot;
@@ -114,8 +114,8 @@ export async function prepareDistributionRestore(
     host === undefined
       ? path.resolve(file)
       : resolveHostPath({ root: path.resolve(options.hostRoot ?? '/') }, file).here;
-  const file = path.join(toLocalPath(procedure.folder), procedure.file);
-  const { missing: missingFiles = [], lines = [] } =
+  const snapshotFilePath = path.join(toLocalPath(procedure.folder), procedure.file);
+  const { missing: missingFiles = [], lines: fileComparisonLines = [] } =
     (host && (await request.attachedFiles.compareWithHost(host, { host: host.member }))) ?? {};
   // The snapshot file is written last. It never overwrites a file, so an interrupted run can be repeated only while it does not exist.
   const phases: Phase[] = [
@@ -128,12 +128,12 @@ export async function prepareDistributionRestore(
           },
         ]),
     {
-      description: `write the snapshot to ${file}${restorePlan.bumpRevision === 0 ? '' : `, with its revision bumped by ${restorePlan.bumpRevision}`}`,
+      description: `write the snapshot to ${snapshotFilePath}${restorePlan.bumpRevision === 0 ? '' : `, with its revision bumped by ${restorePlan.bumpRevision}`}`,
       execute: async () => {
-        await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
+        await mkdir(path.dirname(snapshotFilePath), { recursive: true, mode: 0o700 });
         if (distribution === 'openshift')
           await writeStaticPodArchive(session, restorePlan.snapshot, toLocalPath(procedure.needs[0]!.path));
-        const { size } = await restoreToFile(restorePlan.snapshot, file, {
+        const { size } = await restoreToFile(restorePlan.snapshot, snapshotFilePath, {
           progress: report.progress,
           signal: session.signal,
           bumpRevision: restorePlan.bumpRevision,
@@ -144,13 +144,15 @@ export async function prepareDistributionRestore(
   ];
   await confirmPlan(
     session,
-    [...recoverFromMemberLines, restorePointLine, ...lines, formatPhases(session, phases)].join('\n'),
+    [...recoverFromMemberLines, restorePointLine, ...fileComparisonLines, formatPhases(session, phases)].join(
+      '\n',
+    ),
   );
   await runPhases(session, phases);
   // --json: without --ssh, for a distribution with its own restore procedure
-  report.answer({ ...jsonOutput, file, next: procedure.commands }, () =>
+  report.answer({ ...jsonOutput, file: snapshotFilePath, next: procedure.commands }, () =>
     [
-      `wrote snapshot ${summary.id} to ${file}`,
+      `wrote snapshot ${summary.id} to ${snapshotFilePath}`,
       ...neededFileNotes,
       `Next steps (from ${procedure.source}):`,
       formatCommands(procedure.commands),

@@ -40,10 +40,11 @@ export function withInspectedHosts<Result>(
     });
   };
   if (session.isLocal) {
-    const run = createLocalOperations(session);
-    return lockInspectAndRunWork({ hosts: [{ name: THIS_HOST, operations: run }], unreachable: [] }).finally(
-      run.unlock,
-    );
+    const localOperations = createLocalOperations(session);
+    return lockInspectAndRunWork({
+      hosts: [{ name: THIS_HOST, operations: localOperations }],
+      unreachable: [],
+    }).finally(localOperations.unlock);
   }
   const sshOptions = {
     agentCommand: 'recover-agent',
@@ -99,18 +100,18 @@ export async function inspectRecoveryHost(
 }
 
 async function lockHosts(session: Session, hosts: ConnectedHosts<HostOperations>['hosts']): Promise<void> {
-  const identities =
+  const hostIdentifiers =
     hosts.length === 1 ? [] : await runOnAll(session, hosts, ({ operations }) => operations.identify());
-  const duplicates = hosts.filter(
-    (_, at) => identities.filter((identity) => identity === identities[at]).length > 1,
+  const duplicateHosts = hosts.filter(
+    (_, at) => hostIdentifiers.filter((identity) => identity === hostIdentifiers[at]).length > 1,
   );
-  if (duplicates.length > 0)
+  if (duplicateHosts.length > 0)
     throw new UsageError(
-      `${formatNameList(duplicates.map(({ name }) => name))} are the same host.`,
+      `${formatNameList(duplicateHosts.map(({ name }) => name))} are the same host.`,
       'Name each host once.',
     );
-  const operator = describeOperator(process.env);
-  await runOnAll(session, hosts, ({ operations }) => operations.lock(operator));
+  const operatorDescription = describeOperator(process.env);
+  await runOnAll(session, hosts, ({ operations }) => operations.lock(operatorDescription));
 }
 
 /**

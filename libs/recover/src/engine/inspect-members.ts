@@ -43,7 +43,7 @@ export function inspectMembers(
   attachedFiles: AttachedFiles,
 ): Promise<MemberHost[]> {
   const existingMembers = hosts.flatMap(({ member }) => member ?? []);
-  const vacantAddresses = (snapshot?.summary.etcd.members ?? [])
+  const unclaimedOldPeerAddresses = (snapshot?.summary.etcd.members ?? [])
     .filter(
       (oldMember) =>
         oldMember.peerUrls.length > 0 &&
@@ -53,16 +53,16 @@ export function inspectMembers(
   const shouldCompareWithSnapshot = session.isLocal && session.options.recoveryPlan === undefined;
   return runOnAll(session, hosts, async (host): Promise<MemberHost> => {
     if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
-    const setup =
+    const memberAndNewHostSetup =
       host.member === undefined
-        ? await attachedFiles.planBlankHost(host, vacantAddresses)
+        ? await attachedFiles.planBlankHost(host, unclaimedOldPeerAddresses)
         : { member: host.member };
-    const { member } = setup;
-    const [state, kubernetes] = await Promise.all([
+    const { member } = memberAndNewHostSetup;
+    const [memberState, kubernetesFacts] = await Promise.all([
       host.operations.inspectMember({ member, snapshot: shouldCompareWithSnapshot ? snapshot : undefined }),
       host.operations.inspectKubernetes(member),
     ]);
-    return { ...host, ...setup, state, kubernetes };
+    return { ...host, ...memberAndNewHostSetup, state: memberState, kubernetes: kubernetesFacts };
   });
 }
 
@@ -78,18 +78,22 @@ export async function setUpReplacementHost(
   snapshot: OpenedSnapshot | undefined,
   attachedFiles: AttachedFiles,
 ): Promise<Host> {
-  const noEtcdError = ({ searched, cause }: Host): RecoverError =>
-    new RecoverError('recover.no-member', `found no etcd on this host; searched ${searched.join(', ')}`, {
-      advice:
-        cause ??
-        'Run this on a control-plane host, name the hosts with --ssh, or create a data directory with `restore --data-dir`.',
-    });
+  const noEtcdError = ({ searched: searchedLocations, cause }: Host): RecoverError =>
+    new RecoverError(
+      'recover.no-member',
+      `found no etcd on this host; searched ${searchedLocations.join(', ')}`,
+      {
+        advice:
+          cause ??
+          'Run this on a control-plane host, name the hosts with --ssh, or create a data directory with `restore --data-dir`.',
+      },
+    );
   const hostFileSet = (await host.operations.hasFile(MICROK8S))
     ? undefined
     : await attachedFiles.readHostFiles('newest');
   if (hostFileSet === undefined) throw noEtcdError(host);
   const { id, time } = hostFileSet.summary;
-  const { missing: missingFiles, lines } = await compareAttachedFilesWithHost(
+  const { missing: missingFiles, lines: fileComparisonLines } = await compareAttachedFilesWithHost(
     host,
     selectAttachmentsForHost(hostFileSet.files, undefined),
     id,
@@ -103,7 +107,7 @@ export async function setUpReplacementHost(
   await confirmPlan(
     session,
     [
-      ...lines,
+      ...fileComparisonLines,
       formatPhases(session, [
         { description: `restore ${formatCountWithNoun(missingFiles.length, 'attached file')}` },
       ]),
@@ -122,14 +126,14 @@ async function requireRestoreToolAndSpace(
   summary: SnapshotSummary,
 ): Promise<void> {
   const { member } = host;
-  const address = parsePeerAddress(member.peerUrls);
+  const peerAddress = parsePeerAddress(member.peerUrls);
   if (
     session.options.hostRoot === undefined &&
-    isIP(address) !== 0 &&
-    !listOwnAddresses().includes(address)
+    isIP(peerAddress) !== 0 &&
+    !listOwnAddresses().includes(peerAddress)
   ) {
     session.report.warn(
-      `the attached files are for the address ${address}, which this host does not have. If this is your workstation, name the etcd hosts with --ssh. That option also adapts the files to a new address`,
+      `the attached files are for the address ${peerAddress}, which this host does not have. If this is your workstation, name the etcd hosts with --ssh. That option also adapts the files to a new address`,
     );
   }
   await planRestoreToolInstallation(session, [host], summary.etcd.version);
@@ -154,16 +158,16 @@ export function formatHosts(
   summary: SnapshotSummary | undefined,
   isOtherCluster: boolean,
 ): string {
-  const describeData = ({ state: { data }, state, newHost }: MemberHost): string => {
-    if (newHost !== undefined) return 'none: a blank host';
+  const describeData = ({ state: { data }, state, newHost: newHostSetup }: MemberHost): string => {
+    if (newHostSetup !== undefined) return 'none: a blank host';
     if (typeof data === 'string') return `unreadable: ${data}`;
-    const writtenAt = formatTime(data.writtenAt.toISOString());
+    const lastWriteTimeText = formatTime(data.writtenAt.toISOString());
     const dataLossSuffix = !isOtherCluster && hasLostData(state, summary) ? ' (data lost)' : '';
-    return `${formatBytes(data.bytes)} at revision ${formatCount(data.revision)}, written ${writtenAt}${dataLossSuffix}`;
+    return `${formatBytes(data.bytes)} at revision ${formatCount(data.revision)}, written ${lastWriteTimeText}${dataLossSuffix}`;
   };
   if (isLocal) return formatLocalHost(hosts[0]!, describeData(hosts[0]!));
-  const storedMembers = summary?.etcd.members ?? [];
-  const describeEtcd = ({ cluster, runningIn }: MemberState): string =>
+  const snapshotMembers = summary?.etcd.members ?? [];
+  const describeEtcdServingState = ({ cluster, runningIn }: MemberState): string =>
     cluster?.quorum === true ? 'serves' : (cluster ?? runningIn) === undefined ? 'down' : 'no quorum';
   return formatTable(
     ['HOST', 'MEMBER', 'PEER URL', 'IN SNAPSHOT', 'ETCD', 'DATA'].map((title) => ({ title })),
@@ -171,12 +175,12 @@ export function formatHosts(
       host.name,
       host.member.name,
       host.member.peerUrls.join(','),
-      storedMembers.length === 0
+      snapshotMembers.length === 0
         ? 'unknown'
-        : !isOtherCluster && storedMembers.some((storedMember) => isSameMember(storedMember, host.member))
+        : !isOtherCluster && snapshotMembers.some((storedMember) => isSameMember(storedMember, host.member))
           ? 'yes'
           : 'NO',
-      describeEtcd(host.state),
+      describeEtcdServingState(host.state),
       describeData(host),
     ]),
   );

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { hasAnyRow } from '@etcd-kloset/inspect';
+import { containsAnyRowFingerprint } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
@@ -18,16 +18,16 @@ export async function isBackupOfAnotherCluster(
   snapshot: OpenedSnapshot,
   attachedFiles: Pick<AttachedFiles, 'readHostFiles'>,
 ): Promise<boolean> {
-  const hosts = allHosts.filter(
-    ({ newHost, kubernetes, state: { data } }) =>
-      newHost === undefined &&
+  const hostsWithDataOrCa = allHosts.filter(
+    ({ newHost: newHostSetup, kubernetes, state: { data } }) =>
+      newHostSetup === undefined &&
       ((typeof data !== 'string' && data.oldestRows.length > 0) ||
         Object.keys(kubernetes.authorities).length > 0),
   );
-  if (hosts.length === 0) return false;
+  if (hostsWithDataOrCa.length === 0) return false;
   const { members } = snapshot.summary.etcd;
   const snapshotMembers = members.length > 0 ? members : await readSnapshotMembers(snapshot);
-  const hostMembers = hosts.flatMap(
+  const hostMembers = hostsWithDataOrCa.flatMap(
     ({ member, state: { data } }): Pick<KnownMember, 'name' | 'peerUrls'>[] => [
       member,
       ...(typeof data === 'string' ? [] : data.members),
@@ -36,19 +36,20 @@ export async function isBackupOfAnotherCluster(
   const peerUrls = hostMembers.flatMap((member) => member.peerUrls);
   if (snapshotMembers.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)))) return false;
 
-  const oldestRowsOnHosts = hosts.flatMap(({ state: { data } }) =>
+  const oldestRowsOnHosts = hostsWithDataOrCa.flatMap(({ state: { data } }) =>
     typeof data === 'string' ? [] : data.oldestRows,
   );
-  if (await hasAnyRow(snapshot, oldestRowsOnHosts, signal)) return false;
+  if (await containsAnyRowFingerprint(snapshot, oldestRowsOnHosts, signal)) return false;
 
-  const files = (await attachedFiles.readHostFiles('earlier'))?.files ?? [];
-  const authorityMatches = hosts.flatMap(({ kubernetes: { authorities } }) =>
-    files
-      .filter(({ name }) => name in authorities)
-      .map(({ name, bytes }) => authorities[name] === hash('sha256', bytes)),
+  const attachedHostFiles = (await attachedFiles.readHostFiles('earlier'))?.files ?? [];
+  const caHashMatchResults = hostsWithDataOrCa.flatMap(
+    ({ kubernetes: { authorities: caHashesByFileName } }) =>
+      attachedHostFiles
+        .filter(({ name }) => name in caHashesByFileName)
+        .map(({ name, bytes }) => caHashesByFileName[name] === hash('sha256', bytes)),
   );
   // Many clusters use the same member names, so names are compared only if the certificate authorities cannot be compared.
-  if (authorityMatches.length > 0) return !authorityMatches.includes(true);
+  if (caHashMatchResults.length > 0) return !caHashMatchResults.includes(true);
   return !snapshotMembers.some(
     ({ name }) => name !== '' && hostMembers.some((member) => member.name === name),
   );

@@ -43,9 +43,9 @@ export function listOtherHostNotes(
 ): string[] {
   const lines: string[] = [];
   if (excluded.length > 0) {
-    const excludedNames = excluded.map(formatMemberName).join(' and ');
+    const excludedNamesText = excluded.map(formatMemberName).join(' and ');
     lines.push(
-      `${excludedNames} will not be in the new cluster. Stop etcd and the API server there first, and keep them stopped across a reboot.`,
+      `${excludedNamesText} will not be in the new cluster. Stop etcd and the API server there first, and keep them stopped across a reboot.`,
       'With their old data they would form a second cluster that accepts writes. This also applies to a host that is powered off now.',
       `They can join later as new members, without their old data.${
         isFirstHost ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
@@ -98,10 +98,10 @@ function canOldClusterKeepQuorum(
   members: RecoveryPlan['members'],
 ): boolean {
   const voters = oldMembers.filter(({ learner }) => !learner);
-  const remainingVoterCount = voters.filter(({ name }) => members.has(name)).length;
-  const newMemberCount = members.size - remainingVoterCount;
-  const recoveredCount = Math.max(1, computeQuorumSize(members.size) - newMemberCount);
-  return remainingVoterCount - recoveredCount >= computeQuorumSize(voters.length);
+  const oldVotersInNewClusterCount = voters.filter(({ name }) => members.has(name)).length;
+  const addedMemberCount = members.size - oldVotersInNewClusterCount;
+  const oldVoterCountForNewQuorum = Math.max(1, computeQuorumSize(members.size) - addedMemberCount);
+  return oldVotersInNewClusterCount - oldVoterCountForNewQuorum >= computeQuorumSize(voters.length);
 }
 
 /**
@@ -137,16 +137,16 @@ export function listRejoinInstructions(
         '\n     Run that `kubeadm join … --control-plane …` on each host in turn.',
     ];
   }
-  const etcdctl = [
+  const etcdctlCommandPrefix = [
     `etcdctl --endpoints=${clientUrls[0] ?? 'URL'}`,
     ...(tls === undefined ? [] : [`--cacert=${tls.caFile} --cert=${tls.certFile} --key=${tls.keyFile}`]),
   ].join(' ');
   return [
     ...sshRejoinSteps,
     `Or, without ssh or with a new host: stop etcd on ${firstMember.name} and move its data directory away.` +
-      `\n     Add it on ${recoveredHost}: ${etcdctl} member add ${firstMember.name} --learner --peer-urls=${firstMember.peerUrls.join(',')}` +
+      `\n     Add it on ${recoveredHost}: ${etcdctlCommandPrefix} member add ${firstMember.name} --learner --peer-urls=${firstMember.peerUrls.join(',')}` +
       '\n     Start its etcd with --initial-cluster-state existing and the --initial-cluster that `member add` printed.' +
-      `\n     Promote it on ${recoveredHost}: ${etcdctl} member promote ID${otherMembers.length === 0 ? '' : `. Then the same for ${otherMembers.map(formatMemberName).join(' and ')}`}`,
+      `\n     Promote it on ${recoveredHost}: ${etcdctlCommandPrefix} member promote ID${otherMembers.length === 0 ? '' : `. Then the same for ${otherMembers.map(formatMemberName).join(' and ')}`}`,
   ];
 }
 
@@ -158,23 +158,23 @@ export function listStepsForOtherHosts(
 ): string[] {
   const { storeWords: storeArguments, isServing, replacedFiles } = journal;
   const { snapshot, cluster } = parseJournalPlan(journal);
-  const names = waitingMembers.join(' and ');
+  const waitingMemberNamesText = waitingMembers.join(' and ');
   const repeatedOptions = {
     restoreManifests: replacedFiles && true,
     otherCluster: journal.choices.isOtherCluster || undefined,
   };
   const appendStoreArguments = (command: string): string =>
     `${command} ${formatShellCommand(storeArguments)}`;
-  const followPlanCommand = suggestCommand('recover', [], {
+  const recoverWithPlanCommand = suggestCommand('recover', [], {
     recoveryPlan: path.basename(planFile),
     ...repeatedOptions,
   });
   const dropOtherMembersCommand = suggestCommand('recover', [snapshot], { dropOtherMembers: true, cluster });
   return [
-    `Copy ${planFile} to ${names}, and run on each host in turn: ${appendStoreArguments(followPlanCommand)}`,
+    `Copy ${planFile} to ${waitingMemberNamesText}, and run on each host in turn: ${appendStoreArguments(recoverWithPlanCommand)}`,
     ...(isServing === false
       ? [
-          `Or, if ${names} ${waitingMembers.length === 1 ? 'is' : 'are'} permanently lost, make this host a single-member cluster: ${appendStoreArguments(dropOtherMembersCommand)}`,
+          `Or, if ${waitingMemberNamesText} ${waitingMembers.length === 1 ? 'is' : 'are'} permanently lost, make this host a single-member cluster: ${appendStoreArguments(dropOtherMembersCommand)}`,
         ]
       : []),
   ];

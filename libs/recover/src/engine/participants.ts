@@ -43,10 +43,10 @@ export async function startMembersSequentially(
   start: RunStep,
 ): Promise<void> {
   const waitingParticipants = [...participants];
-  for (let isAnswering = true; isAnswering && waitingParticipants.length > 1;) {
+  for (let didLastStartedMemberAnswer = true; didLastStartedMemberAnswer && waitingParticipants.length > 1;) {
     const nextParticipant = waitingParticipants.shift()!;
     await runStepOnAll(session, [nextParticipant], start);
-    isAnswering = await nextParticipant.operations.waitForPeerPort({
+    didLastStartedMemberAnswer = await nextParticipant.operations.waitForPeerPort({
       host: nextParticipant.journal.host,
       timeoutMs: PEER_TIMEOUT_MS,
     });

@@ -88,23 +88,24 @@ export async function planRecovery(
   );
   const oldMembers = {
     ...oldMembersByHost[hosts.indexOf(hostWithNewestData)]!,
-    all: listUniqueMembers(oldMembersByHost.flatMap(({ all }) => all)),
+    all: listUniqueMembers(oldMembersByHost.flatMap(({ all: allOldMembers }) => allOldMembers)),
   };
-  const source = await chooseSource(
+  const recoverySourceKind = await chooseSource(
     session,
     hostWithNewestData,
     candidateRestorePlan,
     sameClusterSnapshot,
     oldMembers,
   );
-  const restorePlan = source === 'snapshot' ? candidateRestorePlan : undefined;
+  const restorePlan = recoverySourceKind === 'snapshot' ? candidateRestorePlan : undefined;
 
-  const choices = {
+  const recoveryPlanChoices = {
     ...collectPlanChoices(session, snapshot, restorePlan),
     highestRevision: candidateRestorePlan?.highestRevision ?? bumpChoices.seenRevision ?? 0,
     isOtherCluster,
   };
-  const members = givenPlan?.members ?? chooseMembers(session, hosts, source, oldMembers, choices);
+  const members =
+    givenPlan?.members ?? chooseMembers(session, hosts, recoverySourceKind, oldMembers, recoveryPlanChoices);
   if (isLocal) requireMemberInPlan(members, hostWithNewestData.member, report.warn);
   const recoveryPlan =
     givenPlan ??
@@ -112,7 +113,7 @@ export async function planRecovery(
       createRecoveryPlan(
         { summary: restorePlan.snapshot.summary, bumpRevision: restorePlan.bumpRevision },
         hostWithNewestData.member.name,
-        choices,
+        recoveryPlanChoices,
         members,
       ));
   const versionFindings =
@@ -127,8 +128,8 @@ export async function planRecovery(
   const isDataLost = hasLostData(hostWithNewestData.state, sameClusterSnapshot?.summary);
   const participants = await checkHostsAndCreateParticipants(session, hosts, restorePlan, attachedFiles, {
     ...createSharedJournalFields({
-      way: source,
-      choices,
+      way: recoverySourceKind,
+      choices: recoveryPlanChoices,
       members: formatInitialCluster(members),
       oldMembers: oldMembers.all,
       // The store's address can contain credentials, so other machines do not get it.
@@ -137,7 +138,7 @@ export async function planRecovery(
     ...(recoveryPlan && { plan: serializePlan(recoveryPlan) }),
     nextSteps: [
       ...(versionFindings?.next ?? []),
-      ...(isDataLost ? [describeHowToResumeRetention(session, choices.cluster)] : []),
+      ...(isDataLost ? [describeHowToResumeRetention(session, recoveryPlanChoices.cluster)] : []),
     ],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants[0]!, oldMembers, members, unreachable);
@@ -209,17 +210,17 @@ function chooseSource(
   const { options, report, ask, isLocal } = session;
   if (options.recoveryPlan !== undefined) return Promise.resolve('snapshot');
   const isPointNamed = (options.reference ?? options.revision ?? options.time) !== undefined;
-  const respondingMembers =
+  const respondingMemberNames =
     state.cluster?.members.flatMap(({ name, status }) => (status === undefined ? [] : [name])) ?? [];
-  const silentMembers = latestMembership
-    .filter(({ learner, name }) => !learner && ![...respondingMembers, member.name, ''].includes(name))
+  const unresponsiveVoterNames = latestMembership
+    .filter(({ learner, name }) => !learner && ![...respondingMemberNames, member.name, ''].includes(name))
     .map(({ name }) => name);
   return chooseRecoverySource({
     requestedSource: point === undefined ? 'member' : isPointNamed ? 'snapshot' : undefined,
     state,
     point,
     summary: snapshot?.summary,
-    silentMembers: isLocal && options.dropOtherMembers !== true ? silentMembers.sort() : [],
+    silentMembers: isLocal && options.dropOtherMembers !== true ? unresponsiveVoterNames.sort() : [],
     commands: {
       member: suggestRecoveryFromMember(session, point?.snapshot.summary.cluster),
       snapshot: point === undefined ? '' : suggestRecoverCommandForPoint(session, point),
@@ -259,12 +260,12 @@ function chooseMembers(
   session: Session,
   hosts: readonly MemberHost[],
   source: RecoverySource,
-  { inDatabase, latestMembership }: OldMembers,
+  { inDatabase: membersInDatabase, latestMembership }: OldMembers,
   choices: PlanChoices,
 ): InitialCluster {
   if (!session.isLocal) return buildInitialClusterFromHosts(hosts);
   return chooseNewMembers(
-    source === 'member' ? [inDatabase, latestMembership] : [latestMembership, inDatabase],
+    source === 'member' ? [membersInDatabase, latestMembership] : [latestMembership, membersInDatabase],
     hosts[0]!.member,
     choices,
   );
@@ -287,28 +288,34 @@ async function checkHostsAndCreateParticipants(
   attachedFiles: AttachedFiles,
   sharedFields: ReturnType<typeof createSharedJournalFields>,
 ): Promise<Participant[]> {
-  const memberBytes = hosts.map(({ state: { data } }) => (typeof data === 'string' ? 0 : data.bytes));
-  const bytes =
-    point === undefined ? Math.max(...memberBytes) : estimateRestoredDatabaseBytes(point.snapshot.summary);
-  await runOnAll(session, hosts, ({ operations, member }) => operations.requireSpace({ member, bytes }));
-  const version = point?.snapshot.summary.etcd.version ?? hosts[0]!.member.version;
-  const installers = await planRestoreToolInstallation(
+  const dataBytesPerHost = hosts.map(({ state: { data } }) => (typeof data === 'string' ? 0 : data.bytes));
+  const expectedDatabaseBytes =
+    point === undefined
+      ? Math.max(...dataBytesPerHost)
+      : estimateRestoredDatabaseBytes(point.snapshot.summary);
+  await runOnAll(session, hosts, ({ operations, member }) =>
+    operations.requireSpace({ member, bytes: expectedDatabaseBytes }),
+  );
+  const etcdVersion = point?.snapshot.summary.etcd.version ?? hosts[0]!.member.version;
+  const toolInstallersPerHost = await planRestoreToolInstallation(
     session,
     hosts,
-    version,
+    etcdVersion,
     point && (await createToolVersionCheck(point.snapshot)),
   );
   return runOnAll(session, hosts, async ({ name, operations, member, newHost }, at): Promise<Participant> => {
     const replacesManifests = sharedFields.choices.restoresManifests === true && newHost === undefined;
-    const hostFields = replacesManifests ? await planReplacedFiles(member, attachedFiles) : { host: member };
+    const hostJournalFields = replacesManifests
+      ? await planReplacedFiles(member, attachedFiles)
+      : { host: member };
     // The programs get their paths when they are installed, which is before the journal is first written.
     const journal = {
       ...sharedFields,
-      ...hostFields,
+      ...hostJournalFields,
       ...(newHost && { newHost }),
       tools: { restore: '', etcd: undefined },
     };
-    return { name, operations, journal, hasJournal: false, installTools: installers[at] };
+    return { name, operations, journal, hasJournal: false, installTools: toolInstallersPerHost[at] };
   });
 }
 
@@ -321,18 +328,18 @@ async function createToolVersionCheck(snapshot: OpenedSnapshot): Promise<(tool: 
 async function requireAllHostsOrConsent(
   session: Session,
   firstParticipant: Participant,
-  { all, latestMembership }: OldMembers,
+  { all: allOldMembers, latestMembership }: OldMembers,
   members: InitialCluster,
   unreachable: Hosts['unreachable'],
 ): Promise<void> {
   const listExcluded = (oldMembers: readonly KnownMember[]) =>
     listExcludedMembers(oldMembers, members, firstParticipant.journal.host);
-  await requireExcludedMembersStopped(firstParticipant, listExcluded(all), unreachable);
-  const missingVoters = listExcluded(latestMembership.filter(({ learner }) => !learner))
+  await requireExcludedMembersStopped(firstParticipant, listExcluded(allOldMembers), unreachable);
+  const excludedVoterNames = listExcluded(latestMembership.filter(({ learner }) => !learner))
     .map(formatMemberName)
     .sort();
   requireConsentToExcludeHosts(
     session,
-    missingVoters.length > 0 ? missingVoters : unreachable.map(({ name }) => name),
+    excludedVoterNames.length > 0 ? excludedVoterNames : unreachable.map(({ name }) => name),
   );
 }

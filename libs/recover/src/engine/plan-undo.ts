@@ -45,12 +45,12 @@ export interface Undo {
 
 /** @throws RecoverError `recover.nothing-there`, `recover.still-runs` */
 export async function planUndo(session: Session, participants: readonly Participant[]): Promise<Undo> {
-  const oldData = await runOnAll(session, participants, ({ operations, journal }) =>
+  const oldDataPerHost = await runOnAll(session, participants, ({ operations, journal }) =>
     operations.readOldData(journal),
   );
-  const sourceIndex = findNewestCopyableOldDataIndex(participants, oldData);
-  const oldRevisions = oldData.flatMap((data) => data?.revision ?? []);
-  const oldRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
+  const oldDataHostIndex = findNewestCopyableOldDataIndex(participants, oldDataPerHost);
+  const oldRevisions = oldDataPerHost.flatMap((data) => data?.revision ?? []);
+  const maxOldDataRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
   const interruptedJournal = participants.find(({ journal }) =>
     ['undoing', 'undone'].includes(journal.state),
   )?.journal;
@@ -58,12 +58,14 @@ export async function planUndo(session: Session, participants: readonly Particip
     const { undoPlan, servedRevision = 0, undone: completedUndoSteps = [] } = interruptedJournal;
     // The old data may still have to be copied, because earlier releases recorded the undo in the journal before making the copy.
     const oldDataHost =
-      undoPlan !== undefined && !completedUndoSteps.includes('bump') ? participants[sourceIndex] : undefined;
+      undoPlan !== undefined && !completedUndoSteps.includes('bump')
+        ? participants[oldDataHostIndex]
+        : undefined;
     return {
       undoPlan,
       servedRevision,
       source: oldDataHost,
-      oldRevision,
+      oldRevision: maxOldDataRevision,
       discardedRevisions: undefined,
       laterMembers: [],
     };
@@ -82,25 +84,25 @@ export async function planUndo(session: Session, participants: readonly Particip
   const recoveredMemberNames = hostsWithRecoveredData.map((participant) => participant.journal.host.name);
   const undoPlan = planOldDataRestoreWithBump(
     { ...journal, servedRevision },
-    oldData[sourceIndex],
+    oldDataPerHost[oldDataHostIndex],
     recoveredMemberNames,
     session.options.bumpRevision,
   );
   const { host, before: earlierMemberNames = [] } = journal;
-  const runningNames =
+  const runningMemberNames =
     memberStates[0]?.cluster?.members.filter(({ status }) => status !== undefined).map(({ name }) => name) ??
     [];
   return {
     undoPlan,
     servedRevision,
-    source: undoPlan && participants[sourceIndex],
-    oldRevision,
+    source: undoPlan && participants[oldDataHostIndex],
+    oldRevision: maxOldDataRevision,
     discardedRevisions:
       hostsWithRecoveredData.length === 0
         ? 0
         : countRevisionsSinceRecovery(hostsWithRecoveredData[0]!.journal, liveRevision),
     laterMembers: session.isLocal
-      ? runningNames.filter((name) => name !== host.name && !earlierMemberNames.includes(name))
+      ? runningMemberNames.filter((name) => name !== host.name && !earlierMemberNames.includes(name))
       : [],
   };
 }
@@ -148,7 +150,7 @@ function requireNoMemberJoinedLater(journal: Journal, states: readonly MemberSta
 function chooseRepresentativeJournal(participants: readonly Participant[]): Journal {
   const journals = participants.map(({ journal }) => journal);
   return (
-    journals.find(({ done }) => done.includes('start')) ??
+    journals.find(({ done: completedSteps }) => completedSteps.includes('start')) ??
     journals.find((journal) => !mayHaveServedRecoveredData(journal)) ??
     journals[0]!
   );
@@ -176,8 +178,8 @@ function planOldDataRestoreWithBump(
   });
   if (bumpRevision === 0) return undefined;
   const voters = oldData.members.filter(({ learner }) => !learner);
-  const names = voters.map(({ name }) => name);
-  if (names.toSorted().join() !== undoneMemberNames.toSorted().join()) return undefined;
+  const oldVoterNames = voters.map(({ name }) => name);
+  if (oldVoterNames.toSorted().join() !== undoneMemberNames.toSorted().join()) return undefined;
   return {
     revision: oldData.revision,
     token: newClusterToken(`undo-${journal.id}`),
@@ -189,16 +191,16 @@ function planOldDataRestoreWithBump(
 /** Warns if the old data had lost writes, or says what the operator must restart if the revision goes backwards. */
 export function listUndoWarnings(
   participants: readonly Participant[],
-  { undoPlan, oldRevision }: Undo,
+  { undoPlan, oldRevision: maxOldDataRevision }: Undo,
 ): string[] {
   const journal = chooseRepresentativeJournal(participants);
   if (!mayHaveServedRecoveredData(journal)) return [];
   const { revision, bumpRevision } = parseJournalPlan(journal);
   // Warn about lost data only if all members take part, because a single member may merely have lagged behind the others.
   const hasAllMembers = participants.length === getNewClusterTitleAndMembers(journal).members.size;
-  if (hasAllMembers && oldRevision !== undefined && oldRevision < revision) {
+  if (hasAllMembers && maxOldDataRevision !== undefined && maxOldDataRevision < revision) {
     return [
-      `the old data ends at revision ${formatCount(oldRevision)}, before the restore point at ${formatCount(revision)}, ` +
+      `the old data ends at revision ${formatCount(maxOldDataRevision)}, before the restore point at ${formatCount(revision)}, ` +
         'so the undo returns to an etcd that has lost data. To restore that data, recover from a backup again',
     ];
   }
@@ -214,6 +216,6 @@ export function listUndoWarnings(
   ];
 }
 
-function mayHaveServedRecoveredData({ done }: Journal): boolean {
-  return done.includes('place');
+function mayHaveServedRecoveredData({ done: completedSteps }: Journal): boolean {
+  return completedSteps.includes('place');
 }

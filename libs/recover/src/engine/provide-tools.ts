@@ -42,22 +42,23 @@ export async function planRestoreToolInstallation(
     const {
       restore: restoreToolPath,
       etcd: etcdPath,
-      inImage,
+      inImage: toolInImage,
     } = await target.operations.findTools({ member: target.member, version });
     const mayUseHostTool = restoreToolPath !== undefined && options.etcdutl === undefined;
     return {
       ...target,
       etcd: etcdPath,
-      inImage,
+      inImage: toolInImage,
       tool: mayUseHostTool ? await target.operations.identifyTool(restoreToolPath) : undefined,
     };
   });
   const matchesVersion = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
   const hostWithMatchingTool = hosts.find(({ tool }) => matchesVersion(tool));
-  const givenFile = options.etcdutl && (await requireLocalProgram(options.etcdutl));
-  const givenTool = givenFile !== undefined && isLocal ? await findRestoreTool(givenFile, signal) : undefined;
+  const etcdutlOptionPath = options.etcdutl && (await requireLocalProgram(options.etcdutl));
+  const givenTool =
+    etcdutlOptionPath !== undefined && isLocal ? await findRestoreTool(etcdutlOptionPath, signal) : undefined;
   const toolOnLocalPath =
-    (givenFile ?? hostWithMatchingTool) === undefined
+    (etcdutlOptionPath ?? hostWithMatchingTool) === undefined
       ? await findRestoreTool(undefined, signal).catch(() => undefined)
       : undefined;
 
@@ -69,11 +70,11 @@ export async function planRestoreToolInstallation(
           ? host.operations.keepTool(file)
           : uploadTool(host, path.basename(file), createReadStream(file)),
     });
-    if (givenFile !== undefined) return [toLocalCandidate(givenFile, givenTool)];
+    if (etcdutlOptionPath !== undefined) return [toLocalCandidate(etcdutlOptionPath, givenTool)];
     const { tool } = host;
-    const ownCandidates =
+    const hostToolCandidates =
       tool === undefined ? [] : [{ tool, install: () => host.operations.keepTool(tool.path) }];
-    if (matchesVersion(tool)) return ownCandidates;
+    if (matchesVersion(tool)) return hostToolCandidates;
     if (hostWithMatchingTool?.tool !== undefined) {
       const { program, path: file } = hostWithMatchingTool.tool;
       return [
@@ -81,14 +82,14 @@ export async function planRestoreToolInstallation(
           tool: hostWithMatchingTool.tool,
           install: () => uploadTool(host, program, receiveFile(hostWithMatchingTool.operations, file)),
         },
-        ...ownCandidates,
+        ...hostToolCandidates,
       ];
     }
     const isPathToolBetter =
       toolOnLocalPath !== undefined && (tool === undefined || matchesVersion(toolOnLocalPath));
     return isPathToolBetter
-      ? [toLocalCandidate(toolOnLocalPath.path, toolOnLocalPath), ...ownCandidates]
-      : ownCandidates;
+      ? [toLocalCandidate(toolOnLocalPath.path, toolOnLocalPath), ...hostToolCandidates]
+      : hostToolCandidates;
   };
   const hostsWithoutTool = hosts.filter((host) => listCandidates(host).length === 0);
   if (hostsWithoutTool.length > 0) throw noToolError(session, hostsWithoutTool, version);
@@ -148,11 +149,11 @@ export async function planEtcdBinaryInstallation(
 ): Promise<() => Promise<string>> {
   const findEtcdOnHost = async ({ operations, member }: Target): Promise<string | undefined> =>
     (await operations.findTools({ member, version: member.version })).etcd;
-  const ownFile = await findEtcdOnHost(target);
-  if (ownFile !== undefined) return () => target.operations.keepTool(ownFile);
-  const donorFile = await findEtcdOnHost(donor);
-  if (donorFile !== undefined)
-    return () => uploadTool(target, 'etcd', receiveFile(donor.operations, donorFile));
+  const targetEtcdPath = await findEtcdOnHost(target);
+  if (targetEtcdPath !== undefined) return () => target.operations.keepTool(targetEtcdPath);
+  const donorEtcdPath = await findEtcdOnHost(donor);
+  if (donorEtcdPath !== undefined)
+    return () => uploadTool(target, 'etcd', receiveFile(donor.operations, donorEtcdPath));
   throw new RecoverError('recover.no-tool', `found no etcd program on ${target.name} or ${donor.name}`, {
     advice: `Nothing was changed. Copy the etcd of the cluster's version to /usr/local/bin on ${target.name}.`,
   });
@@ -172,7 +173,7 @@ async function uploadTool(
   bytes: AsyncIterable<Uint8Array>,
 ): Promise<string> {
   // The name has a prefix, so that an upload for the wrong platform cannot replace a working program.
-  const file = await operations.placeTool(`uploaded-${name}`);
-  await sendFile(bytes, [{ host: operations, file }], { mode: 0o700 });
-  return file;
+  const uploadDestinationPath = await operations.placeTool(`uploaded-${name}`);
+  await sendFile(bytes, [{ host: operations, file: uploadDestinationPath }], { mode: 0o700 });
+  return uploadDestinationPath;
 }

@@ -21,7 +21,7 @@ import { RecoverError } from '../errors.ts';
 import { type Journal } from '../host/journal.ts';
 import { registerRecoveryFailureAdvice, registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
-import { checkHosts } from './check-hosts.ts';
+import { runPostRecoveryChecks } from './check-hosts.ts';
 import { askToRestoreNewestWrite } from './choose-source.ts';
 import { prepareDistributionRestore, hasDistributionRestoreCommand } from './hand-over.ts';
 import { type Hosts, withInspectedHosts } from './hosts.ts';
@@ -61,7 +61,7 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
 async function runRequestedRecoverAction(session: Session, connected: Hosts): Promise<0 | 1> {
   const { options } = session;
   const { hosts } = connected;
-  if (options.check === true) return checkHosts(session, connected);
+  if (options.check === true) return runPostRecoveryChecks(session, connected);
   if (options.rejoin.length > 0) return rejoinHosts(session, connected);
   if (session.isLocal && hosts[0]!.joinState !== undefined) {
     throw new RecoverError('recover.under-way', 'this host was interrupted while it rejoined a cluster', {
@@ -88,12 +88,13 @@ async function runRequestedRecoverAction(session: Session, connected: Hosts): Pr
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
   const firstHost = connected.hosts[0]!;
   const source = await openRecoverySource(session, firstHost.journal);
-  const needsSetUp = session.isLocal && firstHost.member === undefined;
-  const hosts = needsSetUp
+  const needsReplacementHostSetup = session.isLocal && firstHost.member === undefined;
+  const hosts = needsReplacementHostSetup
     ? [await setUpReplacementHost(session, firstHost, source.snapshot, source.attachedFiles)]
     : connected.hosts;
-  const distributionHost = hosts.find(hasDistributionRestoreCommand);
-  if (distributionHost !== undefined) return prepareDistributionRestore(session, distributionHost, source);
+  const hostWithOwnRestoreCommand = hosts.find(hasDistributionRestoreCommand);
+  if (hostWithOwnRestoreCommand !== undefined)
+    return prepareDistributionRestore(session, hostWithOwnRestoreCommand, source);
   return runRecovery(session, await planRecovery(session, { ...connected, hosts }, source));
 }
 
@@ -109,9 +110,9 @@ async function openRecoverySource(session: Session, previous?: Journal): Promise
     };
   }
   const givenPlan = await readRecoveryPlanOption(session, previous);
-  const time = (await askToRestoreNewestWrite(session)) ? 'now' : options.time;
+  const requestedRestoreTime = (await askToRestoreNewestWrite(session)) ? 'now' : options.time;
   const point = await (givenPlan === undefined
-    ? openRestorePoint(session, { ...options, time })
+    ? openRestorePoint(session, { ...options, time: requestedRestoreTime })
     : openRestorePointOfPlan(session, givenPlan));
   return {
     point,

@@ -42,7 +42,7 @@ export interface Recovery {
 /** The steps that need the store, a program or disk space come before the old data is moved. */
 export function listRecoveryPhases(
   session: Session,
-  { participants, attachedFiles, point }: Recovery,
+  { participants, attachedFiles, point: restorePlan }: Recovery,
 ): Phase[] {
   const firstParticipant = participants[0]!;
   const { way: recoveryMethod, host, id, choices } = firstParticipant.journal;
@@ -52,7 +52,7 @@ export function listRecoveryPhases(
     (step: RecoveryStep): RunStep =>
     ({ operations, journal }) =>
       operations.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
-  const runStep = (step: RecoveryStep): Promise<unknown> =>
+  const runStepOnAllHosts = (step: RecoveryStep): Promise<unknown> =>
     runStepOnAll(session, participants, createStepRunner(step));
   const stopDescription = `stop etcd${controlPlaneHosts.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
 
@@ -62,7 +62,7 @@ export function listRecoveryPhases(
       execute: async () => {
         await installTools(session, participants);
         await updateJournals(session, participants);
-        await runStep('stop for saving');
+        await runStepOnAllHosts('stop for saving');
       },
     },
     {
@@ -90,7 +90,7 @@ export function listRecoveryPhases(
       description: `restore the snapshot${hostsSuffix}, beside the old data`,
       execute: async () => {
         await installTools(session, participants);
-        await restoreSnapshotOnHosts(session, participants, point?.snapshot);
+        await restoreSnapshotOnHosts(session, participants, restorePlan?.snapshot);
       },
     },
     {
@@ -110,21 +110,24 @@ export function listRecoveryPhases(
     {
       description:
         recoveryMethod === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stopDescription,
-      execute: () => runStep('stop'),
+      execute: () => runStepOnAllHosts('stop'),
     },
     {
       description: `move the old data to ${host.dataDir}/${getRecoveryFolderNames(id).before}; nothing is deleted`,
-      execute: () => runStep('aside'),
+      execute: () => runStepOnAllHosts('aside'),
     },
     {
       description: `move the restored data${choices.restoresManifests === true ? " and the backup's manifests" : ''} into place`,
-      execute: () => runStep('place'),
+      execute: () => runStepOnAllHosts('place'),
     },
     {
       description: `start etcd${hostsSuffix}`,
       execute: () => startMembersSequentially(session, participants, createStepRunner('start')),
     },
-    { description: 'wait for etcd, and compare its hash with the snapshot', execute: () => runStep('check') },
+    {
+      description: 'wait for etcd, and compare its hash with the snapshot',
+      execute: () => runStepOnAllHosts('check'),
+    },
     ...(controlPlaneHosts.length > 0 ? [startControlPlanePhase] : []),
   ];
 }

@@ -43,10 +43,10 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   });
   const clusterHosts = inspectedHosts.filter(({ name }) => !options.rejoin.includes(name));
   const servingHost = requireHostWithQuorum(clusterHosts);
-  const cluster = servingHost.state.cluster!;
+  const liveClusterStatus = servingHost.state.cluster!;
   const returningHosts: ReturningHost[] = [];
   for (const host of inspectedHosts.filter((host) => !clusterHosts.includes(host))) {
-    const existingMember = cluster.members.find((member) => isSameMember(member, host.member));
+    const existingMember = liveClusterStatus.members.find((member) => isSameMember(member, host.member));
     if (host.joinState === undefined && existingMember?.status !== undefined && !existingMember.learner) {
       report.explain(`${host.name} is already a member of this cluster.`);
       continue;
@@ -56,10 +56,10 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
       member: host.member,
       bytes: typeof servingHost.state.data === 'string' ? 0 : servingHost.state.data.bytes,
     });
-    const { clusterId } = cluster;
-    const resumedState =
+    const { clusterId } = liveClusterStatus;
+    const resumedJoinState =
       host.joinState?.clusterId === clusterId && existingMember !== undefined ? host.joinState : undefined;
-    const initialJoinState = resumedState ?? {
+    const initialJoinState = resumedJoinState ?? {
       id: newRecoveryId(),
       host: host.member,
       etcd: '',
@@ -70,16 +70,16 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
       ...host,
       join: initialJoinState,
       installEtcd:
-        resumedState === undefined ? await planEtcdBinaryInstallation(host, servingHost) : undefined,
+        resumedJoinState === undefined ? await planEtcdBinaryInstallation(host, servingHost) : undefined,
     });
   }
 
-  const names = returningHosts.map(({ name }) => name);
+  const returningHostNames = returningHosts.map(({ name }) => name);
   const phases = returningHosts.length === 0 ? [] : listRejoinPhases(session, servingHost, returningHosts);
-  const jsonOutput = { clusterId: cluster.clusterId, rejoined: names };
-  const text = `${formatNameList(names)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
+  const jsonOutput = { clusterId: liveClusterStatus.clusterId, rejoined: returningHostNames };
+  const rejoinPlanText = `${formatNameList(returningHostNames)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
   const jsonPlan = { ...jsonOutput, steps: phases.map(({ description }) => description) };
-  if (phases.length > 0) await confirmPlan(session, text, jsonPlan);
+  if (phases.length > 0) await confirmPlan(session, rejoinPlanText, jsonPlan);
   report.adviseOnFailure(
     () =>
       `The cluster of ${servingHost.name} was not stopped. The returning hosts may be stopped, and stay so until they have joined.\n` +
@@ -87,7 +87,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   );
   await runPhases(session, phases);
 
-  const presentMembers = [...cluster.members, ...inspectedHosts.map(({ member }) => member)];
+  const presentMembers = [...liveClusterStatus.members, ...inspectedHosts.map(({ member }) => member)];
   const checks = await verifyCluster(session, {
     hosts: [servingHost, ...inspectedHosts.filter((host) => host !== servingHost)].map(
       ({ name, operations, member }) => ({
@@ -102,14 +102,16 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     clusterName: servingHost.journal?.choices.cluster,
     startsBackup: options.dryRun !== true,
   });
-  const followUpSteps = returningHosts.flatMap(({ name, member, join }) => [
+  const followUpSteps = returningHosts.flatMap(({ name, member, join: joinState }) => [
     ...(member.apiServer === undefined ? [] : [`Add ${name} to the load balancer again.`]),
-    `When you no longer need it, delete the old data on ${name}: ${member.dataDir}/${getRecoveryFolderNames(join.id).before}`,
+    `When you no longer need it, delete the old data on ${name}: ${member.dataDir}/${getRecoveryFolderNames(joinState.id).before}`,
   ]);
   // --json: with --rejoin
   report.answer({ ...jsonOutput, checks, next: followUpSteps }, () =>
     [
-      ...(names.length === 0 ? [] : [`${formatNameList(names)} joined the cluster`, '']),
+      ...(returningHostNames.length === 0
+        ? []
+        : [`${formatNameList(returningHostNames)} joined the cluster`, '']),
       formatChecks(checks),
       ...(followUpSteps.length === 0 ? [] : ['', formatNumberedList('Next:', followUpSteps)]),
     ].join('\n'),
@@ -162,13 +164,13 @@ function listRejoinPhases(
 
 function requireHostWithQuorum(members: readonly MemberHost[]): MemberHost {
   const servingHosts = members.filter(({ state }) => state.cluster?.quorum === true);
-  const names = formatNameList(members.map(({ name }) => name));
+  const hostNamesText = formatNameList(members.map(({ name }) => name));
   const advice =
     'Nothing was changed. In --ssh name only hosts of the recovered cluster, and in --rejoin the hosts that return.';
   if (servingHosts.length === 0)
-    throw new RecoverError('recover.not-serving', `etcd is not serving on ${names}`, { advice });
+    throw new RecoverError('recover.not-serving', `etcd is not serving on ${hostNamesText}`, { advice });
   if (new Set(servingHosts.map(({ state }) => state.cluster!.clusterId)).size > 1) {
-    throw new RecoverError('recover.other-plan', `${names} are in different clusters`, { advice });
+    throw new RecoverError('recover.other-plan', `${hostNamesText} are in different clusters`, { advice });
   }
   return servingHosts[0]!;
 }

@@ -38,24 +38,30 @@ export async function restoreSnapshotOnHosts(
 ): Promise<void> {
   const pendingParticipants = participants.filter(({ journal }) => !journal.done.includes('restore'));
   if (pendingParticipants.length === 0) return;
-  const plan = parseJournalPlan(pendingParticipants[0]!.journal);
-  const snapshot = openedSnapshot ?? (await openRestorePointOfPlan(session, plan)).snapshot;
-  const options = {
-    token: plan.token,
-    members: formatInitialCluster(plan.members),
-    bumpRevision: plan.bumpRevision,
+  const recoveryPlan = parseJournalPlan(pendingParticipants[0]!.journal);
+  const snapshot = openedSnapshot ?? (await openRestorePointOfPlan(session, recoveryPlan)).snapshot;
+  const newClusterOptions = {
+    token: recoveryPlan.token,
+    members: formatInitialCluster(recoveryPlan.members),
+    bumpRevision: recoveryPlan.bumpRevision,
   };
-  let prediction: Promise<Pick<Journal, 'expected' | 'alarms'>> | undefined;
-  await restoreDatabaseFileOnHosts(session, pendingParticipants, 'ready', options, async (destinations) => {
-    await writeSnapshotFileToHosts(session, snapshot, destinations);
-    // The expected hash and alarms are computed while the hosts run etcdutl.
-    prediction = predictHashAndAlarms(session, snapshot, plan.bumpRevision);
-    prediction.catch(() => undefined);
-  });
-  const predictedResult = await prediction;
-  await updateJournals(session, pendingParticipants, ({ done }) => ({
-    ...predictedResult,
-    done: [...done, 'restore'],
+  let hashAndAlarmsPromise: Promise<Pick<Journal, 'expected' | 'alarms'>> | undefined;
+  await restoreDatabaseFileOnHosts(
+    session,
+    pendingParticipants,
+    'ready',
+    newClusterOptions,
+    async (destinations) => {
+      await writeSnapshotFileToHosts(session, snapshot, destinations);
+      // The expected hash and alarms are computed while the hosts run etcdutl.
+      hashAndAlarmsPromise = predictHashAndAlarms(session, snapshot, recoveryPlan.bumpRevision);
+      hashAndAlarmsPromise.catch(() => undefined);
+    },
+  );
+  const expectedHashAndAlarms = await hashAndAlarmsPromise;
+  await updateJournals(session, pendingParticipants, ({ done: completedSteps }) => ({
+    ...expectedHashAndAlarms,
+    done: [...completedSteps, 'restore'],
   }));
 }
 
@@ -118,11 +124,11 @@ async function predictHashAndAlarms(
   snapshot: OpenedSnapshot,
   bumpRevision: number,
 ): Promise<Pick<Journal, 'expected' | 'alarms'>> {
-  const alarms = [...new Set((await readAlarmsAndAuthState(snapshot)).alarms.map(({ alarm }) => alarm))];
+  const alarmTypes = [...new Set((await readAlarmsAndAuthState(snapshot)).alarms.map(({ alarm }) => alarm))];
   if (snapshot.summary.encoding !== 'opaque')
-    return { alarms, expected: await computeExpectedHashKV(snapshot, bumpRevision, signal) };
+    return { alarms: alarmTypes, expected: await computeExpectedHashKV(snapshot, bumpRevision, signal) };
   report.warn('the restored etcd cannot be compared with the snapshot, because the snapshot is opaque');
-  return { alarms };
+  return { alarms: alarmTypes };
 }
 
 /** The step `save`: stores the newest data of the stopped members as a snapshot, from which all members are then restored. */
@@ -130,25 +136,34 @@ export async function saveNewestMemberDataAsSnapshot(
   session: Session,
   participants: readonly Participant[],
 ): Promise<void> {
-  let plan = participants.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
-  if (plan === undefined) {
+  let recoveryPlanText = participants.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
+  if (recoveryPlanText === undefined) {
     const { operations, journal } = await findHostWithNewestData(session, participants);
     try {
-      const copy = await operations.copyMember({ journal, data: 'current' });
+      const memberDataCopy = await operations.copyMember({ journal, data: 'current' });
       // The store's key stays on this machine, so the database of another host comes here to be stored.
-      plan = session.isLocal
-        ? await importMemberCopyAndBuildPlan(session, journal, copy)
+      recoveryPlanText = session.isLocal
+        ? await importMemberCopyAndBuildPlan(session, journal, memberDataCopy)
         : await withPlaintextFolder(async (folder) => {
-            const file = path.join(folder, 'db');
-            await pipeline(receiveFile(operations, copy.file), createWriteStream(file, { mode: 0o600 }));
-            return importMemberCopyAndBuildPlan(session, journal, { ...copy, file });
+            const localDatabasePath = path.join(folder, 'db');
+            await pipeline(
+              receiveFile(operations, memberDataCopy.file),
+              createWriteStream(localDatabasePath, { mode: 0o600 }),
+            );
+            return importMemberCopyAndBuildPlan(session, journal, {
+              ...memberDataCopy,
+              file: localDatabasePath,
+            });
           });
     } finally {
       await operations.removeMemberCopy(journal).catch(() => undefined);
     }
   }
   const pendingParticipants = participants.filter(({ journal }) => !journal.done.includes('save'));
-  await updateJournals(session, pendingParticipants, ({ done }) => ({ plan, done: [...done, 'save'] }));
+  await updateJournals(session, pendingParticipants, ({ done: completedSteps }) => ({
+    plan: recoveryPlanText,
+    done: [...completedSteps, 'save'],
+  }));
 }
 
 async function findHostWithNewestData(
@@ -178,7 +193,7 @@ async function findHostWithNewestData(
 /** Imports the copy as a snapshot. @returns the text of the recovery plan that restores it */
 async function importMemberCopyAndBuildPlan(
   session: Session,
-  { host, choices, members: newMembers }: Journal,
+  { host, choices, members: initialClusterText }: Journal,
   { file, writtenAt, members }: MemberCopy,
 ): Promise<string> {
   const { report, signal } = session;
@@ -211,7 +226,7 @@ async function importMemberCopyAndBuildPlan(
       { summary: snapshot.summary, bumpRevision },
       host.name,
       choices,
-      parseInitialCluster(newMembers!),
+      parseInitialCluster(initialClusterText!),
     ),
   );
 }

@@ -25,9 +25,14 @@ export interface OpenedPoint extends SelectedPoint {
 
 /** Finds and opens the restore point that the operator has named. */
 export async function openRestorePoint(session: Session, request: PointRequest): Promise<OpenedPoint> {
-  const { reference = 'latest', cluster, revision, time } = request;
+  const { reference: snapshotReference = 'latest', cluster, revision, time } = request;
   try {
-    return await selectAndOpenRestorePoint(session, { reference, cluster, revision, time });
+    return await selectAndOpenRestorePoint(session, {
+      reference: snapshotReference,
+      cluster,
+      revision,
+      time,
+    });
   } catch (error) {
     // Suggest `--from-member` only for `snapshot.none`. A mistyped cluster name has another error code, whose advice
     // lists the existing names.
@@ -91,23 +96,29 @@ export async function planRestoreForRecovery(
 ): Promise<RestorePlan> {
   const { signal } = session;
   const { snapshot } = point;
-  const warnings = await requireRetrievedFromColdStorage(snapshot, { attachments: true, signal }, () =>
-    snapshotInColdStorageError(session, snapshot),
+  const coldStorageWarnings = await requireRetrievedFromColdStorage(
+    snapshot,
+    { attachments: true, signal },
+    () => snapshotInColdStorageError(session, snapshot),
   );
-  const plan = await planRestore({ ...point, warnings: [...point.warnings, ...warnings] }, choices, signal);
-  if (plan.bumpRevision > 0 || choices.isBumpFixed === true) return plan;
+  const restorePlan = await planRestore(
+    { ...point, warnings: [...point.warnings, ...coldStorageWarnings] },
+    choices,
+    signal,
+  );
+  if (restorePlan.bumpRevision > 0 || choices.isBumpFixed === true) return restorePlan;
   // The journal needs the highest stored revision even without a revision bump, because `--undo` has a bump of its own.
-  const storedRevision = await findHighestRevision(point.base.cluster, { signal });
-  return { ...plan, highestRevision: Math.max(plan.highestRevision, storedRevision) };
+  const highestStoredRevision = await findHighestRevision(point.base.cluster, { signal });
+  return { ...restorePlan, highestRevision: Math.max(restorePlan.highestRevision, highestStoredRevision) };
 }
 
 function snapshotInColdStorageError({ storeOptions }: Session, snapshot: OpenedSnapshot): RecoverError {
   const { id, revision } = snapshot.summary;
-  const source = { revision: snapshot.original && revision, ...storeOptions };
+  const restoreCommandOptions = { revision: snapshot.original && revision, ...storeOptions };
   return new RecoverError('recover.frozen', `snapshot ${id} must be retrieved from cold storage first`, {
     advice: [
-      `To see how long that takes: ${suggestCommand('restore', [id], { ...source, thawPlan: true })}`,
-      `To retrieve it: ${suggestCommand('restore', [id], { ...source, thaw: 'expedited', thawWait: true, output: 'snapshot.db' })}`,
+      `To see how long that takes: ${suggestCommand('restore', [id], { ...restoreCommandOptions, thawPlan: true })}`,
+      `To retrieve it: ${suggestCommand('restore', [id], { ...restoreCommandOptions, thaw: 'expedited', thawWait: true, output: 'snapshot.db' })}`,
       "If a member's data is intact, --from-member needs no snapshot.",
     ].join('\n'),
   });

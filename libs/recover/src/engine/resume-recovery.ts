@@ -90,18 +90,18 @@ export async function rebuildInterruptedRecovery(
   if (conflictingHost !== undefined)
     throw cannotResumeError(`${conflictingHost.name} has since undone it or begun another one`);
 
-  const plan =
+  const recoveryPlan =
     planText !== undefined && anyHostStillNeedsSnapshot(hosts, foundJournal)
       ? parseJournalPlan(interruptedJournal)
       : undefined;
-  const point =
-    plan &&
-    (await planRestoreForRecovery(session, await openRestorePointOfPlan(session, plan), {
+  const restorePlan =
+    recoveryPlan &&
+    (await planRestoreForRecovery(session, await openRestorePointOfPlan(session, recoveryPlan), {
       seenRevision: 0,
-      bumpRevision: plan.bumpRevision,
+      bumpRevision: recoveryPlan.bumpRevision,
       isBumpFixed: true,
     }));
-  const attachedFiles = new AttachedFiles(session, point?.snapshot);
+  const attachedFiles = new AttachedFiles(session, restorePlan?.snapshot);
   const { members } = getNewClusterTitleAndMembers(interruptedJournal);
   const participants = await runOnAll(session, hosts, async (host): Promise<Participant> => {
     const hostWithJournal = hostsWithJournal.find(({ name }) => name === host.name);
@@ -123,41 +123,43 @@ export async function rebuildInterruptedRecovery(
       (session.options.etcdutl === undefined || journal.done.includes('restore'))
     )
       return participant;
-    const version = point?.snapshot.summary.etcd.version ?? journal.host.version;
-    const [install] = await planRestoreToolInstallation(
+    const etcdVersion = restorePlan?.snapshot.summary.etcd.version ?? journal.host.version;
+    const [installPlannedTools] = await planRestoreToolInstallation(
       session,
       [{ ...participant, member: journal.host }],
-      version,
+      etcdVersion,
     );
     const installTools = async () => {
-      const { restore, etcd } = await install!();
-      return { restore, etcd: hostWithJournal?.journal.tools.etcd ?? etcd };
+      const { restore: restoreToolPath, etcd: etcdPath } = await installPlannedTools!();
+      return { restore: restoreToolPath, etcd: hostWithJournal?.journal.tools.etcd ?? etcdPath };
     };
     return { ...participant, installTools };
   });
-  const absentMembers = [...members.keys()].filter(
+  const absentMemberNames = [...members.keys()].filter(
     (name) => !participants.some(({ journal }) => journal.host.name === name),
   );
-  if (!session.isLocal && absentMembers.length > 0) {
-    const reasons = unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}\n`).join('');
+  if (!session.isLocal && absentMemberNames.length > 0) {
+    const unreachableHostsText = unreachable
+      .map(({ name, reason }) => `Cannot reach ${name}: ${reason}\n`)
+      .join('');
     throw cannotResumeError(
-      `it needs ${formatNameList(absentMembers)}`,
-      `${reasons}Name all of its hosts in --ssh. If one is permanently lost, undo with --drop-other-members, then recover without it.`,
+      `it needs ${formatNameList(absentMemberNames)}`,
+      `${unreachableHostsText}Name all of its hosts in --ssh. If one is permanently lost, undo with --drop-other-members, then recover without it.`,
     );
   }
   return {
     participants,
     unreachable,
     attachedFiles,
-    point,
+    point: restorePlan,
     isResumed: true,
     lastMembers: interruptedJournal.oldMembers ?? [],
-    warnings: point?.warnings ?? [],
+    warnings: restorePlan?.warnings ?? [],
     lines:
       planText === undefined
         ? []
         : [
-            `Restore point: ${point === undefined ? `revision ${formatCount(parseJournalPlan(interruptedJournal).revision)}` : formatRestorePoint(point)}.`,
+            `Restore point: ${restorePlan === undefined ? `revision ${formatCount(parseJournalPlan(interruptedJournal).revision)}` : formatRestorePoint(restorePlan)}.`,
           ],
   };
 }
@@ -173,10 +175,10 @@ async function createMissingHostJournal(
     format,
     id,
     startedAt,
-    way,
+    way: recoveryMethod,
     choices,
-    storeWords,
-    plan,
+    storeWords: storeCliArguments,
+    plan: recoveryPlanText,
     members,
     oldMembers,
     nextSteps,
@@ -187,10 +189,10 @@ async function createMissingHostJournal(
     format,
     id,
     startedAt,
-    way,
+    way: recoveryMethod,
     choices,
-    storeWords,
-    plan,
+    storeWords: storeCliArguments,
+    plan: recoveryPlanText,
     members,
     oldMembers,
     nextSteps,
@@ -206,11 +208,11 @@ async function createMissingHostJournal(
     return { ...sharedFields, ...hostFields };
   }
   const peerUrls = getNewClusterTitleAndMembers(interruptedJournal).members.get(host.hostname);
-  const { member, newHost } = await attachedFiles.planBlankHost(
+  const { member, newHost: newHostSetup } = await attachedFiles.planBlankHost(
     host,
     peerUrls === undefined ? [] : [parsePeerAddress(peerUrls)],
   );
-  return { ...sharedFields, host: member, newHost };
+  return { ...sharedFields, host: member, newHost: newHostSetup };
 }
 
 /** Returns the member lists that the journal of an earlier release lacks. */
@@ -234,10 +236,13 @@ async function findOptionConflictWithJournal(
 ): Promise<string | undefined> {
   const { options } = session;
   const { choices, way: recoveryMethod } = journal;
-  const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
+  const recoveryPlan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
   if ((options.cluster ?? choices.cluster) !== choices.cluster)
     return `restores ${choices.cluster}, not ${options.cluster!}`;
-  if (options.recoveryPlan !== undefined && (await readPlan(options.recoveryPlan)).token !== plan?.token)
+  if (
+    options.recoveryPlan !== undefined &&
+    (await readPlan(options.recoveryPlan)).token !== recoveryPlan?.token
+  )
     return `does not follow the plan in ${options.recoveryPlan}`;
   const isOtherSource =
     options.fromMember === true
@@ -246,15 +251,15 @@ async function findOptionConflictWithJournal(
   if (isOtherSource)
     return recoveryMethod === 'member'
       ? "restores a member's data"
-      : `restores revision ${plan!.revision} from snapshot ${plan!.snapshot}`;
-  const recordedOptions = [
+      : `restores revision ${recoveryPlan!.revision} from snapshot ${recoveryPlan!.snapshot}`;
+  const givenAndRecordedFlagValues = [
     ['--initial-cluster', options.initialCluster, choices.initialCluster],
     ['--bump-revision', options.bumpRevision, choices.bumpRevision],
     ['--drop-other-members', options.dropOtherMembers, choices.alone],
     ['--restore-manifests', options.restoreManifests, choices.restoresManifests ?? false],
   ] as const;
   const [conflictingFlag] =
-    recordedOptions.find(
+    givenAndRecordedFlagValues.find(
       ([, givenValue, recordedValue]) => givenValue !== undefined && givenValue !== recordedValue,
     ) ?? [];
   return conflictingFlag && `began with another value of ${conflictingFlag}`;
@@ -264,27 +269,36 @@ async function findOptionConflictWithJournal(
 function isRestorePointRequestUnchanged({ options }: Session, journal: Journal): boolean {
   const { reference, revision, timeText } = options;
   if ((reference ?? revision ?? timeText) === undefined) return true;
-  const { request = { reference: 'latest', revision: journal.choices.revision, time: undefined } } =
-    journal.choices;
+  const {
+    request: originalPointRequest = {
+      reference: 'latest',
+      revision: journal.choices.revision,
+      time: undefined,
+    },
+  } = journal.choices;
   const isSameSnapshot =
-    (reference ?? 'latest') === request.reference ||
+    (reference ?? 'latest') === originalPointRequest.reference ||
     (reference !== undefined &&
       journal.plan !== undefined &&
       parseJournalPlan(journal).snapshot.startsWith(reference));
   // `latest` and `10m ago` still mean what they meant when the recovery began.
   return (
-    journal.way === 'snapshot' && isSameSnapshot && revision === request.revision && timeText === request.time
+    journal.way === 'snapshot' &&
+    isSameSnapshot &&
+    revision === originalPointRequest.revision &&
+    timeText === originalPointRequest.time
   );
 }
 
 async function resolvesToJournalRestorePoint(session: Session, journal: Journal): Promise<boolean> {
   if (isRestorePointRequestUnchanged(session, journal)) return true;
   if (journal.way === 'member' || session.openedStore === undefined) return false;
-  const plan = parseJournalPlan(journal);
+  const recoveryPlan = parseJournalPlan(journal);
   try {
-    const { summary } = (await openRestorePoint(session, { ...session.options, cluster: plan.cluster }))
-      .snapshot;
-    return summary.id === plan.snapshot && summary.revision === plan.revision;
+    const { summary } = (
+      await openRestorePoint(session, { ...session.options, cluster: recoveryPlan.cluster })
+    ).snapshot;
+    return summary.id === recoveryPlan.snapshot && summary.revision === recoveryPlan.revision;
   } catch (error) {
     // If the requested restore point does not exist, it cannot be the one that the interrupted recovery uses.
     if (isKlosetError(error) && /^(moment|snapshot)\./.test(error.code)) return false;

@@ -52,11 +52,11 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   const phases = [...listRecoveryPhases(session, recovery), verifyPhase];
   recovery.point?.notes.forEach(report.note);
   recovery.warnings.forEach(report.warn);
-  const text = [
+  const confirmationText = [
     ...(await formatPlan(session, recovery, excludedMembers)),
     formatPhases(session, phases),
   ].join('\n');
-  await confirmPlan(session, text, {
+  await confirmPlan(session, confirmationText, {
     ...buildRecoveryJsonSummary(recovery, excludedMembers),
     steps: phases.map(({ description }) => description),
   });
@@ -78,22 +78,22 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
   });
 
   const { journal } = firstParticipant;
-  const { snapshot, token } = parseJournalPlan(journal);
+  const { snapshot, token: clusterToken } = parseJournalPlan(journal);
   const followUpSteps = listNextSteps(session, recovery, excludedMembers, planFile);
-  const hostFields = {
+  const localHostJsonFields = {
     member: journal.host.name,
     serving: journal.isServing ?? null,
     dataDir: journal.host.dataDir,
     oldData: getOldDataFolder(journal),
     recoveryPlan: planFile ?? null,
   };
-  const cluster = { initialClusterToken: token, members: [...members.keys()] };
+  const newClusterJsonFields = { initialClusterToken: clusterToken, members: [...members.keys()] };
   // --json: after a recovery (member, serving, dataDir, oldData and recoveryPlan only without --ssh)
   report.answer(
     {
       ...buildRecoveryJsonSummary(recovery, excludedMembers),
-      ...cluster,
-      ...(isLocal && hostFields),
+      ...newClusterJsonFields,
+      ...(isLocal && localHostJsonFields),
       checks,
       next: followUpSteps,
     },
@@ -124,18 +124,18 @@ function getOldDataFolder({ host, id }: Journal): string {
 }
 
 function buildRecoveryJsonSummary(
-  { participants, unreachable, isResumed, point, warnings }: Recovery,
+  { participants, unreachable, isResumed, point: restorePlan, warnings }: Recovery,
   excluded: readonly KnownMember[],
 ) {
   const { journal } = participants[0]!;
-  const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
+  const recoveryPlan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
   return {
     cluster: journal.choices.cluster,
-    snapshot: plan?.snapshot ?? null,
-    revision: plan?.revision ?? null,
-    time: point?.time?.toISOString() ?? null,
-    verification: point?.verification.status ?? null,
-    restoredRevision: plan === undefined ? null : plan.revision + plan.bumpRevision,
+    snapshot: recoveryPlan?.snapshot ?? null,
+    revision: recoveryPlan?.revision ?? null,
+    time: restorePlan?.time?.toISOString() ?? null,
+    verification: restorePlan?.verification.status ?? null,
+    restoredRevision: recoveryPlan === undefined ? null : recoveryPlan.revision + recoveryPlan.bumpRevision,
     warnings,
     resumed: isResumed,
     hosts: participants.map(({ name, journal: hostJournal }) => ({
@@ -155,37 +155,42 @@ async function formatPlan(
   recovery: Recovery,
   excluded: readonly KnownMember[],
 ): Promise<string[]> {
-  const { participants, attachedFiles, isResumed, lastMembers } = recovery;
+  const { participants, attachedFiles, isResumed, lastMembers: lastKnownOldMembers } = recovery;
   const { journal } = participants[0]!;
   const cluster = getNewClusterTitleAndMembers(journal);
-  const plan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
+  const recoveryPlan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
   const lines = [
     ...(isResumed
       ? [`Resuming the interrupted recovery that began at ${journal.startedAt}. Finished steps are skipped.`]
       : []),
     `${cluster.title}: a new cluster of ${[...cluster.members.keys()].join(', ')}`,
     ...recovery.lines,
-    ...(plan === undefined || plan.bumpRevision === 0
+    ...(recoveryPlan === undefined || recoveryPlan.bumpRevision === 0
       ? []
       : [
-          `The revision is bumped by ${formatCount(plan.bumpRevision)}, so the cluster starts at revision ${formatCount(plan.revision + plan.bumpRevision)}.`,
+          `The revision is bumped by ${formatCount(recoveryPlan.bumpRevision)}, so the cluster starts at revision ${formatCount(recoveryPlan.revision + recoveryPlan.bumpRevision)}.`,
         ]),
   ];
-  for (const participant of participants.filter(({ journal: { done } }) => !done.includes('files'))) {
-    const { newHost } = participant.journal;
-    const comparison = await attachedFiles.compareWithHost(participant, participant.journal);
-    if (newHost === undefined) lines.push(...comparison.lines);
+  for (const participant of participants.filter(
+    ({ journal: { done: completedSteps } }) => !completedSteps.includes('files'),
+  )) {
+    const { newHost: newHostSetup } = participant.journal;
+    const attachedFileComparison = await attachedFiles.compareWithHost(participant, participant.journal);
+    if (newHostSetup === undefined) lines.push(...attachedFileComparison.lines);
     else {
       lines.push(
-        `${participant.name} is blank and becomes the control-plane node ${newHost.name} at ${newHost.address}, with new certificates and ` +
-          `${formatCountWithNoun(comparison.missing.length, 'attached file')}. Point the load balancer at that address.`,
-        ...comparison.lines.slice(1),
+        `${participant.name} is blank and becomes the control-plane node ${newHostSetup.name} at ${newHostSetup.address}, with new certificates and ` +
+          `${formatCountWithNoun(attachedFileComparison.missing.length, 'attached file')}. Point the load balancer at that address.`,
+        ...attachedFileComparison.lines.slice(1),
       );
     }
   }
   if (session.isLocal) {
     const isFirstHost = !isResumed && session.options.recoveryPlan === undefined;
-    return [...lines, ...listOtherHostNotes(journal.host, cluster, lastMembers, excluded, isFirstHost)];
+    return [
+      ...lines,
+      ...listOtherHostNotes(journal.host, cluster, lastKnownOldMembers, excluded, isFirstHost),
+    ];
   }
   if (excluded.length > 0) {
     lines.push(
@@ -204,20 +209,22 @@ function listNextSteps(
 ): string[] {
   const { name, journal } = recovery.participants[0]!;
   const { host, alarms = [], isServing } = journal;
-  const waitingMembers = listMembersNotYetRecovered(session, journal);
+  const unrecoveredMemberNames = listMembersNotYetRecovered(session, journal);
   const hasReplacedHosts =
     excluded.length > 0 &&
     recovery.participants.some((participant) => participant.journal.newHost !== undefined);
   const excludedNames = excluded.map((member) => member.name).filter((memberName) => memberName !== '');
   return [
-    ...(waitingMembers.length === 0 ? [] : listStepsForOtherHosts(planFile!, waitingMembers, journal)),
+    ...(unrecoveredMemberNames.length === 0
+      ? []
+      : listStepsForOtherHosts(planFile!, unrecoveredMemberNames, journal)),
     // Alarms cannot be disarmed before etcd serves.
     ...(isServing === false || alarms.length === 0
       ? []
       : [
           `Review the restored alarms (${alarms.join(', ')}) with \`etcdctl alarm list\`, then run \`etcdctl alarm disarm\`. Add --user root if authentication is enabled.`,
         ]),
-    ...(waitingMembers.length > 0
+    ...(unrecoveredMemberNames.length > 0
       ? [
           `When all hosts are recovered, check the cluster: ${suggestRecoverForSameHosts(session, { check: true })}`,
         ]
@@ -227,7 +234,7 @@ function listNextSteps(
           `If the old hosts are gone for good, remove their nodes: kubectl delete node ${excludedNames.join(' ')}`,
         ]
       : []),
-    ...(waitingMembers.length > 0
+    ...(unrecoveredMemberNames.length > 0
       ? []
       : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),
     ...(journal.nextSteps ?? []),

@@ -96,7 +96,7 @@ export interface Session extends RecoverRequest {
 export function startSession(request: RecoverRequest): Session {
   const { options, report, ask, confirm } = request;
   const waitNotices = new WaitNotices(report.note);
-  const withOutputTracking =
+  const withSilenceTimerReset =
     <Message>(print: (message: Message) => void) =>
     (message: Message): void => {
       waitNotices.resetSilenceTimer();
@@ -106,10 +106,10 @@ export function startSession(request: RecoverRequest): Session {
     ...request,
     report: {
       ...report,
-      note: withOutputTracking(report.note),
-      warn: withOutputTracking(report.warn),
-      explain: withOutputTracking(report.explain),
-      progress: withOutputTracking(report.progress),
+      note: withSilenceTimerReset(report.note),
+      warn: withSilenceTimerReset(report.warn),
+      explain: withSilenceTimerReset(report.explain),
+      progress: withSilenceTimerReset(report.progress),
     },
     ask: ask && ((question) => waitNotices.muteDuringPrompt(ask(question))),
     confirm: (plan) => waitNotices.muteDuringPrompt(confirm(plan)),

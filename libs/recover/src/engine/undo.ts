@@ -46,31 +46,31 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
       ? [{ name, operations, journal, hasJournal: true }]
       : [],
   );
-  const undo = await planUndo(session, participants);
-  listUndoWarnings(participants, undo).forEach(report.warn);
+  const plannedUndo = await planUndo(session, participants);
+  listUndoWarnings(participants, plannedUndo).forEach(report.warn);
 
-  const names = participants.map(({ name }) => name);
+  const participantHostNames = participants.map(({ name }) => name);
   // Without SSH, the other hosts are undone by their own commands.
-  const absentMembers = isLocal ? [] : listMembersLeftOutOfUndo(hosts, participants, lastJournal);
-  const phases = await listUndoPhases(session, participants, undo);
-  const text = [
-    `This undoes the recovery of ${lastJournal.startedAt} on ${formatNameList(names)}: ${describeDiscardedWrites(undo.discardedRevisions)}.`,
-    ...(undo.laterMembers.length === 0
+  const memberNamesLeftOut = isLocal ? [] : listMembersLeftOutOfUndo(hosts, participants, lastJournal);
+  const phases = await listUndoPhases(session, participants, plannedUndo);
+  const confirmationLines = [
+    `This undoes the recovery of ${lastJournal.startedAt} on ${formatNameList(participantHostNames)}: ${describeDiscardedWrites(plannedUndo.discardedRevisions)}.`,
+    ...(plannedUndo.laterMembers.length === 0
       ? []
       : [
-          `Undo it on ${formatNameList(undo.laterMembers)} first: they joined later and still serve the restored data.`,
+          `Undo it on ${formatNameList(plannedUndo.laterMembers)} first: they joined later and still serve the restored data.`,
         ]),
     ...unreachable.map(({ name, reason }) => `Cannot reach ${name}: ${reason}`),
-    ...(absentMembers.length === 0
+    ...(memberNamesLeftOut.length === 0
       ? []
       : [
-          `${formatNameList(absentMembers)} keep the recovered data. Keep them off, or they can form a second cluster.`,
+          `${formatNameList(memberNamesLeftOut)} keep the recovered data. Keep them off, or they can form a second cluster.`,
         ]),
     formatPhases(session, phases),
   ];
-  requireConsentToExcludeHosts(session, absentMembers);
-  const jsonOutput = { undone: lastJournal.id, hosts: names, unreachable };
-  await confirmPlan(session, text.join('\n'), {
+  requireConsentToExcludeHosts(session, memberNamesLeftOut);
+  const jsonOutput = { undone: lastJournal.id, hosts: participantHostNames, unreachable };
+  await confirmPlan(session, confirmationLines.join('\n'), {
     ...jsonOutput,
     steps: phases.map(({ description }) => description),
   });
@@ -78,7 +78,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   await runPhases(session, phases);
 
   // Without a revision bump, the hosts return to their old state, which is probably broken, so the checks run only on request.
-  const isBumped = undo.undoPlan !== undefined;
+  const isBumped = plannedUndo.undoPlan !== undefined;
   const shouldRunChecks = (isBumped && !isLocal) || options.requireChecks === true;
   const checks = shouldRunChecks
     ? await verifyCluster(session, {
@@ -94,22 +94,24 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
       })
     : [];
   await updateJournals(session, participants, () => ({ state: 'undone' }));
-  const warnings = listUndoWarnings(participants, undo);
+  const warnings = listUndoWarnings(participants, plannedUndo);
   const restoredDataFolder = await findRestoredDataFolder(participants[0]!);
   const { name: member, dataDir } = participants[0]!.journal.host;
-  const hostFields = { member, dataDir, restoredData: restoredDataFolder ?? null };
+  const localHostJsonFields = { member, dataDir, restoredData: restoredDataFolder ?? null };
   // --json: with --undo (member, dataDir and restoredData only without --ssh)
   report.answer(
     {
       ...jsonOutput,
-      ...(isLocal && hostFields),
-      bumpRevision: undo.undoPlan?.bumpRevision ?? 0,
+      ...(isLocal && localHostJsonFields),
+      bumpRevision: plannedUndo.undoPlan?.bumpRevision ?? 0,
       warnings,
       checks,
     },
     () =>
       [
-        isLocal ? `the recovery of ${member} is undone` : `undid the recovery on ${formatNameList(names)}`,
+        isLocal
+          ? `the recovery of ${member} is undone`
+          : `undid the recovery on ${formatNameList(participantHostNames)}`,
         ...(restoredDataFolder === undefined
           ? []
           : [
@@ -136,14 +138,14 @@ async function listUndoPhases(
     (step: UndoStep): RunStep =>
     ({ operations, journal }) =>
       operations.runUndoStep({ journal, step });
-  const runStep = (step: UndoStep): Promise<unknown> =>
+  const runUndoStepOnAllHosts = (step: UndoStep): Promise<unknown> =>
     runStepOnAll(session, participants, createStepRunner(step));
-  const revision = (undo.undoPlan?.revision ?? 0) + (undo.undoPlan?.bumpRevision ?? 0);
-  const restoredFiles = await Promise.all(
+  const bumpedOldDataRevision = (undo.undoPlan?.revision ?? 0) + (undo.undoPlan?.bumpRevision ?? 0);
+  const restoredFileNamesPerHost = await Promise.all(
     participants.map(({ operations, journal }) => operations.listRestoredFiles(journal.id)),
   );
   const copyOldDataPhase: Phase = {
-    description: `restore a copy of the old data of ${undo.source?.name}${hostsSuffix}, at revision ${formatCount(revision)}`,
+    description: `restore a copy of the old data of ${undo.source?.name}${hostsSuffix}, at revision ${formatCount(bumpedOldDataRevision)}`,
     execute: () => tryRestoreOldDataWithBump(session, participants, undo),
   };
   const stopPhase: Phase = {
@@ -159,7 +161,7 @@ async function listUndoPhases(
         state: 'undoing',
         undone: undoPlan ? ['bump'] : [],
       }));
-      await runStep('stop');
+      await runUndoStepOnAllHosts('stop');
     },
   };
   return [
@@ -167,21 +169,21 @@ async function listUndoPhases(
     stopPhase,
     {
       description: `move the recovered data to ${host.dataDir}/${getRecoveryFolderNames(id).undone}; nothing is deleted`,
-      execute: () => runStep('aside'),
+      execute: () => runUndoStepOnAllHosts('aside'),
     },
     {
       description: `move the old data${choices.restoresManifests === true ? ' and the replaced manifests' : ''} back into place`,
-      execute: () => runStep('place'),
+      execute: () => runUndoStepOnAllHosts('place'),
     },
-    ...(restoredFiles.flat().length > 0
-      ? [{ description: REMOVE_FILES, execute: () => runStep('files') }]
+    ...(restoredFileNamesPerHost.flat().length > 0
+      ? [{ description: REMOVE_FILES, execute: () => runUndoStepOnAllHosts('files') }]
       : []),
     {
       description: `start etcd and the control plane${hostsSuffix}`,
       execute: async () => {
         await startMembersSequentially(session, participants, createStepRunner('start'));
         if (undo.undoPlan !== undefined)
-          await firstParticipant.operations.deleteStaleLeases({ host, revision });
+          await firstParticipant.operations.deleteStaleLeases({ host, revision: bumpedOldDataRevision });
       },
     },
   ];
@@ -198,14 +200,14 @@ async function tryRestoreOldDataWithBump(
 ): Promise<void> {
   const { operations, journal } = undo.source!;
   try {
-    const { file } = await operations.copyMember({ journal, data: 'old' });
+    const { file: oldDatabaseCopyPath } = await operations.copyMember({ journal, data: 'old' });
     await restoreDatabaseFileOnHosts(
       session,
       participants,
       'bumped',
       undo.undoPlan!,
       async (destinations) => {
-        await sendFile(receiveFile(operations, file), destinations);
+        await sendFile(receiveFile(operations, oldDatabaseCopyPath), destinations);
         await operations.removeMemberCopy(journal);
       },
     );
@@ -253,8 +255,8 @@ async function findRestoredDataFolder({
   operations,
   journal: { host, id },
 }: Participant): Promise<string | undefined> {
-  const { undone: undoneFolderName, ready: stagingFolderName } = getRecoveryFolderNames(id);
-  for (const name of [undoneFolderName, stagingFolderName])
+  const { undone: undoneFolderName, ready: preparedDataFolderName } = getRecoveryFolderNames(id);
+  for (const name of [undoneFolderName, preparedDataFolderName])
     if (await operations.hasFile(`${host.dataDir}/${name}`)) return `${host.dataDir}/${name}`;
   return undefined;
 }
@@ -264,13 +266,15 @@ async function findRestoredDataFolder({
  * replacement host, or if the distribution's own command restored etcd.
  */
 async function undoFilesOnlyRecovery(session: Session, hosts: readonly Host[]): Promise<0> {
-  const files = await Promise.all(hosts.map(({ operations }) => operations.listRestoredFiles(undefined)));
-  if (files.flat().length === 0)
+  const restoredFileNamesPerHost = await Promise.all(
+    hosts.map(({ operations }) => operations.listRestoredFiles(undefined)),
+  );
+  if (restoredFileNamesPerHost.flat().length === 0)
     throw new RecoverError(
       'recover.nothing-there',
       `there is no recovery to undo on ${formatNameList(hosts.map(({ name }) => name))}`,
     );
-  const paths = [...new Set(files.flat())].map((name) => `/${name}`);
+  const paths = [...new Set(restoredFileNamesPerHost.flat())].map((name) => `/${name}`);
   await confirmPlan(
     session,
     formatPhases(session, [{ description: `${REMOVE_FILES}: ${paths.join(', ')}` }]),

@@ -57,11 +57,11 @@ export async function compareKubernetesVersions(
   const listHostsWithOtherVersion = (version: string | undefined): MemberHost[] =>
     hosts.filter(({ kubernetes }) => ![undefined, version].includes(kubernetes.controlPlaneVersion));
   const versionInSnapshotData = await readVersionFromApiServerPods(snapshot, session.signal);
-  const needsFiles =
+  const needsAttachedHostFiles =
     isRollback ||
     versionInSnapshotData === undefined ||
     listHostsWithOtherVersion(versionInSnapshotData).length > 0;
-  const hostFileSet = needsFiles ? await attachedFiles.readHostFiles('earlier') : undefined;
+  const hostFileSet = needsAttachedHostFiles ? await attachedFiles.readHostFiles('earlier') : undefined;
   const versionInManifests = findControlPlaneVersion(
     selectManifestsAndKubeletConfig(hostFileSet?.files ?? []).map(({ bytes }) => bytes),
   );
@@ -130,19 +130,19 @@ export async function planReplacedFiles(
   member: RecoverableMember,
   attachedFiles: AttachedFiles,
 ): Promise<Pick<Journal, 'host' | 'replacedFiles'>> {
-  const folder = member.manifestFolder ?? path.posix.dirname(member.manifests.at(-1)!);
-  const manifests = [...member.manifests];
+  const manifestFolder = member.manifestFolder ?? path.posix.dirname(member.manifests.at(-1)!);
+  const manifestPaths = [...member.manifests];
   const replacedFiles = selectManifestsAndKubeletConfig(
     (await attachedFiles.readHostFiles('earlier'))!.files,
   ).map(({ name }) => {
     if (name === KUBELET_CONFIG) return `/${name}`;
     const fileName = path.posix.basename(name);
-    const manifest = manifests.find((manifest) => path.posix.basename(manifest) === fileName);
+    const manifest = manifestPaths.find((manifest) => path.posix.basename(manifest) === fileName);
     if (manifest !== undefined) return manifest;
-    manifests.unshift(path.posix.join(folder, fileName));
-    return manifests[0]!;
+    manifestPaths.unshift(path.posix.join(manifestFolder, fileName));
+    return manifestPaths[0]!;
   });
-  return { host: { ...member, manifests }, replacedFiles };
+  return { host: { ...member, manifests: manifestPaths }, replacedFiles };
 }
 
 /** Returns the content of a journal's `replacedFiles`, adapted to the name and address of its host. */
@@ -151,9 +151,13 @@ export async function readReplacementFileContents(
   attachedFiles: AttachedFiles,
 ): Promise<Uint8Array[]> {
   if (replacedFiles === undefined) return [];
-  const { files, origin } = (await attachedFiles.readHostFiles('earlier'))!;
-  const identity = { name: host.name, address: parsePeerAddress(host.peerUrls) };
-  const adaptedFiles = adaptFilesToNewHost(selectManifestsAndKubeletConfig(files), origin!, identity).files;
+  const { files, origin: originHostIdentity } = (await attachedFiles.readHostFiles('earlier'))!;
+  const targetHostIdentity = { name: host.name, address: parsePeerAddress(host.peerUrls) };
+  const adaptedFiles = adaptFilesToNewHost(
+    selectManifestsAndKubeletConfig(files),
+    originHostIdentity!,
+    targetHostIdentity,
+  ).files;
   return replacedFiles.map(
     (file) => adaptedFiles.find(({ name }) => path.posix.basename(name) === path.posix.basename(file))!.bytes,
   );
@@ -191,15 +195,19 @@ async function readVersionFromApiServerPods(
   try {
     const view = await viewSnapshot(snapshot, { signal });
     try {
-      const pods: Uint8Array[] = [];
+      const encodedApiServerPods: Uint8Array[] = [];
       for (const prefix of view.kubernetes) {
         const entries = await listEntriesWithPrefix(
           view,
           Buffer.from(`${prefix}pods/kube-system/kube-apiserver-`),
         );
-        await view.readValues(entries, (_, value) => void pods.push(Uint8Array.from(value)), signal);
+        await view.readValues(
+          entries,
+          (_, value) => void encodedApiServerPods.push(Uint8Array.from(value)),
+          signal,
+        );
       }
-      return findControlPlaneVersion(pods);
+      return findControlPlaneVersion(encodedApiServerPods);
     } finally {
       await view.close();
     }
@@ -214,9 +222,9 @@ function describeVersions(
   hosts: readonly MemberHost[],
   part: 'controlPlaneVersion' | 'kubeletVersion',
 ): string {
-  const groups = Map.groupBy(hosts, ({ kubernetes }) => kubernetes[part]);
+  const hostsByVersion = Map.groupBy(hosts, ({ kubernetes }) => kubernetes[part]);
   const sentences = Array.from(
-    groups,
+    hostsByVersion,
     ([version, group]) =>
       `${formatNameList(group.map(({ name }) => name))} ${group.length === 1 ? 'has' : 'have'} ${version!}`,
   );
@@ -224,14 +232,14 @@ function describeVersions(
 }
 
 function listKubeletDowngradeSteps(hosts: readonly MemberHost[], version: string): string[] {
-  const toMinor = (text: string): string => text.replace(/\.\d+$/, '');
-  const newerHosts = hosts.filter(
+  const stripPatchVersion = (text: string): string => text.replace(/\.\d+$/, '');
+  const hostsWithNewerKubelet = hosts.filter(
     ({ kubernetes: { kubeletVersion } }) =>
-      compareVersions(toMinor(kubeletVersion ?? version), toMinor(version)) > 0,
+      compareVersions(stripPatchVersion(kubeletVersion ?? version), stripPatchVersion(version)) > 0,
   );
-  if (newerHosts.length === 0) return [];
+  if (hostsWithNewerKubelet.length === 0) return [];
   return [
-    `A kubelet must not be newer than the API server, but ${describeVersions(newerHosts, 'kubeletVersion')}. Install kubelet and kubeadm ${version} there, then run \`systemctl restart kubelet\`.`,
+    `A kubelet must not be newer than the API server, but ${describeVersions(hostsWithNewerKubelet, 'kubeletVersion')}. Install kubelet and kubeadm ${version} there, then run \`systemctl restart kubelet\`.`,
   ];
 }
 

@@ -19,16 +19,16 @@ export async function verifyCluster(
   const runClusterChecks = (cluster: Cluster | undefined): Promise<Check[]> =>
     pollChecksUntilPassOrTimeout({ ...request, cluster, timeoutMs: options.checkTimeout }, session);
   if (options.store === undefined) return runClusterChecks(undefined);
-  const checksState = { hasBegun: false };
+  const checksBegunFlag = { hasBegun: false };
   try {
     return await withOpenStore(session, async ({ requireStore }) => {
       const { store, ring } = requireStore();
       const clusters = await selectClusters(store, ring, options.cluster ?? clusterName);
-      checksState.hasBegun = true;
+      checksBegunFlag.hasBegun = true;
       return runClusterChecks(clusters.length === 1 ? clusters[0] : undefined);
     });
   } catch (error) {
-    if (checksState.hasBegun || !isKlosetError(error)) throw error;
+    if (checksBegunFlag.hasBegun || !isKlosetError(error)) throw error;
     report.warn(`backups are not checked: ${describeError(error)}`);
     return runClusterChecks(undefined);
   }
@@ -37,13 +37,13 @@ export async function verifyCluster(
 /** A failed check gives exit code 1 with `--ssh`, `--check` or `--require-checks`. Other calls exit with 0, as existing scripts expect. */
 export function reportFailedChecksAndGetExitCode(session: Session, checks: readonly Check[]): 0 | 1 {
   const { options, report, isLocal } = session;
-  const failedChecks = checks.filter(hasFailed).map(({ name }) => name);
-  if (failedChecks.length === 0) return 0;
-  const clusterStatusText = failedChecks.some((name) => name === 'etcd' || name === 'api-server')
+  const failedCheckNames = checks.filter(hasFailed).map(({ name }) => name);
+  if (failedCheckNames.length === 0) return 0;
+  const clusterStatusText = failedCheckNames.some((name) => name === 'etcd' || name === 'api-server')
     ? 'the cluster is not confirmed to be up'
     : 'the cluster is up';
   report.warn(
-    `${clusterStatusText}, and these checks failed: ${formatNameList(failedChecks)}. After the remedy, repeat them: ${suggestRecoverForSameHosts(session, { check: true })}`,
+    `${clusterStatusText}, and these checks failed: ${formatNameList(failedCheckNames)}. After the remedy, repeat them: ${suggestRecoverForSameHosts(session, { check: true })}`,
   );
   return (options.requireChecks ?? (!isLocal || options.check === true)) ? 1 : 0;
 }

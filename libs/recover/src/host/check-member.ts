@@ -40,7 +40,7 @@ export async function checkMemberRecoveredHostByHost(
   const { report, signal } = context;
   const { host } = journal;
   const { members, madeOn: planCreatorName } = parseJournalPlan(journal);
-  const quorum = computeQuorumSize(members.size);
+  const quorumSize = computeQuorumSize(members.size);
   report.waitingFor('etcd is starting');
   await pollUntil(() => isPeerPortListening(members.get(host.name)!), {
     intervalMs: POLL_MS,
@@ -60,26 +60,28 @@ export async function checkMemberRecoveredHostByHost(
   // Count members whose cluster is unknown as recovered, because they may be, unless this host is the first to be recovered.
   const recoveredCount =
     recoveredNames.length + (planCreatorName === host.name ? 0 : namesWithUnknownCluster.length);
-  if (recoveredCount + 1 < quorum) {
+  if (recoveredCount + 1 < quorumSize) {
     report.note(
-      `etcd is running here, and will serve once ${quorum} of the ${members.size} members are recovered. Recover ${unrecoveredNames.join(' and ')} next. ` +
+      `etcd is running here, and will serve once ${quorumSize} of the ${members.size} members are recovered. Recover ${unrecoveredNames.join(' and ')} next. ` +
         'The host that completes the quorum compares the data with the snapshot',
     );
     return { before: [], isServing: false };
   }
-  const client = await connectToMemberOrReturnError(context, journal, {
+  const clientOrError = await connectToMemberOrReturnError(context, journal, {
     retryTimeoutMs: otherMembers.length === 0 ? START_MS : ELECTION_MS,
     mayUseOtherMembers: true,
   });
-  if (!(client instanceof EtcdError)) return verifyServingMember(client, journal, context);
-  if (isConnectionSettingsError(client)) {
+  if (!(clientOrError instanceof EtcdError))
+    return verifyHashesAndDisarmAlarms(clientOrError, journal, context);
+  if (isConnectionSettingsError(clientOrError)) {
     // etcd would refuse a retry too, so only warn, and let the recovery go on to start the API server.
     report.warn(
-      `etcd is running, but it refused the connection, so check it yourself with etcdctl. ${client.message}`,
+      `etcd is running, but it refused the connection, so check it yourself with etcdctl. ${clientOrError.message}`,
     );
     return { before: [] };
   }
-  if (otherMembers.length === 0) throw notServingError(`etcd is running but not serving: ${client.message}`);
+  if (otherMembers.length === 0)
+    throw notServingError(`etcd is running but not serving: ${clientOrError.message}`);
   report.warn(
     `etcd is running here but not serving yet. Of the other members, ${recoveredNames.length} are recovered and ${namesWithUnknownCluster.length} did not report their cluster. If they are all recovered, read the log of etcd`,
   );
@@ -97,29 +99,30 @@ export async function checkMemberStartedWithOthers(
   journal: Journal,
 ): Promise<Partial<Journal>> {
   const { host, expected: expectedHashKv, alarms = [] } = journal;
-  const names = [...parseJournalPlan(journal).members.keys()];
+  const plannedMemberNames = [...parseJournalPlan(journal).members.keys()];
   // The order is recorded for a later host-by-host undo, which goes through the members in reverse.
-  const precedingNames = names.slice(0, names.indexOf(host.name));
-  const client = await connectToMemberOrReturnError(context, journal, { retryTimeoutMs: START_MS });
-  if (client instanceof EtcdError) {
-    if (!isConnectionSettingsError(client)) throw notServingError(`etcd is not serving: ${client.message}`);
-    context.report.warn(`etcd runs, but refused the comparison with the snapshot: ${client.message}`);
+  const precedingNames = plannedMemberNames.slice(0, plannedMemberNames.indexOf(host.name));
+  const clientOrError = await connectToMemberOrReturnError(context, journal, { retryTimeoutMs: START_MS });
+  if (clientOrError instanceof EtcdError) {
+    if (!isConnectionSettingsError(clientOrError))
+      throw notServingError(`etcd is not serving: ${clientOrError.message}`);
+    context.report.warn(`etcd runs, but refused the comparison with the snapshot: ${clientOrError.message}`);
     return { before: precedingNames };
   }
   try {
-    const listedMembers = await client.members();
+    const listedMembers = await clientOrError.members();
     const ownMember = listedMembers.find((member) => isSameMember(member, host));
     if (ownMember === undefined)
       throw notServingError(`the etcd at ${host.clientUrls.join(', ')} is not the restored member`);
     if (expectedHashKv !== undefined)
-      await verifyHashMatchesSnapshot(client, ownMember, expectedHashKv, context);
+      await verifyHashMatchesSnapshot(clientOrError, ownMember, expectedHashKv, context);
     return {
       before: precedingNames,
       isServing: true,
-      alarms: await disarmRestoredAlarms(client, listedMembers, alarms, context.report),
+      alarms: await disarmRestoredAlarms(clientOrError, listedMembers, alarms, context.report),
     };
   } finally {
-    client.close();
+    clientOrError.close();
   }
 }
 
@@ -127,29 +130,29 @@ export async function checkMemberStartedWithOthers(
  * Finds the other members that are already recovered, which report the same cluster id as this host's etcd.
  */
 async function findRecoveredMembers(
-  { files }: HostContext,
-  { host, plan }: Journal,
+  { files: hostFileSystem }: HostContext,
+  { host, plan: recoveryPlanText }: Journal,
   otherMembers: readonly (readonly [name: string, peerUrls: readonly string[]])[],
 ): Promise<{ readonly recovered: readonly string[]; readonly unknown: readonly string[] }> {
-  const tls = resolveTlsPaths(files, host.tls);
-  const ownCluster = await fetchClusterInfoFromPeerPort(
-    parseJournalPlan({ plan }).members.get(host.name)!,
+  const tls = resolveTlsPaths(hostFileSystem, host.tls);
+  const ownClusterInfo = await fetchClusterInfoFromPeerPort(
+    parseJournalPlan({ plan: recoveryPlanText }).members.get(host.name)!,
     tls,
   );
-  const answers = await Promise.all(
+  const memberRecoveryStates = await Promise.all(
     otherMembers.map(async ([name, urls]) => {
-      const peerCluster = await fetchClusterInfoFromPeerPort(urls, tls);
-      if (ownCluster === undefined || peerCluster === undefined)
+      const peerClusterInfo = await fetchClusterInfoFromPeerPort(urls, tls);
+      if (ownClusterInfo === undefined || peerClusterInfo === undefined)
         return { name, is: (await isPeerPortListening(urls)) ? 'unknown' : 'off' };
-      return { name, is: peerCluster.clusterId === ownCluster.clusterId ? 'recovered' : 'old' };
+      return { name, is: peerClusterInfo.clusterId === ownClusterInfo.clusterId ? 'recovered' : 'old' };
     }),
   );
   const listNamesWithState = (state: string): string[] =>
-    answers.flatMap((answer) => (answer.is === state ? [answer.name] : []));
+    memberRecoveryStates.flatMap((answer) => (answer.is === state ? [answer.name] : []));
   return { recovered: listNamesWithState('recovered'), unknown: listNamesWithState('unknown') };
 }
 
-async function verifyServingMember(
+async function verifyHashesAndDisarmAlarms(
   client: EtcdClient,
   { host, expected: expectedHashKv, alarms = [] }: Journal,
   context: HostContext,
@@ -185,14 +188,14 @@ function notServingError(message: string): RecoverError {
  * @param options.mayUseOtherMembers whether the client may also connect to the other members
  */
 export async function connectToMemberOrReturnError(
-  { files, report, signal }: HostContext,
+  { files: hostFileSystem, report, signal }: HostContext,
   { host }: Pick<Journal, 'host'>,
   {
     retryTimeoutMs,
     mayUseOtherMembers = false,
   }: { readonly retryTimeoutMs: number; readonly mayUseOtherMembers?: boolean },
 ): Promise<EtcdClient | EtcdError> {
-  const tls = resolveTlsPaths(files, host.tls);
+  const tls = resolveTlsPaths(hostFileSystem, host.tls);
   let lastError: EtcdError | undefined;
   const tryConnect = async (): Promise<EtcdClient | EtcdError | undefined> => {
     try {
@@ -266,15 +269,15 @@ async function verifyHashMatchesOtherMembers(
   otherMembers: readonly Member[],
   { report }: HostContext,
 ): Promise<void> {
-  const matchingMembers = [ownMember.name];
+  const matchingMemberNames = [ownMember.name];
   try {
     const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
-    const comparedRevisions = {
+    const hashAndCompactRevisions = {
       revision: Number(revision),
       compactRevision: Math.max(0, Number(compactRevision)),
     };
     for (const member of otherMembers) {
-      const memberHash = await fetchHashAtRevision(client, member, comparedRevisions);
+      const memberHash = await fetchHashAtRevision(client, member, hashAndCompactRevisions);
       if (memberHash === undefined) continue;
       if (memberHash.hash !== hash) {
         throw new RecoverError(
@@ -285,13 +288,13 @@ async function verifyHashMatchesOtherMembers(
           },
         );
       }
-      matchingMembers.push(member.name);
+      matchingMemberNames.push(member.name);
     }
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     report.warn(`the members could not all be compared with each other: ${error.message}`);
   }
-  if (matchingMembers.length > 1) report.note(`${matchingMembers.join(' and ')} have the same data`);
+  if (matchingMemberNames.length > 1) report.note(`${matchingMemberNames.join(' and ')} have the same data`);
 }
 
 /**

@@ -16,15 +16,15 @@ import { runsOnHostItself, runOnHost } from './run-on-host.ts';
  * and anyone who can start a pod could have put them there.
  */
 export async function findRestoreToolOnHost(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   version: string | undefined,
 ): Promise<RestoreTools> {
-  const { member } = await detectEtcdMember(files).catch((error: unknown) => {
+  const { member } = await detectEtcdMember(hostFileSystem).catch((error: unknown) => {
     // The host has several etcd members or none, so no container can be identified as etcd's and trusted.
     if (error instanceof HostError) return { member: undefined };
     throw error;
   });
-  return selectRestoreTool(await findTools(files, member?.dataDir), version);
+  return selectRestoreTool(await findTools(hostFileSystem, member?.dataDir), version);
 }
 
 interface RestoreTools {
@@ -55,7 +55,7 @@ type ToolMember = Pick<RecoverableMember, 'dataDir' | 'version' | 'image'>;
 
 /** @param snapshotEtcdVersion the etcd version of the snapshot */
 export async function findHostTools(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   member: ToolMember,
   snapshotEtcdVersion: string | undefined,
 ): Promise<HostTools> {
@@ -67,32 +67,36 @@ export async function findHostTools(
       member.version,
     ),
   });
-  const allTools = await findTools(files, member.dataDir);
-  const toolsFoundOnHost = selectTools(allTools);
+  const allTools = await findTools(hostFileSystem, member.dataDir);
+  const bestToolsOnHost = selectTools(allTools);
   const isCompatible =
-    isSameMinor(toolsFoundOnHost.tool?.version, version) &&
-    isSameMinor(toolsFoundOnHost.etcd?.version, member.version);
-  const { tool, etcd, inImage } = isCompatible
-    ? toolsFoundOnHost
-    : selectTools([...allTools, ...(await copyToolsFromImage(files, member.image))]);
-  return { restore: tool?.path, etcd: etcd?.path, inImage };
+    isSameMinor(bestToolsOnHost.tool?.version, version) &&
+    isSameMinor(bestToolsOnHost.etcd?.version, member.version);
+  const {
+    tool: restoreTool,
+    etcd: etcdServerTool,
+    inImage: restoreToolInImage,
+  } = isCompatible
+    ? bestToolsOnHost
+    : selectTools([...allTools, ...(await copyToolsFromImage(hostFileSystem, member.image))]);
+  return { restore: restoreTool?.path, etcd: etcdServerTool?.path, inImage: restoreToolInImage };
 }
 
 /**
  * Copies the programs out of the image that etcd's manifest names, because a crashing etcd has no running
  * container. That image is as trustworthy as the container.
  */
-async function copyToolsFromImage(files: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
-  if (image === undefined || !runsOnHostItself(files)) return [];
+async function copyToolsFromImage(hostFileSystem: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
+  if (image === undefined || !runsOnHostItself(hostFileSystem)) return [];
   const mountFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
   const runCtrImages = (...args: string[]) => runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...args]);
   try {
     if (!(await runCtrImages('mount', image, mountFolder)).ok) return [];
-    const copies: EtcdTool[] = [];
+    const copiedTools: EtcdTool[] = [];
     for (const tool of await findTools({ root: mountFolder }, undefined)) {
-      copies.push({ ...tool, from: 'container', path: await copyTool(files, tool.path) });
+      copiedTools.push({ ...tool, from: 'container', path: await copyTool(hostFileSystem, tool.path) });
     }
-    return copies;
+    return copiedTools;
   } finally {
     await runCtrImages('unmount', '--rm', mountFolder);
     await rmdir(mountFolder).catch(() => undefined);
@@ -100,12 +104,12 @@ async function copyToolsFromImage(files: HostFiles, image: string | undefined): 
 }
 
 /** Copies a program that is inside a container to the host, because it disappears when the container stops. */
-export async function copyToolIfInContainer(files: HostFiles, program: string): Promise<string> {
-  return /\/proc\/\d+\/root\//.test(program) ? copyTool(files, program) : program;
+export async function copyToolIfInContainer(hostFileSystem: HostFiles, program: string): Promise<string> {
+  return /\/proc\/\d+\/root\//.test(program) ? copyTool(hostFileSystem, program) : program;
 }
 
-async function copyTool(files: HostFiles, program: string): Promise<string> {
-  const copyPath = path.join(await makeToolFolder(files), path.basename(program));
+async function copyTool(hostFileSystem: HostFiles, program: string): Promise<string> {
+  const copyPath = path.join(await makeToolFolder(hostFileSystem), path.basename(program));
   try {
     await copyFile(program, copyPath);
   } catch (error) {
@@ -158,8 +162,8 @@ export function isSameMinor(version: string | undefined, required: string | unde
   return version !== undefined && (required === undefined || parseMinor(version) === parseMinor(required));
 }
 
-function isNotFromImage({ from }: EtcdTool): boolean {
-  return from !== 'image';
+function isNotFromImage({ from: toolOrigin }: EtcdTool): boolean {
+  return toolOrigin !== 'image';
 }
 
 /** Whether the program can restore snapshots. etcdctl can do so only up to version 3.5. */
@@ -172,9 +176,9 @@ function canRestore({ program, version }: EtcdTool): boolean {
  * Whether the program is installed on the host and can bump revisions. Such a program is preferred to one in
  * a container.
  */
-function isHostToolWithBumpSupport({ from, version }: EtcdTool): boolean {
+function isHostToolWithBumpSupport({ from: toolOrigin, version }: EtcdTool): boolean {
   const [minor, patch] = [parseMinor(version), parsePatch(version)];
-  return from === 'host' && (minor > 5 || patch >= (minor === 5 ? 10 : 27));
+  return toolOrigin === 'host' && (minor > 5 || patch >= (minor === 5 ? 10 : 27));
 }
 
 export function selectBestTool(

@@ -26,13 +26,13 @@ export interface MemberCopy {
  * @param source the member of the journal, or its old data: see `withDataInSubfolder`
  */
 export async function copyMemberDataAndApplyWal(
-  { files, report, signal }: HostContext,
+  { files: hostFileSystem, report, signal }: HostContext,
   journal: Journal,
   source: RecoverableMember,
 ): Promise<MemberCopy> {
-  const dataDir = resolveHostPath(files, source.dataDir).here;
-  const walDir = source.walDir && resolveHostPath(files, source.walDir).here;
-  const copyFolder = getMemberCopyPath(files, journal);
+  const dataDir = resolveHostPath(hostFileSystem, source.dataDir).here;
+  const walDir = source.walDir && resolveHostPath(hostFileSystem, source.walDir).here;
+  const copyFolder = getMemberCopyPath(hostFileSystem, journal);
   report.waitingFor("copying etcd's data");
   await removeTree(copyFolder);
   await mkdir(copyFolder, { mode: 0o700 });
@@ -60,12 +60,15 @@ export async function copyMemberDataAndApplyWal(
   };
 }
 
-export function removeMemberCopy({ files }: Pick<HostContext, 'files'>, journal: Journal): Promise<void> {
-  return removeTree(getMemberCopyPath(files, journal));
+export function removeMemberCopy(
+  { files: hostFileSystem }: Pick<HostContext, 'files'>,
+  journal: Journal,
+): Promise<void> {
+  return removeTree(getMemberCopyPath(hostFileSystem, journal));
 }
 
-function getMemberCopyPath(files: HostFiles, { host, id }: Journal): string {
-  return path.join(resolveHostPath(files, host.dataDir).here, getRecoveryFolderNames(id).saved);
+function getMemberCopyPath(hostFileSystem: HostFiles, { host, id }: Journal): string {
+  return path.join(resolveHostPath(hostFileSystem, host.dataDir).here, getRecoveryFolderNames(id).saved);
 }
 
 /**
@@ -78,15 +81,15 @@ async function applyWriteAheadLog(
   name: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const unusedUrl = 'http://127.0.0.1:0';
+  const ephemeralLoopbackUrl = 'http://127.0.0.1:0';
   const flags = [
     `--name=${name}`,
     `--data-dir=${dataDir}`,
     '--force-new-cluster',
-    `--advertise-client-urls=${unusedUrl}`,
-    `--listen-peer-urls=${unusedUrl}`,
-    `--initial-advertise-peer-urls=${unusedUrl}`,
-    `--initial-cluster=${name}=${unusedUrl}`,
+    `--advertise-client-urls=${ephemeralLoopbackUrl}`,
+    `--listen-peer-urls=${ephemeralLoopbackUrl}`,
+    `--initial-advertise-peer-urls=${ephemeralLoopbackUrl}`,
+    `--initial-cluster=${name}=${ephemeralLoopbackUrl}`,
   ];
   const failureLogLine = await runEtcdUntilReady(etcd, flags, signal);
   if (failureLogLine === undefined) return;

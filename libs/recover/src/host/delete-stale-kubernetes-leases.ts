@@ -18,16 +18,19 @@ export async function deleteStaleLeases(
   restoredRevision: number,
 ): Promise<void> {
   if (host.apiServer === undefined || host.manifests.length === 0) return;
-  const prefix = `/${(host.apiServer.etcdPrefix ?? 'registry').replaceAll(/^\/|\/$/g, '')}`;
+  const kubernetesKeyPrefix = `/${(host.apiServer.etcdPrefix ?? 'registry').replaceAll(/^\/|\/$/g, '')}`;
   const client = await connectToMemberOrReturnError(context, { host }, { retryTimeoutMs: CONNECT_MS });
   if (client instanceof EtcdError) return;
   try {
-    for (const query of [
-      { key: Buffer.from(`${prefix}/masterleases/`), rangeEnd: Buffer.from(`${prefix}/masterleases0`) },
-      { key: Buffer.from(`${prefix}/leases/kube-system/kube-controller-manager`) },
-      { key: Buffer.from(`${prefix}/leases/kube-system/kube-scheduler`) },
+    for (const leaseKeyRange of [
+      {
+        key: Buffer.from(`${kubernetesKeyPrefix}/masterleases/`),
+        rangeEnd: Buffer.from(`${kubernetesKeyPrefix}/masterleases0`),
+      },
+      { key: Buffer.from(`${kubernetesKeyPrefix}/leases/kube-system/kube-controller-manager`) },
+      { key: Buffer.from(`${kubernetesKeyPrefix}/leases/kube-system/kube-scheduler`) },
     ]) {
-      const { keys } = await client.readKeys({ ...query, keysOnly: true });
+      const { keys } = await client.readKeys({ ...leaseKeyRange, keysOnly: true });
       for (const { key, modRevision } of keys) {
         if (modRevision <= restoredRevision)
           await client.writeIf([{ key, modRevision }], [{ key, value: undefined }]);

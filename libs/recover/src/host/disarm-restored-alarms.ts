@@ -26,14 +26,14 @@ export async function disarmRestoredAlarms(
         'the restored NOSPACE alarm is disarmed, so etcd accepts writes. Unless the old database was only fragmented, raise --quota-backend-bytes',
       );
     }
-    const remainingAlarms = staleAlarms.filter(({ type }) => type !== 'NOSPACE').map(({ type }) => type);
-    if (remainingAlarms.includes('CORRUPT')) {
+    const remainingAlarmTypes = staleAlarms.filter(({ type }) => type !== 'NOSPACE').map(({ type }) => type);
+    if (remainingAlarmTypes.includes('CORRUPT')) {
       report.warn(
         'the CORRUPT alarm was restored with the data, so etcd rejects almost every request. All members now have the same data. ' +
           'If the restore point was verified, or you trust it, run `etcdctl alarm disarm`. Otherwise run `recover --undo` and recover from an older snapshot',
       );
     }
-    return remainingAlarms;
+    return remainingAlarmTypes;
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     report.warn(`the restored alarms could not be disarmed: ${error.message}`);

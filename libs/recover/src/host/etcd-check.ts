@@ -31,9 +31,9 @@ const SEE_LOG = 'Read the log of etcd there (`crictl logs` or `journalctl`).';
 /** Checks from one host that all members answer and have equal hashes, and that no other known member runs a second cluster. */
 export async function checkEtcd(
   context: HostContext,
-  { host, others, leftBehind: excludedMembers }: EtcdCheckRequest,
+  { host, others: otherCheckedMembers, leftBehind: excludedMembers }: EtcdCheckRequest,
 ): Promise<EtcdCheck> {
-  const knownMembers = [...others, ...excludedMembers];
+  const knownMembers = [...otherCheckedMembers, ...excludedMembers];
   const client = await connectToMemberOrReturnError(
     context,
     { host },
@@ -43,19 +43,22 @@ export async function checkEtcd(
   try {
     const { clusterId } = client;
     const tls = resolveTlsPaths(context.files, host.tls);
-    const answers = await Promise.all(
+    const clusterInfoPerMember = await Promise.all(
       knownMembers.map(({ peerUrls }) => fetchClusterInfoFromPeerPort(peerUrls, tls)),
     );
-    const otherClusterMembers = knownMembers
-      .filter((_, at) => ![undefined, clusterId].includes(answers[at]?.clusterId))
+    const memberNamesInSecondCluster = knownMembers
+      .filter((_, at) => ![undefined, clusterId].includes(clusterInfoPerMember[at]?.clusterId))
       .map(formatMemberName);
-    const otherNames = others.map(({ name }) => name);
-    if (otherClusterMembers.length === 0)
+    const otherNames = otherCheckedMembers.map(({ name }) => name);
+    if (memberNamesInSecondCluster.length === 0)
       return { clusterId, check: await checkVotersHealthAndHashes(client, host.name, otherNames) };
-    const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: otherClusterMembers.join(',') })}`;
+    const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: memberNamesInSecondCluster.join(',') })}`;
     return {
       clusterId,
-      check: failedCheck(`a second etcd cluster runs on ${formatNameList(otherClusterMembers)}`, remedy),
+      check: failedCheck(
+        `a second etcd cluster runs on ${formatNameList(memberNamesInSecondCluster)}`,
+        remedy,
+      ),
     };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
@@ -75,8 +78,8 @@ export async function checkVotersHealthAndHashes(
   const statuses = await Promise.all(voters.map((member) => client.status(member).catch(() => undefined)));
   const unresponsiveVoters = voters.filter((_, at) => statuses[at] === undefined);
   if (unresponsiveVoters.length > 0) {
-    const names = unresponsiveVoters.map(({ name, peerUrls }) => name || peerUrls.join(','));
-    return failedCheck(`etcd does not answer on ${formatNameList(names)}`, SEE_LOG);
+    const unresponsiveVoterNames = unresponsiveVoters.map(({ name, peerUrls }) => name || peerUrls.join(','));
+    return failedCheck(`etcd does not answer on ${formatNameList(unresponsiveVoterNames)}`, SEE_LOG);
   }
   const ownMember = voters.find(({ name }) => name === ownName);
   const nonVoterName = [ownName, ...otherNames].find(
@@ -84,20 +87,20 @@ export async function checkVotersHealthAndHashes(
   );
   if (ownMember === undefined || nonVoterName !== undefined)
     return failedCheck(`${nonVoterName!} is not a voting member`, 'See `etcdctl member list`.');
-  const alarms = [...new Set((await client.alarms()).map(({ type }) => type))];
-  if (alarms.length > 0) {
+  const alarmTypes = [...new Set((await client.alarms()).map(({ type }) => type))];
+  if (alarmTypes.length > 0) {
     return failedCheck(
-      `etcd has the alarm ${formatNameList(alarms)}`,
+      `etcd has the alarm ${formatNameList(alarmTypes)}`,
       'Remove the cause, then run `etcdctl alarm disarm`.',
     );
   }
   const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
-  const comparedRevisions = {
+  const hashAndCompactRevisions = {
     revision: Number(revision),
     compactRevision: Math.max(0, Number(compactRevision)),
   };
   for (const member of voters.filter((voter) => voter !== ownMember)) {
-    const memberHash = await fetchHashAtRevision(client, member, comparedRevisions);
+    const memberHash = await fetchHashAtRevision(client, member, hashAndCompactRevisions);
     if (memberHash === undefined)
       return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
     if (memberHash.hash !== hash) {

@@ -17,12 +17,12 @@ export const MICROK8S = '/var/snap/microk8s';
 
 /** Explains why no member was found, if there is a likelier reason than that this is the wrong host. */
 export async function explainMissingMember(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   { distribution, member }: MemberOptions,
 ): Promise<string | undefined> {
   const manualSteps =
     'stop it, make a data directory with `restore --data-dir`, move that into place, and start it again.';
-  if (await existsOnHost(files, MICROK8S)) {
+  if (await existsOnHost(hostFileSystem, MICROK8S)) {
     return `This host runs MicroK8s, whose snap starts its datastore from a script that \`recover\` cannot control. If that datastore is etcd and not dqlite, ${manualSteps}`;
   }
   if (distribution === undefined && member === undefined) return undefined;
@@ -48,31 +48,31 @@ const MISSING_SETTING_PROMPTS = {
  * @throws RecoverError `recover.no-member` if a setting is missing; HostError
  */
 export async function findMember(
-  { files, report, ask }: HostContext,
+  { files: hostFileSystem, report, ask }: HostContext,
   options: MemberOptions,
 ): Promise<RecoverableMember | { readonly searched: readonly string[] }> {
-  const kind = options.distribution === 'talos' ? undefined : options.distribution;
+  const requestedDistribution = options.distribution === 'talos' ? undefined : options.distribution;
   const {
     member,
     looked: searchedLocations,
     missing: missingSettings,
     warnings,
-  } = await detectEtcdMember(files, {
-    kind,
+  } = await detectEtcdMember(hostFileSystem, {
+    kind: requestedDistribution,
     member: options.member,
   });
   warnings.forEach(report.warn);
   if (member === undefined) return { searched: searchedLocations };
   // Command-line options override the detected values.
   const { name, initialAdvertisePeerUrls, dataDir, walDir } = options;
-  const settings = { name, initialAdvertisePeerUrls, dataDir };
+  const operatorGivenSettings = { name, initialAdvertisePeerUrls, dataDir };
   const questions = missingSettings
     .map((setting) => MISSING_SETTING_PROMPTS[setting])
-    .filter(({ option }) => settings[option] === undefined);
+    .filter(({ option }) => operatorGivenSettings[option] === undefined);
   for (const { option, question } of questions) {
-    settings[option] = (await ask?.(question))?.trim() || undefined;
+    operatorGivenSettings[option] = (await ask?.(question))?.trim() || undefined;
   }
-  const unansweredQuestions = questions.filter(({ option }) => settings[option] === undefined);
+  const unansweredQuestions = questions.filter(({ option }) => operatorGivenSettings[option] === undefined);
   if (unansweredQuestions.length > 0) {
     throw new RecoverError(
       'recover.no-member',
@@ -82,9 +82,10 @@ export async function findMember(
   }
   return {
     ...member,
-    name: settings.name ?? member.name!,
-    peerUrls: settings.initialAdvertisePeerUrls?.split(',').map((url) => url.trim()) ?? member.peerUrls,
-    dataDir: settings.dataDir ?? member.dataDir!,
+    name: operatorGivenSettings.name ?? member.name!,
+    peerUrls:
+      operatorGivenSettings.initialAdvertisePeerUrls?.split(',').map((url) => url.trim()) ?? member.peerUrls,
+    dataDir: operatorGivenSettings.dataDir ?? member.dataDir!,
     walDir: walDir ?? member.walDir,
   };
 }

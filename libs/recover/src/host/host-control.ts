@@ -46,38 +46,46 @@ export function hasControlPlanePods({ manifests, unit }: RecoverableMember): boo
  * @throws RecoverError `recover.still-runs`, `recover.host-failed`
  */
 export async function stopEtcdAndControlPlane({
-  files,
+  files: hostFileSystem,
   member,
   report,
   signal,
 }: MemberContext): Promise<void> {
-  for (const manifest of member.manifests) await disableStaticPod(files, member, manifest);
-  if (member.unit !== undefined) await stopUnit(files, member.unit, signal);
-  const disabledManifests = member.manifests.map((manifest) =>
-    getDisabledManifestPath(files, member, manifest),
+  for (const manifestPath of member.manifests) await disableStaticPod(hostFileSystem, member, manifestPath);
+  if (member.unit !== undefined) await stopUnitAndBlockRestart(hostFileSystem, member.unit, signal);
+  const disabledManifestPaths = member.manifests.map((manifestPath) =>
+    getDisabledManifestPath(hostFileSystem, member, manifestPath),
   );
   const startedAtMs = Date.now();
-  let runningProcesses: string[] = [];
+  let runningProcessDescriptions: string[] = [];
   const terminateAndCheckStopped = async (): Promise<boolean> => {
     // The first poll only lists the processes and signals none. The pause after it lets the kubelet notice that the
     // manifests are gone.
-    if (runningProcesses.length > 0)
-      await terminateStaticPodProcesses(files, disabledManifests, Date.now() > startedAtMs + ETCD_GRACE_MS);
-    const databaseProcesses = await describeProcessesWithFilesOpen(
-      files,
-      await listDatabaseFiles(files, member),
+    if (runningProcessDescriptions.length > 0)
+      await terminateStaticPodProcesses(
+        hostFileSystem,
+        disabledManifestPaths,
+        Date.now() > startedAtMs + ETCD_GRACE_MS,
+      );
+    const processesWithDatabaseOpen = await describeProcessesWithFilesOpen(
+      hostFileSystem,
+      await listDatabaseFiles(hostFileSystem, member),
     );
-    runningProcesses = [
-      ...new Set([...databaseProcesses, ...(await describeProcessesStartedFrom(files, disabledManifests))]),
+    runningProcessDescriptions = [
+      ...new Set([
+        ...processesWithDatabaseOpen,
+        ...(await describeProcessesStartedFrom(hostFileSystem, disabledManifestPaths)),
+      ]),
     ];
-    if (runningProcesses.length > 0) report?.waitingFor(`${runningProcesses.join(', ')} must stop`);
-    return runningProcesses.length === 0;
+    if (runningProcessDescriptions.length > 0)
+      report?.waitingFor(`${runningProcessDescriptions.join(', ')} must stop`);
+    return runningProcessDescriptions.length === 0;
   };
   await pollUntil(terminateAndCheckStopped, {
     intervalMs: POLL_MS,
     timeoutMs: STOP_MS,
     onTimeout: () => {
-      throw new RecoverError('recover.still-runs', `${runningProcesses.join(', ')} did not stop`, {
+      throw new RecoverError('recover.still-runs', `${runningProcessDescriptions.join(', ')} did not stop`, {
         advice: 'Stop it.',
       });
     },
@@ -94,12 +102,12 @@ const STATELESS_PROCESS_NAMES = ['kube-apiserver', 'kube-controller', 'kube-sche
  * started, as after a reboot without a quorum, stops no pod at all.
  */
 async function terminateStaticPodProcesses(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   manifests: readonly string[],
   isEtcdGracePeriodOver: boolean,
 ): Promise<void> {
-  if (!runsOnHostItself(files)) return;
-  for (const { pid, name } of await findProcessesStartedFrom(files, manifests)) {
+  if (!runsOnHostItself(hostFileSystem)) return;
+  for (const { pid, name } of await findProcessesStartedFrom(hostFileSystem, manifests)) {
     try {
       if (STATELESS_PROCESS_NAMES.includes(name)) process.kill(pid, 'SIGKILL');
       else if (name === 'etcd') process.kill(pid, isEtcdGracePeriodOver ? 'SIGKILL' : 'SIGTERM');
@@ -113,8 +121,11 @@ async function terminateStaticPodProcesses(
  * Lists the member's database file and those that were moved aside. An etcd that started just before the move
  * keeps its file open.
  */
-async function listDatabaseFiles(files: HostFiles, { dataDir }: RecoverableMember): Promise<string[]> {
-  const { here: localDataDir } = resolveHostPath(files, dataDir);
+async function listDatabaseFiles(
+  hostFileSystem: HostFiles,
+  { dataDir }: RecoverableMember,
+): Promise<string[]> {
+  const { here: localDataDir } = resolveHostPath(hostFileSystem, dataDir);
   const recoveryFolderNames = (await readdir(localDataDir).catch(() => [])).filter((name) =>
     name.startsWith(OWN_PREFIX),
   );
@@ -129,19 +140,19 @@ async function listDatabaseFiles(files: HostFiles, { dataDir }: RecoverableMembe
  * @throws RecoverError `recover.host-failed`, also if there is no data, because etcd would then start an empty
  * cluster
  */
-export async function startEtcd({ files, member, signal }: MemberContext): Promise<void> {
-  if (!(await hasMemberFolder(files, member))) {
+export async function startEtcd({ files: hostFileSystem, member, signal }: MemberContext): Promise<void> {
+  if (!(await hasMemberFolder(hostFileSystem, member))) {
     throw new RecoverError('recover.host-failed', `there is no etcd data in ${member.dataDir}`, {
       advice: 'Check that its disk is mounted.',
     });
   }
   // etcd's own manifest is the last in the list.
   const etcdManifest = member.unit === undefined ? member.manifests.at(-1) : undefined;
-  if (etcdManifest !== undefined) await enableStaticPod(files, member, etcdManifest);
+  if (etcdManifest !== undefined) await enableStaticPod(hostFileSystem, member, etcdManifest);
   // Restart the kubelet, because it remembers crashes of the old pods and would delay their start by up to five minutes.
-  if (member.manifests.length > 0 && runsOnHostItself(files))
+  if (member.manifests.length > 0 && runsOnHostItself(hostFileSystem))
     await runOnHost('systemctl', ['restart', 'kubelet'], signal);
-  if (member.unit !== undefined) await startUnit(files, member.unit, signal);
+  if (member.unit !== undefined) await unblockAndStartUnit(hostFileSystem, member.unit, signal);
 }
 
 /**
@@ -151,20 +162,25 @@ export async function startEtcd({ files, member, signal }: MemberContext): Promi
  * server is still unhealthy exits after 10 s, and no controller runs until its lease has expired.
  */
 export async function startControlPlanePods(
-  { files, member }: Pick<MemberContext, 'files' | 'member'>,
+  { files: hostFileSystem, member }: Pick<MemberContext, 'files' | 'member'>,
   waitForApiServer?: () => Promise<void>,
 ): Promise<void> {
-  const { first: earlyManifests = [], last: controllerManagerManifests = [] } = Object.groupBy(
+  const { first: manifestsToEnableFirst = [], last: controllerManagerManifests = [] } = Object.groupBy(
     member.manifests,
-    (manifest) => (path.basename(manifest).includes('controller-manager') ? 'last' : 'first'),
+    (manifestPath) => (path.basename(manifestPath).includes('controller-manager') ? 'last' : 'first'),
   );
-  for (const manifest of earlyManifests) await enableStaticPod(files, member, manifest);
+  for (const manifestPath of manifestsToEnableFirst)
+    await enableStaticPod(hostFileSystem, member, manifestPath);
   if (controllerManagerManifests.length > 0) await waitForApiServer?.();
-  for (const manifest of controllerManagerManifests) await enableStaticPod(files, member, manifest);
+  for (const manifestPath of controllerManagerManifests)
+    await enableStaticPod(hostFileSystem, member, manifestPath);
 }
 
-export async function hasMemberFolder(files: HostFiles, { dataDir }: RecoverableMember): Promise<boolean> {
-  return isFolder(resolveHostPath(files, path.join(dataDir, 'member')).here);
+export async function hasMemberFolder(
+  hostFileSystem: HostFiles,
+  { dataDir }: RecoverableMember,
+): Promise<boolean> {
+  return isFolder(resolveHostPath(hostFileSystem, path.join(dataDir, 'member')).here);
 }
 
 /** The folder that holds the manifests of stopped pods. It is beside the kubelet's manifest folder. */
@@ -172,20 +188,20 @@ export const HELD_MANIFESTS_FOLDER = 'etcd-kloset-held-manifests';
 
 /** Stops a static pod by moving its manifest out of the kubelet's folder. */
 async function disableStaticPod(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   member: RecoverableMember,
-  manifest: string,
+  manifestPath: string,
 ): Promise<void> {
   const {
     active: activePath,
     detected: detectedPath,
     disabled: disabledPath,
-  } = resolveManifestPaths(files, member, manifest);
+  } = resolveManifestPaths(hostFileSystem, member, manifestPath);
   // A manifest that the operator had already moved away also goes to `HELD_MANIFESTS_FOLDER`, and its pod is later
   // started with the others.
   const sourcePath = (await pathExists(activePath)) ? activePath : detectedPath;
   if (sourcePath === disabledPath || !(await pathExists(sourcePath))) return;
-  await withManifestMoveError(manifest, async () => {
+  await withManifestMoveError(manifestPath, async () => {
     await mkdir(path.dirname(disabledPath), { recursive: true, mode: 0o700 });
     // An earlier recovery may have left a manifest here, because a new manifest had taken its place. Keep the old one
     // under another name.
@@ -196,11 +212,19 @@ async function disableStaticPod(
 }
 
 /** Starts a static pod by moving its manifest back into the kubelet's folder. */
-async function enableStaticPod(files: HostFiles, member: RecoverableMember, manifest: string): Promise<void> {
-  const { active: activePath, disabled: disabledPath } = resolveManifestPaths(files, member, manifest);
+async function enableStaticPod(
+  hostFileSystem: HostFiles,
+  member: RecoverableMember,
+  manifestPath: string,
+): Promise<void> {
+  const { active: activePath, disabled: disabledPath } = resolveManifestPaths(
+    hostFileSystem,
+    member,
+    manifestPath,
+  );
   // Never overwrite a manifest that the operator has put there in the meantime.
   if (!(await pathExists(disabledPath)) || (await pathExists(activePath))) return;
-  await withManifestMoveError(manifest, async () => {
+  await withManifestMoveError(manifestPath, async () => {
     await mkdir(path.dirname(activePath), { recursive: true });
     await rename(disabledPath, activePath);
   });
@@ -208,11 +232,11 @@ async function enableStaticPod(files: HostFiles, member: RecoverableMember, mani
 
 /** Returns the path of a manifest while its pod is stopped. */
 export function getDisabledManifestPath(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   member: RecoverableMember,
-  manifest: string,
+  manifestPath: string,
 ): string {
-  return resolveManifestPaths(files, member, manifest).disabled;
+  return resolveManifestPaths(hostFileSystem, member, manifestPath).disabled;
 }
 
 /**
@@ -220,25 +244,25 @@ export function getDisabledManifestPath(
  * stopped (`disabled`).
  */
 function resolveManifestPaths(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   { manifestFolder }: RecoverableMember,
-  manifest: string,
+  manifestPath: string,
 ): Record<'active' | 'detected' | 'disabled', string> {
-  const folder = resolveHostPath(files, manifestFolder ?? path.dirname(manifest)).here;
-  const name = path.basename(manifest);
+  const folder = resolveHostPath(hostFileSystem, manifestFolder ?? path.dirname(manifestPath)).here;
+  const name = path.basename(manifestPath);
   return {
     active: path.join(folder, name),
-    detected: resolveHostPath(files, manifest).here,
+    detected: resolveHostPath(hostFileSystem, manifestPath).here,
     disabled: path.join(path.dirname(folder), HELD_MANIFESTS_FOLDER, name),
   };
 }
 
-async function withManifestMoveError(manifest: string, move: () => Promise<void>): Promise<void> {
+async function withManifestMoveError(manifestPath: string, move: () => Promise<void>): Promise<void> {
   try {
     await move();
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    throw new RecoverError('recover.host-failed', `the manifest ${manifest} cannot be moved (${code})`, {
+    throw new RecoverError('recover.host-failed', `the manifest ${manifestPath} cannot be moved (${code})`, {
       advice:
         code === 'EXDEV'
           ? 'Its folder is a separate file system. Move the manifests out of it by hand, then run this command again.'
@@ -267,16 +291,24 @@ function getSystemdDropInPath({ root }: HostFiles, unit: string): string {
 }
 
 /** Stops a unit, and keeps it stopped. */
-async function stopUnit(files: HostFiles, unit: string, signal: AbortSignal): Promise<void> {
-  const file = getSystemdDropInPath(files, unit);
-  await mkdir(path.dirname(file), { recursive: true });
-  await writeFile(file, HOLD_DROP_IN);
+async function stopUnitAndBlockRestart(
+  hostFileSystem: HostFiles,
+  unit: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const dropInPath = getSystemdDropInPath(hostFileSystem, unit);
+  await mkdir(path.dirname(dropInPath), { recursive: true });
+  await writeFile(dropInPath, HOLD_DROP_IN);
   await runSystemctl(['daemon-reload'], signal);
   await runSystemctl(['stop', unit], signal);
 }
 
-async function startUnit(files: HostFiles, unit: string, signal: AbortSignal): Promise<void> {
-  await rm(getSystemdDropInPath(files, unit), { force: true });
+async function unblockAndStartUnit(
+  hostFileSystem: HostFiles,
+  unit: string,
+  signal: AbortSignal,
+): Promise<void> {
+  await rm(getSystemdDropInPath(hostFileSystem, unit), { force: true });
   await runSystemctl(['daemon-reload'], signal);
   // Without `--no-block`, systemctl would wait until etcd serves, which needs the other members.
   await runSystemctl(['start', '--no-block', unit], signal);

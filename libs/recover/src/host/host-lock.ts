@@ -37,19 +37,19 @@ interface LockHolder {
  * @throws RecoverError `recover.under-way`
  */
 export async function lockHost(
-  { files, report, signal, readHeartbeat = Date.now }: HostContext,
+  { files: hostFileSystem, report, signal, readHeartbeat = Date.now }: HostContext,
   operator: string,
 ): Promise<() => void> {
-  const lockSocketAddress = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(files.root)).digest('hex').slice(0, 16)}`;
+  const lockSocketAddress = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(hostFileSystem.root)).digest('hex').slice(0, 16)}`;
   let firstSeenHolder: LockHolder | undefined;
   const acquireOrFailIfHolderAlive = async (): Promise<Server | undefined> => {
     const lockedAt = new Date().toISOString();
-    const server = await tryListen(lockSocketAddress, () => ({
+    const lockSocketServer = await tryListen(lockSocketAddress, () => ({
       operator,
       since: lockedAt,
       heartbeat: readHeartbeat(),
     }));
-    if (server !== undefined) return server;
+    if (lockSocketServer !== undefined) return lockSocketServer;
     const holder = await queryLockHolder(lockSocketAddress);
     if (firstSeenHolder?.since !== holder?.since) firstSeenHolder = holder;
     if (holder?.heartbeat !== firstSeenHolder?.heartbeat) throw lockedError(holder);
@@ -68,24 +68,24 @@ export async function lockHost(
 
 /** @returns undefined if another process has the address */
 async function tryListen(address: string, describe: () => LockHolder): Promise<Server | undefined> {
-  const server = createServer((socket) =>
+  const lockSocketServer = createServer((socket) =>
     socket.on('error', () => undefined).end(JSON.stringify(describe())),
   ).unref();
-  server.listen({ path: address });
+  lockSocketServer.listen({ path: address });
   try {
-    await once(server, 'listening');
+    await once(lockSocketServer, 'listening');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return undefined;
     // Ignore other errors and continue without a lock. Only Linux has abstract sockets, but only Linux hosts are
     // recovered in place.
   }
-  return server;
+  return lockSocketServer;
 }
 
 /** @returns undefined if the lock holder does not answer, for example because it is busy or is an earlier release */
 function queryLockHolder(address: string): Promise<LockHolder | undefined> {
-  const answer = json(connect({ path: address, signal: AbortSignal.timeout(ANSWER_MS) }));
-  return (answer as Promise<LockHolder>).catch(() => undefined);
+  const lockHolderPromise = json(connect({ path: address, signal: AbortSignal.timeout(ANSWER_MS) }));
+  return (lockHolderPromise as Promise<LockHolder>).catch(() => undefined);
 }
 
 function describeLockHolder(holder: LockHolder | undefined): string {

@@ -65,7 +65,7 @@ export function createHostOperations(context: HostContext) {
 }
 
 function createInspectOperations(context: HostContext) {
-  const { files, signal } = context;
+  const { files: hostFileSystem, signal } = context;
   let unlock: (() => void) | undefined;
   return {
     /** Takes the host's lock, which is held until `unlock` or the end of the process. */
@@ -85,19 +85,24 @@ function createInspectOperations(context: HostContext) {
     }) => inspectMember(context, member, snapshot),
     inspectKubernetes: (member: RecoverableMember) => inspectKubernetes(context, member),
     chooseAddress,
-    hasFile: (file: string) => existsOnHost(files, file),
+    hasFile: (file: string) => existsOnHost(hostFileSystem, file),
     async requireSpace({ member, bytes }: { member: RecoverableMember; bytes: number }) {
-      await requireNoNestedMounts(files, member);
-      await requireDiskSpaceForRestore(listDataAndWalFolders(files, member)[0]!, bytes);
+      await requireNoNestedMounts(hostFileSystem, member);
+      await requireDiskSpaceForRestore(listDataAndWalFolders(hostFileSystem, member)[0]!, bytes);
     },
-    findRunningMembers: ({ member, others }: { member: RecoverableMember; others: readonly KnownMember[] }) =>
-      findRunningMembers(files, member, others),
+    findRunningMembers: ({
+      member,
+      others: membersToProbe,
+    }: {
+      member: RecoverableMember;
+      others: readonly KnownMember[];
+    }) => findRunningMembers(hostFileSystem, member, membersToProbe),
     findTools: ({ member, version }: { member: RecoverableMember; version: string | undefined }) =>
-      findHostTools(files, member, version),
+      findHostTools(hostFileSystem, member, version),
     /** @returns a path of the program that remains valid after etcd's container has stopped */
-    keepTool: (file: string) => copyToolIfInContainer(files, file),
+    keepTool: (file: string) => copyToolIfInContainer(hostFileSystem, file),
     /** @returns where a program of this name should be uploaded */
-    placeTool: async (name: string) => path.join(await makeToolFolder(files), name),
+    placeTool: async (name: string) => path.join(await makeToolFolder(hostFileSystem), name),
     identifyTool: (file: string) => findRestoreTool(file, signal),
     /**
      * Compares attached files with the host's files. The caller may omit their content, because they can contain
@@ -109,15 +114,22 @@ function createInspectOperations(context: HostContext) {
         different: differingFiles,
         present: presentFiles,
         elsewhere: namesOutsidePresets,
-      } = await compareAttachmentsWithHost(attachedFiles, files.root);
-      const sha256s: Record<string, string> = {};
+      } = await compareAttachmentsWithHost(attachedFiles, hostFileSystem.root);
+      const sha256ByFileName: Record<string, string> = {};
       for (const name of [...differingFiles, ...presentFiles])
-        sha256s[name] = hash('sha256', await readFile(resolveHostPath(files, name).here).catch(() => ''));
-      return { missing: missingFiles.map(({ name }) => name), sha256s, elsewhere: namesOutsidePresets };
+        sha256ByFileName[name] = hash(
+          'sha256',
+          await readFile(resolveHostPath(hostFileSystem, name).here).catch(() => ''),
+        );
+      return {
+        missing: missingFiles.map(({ name }) => name),
+        sha256s: sha256ByFileName,
+        elsewhere: namesOutsidePresets,
+      };
     },
     /** Reads the members from the data that a recovery has moved aside, or is about to. */
     async readOldMembers({ host, id }: Journal): Promise<readonly KnownMember[]> {
-      const { here: localDataDir } = resolveHostPath(files, host.dataDir);
+      const { here: localDataDir } = resolveHostPath(hostFileSystem, host.dataDir);
       const membersInOldData = await readKnownMembers(
         path.join(localDataDir, getRecoveryFolderNames(id).before),
       );
@@ -129,20 +141,20 @@ function createInspectOperations(context: HostContext) {
 }
 
 function createRecoveryOperations(context: HostContext) {
-  const { files } = context;
+  const { files: hostFileSystem } = context;
   const getIncomingFolder = ({ host }: Journal): string =>
-    path.join(listDataAndWalFolders(files, host)[0]!, `${OWN_PREFIX}incoming`);
+    path.join(listDataAndWalFolders(hostFileSystem, host)[0]!, `${OWN_PREFIX}incoming`);
   return {
     async writeJournal(journal: Journal): Promise<Journal> {
-      await writeJournal(files, journal);
+      await writeJournal(hostFileSystem, journal);
       // Remove the state of an interrupted --rejoin, because the recovery supersedes it.
-      await joining.removeJoinState(files);
+      await joining.removeJoinState(hostFileSystem);
       return journal;
     },
-    writePlanFile: (journal: Journal) => writePlanFile(files, journal),
+    writePlanFile: (journal: Journal) => writePlanFile(hostFileSystem, journal),
     /** @returns where a database should be written: on etcd's own disk, which was checked for space */
     async placeDatabase(journal: Journal): Promise<string> {
-      await ensureFolderWithOwner(listDataAndWalFolders(files, journal.host)[0]!, journal.host);
+      await ensureFolderWithOwner(listDataAndWalFolders(hostFileSystem, journal.host)[0]!, journal.host);
       await removeTree(getIncomingFolder(journal));
       await mkdir(getIncomingFolder(journal), { mode: 0o700 });
       return path.join(getIncomingFolder(journal), 'db');
@@ -153,13 +165,13 @@ function createRecoveryOperations(context: HostContext) {
       into: 'ready' | 'bumped';
       options: NewClusterOptions;
     }) {
-      const { journal, source, into, options } = request;
+      const { journal, source: databaseFile, into: targetSubfolderKind, options } = request;
       try {
         await restoreFileIntoSubfolder(
           context,
           journal,
-          source,
-          getRecoveryFolderNames(journal.id)[into],
+          databaseFile,
+          getRecoveryFolderNames(journal.id)[targetSubfolderKind],
           options,
         );
       } finally {
@@ -167,11 +179,18 @@ function createRecoveryOperations(context: HostContext) {
       }
     },
     /** Removes data that was prepared but never used, including that of earlier attempts. */
-    async discardPrepared({ journal, kind }: { journal: Journal; kind: 'ready' | 'bumped' }): Promise<void> {
+    async discardPrepared({
+      journal,
+      kind: subfolderKind,
+    }: {
+      journal: Journal;
+      kind: 'ready' | 'bumped';
+    }): Promise<void> {
       await removeTree(getIncomingFolder(journal));
-      for (const folder of listDataAndWalFolders(files, journal.host)) {
+      for (const folder of listDataAndWalFolders(hostFileSystem, journal.host)) {
         for (const name of await readdir(folder).catch(() => []))
-          if (name.startsWith(getRecoveryFolderNames('')[kind])) await removeTree(path.join(folder, name));
+          if (name.startsWith(getRecoveryFolderNames('')[subfolderKind]))
+            await removeTree(path.join(folder, name));
       }
     },
     /** The step `files`. @param replacements the content of the journal's `replacedFiles` */
@@ -180,63 +199,64 @@ function createRecoveryOperations(context: HostContext) {
       attached: readonly AttachedFile[];
       replacements: readonly Uint8Array[];
     }): Promise<Journal> {
-      const { journal, attached: attachedFiles, replacements } = request;
+      const { journal, attached: attachedFiles, replacements: replacementFileContents } = request;
       await restoreAttachedFiles(context, attachedFiles, journal.id);
       if (journal.newHost !== undefined) await issueHostCertificates(context, journal.newHost);
-      if (journal.replacedFiles !== undefined) await stageReplacements(files, journal, replacements);
-      return writeJournal(files, { ...journal, done: [...journal.done, 'files'] });
+      if (journal.replacedFiles !== undefined)
+        await stageReplacements(hostFileSystem, journal, replacementFileContents);
+      return writeJournal(hostFileSystem, { ...journal, done: [...journal.done, 'files'] });
     },
     /** Restores files on a host that has no journal, or none yet. */
     restoreFiles: (attachedFiles: readonly AttachedFile[]) =>
       restoreAttachedFiles(context, attachedFiles, undefined),
     listRestoredFiles: (recoveryId: string | undefined) =>
-      Promise.resolve(listRestoredFiles(files, recoveryId)),
+      Promise.resolve(listRestoredFiles(hostFileSystem, recoveryId)),
     removeRestoredFiles: () => removeRestoredFiles(context, undefined),
     runRecoveryStep: (request: StepRequest<RecoveryStep>) => runRecoveryStep(context, request),
     runUndoStep: (request: StepRequest<UndoStep>) => runUndoStep(context, request),
     waitForPeerPort: ({ host, timeoutMs }: { host: RecoverableMember; timeoutMs: number }) =>
-      waitForPeerPort(host.peerUrls, resolveTlsPaths(files, host.tls), timeoutMs, context.signal),
+      waitForPeerPort(host.peerUrls, resolveTlsPaths(hostFileSystem, host.tls), timeoutMs, context.signal),
     deleteStaleLeases: ({ host, revision }: { host: RecoverableMember; revision: number }) =>
       deleteStaleLeases(context, host, revision),
-    async finishNewNode({ newHost }: Journal): Promise<void> {
-      if (newHost !== undefined) await finalizeNewControlPlaneNode(context, newHost);
+    async finishNewNode({ newHost: newHostSetup }: Journal): Promise<void> {
+      if (newHostSetup !== undefined) await finalizeNewControlPlaneNode(context, newHostSetup);
     },
-    copyMember({ journal, data }: { journal: Journal; data: 'current' | 'old' }) {
+    copyMember({ journal, data: currentOrOldData }: { journal: Journal; data: 'current' | 'old' }) {
       const { host, id } = journal;
       return copyMemberDataAndApplyWal(
         context,
         journal,
-        data === 'old' ? withDataInSubfolder(host, getRecoveryFolderNames(id).before) : host,
+        currentOrOldData === 'old' ? withDataInSubfolder(host, getRecoveryFolderNames(id).before) : host,
       );
     },
     removeMemberCopy: (journal: Journal) => removeMemberCopy(context, journal),
-    readOldData: (journal: Journal) => readPreRecoveryData(files, journal),
+    readOldData: (journal: Journal) => readPreRecoveryData(hostFileSystem, journal),
   };
 }
 
 function createJoinOperations(context: HostContext) {
-  const { files, signal } = context;
+  const { files: hostFileSystem, signal } = context;
   type Change = Record<'via' | 'member', RecoverableMember>;
   return {
     async retireOldMember(state: joining.JoinState): Promise<joining.JoinState> {
-      const updatedJoinState = await joining.retireOldMember(context, state);
+      const updatedJoinState = await joining.stopOldMemberAndMoveDataAside(context, state);
       // The journal is removed, because undoing or resuming an earlier recovery would restart an old cluster.
-      await removeJournal(files);
+      await removeJournal(hostFileSystem);
       return updatedJoinState;
     },
     addLearner: ({ via: healthyMember, member }: Change) =>
       joining.addLearner(context, healthyMember, member),
     promoteLearner: ({ via: healthyMember, member }: Change) =>
       joining.promoteLearner(context, healthyMember, member),
-    fetchAsLearner: ({ state, members }: { state: joining.JoinState; members: string }) =>
-      joining.syncDataAsLearner(context, state, members),
+    fetchAsLearner: ({ state, members: initialClusterText }: { state: joining.JoinState; members: string }) =>
+      joining.syncDataAsLearner(context, state, initialClusterText),
     async startJoinedEtcd(state: joining.JoinState): Promise<void> {
       await joining.moveSyncedDataIntoPlace(context, state);
-      await startEtcd({ files, member: state.host, signal });
+      await startEtcd({ files: hostFileSystem, member: state.host, signal });
     },
     async finishJoin({ host }: joining.JoinState): Promise<void> {
-      await startControlPlanePods({ files, member: host });
-      await joining.removeJoinState(files);
+      await startControlPlanePods({ files: hostFileSystem, member: host });
+      await joining.removeJoinState(hostFileSystem);
     },
   };
 }

@@ -36,9 +36,9 @@ export interface ApiAnswer {
 }
 
 export function createHostProbes(context: HostContext): HostProbes {
-  const { files, signal } = context;
+  const { files: hostFileSystem, signal } = context;
   const listBackupUnits = async (): Promise<string[]> => {
-    if (!runsOnHostItself(files)) return [];
+    if (!runsOnHostItself(hostFileSystem)) return [];
     const systemctlArgs = ['list-units', '--plain', '--no-legend', '--state=active,activating'];
     const { stdout } = await runOnHost(
       'systemctl',
@@ -50,18 +50,18 @@ export function createHostProbes(context: HostContext): HostProbes {
   return {
     checkEtcd: (request) => checkEtcd(context, request),
     async findKubernetes() {
-      const credentials = await readKubeconfig(files, ADMIN_KUBECONFIG).catch((error: unknown) => {
+      const credentials = await readKubeconfig(hostFileSystem, ADMIN_KUBECONFIG).catch((error: unknown) => {
         context.report.warn(describeError(error));
         return undefined;
       });
-      const localServerUrl = credentials && (await findApiServer(files))?.url;
+      const localServerUrl = credentials && (await findApiServer(hostFileSystem))?.url;
       return credentials === undefined || localServerUrl === undefined
         ? undefined
         : { local: localServerUrl, endpoint: credentials.server };
     },
     async getFromApiServer({ server, path }) {
       try {
-        const { ca, cert, key, server: endpoint } = (await readKubeconfig(files, ADMIN_KUBECONFIG))!;
+        const { ca, cert, key, server: endpoint } = (await readKubeconfig(hostFileSystem, ADMIN_KUBECONFIG))!;
         // Verify a local API server under the name `kubernetes`. Its certificate always has that name, but lacks the
         // loopback address.
         const serverNameOption = server === endpoint ? {} : { servername: 'kubernetes' };
@@ -73,8 +73,12 @@ export function createHostProbes(context: HostContext): HostProbes {
     },
     listBackupUnits,
     async startBackups() {
-      for (const timer of (await listBackupUnits()).filter((unit) => unit.endsWith('.timer'))) {
-        await runOnHost('systemctl', ['start', '--no-block', timer.replace(/timer$/, 'service')], signal);
+      for (const timerUnitName of (await listBackupUnits()).filter((unit) => unit.endsWith('.timer'))) {
+        await runOnHost(
+          'systemctl',
+          ['start', '--no-block', timerUnitName.replace(/timer$/, 'service')],
+          signal,
+        );
       }
     },
   };

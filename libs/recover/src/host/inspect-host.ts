@@ -44,9 +44,9 @@ export interface MemberState {
 }
 
 /** Returns the same text for two ssh destinations that lead to the same host. */
-export async function identifyHost({ files }: HostContext): Promise<string> {
+export async function identifyHost({ files: hostFileSystem }: HostContext): Promise<string> {
   const bootId = await readFile('/proc/sys/kernel/random/boot_id', 'utf8');
-  return [bootId.trim(), hostname(), await realpath(files.root)].join(' ');
+  return [bootId.trim(), hostname(), await realpath(hostFileSystem.root)].join(' ');
 }
 
 /** @param options.isUndo takes the member from the journal of a finished recovery too, instead of detecting it */
@@ -54,30 +54,39 @@ export async function inspectHost(
   context: HostContext,
   options: MemberOptions & { readonly isUndo: boolean },
 ): Promise<HostFacts> {
-  const { files } = context;
-  const journal = await readJournal(files);
-  const joinState = readJoinState(files);
+  const { files: hostFileSystem } = context;
+  const journal = await readJournal(hostFileSystem);
+  const joinState = readJoinState(hostFileSystem);
   const isRecoveryOrUndoUnfinished = journal?.state === 'under way' || journal?.state === 'undoing';
   const journalMember =
     isRecoveryOrUndoUnfinished || (options.isUndo && journal?.state === 'done') ? journal.host : undefined;
-  const foundMember = joinState?.host ?? journalMember ?? (await findMember(context, options));
-  const facts = { hostname: hostname().toLowerCase(), journal, joinState };
-  if (!('searched' in foundMember))
-    return { ...facts, member: foundMember, role: 'member', searched: [], cause: undefined };
-  const noMemberExplanation = await explainMissingMember(files, options);
+  const memberOrSearchedLocations = joinState?.host ?? journalMember ?? (await findMember(context, options));
+  const commonHostFacts = { hostname: hostname().toLowerCase(), journal, joinState };
+  if (!('searched' in memberOrSearchedLocations))
+    return {
+      ...commonHostFacts,
+      member: memberOrSearchedLocations,
+      role: 'member',
+      searched: [],
+      cause: undefined,
+    };
+  const noMemberExplanation = await explainMissingMember(hostFileSystem, options);
   return {
-    ...facts,
+    ...commonHostFacts,
     member: undefined,
     role: await detectNonMemberHostRole(context),
-    searched: foundMember.searched,
+    searched: memberOrSearchedLocations.searched,
     cause: noMemberExplanation,
   };
 }
 
-async function detectNonMemberHostRole({ files, signal }: HostContext): Promise<HostFacts['role']> {
-  if ((await findApiServer(files)) !== undefined) return 'api-server';
-  if (await existsOnHost(files, '/etc/kubernetes/kubelet.conf')) return 'worker';
-  return runsOnHostItself(files) && (await runOnHost('kubeadm', ['version'], signal)).ok
+async function detectNonMemberHostRole({
+  files: hostFileSystem,
+  signal,
+}: HostContext): Promise<HostFacts['role']> {
+  if ((await findApiServer(hostFileSystem)) !== undefined) return 'api-server';
+  if (await existsOnHost(hostFileSystem, '/etc/kubernetes/kubelet.conf')) return 'worker';
+  return runsOnHostItself(hostFileSystem) && (await runOnHost('kubeadm', ['version'], signal)).ok
     ? 'blank'
     : 'unknown';
 }
@@ -88,21 +97,25 @@ export async function inspectMember(
   member: RecoverableMember,
   snapshot?: OpenedSnapshot,
 ): Promise<MemberState> {
-  const { files, report, signal } = context;
+  const { files: hostFileSystem, report, signal } = context;
   report.waitingFor("reading etcd's data");
-  const peerAnswer = await fetchClusterInfoFromPeerPort(member.peerUrls, resolveTlsPaths(files, member.tls));
+  const peerAnswer = await fetchClusterInfoFromPeerPort(
+    member.peerUrls,
+    resolveTlsPaths(hostFileSystem, member.tls),
+  );
   const isMemberListedByPeer = peerAnswer?.members.some(({ peerUrls }) =>
     peerUrls.some((url) => member.peerUrls.includes(url)),
   );
-  const state = {
+  const liveClusterFields = {
     runningIn: isMemberListedByPeer === true ? peerAnswer?.clusterId : undefined,
     cluster: await tryProbeCluster(context, member),
   };
-  const memberData = await readHostMemberData(files, member);
-  if (typeof memberData === 'string') return { ...state, data: memberData, differences: undefined };
+  const memberData = await readHostMemberData(hostFileSystem, member);
+  if (typeof memberData === 'string')
+    return { ...liveClusterFields, data: memberData, differences: undefined };
   // The function is dropped so that the result can be sent over ssh.
-  const { compareKeysWithSnapshot, ...data } = memberData;
-  const differences =
+  const { compareKeysWithSnapshot, ...serializableMemberData } = memberData;
+  const keyDiffAgainstBackup =
     snapshot &&
     (await compareKeysWithSnapshot(snapshot, signal).catch((error: unknown) => {
       signal.throwIfAborted();
@@ -110,17 +123,21 @@ export async function inspectMember(
       if (!isKlosetError(error)) throw error;
       return undefined;
     }));
-  return { ...state, data, differences };
+  return { ...liveClusterFields, data: serializableMemberData, differences: keyDiffAgainstBackup };
 }
 
 async function tryProbeCluster(
-  { files, signal }: HostContext,
+  { files: hostFileSystem, signal }: HostContext,
   { tls, clientUrls }: RecoverableMember,
 ): Promise<ClusterProbe | undefined> {
   if (clientUrls.length === 0) return undefined;
   try {
-    const connection = { endpoints: clientUrls, tls: resolveTlsPaths(files, tls), commandTimeoutMs: 3000 };
-    return await probeCluster(connection, signal);
+    const connectionOptions = {
+      endpoints: clientUrls,
+      tls: resolveTlsPaths(hostFileSystem, tls),
+      commandTimeoutMs: 3000,
+    };
+    return await probeCluster(connectionOptions, signal);
   } catch (error) {
     if (error instanceof EtcdError) return undefined;
     throw error;
@@ -135,12 +152,12 @@ export async function chooseAddress(oldAddresses: readonly string[]): Promise<st
   const ownAddresses = listOwnAddresses();
   const reusableOldAddress = oldAddresses.find((address) => ownAddresses.includes(address));
   if (reusableOldAddress !== undefined) return reusableOldAddress;
-  const socket = createSocket(isIPv6(oldAddresses[0]!) ? 'udp6' : 'udp4');
+  const routeLookupSocket = createSocket(isIPv6(oldAddresses[0]!) ? 'udp6' : 'udp4');
   try {
-    socket.connect(2380, oldAddresses[0]);
-    await once(socket, 'connect');
-    return socket.address().address;
+    routeLookupSocket.connect(2380, oldAddresses[0]);
+    await once(routeLookupSocket, 'connect');
+    return routeLookupSocket.address().address;
   } finally {
-    socket.close();
+    routeLookupSocket.close();
   }
 }

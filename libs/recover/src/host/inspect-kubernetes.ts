@@ -18,21 +18,21 @@ export interface KubernetesFacts {
 }
 
 export async function inspectKubernetes(
-  { files, signal }: HostContext,
+  { files: hostFileSystem, signal }: HostContext,
   member: RecoverableMember,
 ): Promise<KubernetesFacts> {
   const readIfPresent = (file: string): Promise<Buffer | undefined> =>
-    readFile(resolveHostPath(files, file).here).catch(() => undefined);
+    readFile(resolveHostPath(hostFileSystem, file).here).catch(() => undefined);
   const caHashesByFile: Record<string, string> = {};
   for (const name of AUTHORITIES) {
     const certificate = await readIfPresent(`/${name}`);
     if (certificate !== undefined) caHashesByFile[name] = hash('sha256', certificate);
   }
-  const manifests = await Promise.all(member.manifests.map(readIfPresent));
+  const manifestContents = await Promise.all(member.manifests.map(readIfPresent));
   const kubeletVersionResult =
     member.kind === 'kubeadm' ? await runOnHost('kubelet', ['--version'], signal) : undefined;
   return {
-    controlPlaneVersion: findControlPlaneVersion(manifests.flatMap((manifest) => manifest ?? [])),
+    controlPlaneVersion: findControlPlaneVersion(manifestContents.flatMap((manifest) => manifest ?? [])),
     kubeletVersion: /v(\d+\.\d+\.\d+)/.exec(kubeletVersionResult?.stdout ?? '')?.[1],
     authorities: caHashesByFile,
   };

@@ -42,8 +42,8 @@ export function readJoinState({ root }: HostFiles): JoinState | undefined {
   return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as JoinState) : undefined;
 }
 
-async function writeJoinState(files: HostFiles, state: JoinState): Promise<JoinState> {
-  await writeStateFile(files, STATE_FILE, `${JSON.stringify(state, undefined, 2)}\n`);
+async function writeJoinState(hostFileSystem: HostFiles, state: JoinState): Promise<JoinState> {
+  await writeStateFile(hostFileSystem, STATE_FILE, `${JSON.stringify(state, undefined, 2)}\n`);
   return state;
 }
 
@@ -52,16 +52,16 @@ export function removeJoinState({ root }: HostFiles): Promise<void> {
 }
 
 /** Stops the old control plane and moves its data aside, so that not even a reboot can start the old cluster. */
-export async function retireOldMember(
-  { files, report, signal }: HostContext,
+export async function stopOldMemberAndMoveDataAside(
+  { files: hostFileSystem, report, signal }: HostContext,
   state: JoinState,
 ): Promise<JoinState> {
   if (state.stage !== 'stopping') return state;
-  await writeJoinState(files, state);
-  await stopEtcdAndControlPlane({ files, member: state.host, report, signal });
-  for (const folder of listDataAndWalFolders(files, state.host))
+  await writeJoinState(hostFileSystem, state);
+  await stopEtcdAndControlPlane({ files: hostFileSystem, member: state.host, report, signal });
+  for (const folder of listDataAndWalFolders(hostFileSystem, state.host))
     await moveEtcdFilesIntoSubfolder(folder, getRecoveryFolderNames(state.id).before);
-  return writeJoinState(files, { ...state, stage: 'emptied' });
+  return writeJoinState(hostFileSystem, { ...state, stage: 'emptied' });
 }
 
 /**
@@ -69,22 +69,24 @@ export async function retireOldMember(
  * manifest or unit can then start it unchanged.
  */
 export async function syncDataAsLearner(
-  { files, report, signal }: HostContext,
+  { files: hostFileSystem, report, signal }: HostContext,
   state: JoinState,
   initialCluster: string,
 ): Promise<JoinState> {
   const { host, id, etcd: etcdPath } = state;
-  const { ready: stagingFolderName } = getRecoveryFolderNames(id);
-  const stagedHost = withDataInSubfolder(host, stagingFolderName);
-  const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
-  const folders = listDataAndWalFolders(files, host);
-  for (const folder of folders) {
-    await removeTree(path.join(folder, stagingFolderName));
-    await mkdir(path.join(folder, stagingFolderName), { recursive: true, mode: 0o700 });
+  const { ready: syncSubfolderName } = getRecoveryFolderNames(id);
+  const memberInSyncSubfolder = withDataInSubfolder(host, syncSubfolderName);
+  const toLocalPath = (file: string): string => resolveHostPath(hostFileSystem, file).here;
+  const dataAndWalFolders = listDataAndWalFolders(hostFileSystem, host);
+  for (const folder of dataAndWalFolders) {
+    await removeTree(path.join(folder, syncSubfolderName));
+    await mkdir(path.join(folder, syncSubfolderName), { recursive: true, mode: 0o700 });
   }
   const flags = [
-    ...[`--name=${host.name}`, `--data-dir=${toLocalPath(stagedHost.dataDir)}`],
-    ...(stagedHost.walDir === undefined ? [] : [`--wal-dir=${toLocalPath(stagedHost.walDir)}`]),
+    ...[`--name=${host.name}`, `--data-dir=${toLocalPath(memberInSyncSubfolder.dataDir)}`],
+    ...(memberInSyncSubfolder.walDir === undefined
+      ? []
+      : [`--wal-dir=${toLocalPath(memberInSyncSubfolder.walDir)}`]),
     ...[`--initial-cluster=${initialCluster}`, '--initial-cluster-state=existing'],
     `--initial-advertise-peer-urls=${host.peerUrls.join(',')}`,
     `--advertise-client-urls=${host.clientUrls.at(-1)!}`,
@@ -97,16 +99,16 @@ export async function syncDataAsLearner(
       advice: 'Check that the hosts reach each other on their peer URLs, then run the same command again.',
     });
   }
-  for (const folder of folders)
-    if (host.owner !== undefined) await chownContents(path.join(folder, stagingFolderName), host.owner);
-  return writeJoinState(files, { ...state, stage: 'fetched' });
+  for (const folder of dataAndWalFolders)
+    if (host.owner !== undefined) await chownContents(path.join(folder, syncSubfolderName), host.owner);
+  return writeJoinState(hostFileSystem, { ...state, stage: 'fetched' });
 }
 
 export async function moveSyncedDataIntoPlace(
-  { files }: HostContext,
+  { files: hostFileSystem }: HostContext,
   { host, id }: JoinState,
 ): Promise<void> {
-  for (const folder of listDataAndWalFolders(files, host).reverse())
+  for (const folder of listDataAndWalFolders(hostFileSystem, host).reverse())
     await moveEtcdFilesOutOfSubfolder(folder, getRecoveryFolderNames(id).ready);
 }
 
@@ -174,18 +176,18 @@ async function runMembershipChange<T>(
   );
   if (client instanceof EtcdError) throw client;
   try {
-    let refusal: EtcdError | undefined;
+    let lastEtcdError: EtcdError | undefined;
     const tryChange = async (): Promise<{ result: T } | undefined> => {
       try {
         return { result: await change(client) };
       } catch (error) {
         if (!(error instanceof EtcdError) || isConnectionSettingsError(error)) throw error;
-        refusal = error;
+        lastEtcdError = error;
         context.report.waitingFor(`etcd refuses the membership change: ${error.message}`);
         return undefined;
       }
     };
-    const onTimeout = (): Promise<never> => Promise.reject(refusal!);
+    const onTimeout = (): Promise<never> => Promise.reject(lastEtcdError!);
     return (
       await pollUntil(tryChange, {
         intervalMs: 500,

@@ -112,8 +112,8 @@ function getJournalFile({ root }: HostFiles): string {
 }
 
 /** @throws RecoverError `recover.journal-failed` */
-export async function readJournal(files: HostFiles): Promise<Journal | undefined> {
-  const file = getJournalFile(files);
+export async function readJournal(hostFileSystem: HostFiles): Promise<Journal | undefined> {
+  const file = getJournalFile(hostFileSystem);
   let text: string;
   try {
     text = await readFile(file, 'utf8');
@@ -132,17 +132,17 @@ export async function readJournal(files: HostFiles): Promise<Journal | undefined
   });
 }
 
-export async function writeJournal(files: HostFiles, journal: Journal): Promise<Journal> {
+export async function writeJournal(hostFileSystem: HostFiles, journal: Journal): Promise<Journal> {
   await writeStateFile(
-    files,
-    path.basename(getJournalFile(files)),
+    hostFileSystem,
+    path.basename(getJournalFile(hostFileSystem)),
     `${JSON.stringify(journal, undefined, 2)}\n`,
   );
   return journal;
 }
 
-export function removeJournal(files: HostFiles): Promise<void> {
-  return rm(getJournalFile(files), { force: true });
+export function removeJournal(hostFileSystem: HostFiles): Promise<void> {
+  return rm(getJournalFile(hostFileSystem), { force: true });
 }
 
 /** Atomically writes a file in the state folder. @returns its path */
@@ -169,26 +169,29 @@ export async function writeStateFile({ root }: HostFiles, name: string, text: st
 const PLAN_FILE = 'etcd-recovery-plan.txt';
 
 /** Writes the plan for the other hosts. @returns its path, or undefined for a single-member cluster */
-export async function writePlanFile(files: HostFiles, journal: Journal): Promise<string | undefined> {
+export async function writePlanFile(
+  hostFileSystem: HostFiles,
+  journal: Journal,
+): Promise<string | undefined> {
   return parseJournalPlan(journal).members.size === 1
     ? undefined
-    : writeStateFile(files, PLAN_FILE, journal.plan!);
+    : writeStateFile(hostFileSystem, PLAN_FILE, journal.plan!);
 }
 
 /** Parses the recovery plan in a journal. The journal must already have one. */
-export function parseJournalPlan({ plan }: Pick<Journal, 'plan'>): RecoveryPlan {
-  if (plan === undefined) throw new Error('this recovery has no plan yet');
-  return parsePlan(plan, 'the plan in the journal');
+export function parseJournalPlan({ plan: recoveryPlanText }: Pick<Journal, 'plan'>): RecoveryPlan {
+  if (recoveryPlanText === undefined) throw new Error('this recovery has no plan yet');
+  return parsePlan(recoveryPlanText, 'the plan in the journal');
 }
 
 /** Returns the highest revision that clients may have seen before, during or after the recovery in this journal. */
 export function findHighestRevisionInJournal(journal: Journal | undefined): number {
   if (journal === undefined) return 0;
-  const plan = journal.done.includes('place') ? parseJournalPlan(journal) : undefined;
+  const appliedRecoveryPlan = journal.done.includes('place') ? parseJournalPlan(journal) : undefined;
   return Math.max(
     journal.choices.highestRevision ?? 0,
     journal.servedRevision ?? 0,
-    ...[plan, journal.undoPlan].map((recoveryPlan) =>
+    ...[appliedRecoveryPlan, journal.undoPlan].map((recoveryPlan) =>
       recoveryPlan === undefined ? 0 : recoveryPlan.revision + recoveryPlan.bumpRevision,
     ),
   );

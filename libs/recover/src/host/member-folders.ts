@@ -23,12 +23,12 @@ export function getRecoveryFolderNames(
 
 /** Reads a member's data, including a separate WAL directory. Returns the reason if it cannot be read. */
 export async function readHostMemberData(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   { dataDir, walDir }: RecoverableMember,
 ): Promise<MemberData | string> {
   return readMemberData(
-    resolveHostPath(files, dataDir).here,
-    walDir === undefined ? undefined : resolveHostPath(files, walDir).here,
+    resolveHostPath(hostFileSystem, dataDir).here,
+    walDir === undefined ? undefined : resolveHostPath(hostFileSystem, walDir).here,
   );
 }
 
@@ -48,10 +48,10 @@ export function withDataInSubfolder(member: RecoverableMember, name: string): Re
 }
 
 /** Returns the data directory, and the WAL directory if it is outside the data directory, as paths that this process can open. */
-export function listDataAndWalFolders(files: HostFiles, member: RecoverableMember): string[] {
-  const dataDir = resolveHostPath(files, member.dataDir);
+export function listDataAndWalFolders(hostFileSystem: HostFiles, member: RecoverableMember): string[] {
+  const dataDir = resolveHostPath(hostFileSystem, member.dataDir);
   if (member.walDir === undefined) return [dataDir.here];
-  const walDir = resolveHostPath(files, member.walDir);
+  const walDir = resolveHostPath(hostFileSystem, member.walDir);
   const isWalInsideDataDir = `${walDir.here}${path.sep}`.startsWith(`${dataDir.here}${path.sep}`);
   // A WAL directory inside the data directory is moved with it.
   return isWalInsideDataDir ? [dataDir.here] : [dataDir.here, walDir.here];

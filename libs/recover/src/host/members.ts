@@ -5,15 +5,17 @@ import { fetchClusterInfoFromPeerPort, resolveTlsPaths } from './probe-peer-port
 
 /** Returns those of the members that answer on their peer URLs. */
 export async function findRunningMembers(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   { tls }: Pick<RecoverableMember, 'tls'>,
   members: readonly KnownMember[],
 ): Promise<KnownMember[]> {
-  const answers = await Promise.all(
-    members.map(({ peerUrls }) => fetchClusterInfoFromPeerPort(peerUrls, resolveTlsPaths(files, tls))),
+  const clusterInfoPerMember = await Promise.all(
+    members.map(({ peerUrls }) =>
+      fetchClusterInfoFromPeerPort(peerUrls, resolveTlsPaths(hostFileSystem, tls)),
+    ),
   );
   return members.filter((member, at) =>
-    answers[at]?.members.some((listedMember) => isSameMember(listedMember, member)),
+    clusterInfoPerMember[at]?.members.some((listedMember) => isSameMember(listedMember, member)),
   );
 }
 

@@ -14,10 +14,16 @@ import {
 export type OldData = Pick<MemberData, 'revision' | 'members'>;
 
 /** Reads the data that the recovery moved aside. Undefined if there is none or it is corrupt. */
-export async function readPreRecoveryData(files: HostFiles, journal: Journal): Promise<OldData | undefined> {
-  await requirePreRecoveryData(files, journal);
+export async function readPreRecoveryData(
+  hostFileSystem: HostFiles,
+  journal: Journal,
+): Promise<OldData | undefined> {
+  await requirePreRecoveryData(hostFileSystem, journal);
   const { host, id } = journal;
-  const data = await readHostMemberData(files, withDataInSubfolder(host, getRecoveryFolderNames(id).before));
+  const data = await readHostMemberData(
+    hostFileSystem,
+    withDataInSubfolder(host, getRecoveryFolderNames(id).before),
+  );
   return typeof data === 'string' ? undefined : { revision: data.revision, members: data.members };
 }
 
@@ -27,9 +33,9 @@ export async function readPreRecoveryData(files: HostFiles, journal: Journal): P
  *
  * @throws RecoverError `recover.nothing-there`
  */
-async function requirePreRecoveryData(files: HostFiles, journal: Journal): Promise<void> {
+async function requirePreRecoveryData(hostFileSystem: HostFiles, journal: Journal): Promise<void> {
   if (journal.state !== 'done' || journal.hadData === false) return;
-  for (const folder of listDataAndWalFolders(files, journal.host)) {
+  for (const folder of listDataAndWalFolders(hostFileSystem, journal.host)) {
     const preRecoveryFolder = path.join(folder, getRecoveryFolderNames(journal.id).before);
     if (await isFolder(preRecoveryFolder)) continue;
     throw new RecoverError(

@@ -13,9 +13,12 @@ import { listDataAndWalFolders, isFolder, type RecoverableMember } from './membe
  *
  * @throws RecoverError `recover.host-failed`
  */
-export async function requireNoNestedMounts(files: HostFiles, member: RecoverableMember): Promise<void> {
+export async function requireNoNestedMounts(
+  hostFileSystem: HostFiles,
+  member: RecoverableMember,
+): Promise<void> {
   const mounts = parseMountPoints(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''));
-  const nestedMounts = listDataAndWalFolders(files, member).flatMap((folder) =>
+  const nestedMounts = listDataAndWalFolders(hostFileSystem, member).flatMap((folder) =>
     mounts.filter((mount) => mount.startsWith(`${folder}${path.sep}`)),
   );
   if (nestedMounts.length === 0) return;
@@ -54,9 +57,10 @@ export function estimateRestoredDatabaseBytes({ buckets }: Pick<SnapshotSummary,
  */
 export async function requireDiskSpaceForRestore(dataDir: string, databaseBytes: number): Promise<void> {
   const neededBytes = 2 * databaseBytes + PREALLOCATED_WAL_BYTES;
-  let folder = dataDir;
-  while (!(await isFolder(folder))) folder = path.dirname(folder);
-  const { bavail, bsize } = await statfs(folder);
+  let nearestExistingFolder = dataDir;
+  while (!(await isFolder(nearestExistingFolder)))
+    nearestExistingFolder = path.dirname(nearestExistingFolder);
+  const { bavail, bsize } = await statfs(nearestExistingFolder);
   const freeBytes = bavail * bsize;
   if (freeBytes >= neededBytes) return;
   throw new RecoverError(

@@ -90,9 +90,9 @@ export async function isPeerPortListening(peerUrls: readonly string[]): Promise<
 }
 
 /** Translates the host's paths of a client certificate to paths that this process can open. */
-export function resolveTlsPaths(files: HostFiles, tls: HostTls | undefined): EtcdTls | undefined {
+export function resolveTlsPaths(hostFileSystem: HostFiles, tls: HostTls | undefined): EtcdTls | undefined {
   if (tls === undefined) return undefined;
-  const toLocalPath = (file: string): string => resolveHostPath(files, file).here;
+  const toLocalPath = (file: string): string => resolveHostPath(hostFileSystem, file).here;
   return {
     caFile: toLocalPath(tls.caFile),
     certFile: toLocalPath(tls.certFile),

@@ -20,16 +20,19 @@ const RUNTIME_ENDPOINT = /^containerRuntimeEndpoint:.*\n/m;
 
 /** Stores the backup's files on the host. They take effect with {@link replaceHostFilesFromBackup}. */
 export async function stageReplacements(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   journal: Journal,
   contents: Contents,
 ): Promise<void> {
-  const configIndex = journal.replacedFiles!.indexOf(`/${KUBELET_CONFIG}`);
+  const kubeletConfigIndex = journal.replacedFiles!.indexOf(`/${KUBELET_CONFIG}`);
   const adaptedContents =
-    configIndex === -1
+    kubeletConfigIndex === -1
       ? contents
-      : contents.with(configIndex, await withCurrentRuntimeEndpoint(files, contents[configIndex]!));
-  await saveFileSetInStateFolder(files, journal, 'backup', adaptedContents);
+      : contents.with(
+          kubeletConfigIndex,
+          await withCurrentRuntimeEndpoint(hostFileSystem, contents[kubeletConfigIndex]!),
+        );
+  await saveFileSetInStateFolder(hostFileSystem, journal, 'backup', adaptedContents);
 }
 
 /**
@@ -37,15 +40,18 @@ export async function stageReplacements(
  * moves this setting from the kubelet's flags into its configuration. The flags are not restored, so an older
  * configuration needs the setting added.
  */
-async function withCurrentRuntimeEndpoint(files: HostFiles, config: Uint8Array): Promise<Uint8Array> {
-  const currentConfig = await readIfExists(resolveHostPath(files, `/${KUBELET_CONFIG}`).here);
+async function withCurrentRuntimeEndpoint(
+  hostFileSystem: HostFiles,
+  config: Uint8Array,
+): Promise<Uint8Array> {
+  const currentConfig = await readIfExists(resolveHostPath(hostFileSystem, `/${KUBELET_CONFIG}`).here);
   const [runtimeEndpointLine] = RUNTIME_ENDPOINT.exec(currentConfig?.toString() ?? '') ?? [];
   if (runtimeEndpointLine === undefined) return config;
-  const text = Buffer.from(config).toString();
+  const backupKubeletConfigText = Buffer.from(config).toString();
   return Buffer.from(
-    RUNTIME_ENDPOINT.test(text)
-      ? text.replace(RUNTIME_ENDPOINT, () => runtimeEndpointLine)
-      : `${text.trimEnd()}\n${runtimeEndpointLine}`,
+    RUNTIME_ENDPOINT.test(backupKubeletConfigText)
+      ? backupKubeletConfigText.replace(RUNTIME_ENDPOINT, () => runtimeEndpointLine)
+      : `${backupKubeletConfigText.trimEnd()}\n${runtimeEndpointLine}`,
   );
 }
 
@@ -53,33 +59,35 @@ async function withCurrentRuntimeEndpoint(files: HostFiles, config: Uint8Array):
  * Saves the host's files and installs the backup's. The manifests must already have been moved out of the kubelet's
  * folder. It is idempotent.
  */
-export async function replaceHostFilesFromBackup(files: HostFiles, journal: Journal): Promise<void> {
+export async function replaceHostFilesFromBackup(hostFileSystem: HostFiles, journal: Journal): Promise<void> {
   if (journal.replacedFiles === undefined) return;
-  if (!(await isFolder(getSavedFileSetFolder(files, journal, 'original')))) {
-    const contents = await Promise.all(listPathsToReplace(files, journal).map(readIfExists));
-    await saveFileSetInStateFolder(files, journal, 'original', contents);
+  if (!(await isFolder(getSavedFileSetFolder(hostFileSystem, journal, 'original')))) {
+    const originalFileContents = await Promise.all(
+      listPathsToReplace(hostFileSystem, journal).map(readIfExists),
+    );
+    await saveFileSetInStateFolder(hostFileSystem, journal, 'original', originalFileContents);
   }
-  await installSavedFileSet(files, journal, 'backup');
+  await installSavedFileSet(hostFileSystem, journal, 'backup');
 }
 
 /**
  * Undoes {@link replaceHostFilesFromBackup}, even if that was interrupted. The manifests must already have been moved out of the
  * kubelet's folder.
  */
-export async function restoreReplacedFiles(files: HostFiles, journal: Journal): Promise<void> {
-  if (await isFolder(getSavedFileSetFolder(files, journal, 'original')))
-    await installSavedFileSet(files, journal, 'original');
+export async function restoreReplacedFiles(hostFileSystem: HostFiles, journal: Journal): Promise<void> {
+  if (await isFolder(getSavedFileSetFolder(hostFileSystem, journal, 'original')))
+    await installSavedFileSet(hostFileSystem, journal, 'original');
 }
 
 function getSavedFileSetFolder({ root }: HostFiles, { id }: Journal, version: Version): string {
   return path.join(root, STATE_FOLDER, `manifests-${id}`, version);
 }
 
-function listPathsToReplace(files: HostFiles, { host, replacedFiles = [] }: Journal): string[] {
+function listPathsToReplace(hostFileSystem: HostFiles, { host, replacedFiles = [] }: Journal): string[] {
   return replacedFiles.map((file) =>
     host.manifests.includes(file)
-      ? getDisabledManifestPath(files, host, file)
-      : resolveHostPath(files, file).here,
+      ? getDisabledManifestPath(hostFileSystem, host, file)
+      : resolveHostPath(hostFileSystem, file).here,
   );
 }
 
@@ -88,12 +96,12 @@ function listPathsToReplace(files: HostFiles, { host, replacedFiles = [] }: Jour
  * never incomplete.
  */
 async function saveFileSetInStateFolder(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   journal: Journal,
   version: Version,
   contents: Contents,
 ): Promise<void> {
-  const folder = getSavedFileSetFolder(files, journal, version);
+  const folder = getSavedFileSetFolder(hostFileSystem, journal, version);
   const temporaryFolder = `${folder}.new`;
   for (const staleFolder of [temporaryFolder, folder]) await removeTree(staleFolder);
   await mkdir(temporaryFolder, { recursive: true, mode: 0o700 });
@@ -103,9 +111,13 @@ async function saveFileSetInStateFolder(
   await syncFolder(path.dirname(folder));
 }
 
-async function installSavedFileSet(files: HostFiles, journal: Journal, version: Version): Promise<void> {
-  const folder = getSavedFileSetFolder(files, journal, version);
-  for (const target of listPathsToReplace(files, journal)) {
+async function installSavedFileSet(
+  hostFileSystem: HostFiles,
+  journal: Journal,
+  version: Version,
+): Promise<void> {
+  const folder = getSavedFileSetFolder(hostFileSystem, journal, version);
+  for (const target of listPathsToReplace(hostFileSystem, journal)) {
     const content = await readIfExists(path.join(folder, path.basename(target)));
     if (content === undefined && version === 'backup')
       throw new Error(`${folder} lacks ${path.basename(target)}`);

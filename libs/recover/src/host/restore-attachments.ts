@@ -58,10 +58,10 @@ export async function restoreAttachedFiles(
   const isRecordOfSameRecovery =
     previousRecord !== undefined && [undefined, recoveryId].includes(previousRecord.recovery);
   if (missing.length === 0 && !isRecordOfSameRecovery) return;
-  const folders = new Set(isRecordOfSameRecovery ? previousRecord.folders : []);
+  const createdFolders = new Set(isRecordOfSameRecovery ? previousRecord.folders : []);
   for (const { name } of missing) {
     for (let folder = path.dirname(name); folder !== '.'; folder = path.dirname(folder)) {
-      if (!(await isFolder(path.join(root, folder)))) folders.add(folder);
+      if (!(await isFolder(path.join(root, folder)))) createdFolders.add(folder);
     }
   }
   const addedFiles = missing.map(({ name, bytes, linkTo }) => ({
@@ -70,12 +70,16 @@ export async function restoreAttachedFiles(
     sha256: hash('sha256', bytes, 'hex'),
   }));
   // The list is written first, so that `--undo` finds the files even if this process is killed.
-  const record: RestoredFilesRecord = {
+  const restoredFilesRecord: RestoredFilesRecord = {
     recovery: recoveryId,
     files: [...(isRecordOfSameRecovery ? previousRecord.files : []), ...addedFiles],
-    folders: [...folders],
+    folders: [...createdFolders],
   };
-  await writeStateFile(context.files, RESTORED_FILES_RECORD, `${JSON.stringify(record, undefined, 2)}\n`);
+  await writeStateFile(
+    context.files,
+    RESTORED_FILES_RECORD,
+    `${JSON.stringify(restoredFilesRecord, undefined, 2)}\n`,
+  );
   const restoredFiles = await restoreHostFiles(missing, root);
   if (restoredFiles.length > 0)
     context.report.note(`restored ${formatCountWithNoun(restoredFiles.length, 'attached file')}`);
@@ -102,23 +106,27 @@ function readRestoredFilesRecord({ root }: HostFiles): RestoredFilesRecord | und
  *
  * @param recoveryId the id of the recovery, or undefined for files that were restored without a journal
  */
-export function listRestoredFiles(files: HostFiles, recoveryId: string | undefined): string[] {
-  const record = readRestoredFilesRecord(files);
-  return record !== undefined && [undefined, recoveryId].includes(record.recovery)
-    ? record.files.map(({ name }) => name)
+export function listRestoredFiles(hostFileSystem: HostFiles, recoveryId: string | undefined): string[] {
+  const restoredFilesRecord = readRestoredFilesRecord(hostFileSystem);
+  return restoredFilesRecord !== undefined && [undefined, recoveryId].includes(restoredFilesRecord.recovery)
+    ? restoredFilesRecord.files.map(({ name }) => name)
     : [];
 }
 
 /** Removes the files of {@link listRestoredFiles}, except those that have changed since. */
 export async function removeRestoredFiles(
-  { files, report }: Pick<HostContext, 'files' | 'report'>,
+  { files: hostFileSystem, report }: Pick<HostContext, 'files' | 'report'>,
   recoveryId: string | undefined,
 ): Promise<void> {
-  if (listRestoredFiles(files, recoveryId).length === 0) return;
-  const record = readRestoredFilesRecord(files)!;
-  const changedFiles = await removeRestoredHostFiles(record.files, record.folders, files.root);
+  if (listRestoredFiles(hostFileSystem, recoveryId).length === 0) return;
+  const restoredFilesRecord = readRestoredFilesRecord(hostFileSystem)!;
+  const changedFiles = await removeRestoredHostFiles(
+    restoredFilesRecord.files,
+    restoredFilesRecord.folders,
+    hostFileSystem.root,
+  );
   if (changedFiles.length > 0) report.note(`kept because they have changed: ${changedFiles.join(', ')}`);
-  await rm(path.join(files.root, STATE_FOLDER, RESTORED_FILES_RECORD), { force: true });
+  await rm(path.join(hostFileSystem.root, STATE_FOLDER, RESTORED_FILES_RECORD), { force: true });
 }
 
 /**

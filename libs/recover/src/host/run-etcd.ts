@@ -44,22 +44,22 @@ export async function runEtcdUntilReady(
   });
   const terminateChild = (): void => void child.kill('SIGTERM');
   signal.addEventListener('abort', terminateChild, { once: true });
-  let log = '';
+  let etcdStderrTail = '';
   try {
     const isReady = await new Promise<boolean>((resolve, reject) => {
-      let wasReady = false;
+      let hasLoggedReadyMessage = false;
       child.stderr.setEncoding('utf8').on('data', (text: string) => {
-        if (!wasReady && READY_MESSAGE.test(log + text)) {
-          wasReady = true;
+        if (!hasLoggedReadyMessage && READY_MESSAGE.test(etcdStderrTail + text)) {
+          hasLoggedReadyMessage = true;
           terminateChild();
         }
-        log = (log + text).slice(-10_000);
+        etcdStderrTail = (etcdStderrTail + text).slice(-10_000);
       });
       child.on('error', reject);
-      child.on('close', () => resolve(wasReady));
+      child.on('close', () => resolve(hasLoggedReadyMessage));
     });
     signal.throwIfAborted();
-    return isReady ? undefined : (log.trim().split('\n').at(-1) ?? '');
+    return isReady ? undefined : (etcdStderrTail.trim().split('\n').at(-1) ?? '');
   } finally {
     signal.removeEventListener('abort', terminateChild);
     await removeTree(cwd);

@@ -39,20 +39,22 @@ const FILES_WITH_HOST_IDENTITY = /manifests\/|^etc\/kubernetes\/[^/]+\.conf$|^va
 export async function detectMemberFromAttachedFiles(
   files: readonly AttachedFile[],
 ): Promise<RecoverableMember | undefined> {
-  const root = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-host-'));
+  const temporaryHostRoot = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-host-'));
   try {
-    for (const { name, bytes } of files.filter(({ wholePath }) => wholePath === true)) {
-      await mkdir(path.dirname(path.join(root, name)), { recursive: true });
+    for (const { name, bytes } of files.filter(
+      ({ wholePath: isNamedByFullPath }) => isNamedByFullPath === true,
+    )) {
+      await mkdir(path.dirname(path.join(temporaryHostRoot, name)), { recursive: true });
       // Detection only needs key files to exist, so their content is not written to disk.
       await writeFile(
-        path.join(root, name),
+        path.join(temporaryHostRoot, name),
         /manifests\/|^var\/lib\/kubelet\/[^/]+$/.test(name) ? bytes : '',
       );
     }
-    const { member, missing: missingSettings } = await detectEtcdMember({ root });
+    const { member, missing: missingSettings } = await detectEtcdMember({ root: temporaryHostRoot });
     return member === undefined || missingSettings.length > 0 ? undefined : (member as RecoverableMember);
   } finally {
-    await removeTree(root);
+    await removeTree(temporaryHostRoot);
   }
 }
 
@@ -74,9 +76,12 @@ export function adaptFilesToNewHost(
         .replace(oldAddressPattern, () => newIdentity.address)
         .replace(oldNameFlagPattern, (_, flag: string) => `${flag}${newIdentity.name}`),
     );
-  const certificate = files.find((file) => file.name === 'etc/kubernetes/pki/apiserver.crt');
-  const sans = certificate && new X509Certificate(certificate.bytes).subjectAltName;
-  const certSans = [...(sans ?? '').matchAll(/(?:DNS|IP Address):([^,]+)/g)].map(([, san]) => san!);
+  const apiServerCertFile = files.find((file) => file.name === 'etc/kubernetes/pki/apiserver.crt');
+  const subjectAltNamesText =
+    apiServerCertFile && new X509Certificate(apiServerCertFile.bytes).subjectAltName;
+  const certSans = [...(subjectAltNamesText ?? '').matchAll(/(?:DNS|IP Address):([^,]+)/g)].map(
+    ([, san]) => san!,
+  );
   return {
     files: files
       .filter((file) => !HOST_SPECIFIC_FILES.test(file.name))
@@ -97,12 +102,20 @@ export function adaptFilesToNewHost(
  * any of these files that already exist.
  */
 export async function issueHostCertificates(
-  { files, signal }: HostContext,
+  { files: hostFileSystem, signal }: HostContext,
   setup: NewHostSetup,
 ): Promise<void> {
-  const config = await writeKubeadmConfig(files, setup, signal);
-  for (const phase of ['certs apiserver', 'certs etcd-server', 'certs etcd-peer', 'kubeconfig kubelet']) {
-    await runKubeadm(['init', 'phase', ...phase.split(' '), '--config', config], signal);
+  const kubeadmConfigPath = await writeKubeadmConfig(hostFileSystem, setup, signal);
+  for (const kubeadmInitPhase of [
+    'certs apiserver',
+    'certs etcd-server',
+    'certs etcd-peer',
+    'kubeconfig kubelet',
+  ]) {
+    await runKubeadm(
+      ['init', 'phase', ...kubeadmInitPhase.split(' '), '--config', kubeadmConfigPath],
+      signal,
+    );
   }
   await runOnHost('systemctl', ['enable', 'kubelet'], signal);
 }
@@ -111,14 +124,14 @@ const REGISTRATION_MS = 300_000;
 
 /** Labels and taints the new node, and turns on certificate rotation. Both need the kubelet to have registered. */
 export async function finalizeNewControlPlaneNode(
-  { files, signal, report }: HostContext,
+  { files: hostFileSystem, signal, report }: HostContext,
   setup: NewHostSetup,
 ): Promise<void> {
-  const config = await writeKubeadmConfig(files, setup, signal);
+  const kubeadmConfigPath = await writeKubeadmConfig(hostFileSystem, setup, signal);
   const deadline = Date.now() + REGISTRATION_MS;
   report.waitingFor('the kubelet has not registered its node yet');
-  for (const phase of ['mark-control-plane', 'kubelet-finalize all']) {
-    const args = ['init', 'phase', ...phase.split(' '), '--config', config];
+  for (const kubeadmInitPhase of ['mark-control-plane', 'kubelet-finalize all']) {
+    const args = ['init', 'phase', ...kubeadmInitPhase.split(' '), '--config', kubeadmConfigPath];
     await pollUntil(async () => (await runOnHost('kubeadm', args, signal)).ok, {
       intervalMs: 2000,
       timeoutMs: deadline - Date.now(),
@@ -129,13 +142,13 @@ export async function finalizeNewControlPlaneNode(
 }
 
 async function writeKubeadmConfig(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   { name, address, certSans }: NewHostSetup,
   signal: AbortSignal,
 ): Promise<string> {
   const [apiVersion] =
     /kubeadm\.k8s\.io\/\w+/.exec(await runKubeadm(['config', 'print', 'init-defaults'], signal)) ?? [];
-  const endpoint = (await readKubeconfig(files, ADMIN_KUBECONFIG))?.server;
+  const endpoint = (await readKubeconfig(hostFileSystem, ADMIN_KUBECONFIG))?.server;
   const documents = [
     {
       apiVersion,
@@ -153,7 +166,7 @@ async function writeKubeadmConfig(
     },
   ];
   return writeStateFile(
-    files,
+    hostFileSystem,
     'kubeadm.yaml',
     documents.map((document) => `---\n${JSON.stringify(document)}\n`).join(''),
   );

@@ -19,17 +19,17 @@ import { listDataAndWalFolders, isFolder, type RecoverableMember } from './membe
  * swap is a rename within one file system.
  */
 export async function restoreFileIntoSubfolder(
-  { files, report, signal }: HostContext,
+  { files: hostFileSystem, report, signal }: HostContext,
   { host, tools }: Journal,
   source: DatabaseFile,
   name: string,
-  { token, members, bumpRevision }: NewClusterOptions,
+  { token: clusterToken, members, bumpRevision }: NewClusterOptions,
 ): Promise<void> {
   report.waitingFor('etcdutl is creating the data directory');
   const restorePlan = await planFileRestore({
-    ...(await prepareRestoreFolders(files, host, name)),
+    ...(await prepareRestoreFolders(hostFileSystem, host, name)),
     initialCluster: members,
-    initialClusterToken: token,
+    initialClusterToken: clusterToken,
     bumpRevision,
     etcdutl: tools.restore,
     signal,
@@ -39,15 +39,15 @@ export async function restoreFileIntoSubfolder(
 
 /** Returns where `etcdutl` should write. */
 async function prepareRestoreFolders(
-  files: HostFiles,
+  hostFileSystem: HostFiles,
   member: RecoverableMember,
   name: string,
 ): Promise<{ dataDir: string; walDir: string | undefined; name: string }> {
-  const folders = listDataAndWalFolders(files, member);
-  for (const folder of folders) await ensureFolderWithOwner(folder, member);
-  const [dataDir, walDir] = folders.map((folder) => path.join(folder, name));
-  for (const folder of folders) await removePartialRestore(folder, name);
-  const nestedWalDir = findNestedWalDir(files, member);
+  const dataAndWalFolders = listDataAndWalFolders(hostFileSystem, member);
+  for (const folder of dataAndWalFolders) await ensureFolderWithOwner(folder, member);
+  const [dataDir, walDir] = dataAndWalFolders.map((folder) => path.join(folder, name));
+  for (const folder of dataAndWalFolders) await removePartialRestore(folder, name);
+  const nestedWalDir = findNestedWalDir(hostFileSystem, member);
   return {
     dataDir: dataDir!,
     walDir: walDir ?? (nestedWalDir && path.join(dataDir!, nestedWalDir)),
@@ -58,11 +58,14 @@ async function prepareRestoreFolders(
 /**
  * Returns the WAL directory relative to the data directory, if it is inside the data directory but not in the default location.
  */
-function findNestedWalDir(files: HostFiles, { dataDir, walDir }: RecoverableMember): string | undefined {
+function findNestedWalDir(
+  hostFileSystem: HostFiles,
+  { dataDir, walDir }: RecoverableMember,
+): string | undefined {
   if (walDir === undefined) return undefined;
   const relativeWalDir = path.relative(
-    resolveHostPath(files, dataDir).here,
-    resolveHostPath(files, walDir).here,
+    resolveHostPath(hostFileSystem, dataDir).here,
+    resolveHostPath(hostFileSystem, walDir).here,
   );
   return relativeWalDir.startsWith('..') || relativeWalDir === path.join('member', 'wal')
     ? undefined

@@ -38,8 +38,12 @@ async function stop(context: HostContext, { journal }: StepRequest<string>): Pro
 }
 
 /** The WAL directory is moved first: an etcd that finds a database without a log would create a new log. */
-async function moveIntoPlace({ files }: HostContext, { host }: Journal, subfolder: string): Promise<void> {
-  for (const folder of listDataAndWalFolders(files, host).reverse())
+async function moveSubfolderDataIntoPlace(
+  { files: hostFileSystem }: HostContext,
+  { host }: Journal,
+  subfolder: string,
+): Promise<void> {
+  for (const folder of listDataAndWalFolders(hostFileSystem, host).reverse())
     await moveEtcdFilesOutOfSubfolder(folder, subfolder);
 }
 
@@ -58,7 +62,11 @@ const RECOVERY_STEPS = {
   },
   place: async (context, request): Promise<undefined> => {
     await stop(context, request);
-    await moveIntoPlace(context, request.journal, getRecoveryFolderNames(request.journal.id).ready);
+    await moveSubfolderDataIntoPlace(
+      context,
+      request.journal,
+      getRecoveryFolderNames(request.journal.id).ready,
+    );
     await replaceHostFilesFromBackup(context.files, request.journal);
   },
   start: async (context, { journal }): Promise<undefined> => {
@@ -99,7 +107,7 @@ const UNDO_STEPS = {
     if (!journal.done.includes('stop')) return;
     await stop(context, request);
     const { before: preRecoveryFolder, bumped: bumpedDataFolder } = getRecoveryFolderNames(journal.id);
-    await moveIntoPlace(
+    await moveSubfolderDataIntoPlace(
       context,
       journal,
       journal.undoPlan === undefined ? preRecoveryFolder : bumpedDataFolder,
@@ -141,6 +149,10 @@ async function runAndJournalStepUnlessDone(
   const finishedSteps = journal[journalField] ?? [];
   if (finishedSteps.includes(step)) return journal;
   context.signal.throwIfAborted();
-  const changes = await act(context, request);
-  return writeJournal(context.files, { ...journal, ...changes, [journalField]: [...finishedSteps, step] });
+  const journalUpdates = await act(context, request);
+  return writeJournal(context.files, {
+    ...journal,
+    ...journalUpdates,
+    [journalField]: [...finishedSteps, step],
+  });
 }

@@ -14,10 +14,10 @@ export async function waitForApiServer(
   { report, signal }: Pick<HostContext, 'report' | 'signal'>,
   timeoutMs = TIMEOUT_MS,
 ): Promise<void> {
-  const server = (await probes.findKubernetes())?.local;
-  if (server === undefined) return;
+  const localApiServerUrl = (await probes.findKubernetes())?.local;
+  if (localApiServerUrl === undefined) return;
   const isHealthyOrUnauthorized = async (): Promise<boolean> => {
-    const { ok, text } = await probes.getFromApiServer({ server, path: '/healthz' });
+    const { ok, text } = await probes.getFromApiServer({ server: localApiServerUrl, path: '/healthz' });
     if (!ok) report.waitingFor(`the API server is not healthy yet: ${text}`);
     // Also stop waiting on HTTP 401, because the certificate in the admin kubeconfig may have expired.
     return ok || text.startsWith('HTTP 401');

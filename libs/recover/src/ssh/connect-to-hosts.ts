@@ -34,15 +34,18 @@ export async function withSshHosts<Operations extends object, Result>(
   { programArchive, ...options }: SshOptions,
   work: (connected: ConnectedHosts<Operations>) => Promise<Result>,
 ): Promise<Result> {
-  const connections = new Map<string, SshConnection<Operations>>();
-  const failures = new Map<string, string>();
-  const findProgram = createProgramArchiveProvider(programArchive);
+  const connectionsByHost = new Map<string, SshConnection<Operations>>();
+  const failureMessageByHost = new Map<string, string>();
+  const getArchiveForPlatform = createProgramArchiveProvider(programArchive);
   const connectToHost = async (name: string, mayPrompt: boolean): Promise<void> => {
     try {
-      connections.set(name, await SshConnection.open(name, { ...options, findProgram, mayPrompt }));
+      connectionsByHost.set(
+        name,
+        await SshConnection.open(name, { ...options, findProgram: getArchiveForPlatform, mayPrompt }),
+      );
     } catch (error) {
       if (!isKlosetError(error) || error.code !== 'recover.unreachable') throw error;
-      failures.set(name, error.message);
+      failureMessageByHost.set(name, error.message);
     }
   };
   try {
@@ -50,18 +53,18 @@ export async function withSshHosts<Operations extends object, Result>(
     // then retry those that need a prompt one at a time.
     await runOnAll(options, names, (name) => connectToHost(name, false));
     for (const name of options.mayPrompt ? names : []) {
-      if (NEEDS_PROMPT.test(failures.get(name) ?? '')) await connectToHost(name, true);
+      if (NEEDS_PROMPT.test(failureMessageByHost.get(name) ?? '')) await connectToHost(name, true);
     }
     const unreachableHosts = names
-      .filter((name) => !connections.has(name))
-      .map((name) => ({ name, reason: failures.get(name)! }));
-    if (connections.size === 0) throw unreachableError(unreachableHosts);
+      .filter((name) => !connectionsByHost.has(name))
+      .map((name) => ({ name, reason: failureMessageByHost.get(name)! }));
+    if (connectionsByHost.size === 0) throw unreachableError(unreachableHosts);
     return await work({
-      hosts: names.flatMap((name) => connections.get(name) ?? []),
+      hosts: names.flatMap((name) => connectionsByHost.get(name) ?? []),
       unreachable: unreachableHosts,
     });
   } finally {
-    await Promise.all([...connections.values()].map((connection) => connection.close()));
+    await Promise.all([...connectionsByHost.values()].map((connection) => connection.close()));
   }
 }
 

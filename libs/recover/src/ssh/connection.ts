@@ -103,34 +103,45 @@ export class SshConnection<Operations extends object> {
 
   async close(): Promise<void> {
     this.#ssh.stdin.end();
-    const timer = setTimeout(() => this.#ssh.kill(), CLOSE_MS);
+    const forceKillTimer = setTimeout(() => this.#ssh.kill(), CLOSE_MS);
     await this.#exitCode;
-    clearTimeout(timer);
+    clearTimeout(forceKillTimer);
   }
 
   async #startAgent(): Promise<void> {
     const { name } = this;
-    const { agentCommand, findProgram, hostRoot, mayPrompt, report, waits } = this.#options;
-    const sendInput = (input: string | Uint8Array, advice: string): Promise<string> => {
+    const {
+      agentCommand,
+      findProgram: getArchiveForPlatform,
+      hostRoot,
+      mayPrompt,
+      report,
+      waits: waitNotices,
+    } = this.#options;
+    const sendInputAndReadAnswer = (input: string | Uint8Array, advice: string): Promise<string> => {
       this.#ssh.stdin.write(typeof input === 'string' ? `${input}\n` : input);
       return this.#readHandshakeAnswer(advice);
     };
-    const platformAnswerPromise = sendInput(
+    const platformAnswerPromise = sendInputAndReadAnswer(
       `echo "${MARKER}$(uname -sm)"`,
       'Log in as root, or as a user who may use sudo without a password.',
     );
     const platform = await (mayPrompt
-      ? waits.muteDuringPrompt(platformAnswerPromise)
-      : waits.trackHostWork(name, platformAnswerPromise, 'no answer to ssh yet'));
-    const installation = installProgram(
-      { name, send: sendInput, note: report.note },
-      await findProgram(platform),
+      ? waitNotices.muteDuringPrompt(platformAnswerPromise)
+      : waitNotices.trackHostWork(name, platformAnswerPromise, 'no answer to ssh yet'));
+    const installedFolderPromise = installProgram(
+      { name, send: sendInputAndReadAnswer, note: report.note },
+      await getArchiveForPlatform(platform),
       hostRoot,
     );
-    const folder = await waits.trackHostWork(name, installation, 'copying the program');
+    const remoteProgramFolder = await waitNotices.trackHostWork(
+      name,
+      installedFolderPromise,
+      'copying the program',
+    );
     const agentCommandLine = formatShellCommand([
-      `${folder}/lib/node`,
-      `${folder}/lib/etcd-kloset.js`,
+      `${remoteProgramFolder}/lib/node`,
+      `${remoteProgramFolder}/lib/etcd-kloset.js`,
       agentCommand,
       '--host-root',
       hostRoot,
@@ -138,8 +149,10 @@ export class SshConnection<Operations extends object> {
     // Extend PATH, because under sudo or in a non-login shell it can lack the folders of kubeadm and ctr.
     const startAgentScript = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agentCommandLine}`;
     if (
-      (await waits.trackHostWork(name, sendInput(startAgentScript, USE_RELEASE_ARCHIVE))) !==
-      `${AGENT_GREETING} ${PROTOCOL}`
+      (await waitNotices.trackHostWork(
+        name,
+        sendInputAndReadAnswer(startAgentScript, USE_RELEASE_ARCHIVE),
+      )) !== `${AGENT_GREETING} ${PROTOCOL}`
     ) {
       throw new RecoverError(
         'recover.no-tool',
@@ -155,9 +168,9 @@ export class SshConnection<Operations extends object> {
     for (let line; (line = await this.#reader.readLine()) !== undefined;) {
       if (line.includes(MARKER)) return line.slice(line.indexOf(MARKER) + MARKER.length);
     }
-    const code = await this.#exitCode;
+    const sshExitCode = await this.#exitCode;
     this.#options.signal.throwIfAborted();
-    if (code === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#getLastStderrLines());
+    if (sshExitCode === SSH_FAILED) throw new RecoverError('recover.unreachable', this.#getLastStderrLines());
     throw new RecoverError('recover.host-failed', `${this.name}: ${this.#getLastStderrLines()}`, { advice });
   }
 
@@ -167,10 +180,10 @@ export class SshConnection<Operations extends object> {
 
   #call(operation: string, argument: unknown): Promise<unknown> {
     if (this.#connectionError !== undefined) return Promise.reject(this.#connectionError);
-    const call = Promise.withResolvers<unknown>();
-    this.#calls.set(++this.#lastId, call);
+    const pendingCallResolvers = Promise.withResolvers<unknown>();
+    this.#calls.set(++this.#lastId, pendingCallResolvers);
     this.#send({ id: this.#lastId, operation, argument });
-    return call.promise;
+    return pendingCallResolvers.promise;
   }
 
   #send(request: Request): void {
@@ -192,22 +205,25 @@ export class SshConnection<Operations extends object> {
       'recover.connection-lost',
       `lost the connection to ${this.name}: ${this.#getLastStderrLines()}`,
     );
-    for (const call of this.#calls.values()) call.reject(this.#connectionError);
+    for (const pendingCallResolvers of this.#calls.values())
+      pendingCallResolvers.reject(this.#connectionError);
   }
 
   #handleReply(reply: Reply): void {
     if ('report' in reply) {
-      const { report, waits } = this.#options;
-      if (reply.report === 'waitingFor') waits.setWaitSubject(this.name, reply.text);
+      const { report, waits: waitNotices } = this.#options;
+      if (reply.report === 'waitingFor') waitNotices.setWaitSubject(this.name, reply.text);
       else report[reply.report](`${this.name}: ${reply.text}`);
       return;
     }
-    const call = this.#calls.get(reply.id);
+    const pendingCallResolvers = this.#calls.get(reply.id);
     this.#calls.delete(reply.id);
-    if (!('error' in reply)) call?.resolve(reply.result);
+    if (!('error' in reply)) pendingCallResolvers?.resolve(reply.result);
     else {
       const { code, message, advice } = reply.error;
-      call?.reject(new KlosetError(code, `${this.name}: ${message}`, { advice: advice ?? undefined }));
+      pendingCallResolvers?.reject(
+        new KlosetError(code, `${this.name}: ${message}`, { advice: advice ?? undefined }),
+      );
     }
   }
 }

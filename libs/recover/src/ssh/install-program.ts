@@ -32,18 +32,18 @@ export async function installProgram(
   const folderProblems: string[] = [];
   for (const parent of PROGRAM_FOLDERS.map((folder) => path.posix.join(hostRoot, folder))) {
     const folder = path.posix.join(parent, 'program', program.digest);
-    const answer = await shell.send(
+    const folderProbeOutput = await shell.send(
       buildFolderProbeScript(parent, folder),
       'Make sure that sh, df and awk are installed.',
     );
-    if (answer === 'installed') return folder;
-    const freeBytes = Number(answer) * 1024;
+    if (folderProbeOutput === 'installed') return folder;
+    const freeBytes = Number(folderProbeOutput) * 1024;
     if (freeBytes >= neededBytes) {
       await copyProgram(shell, program, folder);
       return folder;
     }
     folderProblems.push(
-      `${parent} ${Number.isNaN(freeBytes) ? answer : `has only ${formatBytes(freeBytes)} free`}`,
+      `${parent} ${Number.isNaN(freeBytes) ? folderProbeOutput : `has only ${formatBytes(freeBytes)} free`}`,
     );
   }
   throw new RecoverError(
@@ -57,14 +57,17 @@ export async function installProgram(
 
 /** Returns a shell script that prints `installed`, the free space in kB, or why the folder cannot be used. */
 function buildFolderProbeScript(parentPath: string, folderPath: string): string {
-  const [parent, folder] = [formatShellCommand([parentPath]), formatShellCommand([folderPath])];
-  const probeFile = `${parent}/probe-$$`;
+  const [quotedParentFolder, quotedProgramFolder] = [
+    formatShellCommand([parentPath]),
+    formatShellCommand([folderPath]),
+  ];
+  const probeFile = `${quotedParentFolder}/probe-$$`;
   return [
-    `if ! { mkdir -p -m 700 ${parent} && touch ${probeFile} && chmod 700 ${probeFile}; } 2>/dev/null; then answer='is not writable'`,
+    `if ! { mkdir -p -m 700 ${quotedParentFolder} && touch ${probeFile} && chmod 700 ${probeFile}; } 2>/dev/null; then answer='is not writable'`,
     `elif ! ${probeFile} 2>/dev/null; then answer='is mounted with noexec'`,
-    `elif ${buildIsInstalledShellTest(folder)}; then answer=installed`,
-    `else answer=$(df -Pk ${parent} | awk 'NR == 2 { print $4 }'); fi`,
-    `rm -f ${probeFile}; rmdir ${parent} 2>/dev/null; echo "${MARKER}$answer"`,
+    `elif ${buildIsInstalledShellTest(quotedProgramFolder)}; then answer=installed`,
+    `else answer=$(df -Pk ${quotedParentFolder} | awk 'NR == 2 { print $4 }'); fi`,
+    `rm -f ${probeFile}; rmdir ${quotedParentFolder} 2>/dev/null; echo "${MARKER}$answer"`,
   ].join('; ');
 }
 
@@ -82,22 +85,22 @@ async function copyProgram(
   folderPath: string,
 ): Promise<void> {
   const programsPath = path.posix.dirname(folderPath);
-  const [quotedProgramsFolder, folder] = [
+  const [quotedProgramsFolder, quotedInstallFolder] = [
     formatShellCommand([programsPath]),
     formatShellCommand([folderPath]),
   ];
   const temporaryFolder = `${quotedProgramsFolder}/new-$$`;
   const advice = 'Make sure that tar and gzip are installed.';
   note(`${name}: copying the program to ${programsPath}`);
-  const bytes = await program.read();
-  const unpackCommand = `head -c ${bytes.length} | tar -xzf - -C ${temporaryFolder} --no-same-owner --strip-components=1`;
-  const removeUnusedCommand = `for each in ${quotedProgramsFolder}/*; do case $each in ${quotedProgramsFolder}/new-*) kill -0 "\${each##*-}" 2>/dev/null ;; ${folder}) ${buildIsInstalledShellTest(folder)} ;; *) false ;; esac || rm -rf "$each"; done`;
-  const moveIntoPlaceCommand = `{ [ -d ${folder} ] || mv ${temporaryFolder} ${folder}; } && rm -rf ${temporaryFolder}`;
+  const archiveContent = await program.read();
+  const unpackCommand = `head -c ${archiveContent.length} | tar -xzf - -C ${temporaryFolder} --no-same-owner --strip-components=1`;
+  const removeUnusedCommand = `for each in ${quotedProgramsFolder}/*; do case $each in ${quotedProgramsFolder}/new-*) kill -0 "\${each##*-}" 2>/dev/null ;; ${quotedInstallFolder}) ${buildIsInstalledShellTest(quotedInstallFolder)} ;; *) false ;; esac || rm -rf "$each"; done`;
+  const moveIntoPlaceCommand = `{ [ -d ${quotedInstallFolder} ] || mv ${temporaryFolder} ${quotedInstallFolder}; } && rm -rf ${temporaryFolder}`;
   const installCommand = `${removeUnusedCommand} && mkdir -p ${temporaryFolder} && echo ${MARKER}send && ${unpackCommand} && sync -f ${temporaryFolder} && ${moveIntoPlaceCommand}`;
   const cleanupCommand = `rm -rf ${temporaryFolder}; rmdir ${quotedProgramsFolder} 2>/dev/null`;
   await send(
     `mask=$(umask); umask 077; ${installCommand} && umask $mask && echo ${MARKER}done || { ${cleanupCommand}; exit 1; }`,
     advice,
   );
-  await send(bytes, advice);
+  await send(archiveContent, advice);
 }

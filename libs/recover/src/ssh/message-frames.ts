@@ -32,15 +32,15 @@ const MAX_FRAME_BYTES = 128 * 1024 * 1024;
 
 /** Encodes JSON values, dates and byte arrays. */
 export function encodeFrame(message: Request | Reply): Uint8Array[] {
-  const binaries: Uint8Array[] = [];
-  let binaryBytes = 0;
+  const byteArrayPayloads: Uint8Array[] = [];
+  let binarySectionLength = 0;
   // Encode values before calling JSON.stringify. A replacer would run too late, after a Buffer's toJSON has copied the
   // bytes into an array.
   const encodeValue = (value: unknown): unknown => {
     if (value instanceof Date) return { $date: value.getTime() };
     if (value instanceof Uint8Array) {
-      binaries.push(value);
-      return { $bytes: [binaryBytes, (binaryBytes += value.length)] };
+      byteArrayPayloads.push(value);
+      return { $bytes: [binarySectionLength, (binarySectionLength += value.length)] };
     }
     if (Array.isArray(value)) return value.map(encodeValue);
     if (typeof value !== 'object' || value === null) return value;
@@ -49,8 +49,8 @@ export function encodeFrame(message: Request | Reply): Uint8Array[] {
   const json = Buffer.from(JSON.stringify(encodeValue(message)));
   const header = Buffer.alloc(HEADER_BYTES);
   header.writeUInt32BE(json.length, 0);
-  header.writeUInt32BE(binaryBytes, 4);
-  return [Buffer.concat([header, json]), ...binaries];
+  header.writeUInt32BE(binarySectionLength, 4);
+  return [Buffer.concat([header, json]), ...byteArrayPayloads];
 }
 
 /** Reads lines and frames from a stream. Both kinds of read return undefined at the end of the stream. */
@@ -67,8 +67,8 @@ export class FrameReader {
 
   async readLine(): Promise<string | undefined> {
     for (;;) {
-      const end = Buffer.concat(this.#parts).indexOf('\n');
-      if (end >= 0) return (await this.#readBytes(end + 1))!.toString().trimEnd();
+      const newlineIndex = Buffer.concat(this.#parts).indexOf('\n');
+      if (newlineIndex >= 0) return (await this.#readBytes(newlineIndex + 1))!.toString().trimEnd();
       if (!(await this.#tryBufferNextPart())) return undefined;
     }
   }
@@ -76,27 +76,27 @@ export class FrameReader {
   async readFrame(): Promise<unknown> {
     const header = await this.#readBytes(HEADER_BYTES);
     if (header === undefined) return undefined;
-    const [jsonBytes, binaryBytes] = [header.readUInt32BE(0), header.readUInt32BE(4)];
-    if (jsonBytes + binaryBytes > MAX_FRAME_BYTES)
+    const [jsonSectionLength, binarySectionLength] = [header.readUInt32BE(0), header.readUInt32BE(4)];
+    if (jsonSectionLength + binarySectionLength > MAX_FRAME_BYTES)
       throw new Error('received invalid data: another program may be writing to the ssh session');
-    const body = await this.#readBytes(jsonBytes + binaryBytes);
+    const body = await this.#readBytes(jsonSectionLength + binarySectionLength);
     if (body === undefined) return undefined;
-    const binary = body.subarray(jsonBytes);
+    const binarySection = body.subarray(jsonSectionLength);
     return JSON.parse(
-      body.toString('utf8', 0, jsonBytes),
+      body.toString('utf8', 0, jsonSectionLength),
       (_, value: { $date?: number; $bytes?: number[] } | null) => {
         if (value?.$date !== undefined) return new Date(value.$date);
-        return value?.$bytes === undefined ? value : binary.subarray(...value.$bytes);
+        return value?.$bytes === undefined ? value : binarySection.subarray(...value.$bytes);
       },
     );
   }
 
   async #readBytes(length: number): Promise<Buffer | undefined> {
     while (this.#buffered < length) if (!(await this.#tryBufferNextPart())) return undefined;
-    const bufferedBytes = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
-    this.#parts = [bufferedBytes.subarray(length)];
+    const bufferedData = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
+    this.#parts = [bufferedData.subarray(length)];
     this.#buffered -= length;
-    return bufferedBytes.subarray(0, length);
+    return bufferedData.subarray(0, length);
   }
 
   async #tryBufferNextPart(): Promise<boolean> {

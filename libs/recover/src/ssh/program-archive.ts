@@ -32,11 +32,11 @@ export const USE_RELEASE_ARCHIVE =
 
 /** @param givenPath the value of `--ssh-program` */
 export function createProgramArchiveProvider(givenPath: string | undefined): FindProgram {
-  let archive: Promise<ProgramArchive> | undefined;
+  let cachedArchivePromise: Promise<ProgramArchive> | undefined;
   return (platform) => {
-    if (givenPath !== undefined) return (archive ??= readArchive(givenPath));
+    if (givenPath !== undefined) return (cachedArchivePromise ??= readArchive(givenPath));
     const ownPlatform = `${process.platform}-${process.arch}`;
-    if (PLATFORMS[platform] === ownPlatform) return (archive ??= prepareRunningProgramArchive());
+    if (PLATFORMS[platform] === ownPlatform) return (cachedArchivePromise ??= prepareRunningProgramArchive());
     const message = `this program is built for ${ownPlatform}, but the host is ${platform}`;
     return Promise.reject(new RecoverError('recover.no-tool', message, { advice: USE_RELEASE_ARCHIVE }));
   };
@@ -71,32 +71,37 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
     );
   }
   const scripts = (await readdir(folder)).filter((name) => name.endsWith('.js')).sort();
-  const files = new Map(scripts.map((name) => [name, path.join(folder, name)])).set('node', process.execPath);
+  const localPathByLibName = new Map(scripts.map((name) => [name, path.join(folder, name)])).set(
+    'node',
+    process.execPath,
+  );
   let modulePath = import.meta.filename;
   for (const name of ['@node-rs/crc32', `@node-rs/crc32-linux-${process.arch}-gnu`]) {
     modulePath = createRequire(modulePath).resolve(`${name}/package.json`);
-    files.set(`node_modules/${name}`, path.dirname(modulePath));
+    localPathByLibName.set(`node_modules/${name}`, path.dirname(modulePath));
   }
-  return files;
+  return localPathByLibName;
 }
 
 async function prepareRunningProgramArchive(): Promise<ProgramArchive> {
-  const files = await listOwnProgramFiles();
-  const scripts = [...files].filter(([name]) => name.endsWith('.js')).map(([, file]) => readFile(file));
+  const localPathByLibName = await listOwnProgramFiles();
+  const scriptContentPromises = [...localPathByLibName]
+    .filter(([name]) => name.endsWith('.js'))
+    .map(([, file]) => readFile(file));
   let archivePromise: Promise<Buffer> | undefined;
   return {
-    digest: computeDigest([process.version, ...(await Promise.all(scripts))]),
-    read: () => (archivePromise ??= packProgramArchive(files)),
+    digest: computeDigest([process.version, ...(await Promise.all(scriptContentPromises))]),
+    read: () => (archivePromise ??= packProgramArchive(localPathByLibName)),
   };
 }
 
-async function packProgramArchive(files: ReadonlyMap<string, string>): Promise<Buffer> {
+async function packProgramArchive(localPathByLibName: ReadonlyMap<string, string>): Promise<Buffer> {
   const stagingFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-program-'));
   try {
-    const lib = path.join(stagingFolder, 'program', 'lib');
-    await mkdir(path.join(lib, 'node_modules', '@node-rs'), { recursive: true });
-    await writeFile(path.join(lib, 'package.json'), '{ "type": "module" }\n');
-    for (const [name, file] of files) await symlink(file, path.join(lib, name));
+    const libFolder = path.join(stagingFolder, 'program', 'lib');
+    await mkdir(path.join(libFolder, 'node_modules', '@node-rs'), { recursive: true });
+    await writeFile(path.join(libFolder, 'package.json'), '{ "type": "module" }\n');
+    for (const [name, file] of localPathByLibName) await symlink(file, path.join(libFolder, name));
     const options = { encoding: 'buffer', maxBuffer: MAX_ARCHIVE_BYTES } as const;
     const { stdout } = await promisify(execFile)(
       'tar',

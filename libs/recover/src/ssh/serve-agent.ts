@@ -28,7 +28,7 @@ export interface AgentOptions extends Pick<HostContext, 'files' | 'signal'> {
 /** Serves the requests of the operator's machine until the connection ends or its pings stop. */
 export async function serveAgent(
   createOperations: (context: HostContext) => AgentOperations,
-  { files, input, output, describeFailure, signal: interruptSignal }: AgentOptions,
+  { files: hostFileSystem, input, output, describeFailure, signal: interruptSignal }: AgentOptions,
 ): Promise<void> {
   const sendReply = (reply: Reply): void => {
     for (const part of encodeFrame(reply)) output.write(part);
@@ -37,7 +37,7 @@ export async function serveAgent(
   const signal = AbortSignal.any([interruptSignal, shutdownController.signal]);
   const reader = new FrameReader(input);
   const operations = createOperations({
-    files,
+    files: hostFileSystem,
     signal,
     report: {
       note: (text) => sendReply({ report: 'note', text }),
@@ -52,13 +52,13 @@ export async function serveAgent(
       const request = frame as Request;
       if ('ping' in request) continue;
       const { id, operation, argument } = request;
-      const call = operations[operation]!(argument as never)
+      const operationReplyPromise = operations[operation]!(argument as never)
         .then(
           (result) => sendReply({ id, result }),
           (error: unknown) => sendReply({ id, error: describeFailure(error) }),
         )
-        .finally(() => runningCalls.delete(call));
-      runningCalls.add(call);
+        .finally(() => runningCalls.delete(operationReplyPromise));
+      runningCalls.add(operationReplyPromise);
     }
   };
   output.write(`${MARKER}${AGENT_GREETING} ${PROTOCOL}\n`);
@@ -73,8 +73,8 @@ export async function serveAgent(
  */
 async function waitForHeartbeatTimeout(reader: FrameReader, signal: AbortSignal): Promise<void> {
   for (let missedPings = 0; missedPings < MISSED_PINGS && !signal.aborted;) {
-    const previouslyReceived = reader.received;
+    const previousReceivedByteCount = reader.received;
     await sleep(PING_MS, undefined, { signal }).catch(() => undefined);
-    missedPings = reader.received === previouslyReceived ? missedPings + 1 : 0;
+    missedPings = reader.received === previousReceivedByteCount ? missedPings + 1 : 0;
   }
 }

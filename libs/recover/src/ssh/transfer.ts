@@ -96,8 +96,11 @@ export async function sendFile(
 }
 
 export async function* receiveFile(host: FileOperations, file: string): AsyncGenerator<Uint8Array> {
-  for (let offset = 0, block; (block = await host.readBlock({ file, offset })) !== undefined;) {
-    const bytes = await decompress(block);
+  for (
+    let offset = 0, compressedBlock;
+    (compressedBlock = await host.readBlock({ file, offset })) !== undefined;
+  ) {
+    const bytes = await decompress(compressedBlock);
     offset += bytes.length;
     yield bytes;
   }
@@ -110,17 +113,17 @@ interface Block {
 
 async function* cutIntoBlocks(parts: AsyncIterable<Uint8Array>): AsyncGenerator<Block> {
   let [offset, filledBytes] = [0, 0];
-  let bytes = Buffer.allocUnsafe(BLOCK_BYTES);
+  let blockBuffer = Buffer.allocUnsafe(BLOCK_BYTES);
   for await (const part of parts) {
-    for (let byteOffset = 0; byteOffset < part.length;) {
-      const piece = part.subarray(byteOffset, byteOffset + BLOCK_BYTES - filledBytes);
-      bytes.set(piece, filledBytes);
-      byteOffset += piece.length;
+    for (let offsetInPart = 0; offsetInPart < part.length;) {
+      const piece = part.subarray(offsetInPart, offsetInPart + BLOCK_BYTES - filledBytes);
+      blockBuffer.set(piece, filledBytes);
+      offsetInPart += piece.length;
       filledBytes += piece.length;
       if (filledBytes < BLOCK_BYTES) continue;
-      yield { offset, bytes };
-      [offset, filledBytes, bytes] = [offset + filledBytes, 0, Buffer.allocUnsafe(BLOCK_BYTES)];
+      yield { offset, bytes: blockBuffer };
+      [offset, filledBytes, blockBuffer] = [offset + filledBytes, 0, Buffer.allocUnsafe(BLOCK_BYTES)];
     }
   }
-  if (filledBytes > 0) yield { offset, bytes: bytes.subarray(0, filledBytes) };
+  if (filledBytes > 0) yield { offset, bytes: blockBuffer.subarray(0, filledBytes) };
 }

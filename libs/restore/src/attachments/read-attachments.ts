@@ -35,7 +35,7 @@ export async function readAttachments(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
 ): Promise<AttachedFile[]> {
-  const { cluster, summary, loss } = snapshot;
+  const { cluster, summary, loss: lossRecordedByRepair } = snapshot;
   const threads = new WorkerThreads(1);
   try {
     const openChunk = createChunkOpener(snapshot, threads);
@@ -48,15 +48,24 @@ export async function readAttachments(
           `the attachments exceed the limit of ${MAX_ATTACHED_BYTES} bytes per snapshot`,
         );
     };
-    for (const { name, mode, size, sha256, chunks, wholePath, linkTo, encrypted } of summary.attachments) {
-      if (loss?.files.includes(name) === true) continue;
+    for (const {
+      name,
+      mode,
+      size,
+      sha256,
+      chunks: chunkDigests,
+      wholePath: isNamedByFullPath,
+      linkTo,
+      encrypted,
+    } of summary.attachments) {
+      if (lossRecordedByRepair?.files.includes(name) === true) continue;
       requireSafeName(name);
       if (linkTo !== undefined) requireSafeName(linkTo, 'beside');
       const parts: Uint8Array[] = [];
-      for (const digest of chunks) {
+      for (const digest of chunkDigests) {
         signal?.throwIfAborted();
-        const { index, values } = await openChunk(digest);
-        const [block, ...extraBlocks] = decodeBlocksPayload(index, values);
+        const { index: chunkIndexSection, values: chunkValuesSection } = await openChunk(digest);
+        const [block, ...extraBlocks] = decodeBlocksPayload(chunkIndexSection, chunkValuesSection);
         if (block === undefined || extraBlocks.length > 0 || block.number !== parts.length)
           throw rowMismatchError(digest, 0);
         countBytesAgainstLimit(block.bytes.length);
@@ -71,7 +80,7 @@ export async function readAttachments(
       const plaintext =
         encrypted === true ? decryptOwnerOnlyAttachment(cluster.ring, cluster.id, bytes, name) : bytes;
       countBytesAgainstLimit(plaintext.length - bytes.length);
-      files.push({ name, mode: mode & 0o777, bytes: plaintext, wholePath, linkTo });
+      files.push({ name, mode: mode & 0o777, bytes: plaintext, wholePath: isNamedByFullPath, linkTo });
     }
     return files;
   } finally {

@@ -33,7 +33,7 @@ export async function compareAttachmentsWithHost(
   root: string,
 ): Promise<HostFiles> {
   const comparison: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
-  for (const file of files.filter(({ wholePath }) => wholePath === true)) {
+  for (const file of files.filter(({ wholePath: isNamedByFullPath }) => isNamedByFullPath === true)) {
     const hostContentOrStatus = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
     if (hostContentOrStatus === 'elsewhere') comparison.elsewhere.push(file.name);
     else if (hostContentOrStatus === 'nothing') comparison.missing.push(file);
@@ -107,13 +107,14 @@ export async function restoreHostFiles(files: readonly AttachedFile[], root: str
 const isNotManifest = ({ name }: AttachedFile): boolean => !name.includes('/manifests/');
 
 async function writeHostFileAndSymlink(file: AttachedFile, root: string, folder: string): Promise<boolean> {
-  const hostPath = resolveHostPath({ root }, file.name).here;
-  const name = path.join(folder, path.posix.basename(file.name));
+  const resolvedLocalPath = resolveHostPath({ root }, file.name).here;
+  const unresolvedLocalPath = path.join(folder, path.posix.basename(file.name));
   // If a dangling symbolic link already has this name, write the file to its target.
-  if (file.linkTo === undefined || hostPath !== name) return writeNewFileAtomically(hostPath, file);
-  const target = path.join(folder, file.linkTo);
-  await writeNewFileAtomically(target, file);
-  await symlink(file.linkTo, name);
+  if (file.linkTo === undefined || resolvedLocalPath !== unresolvedLocalPath)
+    return writeNewFileAtomically(resolvedLocalPath, file);
+  const symlinkTargetPath = path.join(folder, file.linkTo);
+  await writeNewFileAtomically(symlinkTargetPath, file);
+  await symlink(file.linkTo, unresolvedLocalPath);
   await syncFolder(folder);
   return true;
 }
@@ -148,12 +149,12 @@ async function makeFolders(root: string, folder: string, files: readonly Attache
   const parts = folder.split('/');
   for (let depth = 1; depth <= parts.length; depth++) {
     const name = parts.slice(0, depth).join('/');
-    const hostPath = resolveHostPath({ root }, name).here;
-    const pathExists = await lstat(hostPath).then(
+    const resolvedLocalPath = resolveHostPath({ root }, name).here;
+    const pathExists = await lstat(resolvedLocalPath).then(
       () => true,
       () => false,
     );
-    if (!pathExists) await mkdir(hostPath, { mode: chooseFolderMode(name, files), recursive: true });
+    if (!pathExists) await mkdir(resolvedLocalPath, { mode: chooseFolderMode(name, files), recursive: true });
   }
 }
 
@@ -197,19 +198,19 @@ export async function removeRestoredHostFiles(
 ): Promise<string[]> {
   const changedFiles: string[] = [];
   for (const { name, sha256, linkTo } of files) {
-    const hostPath = resolveHostPath({ root }, name).here;
-    const bytes = await readFile(hostPath).catch(() => undefined);
+    const resolvedLocalPath = resolveHostPath({ root }, name).here;
+    const bytes = await readFile(resolvedLocalPath).catch(() => undefined);
     if (bytes === undefined) continue;
     if (hash('sha256', bytes, 'hex') !== sha256) {
       changedFiles.push(name);
       continue;
     }
-    const link = path.join(
+    const symlinkPath = path.join(
       resolveHostPath({ root }, path.posix.dirname(name)).here,
       path.posix.basename(name),
     );
-    if (linkTo !== undefined && link !== hostPath) await unlink(link);
-    await unlink(hostPath);
+    if (linkTo !== undefined && symlinkPath !== resolvedLocalPath) await unlink(symlinkPath);
+    await unlink(resolvedLocalPath);
   }
   // Remove the deepest folders first.
   for (const folder of [...folders].sort((a, b) => b.length - a.length)) {
@@ -224,7 +225,9 @@ export async function removeRestoredHostFiles(
  * addresses of one host, and must not be restored to another.
  */
 export function selectSharedHostFiles(files: readonly AttachedFile[]): AttachedFile[] {
-  return files.filter(({ name, wholePath }) => wholePath === true && isSharedByAllHosts(name));
+  return files.filter(
+    ({ name, wholePath: isNamedByFullPath }) => isNamedByFullPath === true && isSharedByAllHosts(name),
+  );
 }
 
 const HOST_SPECIFIC =

@@ -11,16 +11,17 @@ const FOLDER = 'etc/kubernetes/';
  */
 export async function buildStaticPodArchive(files: readonly AttachedFile[]): Promise<Buffer | undefined> {
   const staticPodFiles = files.filter(
-    ({ name, wholePath }) => wholePath === true && name.startsWith(`${FOLDER}static-pod-resources/`),
+    ({ name, wholePath: isNamedByFullPath }) =>
+      isNamedByFullPath === true && name.startsWith(`${FOLDER}static-pod-resources/`),
   );
   if (staticPodFiles.length === 0) return undefined;
-  const parts: Uint8Array[] = [];
+  const tarBuffers: Uint8Array[] = [];
   await writeTar(
-    (part) => parts.push(part),
+    (part) => tarBuffers.push(part),
     async (add) => {
       for (const { name, mode, bytes } of staticPodFiles)
         await add({ name: name.slice(FOLDER.length), mode, bytes, mtime: new Date(0) });
     },
   );
-  return gzipSync(Buffer.concat(parts));
+  return gzipSync(Buffer.concat(tarBuffers));
 }

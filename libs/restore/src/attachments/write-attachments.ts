@@ -16,12 +16,12 @@ export async function requireAttachmentPathsFree(
 ): Promise<void> {
   const root = path.resolve(folder);
   for (const { name } of files) {
-    const parts = name.split('/');
-    for (let depth = 0; depth <= parts.length; depth++) {
-      const partialPath = path.join(root, ...parts.slice(0, depth));
+    const pathComponents = name.split('/');
+    for (let depth = 0; depth <= pathComponents.length; depth++) {
+      const partialPath = path.join(root, ...pathComponents.slice(0, depth));
       const pathKind = await classifyPath(partialPath, depth === 0);
       if (pathKind === 'nothing') break;
-      if (depth === parts.length || pathKind !== 'folder') {
+      if (depth === pathComponents.length || pathKind !== 'folder') {
         throw new SnapshotOperationError(
           'restore.attachment-exists',
           `${partialPath} already exists and was not changed`,
@@ -46,7 +46,7 @@ export async function writeAttachments(files: readonly AttachedFile[], folder: s
   const root = path.resolve(folder);
   const createdPaths: CreatedPath[] = [];
   try {
-    await makeFolder(root, root, createdPaths);
+    await createAndTrackFolder(root, root, createdPaths);
     // The target folder itself may be a symbolic link.
     const realRoot = await realpath(root);
     for (const file of files) await writeNestedFile(realRoot, root, file.name.split('/'), file, createdPaths);
@@ -66,19 +66,20 @@ interface CreatedPath {
 async function writeNestedFile(
   folder: string,
   displayPath: string,
-  [name, ...remainingNames]: readonly string[],
+  [name, ...remainingPathComponents]: readonly string[],
   file: AttachedFile,
   createdPaths: CreatedPath[],
 ): Promise<void> {
   await withOpenFolder(folder, async (descriptorPath) => {
     const [childPath, childDisplayPath] = [path.join(descriptorPath, name!), path.join(displayPath, name!)];
-    if (remainingNames.length === 0) return writeFile(childPath, childDisplayPath, file, createdPaths);
-    await makeFolder(childPath, childDisplayPath, createdPaths);
-    return writeNestedFile(childPath, childDisplayPath, remainingNames, file, createdPaths);
+    if (remainingPathComponents.length === 0)
+      return createAndTrackFile(childPath, childDisplayPath, file, createdPaths);
+    await createAndTrackFolder(childPath, childDisplayPath, createdPaths);
+    return writeNestedFile(childPath, childDisplayPath, remainingPathComponents, file, createdPaths);
   });
 }
 
-async function writeFile(
+async function createAndTrackFile(
   file: string,
   displayPath: string,
   { bytes, mode }: AttachedFile,
@@ -96,7 +97,11 @@ async function writeFile(
   }
 }
 
-async function makeFolder(folder: string, displayPath: string, createdPaths: CreatedPath[]): Promise<void> {
+async function createAndTrackFolder(
+  folder: string,
+  displayPath: string,
+  createdPaths: CreatedPath[],
+): Promise<void> {
   try {
     await mkdir(folder, { mode: 0o700 });
     createdPaths.push({ path: displayPath, isFolder: true });

@@ -1,6 +1,6 @@
 /* Reads etcd's users and its authentication setting from a snapshot, a snapshot file or a live cluster. */
 import { open } from 'node:fs/promises';
-import { BoltFile, fileSource } from '@etcd-kloset/bbolt';
+import { BoltFile, createCachedFileSource } from '@etcd-kloset/bbolt';
 import {
   type AuthUser,
   connectEtcd,
@@ -37,16 +37,18 @@ export async function readAuthState(snapshot: OpenedSnapshot): Promise<AuthState
 
 export async function readFileAuthState(file: string): Promise<AuthState> {
   await using handle = await open(file);
-  const rows = new Map<string, PlainBucketRow[]>();
-  for (const bucket of BoltFile.open(fileSource(handle.fd, (await handle.stat()).size)).buckets()) {
+  const rowsByAuthBucket = new Map<string, PlainBucketRow[]>();
+  for (const bucket of BoltFile.open(
+    createCachedFileSource(handle.fd, (await handle.stat()).size),
+  ).buckets()) {
     const name = decodeUtf8(bucket.name);
     if (!AUTH_BUCKETS.includes(name)) continue;
-    rows.set(
+    rowsByAuthBucket.set(
       name,
       Array.from(bucket.rows(), ({ key, value }) => ({ key: Buffer.from(key), value: Buffer.from(value) })),
     );
   }
-  return parseAuthState(rows);
+  return parseAuthState(rowsByAuthBucket);
 }
 
 export async function readLiveAuthState(connection: EtcdConnection): Promise<LiveAuthState> {
@@ -94,20 +96,21 @@ export async function withAuthFromSnapshot(
 }
 
 async function readAuthRows(snapshot: OpenedSnapshot): Promise<AuthRows> {
-  const buckets = (await readNonKeyBuckets(snapshot)).map(
+  const bucketNameAndRowsPairs = (await readNonKeyBuckets(snapshot)).map(
     ({ name, rows }) => [decodeUtf8(name), rows] as const,
   );
-  return new Map(buckets.filter(([name]) => AUTH_BUCKETS.includes(name)));
+  return new Map(bucketNameAndRowsPairs.filter(([name]) => AUTH_BUCKETS.includes(name)));
 }
 
 /** The keys and encodings are those of etcd's server/storage/schema/auth.go. */
 function parseAuthState(rows: AuthRows): AuthState {
   const findAuthValue = (name: string): Uint8Array | undefined =>
     rows.get('auth')?.find(({ key }) => decodeUtf8(key) === name)?.value;
-  const revision = findAuthValue('authRevision');
+  const encodedAuthRevision = findAuthValue('authRevision');
   return {
     enabled: findAuthValue('authEnabled')?.[0] === 1,
-    revision: revision?.length === 8 ? Number(Buffer.from(revision).readBigUInt64BE()) : 0,
+    revision:
+      encodedAuthRevision?.length === 8 ? Number(Buffer.from(encodedAuthRevision).readBigUInt64BE()) : 0,
     users: (rows.get('authUsers') ?? []).map(({ value }) => decodeAuthUser(value)),
   };
 }

@@ -66,14 +66,16 @@ export async function planAuthentication(
     ];
     return { ...sharedFields, enabled: false, usersFrom: 'none', summary: 'none, as requested', warnings };
   }
-  const base = { id: snapshot.summary.id, state: await readAuthState(snapshot) };
+  const baseSnapshotAuth = { id: snapshot.summary.id, state: await readAuthState(snapshot) };
   const isAuthOffDespiteUsers = liveAuthState.status === 'disabled' && liveAuthState.users.length > 0;
   const newerSnapshotWithUsers = isAuthOffDespiteUsers
     ? undefined
-    : await findNewerSnapshotWithUsers(destination, base.id);
-  const newestUsersSource = newerSnapshotWithUsers?.state?.enabled === true ? newerSnapshotWithUsers : base;
-  const restoredUsersSource = usersMode === 'current' && base.state !== undefined ? newestUsersSource : base;
-  const needsBackup =
+    : await findNewerSnapshotWithUsers(destination, baseSnapshotAuth.id);
+  const newestUsersSource =
+    newerSnapshotWithUsers?.state?.enabled === true ? newerSnapshotWithUsers : baseSnapshotAuth;
+  const restoredUsersSource =
+    usersMode === 'current' && baseSnapshotAuth.state !== undefined ? newestUsersSource : baseSnapshotAuth;
+  const needsBackupOfLiveUsers =
     usersMode === 'current' &&
     liveAuthState.status === 'enabled' &&
     !matchesLiveAuthRevision(restoredUsersSource.state, liveAuthState);
@@ -83,15 +85,15 @@ export async function planAuthentication(
     'users' in liveAuthState && liveAuthState.status === 'enabled' ? liveAuthState.users : undefined;
   const warnings = [
     ...(usersMode === 'current'
-      ? listOmittedUserWarnings(listUsers(base), liveUsers ?? listUsers(restoredUsersSource))
-      : listRevertedUserWarnings(base, liveUsers ?? listUsers(newestUsersSource))),
+      ? listOmittedUserWarnings(listUsers(baseSnapshotAuth), liveUsers ?? listUsers(restoredUsersSource))
+      : listRevertedUserWarnings(baseSnapshotAuth, liveUsers ?? listUsers(newestUsersSource))),
     ...listAuthSettingWarnings(liveAuthState, willAuthBeEnabled, restoredUsersSource),
   ];
   return {
     ...sharedFields,
     enabled: willAuthBeEnabled,
-    needsBackup,
-    usersFrom: restoredUsersSource === base ? undefined : restoredUsersSource.id,
+    needsBackup: needsBackupOfLiveUsers,
+    usersFrom: restoredUsersSource === baseSnapshotAuth ? undefined : restoredUsersSource.id,
     summary: keepsLiveUsers
       ? 'the live users, roles and passwords are kept; authentication stays on'
       : describeRestoredAuthState(restoredUsersSource),
@@ -99,7 +101,7 @@ export async function planAuthentication(
     refusal:
       willAuthBeEnabled === false &&
       (liveAuthState.status === 'enabled' || newestUsersSource.state?.enabled === true)
-        ? `Authentication is enabled in the cluster, but not in the snapshot ${base.id}, so the restore would turn it off.`
+        ? `Authentication is enabled in the cluster, but not in the snapshot ${baseSnapshotAuth.id}, so the restore would turn it off.`
         : undefined,
   };
 }
@@ -110,7 +112,7 @@ async function findNewerSnapshotWithUsers(cluster: Cluster, baseId: string): Pro
   for (const id of newerIds.slice(-MAX_SNAPSHOTS_SEARCHED).reverse()) {
     try {
       const { buckets } = await readSummary(cluster, id);
-      if (!buckets.some(({ name, rows }) => name === 'authUsers' && rows > 0)) continue;
+      if (!buckets.some(({ name, rows: rowCount }) => name === 'authUsers' && rowCount > 0)) continue;
       return {
         id,
         state: await readAuthState({ cluster, ...(await readSnapshotWithRepairs({ cluster, id })) }),
@@ -122,9 +124,9 @@ async function findNewerSnapshotWithUsers(cluster: Cluster, baseId: string): Pro
   return undefined;
 }
 
-function describeRestoredAuthState({ id, state }: Source): string {
-  if (state === undefined) return `those of the snapshot ${id}, which are unknown because it is opaque`;
-  if (!state.enabled) return 'authentication is off';
+function describeRestoredAuthState({ id, state: authState }: Source): string {
+  if (authState === undefined) return `those of the snapshot ${id}, which are unknown because it is opaque`;
+  if (!authState.enabled) return 'authentication is off';
   return `the users, roles and passwords of the snapshot ${id}; authentication is on`;
 }
 
@@ -164,8 +166,8 @@ function listRevertedUserWarnings(base: Source, current: readonly string[]): str
   ];
 }
 
-function listUsers({ state }: Source): string[] {
-  return state?.users.map(({ name }) => name) ?? [];
+function listUsers({ state: authState }: Source): string[] {
+  return authState?.users.map(({ name }) => name) ?? [];
 }
 
 function formatNames(names: readonly string[]): string {

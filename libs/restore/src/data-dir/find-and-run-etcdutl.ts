@@ -52,14 +52,19 @@ async function identifyRestoreTool(file: string, signal: AbortSignal | undefined
   if (match === null) throw noToolError(`${file} does not identify itself as etcdutl`);
   const program = match[1] as RestoreTool['program'];
   const version = match[2]!;
-  const minor = parseMinorVersion(version);
-  if (minor === undefined)
+  const majorMinorVersion = parseMinorVersion(version);
+  if (majorMinorVersion === undefined)
     throw noToolError(`${file} reports the version ${version}, which is not an etcd version`);
-  if (program === 'etcdctl' && compareMinors(minor, ETCDUTL_ONLY) >= 0) {
+  if (program === 'etcdctl' && compareMinors(majorMinorVersion, ETCDUTL_ONLY) >= 0) {
     throw noToolError(`${file} is etcdctl ${version}, which can no longer restore snapshots`);
   }
-  const help = await runTool(file, ['snapshot', 'restore', '--help'], signal);
-  return { path: file, program, version, canBumpRevision: help.stdout.includes('--bump-revision') };
+  const restoreHelpOutput = await runTool(file, ['snapshot', 'restore', '--help'], signal);
+  return {
+    path: file,
+    program,
+    version,
+    canBumpRevision: restoreHelpOutput.stdout.includes('--bump-revision'),
+  };
 }
 
 /** Finds an executable file by its path, or by its name on PATH. */
@@ -146,7 +151,7 @@ export async function runTool(
         output[name] = (output[name] + text).slice(-MAX_OUTPUT);
       });
     }
-    const failure = await new Promise<string | undefined>((resolve, reject) => {
+    const exitFailureText = await new Promise<string | undefined>((resolve, reject) => {
       child.on('error', (cause) => reject(toolFailedError(file, 'cannot be run', '', cause)));
       child.on('close', (code, exitSignal) => {
         if (code === 0) resolve(undefined);
@@ -154,8 +159,12 @@ export async function runTool(
       });
     });
     signal?.throwIfAborted();
-    if (failure !== undefined)
-      throw toolFailedError(`${file} ${args.slice(0, 2).join(' ')}`, failure, extractErrorLine(output));
+    if (exitFailureText !== undefined)
+      throw toolFailedError(
+        `${file} ${args.slice(0, 2).join(' ')}`,
+        exitFailureText,
+        extractErrorLine(output),
+      );
     return output;
   } finally {
     signal?.removeEventListener('abort', terminateChild);
@@ -167,8 +176,8 @@ export async function runTool(
  * setting is given as both a flag and a variable.
  */
 function buildToolEnvironment(): NodeJS.ProcessEnv {
-  const otherVariables = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL|UTL)?_/.test(name));
-  return { ...Object.fromEntries(otherVariables), ETCDCTL_API: '3' };
+  const nonEtcdEnvEntries = Object.entries(process.env).filter(([name]) => !/^ETCD(CTL|UTL)?_/.test(name));
+  return { ...Object.fromEntries(nonEtcdEnvEntries), ETCDCTL_API: '3' };
 }
 
 /** Extracts the error from a tool's output: the last `Error:` line, or else the last line. */

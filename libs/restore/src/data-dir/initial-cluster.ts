@@ -11,7 +11,7 @@ export type InitialCluster = ReadonlyMap<string, readonly string[]>;
  * @throws SnapshotOperationError `restore.bad-member`
  */
 export function parseInitialCluster(text: string): InitialCluster {
-  const members = new Map<string, string[]>();
+  const peerUrlsByMemberName = new Map<string, string[]>();
   for (const entry of text.split(',')) {
     const separatorIndex = entry.indexOf('=');
     const name = entry.slice(0, separatorIndex).trim();
@@ -19,9 +19,9 @@ export function parseInitialCluster(text: string): InitialCluster {
     if (separatorIndex < 1 || name === '' || !isPeerUrl(url)) {
       throw badMemberError(`${JSON.stringify(entry)} in --initial-cluster is not NAME=URL`);
     }
-    members.set(name, [...(members.get(name) ?? []), url]);
+    peerUrlsByMemberName.set(name, [...(peerUrlsByMemberName.get(name) ?? []), url]);
   }
-  return members;
+  return peerUrlsByMemberName;
 }
 
 /** @throws SnapshotOperationError `restore.bad-member` */
@@ -61,8 +61,8 @@ export function newClusterToken(snapshotId: string): string {
 /** Returns the id, in hexadecimal, that etcd gives to a new cluster with these members and this token. */
 export function computeClusterId(members: InitialCluster, token: string): string {
   const computeSha1Prefix = (data: string | Buffer): Buffer => hash('sha1', data, 'buffer').subarray(0, 8);
-  const ids = [...members.values()].map((urls) => computeSha1Prefix(urls.toSorted().join('') + token));
-  return computeSha1Prefix(Buffer.concat(ids.sort((a, b) => a.compare(b))))
+  const memberIds = [...members.values()].map((urls) => computeSha1Prefix(urls.toSorted().join('') + token));
+  return computeSha1Prefix(Buffer.concat(memberIds.sort((a, b) => a.compare(b))))
     .readBigUInt64BE()
     .toString(16);
 }

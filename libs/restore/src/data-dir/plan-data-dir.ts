@@ -82,12 +82,18 @@ export async function planDataDirRestore(
   { summary }: Pick<OpenedSnapshot, 'summary'>,
   options: DataDirOptions,
 ): Promise<DataDirPlan> {
-  const choices = resolveRestoreOptions({ summary }, options);
-  const { bumpRevision } = choices;
+  const etcdutlSettings = resolveRestoreOptions({ summary }, options);
+  const { bumpRevision } = etcdutlSettings;
   const { dataDir, walDir, tool } = await findFoldersAndTool(options);
   requireCompatibleTool(summary, options.clusterVersion, tool);
   if (bumpRevision > 0 && !tool.canBumpRevision) throw cannotBumpError(tool, isKubernetesSnapshot(summary));
-  return { dataDir, walDir, tool, ...choices, ...collectDataDirNotices(summary, options, choices, tool) };
+  return {
+    dataDir,
+    walDir,
+    tool,
+    ...etcdutlSettings,
+    ...collectDataDirNotices(summary, options, etcdutlSettings, tool),
+  };
 }
 
 /** What `etcdutl` needs to make a data directory from a file. */
@@ -121,7 +127,7 @@ const READS_CLUSTER_VERSION: EtcdMinor = { major: 3, minor: 6 };
 export function requireCompatibleTool(
   { etcd }: Summary,
   clusterVersion: string | undefined,
-  { program, version, path: file }: RestoreTool,
+  { program, version, path: toolPath }: RestoreTool,
 ): void {
   const snapshotEtcdVersion =
     parseMinorVersion(clusterVersion) ??
@@ -132,7 +138,7 @@ export function requireCompatibleTool(
   if (compareMinors(toolVersion, READS_CLUSTER_VERSION) < 0) return;
   throw new SnapshotOperationError(
     'restore.etcdutl-too-old',
-    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, but ${program} ${version} (${file}) is older: etcd ${formatMinorVersion(toolVersion)} ` +
+    `the snapshot is from etcd ${formatMinorVersion(snapshotEtcdVersion)}, but ${program} ${version} (${toolPath}) is older: etcd ${formatMinorVersion(toolVersion)} ` +
       'does not start on the data of a newer release',
     {
       advice: `Use etcdutl and etcd ${formatMinorVersion(snapshotEtcdVersion)}, and specify that etcdutl with --etcdutl.`,
@@ -141,7 +147,7 @@ export function requireCompatibleTool(
 }
 
 function cannotBumpError(
-  { program, version, path: file }: RestoreTool,
+  { program, version, path: toolPath }: RestoreTool,
   isKubernetes: boolean,
 ): SnapshotOperationError {
   const consequence = isKubernetes
@@ -149,7 +155,7 @@ function cannotBumpError(
     : '';
   return new SnapshotOperationError(
     'restore.etcdutl-too-old',
-    `${program} ${version} (${file}) cannot bump the revision.${consequence}`,
+    `${program} ${version} (${toolPath}) cannot bump the revision.${consequence}`,
     {
       advice:
         'Use etcdutl 3.5.10 or later (etcdctl 3.4.27 or later for etcd 3.4). To restore without a bump, pass --bump-revision 0; ' +
@@ -206,9 +212,9 @@ function resolveMemberAndInitialCluster(
   }
   const initialCluster = parseInitialCluster(options.initialCluster);
   if (name === undefined && initialCluster.size > 1) {
-    const names = [...initialCluster.keys()].join(', ');
+    const memberNamesText = [...initialCluster.keys()].join(', ');
     throw badMemberError(
-      `--initial-cluster has several members: use --name to say which one this is (${names})`,
+      `--initial-cluster has several members: use --name to say which one this is (${memberNamesText})`,
     );
   }
   const memberName = name ?? [...initialCluster.keys()][0]!;
@@ -308,13 +314,13 @@ function listMissingBumpWarnings(
 }
 
 function listBumpNotes(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>, bump: number): string[] {
-  const isExplicit = options.bumpRevision !== undefined || options.markCompacted !== undefined;
+  const isBumpOptionGiven = options.bumpRevision !== undefined || options.markCompacted !== undefined;
   if (isKubernetesSnapshot(summary) && bump === 0) {
     return [
       'the revision is not bumped, as requested: restart every client of the API server, or it will keep using its stale cache',
     ];
   }
-  if (!isKubernetesSnapshot(summary) || isExplicit) return [];
+  if (!isKubernetesSnapshot(summary) || isBumpOptionGiven) return [];
   return [
     `this is a Kubernetes cluster: its revision goes up by ${bump.toLocaleString('en')} and all earlier revisions are marked compacted, ` +
       'so that controllers and kubelets list everything again (--bump-revision 0 disables this)',

@@ -22,7 +22,9 @@ export async function readAlarmsAndAuthState(snapshot: OpenedSnapshot): Promise<
   if (summary.encoding === 'opaque') {
     return { alarms: summary.etcd.alarms, authEnabled: false, clusterVersion: undefined };
   }
-  const hasRelevantRows = summary.buckets.some(({ name, rows }) => BUCKETS.includes(name) && rows > 0);
+  const hasRelevantRows = summary.buckets.some(
+    ({ name, rows: rowCount }) => BUCKETS.includes(name) && rowCount > 0,
+  );
   const buckets = hasRelevantRows ? await readNonKeyBuckets(snapshot) : [];
   const getBucketRows = (name: string): PlainBucket['rows'] =>
     buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? [];
@@ -64,8 +66,8 @@ export async function readNonKeyBuckets(snapshot: OpenedSnapshot): Promise<Plain
   const openChunk = createChunkOpener(snapshot, mainThreadWork);
   const buckets: PlainBucket[] = [];
   for (const { digest } of snapshot.map.bucketChunks) {
-    const { index, values } = await openChunk(digest);
-    buckets.push(...decodeBucketsPayload(index, values));
+    const { index: chunkIndexSection, values: chunkValuesSection } = await openChunk(digest);
+    buckets.push(...decodeBucketsPayload(chunkIndexSection, chunkValuesSection));
   }
   return buckets;
 }
@@ -98,9 +100,9 @@ export function parseMembers(rowsOf: (bucket: string) => Iterable<Row>): readonl
   return Array.from(rowsOf('members'), ({ key, value }) => ({
     id: decodeUtf8(key),
     text: decodeUtf8(value),
-  })).flatMap(({ id, text }) => {
+  })).flatMap(({ id, text: memberJson }) => {
     if (removedIds.has(id)) return [];
-    const { name = '', peerURLs, isLearner = false } = JSON.parse(text) as StoredMember;
+    const { name = '', peerURLs, isLearner = false } = JSON.parse(memberJson) as StoredMember;
     return [{ id, name, learner: isLearner, peerUrls: peerURLs ?? [] }];
   });
 }
@@ -169,8 +171,15 @@ export async function correctMembersFromRaft(
   }));
 }
 
-function* findRaftRecords(bytes: Buffer, { start, pattern }: RaftRecord): Generator<RegExpExecArray> {
-  for (let offset = bytes.indexOf(start); offset >= 0; offset = bytes.indexOf(start, offset + 1)) {
+function* findRaftRecords(
+  bytes: Buffer,
+  { start: recordPrefix, pattern }: RaftRecord,
+): Generator<RegExpExecArray> {
+  for (
+    let offset = bytes.indexOf(recordPrefix);
+    offset >= 0;
+    offset = bytes.indexOf(recordPrefix, offset + 1)
+  ) {
     const match = pattern.exec(bytes.toString('utf8', offset, offset + MAX_RECORD_BYTES));
     if (match !== null) yield match;
   }
@@ -185,15 +194,20 @@ export interface StoredAlarm {
 
 /** etcdserverpb.AlarmMember: 1 memberID, 2 alarm (1 NOSPACE, 2 CORRUPT). */
 export function parseAlarm(message: Uint8Array): StoredAlarm {
-  const fields = parseVarintFields(message);
-  const alarm = fields.get(2n) ?? 0n;
-  const name = alarm === 1n ? 'NOSPACE' : alarm === 2n ? 'CORRUPT' : `number ${alarm.toString()}`;
-  return { memberId: (fields.get(1n) ?? 0n).toString(16), alarm: name };
+  const valuesByFieldNumber = parseVarintFields(message);
+  const alarmTypeNumber = valuesByFieldNumber.get(2n) ?? 0n;
+  const name =
+    alarmTypeNumber === 1n
+      ? 'NOSPACE'
+      : alarmTypeNumber === 2n
+        ? 'CORRUPT'
+        : `number ${alarmTypeNumber.toString()}`;
+  return { memberId: (valuesByFieldNumber.get(1n) ?? 0n).toString(16), alarm: name };
 }
 
 /** Parses a protobuf message that has only varint fields. */
 function parseVarintFields(message: Uint8Array): ReadonlyMap<bigint, bigint> {
-  const fields = new Map<bigint, bigint>();
+  const valuesByFieldNumber = new Map<bigint, bigint>();
   let offset = 0;
   const readVarint = (): bigint => {
     let value = 0n;
@@ -208,9 +222,9 @@ function parseVarintFields(message: Uint8Array): ReadonlyMap<bigint, bigint> {
     const tag = readVarint();
     // A wire type other than varint can only come from a newer etcd. Return the fields read so far.
     if ((tag & 7n) !== 0n) break;
-    fields.set(tag >> 3n, readVarint());
+    valuesByFieldNumber.set(tag >> 3n, readVarint());
   }
-  return fields;
+  return valuesByFieldNumber;
 }
 
 export function decodeUtf8(bytes: Uint8Array): string {

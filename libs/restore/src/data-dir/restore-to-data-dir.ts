@@ -34,18 +34,22 @@ export async function restoreToDataDir(
 ): Promise<RestoredDataDir> {
   const { dataDir, walDir } = plan;
   await removeLeftoverFolders([dataDir, walDir], observer);
-  const workFolder = await createSnapshotTempFolder(dataDir, snapshot.summary.stream.bytes);
+  const snapshotTempFolder = await createSnapshotTempFolder(dataDir, snapshot.summary.stream.bytes);
   try {
-    const restoredFile = await restoreToFile(snapshot, path.join(workFolder, 'snapshot.db'), observer);
+    const restoredFile = await restoreToFile(
+      snapshot,
+      path.join(snapshotTempFolder, 'snapshot.db'),
+      observer,
+    );
     await restoreFileToDataDir({ file: restoredFile.file, hasChecksum: true }, plan, observer);
-    const { size, sha256, statusHash, leasesMade } = restoredFile;
+    const { size, sha256, statusHash, leasesMade: recreatedLeaseCount } = restoredFile;
     return {
       dataDir: dataDir.path,
       walDir: walDir?.path,
-      snapshotFile: { size, sha256, statusHash, leasesMade },
+      snapshotFile: { size, sha256, statusHash, leasesMade: recreatedLeaseCount },
     };
   } finally {
-    await removeTree(workFolder);
+    await removeTree(snapshotTempFolder);
   }
 }
 
@@ -77,12 +81,12 @@ export async function restoreFileToDataDir(
         : await trackForCleanup(createStagingFolder(separateWalDir));
     await withOpenFolder(dataStagingParent, (openDataStagingParent) =>
       withOpenFolder(walStagingParent, async (openWalStagingParent) => {
-        const stagingFolder = path.join(openDataStagingParent, 'data');
-        const nestedWalDir = walDir?.within && path.join(stagingFolder, walDir.within);
+        const stagedDataDir = path.join(openDataStagingParent, 'data');
+        const nestedWalDir = walDir?.within && path.join(stagedDataDir, walDir.within);
         const stagedWalDir =
           separateWalDir === undefined ? nestedWalDir : path.join(openWalStagingParent, 'wal');
         const args = [
-          ...buildEtcdutlRestoreArguments(plan, file, stagingFolder, stagedWalDir),
+          ...buildEtcdutlRestoreArguments(plan, file, stagedDataDir, stagedWalDir),
           ...(hasChecksum ? [] : ['--skip-hash-check']),
         ];
         await runTool(tool.path, args, observer.signal);
@@ -92,7 +96,7 @@ export async function restoreFileToDataDir(
             ? undefined
             : await moveStagedIntoTarget(separateWalDir, stagedWalDir);
         try {
-          await moveStagedIntoTarget(dataDir, stagingFolder, separateWalDir?.path);
+          await moveStagedIntoTarget(dataDir, stagedDataDir, separateWalDir?.path);
         } catch (error) {
           await undoWalMove?.();
           throw error;

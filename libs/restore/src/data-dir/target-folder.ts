@@ -195,13 +195,13 @@ export async function removeLeftoverFolders(
   folders: readonly (TargetFolder | undefined)[],
   observer: Observer,
 ): Promise<void> {
-  const candidateFolders = new Set<string>();
+  const foldersToScan = new Set<string>();
   for (const folder of folders) {
     if (folder === undefined) continue;
-    candidateFolders.add(path.dirname(folder.path));
-    if (folder.exists) candidateFolders.add(folder.path);
+    foldersToScan.add(path.dirname(folder.path));
+    if (folder.exists) foldersToScan.add(folder.path);
   }
-  for (const folder of candidateFolders)
+  for (const folder of foldersToScan)
     await removeAbandonedTemporaryFiles(folder, (name) => name.startsWith(WORK_PREFIX), observer);
 }
 
@@ -222,27 +222,27 @@ export async function moveStagedIntoTarget(
   const { path: folder, exists, owner } = to;
   if (owner !== undefined) await chownStaged(owner, staged, to);
   // Move the database last, because an etcd that finds a database without its log would start a new log.
-  const names = exists
+  const stagedEntryNames = exists
     ? (await readdir(staged)).sort((a, b) => rankMemberFolderLast(a) - rankMemberFolderLast(b))
     : undefined;
   const movedPaths: string[] = [];
-  const undoMoves = async (): Promise<void> => {
+  const deleteMovedPaths = async (): Promise<void> => {
     for (const movedPath of movedPaths) await removeTree(movedPath);
   };
   try {
-    if (names === undefined) {
+    if (stagedEntryNames === undefined) {
       await rename(staged, folder);
       movedPaths.push(folder);
     } else {
       await resolveTargetFolder(folder, 'data directory', ignoredSubfolder);
-      for (const name of names) {
+      for (const name of stagedEntryNames) {
         const target = path.join(folder, name);
         await rename(path.join(staged, name), target);
         movedPaths.push(target);
       }
     }
   } catch (cause) {
-    await undoMoves();
+    await deleteMovedPaths();
     if (cause instanceof SnapshotOperationError) throw cause;
     const { code } = cause as NodeJS.ErrnoException;
     throw new SnapshotOperationError(
@@ -251,8 +251,8 @@ export async function moveStagedIntoTarget(
       { advice: 'Check whether another process uses this folder. Nothing in it was changed.', cause },
     );
   }
-  await syncFolder(names === undefined ? path.dirname(folder) : folder);
-  return undoMoves;
+  await syncFolder(stagedEntryNames === undefined ? path.dirname(folder) : folder);
+  return deleteMovedPaths;
 }
 
 function rankMemberFolderLast(name: string): number {

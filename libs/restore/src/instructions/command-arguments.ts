@@ -29,8 +29,10 @@ export function buildStoreAndKeyArguments({
   id,
   hasIdentity,
 }: StoreDescription): string[] {
-  const key = hasIdentity ? ['--key-file', 'identity.txt'] : ['--passphrase-file', 'passphrase'];
-  return ['--store', address, '--store-id', id, ...key];
+  const ownerKeyArguments = hasIdentity
+    ? ['--key-file', 'identity.txt']
+    : ['--passphrase-file', 'passphrase'];
+  return ['--store', address, '--store-id', id, ...ownerKeyArguments];
 }
 
 /** Selects a restore point, by revision or by time but not both. */

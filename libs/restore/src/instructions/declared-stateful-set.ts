@@ -24,19 +24,24 @@ export function findDeclaredStatefulSet({
 }: Pick<SnapshotSummary, 'cluster' | 'labels' | 'etcd'>): DeclaredStatefulSet | undefined {
   if (labels['etcd-kloset.io/declared-by'] !== 'controller' || !KUBERNETES_NAME.test(cluster))
     return undefined;
-  const pods = etcd.members.map(({ peerUrls }) => peerUrls.map(parsePodUrl).find(Boolean));
-  const [firstPod] = pods;
-  if (firstPod === undefined) return undefined;
-  if (pods.some((pod) => pod?.set !== firstPod.set || pod.namespace !== firstPod.namespace)) return undefined;
+  const parsedPodUrls = etcd.members.map(({ peerUrls }) => peerUrls.map(parsePodUrl).find(Boolean));
+  const [firstParsedPodUrl] = parsedPodUrls;
+  if (firstParsedPodUrl === undefined) return undefined;
+  if (
+    parsedPodUrls.some(
+      (pod) => pod?.set !== firstParsedPodUrl.set || pod.namespace !== firstParsedPodUrl.namespace,
+    )
+  )
+    return undefined;
   // k0smotron's peer URLs omit the namespace, but the endpoint that the backup read has it.
-  const namespace = firstPod.namespace ?? parsePodUrl(etcd.endpoint ?? '')?.namespace;
+  const namespace = firstParsedPodUrl.namespace ?? parsePodUrl(etcd.endpoint ?? '')?.namespace;
   // The cluster's name is `[MANAGEMENT.]NAMESPACE.NAME`, and NAME can contain dots.
   const leadingNameParts = cluster.split('.').slice(0, -1);
   if (namespace === undefined || !leadingNameParts.slice(0, 2).includes(namespace)) return undefined;
   return {
     management: leadingNameParts[0] === namespace ? undefined : leadingNameParts[0],
     namespace,
-    statefulSet: firstPod.set,
+    statefulSet: firstParsedPodUrl.set,
   };
 }
 

@@ -21,8 +21,8 @@ export function detectDistribution(summary: Pick<SnapshotSummary, 'attachments' 
     return toCertainResult('rke2');
   if (hasAttachmentMatching(/^etc\/kubernetes\//)) return toCertainResult('kubeadm');
   if (hasAttachmentMatching(/^controlplane\.yaml$/)) return toCertainResult('talos');
-  const { prefixes = [] } = summary.kubernetes ?? {};
-  if (prefixes.some((prefix) => /^\/(kubernetes|openshift)\.io/.test(prefix)))
+  const { prefixes: kubernetesKeyPrefixes = [] } = summary.kubernetes ?? {};
+  if (kubernetesKeyPrefixes.some((prefix) => /^\/(kubernetes|openshift)\.io/.test(prefix)))
     return toCertainResult('openshift');
   if (!isKubernetesSnapshot(summary)) return toCertainResult('etcd');
   // K3s and RKE2 append eight random hexadecimal digits to member names.

@@ -72,13 +72,13 @@ const OTHER_SERVERS = 'every other server';
 function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapshot): Handover {
   const isK3s = member.kind === 'k3s';
   const program = isK3s ? 'k3s' : 'rke2';
-  const service = isK3s ? 'k3s' : 'rke2-server';
-  const name = isK3s ? 'K3s' : 'RKE2';
+  const systemdUnitName = isK3s ? 'k3s' : 'rke2-server';
+  const distributionDisplayName = isK3s ? 'K3s' : 'RKE2';
   // etcd's configuration is in server/db/etcd, even if its data is linked to another place.
   const serverDir = path.posix.resolve(path.posix.dirname(member.configuredIn), '../..');
   const databaseDir = `${serverDir}/db`;
-  const folder = `${databaseDir}/snapshots`;
-  const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}`;
+  const snapshotFolder = `${databaseDir}/snapshots`;
+  const snapshotFileName = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}`;
   const dataDir = path.posix.dirname(serverDir);
   const dataDirFlags = dataDir === `/var/lib/rancher/${program}` ? [] : [`--data-dir=${dataDir}`];
   const buildClusterResetStep = (...extraArguments: readonly string[]): HandoverStep => ({
@@ -86,7 +86,7 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
     on: 'first',
     where: THIS_SERVER,
     command: formatShellCommand([program, 'server', ...dataDirFlags, '--cluster-reset', ...extraArguments]),
-    why: `${name} makes this server the only member, reports that it can be restarted without the flag, and exits. It refuses to run while its configuration has a 'server:' line, so remove that line temporarily.`,
+    why: `${distributionDisplayName} makes this server the only member, reports that it can be restarted without the flag, and exits. It refuses to run while its configuration has a 'server:' line, so remove that line temporarily.`,
   });
   // etcd and the API server are part of the K3s process. In RKE2 they are pods, which survive when its unit
   // stops.
@@ -112,7 +112,7 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
       title: 'Start the server',
       on: 'first',
       where: THIS_SERVER,
-      command: `systemctl start ${service}`,
+      command: `systemctl start ${systemdUnitName}`,
       why: 'The cluster now runs with one server. If it has no other servers, the recovery is complete.',
     },
     {
@@ -140,13 +140,13 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
       title: 'Start the other servers',
       on: 'others',
       where: OTHER_SERVERS,
-      command: `systemctl start ${service}`,
+      command: `systemctl start ${systemdUnitName}`,
       why: 'Start them one at a time. Each copies the data when it joins.',
     },
   ];
   return {
-    folder,
-    file,
+    folder: snapshotFolder,
+    file: snapshotFileName,
     needs: [
       {
         path: `${serverDir}/token`,
@@ -156,7 +156,10 @@ function buildRancherProcedure(member: HandedMember, { id, time }: HandedSnapsho
     commands: [
       ...stopSteps,
       // Without --etcd-s3=false, a server that stores snapshots in S3 would look for the path there.
-      buildClusterResetStep(`--cluster-reset-restore-path=${folder}/${file}`, '--etcd-s3=false'),
+      buildClusterResetStep(
+        `--cluster-reset-restore-path=${snapshotFolder}/${snapshotFileName}`,
+        '--etcd-s3=false',
+      ),
       ...rejoinSteps,
     ],
     withoutBackup: [...stopSteps, buildClusterResetStep(), ...rejoinSteps],
@@ -217,13 +220,13 @@ async function hasPre418OpenshiftScripts(hostHasFile: (file: string) => Promise<
 function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isPre418Release: boolean): Handover {
   // Use the timestamp format of cluster-backup.sh: 2026-01-02_030405.
   const fileNameTimestamp = time.slice(0, 19).replace('T', '_').replaceAll(':', '');
-  const folder = `/home/core/etcd-kloset-${id}`;
+  const snapshotFolder = `/home/core/etcd-kloset-${id}`;
   return {
-    folder,
+    folder: snapshotFolder,
     file: `snapshot_${fileNameTimestamp}.db`,
     needs: [
       {
-        path: `${folder}/static_kuberesources_${fileNameTimestamp}.tar.gz`,
+        path: `${snapshotFolder}/static_kuberesources_${fileNameTimestamp}.tar.gz`,
         what: 'the static pod resources from the same time and OpenShift release, as cluster-backup.sh writes them',
       },
       {
@@ -231,7 +234,9 @@ function buildOpenshiftProcedure({ id, time }: HandedSnapshot, isPre418Release: 
         what: "OpenShift's restore script, which its etcd operator installs",
       },
     ],
-    commands: isPre418Release ? buildOlderOpenshiftCommands(folder, id) : buildOpenshiftCommands(folder),
+    commands: isPre418Release
+      ? buildOlderOpenshiftCommands(snapshotFolder, id)
+      : buildOpenshiftCommands(snapshotFolder),
     withoutBackup: isPre418Release
       ? []
       : [
@@ -291,13 +296,13 @@ function buildOpenshiftCommands(folder: string): HandoverStep[] {
  * documentation.
  */
 function buildOlderOpenshiftCommands(folder: string, id: string): HandoverStep[] {
-  const backupFolder = `/root/before-${id}`;
+  const movedManifestsFolder = `/root/before-${id}`;
   return [
     {
       title: 'Stop etcd and the API server',
       on: 'others',
       where: OTHER_HOSTS,
-      command: `sudo mkdir -p ${backupFolder} && sudo mv /etc/kubernetes/manifests/etcd-pod.yaml /etc/kubernetes/manifests/kube-apiserver-pod.yaml ${backupFolder}`,
+      command: `sudo mkdir -p ${movedManifestsFolder} && sudo mv /etc/kubernetes/manifests/etcd-pod.yaml /etc/kubernetes/manifests/kube-apiserver-pod.yaml ${movedManifestsFolder}`,
       why: 'Members that keep running would conflict with the restored one. Open a session to each host first, because the API becomes unavailable.',
     },
     {
@@ -333,10 +338,10 @@ const WORKSTATION = 'where talosctl works';
  */
 function buildTalosProcedure({ id, time }: HandedSnapshot, nodes: readonly string[]): Handover {
   const [firstNode = 'ONE_NODE'] = nodes;
-  const file = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}.db`;
+  const snapshotFileName = `etcd-kloset-${time.slice(0, 19).replaceAll(':', '-')}-${id}.db`;
   return {
     folder: '.',
-    file,
+    file: snapshotFileName,
     needs: [
       { path: '~/.talos/config', what: 'the configuration of talosctl, with a certificate for this cluster' },
     ],
@@ -346,7 +351,7 @@ function buildTalosProcedure({ id, time }: HandedSnapshot, nodes: readonly strin
         title: 'Restore the snapshot',
         on: 'elsewhere',
         where: WORKSTATION,
-        command: `talosctl -n ${firstNode} bootstrap --recover-from=./${file}`,
+        command: `talosctl -n ${firstNode} bootstrap --recover-from=./${snapshotFileName}`,
         why: 'Run this for one control-plane node only. The others join it automatically.',
       },
     ],

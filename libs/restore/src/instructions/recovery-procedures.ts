@@ -76,10 +76,10 @@ export async function listRecoveryProcedures(
     storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
   return {
     hosts,
-    ways: [...restoreRunProcedures, ...procedures].map(({ steps, ...way }) => ({
-      ...way,
+    ways: [...restoreRunProcedures, ...procedures].map(({ steps, ...procedureFields }) => ({
+      ...procedureFields,
       steps: steps
-        .filter(({ on }) => on !== 'others' || hosts.length !== 1)
+        .filter(({ on: hostSelector }) => hostSelector !== 'others' || hosts.length !== 1)
         .map((step) => ({ ...step, hosts: selectStepHosts(step.on, hosts) })),
     })),
   };
@@ -112,8 +112,11 @@ function buildHostFromAddress(address: string): RecoveryHost {
   return { name: address, address: findReachableAddress({ peerUrls }), peerUrls };
 }
 
-function selectStepHosts(on: RecoveryStep['on'], hosts: readonly RecoveryHost[]): readonly RecoveryHost[] {
-  switch (on) {
+function selectStepHosts(
+  hostSelector: RecoveryStep['on'],
+  hosts: readonly RecoveryHost[],
+): readonly RecoveryHost[] {
+  switch (hostSelector) {
     case 'first':
       return hosts.slice(0, 1);
     case 'others':
@@ -127,20 +130,32 @@ function selectStepHosts(on: RecoveryStep['on'], hosts: readonly RecoveryHost[])
 
 /** Builds the etcd-kloset commands of a recovery, in the form that the manual uses. */
 function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription, choices: RecoveryChoices) {
-  const { reference = id } = choices;
+  const { reference: snapshotReference = id } = choices;
   const storeFlags = buildStoreAndKeyArguments(store);
-  const clusterFlags = [...storeFlags, '--cluster', cluster];
+  const storeAndClusterFlags = [...storeFlags, '--cluster', cluster];
   const pointArguments = buildRestorePointArguments(choices);
   const formatCommand = (...words: readonly string[]): string =>
     formatShellCommand(['etcd-kloset', ...words]);
   return {
-    snapshots: formatCommand('snapshots', ...clusterFlags),
+    snapshots: formatCommand('snapshots', ...storeAndClusterFlags),
     recover: (...extraArguments: readonly string[]) =>
-      formatCommand('recover', reference, ...extraArguments, ...clusterFlags, ...pointArguments),
-    goOnFromMember: formatCommand('recover', '--from-member', ...clusterFlags),
+      formatCommand(
+        'recover',
+        snapshotReference,
+        ...extraArguments,
+        ...storeAndClusterFlags,
+        ...pointArguments,
+      ),
+    goOnFromMember: formatCommand('recover', '--from-member', ...storeAndClusterFlags),
     follow: formatCommand('recover', ...storeFlags, '--recovery-plan', 'etcd-recovery-plan.txt'),
     restore: (...extraArguments: readonly string[]) =>
-      formatCommand('restore', reference, ...clusterFlags, ...pointArguments, ...extraArguments),
+      formatCommand(
+        'restore',
+        snapshotReference,
+        ...storeAndClusterFlags,
+        ...pointArguments,
+        ...extraArguments,
+      ),
   };
 }
 
@@ -151,21 +166,21 @@ const INSTALL_COMMANDS = [
 
 function buildPreparationSteps(
   store: StoreDescription,
-  { snapshots }: Commands,
-  on: RecoveryStep['on'],
+  { snapshots: listSnapshotsCommand }: Commands,
+  hostSelector: RecoveryStep['on'],
 ): Step[] {
-  const keyFileText = store.hasIdentity ? 'identity.txt' : 'the file passphrase';
+  const keyFileNamePhrase = store.hasIdentity ? 'identity.txt' : 'the file passphrase';
   return [
     {
       title: 'Install the program and copy the key',
-      on,
+      on: hostSelector,
       command: [...INSTALL_COMMANDS, ...listStoreAccessSetupCommands(store)].join('\n'),
-      next: `Run this as root, in a folder with the program archive and ${keyFileText} (the owner key). A host that took backups already has the program.`,
+      next: `Run this as root, in a folder with the program archive and ${keyFileNamePhrase} (the owner key). A host that took backups already has the program.`,
     },
     {
       title: 'Check the store and the key',
-      on,
-      command: snapshots,
+      on: hostSelector,
+      command: listSnapshotsCommand,
       next: 'The command lists the snapshots of the cluster.',
     },
   ];
@@ -308,7 +323,12 @@ async function buildDistributionProcedures(
     hosts.flatMap(({ address }) => (address === undefined ? [] : [address.replaceAll(/[[\]]/g, '')])),
   ))!;
   const toSteps = (steps: readonly HandoverStep[]): Step[] =>
-    steps.map(({ title, on, command, why }) => ({ title, on, command, next: why }));
+    steps.map(({ title, on: hostSelector, command, why }) => ({
+      title,
+      on: hostSelector,
+      command,
+      next: why,
+    }));
   const isTalos = distribution === 'talos';
   const writeSnapshotStep: Step = {
     title: 'Write the snapshot where the distribution expects it',
@@ -321,12 +341,14 @@ async function buildDistributionProcedures(
             'The backup must be from the same z-stream release. For 4.17 and earlier, follow the printed steps instead of these.',
           ]
         : []),
-      ...procedure.needs.map(({ path, what }) => `Also required: ${path}, ${what}.`),
+      ...procedure.needs.map(
+        ({ path, what: requiredFileDescription }) => `Also required: ${path}, ${requiredFileDescription}.`,
+      ),
     ].join(' '),
   };
   const steps = toSteps(procedure.commands);
   // K3s and RKE2 must be stopped before anything is written next to their data.
-  const resetIndex = Math.max(
+  const clusterResetStepIndex = Math.max(
     0,
     procedure.commands.findIndex(({ command }) => command.includes('--cluster-reset')),
   );
@@ -338,9 +360,9 @@ async function buildDistributionProcedures(
       when: 'etcd is down or contains bad data.',
       steps: [
         ...preparationSteps,
-        ...steps.slice(0, resetIndex),
+        ...steps.slice(0, clusterResetStepIndex),
         writeSnapshotStep,
-        ...steps.slice(resetIndex),
+        ...steps.slice(clusterResetStepIndex),
         ...finalCheckSteps,
       ],
     },
@@ -361,10 +383,10 @@ function findEtcdConfigPath({ attachments }: SnapshotSummary, distribution: Reco
   return `/${dataDir ?? `var/lib/rancher/${distribution}`}/server/db/etcd/config`;
 }
 
-function buildFinalCheckStep(command: string, on: RecoveryStep['on']): Step {
+function buildFinalCheckStep(command: string, hostSelector: RecoveryStep['on']): Step {
   return {
     title: 'Check that the cluster works',
-    on,
+    on: hostSelector,
     command,
     next: 'Then remove the owner key from the hosts, and take a new backup of the cluster.',
   };

@@ -47,14 +47,19 @@ export function listRestoreRunProcedures(
   store: string,
   { reference, revision, time }: RestorePointChoice,
 ) {
-  const target = findDeclaredStatefulSet(summary);
-  if (target === undefined) return [];
-  const { namespace, statefulSet } = target;
+  const declaredStatefulSet = findDeclaredStatefulSet(summary);
+  if (declaredStatefulSet === undefined) return [];
+  const { namespace, statefulSet } = declaredStatefulSet;
   // The name is new each time, so that the commands never report the result of an earlier restore.
-  const name = `restore-${randomBytes(4).toString('hex')}`;
-  const snapshot = reference === 'latest' ? reference : summary.id;
-  const restoreSource = { cluster: summary.cluster, store, snapshot, revision, time };
-  const manifest = buildRestoreRunManifest({ name, namespace, statefulSet, ...restoreSource });
+  const restoreRunName = `restore-${randomBytes(4).toString('hex')}`;
+  const snapshotReference = reference === 'latest' ? reference : summary.id;
+  const restoreSource = { cluster: summary.cluster, store, snapshot: snapshotReference, revision, time };
+  const manifest = buildRestoreRunManifest({
+    name: restoreRunName,
+    namespace,
+    statefulSet,
+    ...restoreSource,
+  });
   return [
     {
       name: 'restore-run' as const,
@@ -62,7 +67,7 @@ export function listRestoreRunProcedures(
       when:
         `The controller restores the volumes of the StatefulSet ${statefulSet} in the namespace ${namespace}. ` +
         'This needs the chart values `controller.restores.enabled` and `ownerKey.mountInApi`, and `allowRestores: true` in the rule of that namespace.',
-      steps: listRestoreRunSteps(name, manifest, target).map((step) => ({
+      steps: listRestoreRunSteps(restoreRunName, manifest, declaredStatefulSet).map((step) => ({
         ...step,
         on: 'elsewhere' as const,
       })),
@@ -75,7 +80,7 @@ function listRestoreRunSteps(
   manifest: string,
   { management: managementCluster, namespace }: DeclaredStatefulSet,
 ) {
-  const kubectl = `kubectl --namespace ${namespace}`;
+  const kubectlCommandPrefix = `kubectl --namespace ${namespace}`;
   const restoreRunRef = `restorerun/${name}`;
   const usernameShellExpression = `"$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`;
   const locationPhrase = managementCluster === undefined ? 'that runs this etcd' : managementCluster;
@@ -88,21 +93,21 @@ function listRestoreRunSteps(
     {
       title: 'Read the plan',
       command: [
-        `${kubectl} wait ${restoreRunRef} --for=condition=Planned --timeout=5m`,
-        `${kubectl} get ${restoreRunRef} --output 'jsonpath={.status.plan.summary}'`,
+        `${kubectlCommandPrefix} wait ${restoreRunRef} --for=condition=Planned --timeout=5m`,
+        `${kubectlCommandPrefix} get ${restoreRunRef} --output 'jsonpath={.status.plan.summary}'`,
       ].join('\n'),
-      next: `The controller finds the clients of etcd and lists them in the plan. Check them and the restore point. If no plan appears, \`${kubectl} describe ${restoreRunRef}\` shows why.`,
+      next: `The controller finds the clients of etcd and lists them in the plan. Check them and the restore point. If no plan appears, \`${kubectlCommandPrefix} describe ${restoreRunRef}\` shows why.`,
     },
     {
       title: 'Approve the plan',
-      command: `${kubectl} annotate --overwrite ${restoreRunRef} etcd-kloset.io/approved-plan=PLAN_ID etcd-kloset.io/approved-by=${usernameShellExpression}`,
+      command: `${kubectlCommandPrefix} annotate --overwrite ${restoreRunRef} etcd-kloset.io/approved-plan=PLAN_ID etcd-kloset.io/approved-by=${usernameShellExpression}`,
       next: 'Replace PLAN_ID with the id of the plan. The controller then restores the cluster, and stops etcd and its clients to switch the volumes.',
     },
     {
       title: 'Wait for the result',
       command: [
-        `${kubectl} wait ${restoreRunRef} --for=jsonpath='{.status.finishedAt}' --timeout=1h`,
-        `${kubectl} wait ${restoreRunRef} --for=condition=Complete --timeout=0`,
+        `${kubectlCommandPrefix} wait ${restoreRunRef} --for=jsonpath='{.status.finishedAt}' --timeout=1h`,
+        `${kubectlCommandPrefix} wait ${restoreRunRef} --for=condition=Complete --timeout=0`,
       ].join('\n'),
       next: 'The second command fails unless the restore succeeded.',
     },

@@ -43,22 +43,23 @@ export function estimateThaw(
   now = new Date(),
 ): ThawEstimate {
   const frozenChunks = plan.cold.filter(({ state }) => state === 'frozen');
-  const { bytes } = countChunksAndBytes(frozenChunks);
+  const { bytes: totalFrozenBytes } = countChunksAndBytes(frozenChunks);
   const retrievalTimes = frozenChunks.map(({ storageClass }) =>
-    getTypicalRetrievalTime(storageClass, parameters.tier, bytes),
+    getTypicalRetrievalTime(storageClass, parameters.tier, totalFrozenBytes),
   );
   const classesWithoutTier = new Set(
     frozenChunks.flatMap(({ storageClass }, i) => (retrievalTimes[i] === 'none' ? [storageClass!] : [])),
   );
   const knownTimes = retrievalTimes.filter((time) => time !== undefined && time !== 'none');
-  const usualTime = knownTimes.length === retrievalTimes.length ? findSlowestTime(knownTimes) : undefined;
+  const slowestRetrievalTimeRange =
+    knownTimes.length === retrievalTimes.length ? findSlowestTime(knownTimes) : undefined;
   const requestedChunks = listChunksToRequest(plan, parameters.tier, now);
   return {
     ...parameters,
     refusedBy: [...classesWithoutTier].sort(),
     requests: requestedChunks.length,
-    bytes,
-    usual: usualTime,
+    bytes: totalFrozenBytes,
+    usual: slowestRetrievalTimeRange,
     cost:
       classesWithoutTier.size > 0 || prices === undefined
         ? undefined
@@ -68,15 +69,18 @@ export function estimateThaw(
 
 /** Selects the frozen chunks, and the thawed ones that would expire before the restore can finish. */
 export function listChunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Date()): ColdChunk[] {
-  const waitTimes = plan.cold.map(({ state, storageClass }) => {
+  const maxRetrievalMsPerChunk = plan.cold.map(({ state, storageClass }) => {
     const time = state === 'thawed' ? undefined : getTypicalRetrievalTime(storageClass, tier);
     return time === undefined || time === 'none' ? 0 : time.mostMs;
   });
-  const waitMs = waitTimes.reduce((longestWait, wait) => Math.max(longestWait, wait), 0);
+  const longestRetrievalMs = maxRetrievalMsPerChunk.reduce(
+    (longestWait, wait) => Math.max(longestWait, wait),
+    0,
+  );
   return plan.cold.filter(
     (chunk) =>
       chunk.state === 'frozen' ||
-      (chunk.state === 'thawed' && !staysThawedThroughRestore(chunk, now, waitMs)),
+      (chunk.state === 'thawed' && !staysThawedThroughRestore(chunk, now, longestRetrievalMs)),
   );
 }
 
@@ -84,9 +88,12 @@ export function listChunksToRequest(plan: ThawPlan, tier: ThawTier, now = new Da
  * Selects the retrievals in progress that a faster tier may speed up. Their current tier is unknown, but the
  * server rejects a request that is no faster, free of charge.
  */
-export function listRetrievalsToSpeedUp({ cold }: Pick<ThawPlan, 'cold'>, tier: ThawTier): ColdChunk[] {
+export function listRetrievalsToSpeedUp(
+  { cold: coldChunks }: Pick<ThawPlan, 'cold'>,
+  tier: ThawTier,
+): ColdChunk[] {
   if (tier === 'bulk') return [];
-  return cold.filter(
+  return coldChunks.filter(
     ({ state, storageClass }) =>
       state === 'thawing' && getTypicalRetrievalTime(storageClass, tier) !== 'none',
   );
@@ -123,20 +130,20 @@ function computeCost(
     // Extending a thawed copy does not retrieve it again.
     if (state === 'frozen') retrievalCost += (price.perGb * size) / GB;
   }
-  let readingCost = 0;
+  let hotChunkReadCost = 0;
   for (const [storageClass, { bytes }] of plan.hotClasses) {
-    readingCost += ((priceList.read[storageClass] ?? 0) * bytes) / GB;
+    hotChunkReadCost += ((priceList.read[storageClass] ?? 0) * bytes) / GB;
   }
-  const copyStorageCost =
+  const thawedCopyStorageCost =
     ((countChunksAndBytes(requestedChunks).bytes / GB) * priceList.copyGbMonth * days) / DAYS_OF_MONTH;
   const { currency, source, asOf } = priceList;
-  const total = requestCost + retrievalCost + copyStorageCost + readingCost;
+  const total = requestCost + retrievalCost + thawedCopyStorageCost + hotChunkReadCost;
   return {
     currency,
     requests: requestCost,
     retrieval: retrievalCost,
-    copies: copyStorageCost,
-    reading: readingCost,
+    copies: thawedCopyStorageCost,
+    reading: hotChunkReadCost,
     total,
     prices: { source, asOf },
   };
@@ -192,9 +199,9 @@ function getTypicalRetrievalTime(
   bytes = 0,
 ): UsualTime | 'none' | undefined {
   if (storageClass === undefined || !Object.hasOwn(USUAL_TIMES, storageClass)) return undefined;
-  const usualTime = USUAL_TIMES[storageClass]![tier];
-  if (usualTime === undefined) return 'none';
-  const { leastMs, mostMs, bytesPerHour = Infinity } = usualTime;
+  const typicalDurationRange = USUAL_TIMES[storageClass]![tier];
+  if (typicalDurationRange === undefined) return 'none';
+  const { leastMs, mostMs, bytesPerHour = Infinity } = typicalDurationRange;
   return { leastMs, mostMs: Math.max(mostMs, Math.ceil(bytes / bytesPerHour) * HOUR) };
 }
 
@@ -270,24 +277,34 @@ export function parsePriceList(text: string): PriceList {
     throw badPriceListError('it is not valid JSON', cause);
   }
   if (!isRecord(value)) throw badPriceListError('it is not a JSON object');
-  const { currency, source, asOf, copyGbMonth, thaw, read } = value;
+  const {
+    currency,
+    source,
+    asOf,
+    copyGbMonth: thawedCopyPricePerGbMonth,
+    thaw: thawPricesByClassAndTier,
+    read: readPricePerGbByClass,
+  } = value;
   if (!isShortNonEmptyString(currency) || !isShortNonEmptyString(source) || !isShortNonEmptyString(asOf)) {
     throw badPriceListError('currency, source and asOf must be strings');
   }
-  if (!isPrice(copyGbMonth)) throw badPriceListError('copyGbMonth must be a price');
-  if (!isRecord(thaw) || !Object.values(thaw).every(isTierPrices)) {
+  if (!isPrice(thawedCopyPricePerGbMonth)) throw badPriceListError('copyGbMonth must be a price');
+  if (!isRecord(thawPricesByClassAndTier) || !Object.values(thawPricesByClassAndTier).every(isTierPrices)) {
     throw badPriceListError('thaw must give per1000Requests and perGb for each class and tier');
   }
-  if (read !== undefined && !(isRecord(read) && Object.values(read).every(isPrice))) {
+  if (
+    readPricePerGbByClass !== undefined &&
+    !(isRecord(readPricePerGbByClass) && Object.values(readPricePerGbByClass).every(isPrice))
+  ) {
     throw badPriceListError('read must give prices by class');
   }
   return {
     currency,
     source,
     asOf,
-    copyGbMonth,
-    thaw: thaw as PriceList['thaw'],
-    read: (read ?? {}) as PriceList['read'],
+    copyGbMonth: thawedCopyPricePerGbMonth,
+    thaw: thawPricesByClassAndTier as PriceList['thaw'],
+    read: (readPricePerGbByClass ?? {}) as PriceList['read'],
   };
 }
 

@@ -28,8 +28,10 @@ interface WantedParts {
 }
 
 /** Lists all chunks that a snapshot needs. The list in its record is not encrypted, so no key is required. */
-export function listChunksNeededByRecord({ needs }: Pick<PlainRecord, 'needs'>): WantedChunks {
-  return new Map(needs.filter(({ kind }) => kind === 'chunk').map(({ digest, size }) => [digest, size]));
+export function listChunksNeededByRecord({ needs: neededObjects }: Pick<PlainRecord, 'needs'>): WantedChunks {
+  return new Map(
+    neededObjects.filter(({ kind }) => kind === 'chunk').map(({ digest, size }) => [digest, size]),
+  );
 }
 
 /** Lists the chunks that a restore would read now, with replacement objects in place of lost ones. */
@@ -37,30 +39,40 @@ export async function listChunksToRead(
   cluster: Pick<Cluster, 'store' | 'id'>,
   snapshot: string,
 ): Promise<WantedChunks> {
-  const { needs } = await readRecordWithoutDecrypting(cluster, snapshot);
+  const { needs: neededObjects } = await readRecordWithoutDecrypting(cluster, snapshot);
   return listChunksNeededByRecord(
-    applyReplacementsToNeededObjects(needs, await readUnverifiedReplacements(cluster, undefined, { needs })),
+    applyReplacementsToNeededObjects(
+      neededObjects,
+      await readUnverifiedReplacements(cluster, undefined, { needs: neededObjects }),
+    ),
   );
 }
 
 /** Lists the chunks that a restore of the given parts reads. */
 export function listSnapshotChunks(
-  { summary, map, loss }: Pick<OpenedSnapshot, 'summary' | 'map' | 'loss'>,
-  { database, attachments }: WantedParts,
+  {
+    summary,
+    map: chunkAndTableMap,
+    loss: lossRecordedByRepair,
+  }: Pick<OpenedSnapshot, 'summary' | 'map' | 'loss'>,
+  { database: includesDatabase, attachments: includesAttachments }: WantedParts,
 ): WantedChunks {
-  const wantedChunks = new Map<string, number | undefined>();
-  if (database) {
-    for (const { digest, objectSize } of map.rowChunks) wantedChunks.set(digest, objectSize);
-    for (const { digest, size } of map.bucketChunks) wantedChunks.set(digest, size);
+  const chunkSizesByDigest = new Map<string, number | undefined>();
+  if (includesDatabase) {
+    for (const { digest, objectSize } of chunkAndTableMap.rowChunks)
+      chunkSizesByDigest.set(digest, objectSize);
+    for (const { digest, size } of chunkAndTableMap.bucketChunks) chunkSizesByDigest.set(digest, size);
   }
   // Take the chunks of attachments from the summary, because the snapshot's map does not list them.
-  if (attachments) {
-    const intactFiles = summary.attachments.filter(({ name }) => loss?.files.includes(name) !== true);
+  if (includesAttachments) {
+    const intactFiles = summary.attachments.filter(
+      ({ name }) => lossRecordedByRepair?.files.includes(name) !== true,
+    );
     for (const digest of intactFiles.flatMap(({ chunks }) => chunks)) {
-      if (!wantedChunks.has(digest)) wantedChunks.set(digest, undefined);
+      if (!chunkSizesByDigest.has(digest)) chunkSizesByDigest.set(digest, undefined);
     }
   }
-  return wantedChunks;
+  return chunkSizesByDigest;
 }
 
 /** A number of objects and their total size. */
@@ -125,14 +137,14 @@ export async function planThaw(
   const needsListing =
     wantedChunks === 'all' ||
     (wantedChunks.size > 0 && (coldStorage !== undefined || [...wantedChunks.values()].includes(undefined)));
-  const listedObjects = new Map<string, ObjectInfo>();
+  const listedChunksByName = new Map<string, ObjectInfo>();
   if (needsListing) {
     for await (const info of listWithinMemoryLimit(storage, chunkName(id, ''), { signal }))
-      listedObjects.set(info.name, info);
+      listedChunksByName.set(info.name, info);
   }
   const sizesByName = new Map(
     wantedChunks === 'all'
-      ? Array.from(listedObjects.keys(), (name) => [name, undefined] as const)
+      ? Array.from(listedChunksByName.keys(), (name) => [name, undefined] as const)
       : Array.from(wantedChunks, ([digest, size]) => [chunkName(id, digest), size] as const),
   );
 
@@ -140,7 +152,7 @@ export async function planThaw(
   const hotChunks: Sized[] = [];
   const possiblyColdChunks: Pick<ColdChunk, 'name' | 'version' | 'size'>[] = [];
   for (const [name, wantedSize] of sizesByName) {
-    const info = listedObjects.get(name);
+    const info = listedChunksByName.get(name);
     const size = wantedSize ?? info?.size;
     if (size === undefined || (needsListing && info?.size !== size)) missingOrWrongSizeNames.push(name);
     else if (coldStorage === undefined || coldStorage.isAlwaysReadableClass(info?.storageClass))
@@ -193,15 +205,15 @@ export async function fetchChunkRetrievalState(
  * @returns undefined if the storage keeps no versions or does not permit listing them
  */
 async function findOriginalVersion(
-  { versions }: Pick<Storage, 'versions'>,
+  { versions: objectVersionsApi }: Pick<Storage, 'versions'>,
   name: string,
   size: number | undefined,
   signal: AbortSignal | undefined,
 ): Promise<ObjectVersion | undefined> {
-  if (versions === undefined) return undefined;
+  if (objectVersionsApi === undefined) return undefined;
   try {
-    const newestFirst = await versions.list(name, { signal });
-    return newestFirst.findLast((each) => !each.isCurrent && each.size === (size ?? each.size));
+    const versionsNewestFirst = await objectVersionsApi.list(name, { signal });
+    return versionsNewestFirst.findLast((each) => !each.isCurrent && each.size === (size ?? each.size));
   } catch (error) {
     if (isStorageError(error) && !error.retryable) return undefined;
     throw error;
@@ -214,8 +226,8 @@ function summarizeColdChunks(
 ): Pick<ThawPlan, 'cold' | 'frozen' | 'thawing' | 'thawed'> {
   const filterByState = (requiredState: ColdChunk['state']): readonly ColdChunk[] =>
     coldChunks.filter(({ state }) => state === requiredState);
-  const expiryTimes = filterByState('thawed').flatMap(({ until }) =>
-    until === undefined ? [] : [until.getTime()],
+  const expiryTimes = filterByState('thawed').flatMap(({ until: thawedUntil }) =>
+    thawedUntil === undefined ? [] : [thawedUntil.getTime()],
   );
   return {
     cold: [...coldChunks].sort((a, b) => (a.name < b.name ? -1 : 1)),
@@ -268,27 +280,30 @@ export function staysReadableDuringRestore(plan: ThawPlan, now = new Date()): bo
 
 /** Whether a thawed copy lasts for a restore that starts after `waitMs`. */
 export function staysThawedThroughRestore(
-  { until }: Pick<ColdChunk, 'until'>,
+  { until: thawedUntil }: Pick<ColdChunk, 'until'>,
   now: Date,
   waitMs: number,
 ): boolean {
-  return until === undefined || until.getTime() >= now.getTime() + waitMs + RESTORE_MS;
+  return thawedUntil === undefined || thawedUntil.getTime() >= now.getTime() + waitMs + RESTORE_MS;
 }
 
 /** Combines several plans for the same storage. */
 export function mergePlans(plans: readonly ThawPlan[], url: string): ThawPlan {
-  const hotClasses = new Map<string, Amount>();
+  const hotAmountsByStorageClass = new Map<string, Amount>();
   for (const [storageClass, amount] of plans.flatMap((plan) => [...plan.hotClasses])) {
-    hotClasses.set(storageClass, addAmounts([hotClasses.get(storageClass) ?? ZERO_AMOUNT, amount]));
+    hotAmountsByStorageClass.set(
+      storageClass,
+      addAmounts([hotAmountsByStorageClass.get(storageClass) ?? ZERO_AMOUNT, amount]),
+    );
   }
   const expiryTimes = plans.flatMap(({ thawed }) =>
     thawed.until === undefined ? [] : [thawed.until.getTime()],
   );
   return {
     url,
-    made: new Date(Math.min(Date.now(), ...plans.map(({ made }) => made.getTime()))),
+    made: new Date(Math.min(Date.now(), ...plans.map(({ made: planCreatedAt }) => planCreatedAt.getTime()))),
     hot: addAmounts(plans.map(({ hot }) => hot)),
-    hotClasses,
+    hotClasses: hotAmountsByStorageClass,
     frozen: addAmounts(plans.map(({ frozen }) => frozen)),
     thawing: addAmounts(plans.map(({ thawing }) => thawing)),
     thawed: {
@@ -296,7 +311,7 @@ export function mergePlans(plans: readonly ThawPlan[], url: string): ThawPlan {
       until: expiryTimes.length === 0 ? undefined : new Date(Math.min(...expiryTimes)),
     },
     cold: plans.flatMap(({ cold }) => cold),
-    absent: plans.flatMap(({ absent }) => absent),
+    absent: plans.flatMap(({ absent: missingChunkNames }) => missingChunkNames),
   };
 }
 

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
 import { chunkName, putMarkerUnlessValidExists } from '@etcd-kloset/kloset';
 import {
-  countingStorage,
+  withRequestCounts,
   type ObjectVersion,
   type Storage,
   StorageError,
   withRetry,
 } from '@etcd-kloset/storage';
-import { makeTestStore, putSnapshot, type TestStore } from '@etcd-kloset/snapshot-io/testing';
+import { makeTestStore, putSnapshotWithRandomChunks, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { withSimulatedColdStorage, type ColdStorage } from '../spec-support/cold-storage.ts';
 import {
   AWS_LIST,
@@ -53,7 +53,7 @@ describe('retrieval from cold storage', () => {
     cold.states.set(names[3]!, { looksLeft: 9 });
     const until = new Date(Date.now() + 48 * HOUR);
     cold.states.set(names[4]!, { until });
-    const counting = countingStorage(cold.storage);
+    const counting = withRequestCounts(cold.storage);
     const found = await plan(counting);
     expect(found).toMatchObject({
       hot: { objects: 2, bytes: 201 },
@@ -67,7 +67,7 @@ describe('retrieval from cold storage', () => {
   });
 
   it('makes no request on a storage without cold classes', async () => {
-    const counting = countingStorage(test.storage);
+    const counting = withRequestCounts(test.storage);
     const sizes = [...wanted].slice(0, 5) as [string, number][];
     const found = await planThaw(
       { store: { ...test.cluster.store, storage: counting }, id: test.cluster.id },
@@ -318,7 +318,7 @@ describe('a price list', () => {
 it('a retrieval requests the original chunk if it exists, and otherwise its replacement object', async () => {
   const test = await makeTestStore();
   try {
-    const { id, needs } = await putSnapshot(test, '2026-11-24T19:00:00.000Z', 2);
+    const { id, needs } = await putSnapshotWithRandomChunks(test, '2026-11-24T19:00:00.000Z', 2);
     const [lost, left, table] = needs.map(({ digest, size }) => ({ digest, size }));
     const entry = { kind: 'chunk', chunk: left, table, rows: 1, plainBytes: 9, firstMain: 1, firstSub: 0 };
     await putMarkerUnlessValidExists(test.cluster, 'replaced', lost!.digest, entry, new Date());

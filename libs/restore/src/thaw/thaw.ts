@@ -51,11 +51,11 @@ export async function requestThawForPlan(
   requireThawable(plan, parameters);
   const { cold: coldStorage } = storage;
   if (coldStorage === undefined) return { asked: 0, underWay: 0, readable: 0 };
-  const chunks =
+  const chunksToRequest =
     options.again === true
       ? listChunksToRequestAgain(plan.cold)
       : [...listChunksToRequest(plan, parameters.tier), ...listRetrievalsToSpeedUp(plan, parameters.tier)];
-  return requestThaw(coldStorage, chunks, parameters, options);
+  return requestThaw(coldStorage, chunksToRequest, parameters, options);
 }
 
 async function requestThaw(
@@ -64,17 +64,17 @@ async function requestThaw(
   parameters: ThawParameters,
   { signal, progress }: ThawOptions,
 ): Promise<AskedThaw> {
-  const counts = { asked: 0, underWay: 0, readable: 0 };
+  const chunkCountsByOutcome = { asked: 0, underWay: 0, readable: 0 };
   let requestedCount = 0;
   await forEachConcurrently(chunks, STATUS_REQUESTS, async ({ name, version }) => {
     signal?.throwIfAborted();
     const thawOutcome = await coldStorage.thaw(name, parameters, { signal, version });
-    if (thawOutcome === 'asked') counts.asked++;
-    else if (thawOutcome === 'under-way') counts.underWay++;
-    else counts.readable++;
+    if (thawOutcome === 'asked') chunkCountsByOutcome.asked++;
+    else if (thawOutcome === 'under-way') chunkCountsByOutcome.underWay++;
+    else chunkCountsByOutcome.readable++;
     progress?.(++requestedCount, chunks.length);
   });
-  return counts;
+  return chunkCountsByOutcome;
 }
 
 /**
@@ -88,12 +88,12 @@ export function requireThawable(plan: ThawPlan, parameters: ThawParameters): voi
 }
 
 /** Throws if any chunk is missing, to avoid paying for the retrieval of a snapshot that cannot be restored. */
-function requireNoMissingChunks({ absent }: ThawPlan): void {
-  if (absent.length === 0) return;
-  const ellipsis = absent.length > 3 ? ', …' : '';
+function requireNoMissingChunks({ absent: missingChunkNames }: ThawPlan): void {
+  if (missingChunkNames.length === 0) return;
+  const ellipsis = missingChunkNames.length > 3 ? ', …' : '';
   throw new SnapshotOperationError(
     'thaw.absent',
-    `No retrieval was requested: ${absent.length} of the chunks are missing from the store or have the wrong size: ${absent.slice(0, 3).join(', ')}${ellipsis}.`,
+    `No retrieval was requested: ${missingChunkNames.length} of the chunks are missing from the store or have the wrong size: ${missingChunkNames.slice(0, 3).join(', ')}${ellipsis}.`,
     {
       advice:
         'Choose another snapshot; `etcd-kloset check` shows which ones are complete. If the bucket has versioning but you may not list versions, ask a user who may to recover the deleted objects.',
@@ -102,11 +102,11 @@ function requireNoMissingChunks({ absent }: ThawPlan): void {
 }
 
 function requireSupportedTier(plan: ThawPlan, parameters: ThawParameters): void {
-  const { refusedBy } = estimateThaw(plan, parameters, undefined);
-  if (refusedBy.length === 0) return;
+  const { refusedBy: classesWithoutTier } = estimateThaw(plan, parameters, undefined);
+  if (classesWithoutTier.length === 0) return;
   throw new SnapshotOperationError(
     'thaw.no-such-tier',
-    `No retrieval was requested: chunks in ${refusedBy.join(' and ')} cannot be thawed with ${parameters.tier}.`,
+    `No retrieval was requested: chunks in ${classesWithoutTier.join(' and ')} cannot be thawed with ${parameters.tier}.`,
     { advice: 'Use the standard tier, which every storage class supports.' },
   );
 }
@@ -139,31 +139,31 @@ export async function waitUntilThawed(
   let readyChunks: ColdChunk[] = plan.cold.filter(({ state }) => state === 'thawed');
   let waitingChunks: ColdChunk[] = plan.cold.filter(({ state }) => state !== 'thawed');
   const reportProgress = (): void => {
-    const readyAmount = countChunksAndBytes(readyChunks);
+    const thawedCountAndBytes = countChunksAndBytes(readyChunks);
     progress?.({
       stage: 'thaw',
-      objects: readyAmount.objects,
+      objects: thawedCountAndBytes.objects,
       of: coldChunkCount,
-      bytes: readyAmount.bytes,
+      bytes: thawedCountAndBytes.bytes,
       expected: expectedBytes,
     });
   };
   reportProgress();
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(longestPauseMs, pauseMs * 1.5)) {
-    if (await runIgnoringOutages(pollOnce)) return;
+    if (await runIgnoringOutages(pollAndRequestThawAgain)) return;
     await pauseFor(pauseMs, signal);
   }
 
   /** @returns whether all chunks are readable and will stay so */
-  async function pollOnce(): Promise<boolean> {
-    const refreshedChunks = new Map(waitingChunks.map((chunk) => [chunk.name, chunk]));
+  async function pollAndRequestThawAgain(): Promise<boolean> {
+    const stillWaitingChunksByName = new Map(waitingChunks.map((chunk) => [chunk.name, chunk]));
     await refreshChunkRetrievalStates(coldStorage!, waitingChunks, signal, (refreshedChunk) => {
-      refreshedChunks.set(refreshedChunk.name, refreshedChunk);
+      stillWaitingChunksByName.set(refreshedChunk.name, refreshedChunk);
       if (refreshedChunk.state !== 'thawed') return;
-      refreshedChunks.delete(refreshedChunk.name);
+      stillWaitingChunksByName.delete(refreshedChunk.name);
       readyChunks.push(refreshedChunk);
       reportProgress();
-    }).finally(() => (waitingChunks = [...refreshedChunks.values()]));
+    }).finally(() => (waitingChunks = [...stillWaitingChunksByName.values()]));
     const chunksToRequestAgain = listChunksToRequestAgain([...readyChunks, ...waitingChunks]);
     await requestThaw(coldStorage!, chunksToRequestAgain, parameters, { signal });
     if (waitingChunks.length > 0) return false;

@@ -1,4 +1,4 @@
-import { BoltError, META_AREA_BYTES, readMeta } from '@etcd-kloset/bbolt';
+import { BoltError, META_AREA_BYTES, readNewestValidMeta } from '@etcd-kloset/bbolt';
 
 /** What the first bytes of a file reveal about the database in it. */
 type DatabaseHead =
@@ -14,8 +14,8 @@ export const HEAD_BYTES = META_AREA_BYTES;
 
 export function inspectDatabaseHead(head: Uint8Array): DatabaseHead {
   try {
-    const { highWater, pageSize } = readMeta(head);
-    return { is: 'database', bytes: highWater * pageSize };
+    const { highWater: highWaterPageCount, pageSize } = readNewestValidMeta(head);
+    return { is: 'database', bytes: highWaterPageCount * pageSize };
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
     if (!hasBboltMagic(head))

@@ -159,13 +159,13 @@ export async function consumeFirstBytes(
   byteCount: number,
 ): Promise<{ readonly head: Buffer; readonly hasEnded: boolean }> {
   const takenParts: Buffer[] = [];
-  let bytes = 0;
-  while (bytes < byteCount) {
-    const step = await parts.next();
-    if (step.done === true) return { head: Buffer.concat(takenParts), hasEnded: true };
+  let consumedByteCount = 0;
+  while (consumedByteCount < byteCount) {
+    const nextPartResult = await parts.next();
+    if (nextPartResult.done === true) return { head: Buffer.concat(takenParts), hasEnded: true };
     // Copy the part, because it is valid only until the next one is requested.
-    takenParts.push(Buffer.from(step.value));
-    bytes += step.value.length;
+    takenParts.push(Buffer.from(nextPartResult.value));
+    consumedByteCount += nextPartResult.value.length;
   }
   return { head: Buffer.concat(takenParts), hasEnded: false };
 }

@@ -21,18 +21,22 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
   const extractor = extract();
   // An error of either stream reaches whichever entry is being read.
   pipeline(toReadable(archive), extractor as never, () => undefined);
-  const entries = translateUnpackingErrors(extractor);
-  const names: string[] = [];
+  const tarEntryIterator = translateUnpackingErrors(extractor);
+  const seenEntryNames: string[] = [];
 
-  async function findNextDatabase(): Promise<{ header: Header; parts: Parts } | undefined> {
-    for (let step = await entries.next(); step.done !== true; step = await entries.next()) {
-      const { header } = step.value;
+  async function attachFilesUntilNextDatabase(): Promise<{ header: Header; parts: Parts } | undefined> {
+    for (
+      let nextEntryResult = await tarEntryIterator.next();
+      nextEntryResult.done !== true;
+      nextEntryResult = await tarEntryIterator.next()
+    ) {
+      const { header } = nextEntryResult.value;
       const { head, parts } = await peekFirstBytes(
-        translateUnpackingErrors(step.value as AsyncIterable<Buffer>),
+        translateUnpackingErrors(nextEntryResult.value as AsyncIterable<Buffer>),
         HEAD_BYTES,
       );
       if (header.type === 'directory') continue;
-      if (names.push(header.name) > MAX_ENTRIES)
+      if (seenEntryNames.push(header.name) > MAX_ENTRIES)
         throw new NotOneSnapshot(`there are more than ${MAX_ENTRIES} files in it`);
       if (inspectDatabaseHead(head).is !== 'something-else') return { header, parts };
       if (header.type === 'file') await otherFiles.attachOrSkipFile(header.name, header.size, parts);
@@ -43,17 +47,17 @@ export async function findDatabaseInTar(archive: Parts, otherFiles: ArchiveFiles
     return undefined;
   }
 
-  const database = await findNextDatabase();
-  if (database === undefined)
-    throw new NotOneSnapshot(`none of the files in it is a database: ${summarizeEntryNames(names)}`);
-  const { name, mtime, size } = database.header;
+  const databaseEntry = await attachFilesUntilNextDatabase();
+  if (databaseEntry === undefined)
+    throw new NotOneSnapshot(`none of the files in it is a database: ${summarizeEntryNames(seenEntryNames)}`);
+  const { name, mtime, size } = databaseEntry.header;
   return {
     name,
     kept: mtime,
     size,
     async *parts() {
-      yield* database.parts;
-      const secondDatabase = await findNextDatabase();
+      yield* databaseEntry.parts;
+      const secondDatabase = await attachFilesUntilNextDatabase();
       if (secondDatabase !== undefined)
         throw new NotOneSnapshot(`there are several databases in it: ${name}, ${secondDatabase.header.name}`);
     },

@@ -42,28 +42,28 @@ export async function findDatabaseInZip(handle: FileHandle, otherFiles: ArchiveF
     )
       databaseEntries.push(entry);
   }
-  const [entry, ...extraEntries] = databaseEntries;
-  if (entry === undefined || extraEntries.length > 0) {
-    const names = (entry === undefined ? entries : databaseEntries).map(getEntryName);
+  const [databaseEntry, ...extraDatabaseEntries] = databaseEntries;
+  if (databaseEntry === undefined || extraDatabaseEntries.length > 0) {
+    const names = (databaseEntry === undefined ? entries : databaseEntries).map(getEntryName);
     throw new NotOneSnapshot(
-      entry === undefined
+      databaseEntry === undefined
         ? `none of the files in it is a database: ${summarizeEntryNames(names)}`
         : `there are ${databaseEntries.length} databases in it: ${summarizeEntryNames(names)}`,
     );
   }
   for (const otherEntry of entries)
-    if (otherEntry !== entry)
+    if (otherEntry !== databaseEntry)
       await otherFiles.attachOrSkipFile(
         getEntryName(otherEntry),
         otherEntry.uncompressedSize,
         readZipEntry(zip, otherEntry),
       );
   return {
-    name: getEntryName(entry),
+    name: getEntryName(databaseEntry),
     // A zip time without a zone is in the creator's local time, which is normally UTC on a server.
-    kept: entry.getLastModDate({ timezone: 'UTC' }),
-    size: entry.uncompressedSize,
-    parts: () => readZipEntry(zip, entry),
+    kept: databaseEntry.getLastModDate({ timezone: 'UTC' }),
+    size: databaseEntry.uncompressedSize,
+    parts: () => readZipEntry(zip, databaseEntry),
   };
 }
 

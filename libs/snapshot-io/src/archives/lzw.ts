@@ -37,13 +37,13 @@ class LzwDecoder {
   /** The string of a code is the string of its `prefixCodes` code followed by its `suffixBytes` byte. */
   readonly #prefixCodes = new Uint16Array(LONGEST);
   readonly #suffixBytes = new Uint8Array(LONGEST);
-  readonly #lengths = new Uint16Array(LONGEST).fill(1);
+  readonly #stringLengths = new Uint16Array(LONGEST).fill(1);
   #output = Buffer.allocUnsafe(PART_BYTES);
   #filledBytes = 0;
   #codeWidthBits = FIRST_WIDTH;
   #nextCode = END;
-  #lastCode = NONE;
-  #bits = 0;
+  #previousCode = NONE;
+  #bitBuffer = 0;
   #bitCount = 0;
 
   /** Whether the output buffer may be too full for the next decoded string. */
@@ -65,27 +65,27 @@ class LzwDecoder {
   decodeBytes(bytes: Uint8Array, from: number): number {
     const prefixCodes = this.#prefixCodes;
     const suffixBytes = this.#suffixBytes;
-    const lengths = this.#lengths;
+    const stringLengths = this.#stringLengths;
     const output = this.#output;
     let filledBytes = this.#filledBytes;
     let codeWidthBits = this.#codeWidthBits;
     let nextCode = this.#nextCode;
-    let lastCode = this.#lastCode;
-    let bits = this.#bits;
+    let previousCode = this.#previousCode;
+    let bitBuffer = this.#bitBuffer;
     let bitCount = this.#bitCount;
     let offset = from;
     while (offset < bytes.length && filledBytes <= PART_BYTES - LONGEST) {
-      bits |= bytes[offset++]! << bitCount;
+      bitBuffer |= bytes[offset++]! << bitCount;
       bitCount += 8;
       // A code is wider than a byte, so each byte completes at most one code.
       if (bitCount < codeWidthBits) continue;
-      const code = bits & ((1 << codeWidthBits) - 1);
-      bits >>>= codeWidthBits;
+      const code = bitBuffer & ((1 << codeWidthBits) - 1);
+      bitBuffer >>>= codeWidthBits;
       bitCount -= codeWidthBits;
       if (code === CLEAR) {
         codeWidthBits = FIRST_WIDTH;
         nextCode = END;
-        lastCode = NONE;
+        previousCode = NONE;
         continue;
       }
       if (code === END) {
@@ -94,37 +94,37 @@ class LzwDecoder {
       }
       // Strings are written backwards. A code that is not yet in the table is the previous string plus its
       // first byte.
-      const isNotYetInTable = code === nextCode && lastCode !== NONE;
+      const isNotYetInTable = code === nextCode && previousCode !== NONE;
       // Once the table is full, its last code is an ordinary entry.
       const highestKnownCode = nextCode === LONGEST - 1 ? nextCode : nextCode - 1;
       if (!isNotYetInTable && code > highestKnownCode)
         throw new LzwError(`the code ${code} is not in the table`);
-      const length = isNotYetInTable ? lengths[lastCode]! + 1 : lengths[code]!;
-      let writeOffset = filledBytes + length;
+      const stringLength = isNotYetInTable ? stringLengths[previousCode]! + 1 : stringLengths[code]!;
+      let writeOffset = filledBytes + stringLength;
       let currentCode = code;
       if (isNotYetInTable) {
         writeOffset--;
-        currentCode = lastCode;
+        currentCode = previousCode;
       }
       while (currentCode >= LITERALS) {
         output[--writeOffset] = suffixBytes[currentCode]!;
         currentCode = prefixCodes[currentCode]!;
       }
       output[--writeOffset] = currentCode;
-      filledBytes += length;
+      filledBytes += stringLength;
       if (isNotYetInTable) output[filledBytes - 1] = currentCode;
-      if (lastCode !== NONE) {
-        prefixCodes[nextCode] = lastCode;
+      if (previousCode !== NONE) {
+        prefixCodes[nextCode] = previousCode;
         suffixBytes[nextCode] = currentCode;
-        lengths[nextCode] = lengths[lastCode]! + 1;
+        stringLengths[nextCode] = stringLengths[previousCode]! + 1;
       }
-      lastCode = code;
+      previousCode = code;
       nextCode++;
       if (nextCode === 1 << codeWidthBits) {
         if (codeWidthBits < LAST_WIDTH) codeWidthBits++;
         else {
           // The table is full and stays unchanged until the next clear code.
-          lastCode = NONE;
+          previousCode = NONE;
           nextCode--;
         }
       }
@@ -132,8 +132,8 @@ class LzwDecoder {
     this.#filledBytes = filledBytes;
     this.#codeWidthBits = codeWidthBits;
     this.#nextCode = nextCode;
-    this.#lastCode = lastCode;
-    this.#bits = bits;
+    this.#previousCode = previousCode;
+    this.#bitBuffer = bitBuffer;
     this.#bitCount = bitCount;
     return offset;
   }

@@ -61,32 +61,35 @@ export async function openPackedFile(
     attached: existingAttachments = [],
   }: { readonly input?: Readable | undefined; readonly attached?: readonly AttachmentFile[] } = {},
 ): Promise<PackedFile> {
-  const source = input === undefined ? await openFile(file) : createSourceFromStream(input);
+  const source = input === undefined ? await openFileOrPipeSource(file) : createSourceFromStream(input);
   try {
     const { regularFile, close } = source;
     const otherFiles = new ArchiveFiles(existingAttachments);
     const sharedFields = { file, modified: regularFile?.modified, others: otherFiles, close };
     const { head, parts: rawParts } = await peekFirstBytes(source.parts, HEAD_BYTES);
     if (head.length === 0) throw badFileError(`${file} is empty`);
-    const packing = await detectCompressionFormat(head);
-    if (packing === 'zip') {
+    const compressionFormat = await detectCompressionFormat(head);
+    if (compressionFormat === 'zip') {
       if (regularFile === undefined) throw zipFromPipeError(file);
-      const { name, parts, ...entry } = await findDatabaseInZip(regularFile.handle, otherFiles);
+      const { name, parts, ...entryMetadata } = await findDatabaseInZip(regularFile.handle, otherFiles);
       return {
         ...sharedFields,
-        ...entry,
-        packing,
+        ...entryMetadata,
+        packing: compressionFormat,
         entry: name,
         parts: () => withImportErrors(file, parts()),
       };
     }
-    const decompressedStream = await peekFirstBytes(decompressParts(rawParts, packing), TAR_HEAD_BYTES);
+    const decompressedStream = await peekFirstBytes(
+      decompressParts(rawParts, compressionFormat),
+      TAR_HEAD_BYTES,
+    );
     if (decompressedStream.head.toString('latin1', TAR_MAGIC_AT, TAR_HEAD_BYTES).startsWith('ustar')) {
       const { findDatabaseInTar: findInTar } = await import('./find-database-in-tar.ts');
-      const { name, parts, ...entry } = await findInTar(decompressedStream.parts, otherFiles);
+      const { name, parts, ...entryMetadata } = await findInTar(decompressedStream.parts, otherFiles);
       return {
         ...sharedFields,
-        ...entry,
+        ...entryMetadata,
         packing: 'tar',
         entry: name,
         parts: () => withImportErrors(file, parts()),
@@ -94,9 +97,9 @@ export async function openPackedFile(
     }
     return {
       ...sharedFields,
-      packing,
-      kept: packing === 'gzip' ? readGzipTime(head) : undefined,
-      size: packing === 'none' ? regularFile?.size : undefined,
+      packing: compressionFormat,
+      kept: compressionFormat === 'gzip' ? readGzipTime(head) : undefined,
+      size: compressionFormat === 'none' ? regularFile?.size : undefined,
       parts: () => withImportErrors(file, decompressedStream.parts),
     };
   } catch (error) {
@@ -112,7 +115,7 @@ interface Source {
   readonly close: () => Promise<void>;
 }
 
-async function openFile(file: string): Promise<Source> {
+async function openFileOrPipeSource(file: string): Promise<Source> {
   const handle = await open(file, 'r').catch((cause: unknown) => {
     throw badFileError(`${file} cannot be opened`, cause);
   });
@@ -137,24 +140,24 @@ function createSourceFromStream(input: Readable): Source {
 
 /** Some text files start like a zlib stream, so zlib is assumed only if decompression can begin. */
 async function detectCompressionFormat(head: Buffer): Promise<Exclude<Packing, 'tar'>> {
-  const packing = detectCompressionByMagic(head);
-  if (packing !== 'zlib') return packing;
+  const compressionFormat = detectCompressionByMagic(head);
+  if (compressionFormat !== 'zlib') return compressionFormat;
   try {
     await readFirstBytesAndClose(
-      decompressParts(createSourceFromStream(Readable.from([head])).parts, packing),
+      decompressParts(createSourceFromStream(Readable.from([head])).parts, compressionFormat),
       1,
     );
-    return packing;
+    return compressionFormat;
   } catch (error) {
     if (!(error instanceof PackedError)) throw error;
-    return error.isCutOff ? packing : 'none';
+    return error.isCutOff ? compressionFormat : 'none';
   }
 }
 
 /** RFC 1952 stores the Unix time at offset 4, or 0 if there is none. */
 function readGzipTime(head: Buffer): Date | undefined {
-  const seconds = head.length < 8 ? 0 : head.readUInt32LE(4);
-  return seconds === 0 ? undefined : new Date(seconds * 1000);
+  const mtimeUnixSeconds = head.length < 8 ? 0 : head.readUInt32LE(4);
+  return mtimeUnixSeconds === 0 ? undefined : new Date(mtimeUnixSeconds * 1000);
 }
 
 function zipFromPipeError(file: string): SnapshotOperationError {
@@ -225,12 +228,16 @@ export function notADatabaseError(file: string, head: Uint8Array, reason: string
       },
     );
   }
-  const [, formatName, unpackCommand] =
+  const [, formatDescription, unpackCommand] =
     OTHER_FORMATS.find(([signature]) => headHex.startsWith(signature)) ?? [];
-  if (formatName === undefined) return badFileError(`${file} is not an etcd database: ${reason}`);
-  return new SnapshotOperationError('import.bad-file', `${file} is ${formatName}, which import cannot read`, {
-    advice: `Pipe it in: ${unpackCommand!} | etcd-kloset import - --time TIME`,
-  });
+  if (formatDescription === undefined) return badFileError(`${file} is not an etcd database: ${reason}`);
+  return new SnapshotOperationError(
+    'import.bad-file',
+    `${file} is ${formatDescription}, which import cannot read`,
+    {
+      advice: `Pipe it in: ${unpackCommand!} | etcd-kloset import - --time TIME`,
+    },
+  );
 }
 
 export function truncatedFileError(file: string, reason: string, cause?: unknown): SnapshotOperationError {

@@ -18,26 +18,26 @@ export async function writeTar(
   addFiles: (add: (file: TarFile) => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const archive = pack();
-  const pendingWrite = (async () => {
+  const archiveWritePromise = (async () => {
     for await (const part of archive) await write(part as Uint8Array);
   })();
   // Avoid an unhandled rejection. A write error is thrown later, by `add` or by the final await.
-  pendingWrite.catch(() => undefined);
-  async function add({ bytes, ...header }: TarFile): Promise<void> {
+  archiveWritePromise.catch(() => undefined);
+  async function addFile({ bytes, ...header }: TarFile): Promise<void> {
     const failure = await new Promise((resolve) => {
       if (archive.destroying) resolve(new Error('The archive is closed.'));
       else archive.entry(header, bytes, resolve);
     });
     if (!(failure instanceof Error)) return;
-    await pendingWrite;
+    await archiveWritePromise;
     throw failure;
   }
   try {
-    await addFiles(add);
+    await addFiles(addFile);
   } catch (error) {
     archive.destroy();
     throw error;
   }
   archive.finalize();
-  await pendingWrite;
+  await archiveWritePromise;
 }

@@ -64,13 +64,13 @@ async function findKubeadmPaths(host: HostFiles, malformedFileErrors: HostError[
   const manifestsFolder =
     (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
   const manifestErrors: HostError[] = [];
-  const apiServer = await findApiServerPod(
+  const apiServerPod = await findApiServerPod(
     host,
     await readManifestFolder(host, manifestsFolder, manifestErrors),
     manifestErrors,
   );
   // If no API server was found, report the malformed manifests, because one of them may be the API server's.
-  if (apiServer === undefined) manifestErrors.forEach(recordMalformedFile);
+  if (apiServerPod === undefined) manifestErrors.forEach(recordMalformedFile);
   return {
     identifyingPaths: [`${KUBERNETES}/pki`],
     expectedPaths: [
@@ -91,7 +91,7 @@ async function findKubeadmPaths(host: HostFiles, malformedFileErrors: HostError[
         .map((name) => `${KUBERNETES}/${name}`),
       ...['instance-config.yaml', 'pki/kubelet.crt', 'pki/kubelet.key'].map((name) => `${KUBELET}/${name}`),
     ],
-    apiServerFiles: (apiServer?.reads ?? []).map(toAttachmentName),
+    apiServerFiles: (apiServerPod?.reads ?? []).map(toAttachmentName),
   };
 }
 
@@ -100,16 +100,16 @@ async function findRancherPaths(
   host: HostFiles,
   malformedFileErrors: HostError[],
 ): Promise<PresetPaths> {
-  const { folder, config, apiServerReads } = await readK3sOrRke2Settings(
-    host,
-    distribution,
-    malformedFileErrors,
-  );
-  const { optionalPaths, ...paths } = listRancherPaths(distribution, toAttachmentName(folder));
+  const {
+    folder: dataDir,
+    config: configPath,
+    apiServerReads: apiServerFilePaths,
+  } = await readK3sOrRke2Settings(host, distribution, malformedFileErrors);
+  const { optionalPaths, ...nonOptionalPaths } = listRancherPaths(distribution, toAttachmentName(dataDir));
   return {
-    ...paths,
-    optionalPaths: [...optionalPaths, toAttachmentName(config), `${toAttachmentName(config)}.d`],
-    apiServerFiles: apiServerReads.map(toAttachmentName),
+    ...nonOptionalPaths,
+    optionalPaths: [...optionalPaths, toAttachmentName(configPath), `${toAttachmentName(configPath)}.d`],
+    apiServerFiles: apiServerFilePaths.map(toAttachmentName),
   };
 }
 
@@ -130,7 +130,7 @@ function listRancherPaths(
       // The cluster uses this password to recognise a node that rejoins under the same name.
       'etc/rancher/node/password',
       // The installer and administrators put server options here, such as the data directory.
-      ...['', '.d', '.env'].map((end) => `etc/systemd/system/${systemdUnit}${end}`),
+      ...['', '.d', '.env'].map((suffix) => `etc/systemd/system/${systemdUnit}${suffix}`),
       `etc/default/${path.basename(systemdUnit, '.service')}`,
     ],
   };
@@ -146,14 +146,14 @@ function toAttachmentName(file: string): string {
  * archives.
  */
 async function findOpenShiftPaths(host: HostFiles): Promise<PresetPaths> {
-  const folder = `${KUBERNETES}/static-pod-resources`;
-  const names = await listHostFolder(host, folder);
+  const podResourcesFolder = `${KUBERNETES}/static-pod-resources`;
+  const subfolderNames = await listHostFolder(host, podResourcesFolder);
   const findNewestRevisionFolder = (pod: string): string => {
-    const revisions = names
+    const staticPodRevisions = subfolderNames
       .map((name) => new RegExp(`^${pod}-(\\d+)$`).exec(name)?.[1])
       .filter((revision) => revision !== undefined)
       .map(Number);
-    return `${folder}/${pod}-${revisions.length === 0 ? 'N' : Math.max(...revisions)}`;
+    return `${podResourcesFolder}/${pod}-${staticPodRevisions.length === 0 ? 'N' : Math.max(...staticPodRevisions)}`;
   };
   return {
     identifyingPaths: [findNewestRevisionFolder('kube-apiserver-pod')],

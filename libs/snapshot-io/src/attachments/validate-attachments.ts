@@ -27,8 +27,8 @@ const MAX_FILES_SHOWN = 3;
 export function requireWithinSizeLimit(
   files: readonly { readonly name: string; readonly size: number }[],
 ): void {
-  const bytes = files.reduce((sum, { size }) => sum + size, 0);
-  if (bytes <= MAX_ATTACHED_BYTES) return;
+  const totalBytes = files.reduce((sum, { size }) => sum + size, 0);
+  if (totalBytes <= MAX_ATTACHED_BYTES) return;
   const largestFiles = [...files].sort((a, b) => b.size - a.size).slice(0, MAX_FILES_SHOWN);
   throw badAttachmentError(
     `the attachments exceed the limit of ${MAX_ATTACHED_BYTES} bytes per snapshot; the largest: ` +

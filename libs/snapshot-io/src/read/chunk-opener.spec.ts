@@ -8,7 +8,7 @@ import {
   createMasterBundle,
   createOwnerRing,
   encryptChunk,
-  withDigest,
+  joinPartsAndComputeDigest,
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { WorkerThreads } from '../threads/worker-threads.ts';
@@ -75,7 +75,9 @@ const ring = createOwnerRing(createMasterBundle());
 const key = { store: ring.store, cluster: ring.getClusterId('prod'), epoch: 1 };
 
 function sampleJob(index: Uint8Array, values: Uint8Array): OpenJob {
-  const { digest, parts } = withDigest(encryptChunk(ring.dataPublicKey(1), key, 'rows', { index, values }));
+  const { digest, parts } = joinPartsAndComputeDigest(
+    encryptChunk(ring.dataPublicKey(1), key, 'rows', { index, values }),
+  );
   const { store, cluster } = key;
   const privateKeys = [[1, ring.dataPrivateKey(1)]] as const;
   return { kind: 'open', bytes: Buffer.concat(parts), digest, name: 'a/chunk', store, cluster, privateKeys };

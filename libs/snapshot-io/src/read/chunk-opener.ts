@@ -30,27 +30,40 @@ export function createChunkOpener(
  * record says.
  */
 export function createChunkReader<Done>(
-  { cluster, map }: Pick<OpenedSnapshot, 'cluster' | 'map'>,
+  { cluster, map: snapshotMap }: Pick<OpenedSnapshot, 'cluster' | 'map'>,
   processChunk: (chunk: OpenJob) => Promise<Done>,
 ): (digest: string) => Promise<Done> {
   const { ring, id } = cluster;
-  const privateKeys = ring.epochs.map(({ epoch }) => [epoch, ring.dataPrivateKey(epoch)] as const);
+  const epochPrivateKeyPairs = ring.epochs.map(({ epoch }) => [epoch, ring.dataPrivateKey(epoch)] as const);
   // The snapshot's map does not list the chunks of attachments, so their size limit is `MAX_ATTACHMENT_CHUNK_BYTES`.
-  const sizes = new Map([
-    ...map.rowChunks.map(({ digest, objectSize }) => [digest, objectSize] as const),
-    ...map.bucketChunks.map(({ digest, size }) => [digest, size] as const),
+  const objectSizeByDigest = new Map([
+    ...snapshotMap.rowChunks.map(({ digest, objectSize }) => [digest, objectSize] as const),
+    ...snapshotMap.bucketChunks.map(({ digest, size }) => [digest, size] as const),
   ]);
   return async (digest) => {
     const name = chunkName(id, digest);
-    return readObject(cluster.store, name, sizes.get(digest) ?? MAX_ATTACHMENT_CHUNK_BYTES, async (bytes) => {
-      const tooLargeError = findChunkTooLargeError(bytes, name);
-      if (tooLargeError !== undefined) {
-        // A corrupt header may declare any size, so report corruption first.
-        requireMatchingDigest(bytes, digest, name);
-        throw tooLargeError;
-      }
-      return processChunk({ kind: 'open', bytes, digest, name, store: ring.store, cluster: id, privateKeys });
-    });
+    return readObject(
+      cluster.store,
+      name,
+      objectSizeByDigest.get(digest) ?? MAX_ATTACHMENT_CHUNK_BYTES,
+      async (bytes) => {
+        const tooLargeError = findChunkTooLargeError(bytes, name);
+        if (tooLargeError !== undefined) {
+          // A corrupt header may declare any size, so report corruption first.
+          requireMatchingDigest(bytes, digest, name);
+          throw tooLargeError;
+        }
+        return processChunk({
+          kind: 'open',
+          bytes,
+          digest,
+          name,
+          store: ring.store,
+          cluster: id,
+          privateKeys: epochPrivateKeyPairs,
+        });
+      },
+    );
   };
 }
 
@@ -68,8 +81,8 @@ export const mainThreadWork: ChunkWork = {
   openChunk: async (job: OpenJob): Promise<OpenedChunk> => {
     const actualDigest = await subtle.digest('SHA-256', job.bytes);
     const chunk = verifyAndOpenChunk(job, Buffer.from(actualDigest).toString('hex'));
-    const { index, values } = await chunk.decryptSections();
-    return { kind: chunk.kind, index: toTransferable(index), values: toTransferable(values) };
+    const { index: indexSection, values: valuesSection } = await chunk.decryptSections();
+    return { kind: chunk.kind, index: toTransferable(indexSection), values: toTransferable(valuesSection) };
   },
 
   startDigest(): DigestedStream {
@@ -119,12 +132,12 @@ export class RowChunks<Opened, Decoded> {
   readonly #release: (chunk: Opened) => void;
   readonly #bytesOf: (chunk: RowChunk) => number;
   /** Chunk indexes, sorted by first revision. */
-  readonly #order: readonly number[];
-  readonly #opening = new Map<number, Promise<Opened>>();
+  readonly #prefetchOrder: readonly number[];
+  readonly #prefetchesByChunk = new Map<number, Promise<Opened>>();
   readonly #openedChunks = new Map<number, Opened>();
   readonly #decoded = new Map<number, Decoded>();
   readonly #rowsLeft: Uint32Array;
-  #next = 0;
+  #nextPrefetchPosition = 0;
 
   /**
    * @param release called for each chunk that this object opened, after its last live row
@@ -144,62 +157,64 @@ export class RowChunks<Opened, Decoded> {
     this.#openChunk = openChunk;
     this.#decode = decode;
     this.#release = release;
-    this.#order = chunks
+    this.#prefetchOrder = chunks
       .map((_, i) => i)
       .sort(
         (a, b) => chunks[a]!.firstMain - chunks[b]!.firstMain || chunks[a]!.firstSub - chunks[b]!.firstSub,
       );
-    this.#rowsLeft = Uint32Array.from(chunks, ({ live, rows }) =>
-      live === undefined ? rows : countSetBits(live),
+    this.#rowsLeft = Uint32Array.from(chunks, ({ live: liveRowBitmap, rows: rowCount }) =>
+      liveRowBitmap === undefined ? rowCount : countSetBits(liveRowBitmap),
     );
-    for (const [chunk, { digest }] of chunks.entries())
-      if (decodedChunks?.has(digest) === true) this.#decoded.set(chunk, decodedChunks.get(digest)!);
+    for (const [chunkIndex, { digest }] of chunks.entries())
+      if (decodedChunks?.has(digest) === true) this.#decoded.set(chunkIndex, decodedChunks.get(digest)!);
     this.#prefetchChunks();
   }
 
   /** The chunk, if it was decoded already. */
-  getIfDecoded(chunk: number): Decoded | undefined {
-    return this.#decoded.get(chunk);
+  getIfDecoded(chunkIndex: number): Decoded | undefined {
+    return this.#decoded.get(chunkIndex);
   }
 
-  async load(chunk: number): Promise<Decoded> {
-    const chunkPromise = this.#opening.get(chunk) ?? this.#openChunk(this.#chunks[chunk]!.digest);
+  async load(chunkIndex: number): Promise<Decoded> {
+    const chunkPromise =
+      this.#prefetchesByChunk.get(chunkIndex) ?? this.#openChunk(this.#chunks[chunkIndex]!.digest);
     const openedChunk = await chunkPromise;
     const decodedChunk = this.#decode(openedChunk);
-    this.#opening.delete(chunk);
-    this.#openedChunks.set(chunk, openedChunk);
-    this.#decoded.set(chunk, decodedChunk);
+    this.#prefetchesByChunk.delete(chunkIndex);
+    this.#openedChunks.set(chunkIndex, openedChunk);
+    this.#decoded.set(chunkIndex, decodedChunk);
     this.#prefetchChunks();
     return decodedChunk;
   }
 
   /** The caller must call this once for each row that it has consumed. */
-  markRowConsumed(chunk: number): void {
-    if (--this.#rowsLeft[chunk]! > 0 || !this.#openedChunks.has(chunk)) return;
-    this.#decoded.delete(chunk);
-    this.#release(this.#openedChunks.get(chunk)!);
-    this.#openedChunks.delete(chunk);
+  markRowConsumed(chunkIndex: number): void {
+    if (--this.#rowsLeft[chunkIndex]! > 0 || !this.#openedChunks.has(chunkIndex)) return;
+    this.#decoded.delete(chunkIndex);
+    this.#release(this.#openedChunks.get(chunkIndex)!);
+    this.#openedChunks.delete(chunkIndex);
   }
 
   #isReadAheadFull(): boolean {
-    const { size: prefetchedCount } = this.#opening;
-    const bytes = [...this.#opening.keys()].reduce(
-      (sum, chunk) => sum + this.#bytesOf(this.#chunks[chunk]!),
+    const { size: prefetchedCount } = this.#prefetchesByChunk;
+    const prefetchedBytes = [...this.#prefetchesByChunk.keys()].reduce(
+      (sum, chunkIndex) => sum + this.#bytesOf(this.#chunks[chunkIndex]!),
       0,
     );
     return (
-      prefetchedCount >= READ_AHEAD.most || (prefetchedCount >= READ_AHEAD.least && bytes >= READ_AHEAD.bytes)
+      prefetchedCount >= READ_AHEAD.most ||
+      (prefetchedCount >= READ_AHEAD.least && prefetchedBytes >= READ_AHEAD.bytes)
     );
   }
 
   #prefetchChunks(): void {
-    while (this.#next < this.#order.length && !this.#isReadAheadFull()) {
-      const chunk = this.#order[this.#next++]!;
-      if (this.#decoded.has(chunk) || this.#rowsLeft[chunk] === 0) continue;
-      const chunkPromise = this.#openChunk(this.#chunks[chunk]!.digest);
+    while (this.#nextPrefetchPosition < this.#prefetchOrder.length && !this.#isReadAheadFull()) {
+      const chunkIndex = this.#prefetchOrder[this.#nextPrefetchPosition++]!;
+      if (this.#decoded.has(chunkIndex) || this.#rowsLeft[chunkIndex] === 0) continue;
+      const chunkPromise = this.#openChunk(this.#chunks[chunkIndex]!.digest);
       // A failure is thrown later, when the chunk's first row is needed.
       chunkPromise.catch(() => undefined);
-      this.#opening.set(chunk, chunkPromise);
+      this.#prefetchesByChunk.set(chunkIndex, chunkPromise);
     }
   }
 }

@@ -25,24 +25,25 @@ export async function forEachKeyRow(
   signal?: AbortSignal,
 ): Promise<void> {
   const chunksByDigest = new Map(rowChunks.map((chunk) => [chunk.digest, chunk]));
-  const chunks = new RowChunks(
+  const chunkLoader = new RowChunks(
     rowChunks,
     (digest) => readChunkIndexSection(cluster, chunksByDigest.get(digest)!, signal),
-    (index) => decodeRowsPayload(index, undefined),
+    (indexSection) => decodeRowsPayload(indexSection, undefined),
     undefined,
     decodedChunks,
     ({ rows }) => rows * KEY_BYTES_PER_ROW,
   );
   const yieldIfDue = createEventLoopYielder(signal);
-  for await (const block of iterateLiveRows(rowChunks, loadTable)) {
+  for await (const liveRowBatch of iterateLiveRows(rowChunks, loadTable)) {
     await yieldIfDue();
-    for (let i = 0; i < block.count; i++) {
-      const chunk = block.chunk[i]!;
-      const row = block.index[i]!;
-      const rows = chunks.getIfDecoded(chunk) ?? (await chunks.load(chunk));
-      if (row >= rows.count) throw rowMismatchError(rowChunks[chunk]!.digest, row);
-      visit(rows, row, chunk, block, i);
-      chunks.markRowConsumed(chunk);
+    for (let i = 0; i < liveRowBatch.count; i++) {
+      const chunkIndex = liveRowBatch.chunk[i]!;
+      const rowIndexInChunk = liveRowBatch.index[i]!;
+      const decodedChunk = chunkLoader.getIfDecoded(chunkIndex) ?? (await chunkLoader.load(chunkIndex));
+      if (rowIndexInChunk >= decodedChunk.count)
+        throw rowMismatchError(rowChunks[chunkIndex]!.digest, rowIndexInChunk);
+      visit(decodedChunk, rowIndexInChunk, chunkIndex, liveRowBatch, i);
+      chunkLoader.markRowConsumed(chunkIndex);
     }
   }
 }

@@ -62,9 +62,9 @@ export class KubernetesRows {
   /** Indexed by the number that `classify` returns. */
   readonly classes: RowClass[] = [{ prefix: undefined, knownPrefixes: Infinity }];
   readonly #fields = createEmptyFields();
-  readonly #encryptions = new Map<string, number>();
+  readonly #classNumberByEncryption = new Map<string, number>();
   #prefixes: readonly Prefix[] = [];
-  #undecided = FOREIGN;
+  #undecidedClassNumber = FOREIGN;
 
   constructor() {
     for (const prefix of KNOWN_PREFIXES) this.#registerPrefix(prefix);
@@ -74,19 +74,21 @@ export class KubernetesRows {
   classify(bytes: Uint8Array, keyStart: number, keyEnd: number, valueStart: number, end: number): number {
     // An API server's prefix always starts with a slash, even if its --etcd-prefix option does not.
     if (bytes[keyStart] !== SLASH || keyStart === keyEnd) return FOREIGN;
-    const fields = this.#fields;
+    const keyValueFields = this.#fields;
     const knownPrefix = this.#matchPrefix(bytes, keyStart, keyEnd);
-    if (knownPrefix === undefined && !mayBeKubernetesValue(bytes, keyEnd, end)) return this.#undecided;
-    if (!parseCanonicalKeyValue(bytes, valueStart, end, fields))
-      return knownPrefix?.plainClass ?? this.#undecided;
+    if (knownPrefix === undefined && !mayBeKubernetesValue(bytes, keyEnd, end))
+      return this.#undecidedClassNumber;
+    if (!parseCanonicalKeyValue(bytes, valueStart, end, keyValueFields))
+      return knownPrefix?.plainClass ?? this.#undecidedClassNumber;
     const matchedPrefix =
-      knownPrefix ?? this.#discoverPrefix(bytes, { start: keyStart, end: keyEnd }, fields);
-    if (matchedPrefix === undefined) return this.#undecided;
-    if (!isEncrypted(bytes, fields.valueStart, fields.valueEnd)) return matchedPrefix.plainClass;
-    const path = { start: keyStart + matchedPrefix.bytes.length, end: keyEnd };
+      knownPrefix ?? this.#discoverPrefix(bytes, { start: keyStart, end: keyEnd }, keyValueFields);
+    if (matchedPrefix === undefined) return this.#undecidedClassNumber;
+    if (!isEncrypted(bytes, keyValueFields.valueStart, keyValueFields.valueEnd))
+      return matchedPrefix.plainClass;
+    const keyPathSpan = { start: keyStart + matchedPrefix.bytes.length, end: keyEnd };
     return this.#findOrAddEncryptedRowClass(
       matchedPrefix.text,
-      parseEncryptionPrefix(bytes, path, getValueSpan(fields)),
+      parseEncryptionPrefix(bytes, keyPathSpan, getValueSpan(keyValueFields)),
     );
   }
 
@@ -107,29 +109,33 @@ export class KubernetesRows {
 
   #discoverPrefix(bytes: Uint8Array, key: Span, fields: KeyValueFields): Prefix | undefined {
     if (this.#prefixes.length >= MAX_PREFIXES) return undefined;
-    const text = inferApiServerPrefix(bytes, key, getValueSpan(fields));
-    return text === undefined ? undefined : this.#registerPrefix(text);
+    const inferredPrefix = inferApiServerPrefix(bytes, key, getValueSpan(fields));
+    return inferredPrefix === undefined ? undefined : this.#registerPrefix(inferredPrefix);
   }
 
   #registerPrefix(text: string): Prefix {
-    const plainClass = this.classes.push({ prefix: text, encryption: undefined }) - 1;
-    const prefix = { text, bytes: Buffer.from(text, 'latin1'), plainClass };
+    const unencryptedClassNumber = this.classes.push({ prefix: text, encryption: undefined }) - 1;
+    const prefix = { text, bytes: Buffer.from(text, 'latin1'), plainClass: unencryptedClassNumber };
     // Keep the prefix "/" last, so that it does not capture the rows of more specific prefixes.
     this.#prefixes =
       this.#prefixes.at(-1)?.text === '/'
         ? this.#prefixes.toSpliced(-1, 0, prefix)
         : [...this.#prefixes, prefix];
-    this.#undecided = this.classes.push({ prefix: undefined, knownPrefixes: this.#prefixes.length }) - 1;
+    this.#undecidedClassNumber =
+      this.classes.push({ prefix: undefined, knownPrefixes: this.#prefixes.length }) - 1;
     return prefix;
   }
 
   #findOrAddEncryptedRowClass(prefix: string, encryptedValues: EncryptedValues): number {
-    const knownClass = this.#encryptions.get(buildEncryptionClassKey(prefix, encryptedValues));
-    if (knownClass !== undefined) return knownClass;
-    const encryption = this.#encryptions.size < MAX_ENCRYPTIONS ? encryptedValues : OTHER_CLASS;
+    const existingClassNumber = this.#classNumberByEncryption.get(
+      buildEncryptionClassKey(prefix, encryptedValues),
+    );
+    if (existingClassNumber !== undefined) return existingClassNumber;
+    const encryption = this.#classNumberByEncryption.size < MAX_ENCRYPTIONS ? encryptedValues : OTHER_CLASS;
     const classKey = buildEncryptionClassKey(prefix, encryption);
-    const classNumber = this.#encryptions.get(classKey) ?? this.classes.push({ prefix, encryption }) - 1;
-    this.#encryptions.set(classKey, classNumber);
+    const classNumber =
+      this.#classNumberByEncryption.get(classKey) ?? this.classes.push({ prefix, encryption }) - 1;
+    this.#classNumberByEncryption.set(classKey, classNumber);
     return classNumber;
   }
 }
@@ -138,8 +144,11 @@ function getValueSpan({ valueStart, valueEnd }: KeyValueFields): Span {
   return { start: valueStart, end: valueEnd };
 }
 
-function buildEncryptionClassKey(prefix: string, { provider, key, resource }: EncryptedValues): string {
-  return JSON.stringify([prefix, provider, key, resource]);
+function buildEncryptionClassKey(
+  prefix: string,
+  { provider, key: encryptionKeyName, resource }: EncryptedValues,
+): string {
+  return JSON.stringify([prefix, provider, encryptionKeyName, resource]);
 }
 
 const ENCRYPTED = Buffer.from('k8s:enc:');
@@ -176,17 +185,17 @@ const ENCRYPTED_WHOLE = /^k8s:enc:[\w.-]+:v\d+:[\w./-]+:/;
  * @returns the prefix with a slash at both ends
  */
 export function inferApiServerPrefix(bytes: Uint8Array, key: Span, value: Span): string | undefined {
-  const keyPaths = findExpectedKeyPaths(bytes, value);
-  if (keyPaths === undefined) return undefined;
-  const parts = toLatin1(bytes, key.start, key.end).split('/');
-  const maxResourceIndex = parts.length - 1 - keyPaths.partsBelow;
+  const expectedKeyPaths = findExpectedKeyPaths(bytes, value);
+  if (expectedKeyPaths === undefined) return undefined;
+  const keySegments = toLatin1(bytes, key.start, key.end).split('/');
+  const maxResourceIndex = keySegments.length - 1 - expectedKeyPaths.partsBelow;
   const isKnownResourceSegment = (part: string, i: number): boolean =>
-    i <= maxResourceIndex && keyPaths.names.includes(part);
+    i <= maxResourceIndex && expectedKeyPaths.names.includes(part);
   // Prefer to treat the first component as the prefix, even if it is named like a resource. Otherwise the
   // prefix is "/".
-  const resourceIndex = parts.findIndex((part, i) => i >= 2 && isKnownResourceSegment(part, i));
-  if (resourceIndex < 0) return isKnownResourceSegment(parts[1] ?? '', 1) ? '/' : undefined;
-  const prefix = `${parts.slice(0, resourceIndex).join('/')}/`;
+  const resourceIndex = keySegments.findIndex((part, i) => i >= 2 && isKnownResourceSegment(part, i));
+  if (resourceIndex < 0) return isKnownResourceSegment(keySegments[1] ?? '', 1) ? '/' : undefined;
+  const prefix = `${keySegments.slice(0, resourceIndex).join('/')}/`;
   return prefix.length > MAX_PREFIX_BYTES ? undefined : prefix;
 }
 
@@ -267,10 +276,14 @@ export function isEncrypted(bytes: Uint8Array, start: number, end: number): bool
  * @param path the key below the prefix of the API server
  */
 export function parseEncryptionPrefix(bytes: Uint8Array, path: Span, value: Span): EncryptedValues {
-  const prefix = toLatin1(bytes, value.start, Math.min(value.end, value.start + MAX_ENCRYPTION_PREFIX_BYTES));
+  const valueHead = toLatin1(
+    bytes,
+    value.start,
+    Math.min(value.end, value.start + MAX_ENCRYPTION_PREFIX_BYTES),
+  );
   // If the prefix is malformed, report `unknown`. No part of a value may enter the record, which can be read without
   // the owner key.
-  const [, provider = UNKNOWN, keyName = UNKNOWN] = WHOLE_PREFIX.exec(prefix) ?? [];
+  const [, provider = UNKNOWN, keyName = UNKNOWN] = WHOLE_PREFIX.exec(valueHead) ?? [];
   const resource = toLatin1(bytes, path.start, path.end).split('/', 1)[0] ?? '';
   return { provider, key: keyName, resource };
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { BoltError } from '@etcd-kloset/bbolt';
 import { expectMatchesPlainWalk, generateWrites } from '../testing/scan-assertions.ts';
-import { buildEtcdFile, walkBuckets } from '../testing/etcd-file.ts';
+import { buildEtcdFile, readAllBucketsAndRows } from '../testing/etcd-file.ts';
 import { ID_KEY, scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { StreamScan } from './stream-scan.ts';
 
@@ -106,7 +106,7 @@ describe('scanning a corrupt file', () => {
     ])('still refuses to decode it: %s for %s', (code, _, change) => {
       const damaged = Buffer.from(ordered);
       change(damaged);
-      expect(() => walkBuckets(damaged)).toThrow(expect.objectContaining({ code }) as Error);
+      expect(() => readAllBucketsAndRows(damaged)).toThrow(expect.objectContaining({ code }) as Error);
       const reason = expect.stringContaining(code) as string;
       expect(scanInSlices(scratch, damaged).analysis).toMatchObject({ decoded: false, reason });
     });
@@ -121,7 +121,7 @@ describe('scanning a corrupt file', () => {
       damaged.fill(0, page * 4096, (page + 1) * 4096);
       let walks = true;
       try {
-        walkBuckets(damaged);
+        readAllBucketsAndRows(damaged);
       } catch (error) {
         if (!(error instanceof BoltError)) throw error;
         walks = false;

@@ -1,4 +1,10 @@
-import { type ByteSource, LeafPage, META_AREA_BYTES, readMeta, readPageHeader } from '@etcd-kloset/bbolt';
+import {
+  type ByteSource,
+  LeafPage,
+  META_AREA_BYTES,
+  readNewestValidMeta,
+  readPageHeader,
+} from '@etcd-kloset/bbolt';
 import {
   CRC,
   crc32c,
@@ -58,9 +64,9 @@ export class PageScanner {
    * Indexed by page id: the first row in the log plus one (0 if not recorded), the row count and the overflow
    * count.
    */
-  #firstRow = new Uint32Array(1 << 16);
-  #rows = new Uint32Array(1 << 16);
-  #overflow = new Uint32Array(1 << 16);
+  #firstRowPlusOneByPage = new Uint32Array(1 << 16);
+  #rowCountByPage = new Uint32Array(1 << 16);
+  #overflowCountByPage = new Uint32Array(1 << 16);
   /** A leaf whose overflow pages have not all arrived. */
   #incompleteLeaf:
     { id: number; pagesLeft: number; overflow: number; start: number; parts: Buffer[] } | undefined;
@@ -113,14 +119,18 @@ export class PageScanner {
 
   /** Returns the record of a leaf, or undefined if the page was not recorded as a leaf of etcd rows. */
   findRecordedLeaf(id: number): ScannedLeaf | undefined {
-    const firstRow = this.#firstRow[id];
-    if (firstRow === undefined || firstRow === 0) return undefined;
-    return { firstRow: firstRow - 1, rows: this.#rows[id]!, overflow: this.#overflow[id]! };
+    const firstRowPlusOne = this.#firstRowPlusOneByPage[id];
+    if (firstRowPlusOne === undefined || firstRowPlusOne === 0) return undefined;
+    return {
+      firstRow: firstRowPlusOne - 1,
+      rows: this.#rowCountByPage[id]!,
+      overflow: this.#overflowCountByPage[id]!,
+    };
   }
 
   #detectPageSize(bytes: Uint8Array): void {
     try {
-      this.#pageSize = readMeta(bytes.subarray(0, META_AREA_BYTES)).pageSize;
+      this.#pageSize = readNewestValidMeta(bytes.subarray(0, META_AREA_BYTES)).pageSize;
     } catch {
       // Do not report the invalid meta pages here, because the tree walk reads them too and reports the error.
       this.#hasInvalidMeta = true;
@@ -128,14 +138,14 @@ export class PageScanner {
   }
 
   #finishMultiPageLeaf(bytes: Uint8Array, from: number, to: number): void {
-    const { id, overflow, start, parts } = this.#incompleteLeaf!;
+    const { id, overflow: overflowPageCount, start: leafFileOffset, parts } = this.#incompleteLeaf!;
     this.#incompleteLeaf = undefined;
     const page =
       parts.length === 0 ? bytes.subarray(from, to) : Buffer.concat([...parts, bytes.subarray(0, to)]);
-    this.#recordLeafRowsOrChecksum(page, id, overflow, start);
+    this.#recordLeafRowsOrChecksum(page, id, overflowPageCount, leafFileOffset);
   }
 
-  #recordLeafRowsOrChecksum(page: Uint8Array, id: number, overflow: number, position: number): void {
+  #recordLeafRowsOrChecksum(page: Uint8Array, id: number, overflowPageCount: number, position: number): void {
     const leaf = tryParseLeaf(page, id);
     if (leaf === undefined || !this.#digester.hasOnlyValidKeyRows(leaf)) {
       this.sums.recordPageChecksums(page, position);
@@ -143,23 +153,23 @@ export class PageScanner {
     }
     const firstRow = this.#log.count;
     this.#digester.appendLeafRowsToLog(leaf, position, this.#log);
-    this.#recordLeaf(id, firstRow, leaf.count, overflow);
+    this.#recordLeafRowRange(id, firstRow, leaf.count, overflowPageCount);
   }
 
-  #recordLeaf(id: number, firstRow: number, rows: number, overflow: number): void {
-    if (id >= this.#firstRow.length) {
+  #recordLeafRowRange(id: number, firstRow: number, rowCount: number, overflowPageCount: number): void {
+    if (id >= this.#firstRowPlusOneByPage.length) {
       const growArray = (oldArray: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> => {
         const grownArray = new Uint32Array(Math.max(id + 1, oldArray.length * 2));
         grownArray.set(oldArray);
         return grownArray;
       };
-      this.#firstRow = growArray(this.#firstRow);
-      this.#rows = growArray(this.#rows);
-      this.#overflow = growArray(this.#overflow);
+      this.#firstRowPlusOneByPage = growArray(this.#firstRowPlusOneByPage);
+      this.#rowCountByPage = growArray(this.#rowCountByPage);
+      this.#overflowCountByPage = growArray(this.#overflowCountByPage);
     }
-    this.#firstRow[id] = firstRow + 1;
-    this.#rows[id] = rows;
-    this.#overflow[id] = overflow;
+    this.#firstRowPlusOneByPage[id] = firstRow + 1;
+    this.#rowCountByPage[id] = rowCount;
+    this.#overflowCountByPage[id] = overflowPageCount;
   }
 }
 
@@ -197,12 +207,15 @@ export class RowDigester {
   hasOnlyValidKeyRows(leaf: LeafPage): boolean {
     const { bytes, count } = leaf;
     for (let i = 0; i < count; i++) {
-      const start = leaf.keyStart(i);
+      const rowStart = leaf.keyStart(i);
       const valueStart = leaf.keyEnd(i);
-      if (!isRevisionKey(bytes, start, valueStart) || leaf.isBucket(i)) return false;
+      if (!isRevisionKey(bytes, rowStart, valueStart) || leaf.isBucket(i)) return false;
       // The main revision must be below 2^53 and the sub revision below 2^32.
-      if (bytes[start] !== 0 || bytes[start + 1]! > 0x1f) return false;
-      if ((bytes[start + 9]! | bytes[start + 10]! | bytes[start + 11]! | bytes[start + 12]!) !== 0)
+      if (bytes[rowStart] !== 0 || bytes[rowStart + 1]! > 0x1f) return false;
+      if (
+        (bytes[rowStart + 9]! | bytes[rowStart + 10]! | bytes[rowStart + 11]! | bytes[rowStart + 12]!) !==
+        0
+      )
         return false;
       if (!findUserKey(bytes, valueStart, leaf.valueEnd(i), this.#keyBounds)) return false;
     }
@@ -217,25 +230,25 @@ export class RowDigester {
     const { bytes, count } = leaf;
     const keyHasher = this.#keyHasher;
     for (let i = 0; i < count; i++) {
-      const start = leaf.keyStart(i);
+      const rowStart = leaf.keyStart(i);
       const valueStart = leaf.keyEnd(i);
-      const end = leaf.valueEnd(i);
-      findUserKey(bytes, valueStart, end, this.#keyBounds);
+      const rowEnd = leaf.valueEnd(i);
+      findUserKey(bytes, valueStart, rowEnd, this.#keyBounds);
       keyHasher.hash(bytes, this.#keyBounds.keyStart, this.#keyBounds.keyEnd);
-      const tombstoneFlag = valueStart - start === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
-      const { batch, index } = log.append();
+      const tombstoneFlag = valueStart - rowStart === TOMBSTONE_KEY_SIZE ? FLAG_TOMBSTONE : 0;
+      const { batch, index } = log.appendEmptyRow();
       const { f64, u32 } = batch;
       const f64Offset = index * ROW_F64;
       const u32Offset = index * ROW_U32;
-      f64[f64Offset + MAIN] = readMainRevision(bytes, start);
-      f64[f64Offset + LOCATION] = position + start;
-      u32[u32Offset + SUB] = readSubRevision(bytes, start);
-      u32[u32Offset + LENGTH] = end - start;
-      u32[u32Offset + CRC] = crc32c(bytes.subarray(start, end));
+      f64[f64Offset + MAIN] = readMainRevision(bytes, rowStart);
+      f64[f64Offset + LOCATION] = position + rowStart;
+      u32[u32Offset + SUB] = readSubRevision(bytes, rowStart);
+      u32[u32Offset + LENGTH] = rowEnd - rowStart;
+      u32[u32Offset + CRC] = crc32c(bytes.subarray(rowStart, rowEnd));
       u32[u32Offset + KEY_LOW] = keyHasher.low;
       u32[u32Offset + KEY_HIGH] = keyHasher.high;
-      u32[u32Offset + FLAGS] = tombstoneFlag | (this.#classify(bytes, valueStart, end) << FLAG_BITS);
-      this.#hashRow(bytes, start, end, batch.bytes, (u32Offset + HASH) * 4);
+      u32[u32Offset + FLAGS] = tombstoneFlag | (this.#classify(bytes, valueStart, rowEnd) << FLAG_BITS);
+      this.#hashRow(bytes, rowStart, rowEnd, batch.bytes, (u32Offset + HASH) * 4);
     }
   }
 
@@ -262,9 +275,9 @@ class StreamSums {
 
   /** Records the checksums of whole pages. */
   recordPageChecksums(pages: Uint8Array, position: number): void {
-    const end = Math.ceil((position + pages.length) / UNIT);
-    if (end > this.#sums.length) {
-      const grownArray = new Uint32Array(Math.max(end, this.#sums.length * 2));
+    const requiredChecksumCount = Math.ceil((position + pages.length) / UNIT);
+    if (requiredChecksumCount > this.#sums.length) {
+      const grownArray = new Uint32Array(Math.max(requiredChecksumCount, this.#sums.length * 2));
       grownArray.set(this.#sums);
       this.#sums = grownArray;
     }

@@ -9,7 +9,7 @@ import {
   testedEtcdVersions,
   type EtcdClient,
 } from '@etcd-kloset/testing';
-import { walkBuckets } from '../testing/etcd-file.ts';
+import { readAllBucketsAndRows } from '../testing/etcd-file.ts';
 import { listScannedRows, scanInSlices, ScratchFolder } from '../testing/scanned-file.ts';
 import { type DecodedFile } from './scan-result.ts';
 
@@ -85,7 +85,7 @@ for (const version of testedEtcdVersions('3.5')) {
       expect(analysis.revision).toBe(Number((await client.status()).revision));
       const file = stream.subarray(0, -32);
       const rows = listScannedRows(analysis, file);
-      const plain = walkBuckets(file).find((bucket) => bucket.name === 'key')!.rows;
+      const plain = readAllBucketsAndRows(file).find((bucket) => bucket.name === 'key')!.rows;
       expect(rows.length).toBe(plain.length);
       expect(rows.findIndex(({ bytes }, i) => !bytes.equals(Buffer.concat(plain[i]!)))).toBe(-1);
       return { file, found: analysis };

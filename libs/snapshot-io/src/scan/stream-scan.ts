@@ -3,7 +3,7 @@ import {
   BoltError,
   BoltFile,
   type ByteSource,
-  fileSource,
+  createCachedFileSource,
   requireKeysWithinBounds,
 } from '@etcd-kloset/bbolt';
 import { createRowHasher } from '@etcd-kloset/kloset';
@@ -45,11 +45,11 @@ export class StreamScan {
   readonly #log: RowLog;
   readonly #digester: RowDigester;
   readonly #scanner: PageScanner;
-  readonly #spool: number;
+  readonly #spoolFd: number;
   #size = 0;
 
   constructor(idKey: Uint8Array, spoolFd: number, spillFolder: string) {
-    this.#spool = spoolFd;
+    this.#spoolFd = spoolFd;
     this.#log = new RowLog({ openSpillFile: () => openAnonymousTempFile(spillFolder) });
     this.#digester = new RowDigester(createRowHasher(idKey));
     this.#scanner = new PageScanner(this.#digester, this.#log);
@@ -66,11 +66,19 @@ export class StreamScan {
    * @param onRevision receives the file's revision before the slow tree walk begins
    */
   finish(hasTrailer: boolean, onRevision: (revision: number) => void): Omit<ScanResult, keyof StreamSums> {
-    const size = this.#size - (hasTrailer && this.#size >= TRAILER_BYTES ? TRAILER_BYTES : 0);
-    const source = this.#scanner.sums.withChecksumVerification(fileSource(this.#spool, size));
+    const sizeWithoutTrailer = this.#size - (hasTrailer && this.#size >= TRAILER_BYTES ? TRAILER_BYTES : 0);
+    const verifiedSpoolSource = this.#scanner.sums.withChecksumVerification(
+      createCachedFileSource(this.#spoolFd, sizeWithoutTrailer),
+    );
     return {
-      size,
-      analysis: analyzeDatabaseTree(source, this.#scanner, this.#digester, this.#log, onRevision),
+      size: sizeWithoutTrailer,
+      analysis: analyzeDatabaseTree(
+        verifiedSpoolSource,
+        this.#scanner,
+        this.#digester,
+        this.#log,
+        onRevision,
+      ),
     };
   }
 
@@ -143,8 +151,9 @@ function readFileRevision(file: BoltFile): number {
   for (const bucket of file.buckets()) {
     const name = Buffer.from(bucket.name).toString('latin1');
     if (name === KEY_BUCKET) {
-      const key = bucket.lastKey();
-      if (key !== undefined && isRevisionKey(key, 0, key.length)) lastRevision = readMainRevision(key, 0);
+      const lastRevisionKey = bucket.lastKey();
+      if (lastRevisionKey !== undefined && isRevisionKey(lastRevisionKey, 0, lastRevisionKey.length))
+        lastRevision = readMainRevision(lastRevisionKey, 0);
     } else if (name === META_BUCKET) {
       compactedRevision = readCompactRevision(readSmallBucket(bucket, MAX_OTHER_BYTES));
     }
@@ -163,40 +172,53 @@ function decodeBuckets(
   const bucketCounts: BucketCount[] = [];
   const otherBuckets: OtherBucket[] = [];
   const statusHash = new StatusHash();
-  let tally: Tally | undefined;
-  let remainingBytes = MAX_OTHER_BYTES;
+  let keyBucketTotals: Tally | undefined;
+  let otherBucketsBudgetBytes = MAX_OTHER_BYTES;
   for (const bucket of file.buckets()) {
     const name = Buffer.from(bucket.name).toString('latin1');
     statusHash.addBucket(bucket.name);
     if (name === KEY_BUCKET) {
       collectLeafRowRuns(bucket, scanner, digester, log, rowRuns);
-      tally = tallyRowsAndCheckOrder(rowRuns, digester);
+      keyBucketTotals = tallyRowsAndCheckOrder(rowRuns, digester);
       statusHash.addRows(rowRuns);
-      bucketCounts.push({ name, sequence: bucket.sequence, rows: rowRuns.count, bytes: tally.bytes });
+      bucketCounts.push({
+        name,
+        sequence: bucket.sequence,
+        rows: rowRuns.count,
+        bytes: keyBucketTotals.bytes,
+      });
     } else {
-      const smallBucket = readSmallBucket(bucket, remainingBytes);
+      const smallBucket = readSmallBucket(bucket, otherBucketsBudgetBytes);
       for (const { key, value } of smallBucket.rows) statusHash.addRow(key, value);
-      const bytes = smallBucket.rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-      remainingBytes -= bytes;
+      const bucketSizeBytes = smallBucket.rows.reduce(
+        (sum, { key, value }) => sum + key.length + value.length,
+        0,
+      );
+      otherBucketsBudgetBytes -= bucketSizeBytes;
       otherBuckets.push(smallBucket);
-      bucketCounts.push({ name, sequence: bucket.sequence, rows: smallBucket.rows.length, bytes });
+      bucketCounts.push({
+        name,
+        sequence: bucket.sequence,
+        rows: smallBucket.rows.length,
+        bytes: bucketSizeBytes,
+      });
     }
   }
-  if (tally === undefined)
+  if (keyBucketTotals === undefined)
     throw new NotAnEtcdDatabase('the file has no bucket "key", so it is not an etcd database');
   const metaBucket = otherBuckets.find(({ name }) => Buffer.from(name).toString('latin1') === META_BUCKET);
   const compactRevision = readCompactRevision(metaBucket);
   return {
     decoded: true,
     pageSize: file.meta.pageSize,
-    revision: Math.max(tally.lastMain, compactRevision),
+    revision: Math.max(keyBucketTotals.lastMain, compactRevision),
     compactRevision,
     statusHash: statusHash.value(),
     buckets: bucketCounts,
     others: otherBuckets,
     log: log.toShared(),
     runs: rowRuns.toShared(),
-    kubernetes: summarizeKubernetesData(tally.classes, rowRuns, digester, source),
+    kubernetes: summarizeKubernetesData(keyBucketTotals.classes, rowRuns, digester, source),
     storageVersion: readMetaText(metaBucket, 'storageVersion'),
   };
 }
@@ -212,20 +234,20 @@ function collectLeafRowRuns(
   log: RowLog,
   runs: RowRuns,
 ): void {
-  const boundaryRows = new Uint8Array(2 * ROW_BYTES);
-  const batch = createRowBatch(boundaryRows.buffer, 0, 2);
-  const keys = new Uint8Array(2 * TOMBSTONE_KEY_SIZE);
+  const firstAndLastRowBuffer = new Uint8Array(2 * ROW_BYTES);
+  const firstAndLastRowBatch = createRowBatch(firstAndLastRowBuffer.buffer, 0, 2);
+  const revisionKeyBuffer = new Uint8Array(2 * TOMBSTONE_KEY_SIZE);
   for (const leaf of bucket.leaves((id) => scanner.findRecordedLeaf(id)?.overflow)) {
     if (leaf.page === undefined) {
       const recordedLeaf = scanner.findRecordedLeaf(leaf.id)!;
       if (leaf.lowerBound !== undefined || leaf.upperBound !== undefined) {
-        log.readInto(recordedLeaf.firstRow, 1, boundaryRows, 0);
-        log.readInto(recordedLeaf.firstRow + recordedLeaf.rows - 1, 1, boundaryRows, ROW_BYTES);
-        const firstKey = encodeRevisionKey(batch, 0, keys);
+        log.readInto(recordedLeaf.firstRow, 1, firstAndLastRowBuffer, 0);
+        log.readInto(recordedLeaf.firstRow + recordedLeaf.rows - 1, 1, firstAndLastRowBuffer, ROW_BYTES);
+        const firstKey = encodeRevisionKey(firstAndLastRowBatch, 0, revisionKeyBuffer);
         requireKeysWithinBounds(
           leaf.id,
           firstKey,
-          encodeRevisionKey(batch, 1, keys),
+          encodeRevisionKey(firstAndLastRowBatch, 1, revisionKeyBuffer),
           leaf.lowerBound,
           leaf.upperBound,
         );
@@ -268,7 +290,7 @@ interface Tally {
  * Totals the rows and checks that their revisions strictly ascend. A put and a tombstone with the same revision fail this check.
  */
 function tallyRowsAndCheckOrder(runs: RowRuns, digester: RowDigester): Tally {
-  let bytes = 0;
+  let totalRowBytes = 0;
   let lastMain = 0;
   let lastSub = -1;
   const rowCountsByClass = new Uint32Array(digester.kubernetesClassifier.classes.length);
@@ -281,19 +303,19 @@ function tallyRowsAndCheckOrder(runs: RowRuns, digester: RowDigester): Tally {
       }
       lastMain = mainRevision;
       lastSub = subRevision;
-      bytes += u32[i * ROW_U32 + LENGTH]!;
+      totalRowBytes += u32[i * ROW_U32 + LENGTH]!;
       rowCountsByClass[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
     }
   }
-  return { bytes, lastMain, classes: rowCountsByClass };
+  return { bytes: totalRowBytes, lastMain, classes: rowCountsByClass };
 }
 
 function readSmallBucket(bucket: BoltBucket, remainingBytes: number): OtherBucket {
   const rows: { key: Uint8Array; value: Uint8Array }[] = [];
-  let bytes = 0;
+  let bucketSizeBytes = 0;
   for (const { key, value } of bucket.rows()) {
-    bytes += key.length + value.length;
-    if (bytes > remainingBytes) {
+    bucketSizeBytes += key.length + value.length;
+    if (bucketSizeBytes > remainingBytes) {
       throw new NotDecodable(`the buckets besides "key" hold more than ${MAX_OTHER_BYTES / 1024 / 1024} MiB`);
     }
     rows.push({ key: new Uint8Array(key), value: new Uint8Array(value) });

@@ -18,41 +18,52 @@ import { type RowDigester } from './page-scanner.ts';
 /**
  * Summarises the Kubernetes data in a database: its key prefixes, its row count and its encrypted values.
  *
- * @param counts the number of rows in each class
+ * @param rowCountsByClass the number of rows in each class
  * @param source the file that contains the rows
  */
 export function summarizeKubernetesData(
-  counts: Uint32Array,
+  rowCountsByClass: Uint32Array,
   rows: RowSequence,
   digester: RowDigester,
   source: ByteSource,
 ): KubernetesFindings | undefined {
   const { kubernetesClassifier } = digester;
-  const areAllClassesFinal = counts.every(
+  const areAllClassesFinal = rowCountsByClass.every(
     (count, classNumber) => count === 0 || !kubernetesClassifier.needsReclassification(classNumber),
   );
-  const finalCounts = areAllClassesFinal ? counts : reclassifyRows(counts, rows, digester, source);
+  const finalRowCountsByClass = areAllClassesFinal
+    ? rowCountsByClass
+    : reclassifyRows(rowCountsByClass, rows, digester, source);
   let kubernetesRowCount = 0;
   const prefixes = new Set<string>();
-  const usageByKey = new Map<
+  const usageByEncryptionKey = new Map<
     string,
     { provider: string; key: string; resources: string[]; values: number }
   >();
-  for (const [classNumber, count] of finalCounts.entries()) {
+  for (const [classNumber, count] of finalRowCountsByClass.entries()) {
     const rowClass = kubernetesClassifier.classes[classNumber]!;
     if (rowClass.prefix === undefined || count === 0) continue;
     kubernetesRowCount += count;
     prefixes.add(rowClass.prefix === '/' ? '/' : rowClass.prefix.slice(0, -1));
     if (rowClass.encryption === undefined) continue;
-    const { provider, key, resource } = rowClass.encryption;
-    const id = JSON.stringify([provider, key]);
-    const entry = usageByKey.get(id) ?? { provider, key, resources: [], values: 0 };
-    usageByKey.set(id, entry);
-    entry.values += count;
-    if (!entry.resources.includes(resource)) entry.resources.push(resource);
+    const { provider, key: encryptionKeyName, resource } = rowClass.encryption;
+    const id = JSON.stringify([provider, encryptionKeyName]);
+    const encryptionKeyUsage = usageByEncryptionKey.get(id) ?? {
+      provider,
+      key: encryptionKeyName,
+      resources: [],
+      values: 0,
+    };
+    usageByEncryptionKey.set(id, encryptionKeyUsage);
+    encryptionKeyUsage.values += count;
+    if (!encryptionKeyUsage.resources.includes(resource)) encryptionKeyUsage.resources.push(resource);
   }
   if (kubernetesRowCount === 0) return undefined;
-  return { keys: kubernetesRowCount, prefixes: [...prefixes].sort(), encrypted: [...usageByKey.values()] };
+  return {
+    keys: kubernetesRowCount,
+    prefixes: [...prefixes].sort(),
+    encrypted: [...usageByEncryptionKey.values()],
+  };
 }
 
 /**
@@ -61,13 +72,13 @@ export function summarizeKubernetesData(
  * reveals its prefix.
  */
 function reclassifyRows(
-  counts: Uint32Array,
+  rowCountsByClass: Uint32Array,
   rows: RowSequence,
   digester: RowDigester,
   source: ByteSource,
 ): readonly number[] {
   const { kubernetesClassifier } = digester;
-  const finalCounts = Array.from(counts);
+  const finalRowCountsByClass = Array.from(rowCountsByClass);
   for (const { f64, u32, count } of rows.batches()) {
     for (let i = 0; i < count; i++) {
       const flags = u32[i * ROW_U32 + FLAGS]!;
@@ -76,9 +87,9 @@ function reclassifyRows(
       const row = source.read(f64[i * ROW_F64 + LOCATION]!, u32[i * ROW_U32 + LENGTH]!);
       if (crc32c(row) !== u32[i * ROW_U32 + CRC]!) throw corruptSpoolError();
       const newClass = digester.reclassify(row, (flags & FLAG_TOMBSTONE) !== 0);
-      finalCounts[previousClass]!--;
-      finalCounts[newClass] = (finalCounts[newClass] ?? 0) + 1;
+      finalRowCountsByClass[previousClass]!--;
+      finalRowCountsByClass[newClass] = (finalRowCountsByClass[newClass] ?? 0) + 1;
     }
   }
-  return finalCounts;
+  return finalRowCountsByClass;
 }

@@ -32,7 +32,7 @@ export const OTHER_BUCKETS: Buckets = {
 /** Encodes a write as the row that etcd would store. */
 export function encodeRow({ main, sub = 0, key, value, lease = 0n }: Write): Row {
   const revisionKey = Buffer.allocUnsafe(18);
-  const size = writeRevisionKey(revisionKey, 0, main, sub, value === undefined);
+  const revisionKeyLength = writeRevisionKey(revisionKey, 0, main, sub, value === undefined);
   const putRevision = value === undefined ? 0 : main;
   const numericFields = {
     createRevision: putRevision,
@@ -42,10 +42,10 @@ export function encodeRow({ main, sub = 0, key, value, lease = 0n }: Write): Row
   };
   const keyBytes = Buffer.from(key);
   const valueBytes = Buffer.from(value ?? '');
-  const out = Buffer.allocUnsafe(64 + keyBytes.length + valueBytes.length);
+  const keyValueBuffer = Buffer.allocUnsafe(64 + keyBytes.length + valueBytes.length);
   return [
-    revisionKey.subarray(0, size),
-    out.subarray(0, writeKeyValue(out, 0, keyBytes, numericFields, valueBytes)),
+    revisionKey.subarray(0, revisionKeyLength),
+    keyValueBuffer.subarray(0, writeKeyValue(keyValueBuffer, 0, keyBytes, numericFields, valueBytes)),
   ];
 }
 
@@ -73,13 +73,15 @@ export function buildBboltFile(buckets: Buckets, pageSize = 4096): Buffer {
 export function buildEtcdFile(
   writes: readonly Write[],
   pageSize?: number,
-  others: Buckets = OTHER_BUCKETS,
+  otherBuckets: Buckets = OTHER_BUCKETS,
 ): Buffer {
-  return buildBboltFile({ ...others, key: writes.map(encodeRow) }, pageSize);
+  return buildBboltFile({ ...otherBuckets, key: writes.map(encodeRow) }, pageSize);
 }
 
 /** Reads all buckets and rows with a plain tree walk. @throws BoltError */
-export function walkBuckets(file: Uint8Array): { name: string; sequence: bigint; rows: readonly Row[] }[] {
+export function readAllBucketsAndRows(
+  file: Uint8Array,
+): { name: string; sequence: bigint; rows: readonly Row[] }[] {
   return Array.from(BoltFile.open(memorySource(file)).buckets(), (bucket) => ({
     name: Buffer.from(bucket.name).toString('latin1'),
     sequence: bucket.sequence,

@@ -28,10 +28,10 @@ export function createCrashingStorage(
   crashAtRequest: number,
   when: 'before' | 'after',
 ): FaultyStorage {
-  const requests: string[] = [];
+  const requestDescriptions: string[] = [];
   const boundStorage = bindStorageMethods(real);
   async function runRequestOrCrash<T>(description: string, sendRequest: () => Promise<T>): Promise<T> {
-    const requestNumber = requests.push(description);
+    const requestNumber = requestDescriptions.push(description);
     if (requestNumber > crashAtRequest || (requestNumber === crashAtRequest && when === 'before'))
       throw new Crash(description);
     const answer = await sendRequest();
@@ -39,7 +39,7 @@ export function createCrashingStorage(
     return answer;
   }
   return {
-    requests,
+    requests: requestDescriptions,
     storage: {
       ...boundStorage,
       put: (name, ...rest) => runRequestOrCrash(`put ${name}`, () => boundStorage.put(name, ...rest)),
@@ -57,8 +57,8 @@ export function createCrashingStorage(
 
 /** Returns a copy of a cluster, or a similar object, that accesses its store through another storage. */
 export function withStorage<Part extends { readonly store: { readonly storage: Storage } }>(
-  part: Part,
+  storeHolder: Part,
   storage: Storage,
 ): Part {
-  return { ...part, store: { ...part.store, storage } };
+  return { ...storeHolder, store: { ...storeHolder.store, storage } };
 }

@@ -3,13 +3,13 @@ import path from 'node:path';
 
 /** Lists the files in a folder that this process has open, including deleted ones. */
 export function listOpenFiles(folder: string): string[] {
-  const names = readdirSync('/proc/self/fd').flatMap((fd) => {
+  const openFilePaths = readdirSync('/proc/self/fd').flatMap((fd) => {
     try {
-      const file = readlinkSync(path.join('/proc/self/fd', fd));
-      return file.startsWith(folder) ? [file] : [];
+      const openFilePath = readlinkSync(path.join('/proc/self/fd', fd));
+      return openFilePath.startsWith(folder) ? [openFilePath] : [];
     } catch {
       return [];
     }
   });
-  return [...new Set(names)];
+  return [...new Set(openFilePaths)];
 }

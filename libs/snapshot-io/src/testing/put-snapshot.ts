@@ -4,7 +4,7 @@ import {
   clusterConfigObjectName,
   ensureClusterConfigObject,
   encryptChunk,
-  withDigest,
+  joinPartsAndComputeDigest,
   encryptRecord,
   encryptTable,
   snapshotRecordName,
@@ -27,37 +27,39 @@ export interface PutSnapshot {
  * Stores a snapshot with `chunks` new chunks of random bytes, plus the objects that it shares with another
  * snapshot.
  */
-export async function putSnapshot(
+export async function putSnapshotWithRandomChunks(
   { cluster, ring, storage }: TestStore,
   time: string,
-  chunks: number,
+  chunkCount: number,
   shared: readonly NeededObject[] = [],
 ): Promise<PutSnapshot> {
   const id = `${time.replace(/[-:.]/g, '').toLowerCase()}-0000000a`;
-  const needs: NeededObject[] = [...shared];
-  const key = { store: ring.store, cluster: cluster.id, epoch: 1 };
-  for (let i = 0; i < chunks; i++) {
+  const neededObjects: NeededObject[] = [...shared];
+  const encryptionContext = { store: ring.store, cluster: cluster.id, epoch: 1 };
+  for (let i = 0; i < chunkCount; i++) {
     const payload = { index: randomBytes(40), values: randomBytes(2000 + i) };
-    const { digest, size, parts } = withDigest(encryptChunk(ring.dataPublicKey(1), key, 'rows', payload));
+    const { digest, size, parts } = joinPartsAndComputeDigest(
+      encryptChunk(ring.dataPublicKey(1), encryptionContext, 'rows', payload),
+    );
     await storage.put(chunkName(cluster.id, digest), parts);
-    needs.push({ kind: 'chunk', digest, size });
+    neededObjects.push({ kind: 'chunk', digest, size });
   }
-  const table = encryptTable(cluster, []);
-  await storage.put(tableName(cluster.id, table.digest), table.parts);
-  needs.push({ kind: 'table', digest: table.digest, size: table.size });
+  const emptyTableObject = encryptTable(cluster, []);
+  await storage.put(tableName(cluster.id, emptyTableObject.digest), emptyTableObject.parts);
+  neededObjects.push({ kind: 'table', digest: emptyTableObject.digest, size: emptyTableObject.size });
   await ensureClusterConfigObject(
     cluster,
     'prod',
     (await storage.stat(clusterConfigObjectName(cluster.id, CONFIG))) ? ['00000001'] : [],
     new Date(),
   );
-  const map = { tables: [], rowChunks: [], bucketChunks: [] };
+  const emptySnapshotMap = { tables: [], rowChunks: [], bucketChunks: [] };
   await storage.put(
     snapshotRecordName(cluster.id, id),
-    encryptRecord(ring, cluster.id, sampleSummary({ id, time }), map, needs),
+    encryptRecord(ring, cluster.id, sampleSummary({ id, time }), emptySnapshotMap, neededObjects),
   );
-  const names = needs.map(({ kind, digest }) =>
+  const neededObjectNames = neededObjects.map(({ kind, digest }) =>
     kind === 'chunk' ? chunkName(cluster.id, digest) : tableName(cluster.id, digest),
   );
-  return { id, needs, names: [...names, snapshotRecordName(cluster.id, id)] };
+  return { id, needs: neededObjects, names: [...neededObjectNames, snapshotRecordName(cluster.id, id)] };
 }

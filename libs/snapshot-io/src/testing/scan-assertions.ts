@@ -1,6 +1,6 @@
 import { crc32c } from '@etcd-kloset/mvcc';
 import { type Analysis, type DecodedFile } from '../scan/scan-result.ts';
-import { type Row, walkBuckets, type Write } from './etcd-file.ts';
+import { type Row, readAllBucketsAndRows, type Write } from './etcd-file.ts';
 import { listScannedRows } from './scanned-file.ts';
 
 /** A pseudo-random generator with a fixed seed. */
@@ -18,12 +18,12 @@ export function generateWrites(count: number, maxValueBytes: number): Write[] {
     if (random() < 0.2 && i > 0) sub++;
     else [main, sub] = [main + 1 + Math.floor(random() * 3), 0];
     const key = `/registry/pods/default/web-${Math.floor(random() * 40)}`;
-    const size = Math.floor(random() ** 3 * maxValueBytes);
+    const valueSizeBytes = Math.floor(random() ** 3 * maxValueBytes);
     return {
       main,
       sub,
       key,
-      value: random() < 0.1 ? undefined : Buffer.alloc(size, i),
+      value: random() < 0.1 ? undefined : Buffer.alloc(valueSizeBytes, i),
       lease: random() < 0.2 ? 77n : 0n,
     };
   });
@@ -37,11 +37,11 @@ export function requireDecoded(analysis: Analysis): DecodedFile {
 /** Asserts that a scan found the same as a plain tree walk of the same bytes. */
 export function expectMatchesPlainWalk(analysis: Analysis, file: Uint8Array): void {
   const decodedFile = requireDecoded(analysis);
-  const buckets = walkBuckets(file);
-  const keyBucket = buckets.find(({ name }) => name === 'key')!;
-  const rows = listScannedRows(decodedFile, file);
-  expect(rows.length).toBe(keyBucket.rows.length);
-  const firstMismatchIndex = rows.findIndex(
+  const walkedBuckets = readAllBucketsAndRows(file);
+  const keyBucket = walkedBuckets.find(({ name }) => name === 'key')!;
+  const scannedRows = listScannedRows(decodedFile, file);
+  expect(scannedRows.length).toBe(keyBucket.rows.length);
+  const firstMismatchIndex = scannedRows.findIndex(
     ({ bytes }, i) => !bytes.equals(Buffer.concat(keyBucket.rows[i]!)),
   );
   expect(firstMismatchIndex).toBe(-1);
@@ -52,21 +52,21 @@ export function expectMatchesPlainWalk(analysis: Analysis, file: Uint8Array): vo
       bucketRows.map(({ key: k, value }) => [Buffer.from(k), Buffer.from(value)]),
     ]),
   ).toEqual(
-    buckets
+    walkedBuckets
       .filter(({ name }) => name !== 'key')
       .map(({ name, sequence, rows: bucketRows }) => [name, sequence, bucketRows]),
   );
   const sumRowBytes = (bucketRows: readonly Row[]): number =>
     bucketRows.reduce((sum, [k, v]) => sum + k.length + v.length, 0);
   expect(decodedFile.buckets).toEqual(
-    buckets.map(({ name, sequence, rows: bucketRows }) => ({
+    walkedBuckets.map(({ name, sequence, rows: bucketRows }) => ({
       name,
       sequence,
       rows: bucketRows.length,
       bytes: sumRowBytes(bucketRows),
     })),
   );
-  const statusHashInput = buckets.flatMap(({ name, rows: bucketRows }) => [
+  const statusHashInput = walkedBuckets.flatMap(({ name, rows: bucketRows }) => [
     Buffer.from(name, 'latin1'),
     ...bucketRows.flat(),
   ]);

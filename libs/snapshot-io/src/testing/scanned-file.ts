@@ -27,15 +27,15 @@ export const ID_KEY = new Uint8Array(32).fill(9);
 /** A temporary folder for one test file, with helpers that create files in it. */
 export class ScratchFolder {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'kloset-spec-'));
-  readonly #open: number[] = [];
-  #files = 0;
+  readonly #openFds: number[] = [];
+  #createdFileCount = 0;
 
   /** Creates an unlinked file with these bytes and returns its descriptor. */
   openUnlinkedFile(bytes: Uint8Array): number {
-    const file = path.join(this.folder, `file-${this.#files++}`);
+    const file = path.join(this.folder, `file-${this.#createdFileCount++}`);
     const fd = openSync(file, 'w+');
     rmSync(file);
-    this.#open.push(fd);
+    this.#openFds.push(fd);
     for (let writtenBytes = 0; writtenBytes < bytes.length;)
       writtenBytes += writeSync(fd, bytes, writtenBytes);
     return fd;
@@ -48,7 +48,7 @@ export class ScratchFolder {
   }
 
   closeFiles(): void {
-    for (const fd of this.#open.splice(0)) closeSync(fd);
+    for (const fd of this.#openFds.splice(0)) closeSync(fd);
   }
 
   remove(): void {
@@ -63,7 +63,7 @@ export class ScratchFolder {
 export function scanInSlices(
   scratch: ScratchFolder,
   file: Uint8Array,
-  slices: readonly number[] = [1024 * 1024],
+  sliceSizes: readonly number[] = [1024 * 1024],
   options: {
     readonly trailer?: boolean;
     readonly onRevision?: (revision: number) => void;
@@ -71,22 +71,22 @@ export function scanInSlices(
     readonly spool?: number;
   } = {},
 ): ScanResult {
-  const { idKey = ID_KEY, spool = scratch.openUnlinkedFile(file) } = options;
-  const streamScan = new StreamScan(idKey, spool, scratch.folder);
-  const digest = new TrailerAwareHash();
+  const { idKey = ID_KEY, spool: spoolFd = scratch.openUnlinkedFile(file) } = options;
+  const streamScan = new StreamScan(idKey, spoolFd, scratch.folder);
+  const streamHasher = new TrailerAwareHash();
   for (let offset = 0, sliceIndex = 0; offset < file.length; sliceIndex++) {
-    const size = slices[sliceIndex % slices.length]!;
+    const sliceSize = sliceSizes[sliceIndex % sliceSizes.length]!;
     // Overwrite each slab after use, as the real ring buffer does, to catch code that keeps a reference to
     // it.
-    const sliceCopy = Buffer.from(file.subarray(offset, offset + size));
+    const sliceCopy = Buffer.from(file.subarray(offset, offset + sliceSize));
     streamScan.push(sliceCopy);
-    digest.push(sliceCopy);
+    streamHasher.push(sliceCopy);
     sliceCopy.fill(0xdd);
-    offset += size;
+    offset += sliceSize;
   }
   const hasTrailer = options.trailer ?? false;
   return {
-    ...digest.finish(hasTrailer),
+    ...streamHasher.finish(hasTrailer),
     ...streamScan.finish(hasTrailer, options.onRevision ?? (() => undefined)),
   };
 }
@@ -106,24 +106,27 @@ export function listScannedRows({ log, runs }: DecodedFile, file: Uint8Array): S
   const rows: ScannedRow[] = [];
   const hashRow = createRowHasher(ID_KEY);
   const expectedHash = Buffer.alloc(16);
-  for (const { f64, u32, bytes, count } of RowRuns.fromShared(RowLog.fromShared(log), runs).batches()) {
+  for (const { f64, u32, bytes: batchBytes, count } of RowRuns.fromShared(
+    RowLog.fromShared(log),
+    runs,
+  ).batches()) {
     for (let i = 0; i < count; i++) {
       const f64Offset = i * ROW_F64;
       const u32Offset = i * ROW_U32;
-      const start = f64[f64Offset + LOCATION]!;
-      const row = Buffer.from(file.subarray(start, start + u32[u32Offset + LENGTH]!));
-      hashRow(row, 0, row.length, expectedHash, 0);
+      const rowFileOffset = f64[f64Offset + LOCATION]!;
+      const rowBytes = Buffer.from(file.subarray(rowFileOffset, rowFileOffset + u32[u32Offset + LENGTH]!));
+      hashRow(rowBytes, 0, rowBytes.length, expectedHash, 0);
       const hashByteOffset = (u32Offset + HASH) * 4;
       if (
-        u32[u32Offset + CRC] !== crc32c(row) ||
-        !bytes.subarray(hashByteOffset, hashByteOffset + 16).equals(expectedHash)
+        u32[u32Offset + CRC] !== crc32c(rowBytes) ||
+        !batchBytes.subarray(hashByteOffset, hashByteOffset + 16).equals(expectedHash)
       )
-        throw new Error(`row ${rows.length} does not match the bytes at ${start}`);
+        throw new Error(`row ${rows.length} does not match the bytes at ${rowFileOffset}`);
       rows.push({
         main: f64[f64Offset + MAIN]!,
         sub: u32[u32Offset + SUB]!,
         tombstone: (u32[u32Offset + FLAGS]! & FLAG_TOMBSTONE) !== 0,
-        bytes: row,
+        bytes: rowBytes,
         keyHash: `${u32[u32Offset + KEY_LOW]!}:${u32[u32Offset + KEY_HIGH]!}`,
       });
     }

@@ -20,12 +20,12 @@ export interface TestStore {
 export async function makeTestStore(): Promise<TestStore> {
   const folder = await mkdtemp(path.join(tmpdir(), 'kloset-store-'));
   const storage = await openStorage(folder);
-  const { store, bundle, ring } = await newStore(storage);
+  const { store, bundle: masterKeyBundle, ring } = await newStore(storage);
   const cluster = clusterByName(store, ring, 'prod');
   return {
     folder,
     storage,
-    bundle,
+    bundle: masterKeyBundle,
     ring,
     cluster,
     target: { publicKey: ring.dataPublicKey(1), store: ring.store, cluster: cluster.id, epoch: 1 },

@@ -23,8 +23,8 @@ export function verifyAndOpenChunk(
 ): OpenChunk {
   requireMatchingDigest(bytes, digest, name, actualDigest);
   const findPrivateKey = (epoch: number): Uint8Array => {
-    const keyEntry = privateKeys.find(([each]) => each === epoch);
-    if (keyEntry === undefined) {
+    const epochAndPrivateKey = privateKeys.find(([keyEpoch]) => keyEpoch === epoch);
+    if (epochAndPrivateKey === undefined) {
       throw new KlosetStoreError(
         'key.epoch',
         `${name} is encrypted for key epoch ${epoch}, which the given key does not include.`,
@@ -33,7 +33,7 @@ export function verifyAndOpenChunk(
         },
       );
     }
-    return keyEntry[1];
+    return epochAndPrivateKey[1];
   };
   return openChunk(bytes, findPrivateKey, { store, cluster }, name);
 }

@@ -5,15 +5,15 @@ import { type DigestJob, type EndDigestJob, type StreamDigest } from './thread-m
 const streams = new Map<number, Hash>();
 
 /** Adds the next bytes of a stream. */
-export function updateStreamDigest({ stream, bytes }: DigestJob): void {
-  let hash = streams.get(stream);
-  if (hash === undefined) streams.set(stream, (hash = createHash('sha256')));
+export function updateStreamDigest({ stream: streamId, bytes }: DigestJob): void {
+  let hash = streams.get(streamId);
+  if (hash === undefined) streams.set(streamId, (hash = createHash('sha256')));
   hash.update(bytes);
 }
 
-export function finishStreamDigest({ stream }: EndDigestJob): StreamDigest {
-  const hash = streams.get(stream) ?? createHash('sha256');
-  streams.delete(stream);
+export function finishStreamDigest({ stream: streamId }: EndDigestJob): StreamDigest {
+  const hash = streams.get(streamId) ?? createHash('sha256');
+  streams.delete(streamId);
   const trailer = new Uint8Array(hash.copy().digest());
   return { trailer, sha256: hash.update(trailer).digest('hex') };
 }

@@ -50,8 +50,8 @@ export function acquireThread(kind: ThreadKind): Worker {
 export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<void> {
   removeListeners(worker);
   const retainedBytes = await new Promise<number>((resolve) => {
-    const onThreadGone = (): void => resolve(Infinity);
-    worker.once('error', onThreadGone).once('exit', onThreadGone);
+    const resolveAsNotReusable = (): void => resolve(Infinity);
+    worker.once('error', resolveAsNotReusable).once('exit', resolveAsNotReusable);
     worker.on('message', (message: FromThread) => {
       if (message.kind === 'resting') resolve(message.bytes);
     });
@@ -62,19 +62,19 @@ export async function releaseThread(worker: Worker, kind: ThreadKind): Promise<v
     await worker.terminate();
     return;
   }
-  const idleTimer = setTimeout(() => void removeFromIdle(entry).terminate(), MAX_IDLE_MS).unref();
-  const entry = { kind, worker, idleTimer };
-  idleThreads.push(entry);
-  const onThreadGone = (): void => void removeFromIdle(entry);
-  worker.once('error', onThreadGone).once('exit', onThreadGone).unref();
+  const idleTimer = setTimeout(() => void removeFromIdle(idleThread).terminate(), MAX_IDLE_MS).unref();
+  const idleThread = { kind, worker, idleTimer };
+  idleThreads.push(idleThread);
+  const removeDeadIdleThread = (): void => void removeFromIdle(idleThread);
+  worker.once('error', removeDeadIdleThread).once('exit', removeDeadIdleThread).unref();
 }
 
-function removeFromIdle(entry: IdleThread): Worker {
-  idleThreads.splice(idleThreads.indexOf(entry), 1);
-  clearTimeout(entry.idleTimer);
-  removeListeners(entry.worker);
-  entry.worker.ref();
-  return entry.worker;
+function removeFromIdle(idleThread: IdleThread): Worker {
+  idleThreads.splice(idleThreads.indexOf(idleThread), 1);
+  clearTimeout(idleThread.idleTimer);
+  removeListeners(idleThread.worker);
+  idleThread.worker.ref();
+  return idleThread.worker;
 }
 
 function removeListeners(worker: Worker): void {

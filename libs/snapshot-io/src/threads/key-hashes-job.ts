@@ -9,25 +9,25 @@ import { type KeyHashes, type KeyHashesJob } from './thread-messages.ts';
  *
  * @throws KlosetStoreError
  */
-export function hashChunkKeys({ chunk, seed }: KeyHashesJob): KeyHashes {
-  const openedChunk = verifyAndOpenChunk(chunk);
-  const index = openedChunk.decryptIndex();
-  let rows = decodeRowsPayload(index, undefined);
-  if (hasRawRows(rows)) rows = decodeRowsPayload(index, openedChunk.decryptValues());
+export function hashChunkKeys({ chunk: openChunkJob, seed }: KeyHashesJob): KeyHashes {
+  const openedChunk = verifyAndOpenChunk(openChunkJob);
+  const indexSection = openedChunk.decryptIndex();
+  let rows = decodeRowsPayload(indexSection, undefined);
+  if (hasRawRows(rows)) rows = decodeRowsPayload(indexSection, openedChunk.decryptValues());
   const hasher = createKeyHasher(seed);
   const hashes = new Uint32Array(rows.count * 2);
-  for (let row = 0; row < rows.count; row++) {
-    const key = rows.userKey(row) ?? readRawRowKey(rows, row);
+  for (let rowIndex = 0; rowIndex < rows.count; rowIndex++) {
+    const key = rows.userKey(rowIndex) ?? readRawRowKey(rows, rowIndex);
     hasher.hash(key, 0, key.length);
-    hashes[row * 2] = hasher.low;
-    hashes[row * 2 + 1] = hasher.high;
+    hashes[rowIndex * 2] = hasher.low;
+    hashes[rowIndex * 2 + 1] = hasher.high;
   }
   return { hashes };
 }
 
 function hasRawRows(rows: DecodedRows): boolean {
-  for (let row = 0; row < rows.count; row++) {
-    if (rows.userKey(row) === undefined && rows.valueSize(row) > 0) return true;
+  for (let rowIndex = 0; rowIndex < rows.count; rowIndex++) {
+    if (rows.userKey(rowIndex) === undefined && rows.valueSize(rowIndex) > 0) return true;
   }
   return false;
 }
@@ -37,12 +37,12 @@ const NO_KEY = new Uint8Array(0);
 /**
  * Returns the key of a row that is stored in raw form. The row of a revision bump is empty and has no key.
  */
-function readRawRowKey(rows: DecodedRows, row: number): Uint8Array {
-  if (rows.valueSize(row) === 0) return NO_KEY;
-  const value = rows.value(row);
+function readRawRowKey(rows: DecodedRows, rowIndex: number): Uint8Array {
+  if (rows.valueSize(rowIndex) === 0) return NO_KEY;
+  const encodedKeyValue = rows.value(rowIndex);
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   // A decoded snapshot contains only valid KeyValue messages, so the fallback should never apply.
-  return findUserKey(value, 0, value.length, keyBounds)
-    ? value.subarray(keyBounds.keyStart, keyBounds.keyEnd)
+  return findUserKey(encodedKeyValue, 0, encodedKeyValue.length, keyBounds)
+    ? encodedKeyValue.subarray(keyBounds.keyStart, keyBounds.keyEnd)
     : NO_KEY;
 }

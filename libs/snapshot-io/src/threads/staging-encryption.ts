@@ -30,8 +30,13 @@ export interface StagingPlace {
  * The associated data that binds staged bytes to their slot, so that they cannot be decrypted in another
  * slot.
  */
-export function buildStagingAad({ backup, attempt, sequence, kind }: StagingPlace): Uint8Array {
-  return Buffer.from(JSON.stringify([backup, attempt, sequence, kind]));
+export function buildStagingAad({
+  backup: backupId,
+  attempt: attemptId,
+  sequence,
+  kind,
+}: StagingPlace): Uint8Array {
+  return Buffer.from(JSON.stringify([backupId, attemptId, sequence, kind]));
 }
 
 const VERSION = 1;
@@ -68,16 +73,16 @@ export function encryptStaged(
   const ciphertext = new Uint8Array(parts.reduce((sum, { length }) => sum + length, STAGED_OVERHEAD));
   ciphertext[0] = VERSION;
   ciphertext.set(nonce, 1);
-  let offset = HEAD_BYTES;
+  let writeOffset = HEAD_BYTES;
   for (const part of parts) {
     for (let sourceOffset = 0; sourceOffset < part.length; sourceOffset += SLICE_BYTES) {
-      const slice = cipher.update(part.subarray(sourceOffset, sourceOffset + SLICE_BYTES));
-      ciphertext.set(slice, offset);
-      offset += slice.length;
+      const encryptedSlice = cipher.update(part.subarray(sourceOffset, sourceOffset + SLICE_BYTES));
+      ciphertext.set(encryptedSlice, writeOffset);
+      writeOffset += encryptedSlice.length;
     }
   }
   cipher.final();
-  ciphertext.set(cipher.getAuthTag(), offset);
+  ciphertext.set(cipher.getAuthTag(), writeOffset);
   return ciphertext;
 }
 
@@ -94,16 +99,16 @@ export function decryptStaged(
   allocate: (bytes: number) => Uint8Array = (bytes) => Buffer.allocUnsafeSlow(bytes),
 ): Uint8Array {
   if (ciphertext.length < STAGED_OVERHEAD || ciphertext[0] !== VERSION) throw decryptionError();
-  const end = ciphertext.length - TAG_BYTES;
+  const authTagOffset = ciphertext.length - TAG_BYTES;
   const decipher = createDecipheriv('aes-256-gcm', key, ciphertext.subarray(1, HEAD_BYTES), {
     authTagLength: TAG_BYTES,
   });
   decipher.setAAD(aad);
-  decipher.setAuthTag(ciphertext.subarray(end));
-  const plaintext = allocate(end - HEAD_BYTES);
-  for (let offset = HEAD_BYTES; offset < end; offset += SLICE_BYTES) {
+  decipher.setAuthTag(ciphertext.subarray(authTagOffset));
+  const plaintext = allocate(authTagOffset - HEAD_BYTES);
+  for (let offset = HEAD_BYTES; offset < authTagOffset; offset += SLICE_BYTES) {
     plaintext.set(
-      decipher.update(ciphertext.subarray(offset, Math.min(end, offset + SLICE_BYTES))),
+      decipher.update(ciphertext.subarray(offset, Math.min(authTagOffset, offset + SLICE_BYTES))),
       offset - HEAD_BYTES,
     );
   }

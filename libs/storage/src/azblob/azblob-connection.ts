@@ -33,7 +33,7 @@ export interface AzblobConnection {
 }
 
 export function connectAzblob(
-  { address, send }: AzureCredentials,
+  { address, send: sendAuthenticated }: AzureCredentials,
   limits: HttpLimits = LIMITS,
 ): AzblobConnection {
   const transport = createTransport(limits);
@@ -43,7 +43,7 @@ export function connectAzblob(
         const body = request.body as unknown;
         if (body instanceof Uint8Array && body.length > 0 && getFips() === 0)
           request.headers.set('content-md5', createHash('md5').update(body).digest('base64'));
-        return send(request, transport);
+        return sendAuthenticated(request, transport);
       },
     },
     // Disable the SDK's retries, because `withRetry` handles them.

@@ -8,7 +8,7 @@ import { createBlobLock } from './blob-lock.ts';
 import { createBlobVersions, deleteBlobAndAllVersions } from './blob-versions.ts';
 import { getBlob, putBlobIfAbsent, statBlob } from './blobs.ts';
 import { createArchiveTierAccess } from './cold-blobs.ts';
-import { createBlobListing, listPage } from './list-blobs.ts';
+import { createBlobLister, listPage } from './list-blobs.ts';
 import { resolveCredentials } from './credentials.ts';
 
 /**
@@ -21,7 +21,7 @@ export async function openAzblob(url: string): Promise<Storage> {
 
 /** Creates a storage that keeps its objects as blobs under a prefix of a container. */
 export function createAzblobStorage(azure: AzblobConnection): Storage {
-  const listing = createBlobListing(azure);
+  const blobLister = createBlobLister(azure);
   return withCloseGuard({
     url: buildCanonicalUrl(azure.address),
     capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: false },
@@ -48,12 +48,12 @@ export function createAzblobStorage(azure: AzblobConnection): Storage {
 
     async *list(prefix, options = {}) {
       assertPrefix(prefix);
-      yield* listing.listObjects(prefix, options);
+      yield* blobLister.listObjects(prefix, options);
     },
 
     async folders(prefix, { signal } = {}) {
       assertPrefix(prefix);
-      return listing.listFolders(prefix, signal);
+      return blobLister.listFolders(prefix, signal);
     },
 
     async delete(name, { signal } = {}) {

@@ -37,9 +37,9 @@ export function createBlobLock(azure: AzblobConnection): ObjectLock {
       // Extend every version: if the blob was overwritten, snapshots need an older one.
       const versions = await listVersions(azure, name, signal);
       if (versions.length === 0) throw notFoundError(name);
-      for (const { version } of [...versions].reverse()) {
+      for (const { version: versionId } of [...versions].reverse()) {
         await azure.request(`extend the lock of ${name}`, signal, 0, (abortSignal) =>
-          extendVersionLock(azure, name, version, until, abortSignal),
+          extendVersionLock(azure, name, versionId, until, abortSignal),
         );
       }
     },
@@ -49,21 +49,21 @@ export function createBlobLock(azure: AzblobConnection): ObjectLock {
 async function extendVersionLock(
   azure: AzblobConnection,
   name: string,
-  version: string,
+  versionId: string,
   until: Date,
   abortSignal: AbortSignal,
 ): Promise<void> {
-  const properties = await readBlobProperties(azure, name, version, abortSignal);
+  const properties = await readBlobProperties(azure, name, versionId, abortSignal);
   const { immutabilityPolicyExpiresOn: lockedUntil, immutabilityPolicyMode: mode } = properties ?? {};
   const hasComplianceMode = /^locked$/i.test(mode ?? '');
   // An interrupted upload may have left an unlocked policy although the address asks for compliance mode.
   const needsComplianceMode = hasComplianceMode || azure.address.lock?.mode === 'compliance';
-  const isLongEnough = lockedUntil !== undefined && lockedUntil >= until;
-  if (properties === undefined || (isLongEnough && hasComplianceMode === needsComplianceMode)) return;
+  const isLockedLongEnough = lockedUntil !== undefined && lockedUntil >= until;
+  if (properties === undefined || (isLockedLongEnough && hasComplianceMode === needsComplianceMode)) return;
   try {
-    await getBlobClient(azure, name, version).setImmutabilityPolicy(
+    await getBlobClient(azure, name, versionId).setImmutabilityPolicy(
       {
-        expiriesOn: isLongEnough ? lockedUntil : until,
+        expiriesOn: isLockedLongEnough ? lockedUntil : until,
         policyMode: needsComplianceMode ? 'Locked' : 'Unlocked',
       },
       { abortSignal },
@@ -93,10 +93,10 @@ async function hasVersionImmutability(azure: AzblobConnection, abortSignal: Abor
 export async function readVersionLock(
   azure: AzblobConnection,
   name: string,
-  version: string | undefined,
+  versionId: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
-  const properties = await readBlobProperties(azure, name, version, abortSignal);
+  const properties = await readBlobProperties(azure, name, versionId, abortSignal);
   if (properties?.legalHold === true) return { mode: 'legal-hold', until: undefined };
   const { immutabilityPolicyExpiresOn: lockedUntil, immutabilityPolicyMode: mode } = properties ?? {};
   // An expired policy is not a lock.
@@ -108,7 +108,7 @@ async function verifyLockEnforcement(
   azure: AzblobConnection,
   signal: AbortSignal | undefined,
 ): Promise<LockReport> {
-  const properties = await azure.request(
+  const containerProperties = await azure.request(
     'read the immutability settings of the container',
     signal,
     0,
@@ -119,16 +119,20 @@ async function verifyLockEnforcement(
         throw error;
       }),
   );
-  const isImmutabilityEnabled = properties?.isImmutableStorageWithVersioningEnabled;
+  const isImmutabilityEnabled = containerProperties?.isImmutableStorageWithVersioningEnabled;
   // The default policy of a container is only available through Azure's management API.
   const reportedSettings = {
     enabled: isImmutabilityEnabled,
     byDefault: undefined,
     versioned: isImmutabilityEnabled,
   };
-  if (isImmutabilityEnabled === false && properties?.hasImmutabilityPolicy === true) {
-    const reason = 'the container has a container-level policy, so a test blob might be impossible to delete';
-    return buildLockReport({ ...reportedSettings, enabled: true }, { enforced: undefined, reason });
+  if (isImmutabilityEnabled === false && containerProperties?.hasImmutabilityPolicy === true) {
+    const untestableReason =
+      'the container has a container-level policy, so a test blob might be impossible to delete';
+    return buildLockReport(
+      { ...reportedSettings, enabled: true },
+      { enforced: undefined, reason: untestableReason },
+    );
   }
   if (isImmutabilityEnabled === false) return buildLockReport(reportedSettings, NOT_LOCKABLE);
   return azure.request('test the lock', signal, 0, async (abortSignal) =>
@@ -147,11 +151,11 @@ const NOT_LOCKABLE: LockTestResult = {
 
 function createLockProbe(azure: AzblobConnection, abortSignal: AbortSignal): LockProbe {
   const name = newProbeObjectName();
-  let currentVersion: string | undefined;
+  let currentVersionId: string | undefined;
   /** Returns false if Azure refuses the deletion. */
-  const tryDeleteVersion = async (version: string | undefined): Promise<boolean> => {
+  const tryDeleteVersion = async (versionId: string | undefined): Promise<boolean> => {
     try {
-      await getBlobClient(azure, name, version).delete({ abortSignal });
+      await getBlobClient(azure, name, versionId).delete({ abortSignal });
       return true;
     } catch (error) {
       if (getHttpStatus(error) === 404) return true;
@@ -167,13 +171,14 @@ function createLockProbe(azure: AzblobConnection, abortSignal: AbortSignal): Loc
           abortSignal,
           immutabilityPolicy: { expiriesOn: until, policyMode: 'Unlocked' },
         });
-      return (currentVersion = versionId);
+      return (currentVersionId = versionId);
     },
-    exists: async (version) => (await readBlobProperties(azure, name, version, abortSignal)) !== undefined,
+    exists: async (versionId) =>
+      (await readBlobProperties(azure, name, versionId, abortSignal)) !== undefined,
     // Only previous versions can be deleted by version id. Deleting the blob first turns the current version
     // into a previous one.
-    tryDeleteVersion: async (version) =>
-      (version !== currentVersion || (await tryDeleteVersion(undefined))) && tryDeleteVersion(version),
+    tryDeleteVersion: async (versionId) =>
+      (versionId !== currentVersionId || (await tryDeleteVersion(undefined))) && tryDeleteVersion(versionId),
     interpretPutError(error) {
       if ([400, 409].includes(getHttpStatus(error) ?? 0)) return NOT_LOCKABLE;
       if (getHttpStatus(error) !== 403) return undefined;

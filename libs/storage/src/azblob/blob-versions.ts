@@ -15,9 +15,9 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
       return listVersions(azure, name, signal);
     },
 
-    async get(name, version, options = {}) {
+    async get(name, versionId, options = {}) {
       assertObjectName(name);
-      return getBlob(azure, name, undefined, options, version);
+      return getBlob(azure, name, undefined, options, versionId);
     },
 
     async removed(prefix, { signal } = {}) {
@@ -30,9 +30,9 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
         const { name, size, modified } = newestVersion;
         deletedObjects.push({ name, size, modified });
       };
-      let marker: string | undefined;
+      let continuationToken: string | undefined;
       do {
-        const page = await listPage(azure, prefix, marker, signal, true);
+        const page = await listPage(azure, prefix, continuationToken, signal, true);
         for (const { name, versionId, isCurrentVersion, properties } of page.items) {
           if (!name.split('/').every(isValidNameSegment)) continue;
           if (newestVersion?.name !== name) recordIfDeleted();
@@ -44,8 +44,8 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
             hasCurrentVersion: isCurrent || (newestVersion?.name === name && newestVersion.hasCurrentVersion),
           };
         }
-        marker = page.next;
-      } while (marker !== undefined);
+        continuationToken = page.next;
+      } while (continuationToken !== undefined);
       recordIfDeleted();
       return deletedObjects;
     },
@@ -63,12 +63,12 @@ export async function deleteBlobAndAllVersions(
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const containerDescription = `the container ${azure.address.container}`;
+  const containerLabel = `the container ${azure.address.container}`;
   const versions = await listVersions(azure, name, signal);
-  const deleteVersion = async (version: string, deletesByName: boolean): Promise<void> => {
+  const deleteVersion = async (versionId: string, deletesByName: boolean): Promise<void> => {
     await azure.request(`delete ${name}`, signal, 0, async (abortSignal) => {
       try {
-        await getBlobClient(azure, name, deletesByName ? undefined : version).delete({
+        await getBlobClient(azure, name, deletesByName ? undefined : versionId).delete({
           abortSignal,
           ...(deletesByName && { deleteSnapshots: 'include' }),
         });
@@ -77,16 +77,16 @@ export async function deleteBlobAndAllVersions(
         if (!isBlobLockedError(error)) throw error;
         throw lockedError(
           azure.address.prefix + name,
-          containerDescription,
-          await readVersionLock(azure, name, version, abortSignal),
+          containerLabel,
+          await readVersionLock(azure, name, versionId, abortSignal),
         );
       }
     });
   };
   // Delete the oldest first, so that an interrupted delete leaves the current version in place.
-  for (const { version, isCurrent } of [...versions].reverse()) {
+  for (const { version: versionId, isCurrent } of [...versions].reverse()) {
     if (isCurrent) continue;
-    await deleteVersion(version, false);
+    await deleteVersion(versionId, false);
   }
   const currentVersion = versions.find(({ isCurrent }) => isCurrent);
   if (currentVersion === undefined) return;
@@ -94,9 +94,10 @@ export async function deleteBlobAndAllVersions(
     const lock = await azure.request(`read the lock of ${name}`, signal, 0, (abortSignal) =>
       readVersionLock(azure, name, undefined, abortSignal),
     );
-    if (lock !== undefined) throw lockedError(azure.address.prefix + name, containerDescription, lock);
+    if (lock !== undefined) throw lockedError(azure.address.prefix + name, containerLabel, lock);
   }
   await deleteVersion(currentVersion.version, true);
   // List again: deleting an unversioned blob creates a version if versioning was enabled after its upload.
-  for (const { version } of await listVersions(azure, name, signal)) await deleteVersion(version, false);
+  for (const { version: versionId } of await listVersions(azure, name, signal))
+    await deleteVersion(versionId, false);
 }

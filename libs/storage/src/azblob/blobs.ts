@@ -10,11 +10,11 @@ import { getErrorCode, getHttpStatus } from './azblob-error.ts';
 export async function readBlobProperties(
   azure: AzblobConnection,
   name: string,
-  version: string | undefined,
+  versionId: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<BlobGetPropertiesResponse | undefined> {
   try {
-    return await getBlobClient(azure, name, version).getProperties({ abortSignal });
+    return await getBlobClient(azure, name, versionId).getProperties({ abortSignal });
   } catch (error) {
     if (getHttpStatus(error) === 404 && getErrorCode(error) !== 'ContainerNotFound') return undefined;
     throw error;
@@ -24,10 +24,10 @@ export async function readBlobProperties(
 export function getBlobClient(
   { container, address }: AzblobConnection,
   name: string,
-  version?: string,
+  versionId?: string,
 ): BlobClient {
-  const blob = container.getBlobClient(address.prefix + name);
-  return version === undefined || version === '' ? blob : blob.withVersion(version);
+  const blobClient = container.getBlobClient(address.prefix + name);
+  return versionId === undefined || versionId === '' ? blobClient : blobClient.withVersion(versionId);
 }
 
 /** Returns the access tier as a storage class, or undefined for the default Hot tier. */
@@ -43,10 +43,10 @@ export async function putBlobIfAbsent(
   signal: AbortSignal | undefined,
 ): Promise<'created' | 'exists'> {
   const body = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-  const { chunkClass, lock, prefix } = azure.address;
-  const immutabilityOptions = lock && {
-    expiriesOn: new Date(azure.clock.now() + lock.days * 86_400_000),
-    policyMode: lock.mode === 'compliance' ? ('Locked' as const) : ('Unlocked' as const),
+  const { chunkClass, lock: lockTerms, prefix } = azure.address;
+  const immutabilityOptions = lockTerms && {
+    expiriesOn: new Date(azure.clock.now() + lockTerms.days * 86_400_000),
+    policyMode: lockTerms.mode === 'compliance' ? ('Locked' as const) : ('Unlocked' as const),
   };
   // If the upload does not lock the policy, a second request does. A retried put must still make that
   // request.
@@ -71,10 +71,11 @@ export async function putBlobIfAbsent(
         if (getErrorCode(error) === 'BlobAlreadyExists') return 'exists';
         // Check whether the blob exists, because an existing blob can also cause these statuses: it may be archived,
         // locked or leased, or the credentials may lack permission to overwrite it.
-        const mayExist = [403, 409, 412].includes(getHttpStatus(error) ?? 0);
-        const properties =
-          mayExist && (await readBlobProperties(azure, name, undefined, abortSignal).catch(() => undefined));
-        if (properties) return 'exists';
+        const mayBlobAlreadyExist = [403, 409, 412].includes(getHttpStatus(error) ?? 0);
+        const existingBlobProperties =
+          mayBlobAlreadyExist &&
+          (await readBlobProperties(azure, name, undefined, abortSignal).catch(() => undefined));
+        if (existingBlobProperties) return 'exists';
         throw error;
       }
     },
@@ -82,11 +83,11 @@ export async function putBlobIfAbsent(
   if (mayNeedLockRequest && (outcome === 'created' || isRetryWithPendingLock)) {
     await azure.request(`lock ${name}`, signal, 0, async (abortSignal) => {
       const properties = await readBlobProperties(azure, name, undefined, abortSignal);
-      const isLocked = properties?.immutabilityPolicyMode?.toLowerCase() === 'locked';
+      const isPolicyLocked = properties?.immutabilityPolicyMode?.toLowerCase() === 'locked';
       // Only a newly created blob shows whether an upload locks its policy. An existing blob may have been locked by an
       // earlier attempt whose response was lost.
-      if (outcome === 'created') azure.locksAtPut = isLocked;
-      if (!isLocked)
+      if (outcome === 'created') azure.locksAtPut = isPolicyLocked;
+      if (!isPolicyLocked)
         await getBlobClient(azure, name).setImmutabilityPolicy(immutabilityOptions, { abortSignal });
     });
   }
@@ -104,7 +105,7 @@ export async function statBlob(
     if (properties === undefined) return undefined;
     const { contentLength: size, lastModified: modifiedAt, accessTier } = properties;
     if (size === undefined || modifiedAt === undefined)
-      throw badAnswerError(`The server did not report the size or modification time of ${name}.`);
+      throw badResponseError(`The server did not report the size or modification time of ${name}.`);
     return { name, size, modified: modifiedAt, storageClass: toStorageClass(accessTier) };
   });
 }
@@ -114,7 +115,7 @@ export async function getBlob(
   name: string,
   range: ByteRange | undefined,
   options: GetOptions,
-  version?: string,
+  versionId?: string,
 ): Promise<Buffer> {
   return readObject(
     azure.request,
@@ -122,15 +123,19 @@ export async function getBlob(
     range,
     options,
     async (abortSignal) => {
-      const answer = await getBlobClient(azure, name, version).download(range?.offset, range?.length, {
-        abortSignal,
-        maxRetryRequests: 0,
-      });
+      const downloadResponse = await getBlobClient(azure, name, versionId).download(
+        range?.offset,
+        range?.length,
+        {
+          abortSignal,
+          maxRetryRequests: 0,
+        },
+      );
       return {
-        body: answer.readableStreamBody as Readable | undefined,
-        length: answer.contentLength,
-        contentRange: answer.contentRange,
-        md5: answer.contentMD5,
+        body: downloadResponse.readableStreamBody as Readable | undefined,
+        length: downloadResponse.contentLength,
+        contentRange: downloadResponse.contentRange,
+        md5: downloadResponse.contentMD5,
       };
     },
     () => statBlob(azure, name, options.signal),
@@ -138,7 +143,7 @@ export async function getBlob(
 }
 
 /** Creates the error for a response that a real blob service would not send. */
-export function badAnswerError(message: string): StorageError {
+export function badResponseError(message: string): StorageError {
   return new StorageError('storage.bad-answer', message, {
     advice: 'Check that the endpoint is an Azure blob service, and check any proxy in between.',
   });

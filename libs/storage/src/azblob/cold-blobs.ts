@@ -17,10 +17,10 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
     staysThawed: true,
     isAlwaysReadableClass: (storageClass) => storageClass !== 'Archive',
 
-    async getRetrievalState(name, { signal, version } = {}) {
+    async getRetrievalState(name, { signal, version: versionId } = {}) {
       assertObjectName(name);
       return azure.request(`stat ${name}`, signal, 0, async (abortSignal) => {
-        const properties = await readBlobProperties(azure, name, version, abortSignal);
+        const properties = await readBlobProperties(azure, name, versionId, abortSignal);
         if (properties === undefined) return undefined;
         const storageClass = toStorageClass(properties.accessTier);
         if (storageClass !== 'Archive') return { state: 'hot', storageClass };
@@ -28,9 +28,9 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
       });
     },
 
-    async thaw(name, { tier }, { signal, version } = {}) {
+    async thaw(name, { tier: retrievalTier }, { signal, version: versionId } = {}) {
       assertObjectName(name);
-      if (tier === 'bulk') {
+      if (retrievalTier === 'bulk') {
         throw new StorageError(
           'storage.no-such-tier',
           `Could not retrieve ${name}: Azure has no bulk retrieval tier.`,
@@ -40,13 +40,13 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
         );
       }
       return azure.request(`retrieve ${name}`, signal, 0, async (abortSignal) => {
-        if (version !== undefined) await requireCurrentVersion(azure, name, version, abortSignal);
+        if (versionId !== undefined) await requireCurrentVersion(azure, name, versionId, abortSignal);
         try {
-          const { _response: answer } = await getBlobClient(azure, name).setAccessTier('Hot', {
+          const { _response: setTierResponse } = await getBlobClient(azure, name).setAccessTier('Hot', {
             abortSignal,
-            rehydratePriority: PRIORITIES[tier],
+            rehydratePriority: PRIORITIES[retrievalTier],
           });
-          return answer.status === 202 ? 'asked' : 'readable';
+          return setTierResponse.status === 202 ? 'asked' : 'readable';
         } catch (error) {
           if (getErrorCode(error) === 'BlobBeingRehydrated') return 'under-way';
           throw error;
@@ -60,15 +60,15 @@ export function createArchiveTierAccess(azure: AzblobConnection): ColdObjects {
 async function requireCurrentVersion(
   azure: AzblobConnection,
   name: string,
-  version: string,
+  versionId: string,
   abortSignal: AbortSignal,
 ): Promise<void> {
   const currentProperties = await readBlobProperties(azure, name, undefined, abortSignal);
-  if ((currentProperties?.versionId ?? '') === version && currentProperties !== undefined) return;
+  if ((currentProperties?.versionId ?? '') === versionId && currentProperties !== undefined) return;
   const { account, container, prefix } = azure.address;
   throw new StorageError(
     'storage.frozen',
-    `Version ${version} of ${name} is in the archive tier, and Azure cannot retrieve previous versions in place.`,
+    `Version ${versionId} of ${name} is in the archive tier, and Azure cannot retrieve previous versions in place.`,
     {
       advice: `Copy that version of ${prefix}${name} in the container ${container} of ${account} to the hot tier (Copy Blob). Use the same name, unless a blob with that name exists.`,
     },

@@ -74,25 +74,25 @@ export async function resolveCredentials(
 function createSecretAuthenticator(
   account: string,
   initialSecrets: Secrets,
-  readAgain: (() => Promise<Secrets>) | undefined,
+  rereadSecretFile: (() => Promise<Secrets>) | undefined,
 ): SendSigned {
-  let secrets = Promise.resolve(initialSecrets);
+  let cachedSecretsPromise = Promise.resolve(initialSecrets);
   let lastReadAtMs = performance.now();
   function rereadSecrets(readSecrets: () => Promise<Secrets>): Promise<Secrets> {
     lastReadAtMs = performance.now();
-    secrets = readSecrets();
+    cachedSecretsPromise = readSecrets();
     // If the read fails, the next request reads the file again.
-    secrets.catch(() => (lastReadAtMs = -Infinity));
-    return secrets;
+    cachedSecretsPromise.catch(() => (lastReadAtMs = -Infinity));
+    return cachedSecretsPromise;
   }
   return async (request, transport) => {
-    if (readAgain === undefined) return sendWithSecrets(initialSecrets, request, transport);
+    if (rereadSecretFile === undefined) return sendWithSecrets(initialSecrets, request, transport);
     const currentSecrets = await (performance.now() - lastReadAtMs > REREAD_FILE_MS
-      ? rereadSecrets(readAgain)
-      : secrets);
+      ? rereadSecrets(rereadSecretFile)
+      : cachedSecretsPromise);
     const response = await sendWithSecrets(currentSecrets, request, transport);
     if (response.status !== 401 && response.status !== 403) return response;
-    const freshSecrets = await rereadSecrets(readAgain);
+    const freshSecrets = await rereadSecrets(rereadSecretFile);
     const isUnchanged =
       freshSecrets.accountKey === currentSecrets.accountKey &&
       freshSecrets.sasToken === currentSecrets.sasToken;
@@ -125,7 +125,7 @@ const REFRESH_MARGIN_MS = 5 * 60_000;
 /** Authenticates with a bearer token that all requests share until shortly before it expires. */
 function createTokenAuthenticator(endpoint: string, environment: Environment): SendSigned {
   let credentialPromise: Promise<TokenCredential> | undefined;
-  let token: Promise<AccessToken | null> | undefined;
+  let cachedTokenPromise: Promise<AccessToken | null> | undefined;
   let refreshAtMs = -Infinity;
   async function fetchToken(): Promise<AccessToken | null> {
     credentialPromise ??= createTokenCredential(environment);
@@ -143,19 +143,19 @@ function createTokenAuthenticator(endpoint: string, environment: Environment): S
         },
       );
     }
-    if (token === undefined || Date.now() > refreshAtMs) {
+    if (cachedTokenPromise === undefined || Date.now() > refreshAtMs) {
       refreshAtMs = Infinity;
-      token = fetchToken();
-      token.catch(() => undefined);
+      cachedTokenPromise = fetchToken();
+      cachedTokenPromise.catch(() => undefined);
     }
-    const pendingToken = token;
+    const pendingToken = cachedTokenPromise;
     const signal = request.abortSignal as AbortSignal | undefined;
     try {
       const currentToken = await unlessAborted(pendingToken, signal);
       request.headers.set('authorization', `Bearer ${currentToken?.token ?? ''}`);
     } catch (error) {
       // Make the next request fetch a new token, even if this one was only aborted.
-      if (token === pendingToken) token = undefined;
+      if (cachedTokenPromise === pendingToken) cachedTokenPromise = undefined;
       const usesWorkloadIdentity = Boolean(environment['AZURE_FEDERATED_TOKEN_FILE']);
       throw usesWorkloadIdentity && signal?.aborted !== true && isTemporaryTokenError(error)
         ? tokenEndpointError(error)
@@ -215,8 +215,11 @@ function readEnvironmentSecrets(environment: Environment, account: string | unde
   const isForThisAccount = (accountName: string | undefined): boolean =>
     account === undefined || !accountName || accountName === account;
   if (connectionString) {
-    const parsedSettings = parseConnectionString(connectionString, 'AZURE_STORAGE_CONNECTION_STRING');
-    if (isForThisAccount(parsedSettings.account)) return parsedSettings;
+    const connectionStringSecrets = parseConnectionString(
+      connectionString,
+      'AZURE_STORAGE_CONNECTION_STRING',
+    );
+    if (isForThisAccount(connectionStringSecrets.account)) return connectionStringSecrets;
   }
   if (!isForThisAccount(environmentAccount)) return {};
   return {
@@ -246,26 +249,27 @@ async function readSecretFile({ holds: secretKind, file }: SecretFile): Promise<
 
 /** @param sourceName the origin of the connection string, for errors that must not quote the string itself */
 function parseConnectionString(connectionString: string, sourceName: string): Secrets {
-  const parts = new Map(
+  const settingsByName = new Map(
     connectionString.split(';').map((part) => {
       const separatorIndex = part.indexOf('=');
       return [part.slice(0, separatorIndex).trim(), part.slice(separatorIndex + 1).trim()] as const;
     }),
   );
-  const accountKey = parts.get('AccountKey');
-  const sasToken = parts.get('SharedAccessSignature')?.replace(/^\?/, '');
-  const name = parts.get('AccountName');
-  const suffix = parts.get('EndpointSuffix') ?? 'core.windows.net';
-  const protocol = parts.get('DefaultEndpointsProtocol') ?? 'https';
+  const accountKey = settingsByName.get('AccountKey');
+  const sasToken = settingsByName.get('SharedAccessSignature')?.replace(/^\?/, '');
+  const accountName = settingsByName.get('AccountName');
+  const endpointSuffix = settingsByName.get('EndpointSuffix') ?? 'core.windows.net';
+  const protocol = settingsByName.get('DefaultEndpointsProtocol') ?? 'https';
   const endpoint = parseEndpoint(
-    parts.get('BlobEndpoint') ?? (name === undefined ? undefined : `${protocol}://${name}.blob.${suffix}`),
+    settingsByName.get('BlobEndpoint') ??
+      (accountName === undefined ? undefined : `${protocol}://${accountName}.blob.${endpointSuffix}`),
   );
   if (endpoint === undefined || (accountKey ?? sasToken) === undefined) {
     throw badSecretError(
       `The connection string in ${sourceName} names no blob service, or has neither a key nor a token.`,
     );
   }
-  return { account: name ?? accountFromEndpoint(endpoint), endpoint, accountKey, sasToken };
+  return { account: accountName ?? accountFromEndpoint(endpoint), endpoint, accountKey, sasToken };
 }
 
 function badSecretError(message: string, cause?: unknown): StorageError {

@@ -1,5 +1,5 @@
 import { type ServerResponse } from 'node:http';
-import { type HostileServer, sendS3Error, startHostileServer } from '../s3/testing/hostile-server.ts';
+import { type HostileServer, sendS3Error, startScriptedHttpServer } from '../s3/testing/hostile-server.ts';
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { openWithEnvironment } from './testing/open-with-environment.ts';
@@ -11,7 +11,7 @@ describe('a broken or hostile blob server', () => {
   let storage: Storage;
 
   beforeEach(async () => {
-    server = await startHostileServer();
+    server = await startScriptedHttpServer();
     const url = `azblob://container/place?endpoint=${server.endpoint}/account`;
     storage = await openWithEnvironment(url, undefined, { idleMs: 2000, maxResponseBytes: 100_000 });
   });

@@ -20,35 +20,36 @@ export interface Transport extends RequestPolicy {
 
 export function createTransport(limits: HttpLimits): Transport {
   const client = createStorageClient(limits);
-  const clock = createServerClock();
+  const serverClock = createServerClock();
 
   return {
     async sendRequest(request, url = request.url) {
-      const answer = await client.send(new URL(url), {
+      const rawResponse = await client.send(new URL(url), {
         method: request.method,
         headers: request.headers.toJson({ preserveCase: true }),
         body: request.body as Uint8Array | undefined,
         signal: request.abortSignal as AbortSignal,
       });
-      rejectPlainHttpOnTlsPort(new URL(url), answer);
-      clock.updateFromDateHeader(answer.headers.date);
-      const status = answer.statusCode ?? 0;
+      rejectPlainHttpOnTlsPort(new URL(url), rawResponse);
+      serverClock.updateFromDateHeader(rawResponse.headers.date);
+      const status = rawResponse.statusCode ?? 0;
       const response = {
         request,
         status,
-        headers: toHttpHeadersLike(createHttpHeaders(flattenHeaders(answer))),
+        headers: toHttpHeadersLike(createHttpHeaders(flattenHeaders(rawResponse))),
       };
       // Do not follow redirects, because the signed request would go to another server.
       if (status >= 300 && status < 400 && status !== 304) {
-        answer.destroy();
+        rawResponse.destroy();
         throw new StorageError('storage.bad-answer', 'The server redirects requests to another address.', {
           advice: 'Use the endpoint of the blob service itself.',
         });
       }
-      if (request.streamResponseStatusCodes?.has(status)) return { ...response, readableStreamBody: answer };
-      return { ...response, bodyAsText: (await readBody(answer, limits.maxResponseBytes)).toString() };
+      if (request.streamResponseStatusCodes?.has(status))
+        return { ...response, readableStreamBody: rawResponse };
+      return { ...response, bodyAsText: (await readBody(rawResponse, limits.maxResponseBytes)).toString() };
     },
-    clock,
+    clock: serverClock,
     close: () => client.close(),
   };
 }
@@ -59,7 +60,7 @@ const TOKEN_TIMEOUT_MS = 30_000;
 /** The transport for token requests to Microsoft Entra ID and the managed identity service. */
 export const identityTransport: PipelineClient = {
   async sendRequest(request) {
-    const timeout = AbortSignal.timeout(request.timeout || TOKEN_TIMEOUT_MS);
+    const timeoutSignal = AbortSignal.timeout(request.timeout || TOKEN_TIMEOUT_MS);
     const response = await outboundFetch(request.url, {
       method: request.method,
       // Request an uncompressed response. The SDK's headers would allow compression, but only the SDK's own transport
@@ -68,8 +69,8 @@ export const identityTransport: PipelineClient = {
       body: (request.body as string | undefined) || null,
       signal:
         request.abortSignal instanceof AbortSignal
-          ? AbortSignal.any([request.abortSignal, timeout])
-          : timeout,
+          ? AbortSignal.any([request.abortSignal, timeoutSignal])
+          : timeoutSignal,
     }).catch((error: unknown) => {
       // The SDK decides by this error's name and code whether to retry, or to try the next kind of identity.
       const { code = RestError.REQUEST_SEND_ERROR } = error as NodeJS.ErrnoException;

@@ -55,7 +55,7 @@ describe('an immutability policy', () => {
     });
     server.immutability = 'container-level';
     expect(await storage.lock!.verifyEnforcement()).toMatchObject({ enabled: true, enforced: undefined });
-    expect(server.versions('a')).toHaveLength(1);
+    expect(server.listVersions('a')).toHaveLength(1);
   });
 
   it('is tested even if the token may not read the container properties', async () => {
@@ -93,7 +93,7 @@ describe('an immutability policy', () => {
       await locked.put(name, Buffer.from('bytes'));
       expect(await locked.lock!.getLock(name)).toMatchObject({ mode: 'compliance' });
     }
-    const [version] = server.versions('a');
+    const [version] = server.listVersions('a');
     const { until } = version!;
     version!.mode = 'Unlocked';
     await locked.lock!.extend('a', inDays(1));
@@ -116,7 +116,7 @@ describe('an immutability policy', () => {
     server.refusal = { status: 503, code: 'ServerBusy' };
     const onRetry = (): void => {
       server.refusal = undefined;
-      server.versions('a')[0]!.mode = 'Locked';
+      server.listVersions('a')[0]!.mode = 'Locked';
     };
     const locked = withRetry(await open('&lock=compliance:3d'), { random: () => 0, onRetry });
     for (const name of ['a', 'b']) await locked.put(name, Buffer.from('bytes'));
@@ -130,7 +130,7 @@ describe('an immutability policy', () => {
     const later = inDays(9);
     await storage.lock!.extend('a', later);
     await storage.lock!.extend('a', inDays(2));
-    expect(server.versions('a').map(({ mode, until }) => [mode, until])).toEqual([
+    expect(server.listVersions('a').map(({ mode, until }) => [mode, until])).toEqual([
       ['Locked', later],
       ['Unlocked', later],
     ]);
@@ -139,7 +139,7 @@ describe('an immutability policy', () => {
 
   it('in the form of a legal hold has no expiry', async () => {
     await storage.put('a', Buffer.from('bytes'));
-    server.versions('a')[0]!.isHeld = true;
+    server.listVersions('a')[0]!.isHeld = true;
     expect(await storage.lock!.getLock('a')).toEqual({ mode: 'legal-hold', until: undefined });
     await expect(storage.delete('a')).rejects.toMatchObject({ code: 'storage.locked' });
     // The new version is not on hold, but the old one still is.
@@ -176,11 +176,11 @@ describe('older versions', () => {
     await storage.put('a', Buffer.from('the first'));
     server.overwrite('a', 'the second');
     await storage.delete('a');
-    expect(server.versions('a')).toEqual([]);
+    expect(server.listVersions('a')).toEqual([]);
     await storage.put('b', Buffer.from('bytes'));
     server.deleteKeepingVersions('b');
     await storage.delete('b');
-    expect(server.versions('b')).toEqual([]);
+    expect(server.listVersions('b')).toEqual([]);
   });
 });
 

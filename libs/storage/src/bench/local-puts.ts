@@ -25,30 +25,30 @@ interface Flushes {
   waited: number;
 }
 
-async function timeFlush(flushes: Flushes, flush: () => Promise<void>): Promise<void> {
+async function timeFlush(flushStats: Flushes, flush: () => Promise<void>): Promise<void> {
   const startedAt = performance.now();
   await flush();
-  flushes.waited += performance.now() - startedAt;
-  flushes.count += 1;
+  flushStats.waited += performance.now() - startedAt;
+  flushStats.count += 1;
 }
 
 /** The real disk, with its flushes either timed or skipped. */
-function createBenchmarkDisk(flushes: Flushes, isFlushing: boolean): Disk {
+function createBenchmarkDisk(flushStats: Flushes, isFlushing: boolean): Disk {
   const timeOrSkipFlush = (flush: () => Promise<void>): Promise<void> =>
-    isFlushing ? timeFlush(flushes, flush) : Promise.resolve();
+    isFlushing ? timeFlush(flushStats, flush) : Promise.resolve();
   return {
     ...systemDisk,
     syncFolder: (folder) => timeOrSkipFlush(() => systemDisk.syncFolder(folder)),
     async create(file) {
       const handle = await systemDisk.create(file);
-      const wrapped = {
+      const timedFileHandle = {
         writev: (parts: Uint8Array[]) => handle.writev(parts),
         chmod: (mode: number) => handle.chmod(mode),
         sync: () => timeOrSkipFlush(() => handle.sync()),
         stat: () => handle.stat(),
         close: () => handle.close(),
       };
-      return wrapped as unknown as DiskFile;
+      return timedFileHandle as unknown as DiskFile;
     },
   };
 }
@@ -83,17 +83,17 @@ const formatMegabytesPerSecond = (ms: number): string =>
   ((objects * objectBytes) / 1000 / ms).toFixed(0).padStart(5);
 
 async function runBenchmark(folder: string, isFlushing: boolean): Promise<void> {
-  const flushes: Flushes = { count: 0, waited: 0 };
-  const storage = await openLocal(folder, { create: true }, createBenchmarkDisk(flushes, isFlushing));
+  const flushStats: Flushes = { count: 0, waited: 0 };
+  const storage = await openLocal(folder, { create: true }, createBenchmarkDisk(flushStats, isFlushing));
   const parts = [randomBytes(objectBytes / 2), randomBytes(objectBytes / 2)];
-  const names = Array.from({ length: objects }, (_, at) => `clusters/c/chunks/${at}`);
+  const names = Array.from({ length: objects }, (_, index) => `clusters/c/chunks/${index}`);
 
   const putMs = await timeConcurrentWork(names, (name) => storage.put(name, parts));
   const getMs = await timeConcurrentWork(names, (name) => storage.get(name));
-  const flushShare = `${((flushes.waited / concurrency / putMs) * 100).toFixed(0).padStart(3)} % of the time in flushes`;
+  const flushTimeShareText = `${((flushStats.waited / concurrency / putMs) * 100).toFixed(0).padStart(3)} % of the time in flushes`;
   print(
-    `${isFlushing ? 'durable ' : 'unflushed'}  put ${formatObjectsPerSecond(putMs)}/s ${formatMegabytesPerSecond(putMs)} MB/s, ${flushShare}, ` +
-      `${(flushes.count / objects).toFixed(2)} flushes a put; get ${formatMegabytesPerSecond(getMs)} MB/s; ` +
+    `${isFlushing ? 'durable ' : 'unflushed'}  put ${formatObjectsPerSecond(putMs)}/s ${formatMegabytesPerSecond(putMs)} MB/s, ${flushTimeShareText}, ` +
+      `${(flushStats.count / objects).toFixed(2)} flushes a put; get ${formatMegabytesPerSecond(getMs)} MB/s; ` +
       `list ${((await measureListingMsPerObject(storage)) * 1000).toFixed(0)} µs an object`,
   );
   await storage.close();

@@ -32,7 +32,7 @@ export const abortChecks: readonly Check[] = [
         const controller = new AbortController();
         const name = `round-${round}`;
         const pendingPut = storage.put(name, parts, { signal: controller.signal });
-        const timer = setTimeout(() => controller.abort(), round * 4);
+        const abortTimer = setTimeout(() => controller.abort(), round * 4);
         try {
           await pendingPut;
           assertSameBytes(await storage.get(name), wholeObject, name);
@@ -43,7 +43,7 @@ export const abortChecks: readonly Check[] = [
           assertSameBytes(await storage.get(name), wasNameFree ? part : wholeObject, name);
           abortedCount += 1;
         } finally {
-          clearTimeout(timer);
+          clearTimeout(abortTimer);
         }
       }
       assert.ok(abortedCount > 0, 'no put was aborted in time');
@@ -51,11 +51,11 @@ export const abortChecks: readonly Check[] = [
   },
   {
     title: 'finishes running operations on close, rejects later ones, and can be closed twice',
-    async run({ storage, open }) {
+    async run({ storage, open: openClient }) {
       const pendingPuts = Promise.all(
-        Array.from({ length: 50 }, (_, at) => storage.put(`p/${at}`, Buffer.from('x'))),
+        Array.from({ length: 50 }, (_, index) => storage.put(`p/${index}`, Buffer.from('x'))),
       );
-      const otherClient = await open();
+      const otherClient = await openClient();
       try {
         await storage.close();
         assert.equal((await listNames(otherClient, 'p/')).length, 50);

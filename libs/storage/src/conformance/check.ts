@@ -50,18 +50,23 @@ export async function runCheck(
   factory: PlaceFactory,
   capabilities: StorageCapabilities,
 ): Promise<void> {
-  const place = await factory();
+  const testLocation = await factory();
   const openedClients: Storage[] = [];
-  const open = async (): Promise<Storage> => {
-    const storage = await place.open();
+  const openTrackedClient = async (): Promise<Storage> => {
+    const storage = await testLocation.open();
     openedClients.push(storage);
     return storage;
   };
   try {
-    await check.run({ place, storage: await open(), capabilities, open });
+    await check.run({
+      place: testLocation,
+      storage: await openTrackedClient(),
+      capabilities,
+      open: openTrackedClient,
+    });
   } finally {
     for (const storage of openedClients) await storage.close();
-    await place.remove();
+    await testLocation.remove();
   }
 }
 
@@ -99,6 +104,6 @@ export function assertSameBytes(actual: Uint8Array, expected: Uint8Array, subjec
 
 /** The bytes that a racing writer stores under a name. The content identifies the writer. */
 export function bytesForRacingWriter(id: string, name: string): Buffer {
-  const seed = createHash('sha256').update(`${id} ${name}`).digest();
-  return Buffer.alloc(64 * 1024, seed);
+  const fillPattern = createHash('sha256').update(`${id} ${name}`).digest();
+  return Buffer.alloc(64 * 1024, fillPattern);
 }

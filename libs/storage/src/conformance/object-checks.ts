@@ -94,35 +94,39 @@ export const putChecks: readonly Check[] = [
   },
   {
     title: 'returns a new object immediately, to the same client and to others',
-    async run({ storage, open }) {
+    async run({ storage, open: openClient }) {
       const bytes = randomBytes(100_000);
       assert.equal(await storage.put('some/where/object', bytes), 'created');
       assertSameBytes(await storage.get('some/where/object'), bytes, 'the object');
-      assertSameBytes(await (await open()).get('some/where/object'), bytes, 'the object for another client');
+      assertSameBytes(
+        await (await openClient()).get('some/where/object'),
+        bytes,
+        'the object for another client',
+      );
     },
   },
   {
     title: 'joins parts in order, whatever their number, size and place in memory',
     async run({ storage }) {
-      const whole = randomBytes(300_000);
+      const wholeObject = randomBytes(300_000);
       const parts: Uint8Array[] = [];
-      for (let at = 0, size = 0; at < whole.byteLength; at += size) {
-        size = Math.min(parts.length % 3 === 0 ? 0 : parts.length % 97, whole.byteLength - at);
-        parts.push(new Uint8Array(whole.buffer, whole.byteOffset + at, size));
+      for (let offset = 0, partSize = 0; offset < wholeObject.byteLength; offset += partSize) {
+        partSize = Math.min(parts.length % 3 === 0 ? 0 : parts.length % 97, wholeObject.byteLength - offset);
+        parts.push(new Uint8Array(wholeObject.buffer, wholeObject.byteOffset + offset, partSize));
       }
       assert.ok(parts.length > 3000);
       assert.equal(await storage.put('parts', parts), 'created');
-      assertSameBytes(await storage.get('parts'), whole, 'the object');
+      assertSameBytes(await storage.get('parts'), wholeObject, 'the object');
     },
   },
   {
     title: 'does not modify the buffers of the caller',
     async run({ storage }) {
       const bytes = randomBytes(10_000);
-      const copy = Buffer.from(bytes);
+      const originalBytes = Buffer.from(bytes);
       await storage.put('a', bytes);
       await storage.put('a', [bytes.subarray(0, 1), bytes.subarray(1)]);
-      assertSameBytes(bytes, copy, 'the parts');
+      assertSameBytes(bytes, originalBytes, 'the parts');
     },
   },
   {
@@ -151,8 +155,8 @@ export const putChecks: readonly Check[] = [
   },
   {
     title: 'never overwrites an existing object, for any client',
-    async run({ storage, open }) {
-      const otherClient = await open();
+    async run({ storage, open: openClient }) {
+      const otherClient = await openClient();
       assert.equal(await storage.put('taken', Buffer.from('first')), 'created');
       for (const client of [storage, otherClient]) {
         for (const text of ['second, and longer', '1', 'third', '', 'FIRST']) {
@@ -165,13 +169,13 @@ export const putChecks: readonly Check[] = [
   {
     title: 'stores objects without permission to write them',
     needs: ['readOnlyObjects'],
-    async run({ place, storage }) {
+    async run({ place: testLocation, storage }) {
       await storage.put('sealed', Buffer.from('x'));
       assert.ok(
-        place.readPermissionBits,
+        testLocation.readPermissionBits,
         'the location must provide readPermissionBits, because the backend claims readOnlyObjects',
       );
-      assert.equal((await place.readPermissionBits('sealed')) & 0o777, 0o444);
+      assert.equal((await testLocation.readPermissionBits('sealed')) & 0o777, 0o444);
     },
   },
 ];
@@ -267,8 +271,8 @@ export const readChecks: readonly Check[] = [
       assert.ok(info);
       assert.equal(info.name, 'a/object');
       assert.equal(info.size, 12_345);
-      const modified = info.modified.getTime();
-      assert.ok(modified >= beforePutMs - clockToleranceMs && modified <= afterPutMs + clockToleranceMs);
+      const modifiedMs = info.modified.getTime();
+      assert.ok(modifiedMs >= beforePutMs - clockToleranceMs && modifiedMs <= afterPutMs + clockToleranceMs);
       assert.ok(afterPutMs >= beforePutMs);
     },
   },
@@ -277,8 +281,8 @@ export const readChecks: readonly Check[] = [
 export const deleteChecks: readonly Check[] = [
   {
     title: 'removes an object for every client and leaves its neighbours',
-    async run({ storage, open }) {
-      const otherClient = await open();
+    async run({ storage, open: openClient }) {
+      const otherClient = await openClient();
       for (const name of ['d/a', 'd/ab', 'd/a-b', 'e']) await storage.put(name, Buffer.from(name));
       await otherClient.stat('d/a');
       await storage.delete('d/a');
@@ -310,8 +314,8 @@ export const deleteChecks: readonly Check[] = [
   },
   {
     title: 'deletes many at once',
-    async run({ place, storage }) {
-      const names = Array.from({ length: place.crowd ?? 120 }, (_, at) => `m/${at}`);
+    async run({ place: testLocation, storage }) {
+      const names = Array.from({ length: testLocation.crowd ?? 120 }, (_, at) => `m/${at}`);
       await Promise.all(names.map((name) => storage.put(name, Buffer.from(name))));
       await Promise.all([...names, ...names].map((name) => storage.delete(name)));
       assert.deepEqual(await listNames(storage, ''), []);

@@ -19,7 +19,7 @@ const concurrentPuts = 4;
  */
 const maxObjects = 60;
 
-async function runPutsOnStartSignal(storage: Storage, id: string, count: number): Promise<void> {
+async function runPutsOnStartSignal(storage: Storage, writerId: string, count: number): Promise<void> {
   process.stdout.write('ready\n');
   await once(process.stdin, 'data');
   process.stdin.pause();
@@ -29,7 +29,8 @@ async function runPutsOnStartSignal(storage: Storage, id: string, count: number)
     while (nextIndex < count) {
       const name = `race/${nextIndex}`;
       nextIndex += 1;
-      if ((await storage.put(name, bytesForRacingWriter(id, name))) === 'created') createdNames.push(name);
+      if ((await storage.put(name, bytesForRacingWriter(writerId, name))) === 'created')
+        createdNames.push(name);
     }
   };
   await Promise.all(Array.from({ length: concurrentPuts }, runPutLoop));

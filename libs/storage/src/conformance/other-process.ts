@@ -23,14 +23,14 @@ export async function startCompetingWriterProcess(
   id: string,
   count: number,
 ): Promise<Racer> {
-  const racer = startProcess(address, ['race', id, String(count)]);
-  await racer.nextLine();
+  const writerProcess = startProcess(address, ['race', id, String(count)]);
+  await writerProcess.nextLine();
   return {
     async runCompetingPuts() {
-      racer.child.stdin?.write('go\n');
-      const created = JSON.parse(await racer.nextLine()) as string[];
-      await racer.ended;
-      return { created };
+      writerProcess.child.stdin?.write('go\n');
+      const createdNames = JSON.parse(await writerProcess.nextLine()) as string[];
+      await writerProcess.ended;
+      return { created: createdNames };
     },
   };
 }
@@ -43,14 +43,14 @@ interface Writer {
   readonly killAndReadAcknowledgedNames: () => Promise<string[]>;
 }
 
-export function startWriter(address: StoragePlace['address'], prefix: string): Writer {
-  const writer = startProcess(address, ['write', prefix]);
+export function startKillableWriterProcess(address: StoragePlace['address'], prefix: string): Writer {
+  const writerProcess = startProcess(address, ['write', prefix]);
   return {
-    readNextAcknowledgedName: writer.nextLine,
+    readNextAcknowledgedName: writerProcess.nextLine,
     async killAndReadAcknowledgedNames() {
-      writer.child.kill('SIGKILL');
-      await writer.ended;
-      return writer.readRemainingLines();
+      writerProcess.child.kill('SIGKILL');
+      await writerProcess.ended;
+      return writerProcess.readRemainingLines();
     },
   };
 }
@@ -68,24 +68,28 @@ function startProcess(address: StoragePlace['address'], args: readonly string[])
     env: { ...process.env, NODE_OPTIONS: '', ...address.env },
     stdio: ['pipe', 'pipe', 'pipe'],
   });
-  const ended = once(child, 'close');
+  const exitPromise = once(child, 'close');
   let stderrText = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => (stderrText += text));
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const stdoutLineIterator = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
     child,
-    ended,
+    ended: exitPromise,
     async nextLine() {
-      const { value, done } = await lines.next();
+      const { value, done } = await stdoutLineIterator.next();
       if (done === true) throw new Error(`the other process ended: ${stderrText}`);
       return value;
     },
     async readRemainingLines() {
-      const rest: string[] = [];
-      for (let step = await lines.next(); step.done !== true; step = await lines.next()) {
-        rest.push(step.value);
+      const remainingLines: string[] = [];
+      for (
+        let nextLineResult = await stdoutLineIterator.next();
+        nextLineResult.done !== true;
+        nextLineResult = await stdoutLineIterator.next()
+      ) {
+        remainingLines.push(nextLineResult.value);
       }
-      return rest;
+      return remainingLines;
     },
   };
 }

@@ -41,20 +41,20 @@ export const THROTTLED: ErrorDescription = {
   retryable: true,
 };
 
-/** @param server the expected kind of server, such as `an S3 server` */
-export function describeUnparsableResponse(server: string): ErrorDescription {
+/** @param expectedServerKind the expected kind of server, such as `an S3 server` */
+export function describeUnparsableResponse(expectedServerKind: string): ErrorDescription {
   return {
     code: 'storage.bad-answer',
     problem: "the server's response could not be parsed",
-    advice: `Check that the endpoint is ${server}.`,
+    advice: `Check that the endpoint is ${expectedServerKind}.`,
   };
 }
 
 /** Describes an error code that has no specific handling. */
-export function describeUnknownServerError(answer: string): ErrorDescription {
+export function describeUnknownServerError(serverErrorCode: string): ErrorDescription {
   return {
     code: 'storage.io',
-    problem: `the server answered ${answer}`,
+    problem: `the server answered ${serverErrorCode}`,
     advice: "See the server's error message.",
   };
 }
@@ -115,11 +115,11 @@ export function classifyConnectionError(error: Error, caTrustAdvice: string): Er
       ...SERVER_FAILURE,
       problem: `the server is unavailable: ${networkProblemsByCode[networkErrorCode]}`,
     };
-  const validityProblem = certificateProblemsByCode[code];
-  if (validityProblem !== undefined) {
+  const certificateDateProblem = certificateProblemsByCode[code];
+  if (certificateDateProblem !== undefined) {
     return {
       code: 'storage.denied',
-      problem: `the server's certificate ${validityProblem}`,
+      problem: `the server's certificate ${certificateDateProblem}`,
       advice: "Check this machine's clock, and have the certificate renewed.",
     };
   }

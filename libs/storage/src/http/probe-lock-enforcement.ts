@@ -62,8 +62,8 @@ export async function probeLockEnforcement(
   probe: LockProbe,
   signal: AbortSignal,
 ): Promise<LockTestResult> {
-  for (const seconds of LOCK_SECONDS) {
-    const testResult = await probeLockWithDuration(seconds, clock, probe, signal);
+  for (const lockDurationSeconds of LOCK_SECONDS) {
+    const testResult = await probeLockWithDuration(lockDurationSeconds, clock, probe, signal);
     if (testResult !== undefined) return testResult;
   }
   return { enforced: undefined, reason: 'the server is too slow for the test', isLockable: true };
@@ -71,32 +71,32 @@ export async function probeLockEnforcement(
 
 /** Returns undefined if the lock expired too early for a conclusive result. */
 async function probeLockWithDuration(
-  seconds: number,
+  lockDurationSeconds: number,
   clock: ServerClock,
   probe: LockProbe,
   signal: AbortSignal,
 ): Promise<LockTestResult | undefined> {
-  const lockedUntil = new Date(Math.ceil(clock.now() / 1000 + seconds) * 1000);
-  let firstVersion: string | undefined;
-  let secondVersion: string | undefined;
+  const lockedUntil = new Date(Math.ceil(clock.now() / 1000 + lockDurationSeconds) * 1000);
+  let firstVersionId: string | undefined;
+  let secondVersionId: string | undefined;
   try {
-    firstVersion = await probe.put('first', lockedUntil);
-    secondVersion = await probe.put('second', lockedUntil);
+    firstVersionId = await probe.put('first', lockedUntil);
+    secondVersionId = await probe.put('second', lockedUntil);
   } catch (error) {
-    const refusalResult = probe.interpretPutError(error);
-    if (refusalResult === undefined) throw error;
-    return refusalResult;
+    const resultFromPutError = probe.interpretPutError(error);
+    if (resultFromPutError === undefined) throw error;
+    return resultFromPutError;
   }
-  if (firstVersion === undefined || secondVersion === undefined)
+  if (firstVersionId === undefined || secondVersionId === undefined)
     return { enforced: false, reason: 'the server keeps no versions', isLockable: false };
-  const survivedOverwrite = await probe.exists(firstVersion);
-  const wasDeletionRefused = !(await probe.tryDeleteVersion(firstVersion));
+  const survivedOverwrite = await probe.exists(firstVersionId);
+  const wasDeletionRefused = !(await probe.tryDeleteVersion(firstVersionId));
   // Allow a margin of one second, because the server's clock may be up to a second ahead of its `Date` headers.
   const wasTriedBeforeExpiry = clock.now() + 1000 < lockedUntil.getTime();
   await sleep(Math.max(0, lockedUntil.getTime() - clock.now()), undefined, { signal });
   const wasRemovedAfterExpiry =
-    (await tryRemoveAfterLockExpiry(probe, secondVersion, signal)) &&
-    (await tryRemoveAfterLockExpiry(probe, firstVersion, signal));
+    (await tryRemoveAfterLockExpiry(probe, secondVersionId, signal)) &&
+    (await tryRemoveAfterLockExpiry(probe, firstVersionId, signal));
   if (!survivedOverwrite)
     return {
       enforced: false,
@@ -148,12 +148,12 @@ const HOLD_DESCRIPTIONS: Readonly<Partial<Record<LockState['mode'], string>>> = 
 };
 
 /**
- * @param place describes the bucket or container
+ * @param bucketDescription describes the bucket or container
  * @param state undefined if the lock comes from a bucket-wide rule that objects do not report
  */
 export function lockedError(
   key: string,
-  place: string,
+  bucketDescription: string,
   state: LockState | undefined,
   cause?: unknown,
 ): StorageError {
@@ -161,7 +161,7 @@ export function lockedError(
   const lockDescription = isLockStateKnown
     ? (HOLD_DESCRIPTIONS[state.mode] ?? `in ${state.mode} mode until ${state.until!.toISOString()}`)
     : 'by a bucket-wide rule or legal hold; the server does not say until when';
-  return new StorageError('storage.locked', `${key} in ${place} is locked ${lockDescription}.`, {
+  return new StorageError('storage.locked', `${key} in ${bucketDescription} is locked ${lockDescription}.`, {
     advice: `${isLockStateKnown ? 'It can be deleted after that.' : 'Check the default retention and the policies of the bucket.'} etcd-kloset never removes a lock.`,
     context: { until: state?.until?.toISOString() },
     cause,

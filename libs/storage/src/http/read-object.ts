@@ -20,7 +20,7 @@ interface Answer {
  * @param readMetadata returns the object's metadata; used for an empty range, which HTTP cannot request
  */
 export async function readObject(
-  request: Request,
+  runRequest: Request,
   name: string,
   range: ByteRange | undefined,
   { signal, maxBytes = Number.MAX_SAFE_INTEGER }: GetOptions,
@@ -37,20 +37,20 @@ export async function readObject(
       return Buffer.allocUnsafeSlow(0);
     }
   }
-  return request(`read ${name}`, signal, 0, async (abortSignal, extendDeadline) => {
-    const { body, length, contentRange, md5 } = await sendGetRequest(abortSignal);
-    if (body === undefined || length === undefined) {
+  return runRequest(`read ${name}`, signal, 0, async (abortSignal, extendDeadline) => {
+    const { body, length: contentLength, contentRange, md5 } = await sendGetRequest(abortSignal);
+    if (body === undefined || contentLength === undefined) {
       body?.destroy();
       throw new StorageError('storage.bad-answer', `The server did not report the size of ${name}.`);
     }
     try {
-      if (range !== undefined) requireResponseMatchesRange(name, range, length, contentRange);
-      if (length > maxBytes) throw tooLargeError(name, length, maxBytes);
+      if (range !== undefined) requireResponseMatchesRange(name, range, contentLength, contentRange);
+      if (contentLength > maxBytes) throw tooLargeError(name, contentLength, maxBytes);
     } catch (error) {
       body.destroy();
       throw error;
     }
-    const bytes = await readBody(body, length, name, extendDeadline);
+    const bytes = await readBody(body, contentLength, name, extendDeadline);
     const isIntact = range !== undefined || !md5?.length || getFips() !== 0 || matchesMd5(bytes, md5);
     if (!isIntact) throw badBodyError(name, CHECKSUM_MISMATCH, true);
     return bytes;
@@ -75,11 +75,11 @@ function requireResponseMatchesRange(
   contentRange: string | undefined,
 ): void {
   if (length === 0) throw badRangeError(name, range, undefined);
-  const match = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(contentRange ?? '');
-  if (match === null || Number(match[1]) !== range.offset) {
+  const contentRangeMatch = /^bytes (\d+)-(\d+)\/(\d+)$/.exec(contentRange ?? '');
+  if (contentRangeMatch === null || Number(contentRangeMatch[1]) !== range.offset) {
     throw new StorageError('storage.bad-answer', `The server ignored the requested range of ${name}.`);
   }
-  if (length !== range.length) throw badRangeError(name, range, Number(match[3]));
+  if (length !== range.length) throw badRangeError(name, range, Number(contentRangeMatch[3]));
 }
 
 /**

@@ -114,16 +114,19 @@ interface Deadline {
   clear(): void;
 }
 
-function startDeadline({ baseMs, slowestBytesPerSecond }: HttpLimits, bytes: number): Deadline {
+function startDeadline(
+  { baseMs: baseTimeoutMs, slowestBytesPerSecond }: HttpLimits,
+  bytes: number,
+): Deadline {
   const controller = new AbortController();
-  let deadlineMs = performance.now() + baseMs;
+  let expiresAtMs = performance.now() + baseTimeoutMs;
   let timer: NodeJS.Timeout | undefined;
   function extendDeadline(extraBytes: number): void {
-    deadlineMs += (extraBytes / slowestBytesPerSecond) * 1000;
+    expiresAtMs += (extraBytes / slowestBytesPerSecond) * 1000;
     clearTimeout(timer);
     timer = setTimeout(
       () => controller.abort(new DOMException('it took too long', 'TimeoutError')),
-      deadlineMs - performance.now(),
+      expiresAtMs - performance.now(),
     );
   }
   extendDeadline(bytes);
@@ -150,39 +153,42 @@ export function createAdaptiveLimiter(
   maxRequests: number,
   asksToSlowDown: (error: unknown) => boolean,
 ): AdaptiveSlots {
-  const slots = new Semaphore(maxRequests);
-  let successes = 0;
+  const requestSemaphore = new Semaphore(maxRequests);
+  let successesSinceLimitChange = 0;
   /**
    * Counts how often the concurrency limit was reduced. Requests that started before the latest reduction do not affect
    * the limit again.
    */
-  let slowdownCount = 0;
+  let limitReductionCount = 0;
 
   return {
     async run(work, signal) {
-      const release = await slots.acquire({ signal });
-      const slowdownsAtStart = slowdownCount;
+      const releaseSlot = await requestSemaphore.acquire({ signal });
+      const reductionCountAtStart = limitReductionCount;
       try {
         const result = await work();
-        if (slowdownsAtStart === slowdownCount) successes += 1;
-        if (slots.capacity < maxRequests && successes >= slots.capacity) {
-          slots.capacity += 1;
-          successes = 0;
+        if (reductionCountAtStart === limitReductionCount) successesSinceLimitChange += 1;
+        if (
+          requestSemaphore.capacity < maxRequests &&
+          successesSinceLimitChange >= requestSemaphore.capacity
+        ) {
+          requestSemaphore.capacity += 1;
+          successesSinceLimitChange = 0;
         }
         return result;
       } catch (error) {
-        if (slowdownsAtStart === slowdownCount && asksToSlowDown(error)) {
-          slowdownCount += 1;
-          slots.capacity = Math.max(1, Math.floor(slots.capacity / 2));
-          successes = 0;
+        if (reductionCountAtStart === limitReductionCount && asksToSlowDown(error)) {
+          limitReductionCount += 1;
+          requestSemaphore.capacity = Math.max(1, Math.floor(requestSemaphore.capacity / 2));
+          successesSinceLimitChange = 0;
         }
         throw error;
       } finally {
-        release();
+        releaseSlot();
       }
     },
     get most() {
-      return slots.capacity;
+      return requestSemaphore.capacity;
     },
   };
 }
@@ -202,18 +208,22 @@ export interface ServerClock {
  * smaller offset means that one of the clocks was adjusted.
  */
 export function createServerClock(): ServerClock {
-  let offset: number | undefined;
+  let serverAheadMs: number | undefined;
   return {
     updateFromDateHeader(date) {
-      const measuredOffset = Date.parse(date ?? '') - Date.now();
-      if (Number.isNaN(measuredOffset)) return;
-      if (offset === undefined || measuredOffset > offset || measuredOffset < offset - 2000)
-        offset = measuredOffset;
+      const measuredServerAheadMs = Date.parse(date ?? '') - Date.now();
+      if (Number.isNaN(measuredServerAheadMs)) return;
+      if (
+        serverAheadMs === undefined ||
+        measuredServerAheadMs > serverAheadMs ||
+        measuredServerAheadMs < serverAheadMs - 2000
+      )
+        serverAheadMs = measuredServerAheadMs;
     },
     get offset() {
-      return offset;
+      return serverAheadMs;
     },
-    now: () => Date.now() + (offset ?? 0),
+    now: () => Date.now() + (serverAheadMs ?? 0),
   };
 }
 

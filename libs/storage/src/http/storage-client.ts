@@ -23,8 +23,8 @@ export function toStorageError(
   { code, message, advice, retryable, cause }: HttpError,
   prefix?: string,
 ): StorageError {
-  const text = prefix === undefined ? message : `${prefix}: ${message.replace(/^The /, 'the ')}`;
-  return new StorageError(STORAGE_CODES[code] ?? 'storage.unreachable', text, {
+  const prefixedMessage = prefix === undefined ? message : `${prefix}: ${message.replace(/^The /, 'the ')}`;
+  return new StorageError(STORAGE_CODES[code] ?? 'storage.unreachable', prefixedMessage, {
     ...(advice !== undefined && { advice }),
     retryable,
     cause,

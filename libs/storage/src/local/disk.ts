@@ -48,11 +48,11 @@ export const systemDisk: Disk = {
   },
   removeFolder: rmdir,
   async syncFolder(path) {
-    const folder = await open(path, O_RDONLY | O_DIRECTORY);
+    const folderHandle = await open(path, O_RDONLY | O_DIRECTORY);
     try {
-      await folder.sync();
+      await folderHandle.sync();
     } finally {
-      await folder.close();
+      await folderHandle.close();
     }
   },
   async readFolder(path) {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { needs } from '@etcd-kloset/testing';
 import { listNames } from '../conformance/check.ts';
 import { openStorage } from '../open-storage.ts';
-import { type Answer, runOperations } from './testing/run-operations.ts';
+import { type Answer, runOperationsInChildProcess } from './testing/run-operations.ts';
 import { listTemporaryFiles, useTemporaryRootPerTest } from './testing/temporary-root.ts';
 
 const kibibyte = 1024;
@@ -122,7 +122,10 @@ needs({ program: 'prlimit' }).describe('a process with resource limits', () => {
 
   it('reports an object that exceeds its file size limit and leaves no temporary file', async () => {
     const operations = ['put:small:1000', 'put:large:3000000', 'stat:large', 'put:small-too:1000', 'list'];
-    const { answers } = await runOperations(root.path, operations, ['prlimit', '--fsize=1000000']);
+    const { answers } = await runOperationsInChildProcess(root.path, operations, [
+      'prlimit',
+      '--fsize=1000000',
+    ]);
     expect(answers).toMatchObject([
       { result: 'created' },
       { code: 'storage.too-large', retryable: false },
@@ -134,7 +137,11 @@ needs({ program: 'prlimit' }).describe('a process with resource limits', () => {
   });
 
   it('needs few open files, however many requests run at once', async () => {
-    const { answers } = await runOperations(root.path, ['crowd:500'], ['prlimit', '--nofile=64']);
+    const { answers } = await runOperationsInChildProcess(
+      root.path,
+      ['crowd:500'],
+      ['prlimit', '--nofile=64'],
+    );
     expect(answers).toEqual([{ result: 500 }]);
   });
 });
@@ -154,7 +161,7 @@ describe('with missing permissions,', () => {
     const folders = ['', 'a', '.tmp'].map((name) => path.join(root.path, name));
     try {
       for (const folder of folders.toReversed()) await chmod(folder, mode);
-      return (await runOperations(root.path, [...asOther, ...operations])).answers;
+      return (await runOperationsInChildProcess(root.path, [...asOther, ...operations])).answers;
     } finally {
       for (const folder of folders) await chmod(folder, 0o700);
     }
@@ -204,7 +211,11 @@ describe('with missing permissions,', () => {
       await chmod(root.path, 0o711);
       await chmod(above, 0o711);
       await chown(path.join(above, 'mine'), unprivilegedUid, unprivilegedUid);
-      const { answers } = await runOperations(path.join(above, 'mine'), [...asOther, 'put:a/b:10', 'list']);
+      const { answers } = await runOperationsInChildProcess(path.join(above, 'mine'), [
+        ...asOther,
+        'put:a/b:10',
+        'list',
+      ]);
       expect(answers).toMatchObject([{ result: 'created' }, { result: ['a/b'] }]);
     });
   });

@@ -30,9 +30,9 @@ export function withFileOwner(disk: Disk, owner: Owner): Disk {
   return {
     ...disk,
     async create(filePath) {
-      const file = await disk.create(filePath);
-      await chownFile(file, owner);
-      return file;
+      const fileHandle = await disk.create(filePath);
+      await chownFile(fileHandle, owner);
+      return fileHandle;
     },
     async makeFolder(folder, mode) {
       await disk.makeFolder(folder, mode);
@@ -64,9 +64,9 @@ export async function createFolderInheritingOwner(folder: string, mode: number):
  * Changes the owner of a new file. It uses the handle, because the path could have been replaced in the
  * meantime.
  */
-export async function chownFile(file: Pick<FileHandle, 'chown'>, { uid, gid }: Owner): Promise<void> {
+export async function chownFile(fileHandle: Pick<FileHandle, 'chown'>, { uid, gid }: Owner): Promise<void> {
   try {
-    await file.chown(uid, gid);
+    await fileHandle.chown(uid, gid);
   } catch (error) {
     // Some file systems have no owners, and network file systems may map root to an unprivileged user.
     if (!hasSystemCode(error, 'EPERM', 'EINVAL', 'ENOTSUP', 'ENOSYS')) throw error;
@@ -79,23 +79,26 @@ export async function chownFile(file: Pick<FileHandle, 'chown'>, { uid, gid }: O
  */
 export async function chownRootFilesToFolderOwner(folder: string): Promise<void> {
   const owner = chooseOwnerForNewFiles(await stat(folder));
-  if (owner !== undefined) await chownRecursively(folder, owner);
+  if (owner !== undefined) await chownRootFilesRecursively(folder, owner);
 }
 
-async function chownRecursively(folder: string, owner: Owner): Promise<void> {
+async function chownRootFilesRecursively(folder: string, owner: Owner): Promise<void> {
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const entryPath = path.join(folder, entry.name);
     if (entry.isDirectory()) {
       await chownFolder(entryPath, owner);
-      await chownRecursively(entryPath, owner);
+      await chownRootFilesRecursively(entryPath, owner);
     } else if (entry.isFile()) {
-      const file = await open(entryPath, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+      const fileHandle = await open(
+        entryPath,
+        constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK,
+      );
       try {
         // Skip files with several hard links, because another link may be outside this tree.
-        const { uid, nlink } = await file.stat();
-        if (uid === ROOT && nlink === 1) await chownFile(file, owner);
+        const { uid, nlink } = await fileHandle.stat();
+        if (uid === ROOT && nlink === 1) await chownFile(fileHandle, owner);
       } finally {
-        await file.close();
+        await fileHandle.close();
       }
     }
   }

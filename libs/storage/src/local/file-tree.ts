@@ -39,19 +39,19 @@ export async function openFileTree(
   url: string = pathToFileURL(root).href,
 ): Promise<FileTree> {
   const rootStats = await statRootFolder(givenDisk, root, url);
-  const owner = givenDisk.isRemote === true ? undefined : chooseOwnerForNewFiles(rootStats);
-  const disk = owner === undefined ? givenDisk : withFileOwner(givenDisk, owner);
-  const durableFolders = await canSyncFolders(disk, root);
+  const ownerForNewFiles = givenDisk.isRemote === true ? undefined : chooseOwnerForNewFiles(rootStats);
+  const disk = ownerForNewFiles === undefined ? givenDisk : withFileOwner(givenDisk, ownerForNewFiles);
+  const canFlushFolders = await canSyncFolders(disk, root);
 
   return {
     root,
     url,
     disk,
-    durableFolders,
+    durableFolders: canFlushFolders,
     temporaryFolder: path.join(root, temporaryFolderName),
     cleanup: createBackgroundCleanup(),
     // New folders inherit the permissions that the owner chose for the root.
-    folders: createFolderManager(disk, root, rootStats.mode & 0o777, durableFolders),
+    folders: createFolderManager(disk, root, rootStats.mode & 0o777, canFlushFolders),
     async assertRootUnchanged() {
       const currentRootStats = await statRootFolder(disk, root, url);
       if (currentRootStats.dev !== rootStats.dev || currentRootStats.ino !== rootStats.ino)

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { createFolderSync } from './folders.ts';
+import { createCoalescingFolderFlush } from './folders.ts';
 
 /** Fake flushes that finish only when the test calls `end`. */
 function slowFlushes(): {
@@ -30,7 +30,7 @@ const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolv
 describe('createFolderSync', () => {
   it('makes callers that arrive during a flush share the next flush', async () => {
     const { flush, begun, end } = slowFlushes();
-    const sync = createFolderSync(flush);
+    const sync = createCoalescingFolderFlush(flush);
     const done: string[] = [];
     const ask = (who: string): Promise<void> => sync('a').then(() => void done.push(who));
     const all = [ask('first'), ask('second'), ask('third'), ask('fourth')];
@@ -48,7 +48,7 @@ describe('createFolderSync', () => {
 
   it('flushes different folders at the same time', async () => {
     const { flush, begun, end } = slowFlushes();
-    const sync = createFolderSync(flush);
+    const sync = createCoalescingFolderFlush(flush);
     const both = [sync('a'), sync('b')];
     await settle();
     expect(begun).toEqual(['a', 'b']);
@@ -59,7 +59,7 @@ describe('createFolderSync', () => {
 
   it('rejects only the callers that shared a failed flush', async () => {
     const { flush, end } = slowFlushes();
-    const sync = createFolderSync(flush);
+    const sync = createCoalescingFolderFlush(flush);
     const results = Promise.allSettled([sync('a'), sync('a'), sync('a')]);
     await settle();
     end(new Error('first'));
@@ -77,7 +77,7 @@ describe('createFolderSync', () => {
       fc.asyncProperty(fc.array(fc.boolean(), { maxLength: 40 }), async (steps) => {
         const { flush, begun, end } = slowFlushes();
         let ended = 0;
-        const sync = createFolderSync(flush);
+        const sync = createCoalescingFolderFlush(flush);
         const asked: Promise<boolean>[] = [];
         for (const isAsking of steps) {
           if (isAsking) {

@@ -33,8 +33,8 @@ export function createFolderManager(
   canFlushFolders: boolean,
 ): Folders {
   const creationByFolder = new Map<string, Promise<void>>();
-  const seenFolders = new Set<string>([root]);
-  const sync = createFolderSync(async (folder) => {
+  const knownExistingFolders = new Set<string>([root]);
+  const flushFolder = createCoalescingFolderFlush(async (folder) => {
     if (canFlushFolders) await disk.syncFolder(folder);
   });
 
@@ -45,22 +45,22 @@ export function createFolderManager(
   async function createFolder(folder: string): Promise<void> {
     const parentFolder = path.dirname(folder);
     // On a remote disk, check the whole path concurrently to save round trips.
-    const existenceCheck = disk.isRemote === true ? exists(folder) : undefined;
-    existenceCheck?.catch(() => undefined);
-    await ensure(parentFolder);
+    const earlyExistsPromise = disk.isRemote === true ? exists(folder) : undefined;
+    earlyExistsPromise?.catch(() => undefined);
+    await ensureFolder(parentFolder);
     // If folders cannot be flushed, an existing folder needs no further work.
-    if (!canFlushFolders && (await (existenceCheck ?? exists(folder)))) return;
+    if (!canFlushFolders && (await (earlyExistsPromise ?? exists(folder)))) return;
     try {
       await disk.makeFolder(folder, mode);
     } catch (error) {
       if (!hasSystemCode(error, 'EEXIST')) throw error;
       if (!(await exists(folder))) throw fileInTheWayError(path.relative(root, folder));
     }
-    await sync(parentFolder);
-    seenFolders.add(folder);
+    await flushFolder(parentFolder);
+    knownExistingFolders.add(folder);
   }
 
-  function ensure(folder: string): Promise<void> {
+  function ensureFolder(folder: string): Promise<void> {
     if (folder === root) return Promise.resolve();
     const cachedCreation = creationByFolder.get(folder);
     if (cachedCreation !== undefined) return cachedCreation;
@@ -71,14 +71,14 @@ export function createFolderManager(
   }
 
   async function exists(folder: string): Promise<boolean> {
-    if (seenFolders.has(folder)) return true;
+    if (knownExistingFolders.has(folder)) return true;
     // On a remote disk, check all levels concurrently. The result is ignored if a parent turns out to be a
     // link.
-    const existenceCheck = disk.isRemote === true ? isFolder(folder) : undefined;
-    existenceCheck?.catch(() => undefined);
+    const earlyIsFolderPromise = disk.isRemote === true ? isFolder(folder) : undefined;
+    earlyIsFolderPromise?.catch(() => undefined);
     if (!(await exists(path.dirname(folder)))) return false;
-    if (!(await (existenceCheck ?? isFolder(folder)))) return false;
-    seenFolders.add(folder);
+    if (!(await (earlyIsFolderPromise ?? isFolder(folder)))) return false;
+    knownExistingFolders.add(folder);
     return true;
   }
 
@@ -96,18 +96,18 @@ export function createFolderManager(
   function evictWithParents(folder: string): void {
     for (let currentFolder = folder; currentFolder !== root; currentFolder = path.dirname(currentFolder)) {
       creationByFolder.delete(currentFolder);
-      seenFolders.delete(currentFolder);
+      knownExistingFolders.delete(currentFolder);
     }
   }
 
   return {
-    ensure,
-    sync,
+    ensure: ensureFolder,
+    sync: flushFolder,
     exists,
-    markAsExisting: (folder) => void seenFolders.add(folder),
+    markAsExisting: (folder) => void knownExistingFolders.add(folder),
     evictWithParents,
     listCachedSubfolders: (folder) =>
-      [...seenFolders].filter((each) => each !== root && path.dirname(each) === folder),
+      [...knownExistingFolders].filter((each) => each !== root && path.dirname(each) === folder),
   };
 }
 
@@ -133,31 +133,31 @@ function fileInTheWayError(name: string): StorageError {
  * Flushes folders, with at most one flush per folder at a time. Callers that arrive during a flush share the
  * next one, because the running flush may have started before their change.
  */
-export function createFolderSync(
+export function createCoalescingFolderFlush(
   syncFolder: (folder: string) => Promise<void>,
 ): (folder: string) => Promise<void> {
-  const runningFlushes = new Map<string, Promise<void>>();
-  const queuedFlushes = new Map<string, Promise<void>>();
+  const runningFlushByFolder = new Map<string, Promise<void>>();
+  const queuedFlushByFolder = new Map<string, Promise<void>>();
 
   function startFlush(folder: string): Promise<void> {
-    const flush = syncFolder(folder).finally(() => runningFlushes.delete(folder));
-    runningFlushes.set(folder, flush);
+    const flush = syncFolder(folder).finally(() => runningFlushByFolder.delete(folder));
+    runningFlushByFolder.set(folder, flush);
     return flush;
   }
 
   return (folder) => {
-    const queuedFlush = queuedFlushes.get(folder);
+    const queuedFlush = queuedFlushByFolder.get(folder);
     if (queuedFlush !== undefined) return queuedFlush;
-    const runningFlush = runningFlushes.get(folder);
+    const runningFlush = runningFlushByFolder.get(folder);
     if (runningFlush === undefined) return startFlush(folder);
 
-    const startNext = (): Promise<void> => {
-      queuedFlushes.delete(folder);
+    const startQueuedFlush = (): Promise<void> => {
+      queuedFlushByFolder.delete(folder);
       return startFlush(folder);
     };
     // Start the next flush even if this one fails. Its own callers receive that error.
-    const nextFlush = runningFlush.then(startNext, startNext);
-    queuedFlushes.set(folder, nextFlush);
+    const nextFlush = runningFlush.then(startQueuedFlush, startQueuedFlush);
+    queuedFlushByFolder.set(folder, nextFlush);
     return nextFlush;
   };
 }

@@ -19,48 +19,50 @@ export async function* listObjects(
   tree: FileTree,
   prefix: string,
   { signal, after }: ListOptions,
-  run: RunPiece,
+  runStep: RunPiece,
 ): AsyncGenerator<ObjectInfo> {
-  const cachedStats = new Map<string, Stats>();
+  const statsByObjectName = new Map<string, Stats>();
   const readFolderEntries = (folder: string): Promise<string[]> =>
-    run(() => readEntries(tree, folder, cachedStats));
-  const prefetchedFolders = new Map<string, Promise<string[]>>();
+    runStep(() => readEntries(tree, folder, statsByObjectName));
+  const pendingEntriesByFolder = new Map<string, Promise<string[]>>();
   const prefetchSubfolders = (names: readonly string[], folder: string): void => {
     if (tree.disk.isRemote !== true) return;
     for (const name of names) {
-      if (prefetchedFolders.size >= foldersAhead) return;
+      if (pendingEntriesByFolder.size >= foldersAhead) return;
       if (
         !name.endsWith('/') ||
         !isValidNameSegment(name.slice(0, -1)) ||
-        prefetchedFolders.has(folder + name)
+        pendingEntriesByFolder.has(folder + name)
       )
         continue;
       const pendingRead = readFolderEntries(folder + name);
       // Avoid an unhandled rejection if the listing ends before it reaches this folder.
       pendingRead.catch(() => undefined);
-      prefetchedFolders.set(folder + name, pendingRead);
+      pendingEntriesByFolder.set(folder + name, pendingRead);
     }
   };
-  const readFolder = async (folder: string): Promise<string[]> => {
+  const readFolderAndPrefetch = async (folder: string): Promise<string[]> => {
     signal?.throwIfAborted();
-    const names = await (prefetchedFolders.get(folder) ?? readFolderEntries(folder));
-    prefetchedFolders.delete(folder);
+    const names = await (pendingEntriesByFolder.get(folder) ?? readFolderEntries(folder));
+    pendingEntriesByFolder.delete(folder);
     prefetchSubfolders(names, folder);
     return names;
   };
   // Start reading subfolders that are already known, without waiting for the parent's listing.
-  const knownFolders = tree.folders.listCachedSubfolders(path.join(tree.root, prefix.slice(0, -1)));
+  const cachedSubfolderPaths = tree.folders.listCachedSubfolders(path.join(tree.root, prefix.slice(0, -1)));
   prefetchSubfolders(
-    knownFolders.map((folder) => `${path.basename(folder)}/`),
+    cachedSubfolderPaths.map((folder) => `${path.basename(folder)}/`),
     prefix,
   );
-  for await (const names of walkNames(prefix, readFolder, batchSize, after)) {
+  for await (const names of walkNames(prefix, readFolderAndPrefetch, batchSize, after)) {
     signal?.throwIfAborted();
-    const infos = await run(() => Promise.all(names.map((name) => statEntry(tree, name, cachedStats))));
+    const infos = await runStep(() =>
+      Promise.all(names.map((name) => statEntry(tree, name, statsByObjectName))),
+    );
     for (const info of infos) if (info !== undefined) yield info;
   }
   // An unmounted disk leaves an empty folder, which must not be mistaken for an empty store.
-  await run(() => tree.assertRootUnchanged());
+  await runStep(() => tree.assertRootUnchanged());
 }
 
 /** The names of the folders in `prefix` that could hold objects, sorted. */
@@ -148,10 +150,12 @@ export async function* walkNames(
   after = '',
 ): AsyncGenerator<string[]> {
   const readEntriesAfterCursor = async (folder: string): Promise<string[]> =>
-    sortDescendingUnique((await readFolder(folder)).filter((entry) => canSortAfter(after, folder + entry)));
+    sortValidEntriesDescending(
+      (await readFolder(folder)).filter((entry) => canSortAfter(after, folder + entry)),
+    );
   /** The stack of open folders. Each has its remaining entries in reverse order. */
   const folderStack = [{ folder: prefix, ahead: await readEntriesAfterCursor(prefix) }];
-  let batch: string[] = [];
+  let nameBatch: string[] = [];
   for (
     let currentFolder = folderStack.at(-1);
     currentFolder !== undefined;
@@ -164,14 +168,14 @@ export async function* walkNames(
       const folder = currentFolder.folder + entry;
       folderStack.push({ folder, ahead: await readEntriesAfterCursor(folder) });
     } else {
-      batch.push(currentFolder.folder + entry);
-      if (batch.length === batchSize) {
-        yield batch;
-        batch = [];
+      nameBatch.push(currentFolder.folder + entry);
+      if (nameBatch.length === batchSize) {
+        yield nameBatch;
+        nameBatch = [];
       }
     }
   }
-  if (batch.length > 0) yield batch;
+  if (nameBatch.length > 0) yield nameBatch;
 }
 
 /** Whether a file, or anything inside a folder (which ends with a slash), can sort after `after`. */
@@ -184,7 +188,7 @@ function canSortAfter(after: string, name: string): boolean {
  * sorts with its trailing slash, as its objects do: `a-b` and `a.b` come before the contents of `a/`, and
  * `a0` after.
  */
-function sortDescendingUnique(entries: string[]): string[] {
+function sortValidEntriesDescending(entries: string[]): string[] {
   entries.sort().reverse();
   return entries.filter(
     (entry, at) =>

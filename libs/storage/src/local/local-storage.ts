@@ -20,7 +20,7 @@ export function createLocalStorage(tree: FileTree): Storage {
   const limitConcurrency = createLimiter(operationsAtOnce);
 
   /** @param operation the operation, worded to follow "could not" */
-  async function runLimited<T>(
+  async function runLimitedAndMapErrors<T>(
     operation: string,
     signal: AbortSignal | undefined,
     work: () => Promise<T>,
@@ -42,45 +42,55 @@ export function createLocalStorage(tree: FileTree): Storage {
     async put(name, parts, options = {}) {
       assertObjectName(name);
       const partList = parts instanceof Uint8Array ? [parts] : parts;
-      return runLimited(`put ${name}`, options.signal, () => putObject(tree, name, partList, options));
+      return runLimitedAndMapErrors(`put ${name}`, options.signal, () =>
+        putObject(tree, name, partList, options),
+      );
     },
 
     async get(name, range, options = {}) {
       assertObjectName(name);
-      return runLimited(`read ${name}`, options.signal, () => getObject(tree, name, range, options));
+      return runLimitedAndMapErrors(`read ${name}`, options.signal, () =>
+        getObject(tree, name, range, options),
+      );
     },
 
     async stat(name, { signal } = {}) {
       assertObjectName(name);
-      return runLimited(`stat ${name}`, signal, () => statObject(tree, name));
+      return runLimitedAndMapErrors(`stat ${name}`, signal, () => statObject(tree, name));
     },
 
     async *list(prefix, options = {}) {
       assertPrefix(prefix);
       yield* listObjects(tree, prefix, options, (piece) =>
-        runLimited(prefix === '' ? 'list the objects' : `list ${prefix}`, options.signal, piece),
+        runLimitedAndMapErrors(prefix === '' ? 'list the objects' : `list ${prefix}`, options.signal, piece),
       );
     },
 
     async folders(prefix, { signal } = {}) {
       assertPrefix(prefix);
-      return runLimited(prefix === '' ? 'list the folders' : `list the folders of ${prefix}`, signal, () =>
-        listFolders(tree, prefix),
+      return runLimitedAndMapErrors(
+        prefix === '' ? 'list the folders' : `list the folders of ${prefix}`,
+        signal,
+        () => listFolders(tree, prefix),
       );
     },
 
     async delete(name, { signal } = {}) {
       assertObjectName(name);
-      await runLimited(`delete ${name}`, signal, () => deleteObject(tree, name));
+      await runLimitedAndMapErrors(`delete ${name}`, signal, () => deleteObject(tree, name));
     },
 
     async removeEmptyFolder(prefix, { signal } = {}) {
       assertPrefix(prefix);
-      await runLimited(`remove the folder ${prefix}`, signal, () => removeEmptyFolder(tree, prefix));
+      await runLimitedAndMapErrors(`remove the folder ${prefix}`, signal, () =>
+        removeEmptyFolder(tree, prefix),
+      );
     },
 
     async now() {
-      return runLimited('read the clock of the file system', undefined, () => readFileSystemClock(tree));
+      return runLimitedAndMapErrors('read the clock of the file system', undefined, () =>
+        readFileSystemClock(tree),
+      );
     },
 
     close: () => tree.cleanup.waitUntilIdle(),

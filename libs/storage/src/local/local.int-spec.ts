@@ -1,6 +1,6 @@
 import { DISK_TMPDIR } from '@etcd-kloset/testing';
 import { conformanceChecks, defineConformanceSuite, runCheck } from '../conformance.ts';
-import { countingStorage } from '../counting-storage.ts';
+import { withRequestCounts } from '../counting-storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type LocalPlace, createLocalTestFolder } from './testing/local-test-folder.ts';
 
@@ -21,7 +21,7 @@ describe('a folder wrapped in withRetry and countingStorage', () => {
       ...place,
       many: 100,
       crowd: 40,
-      open: async () => withRetry(countingStorage(await place.open())),
+      open: async () => withRetry(withRequestCounts(await place.open())),
     };
   }
 

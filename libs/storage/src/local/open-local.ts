@@ -49,7 +49,7 @@ function badFileUrlError(url: string, advice: string, cause?: unknown): StorageE
 /** Opens a folder as a storage. With `create`, the folder and its parents are created with mode 0700. */
 export async function openLocal(
   folder: string,
-  { create = false }: OpenOptions,
+  { create: shouldCreate = false }: OpenOptions,
   disk: Disk = systemDisk,
   url: string = pathToFileURL(folder).href,
 ): Promise<Storage> {
@@ -57,17 +57,19 @@ export async function openLocal(
   const root = path.normalize(folder);
   let wasCreated = false;
   try {
-    if (create) wasCreated = await createFolderAndParents(disk, root);
+    if (shouldCreate) wasCreated = await createFolderAndParents(disk, root);
     const tree = await openFileTree(root, disk, url);
-    if (create) await assertHardLinksSupported(tree);
-    const cleanup = removeStaleTemporaryFiles(tree);
-    if (disk.isRemote === true) tree.cleanup.add(cleanup);
-    else await cleanup;
+    if (shouldCreate) await assertHardLinksSupported(tree);
+    const staleFileRemovalPromise = removeStaleTemporaryFiles(tree);
+    if (disk.isRemote === true) tree.cleanup.add(staleFileRemovalPromise);
+    else await staleFileRemovalPromise;
     return createLocalStorage(tree);
   } catch (error) {
     if (wasCreated) await removeEmptyFolders(disk, path.join(root, temporaryFolderName), root);
-    const operation = create ? 'create or open the folder of the store' : 'open the folder of the store';
-    throw translateSystemError(error, operation, url);
+    const operationDescription = shouldCreate
+      ? 'create or open the folder of the store'
+      : 'open the folder of the store';
+    throw translateSystemError(error, operationDescription, url);
   }
 }
 
@@ -80,7 +82,7 @@ async function createFolderAndParents(disk: Disk, folder: string): Promise<boole
     outcome = await tryMakeFolder(disk, folder);
     if (outcome === 'nothing-above') throw cannotCreateError(folder);
   }
-  await syncIfPossible(disk, parentFolder);
+  await syncFolderIfPossible(disk, parentFolder);
   return outcome === 'made';
 }
 
@@ -104,7 +106,7 @@ function cannotCreateError(folder: string): StorageError {
 }
 
 /** Flushes a parent folder if possible. It may belong to another user and be unreadable. */
-async function syncIfPossible(disk: Disk, folder: string): Promise<void> {
+async function syncFolderIfPossible(disk: Disk, folder: string): Promise<void> {
   try {
     await disk.syncFolder(folder);
   } catch (error) {

@@ -31,9 +31,9 @@ export async function putObject(
   parts: readonly Uint8Array[],
   { signal }: RequestOptions,
 ): Promise<'created' | 'exists'> {
-  const { outcome, rootCheck } = await putWithRetry(tree, name, parts, signal);
+  const { outcome, rootCheck: rootUnchangedPromise } = await putWithRetry(tree, name, parts, signal);
   // Never acknowledge an object that was written to the mount point of an unmounted disk.
-  await (rootCheck ?? tree.assertRootUnchanged());
+  await (rootUnchangedPromise ?? tree.assertRootUnchanged());
   return outcome;
 }
 
@@ -49,41 +49,41 @@ async function putWithRetry(
   parts: readonly Uint8Array[],
   signal: AbortSignal | undefined,
 ): Promise<PutResult> {
-  const target = path.join(tree.root, name);
+  const objectPath = path.join(tree.root, name);
   const isRemote = tree.disk.isRemote === true;
   // Create the folder while the data is being sent. A failure surfaces later, when the object is linked.
-  if (isRemote) tree.folders.ensure(path.dirname(target)).catch(() => undefined);
+  if (isRemote) tree.folders.ensure(path.dirname(objectPath)).catch(() => undefined);
   for (let attempt = 1; attempt <= attempts; attempt += 1) {
-    const pendingCreation = isRemote ? startCreatingTemporaryFile(tree) : undefined;
+    const temporaryFilePromise = isRemote ? startCreatingTemporaryFile(tree) : undefined;
     let needsTemporaryFile = false;
     try {
-      if ((await objectExists(tree, target)) && (await tryFlushExistingObject(tree, name)))
+      if ((await objectExists(tree, objectPath)) && (await tryFlushExistingObject(tree, name)))
         return { outcome: 'exists' };
       needsTemporaryFile = true;
     } finally {
-      if (!needsTemporaryFile && pendingCreation !== undefined)
-        tree.cleanup.add(pendingCreation.then((temporary) => discardTemporaryFile(tree, temporary)));
+      if (!needsTemporaryFile && temporaryFilePromise !== undefined)
+        tree.cleanup.add(temporaryFilePromise.then((temporary) => discardTemporaryFile(tree, temporary)));
     }
 
-    let rootCheck: Promise<void> | undefined;
+    let rootUnchangedPromise: Promise<void> | undefined;
     const writeAndPublish = async (temporary: TemporaryFile): Promise<Published> => {
       // Checking the root now is enough: the temporary file exists, and a hard link cannot cross into another
       // mount.
-      rootCheck = isRemote ? tree.assertRootUnchanged() : undefined;
-      rootCheck?.catch(() => undefined);
+      rootUnchangedPromise = isRemote ? tree.assertRootUnchanged() : undefined;
+      rootUnchangedPromise?.catch(() => undefined);
       await writeFlushAndClose(temporary.file, parts, signal);
-      const linkResult = await linkIntoPlace(tree, temporary.path, target);
+      const linkResult = await linkIntoPlace(tree, temporary.path, objectPath);
       const unlinkPromise = unlinkIfExists(tree, temporary.path);
       if (isRemote) tree.cleanup.add(unlinkPromise);
       else await unlinkPromise;
       return linkResult;
     };
-    const outcome = await withTemporaryFile(tree, writeAndPublish, pendingCreation);
-    if (outcome === 'created') {
-      await tree.folders.sync(path.dirname(target));
-      return { outcome: 'created', rootCheck };
+    const publishOutcome = await withTemporaryFile(tree, writeAndPublish, temporaryFilePromise);
+    if (publishOutcome === 'created') {
+      await tree.folders.sync(path.dirname(objectPath));
+      return { outcome: 'created', rootCheck: rootUnchangedPromise };
     }
-    if (outcome === 'folder-gone') await tree.assertRootUnchanged();
+    if (publishOutcome === 'folder-gone') await tree.assertRootUnchanged();
   }
   throw new StorageError('storage.busy', `${name} in ${tree.url} is repeatedly being created and deleted.`, {
     advice: 'Check which other processes write and delete objects in this store.',
@@ -93,18 +93,18 @@ async function putWithRetry(
 
 /** Starts creating the temporary file while the server is still being asked whether the object exists. */
 function startCreatingTemporaryFile(tree: FileTree): Promise<TemporaryFile> {
-  const pendingCreation = createTemporaryFile(tree);
+  const temporaryFilePromise = createTemporaryFile(tree);
   // Avoid an unhandled rejection if the file is never used.
-  pendingCreation.catch(() => undefined);
-  return pendingCreation;
+  temporaryFilePromise.catch(() => undefined);
+  return temporaryFilePromise;
 }
 
 /**
  * Avoids writing an object that already exists. This is only an optimisation; `link` prevents overwriting.
  */
-async function objectExists(tree: FileTree, target: string): Promise<boolean> {
+async function objectExists(tree: FileTree, objectPath: string): Promise<boolean> {
   try {
-    await tree.disk.lstat(target);
+    await tree.disk.lstat(objectPath);
     return true;
   } catch (error) {
     if (hasSystemCode(error, 'ENOENT', 'ENOTDIR')) return false;
@@ -132,15 +132,15 @@ async function writeFlushAndClose(
 
 type Published = 'created' | 'taken' | 'folder-gone';
 
-async function linkIntoPlace(tree: FileTree, temporary: string, target: string): Promise<Published> {
-  const folder = path.dirname(target);
+async function linkIntoPlace(tree: FileTree, temporaryPath: string, objectPath: string): Promise<Published> {
+  const folder = path.dirname(objectPath);
   try {
     await tree.folders.ensure(folder);
-    await tree.disk.link(temporary, target);
+    await tree.disk.link(temporaryPath, objectPath);
     return 'created';
   } catch (error) {
     if (hasSystemCode(error, 'EEXIST')) {
-      return (await isSameFile(tree, temporary, target)) ? 'created' : 'taken';
+      return (await isSameFile(tree, temporaryPath, objectPath)) ? 'created' : 'taken';
     }
     if (hasSystemCode(error, 'ENOENT')) {
       tree.folders.evictWithParents(folder);
@@ -155,11 +155,11 @@ async function linkIntoPlace(tree: FileTree, temporary: string, target: string):
  * Whether the target is the same file as the temporary file. On NFS the reply to a link request can be lost, so the
  * repeated request finds the link that the first one created.
  */
-async function isSameFile(tree: FileTree, temporary: string, target: string): Promise<boolean> {
+async function isSameFile(tree: FileTree, temporaryPath: string, objectPath: string): Promise<boolean> {
   try {
     const [temporaryStats, targetStats] = await Promise.all([
-      tree.disk.lstat(temporary),
-      tree.disk.lstat(target),
+      tree.disk.lstat(temporaryPath),
+      tree.disk.lstat(objectPath),
     ]);
     return temporaryStats.dev === targetStats.dev && temporaryStats.ino === targetStats.ino;
   } catch (error) {
@@ -211,17 +211,17 @@ export async function writeParts(
 
 function* splitIntoBatches(parts: readonly Uint8Array[]): Generator<Uint8Array[]> {
   let batch: Uint8Array[] = [];
-  let size = 0;
+  let batchBytes = 0;
   for (const part of parts) {
     for (let offset = 0; offset < part.byteLength; offset += bytesAtOnce) {
       const piece = part.subarray(offset, offset + bytesAtOnce);
-      if (batch.length === partsAtOnce || size + piece.byteLength > bytesAtOnce) {
+      if (batch.length === partsAtOnce || batchBytes + piece.byteLength > bytesAtOnce) {
         yield batch;
         batch = [];
-        size = 0;
+        batchBytes = 0;
       }
       batch.push(piece);
-      size += piece.byteLength;
+      batchBytes += piece.byteLength;
     }
   }
   if (batch.length > 0) yield batch;
@@ -229,14 +229,14 @@ function* splitIntoBatches(parts: readonly Uint8Array[]): Generator<Uint8Array[]
 
 /** Returns the parts without their first `count` bytes. */
 function dropLeadingBytes(parts: Uint8Array[], count: number): Uint8Array[] {
-  let bytesLeft = count;
+  let bytesLeftToDrop = count;
   let index = 0;
-  while (index < parts.length && bytesLeft >= parts[index]!.byteLength) {
-    bytesLeft -= parts[index]!.byteLength;
+  while (index < parts.length && bytesLeftToDrop >= parts[index]!.byteLength) {
+    bytesLeftToDrop -= parts[index]!.byteLength;
     index += 1;
   }
   const remainingParts = parts.slice(index);
-  if (bytesLeft > 0) remainingParts[0] = remainingParts[0]!.subarray(bytesLeft);
+  if (bytesLeftToDrop > 0) remainingParts[0] = remainingParts[0]!.subarray(bytesLeftToDrop);
   return remainingParts;
 }
 

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { needs } from '@etcd-kloset/testing';
 import { listNames } from '../conformance/check.ts';
 import { openStorage } from '../open-storage.ts';
-import { type Run, runOperations } from './testing/run-operations.ts';
+import { type Run, runOperationsInChildProcess } from './testing/run-operations.ts';
 import { listTemporaryFiles, useTemporaryRootPerTest } from './testing/temporary-root.ts';
 
 const traced =
@@ -34,7 +34,7 @@ needs({ description: 'strace and the permission to trace', isMet: canTrace }).de
       const folder = await mkdtemp(path.join(tmpdir(), 'kloset-trace-'));
       try {
         const log = path.join(folder, 'log');
-        const { answers, errorOutput } = await runOperations(
+        const { answers, errorOutput } = await runOperationsInChildProcess(
           root.path,
           ['mark:begin', ...operations],
           [...STRACE, '-y', '-o', log, '-e', `trace=${traced}`],
@@ -111,7 +111,7 @@ needs({ description: 'strace and the permission to trace', isMet: canTrace }).de
       // strace cannot inject signals in its fast seccomp mode.
       const strace = what.startsWith('signal') ? ['strace', '-f'] : STRACE;
       const prefix = [...strace, '-o', '/dev/null', '-e', `trace=${known}`, '-e', inject];
-      return runOperations(root.path, ['put:a/b/object:300000'], prefix);
+      return runOperationsInChildProcess(root.path, ['put:a/b/object:300000'], prefix);
     }
 
     // The flushes in order: 1 the root at open, 2 the file, 3 the root after creating a, 4 a after creating b,

@@ -67,9 +67,9 @@ export async function discardTemporaryFile(
 export async function withTemporaryFile<T>(
   tree: FileTree,
   work: (temporary: TemporaryFile) => Promise<T>,
-  pendingCreation = createTemporaryFile(tree),
+  temporaryFilePromise = createTemporaryFile(tree),
 ): Promise<T> {
-  const temporaryFile = await pendingCreation;
+  const temporaryFile = await temporaryFilePromise;
   try {
     return await work(temporaryFile);
   } catch (error) {
@@ -81,10 +81,10 @@ export async function withTemporaryFile<T>(
 
 /** Whether the process that created the file is still running on this machine. */
 function belongsToLiveProcess(fileName: string): boolean {
-  const [, ownerHost, ownerPid, ownerRun] = namePattern.exec(fileName) ?? [];
-  if (ownerHost !== hostnameHash) return false;
-  const pid = Number(ownerPid);
-  if (pid === process.pid) return ownerRun === processRunId;
+  const [, creatorHostnameHash, creatorPidText, creatorRunId] = namePattern.exec(fileName) ?? [];
+  if (creatorHostnameHash !== hostnameHash) return false;
+  const pid = Number(creatorPidText);
+  if (pid === process.pid) return creatorRunId === processRunId;
   try {
     process.kill(pid, 0);
     return true;
@@ -101,9 +101,9 @@ export function isTemporaryName(fileName: string): boolean {
 export async function readFileSystemClock(tree: FileTree): Promise<Date> {
   return withTemporaryFile(tree, async (temporary) => {
     const { mtimeMs } = await temporary.file.stat();
-    const cleanup = temporary.file.close().then(() => unlinkIfExists(tree, temporary.path));
-    if (tree.disk.isRemote === true) tree.cleanup.add(cleanup);
-    else await cleanup;
+    const closeAndUnlinkPromise = temporary.file.close().then(() => unlinkIfExists(tree, temporary.path));
+    if (tree.disk.isRemote === true) tree.cleanup.add(closeAndUnlinkPromise);
+    else await closeAndUnlinkPromise;
     return new Date(mtimeMs);
   });
 }
@@ -117,10 +117,10 @@ const keepForMilliseconds = 3 * 24 * 3600 * 1000;
  */
 export async function removeStaleTemporaryFiles(tree: FileTree): Promise<void> {
   try {
-    const files = (await listTemporaryFiles(tree)).filter((name) => !belongsToLiveProcess(name));
-    if (files.length === 0) return;
+    const orphanedFileNames = (await listTemporaryFiles(tree)).filter((name) => !belongsToLiveProcess(name));
+    if (orphanedFileNames.length === 0) return;
     const now = await readFileSystemClock(tree);
-    for (const name of files) await removeIfOld(tree, path.join(tree.temporaryFolder, name), now);
+    for (const name of orphanedFileNames) await removeIfOld(tree, path.join(tree.temporaryFolder, name), now);
   } catch (error) {
     if (!hasSystemCode(error, 'EACCES', 'EPERM', 'EROFS', 'ENOSPC', 'EDQUOT')) throw error;
   }

@@ -20,31 +20,32 @@ export interface AwsProfile {
 export async function readAwsProfile(address: S3Address): Promise<AwsProfile> {
   ensureHomeVariable();
   const { env } = process;
-  const name = address.profile ?? (env['AWS_PROFILE'] || 'default');
-  const { configFile, credentialsFile } = await loadSharedConfigFiles();
-  const profile = { ...credentialsFile[name], ...configFile[name] };
+  const profileName = address.profile ?? (env['AWS_PROFILE'] || 'default');
+  const { configFile: configSections, credentialsFile: credentialsSections } = await loadSharedConfigFiles();
+  const profileSettings = { ...credentialsSections[profileName], ...configSections[profileName] };
 
   function findEndpoint(): string | undefined {
-    const ignoreSetting =
-      env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'] ?? profile['ignore_configured_endpoint_urls'];
-    if (address.endpoint !== undefined || ignoreSetting?.toLowerCase() === 'true') return undefined;
+    const ignoreEndpointsSetting =
+      env['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'] ?? profileSettings['ignore_configured_endpoint_urls'];
+    if (address.endpoint !== undefined || ignoreEndpointsSetting?.toLowerCase() === 'true') return undefined;
     const endpointFromEnvironment = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
     if (endpointFromEnvironment) return endpointFromEnvironment;
-    const section = profile['services'];
-    const services = section === undefined ? {} : configFile[`services.${section}`];
-    if (services === undefined) {
+    const servicesSectionName = profileSettings['services'];
+    const serviceSettings =
+      servicesSectionName === undefined ? {} : configSections[`services.${servicesSectionName}`];
+    if (serviceSettings === undefined) {
       throw new StorageError(
         'storage.bad-url',
-        `The AWS profile ${name} refers to [services ${section!}], which the AWS configuration file does not contain.`,
+        `The AWS profile ${profileName} refers to [services ${servicesSectionName!}], which the AWS configuration file does not contain.`,
         { advice: 'Add that section, or give the server in the address with ?endpoint=URL.' },
       );
     }
-    return services['s3.endpoint_url'] || profile['endpoint_url'] || undefined;
+    return serviceSettings['s3.endpoint_url'] || profileSettings['endpoint_url'] || undefined;
   }
 
   return {
     endpoint: findEndpoint(),
-    caBundle: profile['ca_bundle'],
-    isPathStyle: profile['s3.addressing_style'] === 'path',
+    caBundle: profileSettings['ca_bundle'],
+    isPathStyle: profileSettings['s3.addressing_style'] === 'path',
   };
 }

@@ -19,10 +19,10 @@ export function limitResponseSize(client: S3Client, maxBytes: number): void {
     (next, { commandName }) =>
       async (args) => {
         const result = await next(args);
-        const answer = result.response as { statusCode: number; body?: unknown };
-        const isObjectDownload = commandName === 'GetObjectCommand' && answer.statusCode < 300;
-        if (!isObjectDownload && answer.body instanceof Readable)
-          answer.body = limitBodySize(answer.body, maxBytes);
+        const httpResponse = result.response as { statusCode: number; body?: unknown };
+        const isObjectDownload = commandName === 'GetObjectCommand' && httpResponse.statusCode < 300;
+        if (!isObjectDownload && httpResponse.body instanceof Readable)
+          httpResponse.body = limitBodySize(httpResponse.body, maxBytes);
         return result;
       },
     // Use the lowest priority, so that this middleware sees the response before the SDK parses it.
@@ -37,18 +37,19 @@ export function limitResponseSize(client: S3Client, maxBytes: number): void {
 const MAX_XML_TAGS = 100_000;
 
 function limitBodySize(body: Readable, maxBytes: number): Readable {
-  let bytes = 0;
+  let receivedByteCount = 0;
   let xmlTagCount = 0;
   const countingStream = new Transform({
     transform(part: Buffer, _encoding, done) {
-      bytes += part.length;
+      receivedByteCount += part.length;
       for (let tagOffset = part.indexOf('<'); tagOffset !== -1; tagOffset = part.indexOf('<', tagOffset + 1))
         xmlTagCount++;
-      if (bytes <= maxBytes && xmlTagCount <= MAX_XML_TAGS) {
+      if (receivedByteCount <= maxBytes && xmlTagCount <= MAX_XML_TAGS) {
         done(null, part);
         return;
       }
-      const exceededLimitText = bytes > maxBytes ? `${maxBytes} bytes` : `${MAX_XML_TAGS} XML tags`;
+      const exceededLimitText =
+        receivedByteCount > maxBytes ? `${maxBytes} bytes` : `${MAX_XML_TAGS} XML tags`;
       done(new StorageError('storage.bad-answer', `The server's answer has more than ${exceededLimitText}.`));
     },
   });
@@ -110,7 +111,7 @@ const ECHOING_COMMANDS: readonly unknown[] = ['PutObjectCommand', 'GetObjectComm
  */
 export function addMd5Fallback(client: S3Client): () => StorageServer['comparesBy'] {
   let serverChecksumType: StorageServer['comparesBy'];
-  const middleware: FinalizeRequestMiddleware<ServiceInputTypes, ServiceOutputTypes> =
+  const sendWithChecksumFallback: FinalizeRequestMiddleware<ServiceInputTypes, ServiceOutputTypes> =
     (next, { commandName }) =>
     async (args) => {
       const request = args.request as Message;
@@ -119,11 +120,11 @@ export function addMd5Fallback(client: S3Client): () => StorageServer['comparesB
         next({ ...args, request: replaceChecksumHeadersWithMd5(request) });
       if (serverChecksumType === 'md5') return sendWithMd5();
       try {
-        const answer = await next(args);
+        const handlerOutput = await next(args);
         if (ECHOING_COMMANDS.includes(commandName)) {
-          serverChecksumType ??= hasChecksumHeader(answer.response as Message) ? 'sha-256' : 'md5';
+          serverChecksumType ??= hasChecksumHeader(handlerOutput.response as Message) ? 'sha-256' : 'md5';
         }
-        return answer;
+        return handlerOutput;
       } catch (error) {
         // A server that accepts SHA-256 for objects may still require MD5 for other requests.
         const isChecksumSupportKnown =
@@ -132,16 +133,16 @@ export function addMd5Fallback(client: S3Client): () => StorageServer['comparesB
         if (/checksum/i.test(getMessage(error))) serverChecksumType = 'md5';
       }
       try {
-        const answer = await sendWithMd5();
+        const handlerOutput = await sendWithMd5();
         serverChecksumType = 'md5';
-        return answer;
+        return handlerOutput;
       } catch (error) {
         // "Not found" and "precondition failed" also show that the server understood the request.
         if ([404, 412].includes(getHttpStatus(error) ?? 0)) serverChecksumType = 'md5';
         throw error;
       }
     };
-  client.middlewareStack.addRelativeTo(middleware, {
+  client.middlewareStack.addRelativeTo(sendWithChecksumFallback, {
     relation: 'before',
     toMiddleware: 'httpSigningMiddleware',
     name: 'klosetChecksums',

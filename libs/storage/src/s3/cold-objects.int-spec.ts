@@ -1,6 +1,6 @@
 import { describeWith, MotoServer, requireMoto } from '@etcd-kloset/testing';
 import { type Storage } from '../storage.ts';
-import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { type HostileServer, sendS3Error, startScriptedHttpServer } from './testing/hostile-server.ts';
 import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 const CHUNK = 'clusters/a/chunks/0';
@@ -114,7 +114,7 @@ describe('retrieval from cold storage', () => {
   let server: HostileServer;
   let storage: Storage;
   beforeEach(async () => {
-    server = await startHostileServer();
+    server = await startScriptedHttpServer();
     storage = openWithCredentials(`s3://bucket/place?endpoint=${server.endpoint}`);
   });
   afterEach(async () => {

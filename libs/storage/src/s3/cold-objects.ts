@@ -15,18 +15,18 @@ export function createColdStorageAccess(s3: S3Connection): ColdObjects {
     isAlwaysReadableClass: (storageClass) =>
       !isFrozenClass(storageClass) && storageClass !== INTELLIGENT_TIERING,
 
-    async getRetrievalState(name, { signal, version } = {}) {
+    async getRetrievalState(name, { signal, version: versionId } = {}) {
       assertObjectName(name);
       return s3.request(`stat ${name}`, signal, 0, async (abortSignal) => {
-        const answer = await headObject(s3, s3.address.prefix + name, version, abortSignal);
-        return answer && parseRetrievalState(answer, s3.clock.now());
+        const headResponse = await headObject(s3, s3.address.prefix + name, versionId, abortSignal);
+        return headResponse && parseRetrievalState(headResponse, s3.clock.now());
       });
     },
 
-    async thaw(name, parameters, { signal, version } = {}) {
+    async thaw(name, parameters, { signal, version: versionId } = {}) {
       assertObjectName(name);
       return s3.request(`retrieve ${name}`, signal, 0, (abortSignal) =>
-        requestRetrieval(s3, name, version, parameters, abortSignal),
+        requestRetrieval(s3, name, versionId, parameters, abortSignal),
       );
     },
   };
@@ -36,14 +36,14 @@ export function createColdStorageAccess(s3: S3Connection): ColdObjects {
  * Derives the state from the `x-amz-restore` header, such as `ongoing-request="false", expiry-date="Fri, 21
  * Dec 2012 00:00:00 GMT"`.
  */
-function parseRetrievalState(answer: HeadObjectCommandOutput, now: number): Warmth {
-  const storageClass = normalizeStorageClass(answer.StorageClass);
-  const isFrozen = isFrozenClass(storageClass) || answer.ArchiveStatus !== undefined;
+function parseRetrievalState(headResponse: HeadObjectCommandOutput, now: number): Warmth {
+  const storageClass = normalizeStorageClass(headResponse.StorageClass);
+  const isFrozen = isFrozenClass(storageClass) || headResponse.ArchiveStatus !== undefined;
   if (!isFrozen) return { state: 'hot', storageClass };
-  if (/ongoing-request="true"/.test(answer.Restore ?? '')) return { state: 'thawing', storageClass };
-  if (/ongoing-request="false"/.test(answer.Restore ?? '')) {
-    const date = new Date(/expiry-date="([^"]+)"/.exec(answer.Restore!)?.[1] ?? '');
-    const thawedUntil = Number.isNaN(date.getTime()) ? undefined : date;
+  if (/ongoing-request="true"/.test(headResponse.Restore ?? '')) return { state: 'thawing', storageClass };
+  if (/ongoing-request="false"/.test(headResponse.Restore ?? '')) {
+    const parsedExpiryDate = new Date(/expiry-date="([^"]+)"/.exec(headResponse.Restore!)?.[1] ?? '');
+    const thawedUntil = Number.isNaN(parsedExpiryDate.getTime()) ? undefined : parsedExpiryDate;
     // Check the expiry date, because the server keeps reporting an expired copy for a while.
     if (thawedUntil === undefined || thawedUntil.getTime() > now)
       return { state: 'thawed', storageClass, until: thawedUntil };
@@ -54,8 +54,8 @@ function parseRetrievalState(answer: HeadObjectCommandOutput, now: number): Warm
 async function requestRetrieval(
   s3: S3Connection,
   name: string,
-  version: string | undefined,
-  { tier, days }: ThawParameters,
+  versionId: string | undefined,
+  { tier: retrievalTier, days: copyLifetimeDays }: ThawParameters,
   abortSignal: AbortSignal,
 ): Promise<'asked' | 'under-way' | 'readable'> {
   const key = s3.address.prefix + name;
@@ -65,19 +65,19 @@ async function requestRetrieval(
         new RestoreObjectCommand({
           Bucket: s3.address.bucket,
           Key: key,
-          VersionId: version,
-          RestoreRequest: { ...copyLifetime, GlacierJobParameters: { Tier: TIERS[tier] } },
+          VersionId: versionId,
+          RestoreRequest: { ...copyLifetime, GlacierJobParameters: { Tier: TIERS[retrievalTier] } },
         }),
         { abortSignal },
       )
       .then(({ $metadata }) => $metadata.httpStatusCode);
   try {
-    return toThawOutcome(await sendRestoreRequest({ Days: days }));
+    return toThawOutcome(await sendRestoreRequest({ Days: copyLifetimeDays }));
   } catch (error) {
-    const interpretedOutcome = await interpretThawError(s3, key, version, error, abortSignal);
+    const interpretedOutcome = await interpretThawError(s3, key, versionId, error, abortSignal);
     if (interpretedOutcome === 'stays-for-good') return toThawOutcome(await sendRestoreRequest({}));
     if (interpretedOutcome !== undefined) return interpretedOutcome;
-    throw toTierError(name, tier, error) ?? error;
+    throw toTierError(name, retrievalTier, error) ?? error;
   }
 }
 
@@ -91,7 +91,7 @@ function toThawOutcome(status: number | undefined): 'asked' | 'readable' {
 async function interpretThawError(
   s3: S3Connection,
   key: string,
-  version: string | undefined,
+  versionId: string | undefined,
   error: unknown,
   abortSignal: AbortSignal,
 ): Promise<'under-way' | 'readable' | 'stays-for-good' | undefined> {
@@ -101,9 +101,9 @@ async function interpretThawError(
   // Check the object's state to find out.
   const mayBeReadable = code === 'InvalidObjectState' || code === 'ObjectAlreadyInActiveTierError';
   if (!mayBeReadable && getHttpStatus(error) !== 400) return undefined;
-  const answer = await headObject(s3, key, version, abortSignal);
-  if (answer === undefined) return undefined;
-  const { state, storageClass } = parseRetrievalState(answer, s3.clock.now());
+  const headResponse = await headObject(s3, key, versionId, abortSignal);
+  if (headResponse === undefined) return undefined;
+  const { state, storageClass } = parseRetrievalState(headResponse, s3.clock.now());
   if (state === 'hot') return 'readable';
   if (state === 'thawing') return 'under-way';
   // Retrieval moves an Intelligent-Tiering object back to the frequent-access tier, so S3 rejects a number of days.

@@ -15,7 +15,7 @@ import { type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { openStorage } from '../open-storage.ts';
-import { type HostileServer, startHostileServer } from './testing/hostile-server.ts';
+import { type HostileServer, startScriptedHttpServer } from './testing/hostile-server.ts';
 
 let folder: string;
 let before: NodeJS.ProcessEnv;
@@ -55,7 +55,7 @@ describe('a profile in the address', () => {
   let nas: HostileServer;
   const KEYS = 'aws_access_key_id = id\naws_secret_access_key = secret';
   beforeEach(async () => {
-    [usual, nas] = await Promise.all([startHostileServer(), startHostileServer()]);
+    [usual, nas] = await Promise.all([startScriptedHttpServer(), startScriptedHttpServer()]);
     nas.setRequestHandler(
       (_request, response) => void response.writeHead(200, { 'content-length': 5 }).end('bytes'),
     );
@@ -213,7 +213,7 @@ describe('expired credentials', () => {
   });
 
   it('are reported with advice on renewing them when the web identity token has expired', async () => {
-    const sts = await startHostileServer();
+    const sts = await startScriptedHttpServer();
     sts.setRequestHandler((_request, response) => {
       response.writeHead(400, { 'content-type': 'text/xml' });
       response.end(
@@ -251,7 +251,7 @@ describe('the credentials of an instance role', () => {
   let server: HostileServer;
   let signedBy: string | undefined;
   beforeEach(async () => {
-    [metadata, server] = await Promise.all([startHostileServer(), startHostileServer()]);
+    [metadata, server] = await Promise.all([startScriptedHttpServer(), startScriptedHttpServer()]);
     Reflect.deleteProperty(process.env, 'AWS_EC2_METADATA_DISABLED');
     process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] = metadata.endpoint;
     server.setRequestHandler(({ headers }, response) => {

@@ -46,16 +46,25 @@ export function ensureHomeVariable(): void {
  */
 function readTrimmedEnvironmentCredentials({ profile }: S3Address): OpenOptions['s3Credentials'] {
   const readVariable = (name: string): string => process.env[name] ?? '';
-  const [id, secret, token] = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'].map(
-    readVariable,
-  );
+  const [accessKeyId, secretAccessKey, sessionToken] = [
+    'AWS_ACCESS_KEY_ID',
+    'AWS_SECRET_ACCESS_KEY',
+    'AWS_SESSION_TOKEN',
+  ].map(readVariable);
   const usesEnvironmentKeys =
-    profile === undefined && readVariable('AWS_PROFILE') === '' && id !== '' && secret !== '';
-  if (!usesEnvironmentKeys || ![id, secret, token].some((value) => value!.endsWith('\n'))) return undefined;
+    profile === undefined &&
+    readVariable('AWS_PROFILE') === '' &&
+    accessKeyId !== '' &&
+    secretAccessKey !== '';
+  if (
+    !usesEnvironmentKeys ||
+    ![accessKeyId, secretAccessKey, sessionToken].some((value) => value!.endsWith('\n'))
+  )
+    return undefined;
   const credentials: S3Credentials = {
-    accessKeyId: withoutLineEnding(id!),
-    secretAccessKey: withoutLineEnding(secret!),
-    ...(token === '' ? {} : { sessionToken: withoutLineEnding(token!) }),
+    accessKeyId: withoutLineEnding(accessKeyId!),
+    secretAccessKey: withoutLineEnding(secretAccessKey!),
+    ...(sessionToken === '' ? {} : { sessionToken: withoutLineEnding(sessionToken!) }),
   };
   return () => Promise.resolve(credentials);
 }
@@ -78,10 +87,10 @@ class RoleUnanswered extends Error {
  * reports a temporary failure as retryable.
  */
 function createDefaultChainWithRetry(init: DefaultProviderInit): AwsCredentialIdentityProvider {
-  const chain = defaultProvider(init);
+  const defaultProviderChain = defaultProvider(init);
   return async (options) => {
     try {
-      return await chain(options);
+      return await defaultProviderChain(options);
     } catch (error) {
       const metadataProvider = didChainReachMetadataService(error)
         ? await findMetadataCredentialProvider(init)
@@ -113,8 +122,8 @@ async function findMetadataCredentialProvider(
   const { env } = process;
   if (env['AWS_CONTAINER_CREDENTIALS_RELATIVE_URI'] || env['AWS_CONTAINER_CREDENTIALS_FULL_URI'])
     return fromHttp({ ...init, ...SECOND_ATTEMPT });
-  const isDisabled = !['', 'false', undefined].includes(env['AWS_EC2_METADATA_DISABLED']);
-  return !isDisabled && (await isMetadataServiceListening())
+  const isEc2MetadataDisabled = !['', 'false', undefined].includes(env['AWS_EC2_METADATA_DISABLED']);
+  return !isEc2MetadataDisabled && (await isMetadataServiceListening())
     ? fromInstanceMetadata({ ...init, ...SECOND_ATTEMPT })
     : undefined;
 }

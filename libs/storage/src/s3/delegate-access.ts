@@ -13,7 +13,7 @@ export interface S3Access {
 }
 
 /** Call this after a request has succeeded, because it throws the SDK's own errors for missing settings. */
-export async function resolveS3Access(url: string): Promise<S3Access> {
+export async function resolveS3AddressAndKeys(url: string): Promise<S3Access> {
   const address = parseS3Address(url);
   const profile = await readAwsProfile(address);
   const s3 = connectS3(address, undefined, undefined, profile);
@@ -23,7 +23,7 @@ export async function resolveS3Access(url: string): Promise<S3Access> {
     const region = await s3.client.config.region();
     // For a server other than AWS, omit the region us-east-1, because it is only a guess that the server may correct.
     const isRegionGuessed = endpoint !== undefined && region === 'us-east-1';
-    const parameters = {
+    const queryParameters = {
       region: isRegionGuessed ? undefined : region,
       endpoint,
       'path-style': profile.isPathStyle ? 'true' : undefined,
@@ -31,10 +31,10 @@ export async function resolveS3Access(url: string): Promise<S3Access> {
       ...Object.fromEntries(parseQuery(new URL(address.url))),
       profile: undefined,
     };
-    const isTemporary = Boolean(sessionToken) || expiration !== undefined;
+    const areCredentialsTemporary = Boolean(sessionToken) || expiration !== undefined;
     return {
-      address: parseS3Address(buildCanonicalAddress(address.url.replace(/\?.*/, ''), parameters)).url,
-      credentials: isTemporary ? undefined : { accessKeyId, secretAccessKey },
+      address: parseS3Address(buildCanonicalAddress(address.url.replace(/\?.*/, ''), queryParameters)).url,
+      credentials: areCredentialsTemporary ? undefined : { accessKeyId, secretAccessKey },
     };
   } finally {
     s3.close();
@@ -47,9 +47,9 @@ export function formatCredentialsFile({ accessKeyId, secretAccessKey }: S3Creden
 
 /** @returns undefined if the default profile has no access key, for example because it runs a `credential_process` */
 export function parseCredentialsFile(text: string): S3Credentials | undefined {
-  const section = text.split(/^\s*(?=\[)/m).find((each) => each.startsWith('[default]')) ?? '';
+  const defaultProfileText = text.split(/^\s*(?=\[)/m).find((each) => each.startsWith('[default]')) ?? '';
   const readDefaultProfileValue = (name: string): string | undefined =>
-    new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\S+)`, 'm').exec(section)?.[1];
+    new RegExp(`^[ \\t]*${name}[ \\t]*=[ \\t]*(\\S+)`, 'm').exec(defaultProfileText)?.[1];
   const accessKeyId = readDefaultProfileValue('aws_access_key_id');
   const secretAccessKey = readDefaultProfileValue('aws_secret_access_key');
   if (accessKeyId === undefined || secretAccessKey === undefined) return undefined;
@@ -80,7 +80,7 @@ export function buildS3Policy(
     Action: actions,
     Resource: resource,
   });
-  const kmsKey = encryption?.kmsKey?.startsWith('arn:') === true ? encryption.kmsKey : '*';
+  const kmsKeyArnOrWildcard = encryption?.kmsKey?.startsWith('arn:') === true ? encryption.kmsKey : '*';
   return {
     Version: '2012-10-17',
     Statement: [
@@ -99,7 +99,7 @@ export function buildS3Policy(
         ...(allowsDeleting ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
       ]),
       ...(encryption?.algorithm.startsWith('aws:kms') === true
-        ? [buildAllowStatement(kmsKey, ['kms:GenerateDataKey', 'kms:Decrypt'])]
+        ? [buildAllowStatement(kmsKeyArnOrWildcard, ['kms:GenerateDataKey', 'kms:Decrypt'])]
         : []),
     ],
   };

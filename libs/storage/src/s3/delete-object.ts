@@ -33,7 +33,8 @@ export async function deleteObjectAndAllVersions(
     const versions = await tryListVersions(s3, key, abortSignal);
     if (versions === undefined) return deleteWithoutListingVersions(s3, key, abortSignal);
     // Delete the oldest first, so that an interrupted delete leaves the current version in place.
-    for (const { version } of versions.reverse()) await deleteVersion(s3, key, version, abortSignal);
+    for (const { version: versionId } of versions.reverse())
+      await deleteVersion(s3, key, versionId, abortSignal);
     const isSingleUnversionedObject =
       versions.length === 1 && versions[0]!.version === 'null' && !versions[0]!.isMarker;
     if (isSingleUnversionedObject) traits.keepsVersions ??= false;
@@ -46,11 +47,11 @@ async function deleteWithoutVersion(
   key: string,
   abortSignal: AbortSignal,
 ): Promise<string | undefined> {
-  const { DeleteMarker: createdDeleteMarker, VersionId: version } = await s3.client.send(
+  const { DeleteMarker: wasDeleteMarkerCreated, VersionId: versionId } = await s3.client.send(
     new DeleteObjectCommand({ Bucket: s3.address.bucket, Key: key }),
     { abortSignal },
   );
-  return createdDeleteMarker === true ? version : undefined;
+  return wasDeleteMarkerCreated === true ? versionId : undefined;
 }
 
 /** Returns undefined if the server has no versioning or the credentials may not list versions. */
@@ -70,15 +71,15 @@ async function tryListVersions(
 async function deleteVersion(
   s3: S3Connection,
   key: string,
-  version: string,
+  versionId: string,
   abortSignal: AbortSignal,
 ): Promise<void> {
-  const target = { Bucket: s3.address.bucket, Key: key, VersionId: version };
+  const deleteInput = { Bucket: s3.address.bucket, Key: key, VersionId: versionId };
   try {
-    await s3.client.send(new DeleteObjectCommand(target), { abortSignal });
+    await s3.client.send(new DeleteObjectCommand(deleteInput), { abortSignal });
   } catch (error) {
     // If no lock is found, the caller gets the original error of the delete.
-    const lock = await readVersionLock(s3, key, version, abortSignal).catch(() => undefined);
+    const lock = await readVersionLock(s3, key, versionId, abortSignal).catch(() => undefined);
     // Some servers do not report a bucket-wide retention on the object, so also check the message.
     if (lock !== undefined || /object.?lock|worm/i.test(getMessage(error)))
       throw lockedError(key, `the bucket ${s3.address.bucket}`, lock, error);
@@ -95,9 +96,9 @@ async function deleteWithoutListingVersions(
   key: string,
   abortSignal: AbortSignal,
 ): Promise<void> {
-  const answer = await headObject(s3, key, undefined, abortSignal);
-  if (answer === undefined) return;
-  if (answer.VersionId !== undefined) {
+  const headResponse = await headObject(s3, key, undefined, abortSignal);
+  if (headResponse === undefined) return;
+  if (headResponse.VersionId !== undefined) {
     const lock = await readVersionLock(s3, key, undefined, abortSignal).catch(() => undefined);
     throw lock === undefined
       ? cannotListVersionsError(s3, key, 'was not removed')

@@ -13,7 +13,7 @@ import { createServer as createTlsServer, type Server as TlsServer } from 'node:
 import { type AddressInfo } from 'node:net';
 import { openStorage } from '../open-storage.ts';
 import { type StorageError } from '../storage-error.ts';
-import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { type HostileServer, sendS3Error, startScriptedHttpServer } from './testing/hostile-server.ts';
 import { type KeyPair, openWithCredentials } from './testing/open-with-credentials.ts';
 
 const folder = temporaryFolder();
@@ -102,7 +102,7 @@ describe('S3 errors are translated:', () => {
   let server: HostileServer;
   let url: string;
   beforeAll(async () => {
-    server = await startHostileServer();
+    server = await startScriptedHttpServer();
     url = `s3://bucket/place?endpoint=${server.endpoint}`;
   });
   afterAll(() => server.stop());
@@ -245,7 +245,7 @@ describe('the error explains the problem with a server', () => {
     tls = createTlsServer({ key: await readFile(files.key), cert: await readFile(files.cert) });
     tls.listen(0, '127.0.0.1');
     await once(tls, 'listening');
-    plain = await startHostileServer();
+    plain = await startScriptedHttpServer();
     const [port] = await reserveFreePorts(1);
     const [refusedConnection, nameless, untrusted, spoken] = await Promise.all(
       [

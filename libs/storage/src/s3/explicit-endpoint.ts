@@ -6,14 +6,14 @@ import { parseS3Address } from './s3-address.ts';
 export async function addS3Endpoint(url: string): Promise<string> {
   const address = parseS3Address(url);
   const { endpoint = '', isPathStyle } = await readAwsProfile(address);
-  const server = URL.parse(endpoint);
+  const endpointUrl = URL.parse(endpoint);
   // An address can hold only the origin of a server.
-  if (server?.pathname !== '/') return url;
+  if (endpointUrl?.pathname !== '/') return url;
   // An endpoint in the address makes path-style requests the default. Add `path-style=false` if that would change the
   // current addressing style.
   const isAddressingStyleUnaffected = isPathStyle || /[?&]path-style=/.test(address.url);
   const query = buildCanonicalAddress('', {
-    endpoint: server.origin,
+    endpoint: endpointUrl.origin,
     'path-style': isAddressingStyleUnaffected ? undefined : 'false',
   });
   return address.url + (address.url.includes('?') ? query.replace('?', '&') : query);

@@ -6,7 +6,7 @@ import { type Storage } from '../storage.ts';
 import { type StorageError } from '../storage-error.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type HttpLimits } from '../http/request-limits.ts';
-import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { type HostileServer, sendS3Error, startScriptedHttpServer } from './testing/hostile-server.ts';
 import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 /**
@@ -27,7 +27,7 @@ describe('a broken or hostile S3 server', () => {
   }
 
   beforeEach(async () => {
-    server = await startHostileServer();
+    server = await startScriptedHttpServer();
     storage = open({ maxResponseBytes: 100_000 });
   });
 
@@ -264,7 +264,7 @@ describe('a broken or hostile S3 server', () => {
   });
 
   it('that redirects is not followed', async () => {
-    const other = await startHostileServer();
+    const other = await startScriptedHttpServer();
     try {
       for (const status of [301, 302, 307, 308]) {
         server.setRequestHandler(

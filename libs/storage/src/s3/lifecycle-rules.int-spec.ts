@@ -5,7 +5,7 @@ import {
 } from '@aws-sdk/client-s3';
 import { describeWith, MinioServer, requireMinio } from '@etcd-kloset/testing';
 import { selectRulesForStorePrefix } from './lifecycle-rules.ts';
-import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { sendS3Error, startScriptedHttpServer } from './testing/hostile-server.ts';
 import { openWithCredentials } from './testing/open-with-credentials.ts';
 
 const EXPIRES = { Status: 'Enabled', Expiration: { Days: 90 } } as const;
@@ -70,7 +70,7 @@ describe('a rule that moves objects to INTELLIGENT_TIERING', () => {
    * denied.
    */
   async function rulesWith(archives: string | undefined): Promise<unknown[]> {
-    const server = await startHostileServer();
+    const server = await startScriptedHttpServer();
     const move = '<Transition><Days>30</Days><StorageClass>INTELLIGENT_TIERING</StorageClass></Transition>';
     server.setRequestHandler(({ url }, response) => {
       if (url!.includes('lifecycle'))

@@ -32,11 +32,11 @@ export function createLifecycleRuleReader(s3: S3Connection): Lifecycle {
     readRules: ({ signal } = {}) =>
       s3.request('read the lifecycle rules of the bucket', signal, 0, async (abortSignal) => {
         try {
-          const lifecycle = await s3.client.send(
+          const lifecycleConfiguration = await s3.client.send(
             new GetBucketLifecycleConfigurationCommand({ Bucket: s3.address.bucket }),
             { abortSignal },
           );
-          const rules = selectRulesForStorePrefix(s3.address.prefix, lifecycle);
+          const rules = selectRulesForStorePrefix(s3.address.prefix, lifecycleConfiguration);
           if (!rules?.some(({ storageClass }) => storageClass === INTELLIGENT_TIERING)) return rules;
           const archiveConfigurations = await readArchiveConfigurations(s3, abortSignal);
           return rules.flatMap((rule) =>
@@ -69,18 +69,20 @@ export function selectRulesForStorePrefix(
   return rules.flatMap((rule) => {
     const scope = rule.Status === 'Enabled' ? getRuleScope(rule, storePrefix) : undefined;
     if (scope === undefined) return [];
-    const { hasSizeFilter, ...filter } = scope;
-    const minBytes =
+    const { hasSizeFilter, ...prefixAndSizeScope } = scope;
+    const minTransitionBytes =
       hasSizeFilter || minimumSizeSetting !== 'all_storage_classes_128K'
-        ? filter.minBytes
-        : Math.max(filter.minBytes, MIN_TRANSITION_BYTES);
-    const { Days: days, Date: date } = rule.Expiration ?? {};
-    const hasExpiration = days !== undefined || date !== undefined;
+        ? prefixAndSizeScope.minBytes
+        : Math.max(prefixAndSizeScope.minBytes, MIN_TRANSITION_BYTES);
+    const { Days: expirationDays, Date: expirationDate } = rule.Expiration ?? {};
+    const hasExpiration = expirationDays !== undefined || expirationDate !== undefined;
     return [
-      ...(hasExpiration ? [{ ...filter, does: 'delete' as const, afterDays: days ?? 0 }] : []),
+      ...(hasExpiration
+        ? [{ ...prefixAndSizeScope, does: 'delete' as const, afterDays: expirationDays ?? 0 }]
+        : []),
       ...(rule.Transitions ?? []).map(({ Days, StorageClass: storageClass }) => ({
-        ...filter,
-        minBytes,
+        ...prefixAndSizeScope,
+        minBytes: minTransitionBytes,
         does: 'move' as const,
         afterDays: Days ?? 0,
         storageClass,
@@ -100,19 +102,19 @@ async function readArchiveConfigurations(
   const tieringConfigurations: IntelligentTieringConfiguration[] = [];
   try {
     for (
-      let nextToken: string | undefined, page = 0;
-      page === 0 || (nextToken !== undefined && page < MAX_PAGES);
-      page++
+      let nextToken: string | undefined, pageIndex = 0;
+      pageIndex === 0 || (nextToken !== undefined && pageIndex < MAX_PAGES);
+      pageIndex++
     ) {
-      const answer = await s3.client.send(
+      const listResponse = await s3.client.send(
         new ListBucketIntelligentTieringConfigurationsCommand({
           Bucket: s3.address.bucket,
           ContinuationToken: nextToken,
         }),
         { abortSignal },
       );
-      tieringConfigurations.push(...(answer.IntelligentTieringConfigurationList ?? []));
-      nextToken = answer.IsTruncated === true ? answer.NextContinuationToken : undefined;
+      tieringConfigurations.push(...(listResponse.IntelligentTieringConfigurationList ?? []));
+      nextToken = listResponse.IsTruncated === true ? listResponse.NextContinuationToken : undefined;
     }
     return tieringConfigurations;
   } catch (error) {
@@ -136,21 +138,20 @@ function withArchiveTransitions(
     ({ Id: id, Filter: filter, Status: status, Tierings: tierings = [] }) => {
       const scope =
         status === 'Enabled' ? getRuleScope({ ID: id, Filter: filter } as S3Rule, storePrefix) : undefined;
-      const [firstTiering] = [...tierings].sort((a, b) => a.Days! - b.Days!);
-      if (scope === undefined || firstTiering === undefined) return [];
-      const [shorterPrefix, prefix] = [rule.prefix, scope.prefix].sort((a, b) => a.length - b.length) as [
-        string,
-        string,
-      ];
-      if (!prefix.startsWith(shorterPrefix)) return [];
+      const [earliestArchiveTier] = [...tierings].sort((a, b) => a.Days! - b.Days!);
+      if (scope === undefined || earliestArchiveTier === undefined) return [];
+      const [shorterPrefix, longerPrefix] = [rule.prefix, scope.prefix].sort(
+        (a, b) => a.length - b.length,
+      ) as [string, string];
+      if (!longerPrefix.startsWith(shorterPrefix)) return [];
       const minBytes = Math.max(rule.minBytes, MIN_TRANSITION_BYTES);
       return [
         {
           ...rule,
-          prefix,
+          prefix: longerPrefix,
           minBytes,
-          storageClass: firstTiering.AccessTier,
-          afterDays: rule.afterDays + firstTiering.Days!,
+          storageClass: earliestArchiveTier.AccessTier,
+          afterDays: rule.afterDays + earliestArchiveTier.Days!,
         },
       ];
     },

@@ -43,15 +43,16 @@ export async function listFolders(
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const folders: string[] = [];
-  let lastName: string | undefined;
+  let previousCommonPrefix: string | undefined;
   const fullPrefix = s3.address.prefix + prefix;
   for await (const page of listObjectPages(s3, prefix, { delimiter: '/' }, signal)) {
-    for (const { Prefix: folder } of page.CommonPrefixes ?? []) {
-      if (folder?.startsWith(fullPrefix) !== true)
+    for (const { Prefix: commonPrefix } of page.CommonPrefixes ?? []) {
+      if (commonPrefix?.startsWith(fullPrefix) !== true)
         throw badListingError(prefix, 'contains names outside the prefix');
-      if (lastName !== undefined && folder <= lastName) throw badListingError(prefix, 'is not sorted');
-      lastName = folder;
-      const name = folder.slice(fullPrefix.length, -1);
+      if (previousCommonPrefix !== undefined && commonPrefix <= previousCommonPrefix)
+        throw badListingError(prefix, 'is not sorted');
+      previousCommonPrefix = commonPrefix;
+      const name = commonPrefix.slice(fullPrefix.length, -1);
       if (isValidNameSegment(name) && folders.push(name) > MAX_FOLDERS)
         throw badListingError(prefix, 'does not end');
     }
@@ -66,9 +67,9 @@ async function* listObjectPages(
   { delimiter, after }: { readonly delimiter?: string; readonly after?: string | undefined },
   signal: AbortSignal | undefined,
 ): AsyncGenerator<ListObjectsV2CommandOutput> {
-  let token: string | undefined;
+  let nextPageToken: string | undefined;
   do {
-    const pageToken = token;
+    const pageToken = nextPageToken;
     const page = await s3.request(
       prefix === '' ? 'list the objects' : `list ${prefix}`,
       signal,
@@ -87,11 +88,11 @@ async function* listObjectPages(
         ),
     );
     yield page;
-    token = page.IsTruncated === true ? page.NextContinuationToken : undefined;
-    if (page.IsTruncated === true && (token === undefined || token === pageToken)) {
+    nextPageToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
+    if (page.IsTruncated === true && (nextPageToken === undefined || nextPageToken === pageToken)) {
       throw badListingError(prefix, 'has a missing or repeated continuation token');
     }
-  } while (token !== undefined);
+  } while (nextPageToken !== undefined);
 }
 
 function badListingError(prefix: string, problem: string): StorageError {

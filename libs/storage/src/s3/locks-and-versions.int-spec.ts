@@ -18,7 +18,7 @@ import {
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type S3Connection } from './s3-connection.ts';
-import { type HostileServer, sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { type HostileServer, sendS3Error, startScriptedHttpServer } from './testing/hostile-server.ts';
 import { connectWithCredentials, openWithCredentials } from './testing/open-with-credentials.ts';
 
 await describeWith(requireMinio(), 'on MinIO,', (program) =>
@@ -353,7 +353,7 @@ describe('a lock that a server reports', () => {
   const date = { 'x-amz-object-lock-retain-until-date': until.toISOString() };
 
   beforeAll(async () => {
-    server = await startHostileServer();
+    server = await startScriptedHttpServer();
     storage = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`);
   });
   afterAll(async () => {

@@ -14,7 +14,7 @@ import { type AddressInfo, connect } from 'node:net';
 import path from 'node:path';
 import { type Duplex } from 'node:stream';
 import { openStorage } from '../open-storage.ts';
-import { type ReadOutcome, tryRead } from './testing/read-error-main.ts';
+import { type ReadOutcome, tryReadStoreFile } from './testing/read-error-main.ts';
 
 const folder = temporaryFolder();
 
@@ -77,7 +77,7 @@ describe('an S3 connection', () => {
     process.env = { HOME: folder, ...env };
     proxied.length = 0;
     try {
-      return await tryRead(url);
+      return await tryReadStoreFile(url);
     } finally {
       process.env = before;
     }

@@ -68,31 +68,31 @@ async function extendLockOfAllVersions(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const key = s3.address.prefix + name;
-  const sendRequest = <T>(work: (abortSignal: AbortSignal) => Promise<T>): Promise<T> =>
+  const runLockExtensionRequest = <T>(work: (abortSignal: AbortSignal) => Promise<T>): Promise<T> =>
     s3.request(`extend the lock of ${name}`, signal, 0, work);
-  const versions = await sendRequest((abortSignal) => listVersionIds(s3, key, abortSignal));
-  if (versions.length === 0) {
+  const versionIds = await runLockExtensionRequest((abortSignal) => listVersionIds(s3, key, abortSignal));
+  if (versionIds.length === 0) {
     throw notFoundError(name);
   }
-  for (const version of versions.reverse()) {
-    await sendRequest((abortSignal) => extendVersionLock(s3, key, version, until, abortSignal));
+  for (const versionId of versionIds.reverse()) {
+    await runLockExtensionRequest((abortSignal) => extendVersionLock(s3, key, versionId, until, abortSignal));
   }
 }
 
 async function extendVersionLock(
   s3: S3Connection,
   key: string,
-  version: string | undefined,
+  versionId: string | undefined,
   until: Date,
   abortSignal: AbortSignal,
 ): Promise<void> {
   try {
-    const lock = await readRetention(s3, key, version, abortSignal);
-    const isLongEnough = lock?.until !== undefined && lock.until >= until;
+    const lock = await readRetention(s3, key, versionId, abortSignal);
+    const isLockedLongEnough = lock?.until !== undefined && lock.until >= until;
     // Leave a held version unchanged, because setting a retention date would replace the hold and so end it.
-    const isHeld = lock?.mode === 'event-hold' || lock?.mode === 'unknown';
-    if (!isLongEnough && !isHeld)
-      await putRetention(s3, key, version, chooseLockMode(s3, lock), until, abortSignal);
+    const hasEventOrUnknownHold = lock?.mode === 'event-hold' || lock?.mode === 'unknown';
+    if (!isLockedLongEnough && !hasEventOrUnknownHold)
+      await putRetention(s3, key, versionId, chooseLockMode(s3, lock), until, abortSignal);
   } catch (error) {
     throw (await failedForMissingObjectLock(s3, error, abortSignal)) ? noObjectLockError(s3, error) : error;
   }
@@ -108,7 +108,9 @@ async function listVersionIds(
 ): Promise<(string | undefined)[]> {
   try {
     const versions = await listVersions(s3, key, abortSignal);
-    return versions.flatMap(({ version, isMarker }) => (isMarker ? [] : [version]));
+    return versions.flatMap(({ version: versionId, isMarker: isDeleteMarker }) =>
+      isDeleteMarker ? [] : [versionId],
+    );
   } catch (error) {
     if (isVersioningUnsupported(error) || getHttpStatus(error) === 403) return [undefined];
     throw error;
@@ -124,7 +126,7 @@ function chooseLockMode({ address }: S3Connection, lock: LockState | undefined):
 async function putRetention(
   s3: S3Connection,
   key: string,
-  version: string | undefined,
+  versionId: string | undefined,
   mode: LockTerms['mode'],
   until: Date,
   abortSignal: AbortSignal,
@@ -133,7 +135,7 @@ async function putRetention(
     new PutObjectRetentionCommand({
       Bucket: s3.address.bucket,
       Key: key,
-      VersionId: version,
+      VersionId: versionId,
       Retention: { Mode: LOCK_MODES[mode], RetainUntilDate: until },
     }),
     { abortSignal },
@@ -144,13 +146,14 @@ async function putRetention(
 export async function readVersionLock(
   s3: S3Connection,
   key: string,
-  version: string | undefined,
+  versionId: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
-  const answer = await headObject(s3, key, version, abortSignal);
-  const legalHold = holdToLockState('legal-hold', answer?.ObjectLockLegalHoldStatus);
-  if (legalHold !== undefined) return legalHold;
-  const lock = answer && (await readRetentionFromHeadOrServer(s3, key, answer, version, abortSignal));
+  const headResponse = await headObject(s3, key, versionId, abortSignal);
+  const legalHoldLockState = holdToLockState('legal-hold', headResponse?.ObjectLockLegalHoldStatus);
+  if (legalHoldLockState !== undefined) return legalHoldLockState;
+  const lock =
+    headResponse && (await readRetentionFromHeadOrServer(s3, key, headResponse, versionId, abortSignal));
   // An expired retention is not a lock.
   return lock?.until !== undefined && lock.until.getTime() <= s3.clock.now() ? undefined : lock;
 }
@@ -159,30 +162,34 @@ export async function readVersionLock(
 async function readRetention(
   s3: S3Connection,
   key: string,
-  version: string | undefined,
+  versionId: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
-  const answer = await headObject(s3, key, version, abortSignal);
-  return answer && readRetentionFromHeadOrServer(s3, key, answer, version, abortSignal);
+  const headResponse = await headObject(s3, key, versionId, abortSignal);
+  return headResponse && readRetentionFromHeadOrServer(s3, key, headResponse, versionId, abortSignal);
 }
 
 async function readRetentionFromHeadOrServer(
   s3: S3Connection,
   key: string,
-  answer: HeadObjectCommandOutput,
-  version: string | undefined,
+  headResponse: HeadObjectCommandOutput,
+  versionId: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<LockState | undefined> {
-  const stateFromHeaders = toLockState(
-    answer.ObjectLockEventHold,
-    answer.ObjectLockMode,
-    answer.ObjectLockRetainUntilDate,
+  const lockStateFromHeaders = toLockState(
+    headResponse.ObjectLockEventHold,
+    headResponse.ObjectLockMode,
+    headResponse.ObjectLockRetainUntilDate,
   );
-  if (stateFromHeaders !== undefined) return stateFromHeaders;
+  if (lockStateFromHeaders !== undefined) return lockStateFromHeaders;
   // HEAD silently omits the lock if the credentials may not see it, so ask explicitly.
-  const objectRequest = { Bucket: s3.address.bucket, Key: key, VersionId: version ?? answer.VersionId };
+  const getRetentionInput = {
+    Bucket: s3.address.bucket,
+    Key: key,
+    VersionId: versionId ?? headResponse.VersionId,
+  };
   try {
-    const { Retention: retention } = await s3.client.send(new GetObjectRetentionCommand(objectRequest), {
+    const { Retention: retention } = await s3.client.send(new GetObjectRetentionCommand(getRetentionInput), {
       abortSignal,
     });
     return toLockState(retention?.EventHold, retention?.Mode, retention?.RetainUntilDate);
@@ -197,8 +204,8 @@ async function readRetentionFromHeadOrServer(
 
 /** Unknown hold states and modes count as a lock, because treating them as unlocked could lose the object. */
 function toLockState(eventHold = '', mode = '', until: Date | undefined): LockState | undefined {
-  const holdState = holdToLockState('event-hold', eventHold);
-  if (holdState !== undefined) return holdState;
+  const eventHoldLockState = holdToLockState('event-hold', eventHold);
+  if (eventHoldLockState !== undefined) return eventHoldLockState;
   const knownMode = parseLockMode(mode);
   if (mode === '' || (knownMode !== undefined && until === undefined)) return undefined;
   return { mode: knownMode ?? 'unknown', until };

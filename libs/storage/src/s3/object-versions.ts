@@ -18,7 +18,7 @@ export function createObjectVersions(s3: S3Connection): Required<ObjectVersions>
         try {
           const versions = await listVersions(s3, s3.address.prefix + name, abortSignal);
           return versions
-            .filter(({ isMarker }) => !isMarker)
+            .filter(({ isMarker: isDeleteMarker }) => !isDeleteMarker)
             .map(({ version, size, modified, isCurrent }) => ({ version, size, modified, isCurrent }));
         } catch (error) {
           if (isVersioningUnsupported(error)) return [];
@@ -34,7 +34,7 @@ export function createObjectVersions(s3: S3Connection): Required<ObjectVersions>
       } catch (error) {
         if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
         throw new StorageError(error.code, error.message, {
-          advice: `Retrieve it with \`${buildThawCommand(s3.address, s3.address.prefix + name, version)}\`, and try again when the retrieval has finished, usually some hours later.`,
+          advice: `Retrieve it with \`${formatAwsRestoreObjectCommand(s3.address, s3.address.prefix + name, version)}\`, and try again when the retrieval has finished, usually some hours later.`,
           cause: error,
         });
       }
@@ -74,25 +74,34 @@ export async function listVersions(
   abortSignal: AbortSignal,
 ): Promise<FoundVersion[]> {
   const versions: FoundVersion[] = [];
-  let marker: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
+  let pageCursor: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {};
   for (;;) {
     const page = await s3.client.send(
-      new ListObjectVersionsCommand({ Bucket: s3.address.bucket, Prefix: key, ...marker }),
+      new ListObjectVersionsCommand({ Bucket: s3.address.bucket, Prefix: key, ...pageCursor }),
       { abortSignal },
     );
-    const entries = [
+    const versionsAndDeleteMarkers = [
       ...(page.Versions ?? []).map((each) => ({ ...each, isMarker: false })),
       ...(page.DeleteMarkers ?? []).map((each) => ({ ...each, Size: 0, isMarker: true })),
     ];
-    const lacksVersionIds = entries.length > 0 && entries.every(({ VersionId }) => VersionId === undefined);
+    const lacksVersionIds =
+      versionsAndDeleteMarkers.length > 0 &&
+      versionsAndDeleteMarkers.every(({ VersionId }) => VersionId === undefined);
     if (lacksVersionIds) throw new MissingVersionIds();
-    for (const { Key, VersionId, Size, LastModified, IsLatest, isMarker } of entries) {
+    for (const {
+      Key,
+      VersionId,
+      Size,
+      LastModified,
+      IsLatest,
+      isMarker: isDeleteMarker,
+    } of versionsAndDeleteMarkers) {
       if (Key !== key) continue;
       if (VersionId === undefined || Size === undefined || LastModified === undefined)
         throw badListingError(`of ${key}`, 'omits the id, size or time of a version');
       versions.push({
         version: VersionId,
-        isMarker,
+        isMarker: isDeleteMarker,
         isCurrent: IsLatest === true,
         size: Size,
         modified: LastModified,
@@ -103,10 +112,10 @@ export async function listVersions(
     if (isLastPage) return sortNewestFirst(versions);
     if (page.NextKeyMarker === undefined || versions.length > MAX_VERSIONS)
       throw badListingError(`of ${key}`, 'does not end');
-    const isMarkerRepeated =
-      page.NextKeyMarker === marker.KeyMarker && page.NextVersionIdMarker === marker.VersionIdMarker;
-    if (isMarkerRepeated) throw badListingError(`of ${key}`, 'repeats its continuation marker');
-    marker = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
+    const isCursorRepeated =
+      page.NextKeyMarker === pageCursor.KeyMarker && page.NextVersionIdMarker === pageCursor.VersionIdMarker;
+    if (isCursorRepeated) throw badListingError(`of ${key}`, 'repeats its continuation marker');
+    pageCursor = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
   }
 }
 
@@ -131,7 +140,7 @@ export function isVersioningUnsupported(error: unknown): boolean {
 }
 
 /** Builds the AWS CLI command that retrieves one version of an object for a week. */
-function buildThawCommand(
+function formatAwsRestoreObjectCommand(
   { bucket, endpoint, region, profile }: S3Address,
   key: string,
   version: string,
@@ -169,27 +178,27 @@ async function listDeletedObjects(
   options: DeletedListOptions,
 ): Promise<ObjectInfo[]> {
   const fullPrefix = s3.address.prefix + prefix;
-  const deletedNames = new Set<string>();
-  const newestVersions = new Map<string, ObjectInfo>();
-  let seenCount = 0;
+  const keysWithDeleteMarker = new Set<string>();
+  const newestNoncurrentByKey = new Map<string, ObjectInfo>();
+  let listedEntryCount = 0;
   for await (const page of listVersionPages(s3, fullPrefix, options)) {
-    const entriesInPage = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
-    seenCount += entriesInPage;
-    if (seenCount > MAX_LISTED || (entriesInPage === 0 && page.IsTruncated === true))
+    const pageEntryCount = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
+    listedEntryCount += pageEntryCount;
+    if (listedEntryCount > MAX_LISTED || (pageEntryCount === 0 && page.IsTruncated === true))
       throw badListingError(`below ${JSON.stringify(prefix)}`, 'does not end');
     for (const { Key, IsLatest } of page.DeleteMarkers ?? []) {
-      if (IsLatest === true && Key?.startsWith(fullPrefix) === true) deletedNames.add(Key);
+      if (IsLatest === true && Key?.startsWith(fullPrefix) === true) keysWithDeleteMarker.add(Key);
     }
     for (const { Key, IsLatest, Size: size, LastModified: modifiedAt } of page.Versions ?? []) {
       if (IsLatest === true || Key?.startsWith(fullPrefix) !== true) continue;
-      if (size === undefined || modifiedAt === undefined || newestVersions.has(Key)) continue;
+      if (size === undefined || modifiedAt === undefined || newestNoncurrentByKey.has(Key)) continue;
       const name = Key.slice(s3.address.prefix.length);
       if (name.split('/').every(isValidNameSegment))
-        newestVersions.set(Key, { name, size, modified: modifiedAt });
+        newestNoncurrentByKey.set(Key, { name, size, modified: modifiedAt });
     }
   }
-  return [...newestVersions]
-    .filter(([key]) => deletedNames.has(key))
+  return [...newestNoncurrentByKey]
+    .filter(([key]) => keysWithDeleteMarker.has(key))
     .map(([, info]) => info)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -199,16 +208,16 @@ async function* listVersionPages(
   fullPrefix: string,
   { signal, after, failIfDenied = false }: DeletedListOptions,
 ): AsyncGenerator<ListObjectVersionsCommandOutput> {
-  let marker: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {
+  let pageCursor: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {
     KeyMarker: after === undefined ? undefined : s3.address.prefix + after,
   };
   for (;;) {
-    const pageMarker = marker;
+    const currentPageCursor = pageCursor;
     const page = await s3.request('list deleted objects', signal, 0, async (abortSignal) => {
       const listCommand = new ListObjectVersionsCommand({
         Bucket: s3.address.bucket,
         Prefix: fullPrefix,
-        ...pageMarker,
+        ...currentPageCursor,
       });
       try {
         return await s3.client.send(listCommand, { abortSignal });
@@ -220,12 +229,12 @@ async function* listVersionPages(
     });
     yield page;
     if (page.IsTruncated !== true) return;
-    marker = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
-    const hasMarkerAdvanced =
-      marker.KeyMarker !== undefined &&
-      (marker.KeyMarker > (pageMarker.KeyMarker ?? '') ||
-        marker.VersionIdMarker !== pageMarker.VersionIdMarker);
-    if (!hasMarkerAdvanced)
+    pageCursor = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
+    const hasCursorAdvanced =
+      pageCursor.KeyMarker !== undefined &&
+      (pageCursor.KeyMarker > (currentPageCursor.KeyMarker ?? '') ||
+        pageCursor.VersionIdMarker !== currentPageCursor.VersionIdMarker);
+    if (!hasCursorAdvanced)
       throw badListingError(
         `below ${JSON.stringify(fullPrefix)}`,
         'has a missing or repeated continuation marker',

@@ -27,9 +27,9 @@ export async function statObject(
   signal: AbortSignal | undefined,
 ): Promise<ObjectInfo | undefined> {
   return s3.request(`stat ${name}`, signal, 0, async (abortSignal) => {
-    const answer = await headObject(s3, s3.address.prefix + name, undefined, abortSignal);
-    if (answer === undefined) return undefined;
-    const { ContentLength: size, LastModified: modifiedAt, StorageClass: storageClass } = answer;
+    const headResponse = await headObject(s3, s3.address.prefix + name, undefined, abortSignal);
+    if (headResponse === undefined) return undefined;
+    const { ContentLength: size, LastModified: modifiedAt, StorageClass: storageClass } = headResponse;
     if (size === undefined || modifiedAt === undefined) {
       throw new StorageError(
         'storage.bad-answer',
@@ -82,13 +82,13 @@ export async function headObject(
   version: string | undefined,
   abortSignal: AbortSignal,
 ): Promise<HeadObjectCommandOutput | undefined> {
-  const target = {
+  const objectVersionInput = {
     Bucket: s3.address.bucket,
     Key: key,
     VersionId: version,
   };
   try {
-    return await s3.client.send(new HeadObjectCommand(target), { abortSignal });
+    return await s3.client.send(new HeadObjectCommand(objectVersionInput), { abortSignal });
   } catch (error) {
     const status = getHttpStatus(error) ?? 0;
     // A missing bucket also gives 404, and the next listing reports it. 405 means that the version is a
@@ -96,9 +96,12 @@ export async function headObject(
     if (status === 404 || status === 405) return undefined;
     if (![301, 307, 400, 401, 403].includes(status)) throw error;
     try {
-      const { Body: body } = await s3.client.send(new GetObjectCommand({ ...target, Range: 'bytes=0-0' }), {
-        abortSignal,
-      });
+      const { Body: body } = await s3.client.send(
+        new GetObjectCommand({ ...objectVersionInput, Range: 'bytes=0-0' }),
+        {
+          abortSignal,
+        },
+      );
       (body as { destroy?: () => void } | undefined)?.destroy?.();
     } catch (getRequestError) {
       if (needsCustomerKey(getRequestError)) return readMetadataFromListing(s3, key, version, abortSignal);

@@ -21,7 +21,8 @@ export function recordPermissionsOfFailedRequests(client: S3Client): void {
         try {
           return await next(args);
         } catch (error) {
-          if (isError(error)) permissionsByError.set(error, describePermissions(commandName, args.input));
+          if (isError(error))
+            permissionsByError.set(error, describeRequiredPermissions(commandName, args.input));
           throw error;
         }
       },
@@ -34,13 +35,13 @@ export function findRequiredPermissions(error: Error): string | undefined {
   return permissionsByError.get(error);
 }
 
-function describePermissions(commandName: string, input: object): string {
-  const command = commandName.replace(/Command$/, '');
-  const action = ACTIONS[command] ?? command;
+function describeRequiredPermissions(commandName: string, input: object): string {
+  const apiOperationName = commandName.replace(/Command$/, '');
+  const iamActionName = ACTIONS[apiOperationName] ?? apiOperationName;
   const { VersionId: version, ObjectLockMode: lockMode } = input as Record<string, unknown>;
   // For a request with a version id, AWS checks only the action that ends in `Version`, whereas MinIO checks the action
   // without that suffix.
-  if (version !== undefined && ['GetObject', 'DeleteObject'].includes(action))
-    return `s3:${action} and s3:${action}Version`;
-  return lockMode === undefined ? `s3:${action}` : `s3:${action} and s3:PutObjectRetention`;
+  if (version !== undefined && ['GetObject', 'DeleteObject'].includes(iamActionName))
+    return `s3:${iamActionName} and s3:${iamActionName}Version`;
+  return lockMode === undefined ? `s3:${iamActionName}` : `s3:${iamActionName} and s3:PutObjectRetention`;
 }

@@ -21,16 +21,26 @@ const MAX_CLOCK_DIFFERENCE_MS = 5 * 60_000;
  * @throws StorageError `storage.unsupported`, or the error of a request
  */
 export async function verifyServerCompatibility(probeStorage: Storage, url: string): Promise<void> {
-  async function expectResult(ability: string, request: Promise<unknown>, expected: unknown): Promise<void> {
-    const result = await request.catch((error: unknown) => {
+  async function requireServerAbility(
+    ability: string,
+    request: Promise<unknown>,
+    expected: unknown,
+  ): Promise<void> {
+    const resultOrError = await request.catch((error: unknown) => {
       if (!isStorageError(error) || error.code !== 'storage.bad-answer') throw error;
       return error;
     });
-    if (isDeepStrictEqual(result, expected)) return;
-    const detail = isStorageError(result) ? ` ${describeError(result).split('\n')[0]!}` : '';
-    throw new StorageError('storage.unsupported', `The server of ${url} does not ${ability}.${detail}`, {
-      advice: 'Use another S3 server, or SFTP. docs/stores/s3.md lists the tested servers.',
-    });
+    if (isDeepStrictEqual(resultOrError, expected)) return;
+    const errorDetailSuffix = isStorageError(resultOrError)
+      ? ` ${describeError(resultOrError).split('\n')[0]!}`
+      : '';
+    throw new StorageError(
+      'storage.unsupported',
+      `The server of ${url} does not ${ability}.${errorDetailSuffix}`,
+      {
+        advice: 'Use another S3 server, or SFTP. docs/stores/s3.md lists the tested servers.',
+      },
+    );
   }
   async function listNames(after?: string): Promise<string[]> {
     const names: string[] = [];
@@ -45,20 +55,24 @@ export async function verifyServerCompatibility(probeStorage: Storage, url: stri
   try {
     // Upload in reverse name order, to detect a server that sorts listings by time.
     for (const name of NAMES.toReversed()) {
-      await expectResult('create new objects', probeStorage.put(name, CONTENTS), 'created');
+      await requireServerAbility('create new objects', probeStorage.put(name, CONTENTS), 'created');
       writtenNames.push(name);
     }
-    await expectResult('keep an existing object', probeStorage.put('c', Buffer.from('other')), 'exists');
-    await expectResult('return what was stored', probeStorage.get('c'), CONTENTS);
-    await expectResult(
+    await requireServerAbility(
+      'keep an existing object',
+      probeStorage.put('c', Buffer.from('other')),
+      'exists',
+    );
+    await requireServerAbility('return what was stored', probeStorage.get('c'), CONTENTS);
+    await requireServerAbility(
       'support ranged reads',
       probeStorage.get('c', { offset: 2, length: 4 }),
       CONTENTS.subarray(2, 6),
     );
-    await expectResult('report when an object was written', isModifiedTimeAccurate(), true);
-    await expectResult('list new objects completely and in order', listNames(), NAMES);
-    await expectResult('continue a listing after a name', listNames('b/a'), NAMES.slice(2));
-    await expectResult('list folders', probeStorage.folders(''), ['a', 'b']);
+    await requireServerAbility('report when an object was written', isModifiedTimeAccurate(), true);
+    await requireServerAbility('list new objects completely and in order', listNames(), NAMES);
+    await requireServerAbility('continue a listing after a name', listNames('b/a'), NAMES.slice(2));
+    await requireServerAbility('list folders', probeStorage.folders(''), ['a', 'b']);
   } finally {
     await Promise.allSettled(writtenNames.map((name) => probeStorage.delete(name)));
   }

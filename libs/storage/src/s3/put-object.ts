@@ -36,7 +36,7 @@ export async function putObject(
   signal: AbortSignal | undefined,
 ): Promise<'created' | 'exists'> {
   const body = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-  const input: PutObjectCommandInput = {
+  const putInput: PutObjectCommandInput = {
     Bucket: s3.address.bucket,
     Key: s3.address.prefix + name,
     Body: body,
@@ -48,16 +48,16 @@ export async function putObject(
   };
   const putIfAbsent = (signal: AbortSignal | undefined): Promise<'created' | 'exists' | 'not-heeded'> =>
     s3.request(`put ${name}`, signal, body.length, (abortSignal) =>
-      sendConditionalPut(s3, traits, input, abortSignal),
+      sendConditionalPut(s3, traits, putInput, abortSignal),
     );
-  let wasConditionRejected = false;
+  let wasIfNoneMatchUnsupported = false;
   if (traits.putsIfAbsent !== false) {
     const outcome = await putIfAbsent(signal);
     if (outcome === 'exists') traits.putsIfAbsent = true;
     if (outcome === 'created' && traits.putsIfAbsent === undefined && body.length <= MAX_PROBE_BYTES) {
       // Concurrent puts share one test, so no caller's signal may abort it. If the test fails, the object is
       // still stored and the next put repeats the test.
-      traits.probe ??= repeatPutForFeatureTest(s3, () => putIfAbsent(undefined))
+      traits.probe ??= retryTestPutWhenThrottled(s3, () => putIfAbsent(undefined))
         .then(
           (secondOutcome) => void (traits.putsIfAbsent = secondOutcome === 'exists'),
           () => undefined,
@@ -68,14 +68,14 @@ export async function putObject(
     if (outcome === 'created') return outcome;
     // Do not trust "exists" yet: some servers also fail the condition on a delete marker, and the object
     // would be silently lost. The HEAD request below decides.
-    if (outcome === 'not-heeded') wasConditionRejected = true;
+    if (outcome === 'not-heeded') wasIfNoneMatchUnsupported = true;
   }
   return s3.request(`put ${name}`, signal, body.length, async (abortSignal) => {
     if ((await headObject(s3, s3.address.prefix + name, undefined, abortSignal)) !== undefined)
       return 'exists';
-    await s3.client.send(new PutObjectCommand(input), { abortSignal });
+    await s3.client.send(new PutObjectCommand(putInput), { abortSignal });
     // The put succeeded once If-None-Match was omitted, so the server does not support that header.
-    if (wasConditionRejected) traits.putsIfAbsent = false;
+    if (wasIfNoneMatchUnsupported) traits.putsIfAbsent = false;
     return 'created';
   });
 }
@@ -102,16 +102,16 @@ async function sendConditionalPut(
 }
 
 function buildPutOptions(s3: S3Connection, name: string): Partial<PutObjectCommandInput> {
-  const { encryption, chunkClass, lock } = s3.address;
+  const { encryption, chunkClass, lock: lockTerms } = s3.address;
   return {
     ...(encryption && {
       ServerSideEncryption: encryption.algorithm as never,
       SSEKMSKeyId: encryption.kmsKey,
     }),
     ...(chunkClass !== undefined && name.includes('/chunks/') && { StorageClass: chunkClass as never }),
-    ...(lock && {
-      ObjectLockMode: LOCK_MODES[lock.mode],
-      ObjectLockRetainUntilDate: new Date(s3.clock.now() + lock.days * 86_400_000),
+    ...(lockTerms && {
+      ObjectLockMode: LOCK_MODES[lockTerms.mode],
+      ObjectLockRetainUntilDate: new Date(s3.clock.now() + lockTerms.days * 86_400_000),
     }),
   };
 }
@@ -122,7 +122,7 @@ const MAX_ATTEMPTS = 3;
  * Repeats a put to a name that was just written, which only feature tests do. Some servers allow one write
  * per second to a name and answer 429, so this waits and retries.
  */
-export async function repeatPutForFeatureTest<T>(
+export async function retryTestPutWhenThrottled<T>(
   { limits }: Pick<S3Connection, 'limits'>,
   sendPut: () => Promise<T>,
   signal?: AbortSignal,

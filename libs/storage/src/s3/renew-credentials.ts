@@ -14,8 +14,8 @@ const DENIAL_INTERVAL_MS = 60_000;
  * therefore be replaced and revoked while the process runs.
  */
 export function addCredentialRenewalMiddleware(client: S3Client): void {
-  let renewal: Promise<AwsCredentialIdentity> | undefined;
-  let lastDenialRenewalMs = -Infinity;
+  let pendingRenewalPromise: Promise<AwsCredentialIdentity> | undefined;
+  let lastRenewalAfterDenialAtMs = -Infinity;
 
   function shouldRenew(error: unknown): boolean {
     if (isCredentialsRejection(error)) return true;
@@ -23,8 +23,8 @@ export function addCredentialRenewalMiddleware(client: S3Client): void {
     // Renew immediately unless the error is an explicit AccessDenied. The response to a HEAD request has no error code
     // that would distinguish a revoked key from a missing permission.
     if (isError(error) && error.name !== 'AccessDenied') return true;
-    if (performance.now() - lastDenialRenewalMs < DENIAL_INTERVAL_MS) return false;
-    lastDenialRenewalMs = performance.now();
+    if (performance.now() - lastRenewalAfterDenialAtMs < DENIAL_INTERVAL_MS) return false;
+    lastRenewalAfterDenialAtMs = performance.now();
     return true;
   }
 
@@ -37,10 +37,13 @@ export function addCredentialRenewalMiddleware(client: S3Client): void {
         return await next(args);
       } catch (error) {
         if (!shouldRenew(error)) throw error;
-        renewal ??= client.config.credentials({ forceRefresh: true }).finally(() => (renewal = undefined));
-        const renewedCredentials = await renewal;
-        const fields = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
-        if (fields.every((field) => renewedCredentials[field] === usedCredentials[field])) throw error;
+        pendingRenewalPromise ??= client.config
+          .credentials({ forceRefresh: true })
+          .finally(() => (pendingRenewalPromise = undefined));
+        const renewedCredentials = await pendingRenewalPromise;
+        const credentialFieldNames = ['accessKeyId', 'secretAccessKey', 'sessionToken'] as const;
+        if (credentialFieldNames.every((field) => renewedCredentials[field] === usedCredentials[field]))
+          throw error;
         return next(args);
       }
     },

@@ -52,16 +52,16 @@ export function connectS3(
   });
   if (profile !== undefined)
     client.config.serviceConfiguredEndpoint = () => Promise.resolve(profile.endpoint);
-  const clock = createServerClock();
+  const serverClock = createServerClock();
   limitResponseSize(client, limits.maxResponseBytes);
-  trackServerClock(client, clock);
+  trackServerClock(client, serverClock);
   recordPermissionsOfFailedRequests(client);
   addCredentialRenewalMiddleware(client);
   const getServerChecksumType = addMd5Fallback(client);
-  const actualEndpoint = trackActualEndpoint(client, address);
+  const endpointTracker = trackActualEndpoint(client, address);
   const describeCurrentLocation = (): string =>
-    describeLocation(address, actualEndpoint.isOverridden ? actualEndpoint.endpoint : undefined);
-  const request = createBoundedRequestRunner(limits, describeCurrentLocation, (error, operation) =>
+    describeLocation(address, endpointTracker.isOverridden ? endpointTracker.endpoint : undefined);
+  const runBoundedRequest = createBoundedRequestRunner(limits, describeCurrentLocation, (error, operation) =>
     translateS3Error(error, operation, address, describeCurrentLocation()),
   );
   return {
@@ -70,19 +70,19 @@ export function connectS3(
     limits,
     server: {
       get endpoint() {
-        return actualEndpoint.endpoint;
+        return endpointTracker.endpoint;
       },
       get isOverridden() {
-        return actualEndpoint.isOverridden;
+        return endpointTracker.isOverridden;
       },
       get comparesBy() {
         return getServerChecksumType();
       },
     },
-    clock,
+    clock: serverClock,
     request: (operation, signal, bytes, work) =>
-      request(operation, signal, bytes, (combinedSignal, allow) =>
-        retryAfterClockOrRegionCorrection(regionResolver, () => work(combinedSignal, allow)),
+      runBoundedRequest(operation, signal, bytes, (combinedSignal, extendDeadline) =>
+        retryAfterClockOrRegionCorrection(regionResolver, () => work(combinedSignal, extendDeadline)),
       ),
     close: () => client.destroy(),
   };
@@ -131,8 +131,8 @@ function createRegionResolver(
         return await config.region();
       } catch (error) {
         // Read AWS_DEFAULT_REGION here, because the AWS CLI honours it but the SDK does not.
-        const fallback = process.env['AWS_DEFAULT_REGION'];
-        if (fallback) return (guessedRegion = fallback);
+        const defaultRegionFromEnv = process.env['AWS_DEFAULT_REGION'];
+        if (defaultRegionFromEnv) return (guessedRegion = defaultRegionFromEnv);
         if (endpoint === undefined && (await configuredEndpoint()) === undefined) throw error;
         return (guessedRegion = 'us-east-1');
       }
@@ -148,13 +148,13 @@ function createRegionResolver(
 }
 
 export function findCaFile({ caFile }: S3Address, profile: AwsProfile | undefined): CaFile | undefined {
-  const settings = {
+  const caFileBySettingName = {
     'ca-file': caFile,
     AWS_CA_BUNDLE: process.env['AWS_CA_BUNDLE'],
     ca_bundle: profile?.caBundle,
   };
-  const [setting, file] = Object.entries(settings).find(([, value]) => Boolean(value)) ?? [];
-  return setting === undefined ? undefined : { setting, file: file! };
+  const [settingName, file] = Object.entries(caFileBySettingName).find(([, value]) => Boolean(value)) ?? [];
+  return settingName === undefined ? undefined : { setting: settingName, file: file! };
 }
 
 function buildClientConfig(address: S3Address, profile: AwsProfile | undefined): S3ClientConfig {

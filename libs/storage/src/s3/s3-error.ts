@@ -139,14 +139,16 @@ export function translateS3Error(
   error: unknown,
   operation: string,
   address: S3Address,
-  place = describeLocation(address),
+  locationText = describeLocation(address),
 ): unknown {
   if (error instanceof StorageError || !isError(error)) return error;
   const description = classifyError(error, address);
   const context = { server: error.name, status: getHttpStatus(error) };
   // The SDK's message for a response that is not XML is addressed to programmers.
   const cause = error.message.includes('Deserialization error') ? undefined : error;
-  return description === undefined ? error : operationError(description, operation, place, context, cause);
+  return description === undefined
+    ? error
+    : operationError(description, operation, locationText, context, cause);
 }
 
 /** Returns undefined for a programming error. */
@@ -179,10 +181,13 @@ function classifyError(error: Error, address: S3Address): ErrorDescription | und
 }
 
 function withRequiredPermissionsHint(description: ErrorDescription, error: Error): ErrorDescription {
-  const permissions = findRequiredPermissions(error);
-  if (description !== descriptionsByErrorCode['AccessDenied'] || permissions === undefined)
+  const requiredPermissionsText = findRequiredPermissions(error);
+  if (description !== descriptionsByErrorCode['AccessDenied'] || requiredPermissionsText === undefined)
     return description;
-  return { ...description, problem: `${description.problem}, and the request needs ${permissions}` };
+  return {
+    ...description,
+    problem: `${description.problem}, and the request needs ${requiredPermissionsText}`,
+  };
 }
 
 /** Adds the KMS permissions to the advice, because S3 reports a denied KMS key as a plain AccessDenied. */
@@ -200,13 +205,16 @@ const SIGNED_OUT = /aws sso login|UnauthorizedException/;
 
 function classifyMissingCredentials({ message }: Error, { profile }: S3Address): ErrorDescription {
   if (SIGNED_OUT.test(message)) {
-    const command = ['aws sso login', ...(profile === undefined ? [] : [`--profile ${profile}`])].join(' ');
+    const ssoLoginCommand = [
+      'aws sso login',
+      ...(profile === undefined ? [] : [`--profile ${profile}`]),
+    ].join(' ');
     return {
       ...credentials,
       problem: /expired|Cannot refresh/.test(message)
         ? 'the SSO session has expired'
         : 'there is no valid SSO session',
-      advice: `Sign in with \`${command}\`, and try again.`,
+      advice: `Sign in with \`${ssoLoginCommand}\`, and try again.`,
     };
   }
   if (profile === undefined) return { ...credentials, problem: 'no credentials were found' };

@@ -21,16 +21,23 @@ import { connectS3, type S3Connection } from './s3-connection.ts';
  * Opens a prefix in a bucket. With `create`, it tests the server if the prefix is empty. Otherwise it makes no request,
  * so a missing bucket is reported by the first operation.
  */
-export async function openS3(url: string, { s3Credentials, create }: OpenOptions): Promise<Storage> {
+export async function openS3(
+  url: string,
+  { s3Credentials, create: shouldCreate }: OpenOptions,
+): Promise<Storage> {
   const address = parseS3Address(url);
   const s3 = connectS3(address, undefined, s3Credentials, await readAwsProfile(address));
   try {
-    if (create === true && (await listObjects(s3, '', {}).next()).done === true) {
+    if (shouldCreate === true && (await listObjects(s3, '', {}).next()).done === true) {
       // Listings skip names that begin with a dot, so objects that cannot be deleted do not disturb the store.
       const probePrefix = `${address.prefix}.init-probe-${randomBytes(8).toString('hex')}/`;
-      const limits = { ...s3.limits, namesPerPage: 3 };
+      const smallPageLimits = { ...s3.limits, namesPerPage: 3 };
       await verifyServerCompatibility(
-        createS3Storage({ ...s3, limits, address: { ...address, prefix: probePrefix, lock: undefined } }),
+        createS3Storage({
+          ...s3,
+          limits: smallPageLimits,
+          address: { ...address, prefix: probePrefix, lock: undefined },
+        }),
         address.url,
       );
     }
@@ -43,13 +50,13 @@ export async function openS3(url: string, { s3Credentials, create }: OpenOptions
 
 /** Creates a storage that keeps its objects under a prefix of a bucket. */
 export function createS3Storage(s3: S3Connection): Storage {
-  const traits: ServerTraits = { putsIfAbsent: undefined, keepsVersions: undefined };
+  const detectedServerTraits: ServerTraits = { putsIfAbsent: undefined, keepsVersions: undefined };
   return withCloseGuard({
     url: s3.address.url,
     capabilities: {
       durableFolders: true,
       get exclusivePut() {
-        return traits.putsIfAbsent !== false;
+        return detectedServerTraits.putsIfAbsent !== false;
       },
       readOnlyObjects: false,
     },
@@ -61,7 +68,7 @@ export function createS3Storage(s3: S3Connection): Storage {
 
     async put(name, parts, { signal } = {}) {
       assertObjectName(name);
-      return putObject(s3, traits, name, parts instanceof Uint8Array ? [parts] : parts, signal);
+      return putObject(s3, detectedServerTraits, name, parts instanceof Uint8Array ? [parts] : parts, signal);
     },
 
     async get(name, range, options = {}) {
@@ -86,7 +93,7 @@ export function createS3Storage(s3: S3Connection): Storage {
 
     async delete(name, { signal } = {}) {
       assertObjectName(name);
-      await deleteObjectAndAllVersions(s3, traits, name, signal);
+      await deleteObjectAndAllVersions(s3, detectedServerTraits, name, signal);
     },
 
     now: () =>

@@ -1,6 +1,6 @@
 import { type ServerResponse } from 'node:http';
 import { openWithCredentials } from './testing/open-with-credentials.ts';
-import { sendS3Error, startHostileServer } from './testing/hostile-server.ts';
+import { sendS3Error, startScriptedHttpServer } from './testing/hostile-server.ts';
 import { withRetry } from '../storage-wrappers.ts';
 
 describe('a server that throttles requests', () => {
@@ -8,7 +8,7 @@ describe('a server that throttles requests', () => {
     [503, 'SlowDown'],
     [429, 'TooManyRequests'],
   ])('with %i gets fewer concurrent requests, and all of them succeed', async (status, code) => {
-    const server = await startHostileServer();
+    const server = await startScriptedHttpServer();
     const storage = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`);
     const patient = withRetry(storage, { firstPauseMs: 5, longestPauseMs: 50 });
     const bears = 4;
@@ -47,7 +47,7 @@ describe('a server that throttles requests', () => {
 });
 
 it('a slow link gets fewer concurrent requests until they finish in time', async () => {
-  const server = await startHostileServer();
+  const server = await startScriptedHttpServer();
   const storage = openWithCredentials(`s3://bucket/?endpoint=${server.endpoint}`, undefined, {
     baseMs: 500,
     slowestBytesPerSecond: 1e9,

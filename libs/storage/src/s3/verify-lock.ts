@@ -14,7 +14,7 @@ import {
 } from '../http/probe-lock-enforcement.ts';
 import { type LockReport } from '../storage.ts';
 import { headObject } from './objects.ts';
-import { repeatPutForFeatureTest } from './put-object.ts';
+import { retryTestPutWhenThrottled } from './put-object.ts';
 import { parseLockMode } from './s3-address.ts';
 import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
@@ -39,9 +39,9 @@ export async function verifyLockEnforcement(
       reason: 'the bucket was made without Object Lock',
     });
   if (reportedSettings.byDefault?.mode === 'compliance') {
-    const { days } = reportedSettings.byDefault;
-    const reason = `the bucket locks in compliance mode by default, so a test object might have to stay for ${days} days`;
-    return buildLockReport(reportedSettings, { enforced: undefined, reason });
+    const { days: defaultRetentionDays } = reportedSettings.byDefault;
+    const untestableReason = `the bucket locks in compliance mode by default, so a test object might have to stay for ${defaultRetentionDays} days`;
+    return buildLockReport(reportedSettings, { enforced: undefined, reason: untestableReason });
   }
   return s3.request('test the lock', signal, 0, async (abortSignal) =>
     buildLockReport(
@@ -52,28 +52,31 @@ export async function verifyLockEnforcement(
 }
 
 function createLockProbe(s3: S3Connection, abortSignal: AbortSignal): LockProbe {
-  const target = { Bucket: s3.address.bucket, Key: s3.address.prefix + newProbeObjectName() };
+  const probeBucketAndKey = { Bucket: s3.address.bucket, Key: s3.address.prefix + newProbeObjectName() };
   return {
     async put(text, until) {
       const command = new PutObjectCommand({
-        ...target,
+        ...probeBucketAndKey,
         Body: text,
         ChecksumAlgorithm: 'SHA256',
         ChecksumSHA256: createHash('sha256').update(text).digest('base64'),
         ObjectLockMode: 'GOVERNANCE',
         ObjectLockRetainUntilDate: until,
       });
-      const { VersionId: version } = await repeatPutForFeatureTest(
+      const { VersionId: versionId } = await retryTestPutWhenThrottled(
         s3,
         () => s3.client.send(command, { abortSignal }),
         abortSignal,
       );
-      return version;
+      return versionId;
     },
-    exists: async (version) => (await headObject(s3, target.Key, version, abortSignal)) !== undefined,
-    async tryDeleteVersion(version) {
+    exists: async (versionId) =>
+      (await headObject(s3, probeBucketAndKey.Key, versionId, abortSignal)) !== undefined,
+    async tryDeleteVersion(versionId) {
       try {
-        await s3.client.send(new DeleteObjectCommand({ ...target, VersionId: version }), { abortSignal });
+        await s3.client.send(new DeleteObjectCommand({ ...probeBucketAndKey, VersionId: versionId }), {
+          abortSignal,
+        });
         return true;
       } catch (error) {
         // Servers use different statuses to refuse the deletion of a locked object.
@@ -109,11 +112,11 @@ export async function readLockConfiguration(
     );
     const {
       Mode: mode,
-      DefaultEventHold: eventHold,
+      DefaultEventHold: eventHoldPeriod,
       ...retention
     } = lockConfiguration?.Rule?.DefaultRetention ?? {};
     // For an event hold, the period is how long objects stay locked after the hold is released.
-    const { Days: days, Years: years } = eventHold ?? retention;
+    const { Days: days, Years: years } = eventHoldPeriod ?? retention;
     const knownMode = parseLockMode(mode);
     return {
       enabled: lockConfiguration?.ObjectLockEnabled === 'Enabled',
@@ -130,11 +133,11 @@ export async function readLockConfiguration(
 
 async function isVersioned(s3: S3Connection, abortSignal: AbortSignal): Promise<boolean | undefined> {
   try {
-    const { Status: status } = await s3.client.send(
+    const { Status: versioningStatus } = await s3.client.send(
       new GetBucketVersioningCommand({ Bucket: s3.address.bucket }),
       { abortSignal },
     );
-    return status === 'Enabled';
+    return versioningStatus === 'Enabled';
   } catch (error) {
     if (getHttpStatus(error) === 403) return undefined;
     if ([405, 501].includes(getHttpStatus(error) ?? 0)) return false;

@@ -23,27 +23,27 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
     address.passphraseFile === undefined ? undefined : await readSecret(address.passphraseFile);
   for (const file of address.identityFiles)
     methods.push({ type: 'publickey', username, ...(await readPrivateKey(file, passphrase)) });
-  let keyError: StorageError | undefined;
+  let firstUnusableKeyError: StorageError | undefined;
   /** Skips keys that cannot be used, such as one whose passphrase was not given: the agent may have it. */
   async function addUsableKeyFiles(files: readonly string[]): Promise<void> {
     for (const file of files.filter((each) => existsSync(each))) {
       try {
         methods.push({ type: 'publickey', username, ...(await readPrivateKey(file, passphrase)) });
       } catch (error) {
-        keyError ??= error as StorageError;
+        firstUnusableKeyError ??= error as StorageError;
       }
     }
   }
   if (address.identityFiles.length === 0 && address.passwordFile === undefined) {
-    const configuredFiles = address.sshConfig?.identityFiles ?? [];
-    await addUsableKeyFiles(configuredFiles);
+    const sshConfigIdentityFiles = address.sshConfig?.identityFiles ?? [];
+    await addUsableKeyFiles(sshConfigIdentityFiles);
     const agentSocket = address.sshConfig?.agent ?? process.env['SSH_AUTH_SOCK'] ?? '';
     if (agentSocket !== '' && agentSocket !== 'none')
       methods.push({ type: 'agent', username, agent: agentSocket });
     const homePath = getHomeFolder();
     const defaultKeyFiles =
       homePath === undefined ? [] : DEFAULT_KEYS.map((name) => path.join(homePath, '.ssh', name));
-    await addUsableKeyFiles(defaultKeyFiles.filter((file) => !configuredFiles.includes(file)));
+    await addUsableKeyFiles(defaultKeyFiles.filter((file) => !sshConfigIdentityFiles.includes(file)));
   }
   if (address.passwordFile !== undefined) {
     const password = await readSecret(address.passwordFile);
@@ -58,7 +58,7 @@ export async function listAuthMethods(address: SftpAddress): Promise<AnyAuthMeth
     });
   }
   if (methods.length === 0) {
-    if (keyError !== undefined) throw keyError;
+    if (firstUnusableKeyError !== undefined) throw firstUnusableKeyError;
     throw new StorageError(
       'storage.bad-credentials',
       `No SSH key or password is available for ${address.url}.`,
@@ -96,7 +96,7 @@ function formatPassphraseAdvice(passphrase: string | undefined): string {
     ? 'Give its passphrase with ?passphrase-file=FILE.'
     : [
         'Check the content of the passphrase-file. It is used exactly as written, except for a final line break.',
-        ...findPasteMistakes(passphrase).map((sign) => `It ${sign}.`),
+        ...findPasteMistakes(passphrase).map((pasteMistake) => `It ${pasteMistake}.`),
       ].join(' ');
 }
 

@@ -22,17 +22,17 @@ interface HostCheck {
 export async function createHostKeyCheck(address: SftpAddress): Promise<HostCheck> {
   if (address.fingerprint !== undefined) return createPinnedHostCheck(address, address.fingerprint);
   const homePath = getHomeFolder();
-  const { knownHostsFiles = [], hostKeyAlias } = address.sshConfig ?? {};
-  const defaultFiles = [
+  const { knownHostsFiles: sshConfigKnownHostsPaths = [], hostKeyAlias } = address.sshConfig ?? {};
+  const defaultKnownHostsPaths = [
     ...(homePath === undefined ? [] : [path.join(homePath, '.ssh', 'known_hosts')]),
     '/etc/ssh/ssh_known_hosts',
   ];
-  const files =
+  const knownHostsPaths =
     address.knownHosts === undefined
-      ? [...new Set([...knownHostsFiles, ...defaultFiles])]
+      ? [...new Set([...sshConfigKnownHostsPaths, ...defaultKnownHostsPaths])]
       : [address.knownHosts];
   const knownKeyLists: KnownKeys[] = [];
-  for (const file of files) {
+  for (const file of knownHostsPaths) {
     const text = await readKnownHosts(file, address.knownHosts !== undefined);
     knownKeyLists.push(findKnownHostKeys(text, address.host, address.port));
     // ssh lists an alias without the port.
@@ -55,7 +55,7 @@ export async function createHostKeyCheck(address: SftpAddress): Promise<HostChec
         ? untrustedHostError(
             address,
             `its key ${formatFingerprint(key)} is not known`,
-            `If that is its key, add it: ssh-keyscan -p ${address.port} ${address.host} >> ${files.find((file) => file !== '/dev/null') ?? 'known_hosts'}`,
+            `If that is its key, add it: ssh-keyscan -p ${address.port} ${address.host} >> ${knownHostsPaths.find((file) => file !== '/dev/null') ?? 'known_hosts'}`,
           )
         : untrustedHostError(
             address,
@@ -123,20 +123,25 @@ function findKeysByHostName(text: string, name: string): KnownKeys {
   for (const line of text.split('\n')) {
     const words = line.trim().split(/\s+/);
     if (words[0] === '' || words[0]!.startsWith('#')) continue;
-    const marker = words[0]!.startsWith('@') ? words.shift() : undefined;
-    const [hosts, type, key] = words;
-    if (hosts === undefined || type === undefined || key === undefined || !matchesHostPattern(hosts, name))
+    const lineAnnotation = words[0]!.startsWith('@') ? words.shift() : undefined;
+    const [hostPatternsText, type, keyBase64] = words;
+    if (
+      hostPatternsText === undefined ||
+      type === undefined ||
+      keyBase64 === undefined ||
+      !matchesHostPattern(hostPatternsText, name)
+    )
       continue;
     // Host certificates are not supported, so `@cert-authority` lines are ignored.
-    if (marker === undefined) trustedKeys.push(Buffer.from(key, 'base64'));
-    else if (marker === '@revoked') revokedKeys.push(Buffer.from(key, 'base64'));
+    if (lineAnnotation === undefined) trustedKeys.push(Buffer.from(keyBase64, 'base64'));
+    else if (lineAnnotation === '@revoked') revokedKeys.push(Buffer.from(keyBase64, 'base64'));
   }
   return { trusted: trustedKeys, revoked: revokedKeys };
 }
 
-function matchesHostPattern(hosts: string, name: string): boolean {
-  if (hosts.startsWith('|1|')) {
-    const [, , salt, digest] = hosts.split('|');
+function matchesHostPattern(hostPatternsText: string, name: string): boolean {
+  if (hostPatternsText.startsWith('|1|')) {
+    const [, , salt, digest] = hostPatternsText.split('|');
     return (
       createHmac('sha1', Buffer.from(salt ?? '', 'base64'))
         .update(name)
@@ -144,7 +149,7 @@ function matchesHostPattern(hosts: string, name: string): boolean {
     );
   }
   let isFound = false;
-  for (const hostPattern of hosts.toLowerCase().split(',')) {
+  for (const hostPattern of hostPatternsText.toLowerCase().split(',')) {
     const isNegated = hostPattern.startsWith('!');
     if (!globToRegExp(isNegated ? hostPattern.slice(1) : hostPattern).test(name)) continue;
     if (isNegated) return false;
@@ -165,8 +170,8 @@ export function formatFingerprint(key: Uint8Array): string {
 
 /** The type that a key's blob begins with (RFC 4253, 6.6). */
 function readKeyType(key: Buffer): string {
-  const length = key.length >= 4 ? key.readUInt32BE(0) : 0;
-  return key.subarray(4, 4 + length).toString('latin1');
+  const keyTypeLength = key.length >= 4 ? key.readUInt32BE(0) : 0;
+  return key.subarray(4, 4 + keyTypeLength).toString('latin1');
 }
 
 /** Returns the signature algorithms for a key type, or none if the type is unsupported. */

@@ -3,8 +3,8 @@ import { openLocal } from '../local/open-local.ts';
 import { type OpenOptions, type Storage } from '../storage.ts';
 import { isStorageError, StorageError } from '../storage-error.ts';
 import { createConnectionPool } from './connection-pool.ts';
-import { resolveSftpAddress } from './sftp-address.ts';
-import { runOperation } from './requests.ts';
+import { parseAddressWithSshConfig } from './sftp-address.ts';
+import { runSftpClientOperation } from './requests.ts';
 import { connectSftp, type SftpConnection, type SftpLimits, DEFAULT_LIMITS } from './sftp-connection.ts';
 import { createSftpDisk } from './sftp-disk.ts';
 
@@ -14,11 +14,11 @@ export async function openSftp(
   options: OpenOptions,
   limits: SftpLimits = DEFAULT_LIMITS,
 ): Promise<Storage> {
-  const address = await resolveSftpAddress(url, getLocalUserName());
+  const address = await parseAddressWithSshConfig(url, getLocalUserName());
   const pool = createConnectionPool(() => connectSftp(address, limits));
   try {
-    const root = await resolveRoot(address.path, await pool.getLeastBusyConnection());
-    const storage = await openLocal(root, options, createSftpDisk(pool, limits), address.url);
+    const remoteRootPath = await expandRemoteHomeInPath(address.path, await pool.getLeastBusyConnection());
+    const storage = await openLocal(remoteRootPath, options, createSftpDisk(pool, limits), address.url);
     return {
       ...storage,
       async close() {
@@ -49,15 +49,15 @@ function getLocalUserName(): string {
 }
 
 /** @param path an absolute path, or one relative to the login folder such as `~/backups` */
-async function resolveRoot(path: string, connection: SftpConnection): Promise<string> {
+async function expandRemoteHomeInPath(path: string, connection: SftpConnection): Promise<string> {
   if (!path.startsWith('~/')) return path;
-  const homePath = await runOperation(connection, 'realpath', (client) => client.cwd());
+  const remoteHomePath = await runSftpClientOperation(connection, 'realpath', (client) => client.cwd());
   // The library returns an empty path when the server has no such folder. Reject an empty path, which would place the
   // store under `/`.
-  if (homePath === '') {
+  if (remoteHomePath === '') {
     throw new StorageError('storage.missing', "The user's home folder does not exist on the SFTP server.", {
       advice: 'Give the absolute path of the store, without /~/.',
     });
   }
-  return `${homePath.replace(/\/$/, '')}/${path.slice(2)}`;
+  return `${remoteHomePath.replace(/\/$/, '')}/${path.slice(2)}`;
 }

@@ -340,7 +340,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
         message: expect.stringContaining('(Tried ') as unknown,
       });
       expect(await direct.stat('never')).toBeUndefined();
-      await proxy.heal();
+      await proxy.endNetworkInterruption();
       expect(await impatient.put('never', bytes)).toBe('created');
     });
   });

@@ -4,7 +4,7 @@ import { getSystemErrorCode, systemError } from '../local/system-error.ts';
 import { type SftpConnection } from './sftp-connection.ts';
 
 /** Sends one request on the raw SFTP handle, and turns its SFTP status into a system error. */
-export async function sendRequest<T>(
+export async function sendRawSftpRequest<T>(
   connection: SftpConnection,
   syscallName: string,
   work: Parameters<typeof connection.request<T>>[1],
@@ -17,7 +17,7 @@ export async function sendRequest<T>(
 }
 
 /** Runs one operation of ssh2-sftp-client, and turns its SFTP status into a system error. */
-export async function runOperation<T>(
+export async function runSftpClientOperation<T>(
   connection: SftpConnection,
   syscallName: string,
   operation: Parameters<typeof connection.run<T>>[1],

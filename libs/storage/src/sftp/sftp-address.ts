@@ -76,11 +76,11 @@ export function parseSftpAddress(text: string, userName: string): SftpAddress {
  * Parses an address and completes it from `~/.ssh/config`. What the address says takes precedence. The canonical
  * address names the real server instead of an alias, because it is also shown for use on other machines.
  */
-export async function resolveSftpAddress(text: string, localUser: string): Promise<SftpAddress> {
+export async function parseAddressWithSshConfig(text: string, localUser: string): Promise<SftpAddress> {
   const parsedAddress = parseSftpAddress(text, localUser);
   const url = new URL(text);
-  const target = { host: parsedAddress.host, user: decodeURIComponent(url.username), port: url.port };
-  const sshConfig = await readSshConfig(target, localUser);
+  const sshConfigQuery = { host: parsedAddress.host, user: decodeURIComponent(url.username), port: url.port };
+  const sshConfig = await readSshConfig(sshConfigQuery, localUser);
   const { user = parsedAddress.user, port = parsedAddress.port } = sshConfig;
   // Keep the address's spelling of the host name, which ssh prints in lower case, because a known store is recognised
   // by its canonical address.
@@ -99,8 +99,8 @@ export async function resolveSftpAddress(text: string, localUser: string): Promi
 }
 
 function formatUrl({ user, host, port, path }: Pick<SftpAddress, 'user' | 'host' | 'port' | 'path'>): string {
-  const server = `${host.includes(':') ? `[${host}]` : host}${port === 22 ? '' : `:${port}`}`;
-  return `sftp://${encodeURIComponent(user)}@${server}${path.startsWith('~') ? '/' : ''}${encodeURI(path)}`;
+  const hostAndPort = `${host.includes(':') ? `[${host}]` : host}${port === 22 ? '' : `:${port}`}`;
+  return `sftp://${encodeURIComponent(user)}@${hostAndPort}${path.startsWith('~') ? '/' : ''}${encodeURI(path)}`;
 }
 
 function parsePath({ pathname }: URL): string {

@@ -56,10 +56,10 @@ export interface SftpConnection {
    *
    * @throws a system-like error, `ECONNRESET` or `ETIMEDOUT`, when the connection is lost
    */
-  run<T>(call: string, operation: (client: SftpClient) => Promise<T>): Promise<T>;
+  run<T>(syscallName: string, operation: (client: SftpClient) => Promise<T>): Promise<T>;
   /** Like `run`, on the underlying SFTP handle. Use it only for what ssh2-sftp-client lacks (decision 16). */
   request<T>(
-    call: string,
+    syscallName: string,
     work: (sftp: SFTPWrapper, done: (error: Error | null | undefined, result?: T) => void) => void,
   ): Promise<T>;
   close(): void;
@@ -77,7 +77,7 @@ export async function connectSftp(
   // Create the socket here so that it can always be destroyed. The library does not destroy a socket that it
   // has ended.
   const socket = new Socket();
-  const pendingRejections = new Set<(error: Error) => void>();
+  const pendingRequestRejecters = new Set<(error: Error) => void>();
   let isOpen = true;
   let silenceTimer: NodeJS.Timeout | undefined;
 
@@ -85,41 +85,42 @@ export async function connectSftp(
     isOpen = false;
     clearTimeout(silenceTimer);
     socket.destroy();
-    for (const fail of [...pendingRejections]) fail(systemError(code, 'sftp'));
+    for (const rejectPendingRequest of [...pendingRequestRejecters])
+      rejectPendingRequest(systemError(code, 'sftp'));
   };
   /** Restarts the silence timer, on the first pending request and after each response. */
   const restartSilenceTimer = (): void => {
     clearTimeout(silenceTimer);
     silenceTimer =
-      pendingRejections.size === 0
+      pendingRequestRejecters.size === 0
         ? undefined
         : setTimeout(() => markConnectionLost('ETIMEDOUT'), limits.silenceMs);
   };
 
-  const sftp = await openChannel(client, socket, address, limits, markConnectionLost);
+  const sftp = await logInAndOpenSftpChannel(client, socket, address, limits, markConnectionLost);
 
-  function request<T>(
-    call: string,
+  function sendTrackedRequest<T>(
+    syscallName: string,
     work: (sftp: SFTPWrapper, done: (error: Error | null | undefined, result?: T) => void) => void,
   ): Promise<T> {
-    if (!isOpen) return Promise.reject(systemError('ECONNRESET', call));
+    if (!isOpen) return Promise.reject(systemError('ECONNRESET', syscallName));
     return new Promise<T>((resolve, reject) => {
       const rejectRequest = (error: Error): void => {
-        pendingRejections.delete(rejectRequest);
+        pendingRequestRejecters.delete(rejectRequest);
         reject(error);
       };
-      pendingRejections.add(rejectRequest);
-      if (pendingRejections.size === 1) restartSilenceTimer();
+      pendingRequestRejecters.add(rejectRequest);
+      if (pendingRequestRejecters.size === 1) restartSilenceTimer();
       try {
         work(sftp, (error, result) => {
-          pendingRejections.delete(rejectRequest);
+          pendingRequestRejecters.delete(rejectRequest);
           if (isOpen) restartSilenceTimer();
           if (error) reject(error);
           else resolve(result as T);
         });
       } catch (error) {
         // ssh2 throws synchronously if the channel has just closed.
-        rejectRequest(isOpen ? (error as Error) : systemError('ECONNRESET', call));
+        rejectRequest(isOpen ? (error as Error) : systemError('ECONNRESET', syscallName));
       }
     });
   }
@@ -129,16 +130,20 @@ export async function connectSftp(
       return isOpen;
     },
     get busy() {
-      return pendingRejections.size;
+      return pendingRequestRejecters.size;
     },
-    request,
-    run: (call, operation) =>
-      request(call, (_sftp, done) => {
+    request: sendTrackedRequest,
+    run: (syscallName, operation) =>
+      sendTrackedRequest(syscallName, (_sftp, done) => {
         operation(client).then(
           (result) => done(undefined, result),
           (error: unknown) => {
             const failure = error as Error & { code?: unknown };
-            done(LOST_CONNECTION.includes(failure.code) ? systemError('ECONNRESET', call, error) : failure);
+            done(
+              LOST_CONNECTION.includes(failure.code)
+                ? systemError('ECONNRESET', syscallName, error)
+                : failure,
+            );
           },
         );
       }),
@@ -155,7 +160,7 @@ export async function connectSftp(
  * Authenticates and opens the SFTP channel. Afterwards `onConnectionLost` is called if the connection or the channel
  * closes.
  */
-async function openChannel(
+async function logInAndOpenSftpChannel(
   client: SftpClient,
   socket: Socket,
   address: SftpAddress,
@@ -188,20 +193,20 @@ async function openChannel(
         return hostKeyError === undefined;
       },
     });
-    const ssh = client.client;
+    const sshClient = client.client;
     // Replace the error listener of ssh2-sftp-client. That listener gives up when the SSH agent fails, although ssh2
     // goes on to the next sign-in method.
     // It also drops the `level` that tells a refused sign-in from a network failure.
-    ssh.removeAllListeners('error').on('error', (error: ConnectFailure) => {
+    sshClient.removeAllListeners('error').on('error', (error: ConnectFailure) => {
       if (error.level === 'agent') agentError = error;
       else failConnection(error);
     });
     for (const event of ['end', 'close'])
       client.on(event, () => failConnection(new Error('the connection was closed')));
     let isSignedIn = false;
-    ssh.on('ready', () => (isSignedIn = true));
+    sshClient.on('ready', () => (isSignedIn = true));
     // Disable Nagle's algorithm, which would delay each small request by 40 ms.
-    ssh.setNoDelay(true);
+    sshClient.setNoDelay(true);
     connectPromise.then(
       (channel) => {
         channel.on('close', () => onConnectionLost('ECONNRESET'));
@@ -249,7 +254,7 @@ function toConnectError(
   const isHandshakeFailure = error.level === 'handshake' || /no matching|host key/i.test(error.message);
   return new StorageError(
     'storage.unreachable',
-    `Could not connect to the server ${hostAndPort}: ${describeReason(error)}.`,
+    `Could not connect to the server ${hostAndPort}: ${describeConnectFailure(error)}.`,
     {
       advice: isHandshakeFailure
         ? 'Its algorithms may be too old, or its host key types may differ from those in known_hosts.'
@@ -259,7 +264,7 @@ function toConnectError(
     },
   );
 
-  function describeReason({ code, message }: ConnectFailure): string {
+  function describeConnectFailure({ code, message }: ConnectFailure): string {
     if (isHandshakeFailure) return `the SSH handshake found no common algorithm (${message})`;
     if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return 'its host name was not found';
     if (code === 'ECONNREFUSED') return 'it refuses connections';

@@ -13,8 +13,8 @@ import {
   isServerStatusError,
   isUnsupported,
   lstatIfExists,
-  runOperation,
-  sendRequest,
+  runSftpClientOperation,
+  sendRawSftpRequest,
   toStats,
 } from './requests.ts';
 import { createSftpFile } from './sftp-file.ts';
@@ -27,7 +27,10 @@ import { StorageError } from '../storage-error.ts';
  * SFTP 3 reports most failures with one generic status. Where the cause matters, further requests check
  * whether the name is taken or the disk is full.
  */
-export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = DEFAULT_LIMITS): Disk {
+export function createSftpDisk(
+  pool: ConnectionPool,
+  { maxNames: maxNamesPerFolder }: SftpLimits = DEFAULT_LIMITS,
+): Disk {
   /** How the server's rename treats an existing target. It is only tested if the server has no hard links. */
   let renameBehaviour: 'safe' | 'unknown' | 'overwrites' = 'unknown';
 
@@ -42,17 +45,20 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
   async function diagnoseFailure(
     connection: SftpConnection,
     error: unknown,
-    call: string,
+    syscallName: string,
     targetPath: string,
   ): Promise<unknown> {
     const code = statusToSystemCode(error) ?? getSystemErrorCode(error);
     // "Permission denied" may also mean that the name is taken, because some servers have a separate
     // overwrite permission.
-    if (code !== undefined && code !== 'EACCES') return toSystemError(error, call);
+    if (code !== undefined && code !== 'EACCES') return toSystemError(error, syscallName);
     if ((await lstatIfExists(connection, targetPath)) !== undefined)
-      return systemError('EEXIST', call, error);
-    if (code !== undefined) return toSystemError(error, call);
-    return (await diagnoseWriteFailure(connection, targetPath, call, error)) ?? toSystemError(error, call);
+      return systemError('EEXIST', syscallName, error);
+    if (code !== undefined) return toSystemError(error, syscallName);
+    return (
+      (await diagnoseWriteFailure(connection, targetPath, syscallName, error)) ??
+      toSystemError(error, syscallName)
+    );
   }
 
   async function renameInsteadOfHardLink(
@@ -77,7 +83,7 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
    * status as missing permissions. The test link is made next to a file that was just created, so permissions cannot
    * make it fail.
    */
-  async function supportsLinks(connection: SftpConnection, existing: string): Promise<boolean> {
+  async function testHardLinkSupport(connection: SftpConnection, existing: string): Promise<boolean> {
     const path = newTemporaryPath({ temporaryFolder: dirname(existing) });
     try {
       await connection.request('link', (sftp, done) => sftp.ext_openssh_hardlink(existing, path, done));
@@ -136,15 +142,18 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
           await connection.request('link', (sftp, done) => sftp.ext_openssh_hardlink(existing, path, done));
         } catch (error) {
           if (isUnsupported(error)) return renameInsteadOfHardLink(connection, existing, path);
-          const diagnosis = await diagnoseFailure(connection, error, 'link', path);
+          const diagnosedError = await diagnoseFailure(connection, error, 'link', path);
           const lacksHardLinkSupport =
-            getSystemErrorCode(diagnosis) === 'EACCES' && !(await supportsLinks(connection, existing));
-          throw lacksHardLinkSupport ? systemError('EPERM', 'link', error) : diagnosis;
+            getSystemErrorCode(diagnosedError) === 'EACCES' &&
+            !(await testHardLinkSupport(connection, existing));
+          throw lacksHardLinkSupport ? systemError('EPERM', 'link', error) : diagnosedError;
         }
       }),
 
     unlink: async (path) => {
-      await runOperation(await pool.getLeastBusyConnection(), 'unlink', (client) => client.delete(path));
+      await runSftpClientOperation(await pool.getLeastBusyConnection(), 'unlink', (client) =>
+        client.delete(path),
+      );
     },
 
     makeFolder: (path, mode) =>
@@ -157,15 +166,20 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
       }),
 
     removeFolder: async (path) => {
-      await runOperation(await pool.getLeastBusyConnection(), 'rmdir', (client) => client.rmdir(path));
+      await runSftpClientOperation(await pool.getLeastBusyConnection(), 'rmdir', (client) =>
+        client.rmdir(path),
+      );
     },
 
     // SFTP cannot flush folders, so durability after a power failure depends on the server.
     syncFolder: () => Promise.reject(systemError('ENOTSUP', 'fsync')),
 
     readFolder: async (path) =>
-      (await withConnection((connection) => readFolder(connection, path, maxNames))).map(({ name }) => name),
-    readFolderStats: (path) => withConnection((connection) => readFolder(connection, path, maxNames)),
+      (await withConnection((connection) => readFolder(connection, path, maxNamesPerFolder))).map(
+        ({ name }) => name,
+      ),
+    readFolderStats: (path) =>
+      withConnection((connection) => readFolder(connection, path, maxNamesPerFolder)),
 
     lstat: (path) =>
       withConnection(async (connection) => {
@@ -176,12 +190,12 @@ export function createSftpDisk(pool: ConnectionPool, { maxNames }: SftpLimits = 
 
     stat: (path) =>
       withConnection(async (connection) => {
-        const [stats, device] = await Promise.all([
-          sendRequest<SftpStats>(connection, 'stat', (sftp, done) => sftp.stat(path, done)),
+        const [stats, fileSystemId] = await Promise.all([
+          sendRawSftpRequest<SftpStats>(connection, 'stat', (sftp, done) => sftp.stat(path, done)),
           readFileSystemId(connection, path),
         ]);
         // SFTP reports no inodes, so the root counts as unchanged as long as it is on the same file system.
-        return toStats(stats, 0, device);
+        return toStats(stats, 0, fileSystemId);
       }),
   };
 }
@@ -192,7 +206,9 @@ async function readFolder(
   path: string,
   maxNames: number,
 ): Promise<{ name: string; stats: Stats }[]> {
-  const handle = await sendRequest<Buffer>(connection, 'opendir', (sftp, done) => sftp.opendir(path, done));
+  const handle = await sendRawSftpRequest<Buffer>(connection, 'opendir', (sftp, done) =>
+    sftp.opendir(path, done),
+  );
   const requestNextEntries = (): Promise<FileEntryWithStats[]> => {
     const pendingEntries = readNextEntries(connection, handle);
     // Avoid an unhandled rejection if this read-ahead is never awaited.
@@ -204,12 +220,12 @@ async function readFolder(
     // Request the next batch while the current one is processed.
     let [currentBatchPromise, nextBatchPromise] = [requestNextEntries(), requestNextEntries()];
     for (let seenCount = 0; ;) {
-      const entries = await currentBatchPromise;
+      const entryBatch = await currentBatchPromise;
       [currentBatchPromise, nextBatchPromise] = [nextBatchPromise, requestNextEntries()];
-      if (entries.length === 0) return folderEntries;
-      seenCount += entries.length;
+      if (entryBatch.length === 0) return folderEntries;
+      seenCount += entryBatch.length;
       if (seenCount > maxNames) throw tooManyNamesError(path, maxNames);
-      for (const { filename, attrs } of entries) {
+      for (const { filename, attrs } of entryBatch) {
         if (filename === '.' || filename === '..' || filename.includes('/')) continue;
         // Some servers omit the file type in listings.
         const entryStats =
@@ -223,12 +239,12 @@ async function readFolder(
     }
   } finally {
     // A failure to close the handle does not affect the result.
-    sendRequest(connection, 'close', (sftp, done) => sftp.close(handle, done)).catch(() => undefined);
+    sendRawSftpRequest(connection, 'close', (sftp, done) => sftp.close(handle, done)).catch(() => undefined);
   }
 }
 
 async function readNextEntries(connection: SftpConnection, handle: Buffer): Promise<FileEntryWithStats[]> {
-  return sendRequest<FileEntryWithStats[]>(connection, 'readdir', (sftp, done) => {
+  return sendRawSftpRequest<FileEntryWithStats[]>(connection, 'readdir', (sftp, done) => {
     sftp.readdir(handle, (error: Error | undefined, list: FileEntryWithStats[]) => {
       if (isEndOfFile(error)) done(undefined, []);
       else done(error, list);
@@ -317,15 +333,15 @@ export async function readFileSystemId(connection: SftpConnection, path: string)
 export async function diagnoseWriteFailure(
   connection: SftpConnection,
   path: string,
-  call: string,
+  syscallName: string,
   cause: unknown,
 ): Promise<NodeJS.ErrnoException | undefined> {
   const folder = path.slice(0, path.lastIndexOf('/')) || '/';
-  const fileSystem = await statFileSystem(connection, folder).catch(() => undefined);
-  if (fileSystem === undefined) return undefined;
-  if ((fileSystem.f_flag & READ_ONLY) !== 0) return systemError('EROFS', call, cause);
+  const fileSystemStats = await statFileSystem(connection, folder).catch(() => undefined);
+  if (fileSystemStats === undefined) return undefined;
+  if ((fileSystemStats.f_flag & READ_ONLY) !== 0) return systemError('EROFS', syscallName, cause);
   const isFull =
-    fileSystem.f_bavail * fileSystem.f_frsize < MIN_FREE_BYTES ||
-    (fileSystem.f_files > 0 && fileSystem.f_favail === 0);
-  return isFull ? systemError('ENOSPC', call, cause) : undefined;
+    fileSystemStats.f_bavail * fileSystemStats.f_frsize < MIN_FREE_BYTES ||
+    (fileSystemStats.f_files > 0 && fileSystemStats.f_favail === 0);
+  return isFull ? systemError('ENOSPC', syscallName, cause) : undefined;
 }

@@ -9,7 +9,7 @@ import {
   isEndOfFile,
   isServerStatusError,
   isUnsupported,
-  sendRequest,
+  sendRawSftpRequest,
   toStats,
 } from './requests.ts';
 import { systemError } from '../local/system-error.ts';
@@ -41,16 +41,16 @@ export function createSftpFile(
   knownStats: Stats | undefined,
   diagnoseWriteFailure?: (error: unknown) => Promise<NodeJS.ErrnoException | undefined>,
 ): DiskFile {
-  let position = 0;
+  let nextWritePosition = 0;
   let isClosed = false;
   /** True if a failure to close cannot lose data, because the file is only read or is fully flushed. */
   let canIgnoreCloseFailure = knownStats !== undefined;
   let pendingChmod: Promise<unknown> | undefined;
   /** Resolves when all writes sent so far are acknowledged. */
-  let pendingWrite: Promise<unknown> = Promise.resolve();
+  let sentWritesAckPromise: Promise<unknown> = Promise.resolve();
 
   /** Resolves when all pieces are sent. Await `acknowledgements` in the result for the server's confirmation. */
-  async function sendPieces(
+  async function sendPipelinedWrites(
     bytes: Buffer,
     writePiece: (offset: number, size: number) => Promise<unknown>,
   ): Promise<{ readonly acknowledgements: Promise<unknown> }> {
@@ -66,27 +66,27 @@ export function createSftpFile(
     return { acknowledgements: Promise.all(pendingWrites) };
   }
 
-  const file = {
+  const diskFileAdapter = {
     /** Does not wait for the last acknowledgements. The following `sync` does. */
     async writev(parts: readonly Uint8Array[]) {
       const bytes =
         parts.length === 1
           ? Buffer.from(parts[0]!.buffer, parts[0]!.byteOffset, parts[0]!.byteLength)
           : Buffer.concat(parts);
-      const start = position;
+      const writeStartPosition = nextWritePosition;
       try {
-        await pendingWrite;
-        const { acknowledgements } = await sendPieces(bytes, (offset, size) =>
+        await sentWritesAckPromise;
+        const { acknowledgements: allPiecesAckPromise } = await sendPipelinedWrites(bytes, (offset, size) =>
           connection.request('write', (sftp, done) =>
-            sftp.write(handle, bytes, offset, size, start + offset, done),
+            sftp.write(handle, bytes, offset, size, writeStartPosition + offset, done),
           ),
         );
-        pendingWrite = acknowledgements;
+        sentWritesAckPromise = allPiecesAckPromise;
       } catch (error) {
         throw await toWriteError(error);
       }
-      pendingWrite.catch(() => undefined);
-      position += bytes.length;
+      sentWritesAckPromise.catch(() => undefined);
+      nextWritePosition += bytes.length;
       return { bytesWritten: bytes.length, buffers: parts };
     },
 
@@ -108,12 +108,12 @@ export function createSftpFile(
           (_, piece) => piece * READ_PIECE,
         );
         await forEachConcurrently(pieceOffsets, { atOnce: MAX_PENDING_WRITES }, async (pieceOffset) => {
-          const size = Math.min(READ_PIECE, length - pieceOffset);
-          for (let bytesDone = 0; bytesDone < size;) {
+          const pieceSize = Math.min(READ_PIECE, length - pieceOffset);
+          for (let bytesDone = 0; bytesDone < pieceSize;) {
             const bytesRead = await readOnce(
               buffer,
               offset + pieceOffset + bytesDone,
-              size - bytesDone,
+              pieceSize - bytesDone,
               filePosition + pieceOffset + bytesDone,
             );
             if (bytesRead === 0) {
@@ -148,7 +148,7 @@ export function createSftpFile(
     async sync() {
       const flushPromise = connection.request('fsync', (sftp, done) => sftp.ext_openssh_fsync(handle, done));
       const [writeOutcome, flushOutcome, chmodOutcome] = await Promise.allSettled([
-        pendingWrite,
+        sentWritesAckPromise,
         flushPromise,
         pendingChmod,
       ]);
@@ -165,7 +165,7 @@ export function createSftpFile(
     async stat() {
       if (knownStats !== undefined) return knownStats;
       return toStats(
-        await sendRequest<SftpStats>(connection, 'fstat', (sftp, done) => sftp.fstat(handle, done)),
+        await sendRawSftpRequest<SftpStats>(connection, 'fstat', (sftp, done) => sftp.fstat(handle, done)),
         NaN,
       );
     },
@@ -173,12 +173,12 @@ export function createSftpFile(
     async close() {
       if (isClosed) return;
       isClosed = true;
-      const closePromise = sendRequest(connection, 'close', (sftp, done) => sftp.close(handle, done));
+      const closePromise = sendRawSftpRequest(connection, 'close', (sftp, done) => sftp.close(handle, done));
       if (canIgnoreCloseFailure) closePromise.catch(() => undefined);
       else await closePromise;
     },
   };
-  return file as unknown as DiskFile;
+  return diskFileAdapter as unknown as DiskFile;
 
   async function toWriteError(error: unknown): Promise<unknown> {
     return (

@@ -40,30 +40,33 @@ export async function readSshConfig(
   localUser: string,
 ): Promise<SshHostConfig> {
   const homePath = getHomeFolder();
-  const file = homePath === undefined ? undefined : path.join(homePath, '.ssh', 'config');
-  if (file === undefined || !existsSync(file)) return {};
+  const sshConfigPath = homePath === undefined ? undefined : path.join(homePath, '.ssh', 'config');
+  if (sshConfigPath === undefined || !existsSync(sshConfigPath)) return {};
   // Do not run ssh if the host or user name has special characters, because older versions pass both names to a shell
   // unchecked in `Match exec`.
   if (!/^[\w.:@-]+$/.test(host + user))
-    return { caveat: `${file} was not applied, because the host or user name has special characters.` };
+    return {
+      caveat: `${sshConfigPath} was not applied, because the host or user name has special characters.`,
+    };
   // Pass `IdentityFile=none`, because ssh does not list its default keys once any IdentityFile is given.
-  const args = ['-G', '-T', '-F', file, '-o', 'IdentityFile=none'];
+  const args = ['-G', '-T', '-F', sshConfigPath, '-o', 'IdentityFile=none'];
   if (user !== '') args.push('-l', user);
   if (port !== '') args.push('-p', port);
-  let output: string;
+  let resolvedConfigText: string;
   try {
-    output = (await promisify(execFile)('ssh', [...args, '--', host], { timeout: TIMEOUT_MS })).stdout;
+    resolvedConfigText = (await promisify(execFile)('ssh', [...args, '--', host], { timeout: TIMEOUT_MS }))
+      .stdout;
   } catch (error) {
     const { code, stderr = '' } = error as { code?: unknown; stderr?: string };
     const reason =
       code === 'ENOENT' ? 'ssh is not installed' : `ssh -G failed: ${stderr.trim().split(/\r?\n/, 1)[0]!}`;
-    return { caveat: `${file} was not applied, because ${reason}.` };
+    return { caveat: `${sshConfigPath} was not applied, because ${reason}.` };
   }
 
   const getSettingValues = (name: string): string[] =>
-    [...output.matchAll(new RegExp(`^${name} (.+)$`, 'gm'))].map(([, value]) => value!);
+    [...resolvedConfigText.matchAll(new RegExp(`^${name} (.+)$`, 'gm'))].map(([, value]) => value!);
   const getFirstSettingValue = (name: string): string | undefined => getSettingValues(name)[0];
-  const tokens: Record<string, string | undefined> = {
+  const expansionByToken: Record<string, string | undefined> = {
     '~': homePath,
     '%%': '%',
     '%d': homePath,
@@ -81,7 +84,7 @@ export async function readSshConfig(
       .filter((each) => each !== 'none')
       .map((each) =>
         each.replace(/^~(?=\/)|%.|\$\{(\w+)\}/g, (token, variable?: string) => {
-          return (variable === undefined ? tokens[token] : process.env[variable]) ?? token;
+          return (variable === undefined ? expansionByToken[token] : process.env[variable]) ?? token;
         }),
       );
   const isProxied = [getFirstSettingValue('proxyjump'), getFirstSettingValue('proxycommand')].some(
@@ -96,7 +99,7 @@ export async function readSshConfig(
     knownHostsFiles: expandPaths(getFirstSettingValue('userknownhostsfile')?.split(' ') ?? []),
     hostKeyAlias: getFirstSettingValue('hostkeyalias'),
     caveat: isProxied
-      ? `${file} sets ProxyJump or ProxyCommand for ${host}, which etcd-kloset does not support: forward a port with ssh -L instead.`
+      ? `${sshConfigPath} sets ProxyJump or ProxyCommand for ${host}, which etcd-kloset does not support: forward a port with ssh -L instead.`
       : undefined,
   };
 }

@@ -12,7 +12,9 @@ export const ROOT: EtcdUser = { name: 'root', password: 'the-root-password' };
 export const READER: EtcdUser = { name: 'reader', password: 'the-reader-password' };
 
 /** Creates both users and enables authentication. `etcdctl` runs one command against the cluster. */
-export async function enableAuthentication(etcdctl: (args: string[]) => Promise<RunResult>): Promise<void> {
+export async function createUsersAndEnableAuth(
+  etcdctl: (args: string[]) => Promise<RunResult>,
+): Promise<void> {
   await etcdctl(['user', 'add', `${ROOT.name}:${ROOT.password}`]);
   await etcdctl(['user', 'grant-role', ROOT.name, 'root']);
   await etcdctl(['user', 'add', `${READER.name}:${READER.password}`]);

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { cp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { sharedFixture } from '../shared-fixture.ts';
+import { ensureSharedFixtureFolder } from '../shared-fixture.ts';
 import { run } from '../run.ts';
 
 /** Paths of a certificate and its private key, in PEM. */
@@ -36,27 +36,29 @@ const LOCAL_ALT_NAMES = 'IP:127.0.0.1,IP:::1,DNS:localhost';
  * Copies two CAs and their certificates into `folder`. They are generated with `openssl` once per test run.
  */
 export async function makeCertificates(folder: string): Promise<Certificates> {
-  await cp(await sharedFixture('certificates', generateCertificates), folder, { recursive: true });
-  const getFiles = (name: string): CertificateFiles => ({
+  await cp(await ensureSharedFixtureFolder('certificates', generateCertificates), folder, {
+    recursive: true,
+  });
+  const getCertAndKeyPaths = (name: string): CertificateFiles => ({
     cert: path.join(folder, `${name}.crt`),
     key: path.join(folder, `${name}.key`),
   });
-  const clientCertificates = new Map<string, Promise<CertificateFiles>>();
+  const certPromiseByClientName = new Map<string, Promise<CertificateFiles>>();
   return {
-    ca: getFiles('ca').cert,
-    server: getFiles('server'),
-    wrongHost: getFiles('wrong-host'),
+    ca: getCertAndKeyPaths('ca').cert,
+    server: getCertAndKeyPaths('server'),
+    wrongHost: getCertAndKeyPaths('wrong-host'),
     stranger: {
-      ca: getFiles('stranger-ca').cert,
-      server: getFiles('stranger-server'),
-      client: getFiles('stranger-client'),
+      ca: getCertAndKeyPaths('stranger-ca').cert,
+      server: getCertAndKeyPaths('stranger-server'),
+      client: getCertAndKeyPaths('stranger-client'),
     },
     client: (name) => {
-      const files =
-        clientCertificates.get(name) ??
+      const clientCertPromise =
+        certPromiseByClientName.get(name) ??
         loadAuthority(folder, 'ca').issueCertificate(`client-${name}`, name, LOCAL_ALT_NAMES);
-      clientCertificates.set(name, files);
-      return files;
+      certPromiseByClientName.set(name, clientCertPromise);
+      return clientCertPromise;
     },
   };
 }
@@ -75,9 +77,18 @@ interface Authority {
 }
 
 async function makeAuthority(folder: string, name: string): Promise<Authority> {
-  const key = await writePrivateKeyFile(folder, name);
-  const subject = ['-subj', `/CN=${name}`, '-days', '30'];
-  await run('openssl', ['req', '-x509', '-new', '-key', key, ...subject, '-out', `${folder}/${name}.crt`]);
+  const caKeyPath = await writePrivateKeyFile(folder, name);
+  const subjectAndExpiryArgs = ['-subj', `/CN=${name}`, '-days', '30'];
+  await run('openssl', [
+    'req',
+    '-x509',
+    '-new',
+    '-key',
+    caKeyPath,
+    ...subjectAndExpiryArgs,
+    '-out',
+    `${folder}/${name}.crt`,
+  ]);
   return loadAuthority(folder, name);
 }
 
@@ -85,20 +96,32 @@ async function makeAuthority(folder: string, name: string): Promise<Authority> {
 function loadAuthority(folder: string, name: string): Authority {
   return {
     issueCertificate: async (file, commonName, altNames) => {
-      const files = { cert: path.join(folder, `${file}.crt`), key: await writePrivateKeyFile(folder, file) };
-      const request = path.join(folder, `${file}.csr`);
+      const certAndKeyPaths = {
+        cert: path.join(folder, `${file}.crt`),
+        key: await writePrivateKeyFile(folder, file),
+      };
+      const csrPath = path.join(folder, `${file}.csr`);
       const extensionsFile = path.join(folder, `${file}.ext`);
       await writeFile(
         extensionsFile,
         `subjectAltName=${altNames}\nextendedKeyUsage=serverAuth,clientAuth\nkeyUsage=digitalSignature\n`,
       );
-      await run('openssl', ['req', '-new', '-key', files.key, '-subj', `/CN=${commonName}`, '-out', request]);
       await run('openssl', [
-        ...['x509', '-req', '-in', request, '-days', '30', '-extfile', extensionsFile],
-        ...['-CA', `${folder}/${name}.crt`, '-CAkey', `${folder}/${name}.key`],
-        ...['-set_serial', String(Date.now()), '-out', files.cert],
+        'req',
+        '-new',
+        '-key',
+        certAndKeyPaths.key,
+        '-subj',
+        `/CN=${commonName}`,
+        '-out',
+        csrPath,
       ]);
-      return files;
+      await run('openssl', [
+        ...['x509', '-req', '-in', csrPath, '-days', '30', '-extfile', extensionsFile],
+        ...['-CA', `${folder}/${name}.crt`, '-CAkey', `${folder}/${name}.key`],
+        ...['-set_serial', String(Date.now()), '-out', certAndKeyPaths.cert],
+      ]);
+      return certAndKeyPaths;
     },
   };
 }

@@ -126,10 +126,10 @@ export class EtcdClient {
 
   /** Returns the revision of the write and the number of deleted keys. */
   async delete(key: Bytes, rangeEnd?: Bytes): Promise<{ revision: bigint; deleted: number }> {
-    const { header, deleted } = await this.etcd3.kv.deleteRange(
+    const { header, deleted: deletedKeyCount } = await this.etcd3.kv.deleteRange(
       buildDeleteRequest({ delete: key, rangeEnd }),
     );
-    return { revision: BigInt(header.revision), deleted: Number(deleted) };
+    return { revision: BigInt(header.revision), deleted: Number(deletedKeyCount) };
   }
 
   /**

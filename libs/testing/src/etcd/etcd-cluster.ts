@@ -6,7 +6,7 @@ import { reserveFreePorts } from '../free-ports.ts';
 import { type Reaper, startReaper } from '../reaper.ts';
 import { run, type RunResult } from '../run.ts';
 import { type EtcdTools, type EtcdVersion, requireEtcd } from '../tools/require-tools.ts';
-import { enableAuthentication, type EtcdUser, ROOT } from './authentication.ts';
+import { createUsersAndEnableAuth, type EtcdUser, ROOT } from './authentication.ts';
 import { type CertificateFiles, type Certificates, makeCertificates } from './certificates.ts';
 import { EtcdClient, type EtcdClientOptions } from './etcd-client.ts';
 import { EtcdMember, withoutEtcdVariables } from './etcd-member.ts';
@@ -71,16 +71,16 @@ export class EtcdCluster {
   readonly #options: EtcdClusterOptions;
   readonly #reaper: Reaper;
   readonly #clients: EtcdClient[] = [];
-  #authenticating = false;
+  #isAuthEnabled = false;
 
   private constructor(
-    tools: EtcdTools,
+    etcdPrograms: EtcdTools,
     folder: string,
     options: EtcdClusterOptions,
     certificates: Certificates | undefined,
     clientCertificate: CertificateFiles | undefined,
   ) {
-    this.tools = tools;
+    this.tools = etcdPrograms;
     this.folder = folder;
     this.certificates = certificates;
     this.clientCertificate = clientCertificate;
@@ -90,12 +90,12 @@ export class EtcdCluster {
 
   /** Starts a new cluster and waits until every member is healthy. The caller must call `stop`. */
   static async start(options: EtcdClusterOptions = {}): Promise<EtcdCluster> {
-    const tools = await requireEtcd(options.version);
+    const etcdPrograms = await requireEtcd(options.version);
     const folder = await mkdtemp(path.join(DISK_TMPDIR, 'etcd-kloset-cluster-'));
     const certificates =
       options.tls === undefined ? undefined : await makeCertificates(path.join(folder, 'certificates'));
     const clientCertificate = options.tls === 'mutual' ? await certificates!.client('root') : undefined;
-    const cluster = new EtcdCluster(tools, folder, options, certificates, clientCertificate);
+    const cluster = new EtcdCluster(etcdPrograms, folder, options, certificates, clientCertificate);
     try {
       await cluster.#bootstrap();
     } catch (error) {
@@ -132,8 +132,8 @@ export class EtcdCluster {
   }
 
   /** A client of one member that is closed together with the cluster. */
-  async createClient(member = 0, options: ClientOptions = {}): Promise<EtcdClient> {
-    const client = new EtcdClient(this.members[member]!.address, {
+  async createClient(memberIndex = 0, options: ClientOptions = {}): Promise<EtcdClient> {
+    const client = new EtcdClient(this.members[memberIndex]!.address, {
       credentials: await this.#readTlsCredentials(),
       user: this.#resolveUser(options.user),
     });
@@ -147,7 +147,7 @@ export class EtcdCluster {
    */
   async waitForLeaderIndex(): Promise<number | undefined> {
     const clients = await Promise.all(this.members.map((_, index) => this.createClient(index)));
-    const findLeader = async (): Promise<number | undefined> => {
+    const findLeaderIndex = async (): Promise<number | undefined> => {
       for (const [index, member] of this.members.entries()) {
         if (!member.running) continue;
         const status = await clients[index]!.status();
@@ -155,7 +155,11 @@ export class EtcdCluster {
       }
       return undefined;
     };
-    return pollUntil(findLeader, { intervalMs: POLL_MS, timeoutMs: LIMIT_MS, onTimeout: () => undefined });
+    return pollUntil(findLeaderIndex, {
+      intervalMs: POLL_MS,
+      timeoutMs: LIMIT_MS,
+      onTimeout: () => undefined,
+    });
   }
 
   /** Adds a learner, starts it and waits until it serves clients. */
@@ -179,16 +183,22 @@ export class EtcdCluster {
   }
 
   async #bootstrap(): Promise<void> {
-    const { members = 1, learners = 0, auth = false } = this.#options;
-    for (let index = 1; index <= members; index++)
+    const {
+      members: voterCount = 1,
+      learners: learnerCount = 0,
+      auth: shouldEnableAuth = false,
+    } = this.#options;
+    for (let index = 1; index <= voterCount; index++)
       this.members.push(await this.#newMember(`member-${index}`));
-    const extraFlags = this.#buildInitialClusterFlags('new');
-    await Promise.all(this.members.map((member) => member.start({ until: 'healthy', extraFlags })));
-    if (members > 1) await this.#waitForMemberNames();
-    for (let learner = 0; learner < learners; learner++) await this.addLearner();
-    if (!auth) return;
-    await enableAuthentication((args) => this.etcdctl(args, { member: 0 }));
-    this.#authenticating = true;
+    const initialClusterFlags = this.#buildInitialClusterFlags('new');
+    await Promise.all(
+      this.members.map((member) => member.start({ until: 'healthy', extraFlags: initialClusterFlags })),
+    );
+    if (voterCount > 1) await this.#waitForMemberNames();
+    for (let learnerIndex = 0; learnerIndex < learnerCount; learnerIndex++) await this.addLearner();
+    if (!shouldEnableAuth) return;
+    await createUsersAndEnableAuth((args) => this.etcdctl(args, { member: 0 }));
+    this.#isAuthEnabled = true;
   }
 
   /** Waits until every member has published its name, which happens after it starts serving clients. */
@@ -208,7 +218,7 @@ export class EtcdCluster {
       ports: { client: clientPort!, peer: peerPort!, metrics: metricsPort! },
       scheme: this.#options.tls === undefined ? 'http' : 'https',
       flags: [
-        ...this.#tlsFlags(),
+        ...this.#buildServerTlsFlags(),
         // Otherwise no member can be added during the first five seconds.
         '--strict-reconfig-check=false',
         ...(this.#options.fsync === true ? [] : ['--unsafe-no-fsync']),
@@ -223,20 +233,20 @@ export class EtcdCluster {
   }
 
   #buildInitialClusterFlags(state: 'new' | 'existing'): string[] {
-    const peers = this.members.map((member) => `${member.name}=${member.peerUrl}`).join(',');
-    return ['--initial-cluster', peers, '--initial-cluster-state', state];
+    const initialClusterValue = this.members.map((member) => `${member.name}=${member.peerUrl}`).join(',');
+    return ['--initial-cluster', initialClusterValue, '--initial-cluster-state', state];
   }
 
-  #tlsFlags(): string[] {
+  #buildServerTlsFlags(): string[] {
     if (this.certificates === undefined) return [];
-    const { serverCertificate = 'server', tls } = this.#options;
+    const { serverCertificate: serverCertificateKind = 'server', tls: tlsMode } = this.#options;
     const serverCertificateFiles =
-      serverCertificate === 'stranger'
+      serverCertificateKind === 'stranger'
         ? this.certificates.stranger.server
-        : this.certificates[serverCertificate];
+        : this.certificates[serverCertificateKind];
     return [
       ...['--cert-file', serverCertificateFiles.cert, '--key-file', serverCertificateFiles.key],
-      ...(tls === 'mutual' ? ['--client-cert-auth', '--trusted-ca-file', this.certificates.ca] : []),
+      ...(tlsMode === 'mutual' ? ['--client-cert-auth', '--trusted-ca-file', this.certificates.ca] : []),
     ];
   }
 
@@ -251,7 +261,7 @@ export class EtcdCluster {
   }
 
   #resolveUser(user: EtcdUser | null | undefined): EtcdUser | undefined {
-    if (!this.#authenticating || user === null) return undefined;
+    if (!this.#isAuthEnabled || user === null) return undefined;
     return user ?? ROOT;
   }
 }

@@ -57,7 +57,7 @@ export class EtcdMember extends ServerProcess {
   ): Promise<void> {
     await this.launch(
       this.#layout.program,
-      [...this.#flags(), ...(options.extraFlags ?? [])],
+      [...this.#buildEtcdFlags(), ...(options.extraFlags ?? [])],
       () => this.#hasReached(options.until ?? 'healthy'),
       { env: withoutEtcdVariables(process.env) },
     );
@@ -78,15 +78,15 @@ export class EtcdMember extends ServerProcess {
     await rm(this.dataDir, { recursive: true, force: true });
   }
 
-  #flags(): string[] {
-    const { ports, scheme, flags, name } = this.#layout;
+  #buildEtcdFlags(): string[] {
+    const { ports, scheme, flags: additionalFlags, name } = this.#layout;
     return [
       ...['--name', name, '--data-dir', this.dataDir],
       ...['--listen-client-urls', `${scheme}://127.0.0.1:${ports.client}`],
       ...['--advertise-client-urls', this.endpoint],
       ...['--listen-peer-urls', this.peerUrl, '--initial-advertise-peer-urls', this.peerUrl],
       ...['--listen-metrics-urls', `http://127.0.0.1:${ports.metrics}`],
-      ...flags,
+      ...additionalFlags,
     ];
   }
 

@@ -36,9 +36,9 @@ export class RestoredEtcd {
       tools,
       async ({ name, peerUrl, dataDir }) => {
         const memberFlags = ['--name', name, '--data-dir', dataDir, '--initial-advertise-peer-urls', peerUrl];
-        const program = tools.etcdutl ?? tools.etcdctl;
+        const restoreProgramPath = tools.etcdutl ?? tools.etcdctl;
         await run(
-          program,
+          restoreProgramPath,
           ['snapshot', 'restore', file, ...memberFlags, '--initial-cluster', `${name}=${peerUrl}`, ...flags],
           {
             env: { ...process.env, ETCDCTL_API: '3' },
@@ -56,7 +56,7 @@ export class RestoredEtcd {
     serverFlags: readonly string[] = [],
   ): Promise<RestoredEtcd> {
     const folder = await mkdtemp(path.join(DISK_TMPDIR, 'etcd-kloset-restored-'));
-    const reaper = startReaper(folder);
+    const exitCleanup = startReaper(folder);
     try {
       const [clientPort, peerPort, metricsPort] = (await reserveFreePorts(3)) as [number, number, number];
       const member = new EtcdMember({
@@ -66,15 +66,15 @@ export class RestoredEtcd {
         ports: { client: clientPort, peer: peerPort, metrics: metricsPort },
         scheme: 'http',
         flags: ['--unsafe-no-fsync', '--logger=zap', ...serverFlags],
-        reaper,
+        reaper: exitCleanup,
       });
       await restore(member);
       await member.start();
-      const connection = new EtcdClient(member.address);
-      return new RestoredEtcd(member, connection, folder, reaper);
+      const etcdClient = new EtcdClient(member.address);
+      return new RestoredEtcd(member, etcdClient, folder, exitCleanup);
     } catch (error) {
       await rm(folder, { recursive: true, force: true });
-      reaper.cancelCleanup();
+      exitCleanup.cancelCleanup();
       throw error;
     }
   }

@@ -24,7 +24,7 @@ export class DelayLine {
   readonly #from: Socket;
   readonly #to: Socket;
   readonly #queue: { readonly bytes: Buffer; readonly due: number; readonly roundTrip: number }[] = [];
-  readonly #roundTrips: RoundTripCounter;
+  readonly #roundTripCounter: RoundTripCounter;
   #queuedBytes = 0;
   #linkFreeAtMs = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -32,8 +32,8 @@ export class DelayLine {
   #ended = false;
 
   /** @param speed Called for every chunk, so the settings can change at any time. */
-  constructor(from: Socket, to: Socket, speed: () => LinkSpeed, roundTrips: RoundTripCounter) {
-    this.#roundTrips = roundTrips;
+  constructor(from: Socket, to: Socket, speed: () => LinkSpeed, roundTripCounter: RoundTripCounter) {
+    this.#roundTripCounter = roundTripCounter;
     this.#from = from;
     this.#to = to;
     from.on('data', (bytes: Buffer) => {
@@ -45,7 +45,7 @@ export class DelayLine {
       this.#queue.push({
         bytes,
         due: Math.max(now, this.#linkFreeAtMs) + delayMs,
-        roundTrip: roundTrips.onEnter(),
+        roundTrip: roundTripCounter.onEnter(),
       });
       this.#queuedBytes += bytes.length;
       if (this.#queuedBytes > MAX_BYTES_IN_FLIGHT) from.pause();
@@ -80,9 +80,9 @@ export class DelayLine {
         this.#timer = setTimeout(() => this.#forwardDueBytes(), waitMs);
         return;
       }
-      const { bytes, roundTrip } = this.#queue.shift()!;
+      const { bytes, roundTrip: roundTripNumber } = this.#queue.shift()!;
       this.#queuedBytes -= bytes.length;
-      this.#roundTrips.onLeave(roundTrip);
+      this.#roundTripCounter.onLeave(roundTripNumber);
       this.#to.write(bytes);
       if (this.#queuedBytes <= MAX_BYTES_IN_FLIGHT / 2) this.#from.resume();
     }

@@ -52,8 +52,8 @@ export class ForwardProxy {
 
   #isAuthorized({ headers }: IncomingMessage): boolean {
     const { credentials } = this.#options;
-    const expected = `Basic ${Buffer.from(credentials ?? '').toString('base64')}`;
-    return credentials === undefined || headers['proxy-authorization'] === expected;
+    const expectedAuthHeader = `Basic ${Buffer.from(credentials ?? '').toString('base64')}`;
+    return credentials === undefined || headers['proxy-authorization'] === expectedAuthHeader;
   }
 
   #forward(request: IncomingMessage, response: ServerResponse): void {
@@ -61,7 +61,7 @@ export class ForwardProxy {
     const { host, port, pathname, search } = new URL(request.url!);
     this.targets.push(host);
     const { method, headers } = request;
-    const upstream = http.request({
+    const upstreamRequest = http.request({
       host: '127.0.0.1',
       port,
       path: pathname + search,
@@ -70,12 +70,12 @@ export class ForwardProxy {
       agent: false,
     });
     let upstreamResponse: IncomingMessage | undefined;
-    upstream.on('response', (answer) => {
+    upstreamRequest.on('response', (answer) => {
       upstreamResponse = answer;
       answer.pipe(response.writeHead(answer.statusCode!, answer.headers));
     });
     // MinIO breaks the connection after a complete 412 response, which a real proxy still delivers.
-    request.pipe(upstream).on('error', () => {
+    request.pipe(upstreamRequest).on('error', () => {
       if (upstreamResponse?.complete !== true) response.destroy();
     });
   }
@@ -86,10 +86,10 @@ export class ForwardProxy {
       return void socket.end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n');
     this.targets.push(request.url!);
     const sendBadGateway = (): void => void socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n');
-    const upstream = connect(Number(request.url!.split(':').at(-1)), '127.0.0.1', () => {
-      upstream.off('error', sendBadGateway);
+    const upstreamSocket = connect(Number(request.url!.split(':').at(-1)), '127.0.0.1', () => {
+      upstreamSocket.off('error', sendBadGateway);
       socket.write('HTTP/1.1 200 OK\r\n\r\n');
-      pipeline(socket, upstream, socket, () => undefined);
+      pipeline(socket, upstreamSocket, socket, () => undefined);
     }).on('error', sendBadGateway);
   }
 }

@@ -60,16 +60,18 @@ export class HttpFaults {
   private constructor(port: number, target: URL) {
     this.port = port;
     this.#target = target;
-    this.#server = createServer((incoming, answer) => void this.#serve(incoming, answer));
+    this.#server = createServer(
+      (incoming, clientResponse) => void this.#proxyRequestWithFault(incoming, clientResponse),
+    );
   }
 
   /** @param target such as `http://127.0.0.1:9000` */
   static async start(target: string): Promise<HttpFaults> {
     const [port] = await reserveFreePorts(1);
-    const faults = new HttpFaults(port!, new URL(target));
-    faults.#server.listen(faults.port, '127.0.0.1');
-    await once(faults.#server, 'listening');
-    return faults;
+    const faultProxy = new HttpFaults(port!, new URL(target));
+    faultProxy.#server.listen(faultProxy.port, '127.0.0.1');
+    await once(faultProxy.#server, 'listening');
+    return faultProxy;
   }
 
   get endpoint(): string {
@@ -82,35 +84,36 @@ export class HttpFaults {
     await once(this.#server, 'close');
   }
 
-  async #serve(incoming: IncomingMessage, answer: ServerResponse): Promise<void> {
+  async #proxyRequestWithFault(incoming: IncomingMessage, clientResponse: ServerResponse): Promise<void> {
     try {
       const { method = '', url = '', headers } = incoming;
       const fault = await this.plan({ method, url, headers });
       if (fault?.kind === 'answer') {
         incoming.resume();
         await once(incoming, 'end');
-        answer.writeHead(fault.status, { 'content-type': 'application/xml' }).end(fault.body);
+        clientResponse.writeHead(fault.status, { 'content-type': 'application/xml' }).end(fault.body);
         return;
       }
       const upstreamResponse = await this.#forwardToTarget(incoming);
       if (fault?.kind === 'lose-answer') {
-        answer.destroy();
+        clientResponse.destroy();
         upstreamResponse.destroy();
         return;
       }
-      answer.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers);
+      clientResponse.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers);
       let bytesUntilTruncation = fault?.kind === 'truncate' ? fault.after : Number.POSITIVE_INFINITY;
       for await (const bytes of upstreamResponse as AsyncIterable<Buffer>) {
-        if (fault?.kind === 'wrong-bytes') for (let at = 0; at < bytes.length; at += 1) bytes[at]! ^= 1;
-        answer.write(bytes.subarray(0, bytesUntilTruncation));
+        if (fault?.kind === 'wrong-bytes')
+          for (let byteIndex = 0; byteIndex < bytes.length; byteIndex += 1) bytes[byteIndex]! ^= 1;
+        clientResponse.write(bytes.subarray(0, bytesUntilTruncation));
         bytesUntilTruncation -= bytes.length;
         if (bytesUntilTruncation <= 0) break;
       }
-      if (bytesUntilTruncation <= 0) answer.destroy();
-      else answer.end();
+      if (bytesUntilTruncation <= 0) clientResponse.destroy();
+      else clientResponse.end();
     } catch {
       // If either side disconnects, the other side must notice.
-      answer.destroy();
+      clientResponse.destroy();
     }
   }
 
@@ -128,7 +131,7 @@ export class HttpFaults {
     upstreamRequest.on('response', (upstreamResponse) => upstreamResponse.on('error', () => undefined));
     const responsePromise = once(upstreamRequest, 'response');
     incoming.pipe(upstreamRequest);
-    const [theirs] = (await responsePromise) as [IncomingMessage];
-    return theirs;
+    const [targetResponse] = (await responsePromise) as [IncomingMessage];
+    return targetResponse;
   }
 }

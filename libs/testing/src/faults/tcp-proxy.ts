@@ -20,10 +20,10 @@ interface Pair {
 export class TcpProxy {
   readonly port: number;
   readonly #targets: readonly number[];
-  #accepted = 0;
-  readonly #pairs = new Set<Pair>();
+  #acceptedConnectionCount = 0;
+  readonly #proxiedConnections = new Set<Pair>();
   #server: Server | undefined;
-  #cut: Cut | undefined;
+  #activeInterruption: Cut | undefined;
   #roundTrips = 0;
   #speed: LinkSpeed = { delayMs: 0, bytesPerSecond: undefined };
   /** The bytes left until `resetAfterBytes` takes effect, and the interruption that follows. */
@@ -45,7 +45,7 @@ export class TcpProxy {
 
   /** The number of open connections. */
   get connections(): number {
-    return this.#pairs.size;
+    return this.#proxiedConnections.size;
   }
 
   /**
@@ -62,8 +62,8 @@ export class TcpProxy {
   }
 
   interruptNetwork(how: Cut): void {
-    this.#cut = how;
-    if (how === 'blackhole') for (const line of this.#delayLines()) line.pause();
+    this.#activeInterruption = how;
+    if (how === 'blackhole') for (const delayLine of this.#listDelayLines()) delayLine.pause();
     else this.resetConnections();
     if (how === 'refuse') {
       this.#server?.close();
@@ -81,16 +81,16 @@ export class TcpProxy {
   }
 
   /** Ends the interruption. New connections work again, and stalled connections continue. */
-  async heal(): Promise<void> {
-    this.#cut = undefined;
+  async endNetworkInterruption(): Promise<void> {
+    this.#activeInterruption = undefined;
     this.#bytesUntilReset = undefined;
-    for (const line of this.#delayLines()) line.resume();
+    for (const delayLine of this.#listDelayLines()) delayLine.resume();
     if (this.#server === undefined) await this.#listen();
   }
 
   /** Resets all connections. */
   resetConnections(): void {
-    for (const { sockets } of this.#pairs) for (const socket of sockets) resetSocket(socket);
+    for (const { sockets } of this.#proxiedConnections) for (const socket of sockets) resetSocket(socket);
   }
 
   async close(): Promise<void> {
@@ -103,24 +103,26 @@ export class TcpProxy {
   }
 
   async #listen(): Promise<void> {
-    const server = createServer({ noDelay: true, allowHalfOpen: true }, (client) => this.#accept(client));
+    const server = createServer({ noDelay: true, allowHalfOpen: true }, (client) =>
+      this.#proxyNewConnection(client),
+    );
     server.listen(this.port, '127.0.0.1');
     await once(server, 'listening');
     this.#server = server;
   }
 
-  #delayLines(): DelayLine[] {
-    return [...this.#pairs].flatMap(({ lines }) => lines);
+  #listDelayLines(): DelayLine[] {
+    return [...this.#proxiedConnections].flatMap(({ lines: delayLines }) => delayLines);
   }
 
-  #accept(client: Socket): void {
+  #proxyNewConnection(client: Socket): void {
     client.on('error', () => undefined);
-    if (this.#cut === 'drop') {
+    if (this.#activeInterruption === 'drop') {
       client.resetAndDestroy();
       return;
     }
     const upstreamSocket = connect({
-      port: this.#targets[this.#accepted++ % this.#targets.length]!,
+      port: this.#targets[this.#acceptedConnectionCount++ % this.#targets.length]!,
       host: '127.0.0.1',
       noDelay: true,
       allowHalfOpen: true,
@@ -128,7 +130,7 @@ export class TcpProxy {
     const getLinkSpeed = (): LinkSpeed => this.#speed;
     /** The latest round trip in which the server received data on this connection. */
     let lastRequestRoundTrip = 0;
-    const pair: Pair = {
+    const proxiedConnection: Pair = {
       sockets: [client, upstreamSocket],
       lines: [
         new DelayLine(client, upstreamSocket, getLinkSpeed, {
@@ -141,19 +143,20 @@ export class TcpProxy {
         }),
       ],
     };
-    this.#pairs.add(pair);
-    for (const [from, to] of [
+    this.#proxiedConnections.add(proxiedConnection);
+    for (const [sourceSocket, peerSocket] of [
       [client, upstreamSocket],
       [upstreamSocket, client],
     ] as const) {
-      from.on('data', (bytes: Buffer) => this.#countTowardsReset(bytes.length));
-      from.on('error', () => undefined);
-      from.on('close', () => {
-        to.destroy();
-        this.#pairs.delete(pair);
+      sourceSocket.on('data', (bytes: Buffer) => this.#countTowardsReset(bytes.length));
+      sourceSocket.on('error', () => undefined);
+      sourceSocket.on('close', () => {
+        peerSocket.destroy();
+        this.#proxiedConnections.delete(proxiedConnection);
       });
     }
-    if (this.#cut === 'blackhole') for (const line of pair.lines) line.pause();
+    if (this.#activeInterruption === 'blackhole')
+      for (const delayLine of proxiedConnection.lines) delayLine.pause();
   }
 
   #countTowardsReset(bytes: number): void {

@@ -37,10 +37,13 @@ export class Tinyproxy extends ServerProcess {
     const port = (await reserveFreePorts(1))[0]!;
     const proxy = new Tinyproxy(port, await ForwardProxy.start());
     proxy.#certificates = await makeCertificates(path.join(proxy.folder, 'tls'));
-    const file = path.join(proxy.folder, 'tinyproxy.conf');
+    const configPath = path.join(proxy.folder, 'tinyproxy.conf');
     const upstreamDirective = `Upstream http ${proxy.#upstream.host}`;
-    writeFileSync(file, `Listen 127.0.0.1\nPort ${port}\nBasicAuth backup secret\n${upstreamDirective}\n`);
-    await proxy.launch(program, ['-d', '-c', file], async () =>
+    writeFileSync(
+      configPath,
+      `Listen 127.0.0.1\nPort ${port}\nBasicAuth backup secret\n${upstreamDirective}\n`,
+    );
+    await proxy.launch(program, ['-d', '-c', configPath], async () =>
       (await proxy.readLogTail()).includes('main loop'),
     );
     return proxy;
@@ -50,13 +53,14 @@ export class Tinyproxy extends ServerProcess {
   async exposeLocalServer(origin: string, scheme: 'http' | 'https'): Promise<string> {
     const port = Number(new URL(origin).port);
     if (scheme === 'http') return `http://${HOST}:${port}`;
-    const { cert, key } = this.#certificates!.wrongHost;
-    const server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }, (socket) =>
-      pipeline(socket, connect(port, '127.0.0.1'), socket, () => undefined),
+    const { cert: certPath, key: keyPath } = this.#certificates!.wrongHost;
+    const tlsTerminatingServer = createServer(
+      { cert: readFileSync(certPath), key: readFileSync(keyPath) },
+      (socket) => pipeline(socket, connect(port, '127.0.0.1'), socket, () => undefined),
     );
-    this.#tlsServers.push(server);
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    return `https://${HOST}:${(server.address() as AddressInfo).port}`;
+    this.#tlsServers.push(tlsTerminatingServer);
+    await once(tlsTerminatingServer.listen(0, '127.0.0.1'), 'listening');
+    return `https://${HOST}:${(tlsTerminatingServer.address() as AddressInfo).port}`;
   }
 
   override async stop(): Promise<void> {

@@ -1,9 +1,15 @@
 import { type EtcdClient } from '../etcd/etcd-client.ts';
 import { BulkWriter } from './bulk-writer.ts';
-import { putObject } from './fill-kube.ts';
+import { putKubeObject } from './fill-kube.ts';
 import { type App, type KubeObject } from './kube-object.ts';
-import { EVENT_TTL_SECONDS, type KubeState, newEventGroup, newObject, podSuffix } from './kube-state.ts';
-import { templateHash } from './values/common.ts';
+import {
+  EVENT_TTL_SECONDS,
+  type KubeState,
+  newEventGroup,
+  newObject,
+  generatePodNameSuffix,
+} from './kube-state.ts';
+import { generatePodTemplateHash } from './values/common.ts';
 
 const SLICE_SECONDS = 300;
 /** Nodes renew their leases every ten seconds. Each tick renews a fifth of them. */
@@ -37,14 +43,14 @@ export interface ChurnReport {
  * their status, events are created and expire, and deployments are rolled out. Every five minutes, history
  * older than five minutes is compacted. The same seed produces the same writes.
  */
-export async function churnKubeHour(client: EtcdClient, state: KubeState): Promise<ChurnReport> {
+export async function simulateHourOfKubeActivity(client: EtcdClient, state: KubeState): Promise<ChurnReport> {
   const writer = new BulkWriter(client);
-  const sliceCount = 3600 / SLICE_SECONDS;
-  for (let slice = 0; slice < sliceCount; slice++) {
-    await simulateTimeSlice(client, writer, state, slice, sliceCount);
+  const timeSlicesPerHour = 3600 / SLICE_SECONDS;
+  for (let timeSliceIndex = 0; timeSliceIndex < timeSlicesPerHour; timeSliceIndex++) {
+    await simulateTimeSlice(client, writer, state, timeSliceIndex, timeSlicesPerHour);
     const revision = await writer.drain();
     // Compaction runs in the background, as it does for Kubernetes. Only the last one is awaited.
-    await client.compact(state.lastRevision, slice === sliceCount - 1);
+    await client.compact(state.lastRevision, timeSliceIndex === timeSlicesPerHour - 1);
     state.lastRevision = revision;
   }
   state.hours++;
@@ -52,7 +58,7 @@ export async function churnKubeHour(client: EtcdClient, state: KubeState): Promi
     hour: state.hours,
     writes: writer.writes,
     bytes: writer.bytes,
-    compactions: sliceCount,
+    compactions: timeSlicesPerHour,
     revision: state.lastRevision,
   };
 }
@@ -61,33 +67,34 @@ async function simulateTimeSlice(
   client: EtcdClient,
   writer: BulkWriter,
   state: KubeState,
-  slice: number,
-  sliceCount: number,
+  timeSliceIndex: number,
+  timeSlicesPerHour: number,
 ): Promise<void> {
   const { pick } = state.random;
   const unhealthyPods = [...state.pods.values()].flat().filter((pod) => pod.seed % UNHEALTHY_POD_RATIO === 0);
-  const activities: readonly (readonly [perHour: number, act: () => Promise<void>])[] = [
+  const hourlyRatesAndActions: readonly (readonly [perHour: number, act: () => Promise<void>])[] = [
     [LEADER_RENEWALS, () => updateObject(writer, state, pick(state.leaderLeases))],
     [POD_UPDATES, () => updateObject(writer, state, pick(unhealthyPods))],
     [RESOURCE_UPDATES, () => updateObject(writer, state, pick(state.customResources))],
     [SECRET_RENEWALS, () => updateObject(writer, state, pick(state.secrets))],
     [ENDPOINT_UPDATES, () => updateObject(writer, state, pick(state.endpointSlices.get(pick(state.apps))!))],
-    [ROLLOUTS, () => rollOut(writer, state, pick(state.apps))],
+    [ROLLOUTS, () => simulateDeploymentRollout(writer, state, pick(state.apps))],
   ];
   const ticksPerSlice = SLICE_SECONDS / TICK_SECONDS;
   for (let tick = 0; tick < ticksPerSlice; tick++) {
     state.clock += TICK_SECONDS;
-    for (const [index, lease] of state.nodeLeases.entries()) {
-      if (index % NODE_RENEWAL_TICKS === tick % NODE_RENEWAL_TICKS) await updateObject(writer, state, lease);
+    for (const [index, nodeLease] of state.nodeLeases.entries()) {
+      if (index % NODE_RENEWAL_TICKS === tick % NODE_RENEWAL_TICKS)
+        await updateObject(writer, state, nodeLease);
     }
-    if ((tick * TICK_SECONDS) % 60 === 0) await rotateEvents(client, writer, state);
-    for (const [perHour, act] of activities) {
-      const runCount = shareForStep(
-        perHour * state.scale,
-        slice * ticksPerSlice + tick,
-        sliceCount * ticksPerSlice,
+    if ((tick * TICK_SECONDS) % 60 === 0) await createAndExpireEvents(client, writer, state);
+    for (const [runsPerHour, runActivity] of hourlyRatesAndActions) {
+      const runsThisTick = shareForStep(
+        runsPerHour * state.scale,
+        timeSliceIndex * ticksPerSlice + tick,
+        timeSlicesPerHour * ticksPerSlice,
       );
-      for (let runIndex = 0; runIndex < runCount; runIndex++) await act();
+      for (let runIndex = 0; runIndex < runsThisTick; runIndex++) await runActivity();
     }
   }
   for (const node of state.nodes) await updateObject(writer, state, node);
@@ -99,11 +106,15 @@ function shareForStep(total: number, step: number, parts: number): number {
 }
 
 /** Creates this minute's events, and expires those from an hour ago by revoking their lease. */
-async function rotateEvents(client: EtcdClient, writer: BulkWriter, state: KubeState): Promise<void> {
-  const group = newEventGroup(state, state.clock);
-  await client.grantLease(EVENT_TTL_SECONDS, group.lease);
-  for (const event of group.events) await putObject(writer, state, event, group.lease);
-  state.eventGroups.push(group);
+async function createAndExpireEvents(
+  client: EtcdClient,
+  writer: BulkWriter,
+  state: KubeState,
+): Promise<void> {
+  const newEventBatch = newEventGroup(state, state.clock);
+  await client.grantLease(EVENT_TTL_SECONDS, newEventBatch.lease);
+  for (const event of newEventBatch.events) await putKubeObject(writer, state, event, newEventBatch.lease);
+  state.eventGroups.push(newEventBatch);
   const expiredEventGroup = state.eventGroups.shift();
   if (expiredEventGroup !== undefined) await client.revokeLease(expiredEventGroup.lease);
 }
@@ -111,19 +122,19 @@ async function rotateEvents(client: EtcdClient, writer: BulkWriter, state: KubeS
 async function updateObject(writer: BulkWriter, state: KubeState, object: KubeObject): Promise<void> {
   object.changes++;
   object.changedAt = state.clock;
-  await putObject(writer, state, object);
+  await putKubeObject(writer, state, object);
 }
 
 /**
  * Simulates the rollout of a new image: a new replica set and pods replace the old ones, and related objects
  * are updated.
  */
-async function rollOut(writer: BulkWriter, state: KubeState, app: App): Promise<void> {
+async function simulateDeploymentRollout(writer: BulkWriter, state: KubeState, app: App): Promise<void> {
   const oldPods = state.pods.get(app)!;
   const replicaSets = state.replicaSets.get(app)!;
   app.revision++;
-  const hash = templateHash(app, app.revision);
-  const name = `${app.name}-${hash}`;
+  const podTemplateHash = generatePodTemplateHash(app, app.revision);
+  const name = `${app.name}-${podTemplateHash}`;
   const newReplicaSet = newObject(
     'replicaSet',
     `/registry/replicasets/${app.namespace}/${name}`,
@@ -132,20 +143,22 @@ async function rollOut(writer: BulkWriter, state: KubeState, app: App): Promise<
     state.clock,
     state,
   );
-  const pods: KubeObject[] = [];
-  for (let at = 0; at < app.replicas; at++) {
-    const podName = `${name}-${podSuffix(app, at)}`;
+  const newPods: KubeObject[] = [];
+  for (let replicaIndex = 0; replicaIndex < app.replicas; replicaIndex++) {
+    const podName = `${name}-${generatePodNameSuffix(app, replicaIndex)}`;
     const key = `/registry/pods/${app.namespace}/${podName}`;
     const pod = newObject('pod', key, app, podName, state.clock, state);
     // Scheduled, pulling, running but not ready, ready.
-    for (let step = 0; step < 4; step++) await putObject(writer, state, pod);
-    pods.push(pod);
+    for (let podStartupStep = 0; podStartupStep < 4; podStartupStep++)
+      await putKubeObject(writer, state, pod);
+    newPods.push(pod);
     await updateObject(writer, state, newReplicaSet);
     await updateObject(writer, state, state.deployments.get(app)!);
-    await writer.delete(oldPods[at]!.key);
-    for (const slice of state.endpointSlices.get(app)!) await updateObject(writer, state, slice);
+    await writer.delete(oldPods[replicaIndex]!.key);
+    for (const endpointSlice of state.endpointSlices.get(app)!)
+      await updateObject(writer, state, endpointSlice);
   }
   await writer.delete(replicaSets[0]!.key);
   state.replicaSets.set(app, [...replicaSets.slice(1), newReplicaSet]);
-  state.pods.set(app, pods);
+  state.pods.set(app, newPods);
 }

@@ -31,26 +31,26 @@ export async function fillEtcdWithKubeObjects(
   const state = createKubeState(seed, options.scale ?? targetBytes / BYTES_AT_SCALE_1, encryptSecrets);
   const writer = new BulkWriter(client);
   for (const object of shuffleInPlace(listNonEventObjects(state), state.random))
-    await putObject(writer, state, object);
-  for (const { lease, events } of state.eventGroups) {
-    await client.grantLease(EVENT_TTL_SECONDS, lease);
-    for (const event of events) await putObject(writer, state, event, lease);
+    await putKubeObject(writer, state, object);
+  for (const { lease: leaseId, events } of state.eventGroups) {
+    await client.grantLease(EVENT_TTL_SECONDS, leaseId);
+    for (const event of events) await putKubeObject(writer, state, event, leaseId);
   }
   state.lastRevision = await writer.drain();
   return state;
 }
 
 /** Writes the current state of an object. */
-export async function putObject(
+export async function putKubeObject(
   writer: BulkWriter,
   state: KubeState,
   object: KubeObject,
-  lease?: bigint,
+  leaseId?: bigint,
 ): Promise<void> {
   const value = renderObjectValue(object, state.nodes.length);
-  const stored =
+  const maybeEncryptedValue =
     state.encryptSecrets && object.kind === 'secret' ? encryptAsKubernetes(object.key, value) : value;
-  await writer.put(object.key, stored, lease);
+  await writer.put(object.key, maybeEncryptedValue, leaseId);
 }
 
 /** Lists all objects except events, which are written separately with their leases. */
@@ -71,9 +71,9 @@ export function listNonEventObjects(state: KubeState): KubeObject[] {
 
 /** Shuffles the objects, because in a real cluster the kinds are interleaved across revisions. */
 function shuffleInPlace<T>(items: T[], random: Random): T[] {
-  for (let at = items.length - 1; at > 0; at--) {
-    const swapIndex = random.between(0, at);
-    [items[at], items[swapIndex]] = [items[swapIndex]!, items[at]!];
+  for (let index = items.length - 1; index > 0; index--) {
+    const swapIndex = random.between(0, index);
+    [items[index], items[swapIndex]] = [items[swapIndex]!, items[index]!];
   }
   return items;
 }

@@ -15,9 +15,9 @@ let tool: Promise<ProvidedTool> | undefined;
 
 /** Renders the chart with the given values. Object names start with `unnamed-`. */
 export async function helmTemplate(values: object, options: readonly string[] = []): Promise<string> {
-  const { programs } = await (tool ??= provideTool('helm'));
+  const { programs: programPathByName } = await (tool ??= provideTool('helm'));
   const { stdout } = await run(
-    programs['helm']!,
+    programPathByName['helm']!,
     ['template', RELEASE, CHART, '--namespace', 'etcd-kloset', '--values', '-', ...options],
     { input: JSON.stringify({ ...values, fullnameOverride: RELEASE }) },
   );
@@ -28,7 +28,7 @@ export async function helmTemplate(values: object, options: readonly string[] = 
  * Converts rendered names to those in k8s/. The release name is removed, except that names which could
  * collide with other applications get the prefix `etcd-kloset`.
  */
-export function toManifestNames(text: string, prefix = ''): string {
+export function replaceHelmReleaseNames(text: string, prefix = ''): string {
   return text
     .replaceAll(new RegExp(`\\b${RELEASE}-(?=(config|store|redis-config)(?![\\w-]))`, 'g'), 'etcd-kloset-')
     .replaceAll(`${RELEASE}-`, prefix)

@@ -41,32 +41,32 @@ export class KubeApiserver {
   readonly kubeconfig: string;
   readonly #processes: ServerProcess[];
 
-  private constructor(process: ServerProcess, client: KubeClient, kubeconfig: string) {
+  private constructor(process: ServerProcess, client: KubeClient, kubeconfigPath: string) {
     this.#processes = [process];
     this.client = client;
-    this.kubeconfig = kubeconfig;
+    this.kubeconfig = kubeconfigPath;
   }
 
   /** Starts the server and waits until it is ready. `program` is the result of `requireKubeApiserver`. */
   static async start(program: string, options: KubeApiserverOptions): Promise<KubeApiserver> {
-    const process = new ServerProcess('kube-apiserver');
+    const apiserverProcess = new ServerProcess('kube-apiserver');
     const certificates =
-      options.certificates ?? (await makeCertificates(path.join(process.folder, 'certificates')));
+      options.certificates ?? (await makeCertificates(path.join(apiserverProcess.folder, 'certificates')));
     const [port] = (await reserveFreePorts(1)) as [number];
-    const token = randomBytes(16).toString('hex');
+    const adminToken = randomBytes(16).toString('hex');
     const client = new KubeClient({
       url: `https://127.0.0.1:${port}`,
       ca: await readFile(certificates.ca),
-      token,
+      token: adminToken,
     });
-    await process.launch(
+    await apiserverProcess.launch(
       program,
       [
         ...['--bind-address=127.0.0.1', '--advertise-address=127.0.0.1', `--secure-port=${port}`],
         ...['--etcd-servers', options.etcd.join(',')],
         ...(options.etcdPrefix === undefined ? [] : ['--etcd-prefix', options.etcdPrefix]),
-        ...(await writeTokenFileAndGetFlags(process.folder, certificates, token)),
-        ...(await writeEncryptionFileAndGetFlags(process.folder, options.encryption)),
+        ...(await writeTokenFileAndGetFlags(apiserverProcess.folder, certificates, adminToken)),
+        ...(await writeEncryptionFileAndGetFlags(apiserverProcess.folder, options.encryption)),
         '--authorization-mode=RBAC',
         '--service-cluster-ip-range=10.96.0.0/16',
         // Kubernetes rejects a loopback address as the endpoint of a Service.
@@ -77,19 +77,23 @@ export class KubeApiserver {
       ],
       () => client.isReady(),
     );
-    const kubeconfig = path.join(process.folder, 'kubeconfig.json');
-    await writeFile(kubeconfig, buildKubeconfig(`https://127.0.0.1:${port}`, certificates.ca, token), {
-      mode: 0o600,
-    });
-    const server = new KubeApiserver(process, client, kubeconfig);
+    const kubeconfigPath = path.join(apiserverProcess.folder, 'kubeconfig.json');
+    await writeFile(
+      kubeconfigPath,
+      buildKubeconfig(`https://127.0.0.1:${port}`, certificates.ca, adminToken),
+      {
+        mode: 0o600,
+      },
+    );
+    const server = new KubeApiserver(apiserverProcess, client, kubeconfigPath);
     if (options.controllers !== undefined) await server.#startControllers(options.controllers, certificates);
     return server;
   }
 
   async #startControllers(program: string, { ca, server: serverCertificate }: Certificates): Promise<void> {
-    const process = new ServerProcess('kube-controller-manager');
-    this.#processes.unshift(process);
-    await process.launch(
+    const controllerManagerProcess = new ServerProcess('kube-controller-manager');
+    this.#processes.unshift(controllerManagerProcess);
+    await controllerManagerProcess.launch(
       program,
       [
         ...['--kubeconfig', this.kubeconfig, '--leader-elect=false', '--secure-port=0'],
@@ -158,15 +162,18 @@ async function writeEncryptionFileAndGetFlags(
   encryption: KubeEncryption | undefined,
 ): Promise<readonly string[]> {
   if (encryption === undefined) return [];
-  const { provider, secret } = encryption;
-  const file = path.join(folder, 'encryption.json');
+  const { provider, secret: base64EncryptionKey } = encryption;
+  const encryptionConfigPath = path.join(folder, 'encryption.json');
   const configuration = {
     apiVersion: 'apiserver.config.k8s.io/v1',
     kind: 'EncryptionConfiguration',
     resources: [
-      { resources: ['secrets'], providers: [{ [provider]: { keys: [{ name: 'key1', secret }] } }] },
+      {
+        resources: ['secrets'],
+        providers: [{ [provider]: { keys: [{ name: 'key1', secret: base64EncryptionKey }] } }],
+      },
     ],
   };
-  await writeFile(file, JSON.stringify(configuration), { mode: 0o600 });
-  return ['--encryption-provider-config', file];
+  await writeFile(encryptionConfigPath, JSON.stringify(configuration), { mode: 0o600 });
+  return ['--encryption-provider-config', encryptionConfigPath];
 }

@@ -1,7 +1,7 @@
 import { EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { describeWith } from '../tools/describe-with.ts';
 import { requireEtcd, requireKubeApiserver } from '../tools/require-tools.ts';
-import { churnKubeHour } from './churn-kube.ts';
+import { simulateHourOfKubeActivity } from './churn-kube.ts';
 import { fillEtcdWithKubeObjects } from './fill-kube.ts';
 import { KubeApiserver } from './kube-apiserver.ts';
 
@@ -14,7 +14,7 @@ await describeWith(
       try {
         const client = await cluster.createClient();
         const state = await fillEtcdWithKubeObjects(client, { scale: 0.01 });
-        await churnKubeHour(client, state);
+        await simulateHourOfKubeActivity(client, state);
         // The API server becomes ready only after it has read every built-in object.
         const kube = await KubeApiserver.start(program, { etcd: cluster.endpoints });
         const { items } = await kube.client.list('/api/v1/pods');

@@ -3,7 +3,7 @@ import { type EtcdClient, type KeyValue } from '../etcd/etcd-client.ts';
 import { EtcdCluster } from '../etcd/etcd-cluster.ts';
 import { describeWith } from '../tools/describe-with.ts';
 import { requireEtcd } from '../tools/require-tools.ts';
-import { type ChurnReport, churnKubeHour } from './churn-kube.ts';
+import { type ChurnReport, simulateHourOfKubeActivity } from './churn-kube.ts';
 import { fillEtcdWithKubeObjects } from './fill-kube.ts';
 import { ENCRYPTED_PREFIX } from './render.ts';
 
@@ -37,7 +37,7 @@ await describeWith(requireEtcd(), 'an etcd filled with Kubernetes-like data', ()
     const state = await fillEtcdWithKubeObjects(etcd, { scale: SCALE, seed: 5 });
     const filled = state.lastRevision;
     const before = await everything(etcd);
-    const report = await churnKubeHour(etcd, state);
+    const report = await simulateHourOfKubeActivity(etcd, state);
     const { compactRevision } = await etcd.hashKV();
     return { filled, before, report, after: await everything(etcd), compactRevision };
   }

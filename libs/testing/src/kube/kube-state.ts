@@ -1,6 +1,6 @@
 import { type App, type Kind, type KubeObject } from './kube-object.ts';
 import { type Random, createRandom } from './random.ts';
-import { templateHash } from './values/common.ts';
+import { generatePodTemplateHash } from './values/common.ts';
 import { EPOCH, PARTS, STAGES, TEAMS } from './vocabulary.ts';
 
 /** Object counts at scale 1. */
@@ -53,17 +53,17 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
   const random = createRandom(seed);
   const scaledCount = (atScaleOne: number, minimum: number): number =>
     Math.max(minimum, Math.round(atScaleOne * scale));
-  const start = EPOCH;
-  const apps = Array.from({ length: scaledCount(APPS, 2) }, (_, at) => newApp(at, random));
+  const clockStartSeconds = EPOCH;
+  const apps = Array.from({ length: scaledCount(APPS, 2) }, (_, index) => newApp(index, random));
   const makeObject = (
     kind: Kind,
     key: string,
     namespace: string,
     name: string,
     app: App,
-    revision = 0,
+    deploymentRevision = 0,
   ): KubeObject => {
-    const created = start - random.between(3600, 90 * 86_400);
+    const createdAtSeconds = clockStartSeconds - random.between(3600, 90 * 86_400);
     const objectSeed = random.uint32() >>> 1;
     return {
       kind,
@@ -71,15 +71,15 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
       namespace,
       name,
       app,
-      revision,
+      revision: deploymentRevision,
       seed: objectSeed,
-      created,
+      created: createdAtSeconds,
       changes: 0,
-      changedAt: created,
+      changedAt: createdAtSeconds,
     };
   };
-  const owner = apps[0]!;
-  const nodeNames = Array.from({ length: scaledCount(NODES, 3) }, (_, at) => `node-${at + 1}`);
+  const placeholderApp = apps[0]!;
+  const nodeNames = Array.from({ length: scaledCount(NODES, 3) }, (_, index) => `node-${index + 1}`);
   const leaderLeaseNames = [
     'kube-scheduler',
     'kube-controller-manager',
@@ -93,13 +93,25 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
     encryptSecrets,
     random,
     apps,
-    nodes: nodeNames.map((name) => makeObject('node', `/registry/minions/${name}`, '', name, owner)),
+    nodes: nodeNames.map((name) => makeObject('node', `/registry/minions/${name}`, '', name, placeholderApp)),
     nodeLeases: nodeNames.map((name) =>
-      makeObject('nodeLease', `/registry/leases/kube-node-lease/${name}`, 'kube-node-lease', name, owner),
+      makeObject(
+        'nodeLease',
+        `/registry/leases/kube-node-lease/${name}`,
+        'kube-node-lease',
+        name,
+        placeholderApp,
+      ),
     ),
-    leaderLeases: Array.from({ length: scaledCount(LEADERS, 1) }, (_, at) => {
-      const name = `${leaderLeaseNames[at % leaderLeaseNames.length]!}${at < leaderLeaseNames.length ? '' : `-${at}`}`;
-      return makeObject('leaderLease', `/registry/leases/kube-system/${name}`, 'kube-system', name, owner);
+    leaderLeases: Array.from({ length: scaledCount(LEADERS, 1) }, (_, index) => {
+      const name = `${leaderLeaseNames[index % leaderLeaseNames.length]!}${index < leaderLeaseNames.length ? '' : `-${index}`}`;
+      return makeObject(
+        'leaderLease',
+        `/registry/leases/kube-system/${name}`,
+        'kube-system',
+        name,
+        placeholderApp,
+      );
     }),
     pods: new Map(objectsPerApp.map(({ app, pods }) => [app, pods])),
     replicaSets: new Map(objectsPerApp.map(({ app, replicaSets }) => [app, replicaSets])),
@@ -108,20 +120,20 @@ export function createKubeState(seed: number, scale: number, encryptSecrets: boo
     customResources: objectsPerApp.flatMap(({ customResources }) => customResources),
     secrets: objectsPerApp.flatMap(({ secrets }) => secrets),
     others: [
-      ...objectsPerApp.flatMap(({ others }) => others),
-      ...Array.from({ length: scaledCount(DEFINITIONS, 2) }, (_, at) => {
-        const name = `${PARTS[at % PARTS.length]!}s.${TEAMS[at % TEAMS.length]!}${at}.example.net`;
-        const key = `/registry/apiextensions.k8s.io/customresourcedefinitions/${name}`;
-        return makeObject('customResourceDefinition', key, '', name, owner);
+      ...objectsPerApp.flatMap(({ others: unchangingObjects }) => unchangingObjects),
+      ...Array.from({ length: scaledCount(DEFINITIONS, 2) }, (_, index) => {
+        const name = `${PARTS[index % PARTS.length]!}s.${TEAMS[index % TEAMS.length]!}${index}.example.net`;
+        const etcdKey = `/registry/apiextensions.k8s.io/customresourcedefinitions/${name}`;
+        return makeObject('customResourceDefinition', etcdKey, '', name, placeholderApp);
       }),
     ],
     eventGroups: [],
-    clock: start,
+    clock: clockStartSeconds,
     hours: 0,
     lastRevision: 0n,
   };
-  for (let minute = 60; minute > 0; minute--)
-    state.eventGroups.push(newEventGroup(state, start - minute * 60));
+  for (let minutesAgo = 60; minutesAgo > 0; minutesAgo--)
+    state.eventGroups.push(newEventGroup(state, clockStartSeconds - minutesAgo * 60));
   return state;
 }
 
@@ -130,14 +142,21 @@ export function newEventGroup(state: KubeState, time: number): EventGroup {
   const count = Math.max(1, Math.round(EVENTS_PER_MINUTE * state.scale));
   // The server would derive lease IDs from its clock. These use the simulated clock, so that they are
   // reproducible.
-  const lease = 0x694d_0000_0000_0000n + BigInt(Math.floor(time / 60));
+  const etcdLeaseId = 0x694d_0000_0000_0000n + BigInt(Math.floor(time / 60));
   const events = Array.from({ length: count }, () => {
     const app = state.random.pick(state.apps);
     const name = `${app.name}.${state.random.hex(16)}`;
-    const created = time + state.random.between(0, 59);
-    return newObject('event', `/registry/events/${app.namespace}/${name}`, app, name, created, state);
+    const createdAtSeconds = time + state.random.between(0, 59);
+    return newObject(
+      'event',
+      `/registry/events/${app.namespace}/${name}`,
+      app,
+      name,
+      createdAtSeconds,
+      state,
+    );
   });
-  return { lease, events };
+  return { lease: etcdLeaseId, events };
 }
 
 /** Creates an object for an application. `created` is in seconds since 1970. */
@@ -146,12 +165,23 @@ export function newObject(
   key: string,
   app: App,
   name: string,
-  created: number,
+  createdAtSeconds: number,
   state: KubeState,
 ): KubeObject {
   const seed = state.random.uint32() >>> 1;
-  const { namespace, revision } = app;
-  return { kind, key, namespace, name, app, revision, seed, created, changes: 0, changedAt: created };
+  const { namespace, revision: deploymentRevision } = app;
+  return {
+    kind,
+    key,
+    namespace,
+    name,
+    app,
+    revision: deploymentRevision,
+    seed,
+    created: createdAtSeconds,
+    changes: 0,
+    changedAt: createdAtSeconds,
+  };
 }
 
 function newApp(index: number, random: Random): App {
@@ -171,7 +201,7 @@ type Make = (
   namespace: string,
   name: string,
   app: App,
-  revision?: number,
+  deploymentRevision?: number,
 ) => KubeObject;
 
 function createAppObjects(app: App, make: Make) {
@@ -179,41 +209,61 @@ function createAppObjects(app: App, make: Make) {
     kind: Kind,
     resource: string,
     name: string,
-    revision = app.revision,
+    deploymentRevision = app.revision,
   ): KubeObject =>
-    make(kind, `/registry/${resource}/${app.namespace}/${name}`, app.namespace, name, app, revision);
+    make(
+      kind,
+      `/registry/${resource}/${app.namespace}/${name}`,
+      app.namespace,
+      name,
+      app,
+      deploymentRevision,
+    );
   const { name } = app;
-  const currentReplicaSetName = `${name}-${templateHash(app, app.revision)}`;
+  const currentReplicaSetName = `${name}-${generatePodTemplateHash(app, app.revision)}`;
   return {
     app,
     deployment: makeNamespacedObject('deployment', 'deployments', name),
-    pods: Array.from({ length: app.replicas }, (_, at) =>
-      makeNamespacedObject('pod', 'pods', `${currentReplicaSetName}-${podSuffix(app, at)}`),
+    pods: Array.from({ length: app.replicas }, (_, index) =>
+      makeNamespacedObject('pod', 'pods', `${currentReplicaSetName}-${generatePodNameSuffix(app, index)}`),
     ),
-    replicaSets: Array.from({ length: OLD_REPLICA_SETS + 1 }, (_, at) =>
-      makeNamespacedObject('replicaSet', 'replicasets', `${name}-${templateHash(app, at + 1)}`, at + 1),
+    replicaSets: Array.from({ length: OLD_REPLICA_SETS + 1 }, (_, index) =>
+      makeNamespacedObject(
+        'replicaSet',
+        'replicasets',
+        `${name}-${generatePodTemplateHash(app, index + 1)}`,
+        index + 1,
+      ),
     ),
-    endpointSlices: ['', '-internal'].map((of) =>
-      makeNamespacedObject('endpointSlice', 'endpointslices', `${name}${of}-${podSuffix(app, 99)}`),
+    endpointSlices: ['', '-internal'].map((nameSuffix) =>
+      makeNamespacedObject(
+        'endpointSlice',
+        'endpointslices',
+        `${name}${nameSuffix}-${generatePodNameSuffix(app, 99)}`,
+      ),
     ),
-    customResources: ['public', 'internal', 'canary', 'admin'].map((of) =>
-      makeNamespacedObject('customResource', 'networking.example.net/routes', `${name}-${of}`),
+    customResources: ['public', 'internal', 'canary', 'admin'].map((nameSuffix) =>
+      makeNamespacedObject('customResource', 'networking.example.net/routes', `${name}-${nameSuffix}`),
     ),
-    secrets: ['tls', 'database', 'registry', 'settings'].map((of) =>
-      makeNamespacedObject('secret', 'secrets', `${name}-${of}`),
+    secrets: ['tls', 'database', 'registry', 'settings'].map((nameSuffix) =>
+      makeNamespacedObject('secret', 'secrets', `${name}-${nameSuffix}`),
     ),
     others: [
-      ...['config', 'proxy', 'alerts', 'dashboard'].map((of) =>
-        makeNamespacedObject('configMap', 'configmaps', `${name}-${of}`),
+      ...['config', 'proxy', 'alerts', 'dashboard'].map((nameSuffix) =>
+        makeNamespacedObject('configMap', 'configmaps', `${name}-${nameSuffix}`),
       ),
-      ...['', '-internal'].map((of) => makeNamespacedObject('service', 'services/specs', `${name}${of}`)),
-      ...['', '-reader'].map((of) => makeNamespacedObject('roleBinding', 'rolebindings', `${name}${of}`)),
+      ...['', '-internal'].map((nameSuffix) =>
+        makeNamespacedObject('service', 'services/specs', `${name}${nameSuffix}`),
+      ),
+      ...['', '-reader'].map((nameSuffix) =>
+        makeNamespacedObject('roleBinding', 'rolebindings', `${name}${nameSuffix}`),
+      ),
       makeNamespacedObject('serviceAccount', 'serviceaccounts', name),
       makeNamespacedObject('job', 'jobs', `${name}-nightly-${29_000_000 + (app.seed % 1000)}`),
     ],
   };
 }
 
-export function podSuffix(app: App, index: number): string {
+export function generatePodNameSuffix(app: App, index: number): string {
   return createRandom(app.seed ^ (app.revision * 65_537) ^ (index * 257)).suffix(5);
 }

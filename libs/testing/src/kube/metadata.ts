@@ -56,7 +56,7 @@ export function encodeTime(seconds: number): Message {
 }
 
 /** Formats a time as it appears in JSON objects. */
-export function isoTime(seconds: number): string {
+export function formatIsoTime(seconds: number): string {
   return `${new Date(seconds * 1000).toISOString().slice(0, 19)}Z`;
 }
 

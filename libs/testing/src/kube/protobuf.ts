@@ -26,9 +26,9 @@ export function mapField(field: number, entries: Readonly<Record<string, string>
 
 /** The envelope in which Kubernetes keeps built-in objects: a magic prefix, then runtime.Unknown. */
 export function encodeStorageEnvelope(apiVersion: string, kind: string, object: Message): Buffer {
-  const type = textField(1, apiVersion) + textField(2, kind);
+  const encodedTypeMeta = textField(1, apiVersion) + textField(2, kind);
   return Buffer.from(
-    `k8s\0${textField(1, type)}${textField(2, object)}${textField(3, '')}${textField(4, '')}`,
+    `k8s\0${textField(1, encodedTypeMeta)}${textField(2, object)}${textField(3, '')}${textField(4, '')}`,
     'latin1',
   );
 }
@@ -38,8 +38,9 @@ function encodeTag(field: number, wireType: number): Message {
 }
 
 function encodeVarint(value: number): Message {
-  let rest = value;
-  let bytes = '';
-  for (; rest > 127; rest = Math.floor(rest / 128)) bytes += String.fromCharCode((rest % 128) | 128);
-  return bytes + String.fromCharCode(rest);
+  let remainingValue = value;
+  let encodedByteString = '';
+  for (; remainingValue > 127; remainingValue = Math.floor(remainingValue / 128))
+    encodedByteString += String.fromCharCode((remainingValue % 128) | 128);
+  return encodedByteString + String.fromCharCode(remainingValue);
 }

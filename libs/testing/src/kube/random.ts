@@ -22,19 +22,19 @@ const SUFFIX_ALPHABET = 'bcdfghjklmnpqrstvwxz2456789';
 const BASE64_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
 export function createRandom(seed: number): Random {
-  let a = seed >>> 0;
-  let b = 0x9e3779b9;
-  let c = 0x243f6a88;
+  let stateA = seed >>> 0;
+  let stateB = 0x9e3779b9;
+  let stateC = 0x243f6a88;
   let counter = 1;
   const uint32 = (): number => {
-    const out = (a + b + counter) >>> 0;
+    const out = (stateA + stateB + counter) >>> 0;
     counter = (counter + 1) >>> 0;
-    a = b ^ (b >>> 9);
-    b = (c + (c << 3)) >>> 0;
-    c = (((c << 21) | (c >>> 11)) + out) >>> 0;
+    stateA = stateB ^ (stateB >>> 9);
+    stateB = (stateC + (stateC << 3)) >>> 0;
+    stateC = (((stateC << 21) | (stateC >>> 11)) + out) >>> 0;
     return out;
   };
-  for (let round = 0; round < 12; round++) uint32();
+  for (let warmUpRound = 0; warmUpRound < 12; warmUpRound++) uint32();
 
   const between = (low: number, high: number): number =>
     low + Math.floor((uint32() / 0x1_0000_0000) * (high - low + 1));
@@ -52,19 +52,21 @@ export function createRandom(seed: number): Random {
     hex,
     suffix: (length) => {
       let text = '';
-      for (let at = 0; at < length; at++) text += SUFFIX_ALPHABET[uint32() % SUFFIX_ALPHABET.length]!;
+      for (let index = 0; index < length; index++)
+        text += SUFFIX_ALPHABET[uint32() % SUFFIX_ALPHABET.length]!;
       return text;
     },
     uuid: () => {
       const digits = hex(32);
-      const parts = [digits.slice(0, 8), digits.slice(8, 12), `4${digits.slice(13, 16)}`];
-      return [...parts, `a${digits.slice(17, 20)}`, digits.slice(20)].join('-');
+      const firstUuidGroups = [digits.slice(0, 8), digits.slice(8, 12), `4${digits.slice(13, 16)}`];
+      return [...firstUuidGroups, `a${digits.slice(17, 20)}`, digits.slice(20)].join('-');
     },
     base64: (length) => {
       let text = '';
       for (; text.length < length;) {
         let bits = uint32();
-        for (let digit = 0; digit < 5; digit++, bits >>>= 6) text += BASE64_ALPHABET[bits & 63]!;
+        for (let digitIndex = 0; digitIndex < 5; digitIndex++, bits >>>= 6)
+          text += BASE64_ALPHABET[bits & 63]!;
       }
       return text.slice(0, length);
     },

@@ -1,54 +1,54 @@
 import { createCipheriv, createHash } from 'node:crypto';
 import { type KubeObject } from './kube-object.ts';
 import {
-  customResourceDefinitionValue,
-  customResourceValue,
-  endpointSliceValue,
-  nodeValue,
-  roleBindingValue,
-  serviceAccountValue,
-  serviceValue,
+  encodeCrdValue,
+  encodeCustomResourceValue,
+  encodeEndpointSliceValue,
+  encodeNodeValue,
+  encodeRoleBindingValue,
+  encodeServiceAccountValue,
+  encodeServiceValue,
 } from './values/cluster.ts';
-import { configMapValue, secretValue } from './values/config.ts';
-import { eventValue, leaseValue } from './values/leases-events.ts';
-import { podValue } from './values/pod.ts';
-import { deploymentValue, jobValue, replicaSetValue } from './values/workloads.ts';
+import { encodeConfigMapValue, encodeSecretValue } from './values/config.ts';
+import { encodeEventValue, encodeLeaseValue } from './values/leases-events.ts';
+import { encodePodValue } from './values/pod.ts';
+import { encodeDeploymentValue, encodeJobValue, encodeReplicaSetValue } from './values/workloads.ts';
 
 /** Renders the etcd value for the current state of an object. */
 export function renderObjectValue(object: KubeObject, nodeCount: number): Buffer {
   const nodeName = `node-${1 + (object.seed % nodeCount)}`;
   switch (object.kind) {
     case 'pod':
-      return podValue(object, nodeName);
+      return encodePodValue(object, nodeName);
     case 'node':
-      return nodeValue(object);
+      return encodeNodeValue(object);
     case 'nodeLease':
     case 'leaderLease':
-      return leaseValue(object);
+      return encodeLeaseValue(object);
     case 'secret':
-      return secretValue(object);
+      return encodeSecretValue(object);
     case 'configMap':
-      return configMapValue(object);
+      return encodeConfigMapValue(object);
     case 'event':
-      return eventValue(object, nodeName);
+      return encodeEventValue(object, nodeName);
     case 'deployment':
-      return deploymentValue(object);
+      return encodeDeploymentValue(object);
     case 'replicaSet':
-      return replicaSetValue(object);
+      return encodeReplicaSetValue(object);
     case 'service':
-      return serviceValue(object);
+      return encodeServiceValue(object);
     case 'endpointSlice':
-      return endpointSliceValue(object);
+      return encodeEndpointSliceValue(object);
     case 'serviceAccount':
-      return serviceAccountValue(object);
+      return encodeServiceAccountValue(object);
     case 'roleBinding':
-      return roleBindingValue(object);
+      return encodeRoleBindingValue(object);
     case 'job':
-      return jobValue(object);
+      return encodeJobValue(object);
     case 'customResourceDefinition':
-      return customResourceDefinitionValue(object);
+      return encodeCrdValue(object);
     case 'customResource':
-      return customResourceValue(object);
+      return encodeCustomResourceValue(object);
   }
 }
 

@@ -9,7 +9,7 @@ const ANSWER_LIMIT_MS = 1000;
 export function answersPing(port: number, password?: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');
-    let output = '';
+    let receivedReplyText = '';
     const closeAndResolve = (answers: boolean): void => {
       socket.destroy();
       resolve(answers);
@@ -22,14 +22,14 @@ export function answersPing(port: number, password?: string): Promise<boolean> {
       socket.write(encodeRedisCommand('PING'));
     });
     socket.on('data', (piece: string) => {
-      output += piece;
-      if (output.includes('+PONG\r\n')) closeAndResolve(true);
-      if (output.startsWith('-') || output.includes('\n-')) closeAndResolve(false);
+      receivedReplyText += piece;
+      if (receivedReplyText.includes('+PONG\r\n')) closeAndResolve(true);
+      if (receivedReplyText.startsWith('-') || receivedReplyText.includes('\n-')) closeAndResolve(false);
     });
   });
 }
 
 function encodeRedisCommand(...words: readonly string[]): string {
-  const parts = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
-  return `*${words.length}\r\n${parts.join('')}`;
+  const bulkStrings = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
+  return `*${words.length}\r\n${bulkStrings.join('')}`;
 }

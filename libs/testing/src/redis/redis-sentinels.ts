@@ -37,22 +37,37 @@ export class RedisSentinels {
   static async start(program: string, options: RedisSentinelsOptions): Promise<RedisSentinels> {
     const { password, sentinelPassword, certificates } = options;
     const [masterPort, replicaPort, ...sentinelPorts] = await reserveFreePorts(5);
-    const group = new RedisSentinels(replicaPort!, sentinelPorts, options);
-    const launch = (server: ServerProcess, port: number, lines: readonly string[], readyWhen: RegExp) => {
-      const file = path.join(server.folder, 'redis.conf');
+    const sentinelDeployment = new RedisSentinels(replicaPort!, sentinelPorts, options);
+    const writeConfigAndLaunchServer = (
+      server: ServerProcess,
+      port: number,
+      lines: readonly string[],
+      readyWhen: RegExp,
+    ) => {
+      const configPath = path.join(server.folder, 'redis.conf');
       writeFileSync(
-        file,
+        configPath,
         ['bind 127.0.0.1', ...buildListenConfigLines(port, certificates), ...lines].join('\n'),
       );
-      const args = group.sentinels.includes(server) ? [file, '--sentinel'] : [file];
+      const args = sentinelDeployment.sentinels.includes(server) ? [configPath, '--sentinel'] : [configPath];
       return server.launch(program, args, async () => readyWhen.test(await server.readLogTail()));
     };
-    const redis = [`requirepass ${password}`, `masterauth ${password}`, 'appendonly yes', 'appendfsync no'];
-    await launch(group.master, masterPort!, [...redis, 'repl-diskless-sync-delay 0'], /Ready to accept/);
-    await launch(
-      group.replica,
+    const redisConfigLines = [
+      `requirepass ${password}`,
+      `masterauth ${password}`,
+      'appendonly yes',
+      'appendfsync no',
+    ];
+    await writeConfigAndLaunchServer(
+      sentinelDeployment.master,
+      masterPort!,
+      [...redisConfigLines, 'repl-diskless-sync-delay 0'],
+      /Ready to accept/,
+    );
+    await writeConfigAndLaunchServer(
+      sentinelDeployment.replica,
       replicaPort!,
-      [...redis, `replicaof 127.0.0.1 ${masterPort!}`],
+      [...redisConfigLines, `replicaof 127.0.0.1 ${masterPort!}`],
       /sync: Finished with success/,
     );
     const sentinelConfigLines = [
@@ -62,13 +77,13 @@ export class RedisSentinels {
       `sentinel failover-timeout ${MASTER_NAME} 10000`,
       ...(sentinelPassword === undefined ? [] : [`requirepass ${sentinelPassword}`]),
     ];
-    const knowsAllOthers = /^(?=[^]*\+slave )(?:[^]*?\+sentinel ){2}/;
+    const allPeersFoundLogPattern = /^(?=[^]*\+slave )(?:[^]*?\+sentinel ){2}/;
     await Promise.all(
-      group.sentinels.map((each, index) =>
-        launch(each, sentinelPorts[index]!, sentinelConfigLines, knowsAllOthers),
+      sentinelDeployment.sentinels.map((each, index) =>
+        writeConfigAndLaunchServer(each, sentinelPorts[index]!, sentinelConfigLines, allPeersFoundLogPattern),
       ),
     );
-    return group;
+    return sentinelDeployment;
   }
 
   async stop(): Promise<void> {
@@ -78,12 +93,12 @@ export class RedisSentinels {
 
 function buildListenConfigLines(port: number, certificates: Certificates | undefined): string[] {
   if (certificates === undefined) return [`port ${port}`];
-  const { ca, server } = certificates;
+  const { ca, server: serverCertificate } = certificates;
   return [
     'port 0',
     `tls-port ${port}`,
-    `tls-cert-file ${server.cert}`,
-    `tls-key-file ${server.key}`,
+    `tls-cert-file ${serverCertificate.cert}`,
+    `tls-key-file ${serverCertificate.key}`,
     `tls-ca-cert-file ${ca}`,
     'tls-auth-clients no',
     'tls-replication yes',

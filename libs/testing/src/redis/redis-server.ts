@@ -45,11 +45,18 @@ export class RedisServer extends ServerProcess {
    */
   async restart(): Promise<void> {
     await this.signalAndWaitForExit('SIGTERM');
-    await this.launch(this.#program, this.#arguments(), () => answersPing(this.port, this.#options.password));
+    await this.launch(this.#program, this.#buildServerArguments(), () =>
+      answersPing(this.port, this.#options.password),
+    );
   }
 
-  #arguments(): string[] {
-    const { appendonly = true, maxmemoryPolicy = 'noeviction', password, args = [] } = this.#options;
+  #buildServerArguments(): string[] {
+    const {
+      appendonly = true,
+      maxmemoryPolicy = 'noeviction',
+      password,
+      args: extraArgs = [],
+    } = this.#options;
     return [
       ...['--port', String(this.port), '--bind', '127.0.0.1', '--dir', this.folder, '--save', ''],
       // Writes survive a killed process without fsync, which only protects against a machine crash and is
@@ -57,7 +64,7 @@ export class RedisServer extends ServerProcess {
       ...['--appendonly', appendonly ? 'yes' : 'no', '--appendfsync', 'no'],
       ...['--maxmemory-policy', maxmemoryPolicy],
       ...(password === undefined ? [] : ['--requirepass', password]),
-      ...args,
+      ...extraArgs,
     ];
   }
 }

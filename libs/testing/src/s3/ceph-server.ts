@@ -14,14 +14,14 @@ export class CephServer extends S3Server {
   static async start(gateway: string): Promise<CephServer> {
     const [port, monitorPort] = (await reserveFreePorts(2)) as [number, number];
     const server = new CephServer('ceph', port);
-    const [monitor, osd] = server.#daemons;
+    const [monitorProcess, osdProcess] = server.#daemons;
     const getProgramPath = (name: string): string => path.join(path.dirname(gateway), name);
     const [libraryFolder] = globSync(path.join(path.dirname(gateway), '../usr/lib/*-linux-gnu*'));
-    const [clusterId, address] = [randomUUID(), `[v2:127.0.0.1:${monitorPort}]`];
+    const [cephFsid, monitorAddress] = [randomUUID(), `[v2:127.0.0.1:${monitorPort}]`];
     const env = { PATH: process.env['PATH'], CEPH_CONF: path.join(server.folder, 'ceph.conf') };
     const settings = {
-      fsid: clusterId,
-      mon_host: address,
+      fsid: cephFsid,
+      mon_host: monitorAddress,
       public_addr: '127.0.0.1',
       cluster_addr: '127.0.0.1',
       auth_cluster_required: 'none',
@@ -35,9 +35,9 @@ export class CephServer extends S3Server {
       plugin_dir: `${libraryFolder!}/ceph`,
       erasure_code_dir: `${libraryFolder!}/ceph/erasure-code`,
       osd_class_dir: `${libraryFolder!}/rados-classes`,
-      mon_data: path.join(monitor.folder, 'data'),
+      mon_data: path.join(monitorProcess.folder, 'data'),
       mon_data_avail_crit: 1,
-      osd_data: path.join(osd.folder, 'data'),
+      osd_data: path.join(osdProcess.folder, 'data'),
       osd_objectstore: 'memstore',
       memstore_device_bytes: 4 * 2 ** 30,
       osd_pool_default_size: 1,
@@ -47,21 +47,23 @@ export class CephServer extends S3Server {
       rgw_frontends: `beast endpoint=127.0.0.1:${port}`,
       rgw_thread_pool_size: 32,
     };
-    const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}\n`);
-    writeFileSync(env.CEPH_CONF, `[global]\n${lines.join('')}`);
+    const cephConfLines = Object.entries(settings).map(([name, value]) => `${name} = ${value}\n`);
+    writeFileSync(env.CEPH_CONF, `[global]\n${cephConfLines.join('')}`);
     mkdirSync(settings.osd_data);
-    const monitorMap = path.join(server.folder, 'monmap');
+    const monitorMapPath = path.join(server.folder, 'monmap');
     const assumeReady = (): Promise<boolean> => Promise.resolve(true);
     try {
       await run(
         getProgramPath('monmaptool'),
-        ['--create', '--fsid', clusterId, '--addv', 'a', address, monitorMap],
+        ['--create', '--fsid', cephFsid, '--addv', 'a', monitorAddress, monitorMapPath],
         { env },
       );
-      await run(getProgramPath('ceph-mon'), ['--id=a', '--mkfs', '--monmap', monitorMap], { env });
-      await monitor.launch(getProgramPath('ceph-mon'), ['--id=a', '--foreground'], assumeReady, { env });
+      await run(getProgramPath('ceph-mon'), ['--id=a', '--mkfs', '--monmap', monitorMapPath], { env });
+      await monitorProcess.launch(getProgramPath('ceph-mon'), ['--id=a', '--foreground'], assumeReady, {
+        env,
+      });
       await run(getProgramPath('ceph-osd'), ['--id=0', '--mkfs', '--no-mon-config'], { env });
-      await osd.launch(getProgramPath('ceph-osd'), ['--id=0', '--foreground'], assumeReady, { env });
+      await osdProcess.launch(getProgramPath('ceph-osd'), ['--id=0', '--foreground'], assumeReady, { env });
       const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = server.credentials;
       const userFlags = ['--uid=root', '--display-name=root', `--access-key=${id}`, `--secret-key=${secret}`];
       await run(getProgramPath('radosgw-admin'), ['user', 'create', ...userFlags], { env });

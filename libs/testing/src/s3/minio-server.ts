@@ -71,8 +71,8 @@ export class MinioServer extends S3Server {
     await this.request('PUT', `${ADMIN_API}/add-user?accessKey=${name}`, encryptedUserRequest);
     if (policy !== undefined)
       await this.request('PUT', `${ADMIN_API}/add-canned-policy?name=${name}`, JSON.stringify(policy));
-    const query = `policyName=${policy === undefined ? 'readwrite' : name}&userOrGroup=${name}&isGroup=false`;
-    await this.request('PUT', `${ADMIN_API}/set-user-or-group-policy?${query}`);
+    const setPolicyQuery = `policyName=${policy === undefined ? 'readwrite' : name}&userOrGroup=${name}&isGroup=false`;
+    await this.request('PUT', `${ADMIN_API}/set-user-or-group-policy?${setPolicyQuery}`);
     return { AWS_ACCESS_KEY_ID: name, AWS_SECRET_ACCESS_KEY: secretKey };
   }
 
@@ -86,8 +86,8 @@ export class MinioServer extends S3Server {
    * reach the quota, but it measures the usage only about once a minute.
    */
   async setQuota(bucket: string, bytes: number): Promise<void> {
-    const quota = JSON.stringify({ quota: bytes, size: bytes, quotatype: 'hard' });
-    await this.request('PUT', `${ADMIN_API}/set-bucket-quota?bucket=${bucket}`, quota);
+    const quotaRequestJson = JSON.stringify({ quota: bytes, size: bytes, quotatype: 'hard' });
+    await this.request('PUT', `${ADMIN_API}/set-bucket-quota?bucket=${bucket}`, quotaRequestJson);
   }
 }
 
@@ -104,7 +104,7 @@ function encryptForAdminApi(rootSecret: string, request: object): Buffer<ArrayBu
     cipher.setAAD(associatedData);
     return Buffer.concat([cipher.update(text), cipher.final(), cipher.getAuthTag()]);
   };
-  const header = Buffer.from([LAST_FRAGMENT, ...encrypt(0, '', Buffer.alloc(0))]);
-  const fragment = encrypt(1, JSON.stringify(request), header);
-  return Buffer.concat([salt, Buffer.from([PBKDF2_AES_GCM]), nonce, fragment]);
+  const fragmentAad = Buffer.from([LAST_FRAGMENT, ...encrypt(0, '', Buffer.alloc(0))]);
+  const encryptedRequest = encrypt(1, JSON.stringify(request), fragmentAad);
+  return Buffer.concat([salt, Buffer.from([PBKDF2_AES_GCM]), nonce, encryptedRequest]);
 }

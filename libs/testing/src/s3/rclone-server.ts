@@ -11,8 +11,14 @@ export class RcloneServer extends S3Server {
     const server = new RcloneServer('rclone', port);
     const bucketsFolder = path.join(server.folder, 'buckets');
     await mkdir(bucketsFolder);
-    const key = `${server.credentials.AWS_ACCESS_KEY_ID},${server.credentials.AWS_SECRET_ACCESS_KEY}`;
-    const args = ['serve', 's3', `--addr=127.0.0.1:${port}`, `--auth-key=${key}`, bucketsFolder];
+    const accessKeyAndSecret = `${server.credentials.AWS_ACCESS_KEY_ID},${server.credentials.AWS_SECRET_ACCESS_KEY}`;
+    const args = [
+      'serve',
+      's3',
+      `--addr=127.0.0.1:${port}`,
+      `--auth-key=${accessKeyAndSecret}`,
+      bucketsFolder,
+    ];
     await server.launch(program, args, () => server.isServing(), { env: { HOME: server.folder } });
     return server;
   }

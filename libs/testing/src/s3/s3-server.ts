@@ -18,8 +18,10 @@ export class S3Server extends ServerProcess {
   }
 
   /** Creates a bucket. Object Lock also enables versioning. */
-  async makeBucket(name: string, { objectLock = false } = {}): Promise<void> {
-    const headers: Record<string, string> = objectLock ? { 'x-amz-bucket-object-lock-enabled': 'true' } : {};
+  async makeBucket(name: string, { objectLock: enableObjectLock = false } = {}): Promise<void> {
+    const headers: Record<string, string> = enableObjectLock
+      ? { 'x-amz-bucket-object-lock-enabled': 'true' }
+      : {};
     await this.request('PUT', `/${name}`, undefined, headers);
   }
 
@@ -35,14 +37,14 @@ export class S3Server extends ServerProcess {
     body: string | Uint8Array<ArrayBuffer> = '',
     headers: Readonly<Record<string, string>> = {},
   ): Promise<string> {
-    const client = new AwsClient({
+    const signingClient = new AwsClient({
       accessKeyId: this.credentials.AWS_ACCESS_KEY_ID,
       secretAccessKey: this.credentials.AWS_SECRET_ACCESS_KEY,
       service: 's3',
       region: 'us-east-1',
       retries: 0,
     });
-    const response = await client.fetch(this.endpoint + path, {
+    const response = await signingClient.fetch(this.endpoint + path, {
       method,
       headers: { ...headers, 'x-amz-content-sha256': hash('sha256', body) },
       body: body.length === 0 ? null : body,

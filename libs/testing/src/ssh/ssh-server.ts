@@ -23,7 +23,7 @@ export class SshServer extends ServerProcess {
 
   private constructor(program: string, port: number) {
     super('sshd');
-    this.#program = isRoot() ? copyOutOfCache(program, path.join(this.folder, 'sshd')) : program;
+    this.#program = isRoot() ? copySshdOutOfToolCache(program, path.join(this.folder, 'sshd')) : program;
     this.home = path.join(this.folder, 'home');
     this.port = port;
     this.user = isRoot() ? UNPRIVILEGED_USER.name : userInfo().username;
@@ -100,17 +100,18 @@ export class SshServer extends ServerProcess {
   #writeKeysAndConfig(): void {
     chmodSync(this.folder, 0o755);
     mkdirSync(this.home);
-    for (const key of ['host-key', 'user-key']) {
-      const file = path.join(this.folder, key);
-      execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', ...['-N', '', '-C', key, '-f', file]]);
+    for (const keyFileName of ['host-key', 'user-key']) {
+      const keyPath = path.join(this.folder, keyFileName);
+      execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', ...['-N', '', '-C', keyFileName, '-f', keyPath]]);
     }
-    const hostKey = readFileSync(path.join(this.folder, 'host-key.pub'), 'utf8')
+    const hostPublicKeyText = readFileSync(path.join(this.folder, 'host-key.pub'), 'utf8')
       .split(' ')
       .slice(0, 2)
       .join(' ');
-    writeFileSync(this.knownHostsFile, `[127.0.0.1]:${this.port} ${hostKey}\n`);
+    writeFileSync(this.knownHostsFile, `[127.0.0.1]:${this.port} ${hostPublicKeyText}\n`);
     writeFileSync(path.join(this.folder, 'sshd_config'), this.#buildSshdConfig());
-    for (const each of [this.home, path.join(this.folder, 'host-key')]) this.#chownToUser(each);
+    for (const userOwnedPath of [this.home, path.join(this.folder, 'host-key')])
+      this.#chownToUser(userOwnedPath);
   }
 
   #buildSshdConfig(): string {
@@ -159,19 +160,19 @@ function killIfRunning(pid: number): void {
 }
 
 function listDescendants(pid: number): number[] {
-  let children: string;
+  let childPidsText: string;
   try {
-    children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');
+    childPidsText = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');
   } catch {
     // The process has already exited.
     return [];
   }
-  const childPids = children.split(' ').filter(Boolean).map(Number);
+  const childPids = childPidsText.split(' ').filter(Boolean).map(Number);
   return [...childPids, ...childPids.flatMap(listDescendants)];
 }
 
 /** Copies an unpacked sshd out of root's cache, which other users cannot access, and returns its new path. */
-function copyOutOfCache(program: string, folder: string): string {
+function copySshdOutOfToolCache(program: string, folder: string): string {
   const programFolder = path.dirname(program);
   if (path.basename(programFolder) !== WRAPPERS) return program;
   cpSync(path.dirname(programFolder), folder, { recursive: true, verbatimSymlinks: true });

@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { buildOnce, cacheFolder } from './cache-folder.ts';
+import { buildIntoCacheIfMissing, getToolCacheFolder } from './cache-folder.ts';
 
 describe('the tool cache', () => {
   let cache: string;
@@ -13,14 +13,14 @@ describe('the tool cache', () => {
   const writing = (text: string) => (folder: string) => writeFile(path.join(folder, 'file'), text);
 
   it('is located by its own variable, then by XDG_CACHE_HOME, then under the home folder', () => {
-    expect(cacheFolder({ ETCD_KLOSET_DEV_CACHE: '/given', XDG_CACHE_HOME: '/xdg' })).toBe('/given');
-    expect(cacheFolder({ XDG_CACHE_HOME: '/xdg' })).toBe('/xdg/etcd-kloset-dev');
-    expect(cacheFolder({})).toMatch(/\/\.cache\/etcd-kloset-dev$/);
+    expect(getToolCacheFolder({ ETCD_KLOSET_DEV_CACHE: '/given', XDG_CACHE_HOME: '/xdg' })).toBe('/given');
+    expect(getToolCacheFolder({ XDG_CACHE_HOME: '/xdg' })).toBe('/xdg/etcd-kloset-dev');
+    expect(getToolCacheFolder({})).toMatch(/\/\.cache\/etcd-kloset-dev$/);
   });
 
   it('builds a tool once', async () => {
-    await buildOnce('tool', writing('first'), cache);
-    const folder = await buildOnce('tool', writing('second'), cache);
+    await buildIntoCacheIfMissing('tool', writing('first'), cache);
+    const folder = await buildIntoCacheIfMissing('tool', writing('second'), cache);
     expect(await readFile(path.join(folder, 'file'), 'utf8')).toBe('first');
   });
 
@@ -29,14 +29,16 @@ describe('the tool cache', () => {
       await writing('half')(folder);
       throw new Error('no network');
     };
-    await expect(buildOnce('tool', failing, cache)).rejects.toThrow('no network');
+    await expect(buildIntoCacheIfMissing('tool', failing, cache)).rejects.toThrow('no network');
     expect(await readdir(cache)).toEqual([]);
-    await buildOnce('tool', writing('whole'), cache);
+    await buildIntoCacheIfMissing('tool', writing('whole'), cache);
     expect(await readdir(cache)).toEqual(['tool']);
   });
 
   it('gives two concurrent builds the same complete tool', async () => {
-    const folders = await Promise.all(['one', 'two'].map((text) => buildOnce('tool', writing(text), cache)));
+    const folders = await Promise.all(
+      ['one', 'two'].map((text) => buildIntoCacheIfMissing('tool', writing(text), cache)),
+    );
     expect(folders[0]).toBe(folders[1]);
     expect(await readdir(cache)).toEqual(['tool']);
     expect(['one', 'two']).toContain(await readFile(path.join(folders[0]!, 'file'), 'utf8'));

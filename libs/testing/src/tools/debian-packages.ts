@@ -26,19 +26,19 @@ export async function unpackDebianPackages(
   const aptFolder = path.join(folder, '.apt');
   const env = await setUpPrivateApt(aptFolder, suite);
   await run('apt-get', ['-q', 'update'], { env });
-  const downloads = path.join(aptFolder, 'downloads');
-  await run('apt-get', ['-q', 'download', ...packages], { env, cwd: downloads });
-  for (const file of await readdir(downloads)) {
-    await run('dpkg-deb', ['-x', path.join(downloads, file), folder]);
+  const downloadsFolder = path.join(aptFolder, 'downloads');
+  await run('apt-get', ['-q', 'download', ...packages], { env, cwd: downloadsFolder });
+  for (const file of await readdir(downloadsFolder)) {
+    await run('dpkg-deb', ['-x', path.join(downloadsFolder, file), folder]);
   }
   await rm(aptFolder, { recursive: true });
 }
 
 /** Creates a private apt state and configuration, and returns the environment that selects them. */
 async function setUpPrivateApt(aptFolder: string, suite: string): Promise<NodeJS.ProcessEnv> {
-  const format = ['--format', '$(REPO_URI) $(RELEASE) $(COMPONENT)', 'Created-By: Packages'];
-  const { stdout: sources } = await run('apt-get', ['indextargets', ...format]);
-  const [, mirrorUrl] = MAIN_ARCHIVE.exec(sources) ?? [];
+  const indexTargetsArgs = ['--format', '$(REPO_URI) $(RELEASE) $(COMPONENT)', 'Created-By: Packages'];
+  const { stdout: indexTargetsOutput } = await run('apt-get', ['indextargets', ...indexTargetsArgs]);
+  const [, mirrorUrl] = MAIN_ARCHIVE.exec(indexTargetsOutput) ?? [];
   if (mirrorUrl === undefined) {
     throw new ToolUnavailableError('this machine has no Debian archive among its apt sources');
   }

@@ -14,9 +14,9 @@ export async function describeWith<Tool>(
   title: string,
   suite: (tool: Tool) => void,
 ): Promise<void> {
-  let provided: Tool;
+  let resolvedTool: Tool;
   try {
-    provided = await tool;
+    resolvedTool = await tool;
   } catch (error) {
     if (error instanceof ToolUnavailableError) defineUnrunnableTest(title, `a program: ${error.message}`);
     else
@@ -25,5 +25,5 @@ export async function describeWith<Tool>(
       });
     return;
   }
-  describe(title, () => suite(provided));
+  describe(title, () => suite(resolvedTool));
 }

@@ -24,10 +24,10 @@ export const SKIP_MARKER = '[needs ';
  * a check cannot silently stop running. For a program that can be downloaded, use `describeWith`.
  */
 export function needs(...prerequisites: readonly Prerequisite[]): TestDefiners {
-  const missing = prerequisites.map(checkPrerequisite).filter(({ isMet }) => !isMet);
-  if (missing.length === 0) return { it, describe };
-  const reason = missing.map(({ description }) => description).join(' and ');
-  const definePlaceholderTest = (title: string): void => defineUnrunnableTest(title, reason);
+  const unmetPrerequisites = prerequisites.map(checkPrerequisite).filter(({ isMet }) => !isMet);
+  if (unmetPrerequisites.length === 0) return { it, describe };
+  const unmetPrerequisitesText = unmetPrerequisites.map(({ description }) => description).join(' and ');
+  const definePlaceholderTest = (title: string): void => defineUnrunnableTest(title, unmetPrerequisitesText);
   return { it: definePlaceholderTest, describe: definePlaceholderTest };
 }
 

@@ -1,7 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../run.ts';
-import { buildOnce } from './cache-folder.ts';
+import { buildIntoCacheIfMissing } from './cache-folder.ts';
 import { createRecipe } from './recipes.ts';
 import { type ToolName, type ToolRow, type ToolSource, TOOLS } from './tool-table.ts';
 import { ToolUnavailableError } from './tool-unavailable.ts';
@@ -28,17 +28,17 @@ export async function provideTool(
   const failures: unknown[] = [];
   for (const source of toolDefinition.sources) {
     try {
-      const provided = await provideToolFromSource(name, toolDefinition, source, log);
-      if (provided === undefined) continue;
-      log(`${name}: ${provided.origin}`);
-      return provided;
+      const providedTool = await provideToolFromSource(name, toolDefinition, source, log);
+      if (providedTool === undefined) continue;
+      log(`${name}: ${providedTool.origin}`);
+      return providedTool;
     } catch (error) {
       failures.push(error);
     }
   }
-  const reasons = failures.map((error) => (error instanceof Error ? error.message : String(error)));
+  const failureMessages = failures.map((error) => (error instanceof Error ? error.message : String(error)));
   throw new ToolUnavailableError(
-    `${name} is not available on this machine. ${toolDefinition.howToGetIt}${reasons.map((reason) => `\n  ${reason}`).join('')}`,
+    `${name} is not available on this machine. ${toolDefinition.howToGetIt}${failureMessages.map((reason) => `\n  ${reason}`).join('')}`,
     new AggregateError(failures),
   );
 }
@@ -50,21 +50,27 @@ async function provideToolFromSource(
   log: ProgressLogger,
 ): Promise<ProvidedTool | undefined> {
   if (source.kind === 'path') return findToolOnPath(toolDefinition, source.version);
-  const { key, progress, origin, bin, installInto } = await createRecipe(toolDefinition, source);
-  const folder = await buildOnce(`${name}-${key}`, async (unfinished) => {
-    log(`${name}: ${progress}`);
+  const {
+    key: versionCacheKey,
+    progress: progressMessage,
+    origin: originDescription,
+    bin: binSubfolder,
+    installInto,
+  } = await createRecipe(toolDefinition, source);
+  const installFolder = await buildIntoCacheIfMissing(`${name}-${versionCacheKey}`, async (unfinished) => {
+    log(`${name}: ${progressMessage}`);
     await installInto(unfinished);
   });
-  const provided = await requireToolInFolder(
-    path.join(folder, bin),
+  const providedTool = await requireToolInFolder(
+    path.join(installFolder, binSubfolder),
     toolDefinition,
-    `${origin}, in ${folder}`,
+    `${originDescription}, in ${installFolder}`,
   );
   // Check that the programs start. If a library is missing or libc is too old, the next source is tried.
   if (source.kind === 'debian' && source.libraries !== undefined)
-    for (const program of Object.values(provided.programs))
-      await run(program, [source.versionFlag ?? '--version']);
-  return provided;
+    for (const programPath of Object.values(providedTool.programs))
+      await run(programPath, [source.versionFlag ?? '--version']);
+  return providedTool;
 }
 
 async function findToolOnPath(
@@ -73,14 +79,16 @@ async function findToolOnPath(
 ): Promise<ProvidedTool | undefined> {
   for (const folder of (process.env['PATH'] ?? '').split(path.delimiter)) {
     if (!path.isAbsolute(folder)) continue;
-    const provided = await requireToolInFolder(folder, toolDefinition, `found on PATH, in ${folder}`).catch(
-      () => undefined,
-    );
-    if (provided === undefined) continue;
-    if (version === undefined) return provided;
-    const mainProgram = provided.programs[toolDefinition.programs[0]!]!;
+    const providedTool = await requireToolInFolder(
+      folder,
+      toolDefinition,
+      `found on PATH, in ${folder}`,
+    ).catch(() => undefined);
+    if (providedTool === undefined) continue;
+    if (version === undefined) return providedTool;
+    const mainProgram = providedTool.programs[toolDefinition.programs[0]!]!;
     const { stdout } = await run(mainProgram, version.args);
-    if (version.pattern.test(stdout)) return provided;
+    if (version.pattern.test(stdout)) return providedTool;
   }
   return undefined;
 }
@@ -90,11 +98,11 @@ async function requireToolInFolder(
   toolDefinition: ToolRow,
   origin: string,
 ): Promise<ProvidedTool> {
-  const programs: Record<string, string> = {};
+  const programPathByName: Record<string, string> = {};
   for (const name of toolDefinition.programs) {
-    const program = path.join(folder, name);
-    await access(program, constants.X_OK);
-    programs[name] = program;
+    const programPath = path.join(folder, name);
+    await access(programPath, constants.X_OK);
+    programPathByName[name] = programPath;
   }
-  return { programs, origin };
+  return { programs: programPathByName, origin };
 }

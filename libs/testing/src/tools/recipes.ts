@@ -41,19 +41,19 @@ export async function createRecipe(
 }
 
 function createDebianRecipe(
-  { programs }: ToolRow,
-  { suite, packages, libraries = [] }: Source<'debian'>,
+  { programs: programNames }: ToolRow,
+  { suite, packages, libraries: libraryPackages = [] }: Source<'debian'>,
 ): Recipe {
   return {
     key: `debian-${suite}-${process.arch}`,
     progress: `downloading ${packages.join(' and ')} of Debian ${suite}`,
     origin: `Debian ${suite}`,
-    bin: libraries.length === 0 ? 'usr/bin' : WRAPPERS,
+    bin: libraryPackages.length === 0 ? 'usr/bin' : WRAPPERS,
     async installInto(folder) {
-      await unpackDebianPackages(folder, suite, [...packages, ...libraries]);
-      if (libraries.length === 0) return;
+      await unpackDebianPackages(folder, suite, [...packages, ...libraryPackages]);
+      if (libraryPackages.length === 0) return;
       await mkdir(path.join(folder, WRAPPERS));
-      for (const program of programs)
+      for (const program of programNames)
         await writeFile(path.join(folder, WRAPPERS, program), WRAPPER, { mode: 0o755 });
     },
   };
@@ -84,19 +84,22 @@ exit 127
  * Builds from a module that only pins the versions, because etcd's `replace` directives rule out `go install
  * package@version`.
  */
-async function createGoRecipe({ folder: module, packages }: Source<'go'>): Promise<Recipe> {
+async function createGoRecipe({
+  folder: goModuleFolder,
+  packages: goPackageByProgram,
+}: Source<'go'>): Promise<Recipe> {
   return {
-    key: `go-${await hashFiles(module, 'go.mod', 'go.sum')}-${process.arch}`,
+    key: `go-${await hashFiles(goModuleFolder, 'go.mod', 'go.sum')}-${process.arch}`,
     progress: 'building with Go, which can take several minutes',
     origin: 'built with Go',
     bin: 'bin',
     async installInto(folder) {
-      for (const [name, goPackage] of Object.entries(packages)) {
-        const output = path.join(folder, 'bin', name);
+      for (const [name, goPackage] of Object.entries(goPackageByProgram)) {
+        const binaryPath = path.join(folder, 'bin', name);
         // Disabling inlining saves a quarter of the compile time, and tests do not need the speed.
         const flags = ['-trimpath', '-buildvcs=false', '-gcflags=all=-l', '-ldflags=-s -w'];
-        await run('go', ['build', ...flags, '-o', output, goPackage], {
-          cwd: module,
+        await run('go', ['build', ...flags, '-o', binaryPath, goPackage], {
+          cwd: goModuleFolder,
           env: { ...process.env, CGO_ENABLED: '0' },
         });
       }
@@ -108,13 +111,16 @@ async function createGoRecipe({ folder: module, packages }: Source<'go'>): Promi
 const MIN_PYTHON = { major: 3, minor: 11 };
 
 /** Installs hash-pinned wheels into a private virtual environment. No package runs build code. */
-async function createPipRecipe({ requirements, modules }: Source<'pip'>): Promise<Recipe> {
+async function createPipRecipe({
+  requirements: requirementsPath,
+  modules: pythonModuleByProgram,
+}: Source<'pip'>): Promise<Recipe> {
   const { stdout } = await run('python3', ['--version']);
   const [, major, minor] = /^Python (\d+)\.(\d+)\./.exec(stdout) ?? [];
   if (Number(major) !== MIN_PYTHON.major || Number(minor) < MIN_PYTHON.minor)
     throw new ToolUnavailableError(`the installed Python is too old: ${stdout.trim()}`);
   return {
-    key: `pip-${await hashFiles('', requirements)}-python-${major}.${minor}-${process.arch}`,
+    key: `pip-${await hashFiles('', requirementsPath)}-python-${major}.${minor}-${process.arch}`,
     progress: 'installing Python packages',
     origin: 'installed with pip',
     bin: 'bin',
@@ -122,12 +128,12 @@ async function createPipRecipe({ requirements, modules }: Source<'pip'>): Promis
       await run('python3', ['-m', 'venv', folder]);
       await run(path.join(folder, 'bin', 'python'), [
         ...['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', '--no-input'],
-        ...['--only-binary', ':all:', '--require-hashes', '--requirement', requirements],
+        ...['--only-binary', ':all:', '--require-hashes', '--requirement', requirementsPath],
       ]);
-      for (const [name, module] of Object.entries(modules)) {
+      for (const [name, module] of Object.entries(pythonModuleByProgram)) {
         // The scripts that pip generates refer to the temporary folder name, so they break after the rename.
-        const script = `#!/bin/sh\nexec "\${0%/*}/python" -m ${module} "$@"\n`;
-        await writeFile(path.join(folder, 'bin', name), script, { mode: 0o755 });
+        const launcherScriptText = `#!/bin/sh\nexec "\${0%/*}/python" -m ${module} "$@"\n`;
+        await writeFile(path.join(folder, 'bin', name), launcherScriptText, { mode: 0o755 });
       }
     },
   };
@@ -135,39 +141,40 @@ async function createPipRecipe({ requirements, modules }: Source<'pip'>): Promis
 
 /** Installs the hash-pinned packages of a lock file without running their scripts. */
 async function createNpmRecipe({ folder: lockFileFolder }: Source<'npm'>): Promise<Recipe> {
-  const files = ['package.json', 'package-lock.json'];
+  const manifestFileNames = ['package.json', 'package-lock.json'];
   return {
-    key: `npm-${await hashFiles(lockFileFolder, ...files)}`,
+    key: `npm-${await hashFiles(lockFileFolder, ...manifestFileNames)}`,
     progress: 'installing npm packages',
     origin: 'installed with npm',
     bin: 'node_modules/.bin',
     async installInto(folder) {
-      for (const file of files) await copyFile(path.join(lockFileFolder, file), path.join(folder, file));
+      for (const file of manifestFileNames)
+        await copyFile(path.join(lockFileFolder, file), path.join(folder, file));
       const npmFlags = ['--ignore-scripts', '--no-audit', '--no-fund', '--omit=dev'];
       await run('npm', ['ci', ...npmFlags], { cwd: folder });
     },
   };
 }
 
-function createMavenRecipe({ artifact, sha256 }: Source<'maven'>): Recipe {
-  const [, name, version] = artifact.split(':');
+function createMavenRecipe({ artifact: mavenCoordinates, sha256 }: Source<'maven'>): Recipe {
+  const [, name, version] = mavenCoordinates.split(':');
   return {
     key: `maven-${sha256.slice(0, 12)}`,
-    progress: `downloading ${artifact} from Maven Central`,
+    progress: `downloading ${mavenCoordinates} from Maven Central`,
     origin: 'Maven Central',
     bin: 'bin',
     async installInto(folder) {
-      const options = [`-Dartifact=${artifact}:tar.gz`, `-DoutputDirectory=${folder}`];
+      const options = [`-Dartifact=${mavenCoordinates}:tar.gz`, `-DoutputDirectory=${folder}`];
       await run('mvn', ['--quiet', '--batch-mode', 'dependency:copy', ...options], { cwd: folder });
-      const archive = path.join(folder, `${name!}-${version!}.tar.gz`);
+      const archivePath = path.join(folder, `${name!}-${version!}.tar.gz`);
       if (
         createHash('sha256')
-          .update(await readFile(archive))
+          .update(await readFile(archivePath))
           .digest('hex') !== sha256
       )
-        throw new Error(`${artifact} does not have the pinned checksum`);
-      await run('tar', ['-xzf', archive, '--strip-components=1', '-C', folder]);
-      await rm(archive);
+        throw new Error(`${mavenCoordinates} does not have the pinned checksum`);
+      await run('tar', ['-xzf', archivePath, '--strip-components=1', '-C', folder]);
+      await rm(archivePath);
     },
   };
 }
@@ -179,7 +186,7 @@ async function hashFiles(folder: string, ...files: readonly string[]): Promise<s
 }
 
 /** Copies the programs out of a temporary conda environment. This suits programs that need no libraries, such as those written in Go. */
-function createCondaRecipe({ programs }: ToolRow, { package: name }: Source<'conda'>): Recipe {
+function createCondaRecipe({ programs: programNames }: ToolRow, { package: name }: Source<'conda'>): Recipe {
   return {
     key: `conda-${name.replace('=', '-')}-${process.arch}`,
     progress: `downloading ${name} from conda-forge`,
@@ -198,7 +205,7 @@ function createCondaRecipe({ programs }: ToolRow, { package: name }: Source<'con
         name,
       ]);
       await mkdir(path.join(folder, 'bin'));
-      for (const program of programs)
+      for (const program of programNames)
         await copyFile(path.join(condaEnvFolder, 'bin', program), path.join(folder, 'bin', program));
       await rm(condaEnvFolder, { recursive: true });
     },

@@ -11,8 +11,8 @@ export type EtcdVersion = (typeof ETCD_VERSIONS)[number];
  * test:compat` uses every version from `oldest` on.
  */
 export function testedEtcdVersions(oldest: EtcdVersion = '3.4'): readonly EtcdVersion[] {
-  const { isCompat } = globalThis as { isCompat?: boolean };
-  return isCompat === true ? ETCD_VERSIONS.slice(ETCD_VERSIONS.indexOf(oldest)) : ['3.5'];
+  const { isCompat: isCompatibilityRun } = globalThis as { isCompat?: boolean };
+  return isCompatibilityRun === true ? ETCD_VERSIONS.slice(ETCD_VERSIONS.indexOf(oldest)) : ['3.5'];
 }
 
 /** Programs of one etcd release, as absolute paths. */
@@ -35,50 +35,57 @@ const asked = new Map<EtcdVersion, Promise<EtcdTools>>();
  * Rejects with `ToolUnavailableError` if they are unavailable.
  */
 export function requireEtcd(minor: EtcdVersion = '3.5', log?: ProgressLogger): Promise<EtcdTools> {
-  const tools = asked.get(minor) ?? provideEtcdTools(minor, log);
-  asked.set(minor, tools);
-  return tools;
+  const etcdToolsPromise = asked.get(minor) ?? provideEtcdTools(minor, log);
+  asked.set(minor, etcdToolsPromise);
+  return etcdToolsPromise;
 }
 
 /**
  * Creates a function that returns the path of a tool's first program. It rejects like {@link requireEtcd}.
  */
-function programResolver(tool: ToolName): (log?: ProgressLogger) => Promise<string> {
+function createProgramPathResolver(tool: ToolName): (log?: ProgressLogger) => Promise<string> {
   return async (log) => Object.values((await provideTool(tool, log)).programs)[0]!;
 }
 
-export const requireAzurite = programResolver('azurite');
-export const requireCeph = programResolver('ceph');
-export const requireChromium = programResolver('chromium');
-export const requireKubeApiserver = programResolver('kube-apiserver');
-export const requireKubeControllerManager = programResolver('kube-controller-manager');
-export const requireMinio = programResolver('minio');
-export const requireMoto = programResolver('moto');
-export const requireRclone = programResolver('rclone');
-export const requireRedis = programResolver('redis');
-export const requireRestic = programResolver('restic');
-export const requireSchemathesis = programResolver('schemathesis');
-export const requireSeaweedfs = programResolver('seaweedfs');
-export const requireSshd = programResolver('sshd');
+export const requireAzurite = createProgramPathResolver('azurite');
+export const requireCeph = createProgramPathResolver('ceph');
+export const requireChromium = createProgramPathResolver('chromium');
+export const requireKubeApiserver = createProgramPathResolver('kube-apiserver');
+export const requireKubeControllerManager = createProgramPathResolver('kube-controller-manager');
+export const requireMinio = createProgramPathResolver('minio');
+export const requireMoto = createProgramPathResolver('moto');
+export const requireRclone = createProgramPathResolver('rclone');
+export const requireRedis = createProgramPathResolver('redis');
+export const requireRestic = createProgramPathResolver('restic');
+export const requireSchemathesis = createProgramPathResolver('schemathesis');
+export const requireSeaweedfs = createProgramPathResolver('seaweedfs');
+export const requireSshd = createProgramPathResolver('sshd');
 /** A Python with the packages that `docs/store-format.py` needs. */
-export const requireStoreFormatPython = programResolver('store-format');
-export const requireTinyproxy = programResolver('tinyproxy');
-export const requireVersitygw = programResolver('versitygw');
+export const requireStoreFormatPython = createProgramPathResolver('store-format');
+export const requireTinyproxy = createProgramPathResolver('tinyproxy');
+export const requireVersitygw = createProgramPathResolver('versitygw');
 
 /**
  * Returns the paths of age and age-keygen, for testing that key files are compatible with them. Rejects like
  * {@link requireEtcd}.
  */
 export async function requireAge(log?: ProgressLogger): Promise<{ age: string; keygen: string }> {
-  const { programs } = await provideTool('age', log);
-  return { age: programs['age']!, keygen: programs['age-keygen']! };
+  const { programs: programPathByName } = await provideTool('age', log);
+  return { age: programPathByName['age']!, keygen: programPathByName['age-keygen']! };
 }
 
 async function provideEtcdTools(minor: EtcdVersion, log: ProgressLogger | undefined): Promise<EtcdTools> {
-  const { programs, origin } = await provideTool(`etcd-${minor}`, log);
-  const etcd = programs['etcd']!;
-  const { stdout } = await run(etcd, ['--version']);
+  const { programs: programPathByName, origin } = await provideTool(`etcd-${minor}`, log);
+  const etcdPath = programPathByName['etcd']!;
+  const { stdout } = await run(etcdPath, ['--version']);
   const version = /etcd Version: (\S+)/.exec(stdout)?.[1];
-  if (version === undefined) throw new Error(`${etcd} did not print its version: ${stdout}`);
-  return { minor, version, etcd, etcdctl: programs['etcdctl']!, etcdutl: programs['etcdutl'], origin };
+  if (version === undefined) throw new Error(`${etcdPath} did not print its version: ${stdout}`);
+  return {
+    minor,
+    version,
+    etcd: etcdPath,
+    etcdctl: programPathByName['etcdctl']!,
+    etcdutl: programPathByName['etcdutl'],
+    origin,
+  };
 }

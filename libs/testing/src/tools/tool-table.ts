@@ -321,8 +321,8 @@ export const TOOLS = {
 export type ToolName = keyof typeof TOOLS;
 
 function etcdOnPath(minor: string): ToolSource {
-  const pattern = new RegExp(`etcd Version: ${minor.replace('.', '\\.')}\\.`);
-  return { kind: 'path', version: { args: ['--version'], pattern } };
+  const versionOutputPattern = new RegExp(`etcd Version: ${minor.replace('.', '\\.')}\\.`);
+  return { kind: 'path', version: { args: ['--version'], pattern: versionOutputPattern } };
 }
 
 function etcdFromDebian(suite: string): ToolSource {

@@ -81,8 +81,8 @@ function ChangedObjectList({
   onSelect,
   ...rest
 }: SelectionProps & { readonly changes: readonly Change[] }) {
-  const [shownCount, setShown] = useState(PAGE_SIZE);
-  const toggleSelection = (keys: readonly string[], isOn: boolean): void => {
+  const [shownCount, setShownCount] = useState(PAGE_SIZE);
+  const setKeysSelected = (keys: readonly string[], isOn: boolean): void => {
     const nextSelection = new Set(selected);
     for (const key of keys) {
       if (isOn) nextSelection.add(key);
@@ -100,7 +100,7 @@ function ChangedObjectList({
           label={`Select all ${formatCount(restorableKeys.length)} restorable objects`}
           checked={selectedCount === restorableKeys.length}
           indeterminate={selectedCount > 0 && selectedCount < restorableKeys.length}
-          onChange={(event) => toggleSelection(restorableKeys, event.currentTarget.checked)}
+          onChange={(event) => setKeysSelected(restorableKeys, event.currentTarget.checked)}
         />
       )}
       {changes.slice(0, shownCount).map((change) => (
@@ -108,13 +108,13 @@ function ChangedObjectList({
           key={change.key.text}
           change={change}
           isSelected={selected.has(change.key.text)}
-          onToggle={(isOn) => toggleSelection([change.key.text], isOn)}
+          onToggle={(isOn) => setKeysSelected([change.key.text], isOn)}
           {...rest}
         />
       ))}
       {changes.length > shownCount && (
         <Group>
-          <Button size="xs" variant="default" onClick={() => setShown(shownCount + 10 * PAGE_SIZE)}>
+          <Button size="xs" variant="default" onClick={() => setShownCount(shownCount + 10 * PAGE_SIZE)}>
             Show {formatCount(changes.length - shownCount)} more
           </Button>
         </Group>
@@ -171,19 +171,23 @@ function ObjectChange({ change, isSelected, onToggle, comparison }: ObjectChange
 function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | 'comparison'>) {
   const [isRestoreDialogOpen, setRestoreDialogOpen] = useState(false);
   const { from, to } = comparison;
-  const { text, base64 } = change.key;
-  const diff = useQuery({
-    queryKey: ['diff', comparison, text],
+  const { text: keyText, base64: isKeyBase64 } = change.key;
+  const diffQuery = useQuery({
+    queryKey: ['diff', comparison, keyText],
     queryFn: async ({ signal }) => {
-      const lines = await fetchDiffLines(comparison, { prefix: text, base64, as: 'yaml' }, signal);
-      return lines.find((line) => (base64 ? line.keyBase64 : line.key) === text) ?? null;
+      const lines = await fetchDiffLines(
+        comparison,
+        { prefix: keyText, base64: isKeyBase64, as: 'yaml' },
+        signal,
+      );
+      return lines.find((line) => (isKeyBase64 ? line.keyBase64 : line.key) === keyText) ?? null;
     },
     staleTime: Infinity,
   });
   return (
     <Stack gap="xs" my="xs">
       {change.lookAfter !== undefined && <Text size="sm">{change.lookAfter}</Text>}
-      <QueryResult query={diff}>
+      <QueryResult query={diffQuery}>
         {(values) => (
           <TextDiff before={formatOptionalValue(values?.before)} after={formatOptionalValue(values?.after)} />
         )}
@@ -198,8 +202,8 @@ function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | '
           component={Link}
           size="sm"
           href={buildSnapshotPath(change.change === 'removed' ? from : to, 'keys', {
-            key: text,
-            base64: base64 ? 'true' : undefined,
+            key: keyText,
+            base64: isKeyBase64 ? 'true' : undefined,
             history: 'true',
           })}
         >
@@ -208,7 +212,7 @@ function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | '
       </Group>
       {isRestoreDialogOpen && (
         <RestoreDialog
-          sources={[{ point: from, keys: [text] }]}
+          sources={[{ point: from, keys: [keyText] }]}
           onClose={() => setRestoreDialogOpen(false)}
         />
       )}

@@ -35,60 +35,65 @@ interface ChangesViewProps {
 
 /** Compares two restore points. By default, the earlier one is the last snapshot before the later one. */
 export default function ChangesView({ cluster, store, choice: requestedToPoint }: ChangesViewProps) {
-  const { get, set } = useUrlFilters();
+  const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
   const toPointQuery = useQuery(restorePointQuery(cluster, store, requestedToPoint));
-  const usesDefaultFromPoint = get('before') + get('beforeTime') + get('beforeRevision') === '';
-  const previousPointQuery = useQuery({
+  const usesDefaultFromPoint =
+    getUrlParameter('before') + getUrlParameter('beforeTime') + getUrlParameter('beforeRevision') === '';
+  const defaultFromPointQuery = useQuery({
     queryKey: ['snapshots', 'before', cluster, store, toPointQuery.data],
     queryFn: () => findDefaultComparisonStart(toPointQuery.data!),
     enabled: usesDefaultFromPoint && toPointQuery.data !== undefined,
   });
   const explicitFromPoint = usesDefaultFromPoint
     ? undefined
-    : parsePointChoice(get('before') || 'latest', get('beforeTime'), get('beforeRevision'));
-  const requestedFromPoint = explicitFromPoint ?? previousPointQuery.data;
+    : parsePointChoice(
+        getUrlParameter('before') || 'latest',
+        getUrlParameter('beforeTime'),
+        getUrlParameter('beforeRevision'),
+      );
+  const requestedFromPoint = explicitFromPoint ?? defaultFromPointQuery.data;
   const fromPointQuery = useQuery({
     ...restorePointQuery(cluster, store, requestedFromPoint ?? requestedToPoint),
     enabled: requestedFromPoint !== undefined,
   });
-  const clusterLocation = { cluster, store };
+  const clusterAndStore = { cluster, store };
   const isFromLaterThanTo =
     requestedFromPoint !== undefined &&
     fromPointQuery.data !== undefined &&
     toPointQuery.data !== undefined &&
     isLaterRestorePoint(fromPointQuery.data, toPointQuery.data);
-  const includesNoise = get('noise') === 'true';
+  const includesNoise = getUrlParameter('noise') === 'true';
   // A start after the end would show deletions as creations. Move the end to the newest stored write instead.
   if (isFromLaterThanTo && requestedToPoint.time !== 'now')
-    return <Redirect replace to={buildComparePagePath(clusterLocation, explicitFromPoint, NEWEST_WRITE)} />;
+    return <Redirect replace to={buildComparePagePath(clusterAndStore, explicitFromPoint, NEWEST_WRITE)} />;
   return (
     <Stack gap="md">
       <Group gap="lg" align="start">
         {requestedFromPoint !== undefined && (
           <PointPicker
             label="From"
-            {...clusterLocation}
+            {...clusterAndStore}
             value={requestedFromPoint}
-            onChange={(next) => navigate(buildComparePagePath(clusterLocation, next, requestedToPoint))}
+            onChange={(next) => navigate(buildComparePagePath(clusterAndStore, next, requestedToPoint))}
           />
         )}
         <PointPicker
           label="To"
-          {...clusterLocation}
+          {...clusterAndStore}
           value={requestedToPoint}
-          onChange={(next) => navigate(buildComparePagePath(clusterLocation, explicitFromPoint, next))}
+          onChange={(next) => navigate(buildComparePagePath(clusterAndStore, explicitFromPoint, next))}
         />
         <Switch
           label="Include events, leases and heartbeats"
           checked={includesNoise}
-          onChange={(event) => set({ noise: event.currentTarget.checked ? 'true' : null })}
+          onChange={(event) => setUrlParameters({ noise: event.currentTarget.checked ? 'true' : null })}
           mt={{ sm: 32 }}
         />
       </Group>
       <QueryResult query={toPointQuery}>
         {(laterPoint) =>
           requestedFromPoint === undefined ? (
-            <QueryResult query={previousPointQuery}>{() => null}</QueryResult>
+            <QueryResult query={defaultFromPointQuery}>{() => null}</QueryResult>
           ) : (
             <QueryResult query={fromPointQuery}>
               {(earlierPoint) => (
@@ -144,18 +149,18 @@ async function findDefaultComparisonStart({
 function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
   const { from, to } = comparison;
   const { canBrowse } = useStorePermissions(to);
-  const changes = useQuery({
+  const changesQuery = useQuery({
     queryKey: ['diff', comparison],
     queryFn: ({ signal }) => readChanges(comparison, signal),
     staleTime: Infinity,
     enabled: canBrowse,
   });
   const [search, setSearch] = useState('');
-  const [selectedKeys, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [selectedKeys, setSelectedKeys] = useState<ReadonlySet<string>>(new Set());
   const searchTerm = useDeferredValue(search.trim().toLowerCase());
   const groups = useMemo(
-    () => groupChanges((changes.data ?? []).filter((change) => matchesSearchTerm(change, searchTerm))),
-    [changes.data, searchTerm],
+    () => groupChanges((changesQuery.data ?? []).filter((change) => matchesSearchTerm(change, searchTerm))),
+    [changesQuery.data, searchTerm],
   );
   if (!canBrowse)
     return (
@@ -165,11 +170,13 @@ function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
         query={{ before: from.id, beforeRevision: from.atRevision }}
       />
     );
-  const deletedKeys = groups.flatMap(({ changes: inGroup }) =>
-    inGroup.flatMap(({ change, key }) => (change === 'removed' && canBeInManifest(key) ? [key.text] : [])),
+  const deletedKeys = groups.flatMap(({ changes: changesInGroup }) =>
+    changesInGroup.flatMap(({ change, key }) =>
+      change === 'removed' && canBeInManifest(key) ? [key.text] : [],
+    ),
   );
   return (
-    <QueryResult query={changes}>
+    <QueryResult query={changesQuery}>
       {(allChanges) =>
         allChanges.length === 0 ? (
           <Empty title="No changes">Choose an earlier start, or include events, leases and heartbeats.</Empty>
@@ -191,7 +198,7 @@ function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
                 <Button
                   size="compact-sm"
                   variant="default"
-                  onClick={() => setSelected(new Set([...selectedKeys, ...deletedKeys]))}
+                  onClick={() => setSelectedKeys(new Set([...selectedKeys, ...deletedKeys]))}
                 >
                   Select all deleted
                 </Button>
@@ -202,12 +209,12 @@ function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
               groups={groups}
               comparison={comparison}
               selected={selectedKeys}
-              onSelect={setSelected}
+              onSelect={setSelectedKeys}
             />
             <SelectionBar
               buttonLabel="Restore earlier state…"
               sources={[{ point: from, keys: [...selectedKeys] }]}
-              onClear={() => setSelected(new Set())}
+              onClear={() => setSelectedKeys(new Set())}
             />
           </Stack>
         )

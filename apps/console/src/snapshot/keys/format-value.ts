@@ -19,13 +19,13 @@ const LINE_BYTES = 16;
 
 /** Uses the layout of `hexdump -C`. */
 function formatHexDump(base64: string): string {
-  const bytes = atob(base64);
+  const binaryString = atob(base64);
   const lines: string[] = [];
-  for (let lineOffset = 0; lineOffset < bytes.length; lineOffset += LINE_BYTES) {
-    const line = bytes.slice(lineOffset, lineOffset + LINE_BYTES);
-    const hex = Array.from(line, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
-    const offset = lineOffset.toString(16).padStart(8, '0');
-    lines.push(`${offset}  ${hex.padEnd(3 * LINE_BYTES)} ${line.replaceAll(/[^ -~]/g, '.')}`);
+  for (let lineOffset = 0; lineOffset < binaryString.length; lineOffset += LINE_BYTES) {
+    const lineBytes = binaryString.slice(lineOffset, lineOffset + LINE_BYTES);
+    const hex = Array.from(lineBytes, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
+    const hexOffsetText = lineOffset.toString(16).padStart(8, '0');
+    lines.push(`${hexOffsetText}  ${hex.padEnd(3 * LINE_BYTES)} ${lineBytes.replaceAll(/[^ -~]/g, '.')}`);
   }
   return lines.join('\n');
 }

@@ -9,13 +9,16 @@ import { type RestorePoint } from '../restore-point.ts';
 export type KeyVersion = components['schemas']['KeyMoment'];
 
 /** All versions of a key in the cluster's snapshots and change log, newest first. */
-export const keyHistoryQuery = ({ id, cluster, store }: RestorePoint, { text: key, base64 }: Key) =>
+export const keyHistoryQuery = (
+  { id, cluster, store }: RestorePoint,
+  { text: key, base64: isKeyBase64 }: Key,
+) =>
   queryOptions({
     queryKey: ['snapshot', id, 'history', store, key],
     queryFn: () =>
       bodyOf(
         api.GET('/v1/snapshots/{snapshot}/history', {
-          params: { path: { snapshot: id }, query: { cluster, store, key, base64 } },
+          params: { path: { snapshot: id }, query: { cluster, store, key, base64: isKeyBase64 } },
         }),
       ),
     staleTime: 60_000,
@@ -23,7 +26,7 @@ export const keyHistoryQuery = ({ id, cluster, store }: RestorePoint, { text: ke
 
 export const keyValueQuery = (
   { id, cluster, store, atRevision: revision }: RestorePoint,
-  { text: key, base64 }: Key,
+  { text: key, base64: isKeyBase64 }: Key,
   showSecrets: boolean,
 ) =>
   queryOptions({
@@ -33,7 +36,7 @@ export const keyValueQuery = (
         api.GET('/v1/snapshots/{snapshot}/value', {
           params: {
             path: { snapshot: id },
-            query: { cluster, store, key, base64, revision, as: 'yaml', showSecrets },
+            query: { cluster, store, key, base64: isKeyBase64, revision, as: 'yaml', showSecrets },
           },
         }),
       ),

@@ -21,10 +21,22 @@ interface KeyTreeProps {
   readonly onOpen: (key: Key) => void;
 }
 
-export function KeyTree({ point, range, openKey, selected, onSelect, onOpen }: KeyTreeProps) {
-  const { root: rootFolderQuery, data: treeNodes, open: loadFolder, loadMore } = useKeyTree(point, range);
-  const [failure, setFailure] = useState<unknown>();
-  const tree = useTree({
+export function KeyTree({
+  point,
+  range: prefixAndSearch,
+  openKey,
+  selected,
+  onSelect,
+  onOpen,
+}: KeyTreeProps) {
+  const {
+    root: rootFolderQuery,
+    data: treeNodes,
+    open: loadFolder,
+    loadMore,
+  } = useKeyTree(point, prefixAndSearch);
+  const [loadMoreError, setLoadMoreError] = useState<unknown>();
+  const treeController = useTree({
     checkedState: selected as string[],
     // Binary keys and "Show more" rows have values that start with NUL. They cannot be selected.
     onCheckedStateChange: (next) => onSelect(next.filter((value) => !value.startsWith('\0'))),
@@ -34,12 +46,15 @@ export function KeyTree({ point, range, openKey, selected, onSelect, onOpen }: K
   const activateNode = (node: TreeNodeData): void => {
     const { lineKind, key } = node.nodeProps as TreeLine;
     if (lineKind === 'key') onOpen(key);
-    else if (lineKind === 'folder') tree.toggleExpanded(node.value);
-    else loadMore(key.text).then(() => setFailure(undefined), setFailure);
+    else if (lineKind === 'folder') treeController.toggleExpanded(node.value);
+    else loadMore(key.text).then(() => setLoadMoreError(undefined), setLoadMoreError);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
-    const { value } = (event.target as HTMLElement).dataset;
-    const node = event.key === 'Enter' && value !== undefined ? findTreeNode(treeNodes, value) : undefined;
+    const { value: focusedNodeValue } = (event.target as HTMLElement).dataset;
+    const node =
+      event.key === 'Enter' && focusedNodeValue !== undefined
+        ? findTreeNode(treeNodes, focusedNodeValue)
+        : undefined;
     if (node !== undefined) activateNode(node);
   };
   return (
@@ -52,7 +67,9 @@ export function KeyTree({ point, range, openKey, selected, onSelect, onOpen }: K
               component={Link}
               inherit
               underline="always"
-              href={buildClusterPath(point.cluster, 'deleted', { search: range.search || undefined })}
+              href={buildClusterPath(point.cluster, 'deleted', {
+                search: prefixAndSearch.search || undefined,
+              })}
             >
               Recently deleted
             </Anchor>
@@ -62,7 +79,7 @@ export function KeyTree({ point, range, openKey, selected, onSelect, onOpen }: K
             <Tree
               aria-label="Keys"
               data={treeNodes}
-              tree={tree}
+              tree={treeController}
               levelOffset="md"
               expandOnClick={false}
               expandOnSpace={false}
@@ -87,7 +104,9 @@ export function KeyTree({ point, range, openKey, selected, onSelect, onOpen }: K
                     isInSelectedFolder={selected.some(
                       (each) => each.endsWith('/') && node.value.startsWith(each),
                     )}
-                    onToggle={(isOn) => (isOn ? tree.checkNode(node.value) : tree.uncheckNode(node.value))}
+                    onToggle={(isOn) =>
+                      isOn ? treeController.checkNode(node.value) : treeController.uncheckNode(node.value)
+                    }
                   />
                   {loadError !== null && (
                     <Text size="xs" c="var(--kloset-error)">
@@ -97,7 +116,7 @@ export function KeyTree({ point, range, openKey, selected, onSelect, onOpen }: K
                 </div>
               )}
             />
-            {failure !== undefined && <ErrorAlert error={failure} />}
+            {loadMoreError !== undefined && <ErrorAlert error={loadMoreError} />}
           </>
         )
       }

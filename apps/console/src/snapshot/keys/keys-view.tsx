@@ -13,18 +13,25 @@ import { ObjectView } from './object-view.tsx';
 /** The key tree at a restore point, with the open object beside it. */
 export default function KeysView({ point }: { readonly point: RestorePoint }) {
   const { canBrowse } = useStorePermissions(point);
-  const { get, set } = useUrlFilters();
-  const [prefix, key, isKeyBase64] = [get('prefix'), get('key'), get('base64') === 'true'];
-  const [search, setSearch] = useState(get('search'));
+  const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
+  const [prefix, key, isKeyBase64] = [
+    getUrlParameter('prefix'),
+    getUrlParameter('key'),
+    getUrlParameter('base64') === 'true',
+  ];
+  const [search, setSearch] = useState(getUrlParameter('search'));
   const [debouncedSearch] = useDebouncedValue(search.trim(), 300);
-  const [selectedKeys, setSelected] = useState<readonly string[]>([]);
+  const [selectedKeys, setSelectedKeys] = useState<readonly string[]>([]);
   if (!canBrowse) {
-    const query = { ...(key !== '' && { key, base64: isKeyBase64 }), ...(prefix !== '' && { prefix }) };
+    const commandParameters = {
+      ...(key !== '' && { key, base64: isKeyBase64 }),
+      ...(prefix !== '' && { prefix }),
+    };
     return (
       <CliCommands
         point={point}
         commandNames={['levels', 'value', 'manifest', 'history', 'export']}
-        query={query}
+        query={commandParameters}
       />
     );
   }
@@ -54,9 +61,12 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
           range={{ prefix, search: debouncedSearch }}
           openKey={key}
           selected={selectedKeys}
-          onSelect={setSelected}
+          onSelect={setSelectedKeys}
           onOpen={(selectedKey) =>
-            set({ key: selectedKey.text, base64: selectedKey.base64 ? 'true' : null }, { replace: false })
+            setUrlParameters(
+              { key: selectedKey.text, base64: selectedKey.base64 ? 'true' : null },
+              { replace: false },
+            )
           }
         />
       </div>
@@ -69,11 +79,11 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
           key={key}
           point={point}
           objectKey={{ text: key, base64: isKeyBase64 }}
-          withHistory={get('history') === 'true'}
-          onClose={() => set({ key: null, base64: null }, { replace: false })}
+          withHistory={getUrlParameter('history') === 'true'}
+          onClose={() => setUrlParameters({ key: null, base64: null }, { replace: false })}
         />
       )}
-      <SelectionBar sources={[{ point, keys: selectedKeys }]} onClear={() => setSelected([])} />
+      <SelectionBar sources={[{ point, keys: selectedKeys }]} onClear={() => setSelectedKeys([])} />
     </div>
   );
 }

@@ -49,20 +49,20 @@ function KeyValueAndHistory({
   withHistory = false,
 }: Omit<ObjectViewProps, 'onClose'>) {
   const [showsHistory, setShowsHistory] = useState(withHistory);
-  const [selectedVersion, setSelected] = useState<KeyVersion>();
+  const [selectedVersion, setSelectedVersion] = useState<KeyVersion>();
   const [showsDiff, setShowsDiff] = useState(false);
-  const [areSecretsRevealed, setRevealed] = useState(false);
+  const [areSecretsRevealed, setSecretsRevealed] = useState(false);
   const [pointToRestore, setPointToRestore] = useState<RestorePoint>();
-  const history = useQuery({ ...keyHistoryQuery(point, key), enabled: showsHistory });
-  const versions = history.data?.items ?? [];
+  const historyQuery = useQuery({ ...keyHistoryQuery(point, key), enabled: showsHistory });
+  const versions = historyQuery.data?.items ?? [];
   const shownPoint = toVersionRestorePoint(point, selectedVersion);
   const valueQuery = useQuery(keyValueQuery(shownPoint, key, areSecretsRevealed));
-  const currentVersion =
+  const shownVersion =
     selectedVersion ??
     versions.find(({ revision, deleted }) => deleted !== true && revision === valueQuery.data?.revision);
   const previousVersion =
-    currentVersion &&
-    versions.slice(versions.indexOf(currentVersion) + 1).find(({ deleted }) => deleted !== true);
+    shownVersion &&
+    versions.slice(versions.indexOf(shownVersion) + 1).find(({ deleted }) => deleted !== true);
   const previousPoint = toVersionRestorePoint(point, previousVersion);
   const isDiffVisible = showsDiff && previousVersion !== undefined;
   const previousValueQuery = useQuery({
@@ -84,7 +84,7 @@ function KeyValueAndHistory({
             Version history
           </Button>
         )}
-        {history.isLoading && (
+        {historyQuery.isLoading && (
           <Text size="sm" c="dimmed" role="status">
             Searching the snapshots and the change log…
           </Text>
@@ -93,8 +93,8 @@ function KeyValueAndHistory({
           <NativeSelect
             aria-label="Version"
             maw="100%"
-            value={String(versions.indexOf(currentVersion!))}
-            onChange={(event) => setSelected(versions[Number(event.currentTarget.value)])}
+            value={String(versions.indexOf(shownVersion!))}
+            onChange={(event) => setSelectedVersion(versions[Number(event.currentTarget.value)])}
             data={versions.map((version, index) => ({
               value: String(index),
               label: formatVersion(version),
@@ -110,11 +110,15 @@ function KeyValueAndHistory({
           />
         )}
       </Group>
-      {history.error !== null && <ErrorAlert error={history.error} onRetry={history.refetch} />}
+      {historyQuery.error !== null && (
+        <ErrorAlert error={historyQuery.error} onRetry={historyQuery.refetch} />
+      )}
       <QueryResult query={valueQuery}>
         {(keyValue) => (
           <>
-            {keyValue.masked && <MaskedSecretNotice point={point} onReveal={() => setRevealed(true)} />}
+            {keyValue.masked && (
+              <MaskedSecretNotice point={point} onReveal={() => setSecretsRevealed(true)} />
+            )}
             {keyValue.remark !== undefined && <Text size="sm">{keyValue.remark}</Text>}
             {keyValue.unknownFields !== undefined && (
               <Text size="sm">

@@ -32,9 +32,9 @@ export function buildTreeNodes(
     const key = isKey
       ? toKey(keyOrFolder.key, keyOrFolder.keyBase64)
       : toKey(keyOrFolder.prefix, keyOrFolder.prefixBase64);
-    const { text, base64 } = key;
-    const isBelowPrefix = !base64 && text.length > prefix.length && text.startsWith(prefix);
-    const line: TreeLine = {
+    const { text: keyText, base64: isKeyBase64 } = key;
+    const isBelowPrefix = !isKeyBase64 && keyText.length > prefix.length && keyText.startsWith(prefix);
+    const treeLine: TreeLine = {
       key,
       lineKind: isKey ? 'key' : 'folder',
       keyCount: isKey ? 1 : keyOrFolder.keys,
@@ -42,13 +42,13 @@ export function buildTreeNodes(
       relativeSize: keyOrFolder.size / largestSize,
     };
     return {
-      value: base64 ? `\0${text}` : text,
-      label: formatKey(isBelowPrefix ? { text: text.slice(prefix.length), base64 } : key),
-      nodeProps: line,
-      ...(!isKey && { hasChildren: !base64 }),
+      value: isKeyBase64 ? `\0${keyText}` : keyText,
+      label: formatKey(isBelowPrefix ? { text: keyText.slice(prefix.length), base64: isKeyBase64 } : key),
+      nodeProps: treeLine,
+      ...(!isKey && { hasChildren: !isKeyBase64 }),
       ...(!isKey &&
         isBelowPrefix &&
-        text in loadedFolders && { children: buildTreeNodes(loadedFolders, text) }),
+        keyText in loadedFolders && { children: buildTreeNodes(loadedFolders, keyText) }),
     };
   });
   if (nextCursor === undefined) return nodes;

@@ -39,25 +39,28 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
     // Never refetch, because the contents of a restore point never change.
     staleTime: Infinity,
   });
-  const [loadedFolders, setLoadedFolders] = useState<Readonly<Record<string, Loaded>>>({});
-  const rootData = rootFolderQuery.data;
+  const [listingByFolderPrefix, setListingByFolderPrefix] = useState<Readonly<Record<string, Loaded>>>({});
+  const rootFirstPage = rootFolderQuery.data;
   const treeNodes = useMemo(
-    () => (rootData === undefined ? [] : buildTreeNodes({ [prefix]: rootData, ...loadedFolders }, prefix)),
-    [rootData, loadedFolders, prefix],
+    () =>
+      rootFirstPage === undefined
+        ? []
+        : buildTreeNodes({ [prefix]: rootFirstPage, ...listingByFolderPrefix }, prefix),
+    [rootFirstPage, listingByFolderPrefix, prefix],
   );
   return {
     root: rootFolderQuery,
     data: treeNodes,
     open: async (folderPrefix: string): Promise<void> => {
       const loadedPage = await loadFolderPage(folderPrefix);
-      setLoadedFolders((before) => ({ ...before, [folderPrefix]: loadedPage }));
+      setListingByFolderPrefix((before) => ({ ...before, [folderPrefix]: loadedPage }));
     },
     loadMore: async (folderPrefix: string): Promise<void> => {
-      const loadedListing = loadedFolders[folderPrefix] ?? rootData!;
-      const { items, next } = await loadFolderPage(folderPrefix, loadedListing.next);
-      setLoadedFolders((before) => ({
+      const listingSoFar = listingByFolderPrefix[folderPrefix] ?? rootFirstPage!;
+      const { items, next: nextCursor } = await loadFolderPage(folderPrefix, listingSoFar.next);
+      setListingByFolderPrefix((before) => ({
         ...before,
-        [folderPrefix]: { items: [...loadedListing.items, ...items], next },
+        [folderPrefix]: { items: [...listingSoFar.items, ...items], next: nextCursor },
       }));
     },
   };

@@ -16,8 +16,8 @@ export function createEndpointMatcher(
     .map(({ metadata }) => metadata.name);
   const podPattern = `${statefulSet.metadata.name.replaceAll('.', '\\.')}-\\d+\\.`;
   const hostPattern = `(${podPattern})?(${serviceNames.join('|')})(\\.${statefulSet.metadata.namespace!}(\\.svc[\\w.-]*)?)?`;
-  const pattern = new RegExp(`^(https?://)?${hostPattern}:\\d+/?$`);
-  return (endpoint) => serviceNames.length > 0 && pattern.test(endpoint);
+  const ownEndpointPattern = new RegExp(`^(https?://)?${hostPattern}:\\d+/?$`);
+  return (endpoint) => serviceNames.length > 0 && ownEndpointPattern.test(endpoint);
 }
 
 /** Finds the Deployments and StatefulSets of the namespace whose command line or variables name this etcd. */
@@ -64,7 +64,7 @@ export async function readListedClientWorkloads(
 }
 
 /** Removes duplicates, such as a client that is both listed and part of a product. */
-export function mergeClients(...lists: readonly (readonly Scalable[])[]): Scalable[] {
+export function mergeClientWorkloads(...lists: readonly (readonly Scalable[])[]): Scalable[] {
   return [
     ...new Map(lists.flat().map((each) => [`${each.kind}/${each.namespace}/${each.name}`, each])).values(),
   ];

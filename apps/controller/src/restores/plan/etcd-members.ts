@@ -44,39 +44,39 @@ function readMemberFromTemplate(statefulSet: StatefulSet, podName: string, overr
   const containers = statefulSet.spec.template.spec.containers.map((each) =>
     resolvePodFieldEnvVars(each, statefulSet, podName),
   );
-  const etcdContainer = findEtcdContainer({ spec: { containers } });
-  if (etcdContainer === undefined)
+  const parsedEtcdContainer = findEtcdContainer({ spec: { containers } });
+  if (parsedEtcdContainer === undefined)
     throw unsupportedFailure(`No container of the StatefulSet ${statefulSet.metadata.name} runs etcd.`);
-  const container = containers.find(({ name }) => name === etcdContainer.name)!;
-  const { settings } = etcdContainer;
-  if (settings.has('wal-dir'))
+  const etcdContainerSpec = containers.find(({ name }) => name === parsedEtcdContainer.name)!;
+  const { settings: etcdFlagValues } = parsedEtcdContainer;
+  if (etcdFlagValues.has('wal-dir'))
     throw unsupportedFailure('etcd has a separate --wal-dir, which a RestoreRun does not support.');
   // If etcd has a configuration file, its flags cannot be relied on, because the file overrides them all and its
   // content is unknown.
   const readFlag = (flag: string): string | undefined => {
-    const value = settings.has('config-file') ? undefined : settings.get(flag);
+    const value = etcdFlagValues.has('config-file') ? undefined : etcdFlagValues.get(flag);
     return value === undefined || hasUnresolvedExpansion(value) ? undefined : value;
   };
-  const requireSetting = (flag: string, field: keyof Overrides): string => {
+  const requireOverrideOrFlag = (flag: string, field: keyof Overrides): string => {
     const value = overrides[field]?.replaceAll('$(POD_NAME)', podName) ?? readFlag(flag);
     if (value !== undefined) return value;
     throw unsupportedFailure(
       `The pod template does not show etcd's --${flag}. Give its value in into.${field}.`,
     );
   };
-  const peerUrls = requireSetting('initial-advertise-peer-urls', 'peerUrl').split(',');
+  const peerUrls = requireOverrideOrFlag('initial-advertise-peer-urls', 'peerUrl').split(',');
   return {
     pod: podName,
-    container,
+    container: etcdContainerSpec,
     peerUrls,
     name: readFlag('name') ?? podName,
     clientUrl: chooseClientUrl(
       statefulSet,
       podName,
       readFlag('advertise-client-urls'),
-      settings.get('listen-client-urls') ?? peerUrls[0]!.replace(/:\d+$/, ''),
+      etcdFlagValues.get('listen-client-urls') ?? peerUrls[0]!.replace(/:\d+$/, ''),
     ),
-    ...locateDataDir(statefulSet, container, requireSetting('data-dir', 'dataDir'), podName),
+    ...locateDataDir(statefulSet, etcdContainerSpec, requireOverrideOrFlag('data-dir', 'dataDir'), podName),
   };
 }
 
@@ -102,8 +102,10 @@ function chooseClientUrl(
   advertisedUrls = '',
   listenUrls: string,
 ): string {
-  const ownUrl = advertisedUrls.split(',').find((url) => URL.parse(url)?.hostname.startsWith(`${podName}.`));
-  if (ownUrl !== undefined) return ownUrl;
+  const advertisedUrlOfPod = advertisedUrls
+    .split(',')
+    .find((url) => URL.parse(url)?.hostname.startsWith(`${podName}.`));
+  if (advertisedUrlOfPod !== undefined) return advertisedUrlOfPod;
   const [, scheme = 'http', port = '2379'] = /^(https?):\/\/[^,]*?(?::(\d+))?(?:,|$)/.exec(listenUrls) ?? [];
   return `${scheme}://${podName}.${statefulSet.spec.serviceName ?? ''}.${statefulSet.metadata.namespace!}.svc:${port}`;
 }

@@ -10,10 +10,18 @@ export function formatPlan(
   plan: Omit<Plan, 'summary'>,
   notes: readonly string[] = [],
 ): string {
-  const { id, point, destination, warnings, users, changes, pod } = plan;
-  const { volumes, tenant, pauses, clients } = destination;
+  const {
+    id,
+    point,
+    destination,
+    warnings,
+    users: etcdUsersPlan,
+    changes: keyChangeCounts,
+    pod: jobPodSettings,
+  } = plan;
+  const { volumes: volumesPlan, tenant, pauses, clients } = destination;
   const writtenAtSuffix = point.writtenAt === undefined ? '' : `, written at ${point.writtenAt}`;
-  const rows = [
+  const labeledSummaryLines = [
     ['Restore', `${point.cluster} at revision ${point.revision}${writtenAtSuffix} (${point.verification})`],
     [
       'From',
@@ -22,14 +30,14 @@ export function formatPlan(
     ...(tenant === undefined
       ? []
       : [['Into', `the keys below ${tenant.prefix} in ${tenant.cluster}; newer keys there are deleted`]]),
-    ...(volumes === undefined
+    ...(volumesPlan === undefined
       ? []
       : [
           [
             'Into',
-            `new volumes of the StatefulSet ${volumes.statefulSet.name}, from revision ${point.revision + point.bumpRevision} on`,
+            `new volumes of the StatefulSet ${volumesPlan.statefulSet.name}, from revision ${point.revision + point.bumpRevision} on`,
           ],
-          ...volumes.members.map(({ name, peerUrls, nodes, claim, volume }) => [
+          ...volumesPlan.members.map(({ name, peerUrls, nodes, claim, volume }) => [
             'Member',
             `${name} at ${peerUrls.join(',')}` +
               (nodes === undefined ? '' : ` on ${formatLocation(nodes)}`) +
@@ -37,19 +45,21 @@ export function formatPlan(
                 ? ''
                 : `; ${volume} is kept as ${buildSpareClaimName(plan, claim, 'before')}`),
           ]),
-          ['Files', describeFileOwnership(pod)],
+          ['Files', describeFileOwnership(jobPodSettings)],
         ]),
-    ...(users === undefined ? [] : [['Users', users.summary]]),
-    ...(changes === undefined
+    ...(etcdUsersPlan === undefined ? [] : [['Users', etcdUsersPlan.summary]]),
+    ...(keyChangeCounts === undefined
       ? []
       : [
           [
             'Keys',
-            `${changes.created} to create, ${changes.overwritten} to overwrite, ${changes.deleted} to delete`,
+            `${keyChangeCounts.created} to create, ${keyChangeCounts.overwritten} to overwrite, ${keyChangeCounts.deleted} to delete`,
           ],
         ]),
     // Each list is one line, because a shared etcd can have hundreds of tenants.
-    ...(pauses.length === 0 ? [] : [['Pause', pauses.map(({ object }) => object).join(', ')]]),
+    ...(pauses.length === 0
+      ? []
+      : [['Pause', pauses.map(({ object: pausedObjectName }) => pausedObjectName).join(', ')]]),
     ...(clients.length === 0
       ? []
       : [
@@ -68,7 +78,7 @@ export function formatPlan(
   ];
   return [
     `Plan ${id}`,
-    ...rows.map(([label, text]) => `  ${label!.padEnd(8)} ${text!}`),
+    ...labeledSummaryLines.map(([label, text]) => `  ${label!.padEnd(8)} ${text!}`),
     APPROVAL_HEADING,
     `  kubectl --namespace ${metadata.namespace!} annotate --overwrite restorerun/${metadata.name} ${APPROVED_PLAN}=${id} \\`,
     `    ${APPROVED_BY}="$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`,

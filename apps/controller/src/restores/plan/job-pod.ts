@@ -5,7 +5,7 @@ import { type JobPod, type Plan, type RestoreRun } from '../../resources/restore
 import { buildJob, IMAGE_USER } from '../job-manifest.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
 import { buildTenantJobDescription } from '../steps/tenant-steps.ts';
-import { buildNewClaim, buildFillJobDescription } from '../steps/volume-steps.ts';
+import { buildRestoreClaimManifest, buildFillJobDescription } from '../steps/volume-steps.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
 import { type InspectedVolumes } from './volumes-destination.ts';
 
@@ -18,34 +18,34 @@ import { type InspectedVolumes } from './volumes-destination.ts';
 export async function chooseJobPodSettings(
   { config, kube }: RestoreEnvironment,
   run: RestoreRun,
-  draft: Omit<Plan, 'pod'>,
+  planWithoutPod: Omit<Plan, 'pod'>,
   inspected: Partial<InspectedVolumes>,
 ): Promise<JobPod> {
   const namespace = run.metadata.namespace!;
   const etcdPodSpec = inspected.set?.spec.template.spec;
   const { nodeSelector, tolerations, imagePullSecrets, affinity } = etcdPodSpec ?? {};
-  const members = draft.destination.volumes?.members ?? [];
+  const members = planWithoutPod.destination.volumes?.members ?? [];
   let firstDryRunError: unknown;
   for (const securityContext of listCandidateSecurityContexts(findEtcdSecurityContext(inspected))) {
     const podSettings = { securityContext, nodeSelector, tolerations, imagePullSecrets, affinity };
-    const context = { config, run, plan: { ...draft, pod: podSettings } };
-    const job = buildJob(
-      context,
+    const planContext = { config, run, plan: { ...planWithoutPod, pod: podSettings } };
+    const dryRunJobManifest = buildJob(
+      planContext,
       members.length === 0
-        ? buildTenantJobDescription(context, 'check')
-        : buildFillJobDescription(context, 0),
+        ? buildTenantJobDescription(planContext, 'check')
+        : buildFillJobDescription(planContext, 0),
     );
-    const { metadata, spec } = job.spec.template;
+    const { metadata, spec } = dryRunJobManifest.spec.template;
     try {
       await kube.create(`${buildObjectPath('Pod', namespace)}?dryRun=All`, {
-        metadata: { ...metadata, name: job.metadata.name },
+        metadata: { ...metadata, name: dryRunJobManifest.metadata.name },
         spec,
       });
-      await kube.create(`${buildObjectPath('Job', namespace)}?dryRun=All`, job);
+      await kube.create(`${buildObjectPath('Job', namespace)}?dryRun=All`, dryRunJobManifest);
       for (const plannedMember of members)
         await kube.create(
           `${buildObjectPath('PersistentVolumeClaim', namespace)}?dryRun=All`,
-          buildNewClaim(context.plan, plannedMember),
+          buildRestoreClaimManifest(planContext.plan, plannedMember),
         );
       return podSettings;
     } catch (error) {
@@ -72,11 +72,11 @@ function findEtcdSecurityContext({
     ...member.container.securityContext,
   };
   const observedContexts = pods.map(({ spec, status }): SecurityContext => {
-    const user = status?.containerStatuses?.find((each) => each.name === name)?.user?.linux;
+    const runtimeLinuxUser = status?.containerStatuses?.find((each) => each.name === name)?.user?.linux;
     const container = spec.containers.find((each) => each.name === name);
     return {
-      runAsUser: user?.uid,
-      runAsGroup: user?.gid,
+      runAsUser: runtimeLinuxUser?.uid,
+      runAsGroup: runtimeLinuxUser?.gid,
       ...spec.securityContext,
       ...container?.securityContext,
     };
@@ -101,14 +101,14 @@ function listCandidateSecurityContexts(etcdSecurityContext: SecurityContext | un
     );
   }
   const groupAndSeLinuxFields = { fsGroup, supplementalGroups, seLinuxOptions };
-  const securityFields =
+  const nonRootSecurityContext =
     (runAsUser ?? 0) === 0 ? groupAndSeLinuxFields : { ...groupAndSeLinuxFields, runAsUser, runAsGroup };
   return [
     ...(isEtcdUserUnknown || runAsUser === 0
       ? [{ ...groupAndSeLinuxFields, runAsUser: 0, runAsGroup: runAsGroup ?? 0 }]
       : []),
     // A user other than root needs a group that may write to a new volume.
-    ...(fsGroup === undefined ? [{ ...securityFields, fsGroup: runAsGroup ?? IMAGE_USER }] : []),
-    securityFields,
+    ...(fsGroup === undefined ? [{ ...nonRootSecurityContext, fsGroup: runAsGroup ?? IMAGE_USER }] : []),
+    nonRootSecurityContext,
   ];
 }

@@ -17,7 +17,11 @@ import {
   formatInheritAdvice,
   mayInheritBackups,
 } from '../../targets/backup-ownership.ts';
-import { buildDeclaration, formatClusterName, parseClusterName } from '../../targets/cluster-declaration.ts';
+import {
+  buildCheckedClusterDeclaration,
+  formatClusterName,
+  parseClusterName,
+} from '../../targets/cluster-declaration.ts';
 import { requireMatchingRule } from '../../targets/namespace-rules.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
 import { notAllowedFailure, unsupportedFailure } from '../../restore-failure.ts';
@@ -39,10 +43,10 @@ type Inspected = Pick<InspectedVolumes, 'destination' | 'warnings'> & Partial<In
  * @throws RestoreFailure; TargetProblem; ApiProblem; ControllerError
  */
 export async function planRestore(environment: RestoreEnvironment, run: RestoreRun): Promise<Plan> {
-  const rule = requireRestoresAllowed(environment, run);
-  const { stores } = rule;
-  const inspection = await inspectDestination(environment, run);
-  const { destination } = inspection;
+  const namespaceRule = requireRestoresAllowed(environment, run);
+  const { stores: allowedStoreNames } = namespaceRule;
+  const inspectedDestination = await inspectDestination(environment, run);
+  const { destination } = inspectedDestination;
   await readCredentials(environment.kube, {
     metadata: run.metadata,
     spec: { store: '', ...destination.connection },
@@ -52,7 +56,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   const earlierPlan = run.status?.plan;
   const requestedPoint = earlierPlan?.point ?? {
     ...from,
-    store: from.store ?? (stores.length === 1 ? stores[0] : undefined),
+    store: from.store ?? (allowedStoreNames.length === 1 ? allowedStoreNames[0] : undefined),
   };
   const isTenantRestore = destination.tenant !== undefined;
   const apiPlan = await environment.api.planRestore(requestedPoint.snapshot, {
@@ -68,14 +72,14 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   const {
     warnings,
     notes,
-    changes,
+    changes: keyChangeCounts,
     labels: _labels,
     authentication: _authentication,
     newerChanges: _newerChanges,
     ...resolvedPoint
   } = apiPlan;
-  requireAllowedStore(resolvedPoint.store, stores);
-  const inheritanceWarnings = await requireOwnedOrInheritedSnapshot(environment, run, rule, apiPlan);
+  requireAllowedStore(resolvedPoint.store, allowedStoreNames);
+  const inheritanceWarnings = await requireOwnedOrInheritedSnapshot(environment, run, namespaceRule, apiPlan);
   const authenticationPlan = isTenantRestore ? undefined : requireUsersModeAccepted(apiPlan);
   const point: RestorePoint = {
     ...resolvedPoint,
@@ -83,11 +87,11 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   };
   const planIdInputs = [run.metadata.uid, point.snapshot, point.revision, point.bumpRevision, destination];
   const id = hash('sha256', JSON.stringify(planIdInputs)).slice(0, 12);
-  const draftPlan = {
+  const planWithoutPodAndSummary = {
     id,
     point,
     destination,
-    changes,
+    changes: keyChangeCounts,
     users: authenticationPlan && { live: authenticationPlan.live, summary: authenticationPlan.summary },
     warnings: [
       ...new Set([
@@ -95,8 +99,8 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
         ...inheritanceWarnings,
         ...warnings,
         ...(authenticationPlan?.warnings ?? []),
-        ...listNewerTenantWarnings(inspection, point),
-        ...inspection.warnings,
+        ...listNewerTenantWarnings(inspectedDestination, point),
+        ...inspectedDestination.warnings,
         ...(destination.clients.length === 0 ? [NO_CLIENTS] : []),
       ]),
     ],
@@ -105,13 +109,13 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
   const jobPodSettings = await chooseJobPodSettings(
     environment,
     run,
-    { ...draftPlan, summary: '' },
-    inspection,
+    { ...planWithoutPodAndSummary, summary: '' },
+    inspectedDestination,
   );
   return {
-    ...draftPlan,
+    ...planWithoutPodAndSummary,
     pod: jobPodSettings,
-    summary: formatPlan(run, { ...draftPlan, pod: jobPodSettings }, notes),
+    summary: formatPlan(run, { ...planWithoutPodAndSummary, pod: jobPodSettings }, notes),
   };
 }
 
@@ -126,12 +130,13 @@ async function requireOwnedOrInheritedSnapshot(
   view: RestorePlanView,
 ): Promise<string[]> {
   const namespace = await kube.get<KubeObject>(buildNamespacePath(run.metadata.namespace!));
-  const { uid } = namespace.metadata;
-  const reason = findForeignSnapshotReason(view, rule, namespace);
-  if (reason === undefined) return [];
-  if (mayInheritBackups(rule, uid)) return [`the snapshot ${reason}; an administrator has allowed that`];
+  const { uid: namespaceUid } = namespace.metadata;
+  const foreignSnapshotReason = findForeignSnapshotReason(view, rule, namespace);
+  if (foreignSnapshotReason === undefined) return [];
+  if (mayInheritBackups(rule, namespaceUid))
+    return [`the snapshot ${foreignSnapshotReason}; an administrator has allowed that`];
   throw notAllowedFailure(
-    `The snapshot ${view.snapshot} ${reason}, so it may not be restored here. ${formatInheritAdvice(uid)}`,
+    `The snapshot ${view.snapshot} ${foreignSnapshotReason}, so it may not be restored here. ${formatInheritAdvice(namespaceUid)}`,
   );
 }
 
@@ -139,34 +144,34 @@ function listNewerTenantWarnings(
   { tenants = [] }: Inspected,
   { writtenAt, snapshotTime }: RestorePoint,
 ): string[] {
-  const newerTenants = tenants
+  const newerTenantNames = tenants
     .filter(({ metadata }) => Date.parse(metadata.creationTimestamp!) > Date.parse(writtenAt ?? snapshotTime))
     .map(({ metadata }) => `${metadata.namespace!}/${metadata.name}`);
-  return newerTenants.length === 0
+  return newerTenantNames.length === 0
     ? []
     : [
-        `these tenants may be newer than the restore point, and then start empty: ${formatTruncatedList(newerTenants)}`,
+        `these tenants may be newer than the restore point, and then start empty: ${formatTruncatedList(newerTenantNames)}`,
       ];
 }
 
 function requireRestoresAllowed(
-  { config, management }: RestoreEnvironment,
+  { config, management: managementClusterName }: RestoreEnvironment,
   { metadata, spec: { from } }: RestoreRun,
 ): Rule {
   const namespace = metadata.namespace!;
-  const rule = requireMatchingRule(config.rules, { management, namespace });
-  if (!rule.allowRestores)
+  const namespaceRule = requireMatchingRule(config.rules, { management: managementClusterName, namespace });
+  if (!namespaceRule.allowRestores)
     throw notAllowedFailure(
       `Restores are not allowed in the namespace ${namespace}. An administrator can set allowRestores in controller.rules.`,
     );
-  if (parseClusterName(from.cluster, management)?.namespace !== namespace) {
-    const exampleClusterName = formatClusterName(management, { namespace, name: 'NAME' });
+  if (parseClusterName(from.cluster, managementClusterName)?.namespace !== namespace) {
+    const exampleClusterName = formatClusterName(managementClusterName, { namespace, name: 'NAME' });
     throw notAllowedFailure(
       `The cluster ${from.cluster} does not belong to this namespace. Its own clusters are named ${exampleClusterName}.`,
     );
   }
-  if (from.store !== undefined) requireAllowedStore(from.store, rule.stores);
-  return rule;
+  if (from.store !== undefined) requireAllowedStore(from.store, namespaceRule.stores);
+  return namespaceRule;
 }
 
 function requireAllowedStore(store: string, allowed: readonly string[]): void {
@@ -181,25 +186,29 @@ export async function inspectDestination(
   environment: RestoreEnvironment,
   run: RestoreRun,
 ): Promise<Inspected> {
-  const { config, kube, management } = environment;
+  const { config, kube, management: managementClusterName } = environment;
   const { from, into } = run.spec;
-  const name = into.target ?? parseClusterName(from.cluster, management)!.name;
+  const backupTargetName = into.target ?? parseClusterName(from.cluster, managementClusterName)!.name;
   const path = buildResourcePath('backuptargets', {
     namespace: run.metadata.namespace,
-    name: encodeURIComponent(name),
+    name: encodeURIComponent(backupTargetName),
   });
-  const target = await kube.find<BackupTarget>(path);
-  if (target === undefined && into.target !== undefined)
-    throw unsupportedFailure(`The BackupTarget ${name} does not exist in this namespace.`);
-  if (into.statefulSet !== undefined) return inspectStatefulSetDestination(environment, run, target);
-  if (target === undefined) {
+  const backupTarget = await kube.find<BackupTarget>(path);
+  if (backupTarget === undefined && into.target !== undefined)
+    throw unsupportedFailure(`The BackupTarget ${backupTargetName} does not exist in this namespace.`);
+  if (into.statefulSet !== undefined) return inspectStatefulSetDestination(environment, run, backupTarget);
+  if (backupTarget === undefined) {
     throw unsupportedFailure(
       'The shared etcd is backed up before a tenant is restored, so it needs a BackupTarget. Create one, and name it in into.target.',
     );
   }
   // Building the declaration also checks the target's endpoints and store against the namespace's rule.
-  const { cluster } = buildDeclaration(config, { management, managementId: '', target });
-  return inspectTenantDestination(kube, run, target, cluster);
+  const { cluster } = buildCheckedClusterDeclaration(config, {
+    management: managementClusterName,
+    managementId: '',
+    target: backupTarget,
+  });
+  return inspectTenantDestination(kube, run, backupTarget, cluster);
 }
 
 /** The revision at which an earlier restore started this etcd. The store does not know it until the next backup. */

@@ -44,17 +44,17 @@ export function requireRestartable(
       "The members have a preStop hook that may remove them from the cluster, after which a rollback could not start it. Remove the hook first; in Bitnami's chart, set removeMemberOnContainerTermination to false.",
     );
   }
-  const outdatedPod = pods.find((pod) => pod.spec.containers.some(mayRemoveMember));
-  if (outdatedPod !== undefined) {
+  const podWithUnsafePreStopHook = pods.find((pod) => pod.spec.containers.some(mayRemoveMember));
+  if (podWithUnsafePreStopHook !== undefined) {
     throw unsupportedFailure(
-      `The pod ${outdatedPod.metadata.name} still has the preStop hook of an earlier template, which may remove it from the cluster. Wait for the rollout, or delete the pod if etcd has no quorum.`,
+      `The pod ${podWithUnsafePreStopHook.metadata.name} still has the preStop hook of an earlier template, which may remove it from the cluster. Wait for the rollout, or delete the pod if etcd has no quorum.`,
     );
   }
   if (![container.readinessProbe, container.startupProbe].some(mayNeedQuorum)) return;
-  const problem = "etcd's probes may need a quorum, so a stopped cluster might never start again.";
+  const quorumProbeMessage = "etcd's probes may need a quorum, so a stopped cluster might never start again.";
   if (spec.podManagementPolicy !== 'Parallel') {
     throw unsupportedFailure(
-      `${problem} Recreate the StatefulSet with podManagementPolicy: Parallel; \`kubectl delete --cascade=orphan\` keeps its pods.`,
+      `${quorumProbeMessage} Recreate the StatefulSet with podManagementPolicy: Parallel; \`kubectl delete --cascade=orphan\` keeps its pods.`,
     );
   }
   if (
@@ -62,7 +62,7 @@ export function requireRestartable(
     true
   )
     throw unsupportedFailure(
-      `${problem} Set publishNotReadyAddresses: true on the Service ${spec.serviceName ?? ''}.`,
+      `${quorumProbeMessage} Set publishNotReadyAddresses: true on the Service ${spec.serviceName ?? ''}.`,
     );
 }
 

@@ -4,7 +4,7 @@ import { type KubeRequests } from '../../kube/kube-client.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type RestoreRun } from '../../resources/restore-run.ts';
 import { planKamajiTenantRestore } from '../../products/kamaji.ts';
-import { mergeClients, readListedClientWorkloads } from './etcd-clients.ts';
+import { mergeClientWorkloads, readListedClientWorkloads } from './etcd-clients.ts';
 import { chooseCredentials } from './choose-credentials.ts';
 
 /**
@@ -16,11 +16,11 @@ import { chooseCredentials } from './choose-credentials.ts';
 export async function inspectTenantDestination(
   kube: KubeRequests,
   { metadata, spec: { into } }: RestoreRun,
-  { spec: target }: BackupTarget,
+  { spec: backupTargetSpec }: BackupTarget,
   cluster: string,
 ): Promise<{ readonly destination: Destination; readonly warnings: readonly string[] }> {
   const namespace = metadata.namespace!;
-  const hosts = target.endpoints.map((endpoint) => parseEndpoint(endpoint).host);
+  const hosts = backupTargetSpec.endpoints.map((endpoint) => parseEndpoint(endpoint).host);
   const isTargetEndpoint = (endpoint: string): boolean => hosts.includes(parseEndpoint(endpoint).host);
   const kamajiSteps =
     into.tenantControlPlane &&
@@ -32,13 +32,13 @@ export async function inspectTenantDestination(
       KINDS.kamaji.findEtcdConnection,
     ));
   const destination = {
-    connection: { endpoints: target.endpoints, ...chooseCredentials(into, target) },
+    connection: { endpoints: backupTargetSpec.endpoints, ...chooseCredentials(into, backupTargetSpec) },
     pauses: kamajiSteps?.pauses ?? [],
-    clients: mergeClients(
+    clients: mergeClientWorkloads(
       kamajiSteps?.clients ?? [],
       await readListedClientWorkloads(kube, namespace, into.clients ?? []),
     ),
-    tenant: { prefix: kamajiSteps?.prefix ?? into.prefix!, cluster, store: target.store },
+    tenant: { prefix: kamajiSteps?.prefix ?? into.prefix!, cluster, store: backupTargetSpec.store },
   };
   return { destination, warnings: kamajiSteps?.warnings ?? [] };
 }

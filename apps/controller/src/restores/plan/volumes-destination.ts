@@ -12,7 +12,7 @@ import {
 import { buildResourcePath } from '../../resources/api-group.ts';
 import { type BackupTarget } from '../../resources/backup-target.ts';
 import { type Destination, type MemberPlan, type RestoreRun } from '../../resources/restore-run.ts';
-import { findOwner, type ProductSteps } from '../../products/product-steps.ts';
+import { findOwnerReference, type ProductSteps } from '../../products/product-steps.ts';
 import { unsupportedFailure } from '../../restore-failure.ts';
 import { formatClusterName } from '../../targets/cluster-declaration.ts';
 import { type RestoreEnvironment } from '../restore-environment.ts';
@@ -20,7 +20,7 @@ import { VOLUME_VERSION } from '../steps/bind-volume.ts';
 import {
   createEndpointMatcher,
   findEtcdClientWorkloads,
-  mergeClients,
+  mergeClientWorkloads,
   readListedClientWorkloads,
 } from './etcd-clients.ts';
 import { type EtcdMember, listEtcdMembers } from './etcd-members.ts';
@@ -50,7 +50,7 @@ export interface InspectedVolumes {
  * @throws RestoreFailure; ControllerError
  */
 export async function inspectStatefulSetDestination(
-  { kube, management }: RestoreEnvironment,
+  { kube, management: managementClusterName }: RestoreEnvironment,
   run: RestoreRun,
   target: BackupTarget | undefined,
 ): Promise<InspectedVolumes> {
@@ -69,42 +69,45 @@ export async function inspectStatefulSetDestination(
   const productSteps = await planProductSteps(kube, etcdStatefulSet, isOwnEndpoint);
   const members = listEtcdMembers(etcdStatefulSet, into);
   const allPods = (await kube.list<Pod>(buildObjectPath('Pod', namespace))).items;
-  const pods = allPods.filter((pod) => findOwner(pod)?.uid === etcdStatefulSet.metadata.uid);
-  requireRestartable(etcdStatefulSet, members[0]!, services, pods);
+  const etcdPods = allPods.filter((pod) => findOwnerReference(pod)?.uid === etcdStatefulSet.metadata.uid);
+  requireRestartable(etcdStatefulSet, members[0]!, services, etcdPods);
 
   const listedClients = await readListedClientWorkloads(kube, namespace, into.clients ?? []);
   const detectedClients =
     into.clients === undefined ? await findEtcdClientWorkloads(kube, etcdStatefulSet, isOwnEndpoint) : [];
-  const clients = mergeClients(productSteps?.clients ?? [], listedClients, detectedClients);
+  const clients = mergeClientWorkloads(productSteps?.clients ?? [], listedClients, detectedClients);
   if (
     clients.some((each) => each.kind === 'StatefulSet' && each.namespace === namespace && each.name === name)
   )
     throw unsupportedFailure(`into.clients lists ${name}, which is the etcd itself.`);
   const plannedMembers: MemberPlan[] = [];
-  for (const member of members) plannedMembers.push(await planMember(kube, etcdStatefulSet, member));
+  for (const member of members) plannedMembers.push(await planMemberVolume(kube, etcdStatefulSet, member));
   requireNoOtherPodMountsClaims(
-    allPods.filter((pod) => !pods.includes(pod)),
+    allPods.filter((pod) => !etcdPods.includes(pod)),
     plannedMembers,
   );
-  const targets = await listBackupTargetsOfEtcd(kube, run, target, isOwnEndpoint);
+  const backupTargets = await listBackupTargetsOfEtcd(kube, run, target, isOwnEndpoint);
 
-  const { tls, auth } = chooseCredentials(into, (targets[0] ?? target)?.spec ?? productSteps?.credentials);
+  const { tls, auth } = chooseCredentials(
+    into,
+    (backupTargets[0] ?? target)?.spec ?? productSteps?.credentials,
+  );
   const { uid, generation, labels, annotations } = etcdStatefulSet.metadata;
-  const statefulSet = { kind: 'StatefulSet', namespace, name, replicas: members.length } as const;
-  const isGitOps = Object.keys({ ...labels, ...annotations }).some((key) => GITOPS_KEYS.test(key));
+  const scalableEtcdWorkload = { kind: 'StatefulSet', namespace, name, replicas: members.length } as const;
+  const isManagedByGitOps = Object.keys({ ...labels, ...annotations }).some((key) => GITOPS_KEYS.test(key));
   return {
     set: etcdStatefulSet,
     member: members[0]!,
-    pods,
+    pods: etcdPods,
     tenants: productSteps?.tenants,
     destination: {
       connection: { endpoints: members.map(({ clientUrl }) => clientUrl), tls, auth },
       pauses: productSteps?.pauses ?? [],
       clients,
-      clusters: targets.map((each) => formatClusterName(management, each.metadata)),
+      clusters: backupTargets.map((each) => formatClusterName(managementClusterName, each.metadata)),
       expectsAuthentication: auth !== undefined || productSteps?.tenants !== undefined,
       volumes: {
-        statefulSet,
+        statefulSet: scalableEtcdWorkload,
         uid: uid!,
         generation: generation!,
         members: await chooseMemberVolumeLocations(kube, etcdStatefulSet, plannedMembers),
@@ -112,7 +115,7 @@ export async function inspectStatefulSetDestination(
     },
     warnings: [
       ...(productSteps?.warnings ?? []),
-      ...(isGitOps
+      ...(isManagedByGitOps
         ? [
             'Argo CD or Flux manages the StatefulSet: suspend it first, or it may scale etcd up during the restore',
           ]
@@ -127,12 +130,12 @@ async function planProductSteps(
   set: StatefulSet,
   isOwnEndpoint: (endpoint: string) => boolean,
 ): Promise<ProductSteps | undefined> {
-  for (const { restore: planRestoreSteps } of Object.values(KINDS)) {
-    const steps = await planRestoreSteps?.(set, kube, isOwnEndpoint);
-    if (typeof steps === 'string') throw unsupportedFailure(steps);
-    if (steps !== undefined) return steps;
+  for (const { planRestoreSteps } of Object.values(KINDS)) {
+    const productStepsOrRefusal = await planRestoreSteps?.(set, kube, isOwnEndpoint);
+    if (typeof productStepsOrRefusal === 'string') throw unsupportedFailure(productStepsOrRefusal);
+    if (productStepsOrRefusal !== undefined) return productStepsOrRefusal;
   }
-  const owner = findOwner(set);
+  const owner = findOwnerReference(set);
   if (owner === undefined) return undefined;
   throw unsupportedFailure(
     `The StatefulSet belongs to the ${owner.kind} ${owner.name ?? ''}, whose operator the controller cannot pause. Stop that operator, and follow the manual procedure in docs/services/hosted-control-planes.md.`,
@@ -151,8 +154,8 @@ async function chooseMemberVolumeLocations(
   members: readonly MemberPlan[],
 ): Promise<MemberPlan[]> {
   const placement = await Placement.read(kube, set);
-  const canStayInPlace = ({ volume, nodes }: MemberPlan): boolean =>
-    volume !== undefined && placement.isReachable(nodes);
+  const canStayInPlace = ({ volume, nodes: nodeSelectorTerms }: MemberPlan): boolean =>
+    volume !== undefined && placement.hasSchedulableNodeAt(nodeSelectorTerms);
   const locations = members.map((member) => (canStayInPlace(member) ? member.nodes : undefined));
   for (const [index, member] of members.entries())
     if (!canStayInPlace(member)) locations[index] = placement.chooseNewLocation(locations);
@@ -193,23 +196,29 @@ async function listBackupTargetsOfEtcd(
   target: BackupTarget | undefined,
   isOwnEndpoint: (endpoint: string) => boolean,
 ): Promise<BackupTarget[]> {
-  const { items } = await kube.list<BackupTarget>(buildResourcePath('backuptargets', { namespace }));
-  const hasOwnEndpoint = ({ spec }: BackupTarget): boolean => spec.endpoints.some(isOwnEndpoint);
+  const { items: targetsInNamespace } = await kube.list<BackupTarget>(
+    buildResourcePath('backuptargets', { namespace }),
+  );
+  const hasEndpointOfThisEtcd = ({ spec }: BackupTarget): boolean => spec.endpoints.some(isOwnEndpoint);
   const isDefaultTargetOfOtherEtcd = (each: BackupTarget): boolean =>
     into.target === undefined &&
-    !hasOwnEndpoint(each) &&
+    !hasEndpointOfThisEtcd(each) &&
     each.spec.endpoints.every((endpoint) => /\.svc\b/.test(endpoint));
-  const otherTargets = items.filter(
-    (each) => each.metadata.uid !== target?.metadata.uid && hasOwnEndpoint(each),
+  const otherTargetsOfThisEtcd = targetsInNamespace.filter(
+    (each) => each.metadata.uid !== target?.metadata.uid && hasEndpointOfThisEtcd(each),
   );
   return target === undefined || isDefaultTargetOfOtherEtcd(target)
-    ? otherTargets
-    : [target, ...otherTargets];
+    ? otherTargetsOfThisEtcd
+    : [target, ...otherTargetsOfThisEtcd];
 }
 
-async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMember): Promise<MemberPlan> {
-  const { pod, name, peerUrls, dataDir, claimTemplate } = member;
-  const claimName = `${claimTemplate.metadata.name}-${pod}`;
+async function planMemberVolume(
+  kube: KubeRequests,
+  set: StatefulSet,
+  member: EtcdMember,
+): Promise<MemberPlan> {
+  const { pod: podName, name, peerUrls, dataDir, claimTemplate } = member;
+  const claimName = `${claimTemplate.metadata.name}-${podName}`;
   const existingClaim = await kube.find<Claim>(
     buildObjectPath('PersistentVolumeClaim', set.metadata.namespace!, claimName),
   );
@@ -243,11 +252,11 @@ async function planMember(kube: KubeRequests, set: StatefulSet, member: EtcdMemb
 
 /** Kubernetes does not delete a claim while any pod mounts it, which would block the swap while etcd is down. */
 function requireNoOtherPodMountsClaims(otherPods: readonly Pod[], members: readonly MemberPlan[]): void {
-  const claims = members.map(({ claim: claimName }) => claimName);
+  const memberClaimNames = members.map(({ claim: claimName }) => claimName);
   for (const pod of otherPods) {
     const claimName = pod.spec.volumes
       ?.map((each) => each.persistentVolumeClaim?.claimName ?? '')
-      .find((each) => claims.includes(each));
+      .find((each) => memberClaimNames.includes(each));
     if (claimName !== undefined)
       throw unsupportedFailure(
         `The pod ${pod.metadata.name} also mounts the claim ${claimName}. Delete that pod first.`,

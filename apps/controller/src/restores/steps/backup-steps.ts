@@ -43,15 +43,15 @@ export const determineUsersToRestore: Step = async (context) => {
   const { backup: usersBackup, waitsFor: waitReason } =
     destinationCluster === undefined || usersMode === 'none' || plan.users?.live === 'disabled'
       ? { backup: undefined, waitsFor: undefined }
-      : await advanceBestEffortBackup(context, 'users', status.usersBackup);
+      : await requestOrPollBestEffortBackup(context, 'users', status.usersBackup);
   if (waitReason !== undefined) return waitingResult(waitReason, { usersBackup });
   const { cluster, store, snapshot } = plan.point;
   const {
     needsBackup,
-    enabled,
+    enabled: willAuthBeEnabled,
     live: liveAuthState,
     usersFrom,
-    summary,
+    summary: usersSummary,
   } = requireUsersModeAccepted(
     await api.planRestore(snapshot, { cluster, store, into: destinationCluster, users: usersMode }),
   );
@@ -64,26 +64,26 @@ export const determineUsersToRestore: Step = async (context) => {
   const areCurrentUsersUnknown = liveAuthState === 'unknown' && usersBackup?.snapshot === undefined;
   if (
     areCurrentUsersUnknown &&
-    enabled === false &&
+    willAuthBeEnabled === false &&
     usersMode !== 'none' &&
     plan.destination.expectsAuthentication === true
   )
     throw authenticationFailure(
       `This etcd probably has authentication enabled, but it does not answer, and no backup has its users. ${TURN_OFF_ADVICE}`,
     );
-  return doneResult(`Users: ${summary}.`, { usersBackup, usersFrom });
+  return doneResult(`Users: ${usersSummary}.`, { usersBackup, usersFrom });
 };
 
 /** The BackupTarget reconciler sees that this step has started, and registers the clusters as paused. */
-export const pauseBackups: Step = async (context) => {
+export const awaitBackupPauseAndCancelJobs: Step = async (context) => {
   const { api } = context;
   const clusters = listDestinationClusters(context);
   let notPausedReason: string | undefined;
   try {
     for (const cluster of clusters) {
-      const view = await api.getCluster(cluster).catch(ignorePermanentApiError);
-      if (view === undefined) continue;
-      if (view.schedule?.paused === false || view.followSeconds !== undefined)
+      const registeredCluster = await api.getCluster(cluster).catch(ignorePermanentApiError);
+      if (registeredCluster === undefined) continue;
+      if (registeredCluster.schedule?.paused === false || registeredCluster.followSeconds !== undefined)
         notPausedReason = `${cluster} is not paused yet.`;
       // Cancel unfinished jobs, because a retry could read the restored data before it is verified.
       else
@@ -103,15 +103,19 @@ export const pauseBackups: Step = async (context) => {
 /** Backs etcd up after its clients have stopped. A tenant's rollback needs this snapshot; other runs have the old volumes. */
 export const takeSafetyBackup: Step = async (context) => {
   const { plan, status } = context;
-  const isTenant = plan.destination.tenant !== undefined;
+  const isTenantRestore = plan.destination.tenant !== undefined;
   if (listDestinationClusters(context).length === 0)
     return warningResult(`${NO_TARGET} Only the old volumes keep its data.`);
   const { backup: safetyBackup, waitsFor: waitReason } = (await isStillWithoutQuorum(context))
     ? { backup: status.usersBackup!, waitsFor: undefined }
-    : await (isTenant ? advanceBackup : advanceBestEffortBackup)(context, 'safety', status.safetyBackup);
+    : await (isTenantRestore ? requestOrPollBackup : requestOrPollBestEffortBackup)(
+        context,
+        'safety',
+        status.safetyBackup,
+      );
   if (waitReason !== undefined) return waitingResult(waitReason, { safetyBackup });
   const { snapshot, proof } = safetyBackup;
-  if (isTenant && proof !== 'proven')
+  if (isTenantRestore && proof !== 'proven')
     throw new RestoreFailure(
       'restore-run.no-backup',
       `There is no verified backup to roll back to. ${describeBackupFailure(safetyBackup)}`,
@@ -121,8 +125,8 @@ export const takeSafetyBackup: Step = async (context) => {
       safetyBackup,
     });
   await pinBackup(context, snapshot, QUEUE_PIN_MS).catch(() => undefined);
-  const kind = proof === 'proven' ? 'snapshot' : 'unverified snapshot';
-  return doneResult(`The ${kind} ${snapshot} has the state before the restore.`, { safetyBackup });
+  const snapshotNoun = proof === 'proven' ? 'snapshot' : 'unverified snapshot';
+  return doneResult(`The ${snapshotNoun} ${snapshot} has the state before the restore.`, { safetyBackup });
 };
 
 /**
@@ -146,15 +150,15 @@ async function isStillWithoutQuorum(context: StepContext): Promise<boolean> {
 export const pinSafetyBackup: Step = async (context) => {
   const { safetyBackup } = context.status;
   if (safetyBackup?.snapshot === undefined) return doneResult('There is no safety backup.');
-  const result = await pinBackup(context, safetyBackup.snapshot).catch((error: unknown) => ({
+  const pinExpiryOrFailure = await pinBackup(context, safetyBackup.snapshot).catch((error: unknown) => ({
     failure: describeError(error),
   }));
-  if ('pinnedUntil' in result)
-    return doneResult(`Retention keeps it until ${result.pinnedUntil}.`, {
-      safetyBackup: { ...safetyBackup, ...result },
+  if ('pinnedUntil' in pinExpiryOrFailure)
+    return doneResult(`Retention keeps it until ${pinExpiryOrFailure.pinnedUntil}.`, {
+      safetyBackup: { ...safetyBackup, ...pinExpiryOrFailure },
     });
   return warningResult(
-    `Pin the safety backup ${safetyBackup.snapshot} yourself, or retention may forget it: ${result.failure}`,
+    `Pin the safety backup ${safetyBackup.snapshot} yourself, or retention may forget it: ${pinExpiryOrFailure.failure}`,
   );
 };
 
@@ -172,7 +176,7 @@ export const requestPostRestoreBackup: Step = async (context) => {
       (await api.probeCluster(cluster)).quorum !== true
     )
       return waitingResult('Waiting until etcd has a quorum again.');
-    const { backup: finalBackup } = await advanceBackup(context, 'final', status.finalBackup);
+    const { backup: finalBackup } = await requestOrPollBackup(context, 'final', status.finalBackup);
     for (const otherCluster of otherClusters)
       await api
         .requestBackup(otherCluster, `${run.metadata.uid!}-${otherCluster}`)
@@ -190,7 +194,7 @@ export const awaitPostRestoreBackup: Step = async (context) => {
     backup: finalBackup,
     waitsFor: waitReason,
     isStalled,
-  } = await advanceBackup(context, 'final', status.finalBackup);
+  } = await requestOrPollBackup(context, 'final', status.finalBackup);
   // A rollback stops waiting for a stalled backup, because the old cluster may have been broken before the restore. The
   // backup job keeps retrying after the run ends.
   const shouldGiveUp =
@@ -215,7 +219,7 @@ function listDestinationClusters({ plan: { destination } }: StepContext): readon
 }
 
 /** Requests a backup or reads its progress, exactly as for a BackupRun. */
-async function advanceBackup(
+async function requestOrPollBackup(
   context: StepContext,
   purpose: string,
   knownBackup: BackupRecord | undefined,
@@ -245,22 +249,24 @@ async function advanceBackup(
   };
 }
 
-/** Like {@link advanceBackup}, but it ends at the first failed attempt, because a broken etcd must not delay its restore. */
-async function advanceBestEffortBackup(
+/** Like {@link requestOrPollBackup}, but it ends at the first failed attempt, because a broken etcd must not delay its restore. */
+async function requestOrPollBestEffortBackup(
   context: StepContext,
   purpose: string,
   knownBackup: BackupRecord | undefined,
 ): Promise<Progress> {
-  const progress = await advanceBackup(context, purpose, knownBackup).catch((error: unknown): Progress => ({
-    backup: knownBackup ?? { phase: 'Pending' },
-    waitsFor: describeError(error),
-    isStalled: true,
-  }));
+  const progress = await requestOrPollBackup(context, purpose, knownBackup).catch(
+    (error: unknown): Progress => ({
+      backup: knownBackup ?? { phase: 'Pending' },
+      waitsFor: describeError(error),
+      isStalled: true,
+    }),
+  );
   const { backup, waitsFor: waitReason, isStalled } = progress;
   // A backup that is running gets half of the step's time, so that it never causes a rollback.
   const halfStepTimeoutMs = context.run.spec.stepTimeoutSeconds * 500;
-  const limitMs = isStalled === true ? Math.min(WAIT_MS, halfStepTimeoutMs) : halfStepTimeoutMs;
-  if (waitReason === undefined || (backup.error === undefined && getStepElapsedMs(context) < limitMs))
+  const maxBackupWaitMs = isStalled === true ? Math.min(WAIT_MS, halfStepTimeoutMs) : halfStepTimeoutMs;
+  if (waitReason === undefined || (backup.error === undefined && getStepElapsedMs(context) < maxBackupWaitMs))
     return progress;
   if (backup.job !== undefined) await context.api.cancelJob(backup.job).catch(() => undefined);
   return {
@@ -275,12 +281,12 @@ async function pinBackup(
   timeoutMs?: number,
 ): Promise<{ readonly pinnedUntil: string }> {
   const pinnedUntil = new Date(Date.parse(context.status.approval!.at) + PIN_DAYS * 86_400_000).toISOString();
-  const { state } = await context.api.pinSnapshot(snapshot, {
+  const { state: pinRequestState } = await context.api.pinSnapshot(snapshot, {
     cluster: listDestinationClusters(context)[0]!,
     until: pinnedUntil,
     timeoutMs,
   });
-  if (state === 'done') return { pinnedUntil };
+  if (pinRequestState === 'done') return { pinnedUntil };
   throw new Error('The maintenance worker has not applied the pin.');
 }
 

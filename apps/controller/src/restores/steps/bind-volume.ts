@@ -33,7 +33,7 @@ export async function advanceVolumeBinding(
   volumeName: string,
   manifest: ClaimManifest,
 ): Promise<StepResult> {
-  const { name } = manifest.metadata;
+  const { name: targetClaimName } = manifest.metadata;
   const volume = await kube.get<Volume>(buildPersistentVolumePath(volumeName));
   const { claimRef, storageClassName = '' } = volume.spec;
   if (claimRef !== undefined && claimRef.namespace !== namespace)
@@ -43,23 +43,27 @@ export async function advanceVolumeBinding(
     );
   const readClaim = (claim: string): Promise<Claim | undefined> =>
     kube.find(buildObjectPath('PersistentVolumeClaim', namespace, claim));
-  const claim = await readClaim(name);
+  const existingTargetClaim = await readClaim(targetClaimName);
   const otherReferencedClaim =
-    claimRef === undefined || claimRef.name === name ? undefined : await readClaim(claimRef.name);
+    claimRef === undefined || claimRef.name === targetClaimName ? undefined : await readClaim(claimRef.name);
   const isBoundToVolume =
-    claim?.spec.volumeName === volumeName && claim.metadata.deletionTimestamp === undefined;
+    existingTargetClaim?.spec.volumeName === volumeName &&
+    existingTargetClaim.metadata.deletionTimestamp === undefined;
   const blockingClaims = [
-    isBoundToVolume ? undefined : claim,
+    isBoundToVolume ? undefined : existingTargetClaim,
     otherReferencedClaim?.spec.volumeName === volumeName ? otherReferencedClaim : undefined,
   ].filter((each) => each !== undefined);
-  const strayClaim = blockingClaims.find(
+  const claimWithUnrecordedVolume = blockingClaims.find(
     ({ spec }) => spec.volumeName !== undefined && !listRecordedVolumeNames(status).includes(spec.volumeName),
   );
-  if (strayClaim !== undefined) {
-    const strayVolumes = [...(status.strayVolumes ?? []), strayClaim.spec.volumeName!];
-    return waitingResult(`The claim ${strayClaim.metadata.name} has another volume than planned.`, {
-      strayVolumes,
-    });
+  if (claimWithUnrecordedVolume !== undefined) {
+    const unplannedVolumeNames = [...(status.strayVolumes ?? []), claimWithUnrecordedVolume.spec.volumeName!];
+    return waitingResult(
+      `The claim ${claimWithUnrecordedVolume.metadata.name} has another volume than planned.`,
+      {
+        strayVolumes: unplannedVolumeNames,
+      },
+    );
   }
   for (const blockingClaim of blockingClaims) await deleteClaimAndRetainVolume(kube, blockingClaim);
   if (blockingClaims[0] !== undefined)
@@ -68,13 +72,13 @@ export async function advanceVolumeBinding(
   const claimsPath = buildObjectPath('PersistentVolumeClaim', namespace);
   const spec = { ...manifest.spec, selector: undefined, storageClassName, volumeName };
   const { metadata, status: claimStatus } =
-    claim ?? (await kube.create<Claim>(claimsPath, { ...manifest, spec }));
+    existingTargetClaim ?? (await kube.create<Claim>(claimsPath, { ...manifest, spec }));
   const { resourceVersion } = volume.metadata;
   if (claimRef?.uid !== metadata.uid) {
     await kube
       .patch(buildPersistentVolumePath(volumeName), {
         metadata: { resourceVersion },
-        spec: { claimRef: { namespace, name, uid: metadata.uid, resourceVersion: null } },
+        spec: { claimRef: { namespace, name: targetClaimName, uid: metadata.uid, resourceVersion: null } },
       })
       .catch((error: unknown) => {
         if (!hasKubeStatus(error, 409)) throw error;
@@ -82,11 +86,11 @@ export async function advanceVolumeBinding(
   } else if (claimStatus?.phase === 'Bound') {
     if (volume.status?.phase === 'Bound') return doneResult('');
   } else if (metadata.annotations?.[VOLUME_VERSION] !== resourceVersion) {
-    await kube.patch(`${claimsPath}/${name}`, {
+    await kube.patch(`${claimsPath}/${targetClaimName}`, {
       metadata: { annotations: { [VOLUME_VERSION]: resourceVersion } },
     });
   }
-  return waitingResult(`Binding the volume ${volumeName} to the claim ${name}.`);
+  return waitingResult(`Binding the volume ${volumeName} to the claim ${targetClaimName}.`);
 }
 
 /** Lists every volume that the run has seen. */

@@ -25,27 +25,27 @@ export const restartEtcd: Step = async (context) => {
     buildObjectPath('StatefulSet', namespace, plan.destination.volumes!.statefulSet.name),
   );
   if (statefulSet === undefined || statefulSet.spec.podManagementPolicy === 'Parallel') return startResult;
-  const { items } = await kube.list<Pod>(
+  const { items: existingPods } = await kube.list<Pod>(
     buildObjectPath('Pod', namespace),
     formatSelector(statefulSet.spec.selector),
   );
-  const missingPods = listPodNames(statefulSet).filter(
-    (name) => !items.some(({ metadata }) => metadata.name === name),
+  const missingPodNames = listPodNames(statefulSet).filter(
+    (name) => !existingPods.some(({ metadata }) => metadata.name === name),
   );
-  if (missingPods.length === 0) return startResult;
+  if (missingPodNames.length === 0) return startResult;
   if (getStepElapsedMs(context) < ORDERED_START_MS)
-    return waitingResult(`Waiting until the pod ${missingPods[0]!} is created.`);
+    return waitingResult(`Waiting until the pod ${missingPodNames[0]!} is created.`);
   try {
-    for (const name of missingPods)
+    for (const name of missingPodNames)
       await kube.create(buildObjectPath('Pod', namespace), buildMemberPod(statefulSet, name));
   } catch (error) {
     if (!(error instanceof KubeApiError) || error.retryable || hasKubeStatus(error, 409)) throw error;
     return warningResult(
-      `${missingPods.join(', ')} cannot start until the members before them are ready. ${describeError(error)}`,
+      `${missingPodNames.join(', ')} cannot start until the members before them are ready. ${describeError(error)}`,
     );
   }
   return doneResult(
-    `${startResult.message} Created ${missingPods.join(', ')} without waiting for the members before them.`,
+    `${startResult.message} Created ${missingPodNames.join(', ')} without waiting for the members before them.`,
   );
 };
 

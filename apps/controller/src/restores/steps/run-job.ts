@@ -41,16 +41,16 @@ export async function createOrCheckJob(
   if (job === undefined) await kube.create(buildObjectPath('Job', namespace), buildJob(context, description));
   if (endCondition === undefined) await createOrRenewTicketSecret(context, name, description.download);
   if (job === undefined) return waitingResult(`The Job ${name} is starting.`);
-  const { items } = await kube.list<Pod>(
+  const { items: jobPods } = await kube.list<Pod>(
     buildObjectPath('Pod', namespace),
     `batch.kubernetes.io/controller-uid=${job.metadata.uid!}`,
   );
   const podStatusText = describePodStatus(
-    items
+    jobPods
       .toSorted((a, b) => a.metadata.creationTimestamp!.localeCompare(b.metadata.creationTimestamp!))
       .at(-1),
   );
-  if (endCondition === undefined && items.length === 0)
+  if (endCondition === undefined && jobPods.length === 0)
     return waitingResult(`The Job ${name} has no pod yet. Its events show why.`);
   if (endCondition === undefined) return waitingResult(`The Job ${name} is running. ${podStatusText}`.trim());
   if (endCondition.type === 'Complete') return doneResult(podStatusText);
@@ -71,9 +71,9 @@ async function createOrRenewTicketSecret(
   const existingSecret = await kube.find<KubeObject>(path);
   if (Date.parse(existingSecret?.metadata.annotations?.[EXPIRES_AT] ?? '') > Date.now() + RENEW_BEFORE_MS)
     return;
-  const { snapshot, ...request } = download;
+  const { snapshot, ...ticketRequest } = download;
   const { ticket, expiresAt } = await api.issueTicket(snapshot, {
-    ...request,
+    ...ticketRequest,
     purpose: `RestoreRun ${namespace}/${run.metadata.name}, plan ${status.approval!.plan}`,
     approvedBy: status.approval!.by,
   });
@@ -107,7 +107,12 @@ function describePodStatus(pod: Pod | undefined): string {
  * Deletes the run's Jobs and their tickets. The step finishes only when the Jobs' pods are gone and can no longer write
  * data or mount volumes.
  */
-export async function removeJobs({ kube, namespace, run, plan }: StepContext): Promise<StepResult> {
+export async function removeJobsAndTicketSecrets({
+  kube,
+  namespace,
+  run,
+  plan,
+}: StepContext): Promise<StepResult> {
   const selector = `${RUN_LABEL}=${run.metadata.uid!}`;
   const jobs = (await kube.list<Job>(buildObjectPath('Job', namespace), selector)).items;
   for (const { metadata } of jobs) {
@@ -121,8 +126,8 @@ export async function removeJobs({ kube, namespace, run, plan }: StepContext): P
   // The pods of a tenant restore are never force-deleted, because one that survived on a lost node could still write keys.
   if (plan.destination.tenant === undefined)
     for (const pod of pods) await forceDeleteIfStuckTerminating(kube, pod);
-  const [remainingObject] = [...pods, ...jobs];
-  return remainingObject === undefined
+  const [remainingPodOrJob] = [...pods, ...jobs];
+  return remainingPodOrJob === undefined
     ? doneResult('The Jobs are deleted.')
-    : waitingResult(`Waiting until ${remainingObject.metadata.name} is deleted.`);
+    : waitingResult(`Waiting until ${remainingPodOrJob.metadata.name} is deleted.`);
 }

@@ -6,7 +6,7 @@ import {
   type PlanContext,
 } from '../job-manifest.ts';
 import { RestoreFailure } from '../../restore-failure.ts';
-import { removeJobs, createOrCheckJob } from './run-job.ts';
+import { removeJobsAndTicketSecrets, createOrCheckJob } from './run-job.ts';
 import { type Step } from './step.ts';
 import { stopClients } from './workload-steps.ts';
 
@@ -39,21 +39,21 @@ export const runTenantPreflightJob: Step = (context) =>
   createOrCheckJob(context, buildTenantJobDescription(context, 'check'));
 
 export const writeRestoredTenantKeys: Step = async (context) => {
-  const stopResult = await stopClients(context);
-  return stopResult.isDone
+  const stopClientsResult = await stopClients(context);
+  return stopClientsResult.isDone
     ? createOrCheckJob(context, buildTenantJobDescription(context, 'write'))
-    : stopResult;
+    : stopClientsResult;
 };
 
 /** The tenant must not start on a mixture of old and restored keys, so a failed Job is replaced until one succeeds. */
 export const rollBackTenantKeys: Step = async (context) => {
-  const stopResult = await stopClients(context);
+  const stopClientsResult = await stopClients(context);
   try {
-    return stopResult.isDone
+    return stopClientsResult.isDone
       ? await createOrCheckJob(context, buildTenantJobDescription(context, 'undo'))
-      : stopResult;
+      : stopClientsResult;
   } catch (error) {
-    if (error instanceof RestoreFailure) await removeJobs(context);
+    if (error instanceof RestoreFailure) await removeJobsAndTicketSecrets(context);
     throw error;
   }
 };

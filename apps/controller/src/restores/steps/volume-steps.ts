@@ -29,7 +29,7 @@ import {
   deleteClaimAndRetainVolume,
   setReclaimPolicy,
 } from './bind-volume.ts';
-import { removeJobs, createOrCheckJob } from './run-job.ts';
+import { removeJobsAndTicketSecrets, createOrCheckJob } from './run-job.ts';
 import {
   firstUnfinishedOrDone,
   doneResult,
@@ -59,13 +59,16 @@ function buildSpareClaimLabels({ id }: Plan, role: 'restore' | 'before'): Record
 }
 
 /** The claim has no owner and none of the member's labels, so that no controller or GitOps tool deletes it. */
-export function buildNewClaim(plan: Plan, { claim, claimAnnotations, claimSpec }: MemberPlan): ClaimManifest {
+export function buildRestoreClaimManifest(
+  plan: Plan,
+  { claim: memberClaimName, claimAnnotations, claimSpec }: MemberPlan,
+): ClaimManifest {
   const annotations = Object.entries(claimAnnotations).filter(
     ([key]) => !key.startsWith('argocd.argoproj.io/'),
   );
   return {
     metadata: {
-      name: buildSpareClaimName(plan, claim, 'restore'),
+      name: buildSpareClaimName(plan, memberClaimName, 'restore'),
       labels: buildSpareClaimLabels(plan, 'restore'),
       annotations: Object.fromEntries(annotations),
     },
@@ -77,15 +80,20 @@ function buildInitialClusterSettings({ id, destination }: Plan): {
   readonly initialCluster: string;
   readonly initialClusterToken: string;
 } {
-  const entries = destination.volumes!.members.flatMap(({ name, peerUrls }) =>
+  const initialClusterEntries = destination.volumes!.members.flatMap(({ name, peerUrls }) =>
     peerUrls.map((url) => `${name}=${url}`),
   );
-  return { initialCluster: entries.join(','), initialClusterToken: `restore-${id}` };
+  return { initialCluster: initialClusterEntries.join(','), initialClusterToken: `restore-${id}` };
 }
 
 export function buildFillJobDescription(context: PlanContext, index: number): JobDescription {
   const { plan } = context;
-  const { name, dataDir, claim, nodes } = plan.destination.volumes!.members[index]!;
+  const {
+    name,
+    dataDir,
+    claim: memberClaimName,
+    nodes: nodeSelectorTerms,
+  } = plan.destination.volumes!.members[index]!;
   const { cluster, store, snapshot, revision, bumpRevision } = plan.point;
   return {
     suffix: `fill-${index}`,
@@ -101,7 +109,7 @@ export function buildFillJobDescription(context: PlanContext, index: number): Jo
       shareFiles: plan.pod.securityContext?.runAsUser === undefined,
     },
     download: { cluster, store, snapshot, revision, usersFrom: context.run.status?.usersFrom },
-    volume: { claim: buildSpareClaimName(plan, claim, 'restore'), nodes },
+    volume: { claim: buildSpareClaimName(plan, memberClaimName, 'restore'), nodes: nodeSelectorTerms },
   };
 }
 
@@ -109,46 +117,46 @@ export function buildFillJobDescription(context: PlanContext, index: number): Jo
 export const restoreIntoNewVolumes: Step = async (context) => {
   const { kube, namespace, plan } = context;
   const { members } = plan.destination.volumes!;
-  const results = await awaitAllBeforeRethrowing(
+  const fillJobResults = await awaitAllBeforeRethrowing(
     members.map(async (member, index) => {
-      const claim = buildNewClaim(plan, member);
+      const claim = buildRestoreClaimManifest(plan, member);
       if ((await readClaim(context, claim.metadata.name)) === undefined)
         await kube.create(buildObjectPath('PersistentVolumeClaim', namespace), claim);
       return createOrCheckJob(context, buildFillJobDescription(context, index));
     }),
   );
-  const result = firstUnfinishedOrDone(results, `Filled ${members.length} new volumes.`);
-  return result.isDone
+  const combinedStepResult = firstUnfinishedOrDone(fillJobResults, `Filled ${members.length} new volumes.`);
+  return combinedStepResult.isDone
     ? {
-        ...result,
+        ...combinedStepResult,
         record: {
           volumes: await awaitAllBeforeRethrowing(
             members.map((member) => readOldAndRestoredVolumes(context, member)),
           ),
         },
       }
-    : result;
+    : combinedStepResult;
 };
 
 async function readOldAndRestoredVolumes(
   context: StepContext,
-  { claim, volume }: MemberPlan,
+  { claim: memberClaimName, volume: oldVolumeName }: MemberPlan,
 ): Promise<MemberVolumes> {
   const readVolume = (name: string): Promise<Volume> => context.kube.get(buildPersistentVolumePath(name));
   const toRecordedVolume = ({ metadata, spec }: Volume): RecordedVolume => ({
     name: metadata.name,
     reclaimPolicy: spec.persistentVolumeReclaimPolicy,
   });
-  const name = buildSpareClaimName(context.plan, claim, 'restore');
-  const filledClaim = await readClaim(context, name);
+  const restoreClaimName = buildSpareClaimName(context.plan, memberClaimName, 'restore');
+  const filledClaim = await readClaim(context, restoreClaimName);
   const restoredVolume =
     filledClaim?.spec.volumeName === undefined ? undefined : await readVolume(filledClaim.spec.volumeName);
   if (restoredVolume === undefined || restoredVolume.spec.claimRef?.uid !== filledClaim?.metadata.uid)
-    throw new RestoreFailure('restore-run.changed', `The claim ${name} has lost its volume.`);
+    throw new RestoreFailure('restore-run.changed', `The claim ${restoreClaimName} has lost its volume.`);
   return {
-    claim,
+    claim: memberClaimName,
     restored: toRecordedVolume(restoredVolume),
-    old: volume === undefined ? undefined : toRecordedVolume(await readVolume(volume)),
+    old: oldVolumeName === undefined ? undefined : toRecordedVolume(await readVolume(oldVolumeName)),
   };
 }
 
@@ -167,27 +175,27 @@ export const checkNewVolumePlacement: Step = async ({ kube, namespace, plan, sta
     status.volumes!.map((each) => readVolumeNodeAffinity(each.restored)),
   );
   const placement = await Placement.read(kube, statefulSet);
-  const problem =
+  const misplacementReason =
     placement.findUnschedulableReason(restoredLocations) ??
     placement.describeReducedSpread(oldLocations, restoredLocations);
-  if (problem === undefined)
+  if (misplacementReason === undefined)
     return doneResult('The members can start on the new volumes, which are as spread as the old ones.');
   throw new RestoreFailure(
     'restore-run.wrong-zone',
-    `The new volumes are in the wrong places: ${problem}. The storage class needs volumeBindingMode WaitForFirstConsumer, and space in each zone.`,
+    `The new volumes are in the wrong places: ${misplacementReason}. The storage class needs volumeBindingMode WaitForFirstConsumer, and space in each zone.`,
   );
 };
 
 /** Protects all volumes from deletion, and removes the pods that still mount the new ones. */
-export const retainVolumes: Step = async (context) => {
+export const retainVolumesAndRemoveJobs: Step = async (context) => {
   for (const { old: oldVolume, restored: restoredVolume } of context.status.volumes!) {
     for (const { name } of oldVolume === undefined ? [restoredVolume] : [oldVolume, restoredVolume])
       await setReclaimPolicy(context.kube, name, 'Retain');
   }
-  const removalResult = await removeJobs(context);
-  return removalResult.isDone
+  const jobRemovalResult = await removeJobsAndTicketSecrets(context);
+  return jobRemovalResult.isDone
     ? doneResult('The old and the new volumes have the reclaim policy Retain.')
-    : removalResult;
+    : jobRemovalResult;
 };
 
 export const swapVolumes: Step = (context) =>
@@ -225,8 +233,8 @@ async function moveVolumesWhileStopped(
 /** The Job ends before the step times out, so that the status has the Job's diagnosis. */
 export const verifyCluster: Step = async (context) => {
   // Stop the clients again in case something has restarted them, because they must not use data that may still be rolled back.
-  const stopResult = await stopClients(context);
-  if (!stopResult.isDone) return stopResult;
+  const stopClientsResult = await stopClients(context);
+  if (!stopClientsResult.isDone) return stopClientsResult;
   return createOrCheckJob(context, {
     suffix: 'verify',
     task: {
@@ -242,46 +250,51 @@ export const verifyCluster: Step = async (context) => {
 export function createKeepUnusedVolumesStep(unused: 'old' | 'restored'): Step {
   return async (context) => {
     const { plan } = context;
-    const role = unused === 'old' ? 'before' : 'restore';
+    const spareClaimRole = unused === 'old' ? 'before' : 'restore';
     const spareClaimNames: string[] = [];
-    const results = await mapMembersConcurrently(context, async ({ claim, claimSpec }, volumes) => {
-      const volume = volumes[unused];
-      if (volume === undefined) return doneResult('');
-      const name = buildSpareClaimName(plan, claim, role);
-      spareClaimNames.push(name);
-      return advanceVolumeBinding(context, volume.name, {
-        metadata: { name, labels: buildSpareClaimLabels(plan, role) },
-        spec: claimSpec,
-      });
-    });
-    const result = firstUnfinishedOrDone(
-      results,
+    const volumeBindingResults = await mapMembersConcurrently(
+      context,
+      async ({ claim: memberClaimName, claimSpec }, volumes) => {
+        const volume = volumes[unused];
+        if (volume === undefined) return doneResult('');
+        const name = buildSpareClaimName(plan, memberClaimName, spareClaimRole);
+        spareClaimNames.push(name);
+        return advanceVolumeBinding(context, volume.name, {
+          metadata: { name, labels: buildSpareClaimLabels(plan, spareClaimRole) },
+          spec: claimSpec,
+        });
+      },
+    );
+    const combinedStepResult = firstUnfinishedOrDone(
+      volumeBindingResults,
       spareClaimNames.length === 0
         ? 'There were no old volumes.'
         : `The ${unused} data is kept in the claims ${spareClaimNames.join(', ')}.`,
     );
-    if (result.isDone) await resetReclaimPolicies(context);
-    return result;
+    if (combinedStepResult.isDone) await resetReclaimPolicies(context);
+    return combinedStepResult;
   };
 }
 
 /** Records the volumes that are left without a claim, because nothing else would ever delete them. */
 export const recordReleasedVolumes: Step = async ({ kube, namespace, status }) => {
-  const releasedVolumes: string[] = [];
+  const releasedVolumeNames: string[] = [];
   for (const name of listRecordedVolumeNames(status)) {
     const volume = await kube.find<Volume>(buildPersistentVolumePath(name));
     if (volume?.spec.claimRef?.namespace === namespace && volume.status?.phase !== 'Bound')
-      releasedVolumes.push(name);
+      releasedVolumeNames.push(name);
   }
-  return doneResult('', { releasedVolumes: releasedVolumes.length === 0 ? undefined : releasedVolumes });
+  return doneResult('', {
+    releasedVolumes: releasedVolumeNames.length === 0 ? undefined : releasedVolumeNames,
+  });
 };
 
 /** For a restore that ends before the swap: deletes the new claims, which etcd has never used. */
 export const discardNewVolumes: Step = async (context) => {
   const { kube, namespace, plan } = context;
   await resetReclaimPolicies(context);
-  for (const { claim } of plan.destination.volumes!.members) {
-    const filledClaim = await readClaim(context, buildSpareClaimName(plan, claim, 'restore'));
+  for (const { claim: memberClaimName } of plan.destination.volumes!.members) {
+    const filledClaim = await readClaim(context, buildSpareClaimName(plan, memberClaimName, 'restore'));
     if (filledClaim !== undefined && filledClaim.metadata.deletionTimestamp === undefined)
       await kube.removeIfPresent(
         buildObjectPath('PersistentVolumeClaim', namespace, filledClaim.metadata.name),
@@ -317,11 +330,11 @@ function mapMembersConcurrently(
 }
 
 function buildMemberClaim(
-  { claim, claimLabels, claimAnnotations, claimSpec }: MemberPlan,
+  { claim: claimName, claimLabels, claimAnnotations, claimSpec }: MemberPlan,
   annotations = {},
 ): ClaimManifest {
   return {
-    metadata: { name: claim, labels: claimLabels, annotations: { ...claimAnnotations, ...annotations } },
+    metadata: { name: claimName, labels: claimLabels, annotations: { ...claimAnnotations, ...annotations } },
     spec: claimSpec,
   };
 }

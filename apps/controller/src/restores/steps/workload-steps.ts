@@ -1,7 +1,7 @@
 import { type KubeRequests } from '../../kube/kube-client.ts';
 import { formatSelector, buildObjectPath, type Pod, type Workload } from '../../kube/workloads.ts';
 import { type Destination, type Pause, type Scalable } from '../../resources/restore-run.ts';
-import { findOwner } from '../../products/product-steps.ts';
+import { findOwnerReference } from '../../products/product-steps.ts';
 import { deletePod, forceDeleteIfStuckTerminating, isTerminatingOnLostNode } from './end-pods.ts';
 import {
   firstUnfinishedOrDone,
@@ -45,8 +45,9 @@ export const awaitClientsReady: Step = async ({ kube, run, plan: { destination }
   const results = await awaitAllBeforeRethrowing(
     destination.clients.map(async ({ kind, namespace, name, replicas }) => {
       const workload = await kube.find<Workload>(buildObjectPath(kind, namespace, name));
-      const isServing = workload === undefined || replicas === 0 || (workload.status?.readyReplicas ?? 0) > 0;
-      return isServing ? doneResult('') : waitingResult(`No pod of the ${kind} ${name} is ready.`);
+      const isReadyOrNotExpected =
+        workload === undefined || replicas === 0 || (workload.status?.readyReplicas ?? 0) > 0;
+      return isReadyOrNotExpected ? doneResult('') : waitingResult(`No pod of the ${kind} ${name} is ready.`);
     }),
   );
   return firstUnfinishedOrDone(results, 'The clients are ready.');
@@ -98,22 +99,26 @@ async function stopWorkload(
   const { metadata, spec, status } = workload;
   if (spec.replicas !== 0 || (status?.observedGeneration ?? 0) < metadata.generation!)
     return waitingResult(`Stopping the ${kind} ${name}.`);
-  const { items } = await kube.list<Pod>(buildObjectPath('Pod', namespace), formatSelector(spec.selector));
-  const pods = items.filter((pod) => {
-    const owner = findOwner(pod);
+  const { items: podsMatchingSelector } = await kube.list<Pod>(
+    buildObjectPath('Pod', namespace),
+    formatSelector(spec.selector),
+  );
+  const ownedPods = podsMatchingSelector.filter((pod) => {
+    const owner = findOwnerReference(pod);
     if (kind === 'StatefulSet') return owner?.uid === metadata.uid;
     const hasEnded = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
     return owner?.name === `${name}-${pod.metadata.labels?.['pod-template-hash'] ?? ''}` && !hasEnded;
   });
-  const remainingPods: string[] = [];
-  for (const pod of pods) {
+  const remainingPodNames: string[] = [];
+  for (const pod of ownedPods) {
     // Delete a StatefulSet's pods directly, because with `OrderedReady` Kubernetes deletes no pod while another one is unhealthy.
     if (kind === 'StatefulSet' && pod.metadata.deletionTimestamp === undefined) await deletePod(kube, pod);
     if (role === 'etcd') await forceDeleteIfStuckTerminating(kube, pod);
-    if (role === 'etcd' || !(await isTerminatingOnLostNode(kube, pod))) remainingPods.push(pod.metadata.name);
+    if (role === 'etcd' || !(await isTerminatingOnLostNode(kube, pod)))
+      remainingPodNames.push(pod.metadata.name);
   }
-  if (remainingPods.length === 0) return doneResult(describeWorkloads('Stopped', [scalable]));
-  return waitingResult(`Waiting for these pods to end: ${formatTruncatedList(remainingPods)}.`);
+  if (remainingPodNames.length === 0) return doneResult(describeWorkloads('Stopped', [scalable]));
+  return waitingResult(`Waiting for these pods to end: ${formatTruncatedList(remainingPodNames)}.`);
 }
 
 /** @returns the workload as it was before, or undefined if it no longer exists */
@@ -132,24 +137,26 @@ async function scaleWorkload(
 
 async function setPauseField(
   kube: KubeRequests,
-  { path, field }: Pause,
+  { path, field: fieldPathKeys }: Pause,
   value: string | undefined,
   query = '',
 ): Promise<void> {
   const object = await kube.find<unknown>(path);
-  const currentValue = field.reduce(
+  const currentValue = fieldPathKeys.reduce(
     (at, key) => (at as Readonly<Record<string, unknown>> | undefined)?.[key],
     object,
   );
   if (object === undefined || currentValue === value) return;
   await kube.patch(
     path + query,
-    field.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value ?? null) as object,
+    fieldPathKeys.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value ?? null) as object,
   );
 }
 
 function describePauses(verb: string, pauses: readonly Pause[]): string {
-  return pauses.length === 0 ? '' : `${verb} ${formatTruncatedList(pauses.map(({ object }) => object))}.`;
+  return pauses.length === 0
+    ? ''
+    : `${verb} ${formatTruncatedList(pauses.map(({ object: pausedObjectName }) => pausedObjectName))}.`;
 }
 
 function describeWorkloads(verb: string, workloads: readonly Scalable[]): string {

@@ -85,13 +85,13 @@ function waitForStatus(responseStream: ClientHttp2Stream, session: ClientHttp2Se
     let headers: AnswerHeaders = {};
     let reportedStatus: GrpcStatus | undefined;
     let connectionError: Error | undefined;
-    const mergeHeaders = (from: AnswerHeaders) => {
+    const mergeHeadersAndParseStatus = (from: AnswerHeaders) => {
       headers = { ...headers, ...from };
       reportedStatus = parseStatus(headers);
     };
     // A call that fails immediately has its status in the response headers and no trailers.
-    responseStream.on('response', mergeHeaders);
-    responseStream.on('trailers', mergeHeaders);
+    responseStream.on('response', mergeHeadersAndParseStatus);
+    responseStream.on('trailers', mergeHeadersAndParseStatus);
     responseStream.on('error', (error) => {
       connectionError = error as Error;
     });
@@ -117,7 +117,7 @@ function inferStatus(
   { ':status': httpStatus }: AnswerHeaders,
   connectionError: Error | undefined,
 ): GrpcStatus {
-  if (httpStatus !== undefined && httpStatus !== 200) return mapHttpStatus(httpStatus);
+  if (httpStatus !== undefined && httpStatus !== 200) return httpStatusToGrpcStatus(httpStatus);
   const { NGHTTP2_NO_ERROR, NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = loadHttp2().constants;
   // Node also reports CANCEL when the underlying connection is lost.
   if (
@@ -162,22 +162,22 @@ export class BoundedResponse {
   #buffer = Buffer.allocUnsafe(FIRST_BYTES);
   #length = 0;
 
-  constructor({ answer, cancel }: Call, maxBytes: number) {
-    answer.on('data', (part: Buffer) => {
-      const length = this.#length + part.length;
-      if (length > maxBytes) {
+  constructor({ answer: responseStream, cancel }: Call, maxBytes: number) {
+    responseStream.on('data', (part: Buffer) => {
+      const totalReceivedBytes = this.#length + part.length;
+      if (totalReceivedBytes > maxBytes) {
         this.isTooLong = true;
         cancel();
         return;
       }
       // Copy the parts, because keeping many tiny buffers would cost about a hundred bytes each.
-      if (length > this.#buffer.length) {
-        const largerBuffer = Buffer.allocUnsafe(Math.min(maxBytes, 2 * length));
+      if (totalReceivedBytes > this.#buffer.length) {
+        const largerBuffer = Buffer.allocUnsafe(Math.min(maxBytes, 2 * totalReceivedBytes));
         this.#buffer.copy(largerBuffer, 0, 0, this.#length);
         this.#buffer = largerBuffer;
       }
       part.copy(this.#buffer, this.#length);
-      this.#length = length;
+      this.#length = totalReceivedBytes;
     });
   }
 
@@ -193,7 +193,7 @@ function malformedResponseError(detail: string): EtcdError {
 }
 
 /** Maps the HTTP status of a non-gRPC response, following gRPC's doc/http-grpc-status-mapping.md. */
-function mapHttpStatus(httpStatus: number): GrpcStatus {
+function httpStatusToGrpcStatus(httpStatus: number): GrpcStatus {
   const details = `HTTP status ${httpStatus}`;
   switch (httpStatus) {
     case 401:

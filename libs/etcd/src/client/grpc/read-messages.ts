@@ -11,29 +11,29 @@ export async function* readMessages(
   responseStream: AsyncIterable<Buffer>,
   maxBytes: number,
 ): AsyncGenerator<Buffer, void, undefined> {
-  const parts = responseStream[Symbol.asyncIterator]();
+  const streamIterator = responseStream[Symbol.asyncIterator]();
   const lengthPrefix = Buffer.alloc(PREFIX_BYTES);
-  let message = lengthPrefix;
+  let bufferBeingFilled = lengthPrefix;
   let filledBytes = 0;
   for (;;) {
-    const nextPart = await parts.next().catch(() => undefined);
-    if (nextPart === undefined || nextPart.done === true) return;
-    const part = nextPart.value;
-    for (let offset = 0; offset < part.length;) {
-      const copiedBytes = part.copy(message, filledBytes, offset);
+    const iteratorResult = await streamIterator.next().catch(() => undefined);
+    if (iteratorResult === undefined || iteratorResult.done === true) return;
+    const receivedBuffer = iteratorResult.value;
+    for (let offset = 0; offset < receivedBuffer.length;) {
+      const copiedBytes = receivedBuffer.copy(bufferBeingFilled, filledBytes, offset);
       offset += copiedBytes;
       filledBytes += copiedBytes;
-      if (filledBytes < message.length) break;
-      if (message !== lengthPrefix) {
-        yield message;
-        message = lengthPrefix;
+      if (filledBytes < bufferBeingFilled.length) break;
+      if (bufferBeingFilled !== lengthPrefix) {
+        yield bufferBeingFilled;
+        bufferBeingFilled = lengthPrefix;
       } else {
-        const length = parseLengthPrefix(lengthPrefix, maxBytes);
-        if (offset + length > part.length) {
-          message = Buffer.allocUnsafeSlow(length);
+        const messageLength = parseLengthPrefix(lengthPrefix, maxBytes);
+        if (offset + messageLength > receivedBuffer.length) {
+          bufferBeingFilled = Buffer.allocUnsafeSlow(messageLength);
         } else {
-          yield part.subarray(offset, offset + length);
-          offset += length;
+          yield receivedBuffer.subarray(offset, offset + messageLength);
+          offset += messageLength;
         }
       }
       filledBytes = 0;
@@ -42,11 +42,11 @@ export async function* readMessages(
 }
 
 function parseLengthPrefix(lengthPrefix: Buffer, maxBytes: number): number {
-  const length = lengthPrefix.readUInt32BE(1);
-  if (lengthPrefix[0] === 0 && length <= maxBytes) return length;
+  const messageLength = lengthPrefix.readUInt32BE(1);
+  if (lengthPrefix[0] === 0 && messageLength <= maxBytes) return messageLength;
   const [code, detail] =
     lengthPrefix[0] === 0
-      ? (['etcd.too-much', `a message of ${length} bytes`] as const)
+      ? (['etcd.too-much', `a message of ${messageLength} bytes`] as const)
       : (['etcd.bad-response', 'a compressed message'] as const);
   throw new EtcdError(code, `The gRPC stream cannot be read: it has ${detail}.`, {
     advice: 'Check that the endpoint is an etcd member and not another service.',

@@ -166,9 +166,9 @@ function decodeKeyValue(message: Uint8Array): StoredKey {
 
 /** The comparison `EQUAL` is 0 and is therefore omitted. A missing key has the modification revision 0. */
 function encodeCompare({ key, modRevision }: KeyCondition): Buffer {
-  const MOD = 2n;
+  const COMPARE_TARGET_MOD_REVISION = 2n;
   return encodeMessage([
-    [2, MOD],
+    [2, COMPARE_TARGET_MOD_REVISION],
     [3, key],
     [6, modRevision],
   ]);

@@ -28,34 +28,43 @@ class PageReader {
 
   read(): KeyPage {
     const message = this.#message;
-    let offsets = new Uint32Array(2048);
-    let revisions = new Float64Array(1024);
-    let count = 0;
+    let keyStartAndEndOffsets = new Uint32Array(2048);
+    let modRevisions = new Float64Array(1024);
+    let keyCount = 0;
     let hasMore = false;
     while (this.#at < message.length) {
       const tag = this.#readVarint();
       if (tag === MORE) hasMore = this.#readVarint() !== 0;
       else if (tag !== KEY_VALUE) this.#skipField(tag);
       else {
-        if (count === revisions.length) {
-          offsets = copyIntoLargerArray(offsets, new Uint32Array(offsets.length * 2));
-          revisions = copyIntoLargerArray(revisions, new Float64Array(revisions.length * 2));
+        if (keyCount === modRevisions.length) {
+          keyStartAndEndOffsets = copyIntoLargerArray(
+            keyStartAndEndOffsets,
+            new Uint32Array(keyStartAndEndOffsets.length * 2),
+          );
+          modRevisions = copyIntoLargerArray(modRevisions, new Float64Array(modRevisions.length * 2));
         }
-        const end = this.#readFieldEnd();
-        while (this.#at < end) {
-          const field = this.#readVarint();
-          if (field === KEY) {
+        const keyValueEnd = this.#readFieldEnd();
+        while (this.#at < keyValueEnd) {
+          const keyValueFieldTag = this.#readVarint();
+          if (keyValueFieldTag === KEY) {
             const keyEnd = this.#readFieldEnd();
-            offsets[count * 2] = this.#at;
-            offsets[count * 2 + 1] = keyEnd;
+            keyStartAndEndOffsets[keyCount * 2] = this.#at;
+            keyStartAndEndOffsets[keyCount * 2 + 1] = keyEnd;
             this.#at = keyEnd;
-          } else if (field === MOD_REVISION) revisions[count] = this.#readVarint();
-          else this.#skipField(field);
+          } else if (keyValueFieldTag === MOD_REVISION) modRevisions[keyCount] = this.#readVarint();
+          else this.#skipField(keyValueFieldTag);
         }
-        count++;
+        keyCount++;
       }
     }
-    return { bytes: message, count, places: offsets, revisions, more: hasMore };
+    return {
+      bytes: message,
+      count: keyCount,
+      places: keyStartAndEndOffsets,
+      revisions: modRevisions,
+      more: hasMore,
+    };
   }
 
   #skipField(tag: number): void {
@@ -75,9 +84,9 @@ class PageReader {
   /** Reads a varint. Values above 2^53, such as lease ids, lose precision. */
   #readVarint(): number {
     let value = 0;
-    for (let scale = 1; this.#at < this.#message.length; scale *= 128) {
+    for (let placeValue = 1; this.#at < this.#message.length; placeValue *= 128) {
       const byte = this.#message[this.#at++]!;
-      value += (byte & 0x7f) * scale;
+      value += (byte & 0x7f) * placeValue;
       if (byte < 0x80) return value;
     }
     throw malformedPageError();

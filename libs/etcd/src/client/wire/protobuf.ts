@@ -15,14 +15,14 @@ export type FieldValue = string | Uint8Array | bigint | boolean;
 /** Encodes a message. As proto3 requires, fields with the default value are omitted. */
 export function encodeMessage(fields: readonly (readonly [number, FieldValue])[]): Buffer {
   const parts: Buffer[] = [];
-  for (const [number, value] of fields) {
+  for (const [fieldNumber, value] of fields) {
     if (typeof value === 'bigint' || typeof value === 'boolean') {
-      const bits = BigInt.asUintN(64, BigInt(value));
-      if (bits !== 0n) parts.push(encodeTag(number, VARINT), encodeVarint(bits));
+      const unsignedValue = BigInt.asUintN(64, BigInt(value));
+      if (unsignedValue !== 0n) parts.push(encodeTag(fieldNumber, VARINT), encodeVarint(unsignedValue));
     } else {
       const bytes = Buffer.from(value);
       if (bytes.length === 0) continue;
-      parts.push(encodeTag(number, BYTES), encodeVarint(BigInt(bytes.length)), bytes);
+      parts.push(encodeTag(fieldNumber, BYTES), encodeVarint(BigInt(bytes.length)), bytes);
     }
   }
   return Buffer.concat(parts);
@@ -54,16 +54,16 @@ export function readFields(message: Uint8Array, visitor: FieldVisitor): void {
   const cursor: Cursor = { message, at: 0 };
   while (cursor.at < message.length) {
     const tag = Number(readVarint(cursor));
-    const field = Math.floor(tag / 8);
+    const fieldNumber = Math.floor(tag / 8);
     switch (tag % 8) {
       case VARINT: {
         const value = readVarint(cursor);
-        visitor.varint?.(field, value);
+        visitor.varint?.(fieldNumber, value);
         break;
       }
       case BYTES: {
         const value = readBytes(cursor, Number(readVarint(cursor)));
-        visitor.bytes?.(field, value);
+        visitor.bytes?.(fieldNumber, value);
         break;
       }
       case FIXED64:

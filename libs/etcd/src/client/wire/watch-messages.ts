@@ -33,10 +33,10 @@ export interface WatchResponse extends WithHeader {
  *   a deletion of 60,000 keys costs it 30 s of CPU time with fragments and 0.4 s without.
  */
 export function encodeWatchRequest(from: bigint, fragments: boolean): Buffer {
-  const everyKey = Buffer.from([0]);
+  const allKeysRangeBound = Buffer.from([0]);
   const createRequest = encodeMessage([
-    [1, everyKey],
-    [2, everyKey],
+    [1, allKeysRangeBound],
+    [2, allKeysRangeBound],
     [3, from],
     [4, true],
     [8, fragments],

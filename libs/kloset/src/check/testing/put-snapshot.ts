@@ -8,7 +8,12 @@ import { type SnapshotSummary } from '../../format/snapshot-summary.ts';
 import { encodeColumns, type TableSection } from '../../format/row-index-table.ts';
 import { type ChunkKind, encryptChunk } from '../../objects/chunk-object.ts';
 import { encryptRecord } from '../../objects/snapshot-record.ts';
-import { type Cluster, clusterByName, withDigest, encryptTable } from '../../cluster/cluster-folder.ts';
+import {
+  type Cluster,
+  clusterByName,
+  joinPartsAndComputeDigest,
+  encryptTable,
+} from '../../cluster/cluster-folder.ts';
 import { ensureClusterConfigObject } from '../../cluster/cluster-config.ts';
 import { buildRowColumns, encodeRow, type PlainRow, encodeRawRows } from './plain-rows.ts';
 import { type TestStore } from './test-store.ts';
@@ -67,7 +72,7 @@ export async function putSnapshot(testStore: TestStore, options: PutSnapshotOpti
   ];
   const tables = [...(options.kept?.map.tables ?? []), { digest: table.digest, size: table.size }];
   const map: SnapshotMap = { rowChunks, tables, bucketChunks: [metaBucketChunk] };
-  const needs: NeededObject[] = [
+  const neededObjects: NeededObject[] = [
     ...rowChunks.map(({ digest, objectSize }) => ({ kind: 'chunk' as const, digest, size: objectSize })),
     ...[metaBucketChunk, ...storedAttachments.map(({ object }) => object)].map((each) => ({
       kind: 'chunk' as const,
@@ -80,7 +85,7 @@ export async function putSnapshot(testStore: TestStore, options: PutSnapshotOpti
     ...options.chunks.flat(),
   ];
   const summary = buildSummary(options, rows, storedAttachments);
-  const parts = { cluster, summary, map, needs, sections };
+  const parts = { cluster, summary, map, needs: neededObjects, sections };
   const finalParts = options.change?.(parts) ?? parts;
   rowsBySnapshot.set(finalParts, rows);
   await store.storage.put(
@@ -112,8 +117,10 @@ export async function putChunk(
   kind: ChunkKind,
   payload: PayloadSections,
 ): Promise<{ digest: string; size: number }> {
-  const key = { store: ring.store, cluster: id, epoch: ring.epoch };
-  const object = withDigest(encryptChunk(ring.dataPublicKey(ring.epoch), key, kind, payload));
+  const encryptionContext = { store: ring.store, cluster: id, epoch: ring.epoch };
+  const object = joinPartsAndComputeDigest(
+    encryptChunk(ring.dataPublicKey(ring.epoch), encryptionContext, kind, payload),
+  );
   await store.storage.put(chunkName(id, object.digest), object.parts);
   return { digest: object.digest, size: object.size };
 }
@@ -129,10 +136,10 @@ function buildSummary(
   rows: readonly PlainRow[],
   storedAttachments: Awaited<ReturnType<typeof putAttachment>>[],
 ): SnapshotSummary {
-  const encoded = rows.map(encodeRow);
-  const bytes = encoded.reduce((sum, { length }) => sum + length, 0);
+  const encodedRows = rows.map(encodeRow);
+  const totalRowBytes = encodedRows.reduce((sum, { length }) => sum + length, 0);
   const statusHasher = new StatusHash().addBucket(Buffer.from('key'));
-  for (const row of encoded) statusHasher.addRowByCrc(crc32c(row), row.length);
+  for (const row of encodedRows) statusHasher.addRowByCrc(crc32c(row), row.length);
   statusHasher.addBucket(META.name);
   for (const { key, value } of META.rows) statusHasher.addRow(key, value);
   return {
@@ -148,7 +155,7 @@ function buildSummary(
     pageSize: 4096,
     rows: { total: rows.length, new: chunks.flat().length },
     buckets: [
-      { name: 'key', rows: rows.length, bytes, sequence: '0' },
+      { name: 'key', rows: rows.length, bytes: totalRowBytes, sequence: '0' },
       { name: 'meta', rows: 1, bytes: 5, sequence: '3' },
     ],
     statusHash: statusHasher.value(),
@@ -161,7 +168,7 @@ function buildSummary(
         memberId: '1',
         revision: rows.at(-1)?.main ?? 0,
         compactRevision: 0,
-        hash: computeHashKv(encoded),
+        hash: computeHashKv(encodedRows),
         equal: true,
         source: true,
       },

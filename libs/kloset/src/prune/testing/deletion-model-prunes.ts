@@ -38,7 +38,7 @@ export function visitPruneSteps(
   actorOffset: number,
   visit: Visit,
 ): void {
-  const name = `prune ${PRUNES.indexOf(actorOffset) + 1}`;
+  const actorLabel = `prune ${PRUNES.indexOf(actorOffset) + 1}`;
   const [seenRecordsMask, recordsToDeleteMask, listingAge, announcementAge] = [
     SEEN,
     TARGET,
@@ -46,7 +46,7 @@ export function visitPruneSteps(
     ANNOUNCED,
   ].map((each) => state[actorOffset + each]!);
   const visitStep = (label: string, nextStep: number, change?: (next: State) => void): void =>
-    visit(`${name} ${label}`, (next) => {
+    visit(`${actorLabel} ${label}`, (next) => {
       next[actorOffset] = nextStep;
       change?.(next);
       if (nextStep === DONE) next.fill(0, actorOffset + 1, actorOffset + 7);
@@ -78,14 +78,14 @@ export function visitPruneSteps(
         if (next[LIST] === GRACE) next[LIST] = NEVER;
       }
     });
-  const isDue =
+  const isObjectDueForDeletion =
     seenRecordsMask === 0 &&
     state[actorOffset + SEEN_LIST] !== NEVER &&
     state[actorOffset + SEEN_LIST]! >= GRACE;
   const deleteObject = (): void => {
-    if (!isDue) updateListsAndFinish();
+    if (!isObjectDueForDeletion) updateListsAndFinish();
     else if (listingAge! > LOOK) readRecords();
-    else if (safeguards.looksAgain && announcementAge! > AT_WORK) beginDeletion();
+    else if (safeguards.looksAgain && announcementAge! > AT_WORK) beginObjectDeletion();
     else
       visitStep('deletes the object', safeguards.listsStay ? DONE : 9, (next) => {
         next[OBJECT] = 0;
@@ -96,10 +96,10 @@ export function visitPruneSteps(
       next[flag] = NEVER;
       next[actorOffset + ANNOUNCED] = 0;
     });
-  const beginDeletion = (): void => {
+  const beginObjectDeletion = (): void => {
     // The model omits the rule that spares the objects of recent parents, because safety does not depend on it.
     if (state[FULL] === 1 && seenRecordsMask === 0 && state[OBJECT] === 1) deleteFlag(DATA_FLAG, 13);
-    if (!isDue) updateListsAndFinish();
+    if (!isObjectDueForDeletion) updateListsAndFinish();
     else if (!safeguards.looksAgain) deleteObject();
     else
       visitStep('announces that it deletes', 6, (next) => {
@@ -108,7 +108,7 @@ export function visitPruneSteps(
   };
   const removeRecord = (nextStep = 4): void => {
     const snapshotBit = SNAPSHOTS.find((one) => (recordsToDeleteMask! & one) !== 0);
-    if (snapshotBit === undefined) beginDeletion();
+    if (snapshotBit === undefined) beginObjectDeletion();
     else
       visitStep(`removes ${snapshotBit}`, nextStep, (next) => {
         for (const fieldOffset of [
@@ -121,7 +121,7 @@ export function visitPruneSteps(
           next[fieldOffset]! &= ~snapshotBit;
       });
   };
-  const announceRecords = (): void => {
+  const announceRecordDeletions = (): void => {
     announceWithDeletionList();
     if (state[FULL] === 1) deleteFlag(RECORD_FLAG, 10);
   };
@@ -129,7 +129,7 @@ export function visitPruneSteps(
     visitStep('reads the marks again', nextStep, (next) => {
       next[actorOffset + TARGET]! &= next[FORGOTTEN]! & ~next[PINNED]!;
     });
-  const steps: Record<number, () => void> = {
+  const stepVisitorsByNumber: Record<number, () => void> = {
     // A listing is sorted by name, so the deletion lists come before the records.
     0: () =>
       visitStep('sees the lists', 1, (next) => {
@@ -142,11 +142,12 @@ export function visitPruneSteps(
         next[actorOffset + TARGET] = next[RECORDS]! & next[FORGOTTEN]! & ~next[PINNED]!;
         next[actorOffset + AGE] = 0;
       }),
-    2: () => (recordsToDeleteMask !== 0 && safeguards.listsFirst ? announceRecords() : removeRecord()),
+    2: () =>
+      recordsToDeleteMask !== 0 && safeguards.listsFirst ? announceRecordDeletions() : removeRecord(),
     3: () => readMarkers(4),
     4: () =>
       recordsToDeleteMask !== 0 && safeguards.listsFirst && announcementAge! > AT_WORK
-        ? announceRecords()
+        ? announceRecordDeletions()
         : removeRecord(),
     6: readRecords,
     7: () => visitStep('looks at the lists', 8, (next) => void (next[actorOffset + SEEN_LIST] = next[LIST]!)),
@@ -163,13 +164,13 @@ export function visitPruneSteps(
       }),
     11: () => readMarkers(12),
     12: () =>
-      recordsToDeleteMask !== 0 && announcementAge! > AT_WORK ? announceRecords() : removeRecord(12),
+      recordsToDeleteMask !== 0 && announcementAge! > AT_WORK ? announceRecordDeletions() : removeRecord(12),
     13: () =>
       visitStep('looks at the records', 14, (next) => void (next[actorOffset + SEEN] = next[RECORDS]!)),
     14: () =>
       seenRecordsMask !== 0 || announcementAge! > AT_WORK
-        ? beginDeletion()
+        ? beginObjectDeletion()
         : visitStep('deletes the object early', DONE, (next) => void (next[OBJECT] = 0)),
   };
-  steps[state[actorOffset]!]?.();
+  stepVisitorsByNumber[state[actorOffset]!]?.();
 }

@@ -87,10 +87,14 @@ export function searchForLoss(
       else enqueueIfNew(next, label, node);
     });
     if (lossStepLabel === undefined) continue;
-    const path = [lossStepLabel];
-    for (let each: Reached | undefined = node; each !== undefined; each = each.before)
-      path.unshift(each.label);
-    return { loss: path, states: visitedStates.size };
+    const stepLabelsToLoss = [lossStepLabel];
+    for (
+      let ancestorNode: Reached | undefined = node;
+      ancestorNode !== undefined;
+      ancestorNode = ancestorNode.before
+    )
+      stepLabelsToLoss.unshift(ancestorNode.label);
+    return { loss: stepLabelsToLoss, states: visitedStates.size };
   }
   return { states: visitedStates.size };
 }
@@ -132,20 +136,30 @@ class StateSet {
   #grow(): void {
     const oldSlots = this.#slots;
     this.#slots = new Uint32Array(2 * oldSlots.length);
-    for (let at = 0; at < oldSlots.length; at += 2) {
-      if (oldSlots[at + 1] !== 0) this.#insertHashIfNew(oldSlots[at]!, oldSlots[at + 1]!);
+    for (let slotOffset = 0; slotOffset < oldSlots.length; slotOffset += 2) {
+      if (oldSlots[slotOffset + 1] !== 0)
+        this.#insertHashIfNew(oldSlots[slotOffset]!, oldSlots[slotOffset + 1]!);
     }
   }
 }
 
 /** The two prunes are interchangeable, so sorting them merges symmetric states. */
 function sortSymmetricActors(state: State): void {
-  const [first, second] = PRUNES as [number, number];
-  const size = second - first;
-  if (state.compare(state, second, second + size, first, second) <= 0) return;
-  const firstPruneState = Buffer.from(state.subarray(first, second));
-  state.copyWithin(first, second, second + size);
-  state.set(firstPruneState, second);
+  const [firstPruneOffset, secondPruneOffset] = PRUNES as [number, number];
+  const pruneStateBytes = secondPruneOffset - firstPruneOffset;
+  if (
+    state.compare(
+      state,
+      secondPruneOffset,
+      secondPruneOffset + pruneStateBytes,
+      firstPruneOffset,
+      secondPruneOffset,
+    ) <= 0
+  )
+    return;
+  const firstPruneState = Buffer.from(state.subarray(firstPruneOffset, secondPruneOffset));
+  state.copyWithin(firstPruneOffset, secondPruneOffset, secondPruneOffset + pruneStateBytes);
+  state.set(firstPruneState, secondPruneOffset);
 }
 
 /**
@@ -164,24 +178,24 @@ function isDataLost(state: State): boolean {
  * list.
  */
 function* initialStates(scenario: Scenario): Generator<[string, State]> {
-  for (const records of [0, OLD, COPIED]) {
+  for (const recordsMask of [0, OLD, COPIED]) {
     for (const deletionListAge of [NEVER, YOUNG, GRACE]) {
       const state = Buffer.alloc(SIZE);
-      state.set([1, deletionListAge, deletionListAge, SETTLED, records, 0, 0, records]);
+      state.set([1, deletionListAge, deletionListAge, SETTLED, recordsMask, 0, 0, recordsMask]);
       state.fill(SETTLED, RECORD_FLAG, FULL);
       state[FULL] = Number(scenario.full === true);
-      const { backups = 0, prunes } = scenario;
+      const { backups: backupCount = 0, prunes: pruneCount } = scenario;
       const absentActors = [
         ...(scenario.forget === true ? [] : [FORGET]),
         ...(scenario.copy === true ? [] : [COPY]),
         ...(scenario.undo === true ? [] : [UNDO]),
         ...(scenario.pin === true ? [] : [PIN]),
-        ...BACKUPS.slice(backups),
-        ...PRUNES.slice(prunes),
+        ...BACKUPS.slice(backupCount),
+        ...PRUNES.slice(pruneCount),
       ];
-      for (const actor of absentActors) state[actor] = DONE;
+      for (const actorOffset of absentActors) state[actorOffset] = DONE;
       yield [
-        `records ${records}, listed ${deletionListAge === NEVER ? 'never' : `${deletionListAge} ago`}`,
+        `records ${recordsMask}, listed ${deletionListAge === NEVER ? 'never' : `${deletionListAge} ago`}`,
         state,
       ];
     }
@@ -191,18 +205,21 @@ function* initialStates(scenario: Scenario): Generator<[string, State]> {
 function visitNextStates(safeguards: Safeguards, state: State, visit: Visit): void {
   visitTimeSteps(safeguards, state, visit);
   if (state[FORGET] === 0) {
-    for (const each of SNAPSHOTS) {
-      if ((state[RECORDS]! & each) === 0 || (state[PINNED]! & each) !== 0) continue;
-      visit(`forget ${each}`, (next) => {
-        next[FORGOTTEN]! |= each;
-        next[STAYING]! &= ~each;
+    for (const snapshotBit of SNAPSHOTS) {
+      if ((state[RECORDS]! & snapshotBit) === 0 || (state[PINNED]! & snapshotBit) !== 0) continue;
+      visit(`forget ${snapshotBit}`, (next) => {
+        next[FORGOTTEN]! |= snapshotBit;
+        next[STAYING]! &= ~snapshotBit;
         next[FORGET] = DONE;
       });
     }
   }
-  for (const flag of [RECORD_FLAG, DATA_FLAG]) {
-    if (state[flag] === NEVER)
-      visit('a flag is written again', (next) => void (next[flag] = safeguards.newFlagCounts ? 0 : SETTLED));
+  for (const flagOffset of [RECORD_FLAG, DATA_FLAG]) {
+    if (state[flagOffset] === NEVER)
+      visit(
+        'a flag is written again',
+        (next) => void (next[flagOffset] = safeguards.newFlagCounts ? 0 : SETTLED),
+      );
   }
   visitBackupSteps(safeguards, state, BACKUPS[0]!, FIRST, visit);
   visitBackupSteps(safeguards, state, BACKUPS[1]!, SECOND, visit);
@@ -210,35 +227,36 @@ function visitNextStates(safeguards: Safeguards, state: State, visit: Visit): vo
   else visitUnsafeCopySteps(state, visit);
   visitUndoOrPinSteps(safeguards, state, UNDO, visit);
   visitUndoOrPinSteps(safeguards, state, PIN, visit);
-  for (const prune of PRUNES) visitPruneSteps(safeguards, state, prune, visit);
+  for (const pruneOffset of PRUNES) visitPruneSteps(safeguards, state, pruneOffset, visit);
 }
 
 function visitTimeSteps(safeguards: Safeguards, state: State, visit: Visit): void {
   const incrementAge = (next: State, fieldOffset: number, maxAge: number): void => {
     if (next[fieldOffset]! < maxAge) next[fieldOffset]!++;
   };
-  const isActive = (actor: number): boolean => state[actor] !== 0 && state[actor] !== DONE;
+  const isActive = (actorOffset: number): boolean => state[actorOffset] !== 0 && state[actorOffset] !== DONE;
   const advanceTime = (next: State, suspendedPruneIndex: number): void => {
     incrementAge(next, LIST, GRACE);
     incrementAge(next, OLDEST, GRACE);
     incrementAge(next, NEWS, SETTLED);
     for (let fieldOffset = RECORD_FLAG; fieldOffset < FULL; fieldOffset++)
       incrementAge(next, fieldOffset, SETTLED);
-    for (const actor of [...BACKUPS, COPY, UNDO, PIN]) {
-      if (isActive(actor)) incrementAge(next, actor + AGE, BACKUP + 1);
+    for (const actorOffset of [...BACKUPS, COPY, UNDO, PIN]) {
+      if (isActive(actorOffset)) incrementAge(next, actorOffset + AGE, BACKUP + 1);
     }
-    for (const [pruneIndex, prune] of PRUNES.entries()) {
-      if (!isActive(prune)) continue;
-      incrementAge(next, prune + SEEN_LIST, GRACE);
-      if (next[prune + IDLE] !== 0) incrementAge(next, prune + IDLE, BACKUP + 2);
+    for (const [pruneIndex, pruneOffset] of PRUNES.entries()) {
+      if (!isActive(pruneOffset)) continue;
+      incrementAge(next, pruneOffset + SEEN_LIST, GRACE);
+      if (next[pruneOffset + IDLE] !== 0) incrementAge(next, pruneOffset + IDLE, BACKUP + 2);
       if (suspendedPruneIndex === pruneIndex) continue;
-      incrementAge(next, prune + AGE, LOOK + 1);
-      incrementAge(next, prune + ANNOUNCED, AT_WORK + 1);
+      incrementAge(next, pruneOffset + AGE, LOOK + 1);
+      incrementAge(next, pruneOffset + ANNOUNCED, AT_WORK + 1);
     }
   };
   visit('time passes', (next) => advanceTime(next, -1));
   if (safeguards.storeClock) return;
-  for (const [pruneIndex, prune] of PRUNES.entries()) {
-    if (isActive(prune)) visit(`prune ${pruneIndex + 1} sleeps`, (next) => advanceTime(next, pruneIndex));
+  for (const [pruneIndex, pruneOffset] of PRUNES.entries()) {
+    if (isActive(pruneOffset))
+      visit(`prune ${pruneIndex + 1} sleeps`, (next) => advanceTime(next, pruneIndex));
   }
 }

@@ -67,21 +67,31 @@ export function searchForSegmentLoss(rule: JoiningRule): {
   readonly loss?: readonly string[];
   readonly states: number;
 } {
-  const prunes = [undefined, undefined];
-  const state = { written: FIRST, alone: FIRST, joined: [], prunes, reader: undefined };
-  const unexploredNodes: Reached[] = [{ state, label: 'begin', before: undefined }];
+  const initialPrunePlans = [undefined, undefined];
+  const initialState = {
+    written: FIRST,
+    alone: FIRST,
+    joined: [],
+    prunes: initialPrunePlans,
+    reader: undefined,
+  };
+  const unexploredNodes: Reached[] = [{ state: initialState, label: 'begin', before: undefined }];
   const visitedStates = new Set<string>();
   for (let node = unexploredNodes.pop(); node !== undefined; node = unexploredNodes.pop()) {
     for (const [label, next] of listNextStates(rule, node.state)) {
       if (next === 'loss' || hasLostSegment(next)) {
-        const path = [label];
-        for (let each: Reached | undefined = node; each !== undefined; each = each.before)
-          path.unshift(each.label);
-        return { loss: path, states: visitedStates.size };
+        const stepLabelsToLoss = [label];
+        for (
+          let ancestorNode: Reached | undefined = node;
+          ancestorNode !== undefined;
+          ancestorNode = ancestorNode.before
+        )
+          stepLabelsToLoss.unshift(ancestorNode.label);
+        return { loss: stepLabelsToLoss, states: visitedStates.size };
       }
-      const key = JSON.stringify(next);
-      if (visitedStates.has(key)) continue;
-      visitedStates.add(key);
+      const serializedState = JSON.stringify(next);
+      if (visitedStates.has(serializedState)) continue;
+      visitedStates.add(serializedState);
       unexploredNodes.push({ state: next, label, before: node });
     }
   }
@@ -89,43 +99,55 @@ export function searchForSegmentLoss(rule: JoiningRule): {
 }
 
 /** Whether some segment has no intact copy left. */
-function hasLostSegment({ written, alone: singleSegmentsMask, joined }: State): boolean {
-  return (written & ~(singleSegmentsMask | getIntactSegmentsMask(joined))) !== 0;
+function hasLostSegment({
+  written: writtenSegmentsMask,
+  alone: singleSegmentsMask,
+  joined: joinedObjects,
+}: State): boolean {
+  return (writtenSegmentsMask & ~(singleSegmentsMask | getIntactSegmentsMask(joinedObjects))) !== 0;
 }
 
-function getIntactSegmentsMask(joined: readonly Joined[]): number {
-  return joined.reduce((all, { segmentMask, isIntact }) => (isIntact ? all | segmentMask : all), 0);
+function getIntactSegmentsMask(joinedObjects: readonly Joined[]): number {
+  return joinedObjects.reduce((all, { segmentMask, isIntact }) => (isIntact ? all | segmentMask : all), 0);
 }
 
 function* listNextStates(rule: JoiningRule, state: State): Generator<readonly [string, State | 'loss']> {
-  const { alone: singleSegmentsMask, joined } = state;
+  const { alone: singleSegmentsMask, joined: joinedObjects } = state;
   const ageByOneStep = <Of extends { readonly age: number }>(each: Of): Of => {
     return { ...each, age: Math.min(HOUR, each.age + 1) };
   };
-  const reader = state.reader && ageByOneStep(state.reader);
-  yield ['time passes', { ...state, joined: joined.map(ageByOneStep), reader }];
+  const agedReader = state.reader && ageByOneStep(state.reader);
+  yield ['time passes', { ...state, joined: joinedObjects.map(ageByOneStep), reader: agedReader }];
   if (state.written === FIRST)
     yield ['a late one comes', { ...state, written: ALL, alone: singleSegmentsMask | LATE }];
-  for (const [pruneIndex, plan] of state.prunes.entries()) {
+  for (const [pruneIndex, pendingPrunePlan] of state.prunes.entries()) {
     const withPruneState = (next: Plan | undefined, change: Partial<State> = {}): State => {
       return { ...state, ...change, prunes: state.prunes.with(pruneIndex, next) };
     };
-    if (plan === undefined) yield [`prune ${pruneIndex} lists`, withPruneState(planPrune(rule, state))];
-    else if (plan.removes !== 0)
+    if (pendingPrunePlan === undefined)
+      yield [`prune ${pruneIndex} lists`, withPruneState(planPrune(rule, state))];
+    else if (pendingPrunePlan.removes !== 0)
       yield [
-        `prune ${pruneIndex} removes ${plan.removes}`,
-        withPruneState({ ...plan, removes: 0 }, { alone: singleSegmentsMask & ~plan.removes }),
+        `prune ${pruneIndex} removes ${pendingPrunePlan.removes}`,
+        withPruneState(
+          { ...pendingPrunePlan, removes: 0 },
+          { alone: singleSegmentsMask & ~pendingPrunePlan.removes },
+        ),
       ];
     // A joined object with the same segments has the same name, so it is not written again.
-    else if (plan.joins === 0 || joined.some(({ segmentMask }) => segmentMask === plan.joins))
+    else if (
+      pendingPrunePlan.joins === 0 ||
+      joinedObjects.some(({ segmentMask }) => segmentMask === pendingPrunePlan.joins)
+    )
       yield [`prune ${pruneIndex} ends`, withPruneState(undefined)];
     else
       for (const isIntact of [true, false]) {
-        const joinedAfterWrite = [...joined, { segmentMask: plan.joins, isIntact, age: 0 }].sort(
-          (a, b) => a.segmentMask - b.segmentMask,
-        );
+        const joinedAfterWrite = [
+          ...joinedObjects,
+          { segmentMask: pendingPrunePlan.joins, isIntact, age: 0 },
+        ].sort((a, b) => a.segmentMask - b.segmentMask);
         yield [
-          `prune ${pruneIndex} joins ${plan.joins}${isIntact ? '' : ', which goes wrong'}`,
+          `prune ${pruneIndex} joins ${pendingPrunePlan.joins}${isIntact ? '' : ', which goes wrong'}`,
           withPruneState(undefined, { joined: joinedAfterWrite }),
         ];
       }
@@ -133,27 +155,27 @@ function* listNextStates(rule: JoiningRule, state: State): Generator<readonly [s
   yield* listReaderSteps(rule, state);
 }
 
-function planPrune(rule: JoiningRule, { alone: singleSegmentsMask, joined }: State): Plan {
+function planPrune(rule: JoiningRule, { alone: singleSegmentsMask, joined: joinedObjects }: State): Plan {
   let [alreadyJoinedMask, deletionMask] = [0, 0];
-  for (const { segmentMask, isIntact, age } of joined) {
+  for (const { segmentMask, isIntact, age } of joinedObjects) {
     alreadyJoinedMask |= segmentMask;
-    const isDue = (age >= HOUR || !rule.waits) && (isIntact || !rule.readsAll);
-    if (isDue) deletionMask |= rule.goesByContent ? segmentMask : ALL;
+    const canDeleteSingleSegments = (age >= HOUR || !rule.waits) && (isIntact || !rule.readsAll);
+    if (canDeleteSingleSegments) deletionMask |= rule.goesByContent ? segmentMask : ALL;
   }
   return { joins: singleSegmentsMask & ~alreadyJoinedMask, removes: deletionMask };
 }
 
 /** A reader prefers joined objects. If it finishes within an hour, it does not need to list again. */
 function* listReaderSteps(rule: JoiningRule, state: State): Generator<readonly [string, State | 'loss']> {
-  const { reader, alone: singleSegmentsMask, joined } = state;
+  const { reader, alone: singleSegmentsMask, joined: joinedObjects } = state;
   if (reader === undefined) {
-    const readerListing = { alone: singleSegmentsMask, joined: getIntactSegmentsMask(joined), age: 0 };
+    const readerListing = { alone: singleSegmentsMask, joined: getIntactSegmentsMask(joinedObjects), age: 0 };
     yield ['a reader lists', { ...state, reader: readerListing }];
     return;
   }
   const listedMask = reader.alone | reader.joined;
   const relistedMask =
-    rule.looksAgain && reader.age >= HOUR ? singleSegmentsMask | getIntactSegmentsMask(joined) : 0;
+    rule.looksAgain && reader.age >= HOUR ? singleSegmentsMask | getIntactSegmentsMask(joinedObjects) : 0;
   const readableMask = (reader.alone & singleSegmentsMask) | reader.joined | relistedMask;
   yield ['the reader reads', (listedMask & ~readableMask) === 0 ? { ...state, reader: undefined } : 'loss'];
 }

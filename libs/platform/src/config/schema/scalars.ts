@@ -31,9 +31,10 @@ function scalarSchema<Value, Given>({ parse, jsonSchema }: ScalarKind<Value>): z
   const schema = z
     .unknown()
     .transform((input, context): Value => {
-      const value = input === undefined || input === null ? missingValueProblem(input) : parse(input);
-      if (!(value instanceof Invalid)) return value;
-      context.addIssue({ code: 'custom', message: value.message });
+      const valueOrInvalid =
+        input === undefined || input === null ? missingValueProblem(input) : parse(input);
+      if (!(valueOrInvalid instanceof Invalid)) return valueOrInvalid;
+      context.addIssue({ code: 'custom', message: valueOrInvalid.message });
       return z.NEVER;
     })
     .meta(jsonSchema);

@@ -88,14 +88,14 @@ const KEYS_OF_FORMATS = [
 export function findWebhookMistakes(webhook: Webhook): [key: string, message: string][] {
   const { format, url, urlFile } = webhook;
   const mistakes: [string, string][] = [];
-  for (const [key, formatOfKey, isRequired] of KEYS_OF_FORMATS) {
-    if (format !== formatOfKey && webhook[key] !== undefined)
-      mistakes.push([key, `is for the format ${formatOfKey} only.`]);
-    if (format === formatOfKey && isRequired && webhook[key] === undefined)
-      mistakes.push([key, `is missing: the format ${format} needs it.`]);
+  for (const [settingName, formatOwningSetting, isRequired] of KEYS_OF_FORMATS) {
+    if (format !== formatOwningSetting && webhook[settingName] !== undefined)
+      mistakes.push([settingName, `is for the format ${formatOwningSetting} only.`]);
+    if (format === formatOwningSetting && isRequired && webhook[settingName] === undefined)
+      mistakes.push([settingName, `is missing: the format ${format} needs it.`]);
   }
-  const problem = url === undefined ? undefined : findWebhookUrlProblem(url, format);
-  if (problem !== undefined) mistakes.push(['url', `${problem}.`]);
+  const urlProblemText = url === undefined ? undefined : findWebhookUrlProblem(url, format);
+  if (urlProblemText !== undefined) mistakes.push(['url', `${urlProblemText}.`]);
   if (url !== undefined && urlFile !== undefined)
     mistakes.push(['urlFile', 'conflicts with url: give only one of them.']);
   if ((url ?? urlFile) === undefined && format !== 'pagerduty')

@@ -12,12 +12,13 @@ interface Setting {
 
 /** All keys that a variable of the environment can set: `limits.storeOutage` is ETCD_KLOSET_LIMITS_STORE_OUTAGE. */
 export function listEnvironmentSettings(schema: JsonSchema, path: readonly string[] = []): Setting[] {
-  return Object.entries(schema.properties ?? {}).flatMap(([key, property]) => {
+  return Object.entries(schema.properties ?? {}).flatMap(([key, propertySchema]) => {
     const propertyPath = [...path, key];
-    if (property.properties !== undefined) return listEnvironmentSettings(property, propertyPath);
-    const isList = property.items !== undefined;
+    if (propertySchema.properties !== undefined) return listEnvironmentSettings(propertySchema, propertyPath);
+    const isList = propertySchema.items !== undefined;
     // Stores, clusters, keys and webhooks are too structured for a variable.
-    if (property.additionalProperties !== undefined || property.items?.properties !== undefined) return [];
+    if (propertySchema.additionalProperties !== undefined || propertySchema.items?.properties !== undefined)
+      return [];
     return [{ path: propertyPath, variable: toVariableName(propertyPath), isList }];
   });
 }
@@ -44,7 +45,7 @@ export function findUnknownVariables(settings: readonly Setting[], names: readon
     (name) =>
       !knownVariables.has(name) &&
       !NON_SETTING_VARIABLES.has(name) &&
-      [...sectionPrefixes].some((section) => name.startsWith(section)),
+      [...sectionPrefixes].some((sectionPrefix) => name.startsWith(sectionPrefix)),
   );
 }
 
@@ -70,23 +71,27 @@ export function withEnvironmentOverrides(
   environment: Environment,
 ): { value: Section; setBy: Map<string, string> } {
   const mergedSettings = structuredClone(value);
-  const variableByPath = new Map<string, string>();
+  const envVariableBySettingPath = new Map<string, string>();
   for (const { path, variable, isList } of settings) {
-    const name = [variable, VARIABLE_ALIASES[variable]].find(
+    const setVariableName = [variable, VARIABLE_ALIASES[variable]].find(
       (each) => each !== undefined && (environment[each] ?? '') !== '',
     );
-    if (name === undefined) continue;
-    const text = withoutLineEnding(environment[name]!);
-    setAtPath(mergedSettings, path, isList ? text.split(',').map((each) => each.trim()) : text);
-    variableByPath.set(path.join('.'), name);
+    if (setVariableName === undefined) continue;
+    const variableValue = withoutLineEnding(environment[setVariableName]!);
+    setAtPath(
+      mergedSettings,
+      path,
+      isList ? variableValue.split(',').map((each) => each.trim()) : variableValue,
+    );
+    envVariableBySettingPath.set(path.join('.'), setVariableName);
   }
   for (const alternativePaths of ALTERNATIVE_FORMS.filter((paths) =>
-    paths.some((path) => variableByPath.has(path)),
+    paths.some((path) => envVariableBySettingPath.has(path)),
   )) {
     for (const path of alternativePaths)
-      if (!variableByPath.has(path)) deleteAtPath(mergedSettings, path.split('.'));
+      if (!envVariableBySettingPath.has(path)) deleteAtPath(mergedSettings, path.split('.'));
   }
-  return { value: mergedSettings, setBy: variableByPath };
+  return { value: mergedSettings, setBy: envVariableBySettingPath };
 }
 
 function deleteAtPath(section: unknown, [key, ...rest]: readonly string[]): void {

@@ -18,8 +18,8 @@ export function createVariableLookup(environment: Environment): Variables {
   return (name) => {
     const value = environment[name];
     if (value !== undefined) return withoutLineEnding(value);
-    const file = withoutLineEnding(environment[`${name}_FILE`] ?? '');
-    return file === '' ? undefined : readSecretSync(file, `the variable ${name}_FILE`);
+    const secretFilePath = withoutLineEnding(environment[`${name}_FILE`] ?? '');
+    return secretFilePath === '' ? undefined : readSecretSync(secretFilePath, `the variable ${name}_FILE`);
   };
 }
 
@@ -36,10 +36,10 @@ export function readSecretSync(file: string, namedBy: string): string {
     return withoutLineEnding(text);
   } catch (cause) {
     const code = (cause as NodeJS.ErrnoException).code;
-    const reason = code === undefined ? `: ${(cause as Error).message}` : ` (${code})`;
+    const reasonSuffix = code === undefined ? `: ${(cause as Error).message}` : ` (${code})`;
     throw new PlatformError(
       'secret.unreadable',
-      `The file ${file} that ${namedBy} names cannot be read${reason}.`,
+      `The file ${file} that ${namedBy} names cannot be read${reasonSuffix}.`,
       {
         advice: 'Check the path and the permissions.',
         context: { file },
@@ -55,7 +55,7 @@ export function readSecretSync(file: string, namedBy: string): string {
  *
  * @returns the text, and error messages that never contain a value
  */
-export function interpolate(text: string, variables: Variables): { text: string; mistakes: string[] } {
+export function interpolate(text: string, lookUpVariable: Variables): { text: string; mistakes: string[] } {
   const mistakes: string[] = [];
   const interpolatedText = text.replace(
     /\$\$\{|\$\{([^}]*)\}|\$\{/g,
@@ -66,7 +66,7 @@ export function interpolate(text: string, variables: Variables): { text: string;
         return '';
       }
       try {
-        const value = variables(name);
+        const value = lookUpVariable(name);
         const isHostOfUrl =
           text.endsWith('://', offset) || /^:\d/.test(text.slice(offset + matchedText.length));
         if (value !== undefined) return isHostOfUrl && isIPv6(value) ? `[${value}]` : value;

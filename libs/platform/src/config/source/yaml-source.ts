@@ -29,15 +29,15 @@ export interface Source {
 }
 
 /** Parses YAML 1.2 with merge keys (`<<`), and substitutes environment variables in its string values. */
-export function parseYamlSource(text: string, variables: Variables): Source {
-  const lines = new LineCounter();
+export function parseYamlSource(text: string, lookUpVariable: Variables): Source {
+  const lineCounter = new LineCounter();
   const document = parseDocument(normalizePastedText(text), {
-    lineCounter: lines,
+    lineCounter,
     prettyErrors: false,
     merge: true,
   });
   const toLineAndColumn = (offset: number): { line: number; column: number } => {
-    const { line, col } = lines.linePos(offset);
+    const { line, col } = lineCounter.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
   const syntaxProblems: Problem[] = [
@@ -68,7 +68,7 @@ export function parseYamlSource(text: string, variables: Variables): Source {
         return;
       }
       if (typeof node.value !== 'string' || !node.value.includes('${')) return;
-      const { text: interpolatedText, mistakes } = interpolate(node.value, variables);
+      const { text: interpolatedText, mistakes } = interpolate(node.value, lookUpVariable);
       node.value = interpolatedText;
       const path = toKeyPath([...ancestors, node]);
       const position = toLineAndColumn(findOffset(document, path) ?? startOffset(node));

@@ -28,16 +28,16 @@ export async function startTokenServer(
   trustedAssertion: string,
 ): Promise<TokenServer> {
   const tokenRequests: URLSearchParams[] = [];
-  const send = (response: ServerResponse, status: number, answer: object): void => {
+  const sendJson = (response: ServerResponse, status: number, answer: object): void => {
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
   };
 
   async function handleTokenRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const parts: Buffer[] = [];
-    for await (const part of request as AsyncIterable<Buffer>) parts.push(part);
+    const bodyParts: Buffer[] = [];
+    for await (const part of request as AsyncIterable<Buffer>) bodyParts.push(part);
     if (request.url!.includes('/.well-known/openid-configuration')) {
-      const tenantUrl = `${authority}/${TENANT}`;
-      send(response, 200, {
+      const tenantUrl = `${authorityUrl}/${TENANT}`;
+      sendJson(response, 200, {
         issuer: `${tenantUrl}/v2.0`,
         token_endpoint: `${tenantUrl}/oauth2/v2.0/token`,
         authorization_endpoint: `${tenantUrl}/oauth2/v2.0/authorize`,
@@ -45,10 +45,10 @@ export async function startTokenServer(
       });
       return;
     }
-    const form = new URLSearchParams(Buffer.concat(parts).toString());
+    const form = new URLSearchParams(Buffer.concat(bodyParts).toString());
     tokenRequests.push(form);
     if (form.get('client_assertion') === trustedAssertion) {
-      send(response, 200, {
+      sendJson(response, 200, {
         token_type: 'Bearer',
         expires_in: 3600,
         access_token: createUnsignedToken(3600),
@@ -56,7 +56,7 @@ export async function startTokenServer(
       return;
     }
     const error_description = 'AADSTS700213: No matching federated identity record found.';
-    send(response, 401, { error: 'invalid_client', error_description, error_codes: [700213] });
+    sendJson(response, 401, { error: 'invalid_client', error_description, error_codes: [700213] });
   }
 
   const entraServer = createServer(
@@ -67,8 +67,8 @@ export async function startTokenServer(
     const hasValidIdentityHeader = request.headers['x-identity-header'] === IDENTITY_HEADER;
     const expires_on = String(Math.floor(Date.now() / 1000) + 3600);
     if (hasValidIdentityHeader)
-      send(response, 200, { token_type: 'Bearer', expires_on, access_token: createUnsignedToken(3600) });
-    else send(response, 401, {});
+      sendJson(response, 200, { token_type: 'Bearer', expires_on, access_token: createUnsignedToken(3600) });
+    else sendJson(response, 401, {});
   });
   const ports: number[] = [];
   for (const server of [entraServer, managedIdentityServer]) {
@@ -76,9 +76,9 @@ export async function startTokenServer(
     await once(server, 'listening');
     ports.push((server.address() as AddressInfo).port);
   }
-  const authority = `https://127.0.0.1:${ports[0]}`;
+  const authorityUrl = `https://127.0.0.1:${ports[0]}`;
   return {
-    authority,
+    authority: authorityUrl,
     machine: `http://127.0.0.1:${ports[1]}/msi/token`,
     tokenRequests,
     async stop() {
@@ -92,7 +92,7 @@ export async function startTokenServer(
 }
 
 /** Azurite checks the claims of a token but not its signature. */
-function createUnsignedToken(seconds: number): string {
+function createUnsignedToken(lifetimeSeconds: number): string {
   const now = Math.floor(Date.now() / 1000);
   const encodeJwtPart = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
   const claims = {
@@ -100,7 +100,7 @@ function createUnsignedToken(seconds: number): string {
     iss: `https://sts.windows.net/${TENANT}/`,
     iat: now - 60,
     nbf: now - 60,
-    exp: now + seconds,
+    exp: now + lifetimeSeconds,
   };
   return `${encodeJwtPart({ alg: 'RS256', typ: 'JWT' })}.${encodeJwtPart(claims)}.${encodeJwtPart({})}`;
 }

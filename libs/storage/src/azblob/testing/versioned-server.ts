@@ -22,7 +22,7 @@ export interface VersionedServer {
   /** Whether policies actually prevent deletion. */
   enforces: boolean;
   /** All versions of a blob, the oldest first. */
-  versions(name: string): readonly Version[];
+  listVersions(name: string): readonly Version[];
   /** Overwrites a blob, as another client would. */
   overwrite(name: string, text: string): void;
   /** Deletes a blob by name, which keeps its versions. */
@@ -46,17 +46,17 @@ interface Version {
 const PREFIX = 'place/';
 
 export async function startVersionedServer(): Promise<VersionedServer> {
-  const blobs = new Map<string, Version[]>();
+  const versionsByBlobName = new Map<string, Version[]>();
   let versionCounter = 0;
 
   const addVersion = (name: string, bytes: Buffer, overrides: Partial<Version> = {}): Version => {
-    const olderVersions = blobs.get(name) ?? [];
+    const olderVersions = versionsByBlobName.get(name) ?? [];
     for (const version of olderVersions) version.isCurrent = false;
     versionCounter += 1;
     const id = `2026-12-01T00:00:00.${String(versionCounter).padStart(7, '0')}Z`;
     const defaults = { tier: 'Hot', isThawing: false, until: undefined, mode: undefined, isHeld: false };
     const version = { id, bytes, isCurrent: true, ...defaults, ...overrides };
-    blobs.set(name, [...olderVersions, version]);
+    versionsByBlobName.set(name, [...olderVersions, version]);
     return version;
   };
 
@@ -69,7 +69,7 @@ export async function startVersionedServer(): Promise<VersionedServer> {
     for await (const part of request as AsyncIterable<Buffer>) parts.push(part);
     const body = Buffer.concat(parts);
     const { pathname, searchParams: query } = new URL(request.url!, 'http://host');
-    self.requests.push(`${request.method} ${[...query.keys()].join('&')}`);
+    fakeServer.requests.push(`${request.method} ${[...query.keys()].join('&')}`);
     const name = decodeURIComponent(pathname).replace(/^\/account\/container\/?/, '');
     const getAzureHeader = (key: string): string | undefined =>
       request.headers[`x-ms-${key}`] as string | undefined;
@@ -84,39 +84,39 @@ export async function startVersionedServer(): Promise<VersionedServer> {
       response.writeHead(200, { 'content-type': 'application/xml' }).end(formatVersionListing(query));
       return;
     }
-    if (name === '' && !self.isOpen) {
+    if (name === '' && !fakeServer.isOpen) {
       sendError(403, 'AuthorizationFailure');
       return;
     }
     if (name === '') {
       response.writeHead(200, {
-        'x-ms-has-immutability-policy': String(self.immutability === 'container-level'),
-        'x-ms-immutable-storage-with-versioning-enabled': String(self.immutability === 'version-level'),
+        'x-ms-has-immutability-policy': String(fakeServer.immutability === 'container-level'),
+        'x-ms-immutable-storage-with-versioning-enabled': String(fakeServer.immutability === 'version-level'),
       });
       response.end();
       return;
     }
 
-    const blobVersions = blobs.get(name) ?? [];
+    const blobVersions = versionsByBlobName.get(name) ?? [];
     const requestedVersionId = query.get('versionid');
     const version = blobVersions.find(({ id, isCurrent }) =>
       requestedVersionId === null ? isCurrent : id === requestedVersionId,
     );
-    const lockedUntil = getAzureHeader('immutability-policy-until-date');
-    const mode = getAzureHeader('immutability-policy-mode');
+    const lockUntilHeader = getAzureHeader('immutability-policy-until-date');
+    const requestedPolicyMode = getAzureHeader('immutability-policy-mode');
     if (request.method === 'PUT' && !query.has('comp')) {
       if (request.headers['if-none-match'] === '*' && version !== undefined) {
         sendError(409, 'BlobAlreadyExists');
         return;
       }
-      if (lockedUntil !== undefined && self.immutability !== 'version-level') {
+      if (lockUntilHeader !== undefined && fakeServer.immutability !== 'version-level') {
         sendError(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
         return;
       }
       const { id } = addVersion(name, body, {
         tier: getAzureHeader('access-tier') ?? 'Hot',
-        until: lockedUntil === undefined ? undefined : new Date(lockedUntil),
-        mode: self.locksAtPut || mode === undefined ? mode : 'Unlocked',
+        until: lockUntilHeader === undefined ? undefined : new Date(lockUntilHeader),
+        mode: fakeServer.locksAtPut || requestedPolicyMode === undefined ? requestedPolicyMode : 'Unlocked',
       });
       response.writeHead(201, { 'x-ms-version-id': id, etag: '"1"', 'last-modified': WRITTEN }).end();
       return;
@@ -138,28 +138,28 @@ export async function startVersionedServer(): Promise<VersionedServer> {
         }
         return;
       case 'PUT immutabilityPolicies':
-        if (self.refusal !== undefined) sendError(self.refusal.status, self.refusal.code);
-        else if (self.immutability !== 'version-level') {
+        if (fakeServer.refusal !== undefined) sendError(fakeServer.refusal.status, fakeServer.refusal.code);
+        else if (fakeServer.immutability !== 'version-level') {
           sendError(409, 'ContainerImmutableStorageWithVersioningNotEnabled');
         } else if (
           version.mode === 'Locked' &&
-          (mode !== 'Locked' || new Date(lockedUntil!) < version.until!)
+          (requestedPolicyMode !== 'Locked' || new Date(lockUntilHeader!) < version.until!)
         ) {
           sendError(409, 'BlobImmutableDueToPolicy');
         } else {
-          version.until = new Date(lockedUntil!);
-          version.mode = mode;
+          version.until = new Date(lockUntilHeader!);
+          version.mode = requestedPolicyMode;
           response.writeHead(200).end();
         }
         return;
       case 'DELETE ':
         // Deleting by name only hides the blob and keeps its version.
         if (requestedVersionId === null) version.isCurrent = false;
-        else if (isLocked && self.enforces) {
+        else if (isLocked && fakeServer.enforces) {
           sendError(409, version.isHeld ? 'BlobImmutableDueToLegalHold' : 'BlobImmutableDueToPolicy');
           return;
         } else {
-          blobs.set(
+          versionsByBlobName.set(
             name,
             blobVersions.filter((each) => each !== version),
           );
@@ -190,31 +190,32 @@ export async function startVersionedServer(): Promise<VersionedServer> {
 
   /** Returns two versions per page, so that tests cover paging. */
   function formatVersionListing(query: URLSearchParams): string {
-    const isWithVersions = (query.get('include') ?? '').includes('versions');
-    const matchingVersions = [...blobs]
+    const includesVersions = (query.get('include') ?? '').includes('versions');
+    const matchingVersions = [...versionsByBlobName]
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .flatMap(([name, versions]) => versions.map((version) => ({ name, ...version })))
       .filter(
-        ({ name, isCurrent }) => name.startsWith(query.get('prefix') ?? '') && (isWithVersions || isCurrent),
+        ({ name, isCurrent }) =>
+          name.startsWith(query.get('prefix') ?? '') && (includesVersions || isCurrent),
       );
     const startIndex = Number(query.get('marker') ?? 0);
-    const entries = matchingVersions
+    const blobXmlElements = matchingVersions
       .slice(startIndex, startIndex + 2)
       .map(
         ({ name, id, isCurrent, bytes, tier }) =>
-          `<Blob><Name>${name}</Name>${isWithVersions ? `<VersionId>${id}</VersionId>` : ''}` +
-          (isCurrent && isWithVersions ? '<IsCurrentVersion>true</IsCurrentVersion>' : '') +
+          `<Blob><Name>${name}</Name>${includesVersions ? `<VersionId>${id}</VersionId>` : ''}` +
+          (isCurrent && includesVersions ? '<IsCurrentVersion>true</IsCurrentVersion>' : '') +
           `<Properties><Last-Modified>${WRITTEN}</Last-Modified><Etag>1</Etag><Content-Length>${bytes.length}</Content-Length>` +
           `<AccessTier>${tier}</AccessTier></Properties></Blob>`,
       );
     const nextMarker = startIndex + 2 < matchingVersions.length ? String(startIndex + 2) : '';
-    return `<?xml version="1.0" encoding="utf-8"?><EnumerationResults ServiceEndpoint="http://host/" ContainerName="container"><Blobs>${entries.join('')}</Blobs><NextMarker>${nextMarker}</NextMarker></EnumerationResults>`;
+    return `<?xml version="1.0" encoding="utf-8"?><EnumerationResults ServiceEndpoint="http://host/" ContainerName="container"><Blobs>${blobXmlElements.join('')}</Blobs><NextMarker>${nextMarker}</NextMarker></EnumerationResults>`;
   }
 
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  const self: VersionedServer = {
+  const fakeServer: VersionedServer = {
     url: `azblob://container/place?endpoint=http://127.0.0.1:${port}/account`,
     requests: [],
     immutability: 'version-level',
@@ -222,13 +223,13 @@ export async function startVersionedServer(): Promise<VersionedServer> {
     locksAtPut: true,
     refusal: undefined,
     enforces: true,
-    versions: (name) => blobs.get(PREFIX + name) ?? [],
+    listVersions: (name) => versionsByBlobName.get(PREFIX + name) ?? [],
     overwrite: (name, text) => void addVersion(PREFIX + name, Buffer.from(text)),
     deleteKeepingVersions(name) {
-      for (const version of self.versions(name)) version.isCurrent = false;
+      for (const version of fakeServer.listVersions(name)) version.isCurrent = false;
     },
     completeRehydrations() {
-      for (const version of [...blobs.values()].flat()) {
+      for (const version of [...versionsByBlobName.values()].flat()) {
         if (!version.isThawing) continue;
         version.isThawing = false;
         version.tier = 'Hot';
@@ -240,7 +241,7 @@ export async function startVersionedServer(): Promise<VersionedServer> {
       await once(server, 'close');
     },
   };
-  return self;
+  return fakeServer;
 }
 
 const WRITTEN = 'Tue, 01 Dec 2026 00:00:00 GMT';

@@ -118,9 +118,9 @@ export const listFaults: readonly Fault[] = [
     injectFault: (storage) => ({
       ...storage,
       async *list(prefix, { after = '', ...options } = {}) {
-        const folder = after.slice(0, after.lastIndexOf('/') + 1);
+        const startAfterFolder = after.slice(0, after.lastIndexOf('/') + 1);
         for await (const info of storage.list(prefix, { ...options, after })) {
-          if (folder === '' || !info.name.startsWith(folder)) yield info;
+          if (startAfterFolder === '' || !info.name.startsWith(startAfterFolder)) yield info;
         }
       },
     }),

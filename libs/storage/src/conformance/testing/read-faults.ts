@@ -18,8 +18,10 @@ export const readFaults: readonly Fault[] = [
     injectFault: (storage) => ({
       ...storage,
       async get(name, range, options) {
-        const whole = await storage.get(name, undefined, options);
-        return range === undefined ? whole : whole.subarray(range.offset, range.offset + range.length);
+        const wholeObject = await storage.get(name, undefined, options);
+        return range === undefined
+          ? wholeObject
+          : wholeObject.subarray(range.offset, range.offset + range.length);
       },
     }),
   },
@@ -61,12 +63,12 @@ export const readFaults: readonly Fault[] = [
     does: 'gives the same buffer to all',
     foundBy: 'a buffer of its own',
     injectFault: (storage) => {
-      const cache = new Map<string, Buffer>();
+      const sharedBufferByName = new Map<string, Buffer>();
       return {
         ...storage,
         async get(name) {
-          const bytes = cache.get(name) ?? (await storage.get(name));
-          cache.set(name, bytes);
+          const bytes = sharedBufferByName.get(name) ?? (await storage.get(name));
+          sharedBufferByName.set(name, bytes);
           return bytes;
         },
       };
@@ -130,13 +132,13 @@ export const readFaults: readonly Fault[] = [
     does: 'never allows a deleted name to be reused',
     foundBy: 'allows a deleted name',
     injectFault: (storage) => {
-      const deleted = new Set<string>();
+      const deletedNames = new Set<string>();
       return {
         ...storage,
         put: async (name, parts, options) =>
-          deleted.has(name) ? 'exists' : storage.put(name, parts, options),
+          deletedNames.has(name) ? 'exists' : storage.put(name, parts, options),
         async delete(name, options) {
-          deleted.add(name);
+          deletedNames.add(name);
           await storage.delete(name, options);
         },
       };

@@ -16,19 +16,19 @@ const [root = '', ...args] = process.argv.slice(2);
 let storage: Storage | undefined;
 
 async function performOperation(operation: string): Promise<unknown> {
-  const [kind, name = '', count = ''] = operation.split(':');
+  const [kind, name = '', byteCountText = ''] = operation.split(':');
   storage ??= await openStorage(root);
   switch (kind) {
     case 'open':
       return 'opened';
     case 'put':
-      return putInTwoParts(storage, name, Number(count));
+      return putInTwoParts(storage, name, Number(byteCountText));
     case 'get':
       return (await storage.get(name)).byteLength;
     case 'stat':
       return (await storage.stat(name))?.size ?? 'none';
     case 'list':
-      return listAll(storage);
+      return listAllObjectNames(storage);
     case 'delete':
       return storage.delete(name).then(() => 'deleted');
     case 'now':
@@ -43,12 +43,12 @@ async function performOperation(operation: string): Promise<unknown> {
 }
 
 /** Two parts cause a writev, which a trace can distinguish from the write calls that print output. */
-async function putInTwoParts(into: Storage, name: string, count: number): Promise<string> {
-  const bytes = Buffer.alloc(count, name);
+async function putInTwoParts(into: Storage, name: string, sizeBytes: number): Promise<string> {
+  const bytes = Buffer.alloc(sizeBytes, name);
   return into.put(name, [bytes.subarray(0, 1), bytes.subarray(1)]);
 }
 
-async function listAll(from: Storage): Promise<string[]> {
+async function listAllObjectNames(from: Storage): Promise<string[]> {
   const names: string[] = [];
   for await (const { name } of from.list('')) names.push(name);
   return names;

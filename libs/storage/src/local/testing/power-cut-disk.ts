@@ -23,23 +23,23 @@ interface File {
 type Entry = File | 'folder';
 
 export function createPowerCutDisk(root: string, disk: Disk = systemDisk): PowerCutDisk {
-  const currentEntries = new Map<string, Entry>();
-  const durableEntries = new Map<string, Entry>();
+  const currentEntryByPath = new Map<string, Entry>();
+  const durableEntryByPath = new Map<string, Entry>();
   const pathsLinkedBeforeFlush: string[] = [];
 
-  function trackFlushes(handle: DiskFile, file: File): DiskFile {
+  function trackFlushes(handle: DiskFile, flushState: File): DiskFile {
     const trackedHandle = {
       async writev(parts: Uint8Array[]) {
-        file.flushed = false;
+        flushState.flushed = false;
         return handle.writev(parts);
       },
       async chmod(mode: number) {
-        file.flushed = false;
+        flushState.flushed = false;
         await handle.chmod(mode);
       },
       async sync() {
         await handle.sync();
-        file.flushed = true;
+        flushState.flushed = true;
       },
       stat: () => handle.stat(),
       read: (options: object) => handle.read(options),
@@ -49,12 +49,12 @@ export function createPowerCutDisk(root: string, disk: Disk = systemDisk): Power
   }
 
   /** Files that were not created through this disk count as unflushed. */
-  function getTrackedFile(filePath: string): File {
-    const existingEntry = currentEntries.get(filePath);
+  function getOrCreateFlushState(filePath: string): File {
+    const existingEntry = currentEntryByPath.get(filePath);
     if (existingEntry !== undefined && existingEntry !== 'folder') return existingEntry;
-    const file = { flushed: false };
-    currentEntries.set(filePath, file);
-    return file;
+    const flushState = { flushed: false };
+    currentEntryByPath.set(filePath, flushState);
+    return flushState;
   }
 
   return {
@@ -62,46 +62,47 @@ export function createPowerCutDisk(root: string, disk: Disk = systemDisk): Power
     torn: pathsLinkedBeforeFlush,
     async create(filePath) {
       const handle = await disk.create(filePath);
-      const file = { flushed: false };
-      currentEntries.set(filePath, file);
-      return trackFlushes(handle, file);
+      const flushState = { flushed: false };
+      currentEntryByPath.set(filePath, flushState);
+      return trackFlushes(handle, flushState);
     },
     async open(filePath) {
-      return trackFlushes(await disk.open(filePath), getTrackedFile(filePath));
+      return trackFlushes(await disk.open(filePath), getOrCreateFlushState(filePath));
     },
     async link(existing, filePath) {
       await disk.link(existing, filePath);
-      const file = getTrackedFile(existing);
-      if (!file.flushed) pathsLinkedBeforeFlush.push(filePath);
-      currentEntries.set(filePath, file);
+      const flushState = getOrCreateFlushState(existing);
+      if (!flushState.flushed) pathsLinkedBeforeFlush.push(filePath);
+      currentEntryByPath.set(filePath, flushState);
     },
     async unlink(filePath) {
       await disk.unlink(filePath);
-      currentEntries.delete(filePath);
+      currentEntryByPath.delete(filePath);
     },
     async makeFolder(folder, mode) {
       await disk.makeFolder(folder, mode);
-      currentEntries.set(folder, 'folder');
+      currentEntryByPath.set(folder, 'folder');
     },
     async syncFolder(folder) {
       // Entries that change during the flush are not covered by it.
-      const entries = [...currentEntries].filter(([name]) => path.dirname(name) === folder);
-      const names = new Set(entries.map(([name]) => name));
-      const deletedPaths = [...durableEntries.keys()].filter(
-        (name) => path.dirname(name) === folder && !names.has(name),
+      const entriesBeforeFlush = [...currentEntryByPath].filter(([name]) => path.dirname(name) === folder);
+      const pathsBeforeFlush = new Set(entriesBeforeFlush.map(([name]) => name));
+      const deletedPaths = [...durableEntryByPath.keys()].filter(
+        (name) => path.dirname(name) === folder && !pathsBeforeFlush.has(name),
       );
       await disk.syncFolder(folder);
-      for (const [name, entry] of entries) durableEntries.set(name, entry);
-      for (const name of deletedPaths) durableEntries.delete(name);
+      for (const [name, entry] of entriesBeforeFlush) durableEntryByPath.set(name, entry);
+      for (const name of deletedPaths) durableEntryByPath.delete(name);
     },
     wouldSurvivePowerCut(filePath) {
-      const file = durableEntries.get(filePath);
-      if (file === undefined || file === 'folder' || !file.flushed) return false;
+      const flushState = durableEntryByPath.get(filePath);
+      if (flushState === undefined || flushState === 'folder' || !flushState.flushed) return false;
       for (let folder = path.dirname(filePath); folder !== root; folder = path.dirname(folder)) {
-        if (durableEntries.get(folder) !== 'folder') return false;
+        if (durableEntryByPath.get(folder) !== 'folder') return false;
       }
       return true;
     },
-    wouldReappearAfterPowerCut: (filePath) => !currentEntries.has(filePath) && durableEntries.has(filePath),
+    wouldReappearAfterPowerCut: (filePath) =>
+      !currentEntryByPath.has(filePath) && durableEntryByPath.has(filePath),
   };
 }

@@ -23,14 +23,14 @@ export interface Run {
 /**
  * Runs `operations-main.ts` in a separate process.
  *
- * @param prefix a wrapper command, such as `strace -f` or `prlimit --nofile=60`
+ * @param wrapperCommand a wrapper command, such as `strace -f` or `prlimit --nofile=60`
  */
-export async function runOperations(
+export async function runOperationsInChildProcess(
   root: string,
   operations: readonly string[],
-  prefix: readonly string[] = [],
+  wrapperCommand: readonly string[] = [],
 ): Promise<Run> {
-  const [command, ...args] = [...prefix, process.execPath, program, root, ...operations];
+  const [command, ...args] = [...wrapperCommand, process.execPath, program, root, ...operations];
   const child = spawn(command!, args, {
     env: {
       ...process.env,
@@ -42,12 +42,12 @@ export async function runOperations(
     },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const closed = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
+  const exitPromise = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
   const [output, errorOutput] = await Promise.all([text(child.stdout), text(child.stderr)]);
-  const [exitCode, signal] = await closed;
-  const answers = output
+  const [exitCode, signal] = await exitPromise;
+  const operationResults = output
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as Answer);
-  return { answers, signal, exitCode, errorOutput };
+  return { answers: operationResults, signal, exitCode, errorOutput };
 }

@@ -5,12 +5,12 @@ import { temporaryFolderName } from '../file-tree.ts';
 
 /** Provides a new folder for each test in the calling suite. */
 export function useTemporaryRootPerTest(): { readonly path: string } {
-  const root = { path: '' };
+  const rootPathHolder = { path: '' };
   beforeEach(async () => {
-    root.path = await mkdtemp(path.join(tmpdir(), 'kloset-local-'));
+    rootPathHolder.path = await mkdtemp(path.join(tmpdir(), 'kloset-local-'));
   });
-  afterEach(() => rm(root.path, { recursive: true, force: true }));
-  return root;
+  afterEach(() => rm(rootPathHolder.path, { recursive: true, force: true }));
+  return rootPathHolder;
 }
 
 /** Lists the temporary files in the store. */

@@ -12,23 +12,23 @@ export interface HostileServer {
   stop(): Promise<void>;
 }
 
-export async function startHostileServer(): Promise<HostileServer> {
-  let listener: RequestListener = (_request, response) => void response.end();
-  const requests: string[] = [];
+export async function startScriptedHttpServer(): Promise<HostileServer> {
+  let handleRequest: RequestListener = (_request, response) => void response.end();
+  const receivedRequestLines: string[] = [];
   const server = createServer((request, response) => {
-    requests.push(`${request.method} ${request.url}`);
+    receivedRequestLines.push(`${request.method} ${request.url}`);
     request.resume();
     // Ignore write errors, because many tests make the client disconnect.
     response.on('error', () => undefined);
-    listener(request, response);
+    handleRequest(request, response);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    requests,
+    requests: receivedRequestLines,
     setRequestHandler(next) {
-      listener = next;
+      handleRequest = next;
     },
     async stop() {
       server.closeAllConnections();
@@ -43,11 +43,11 @@ export function sendS3Error(
   response: ServerResponse,
   status: number,
   code: string,
-  { message = 'No.', extra = '', headers = {} }: Refusal = {},
+  { message = 'No.', extra: extraXmlElements = '', headers = {} }: Refusal = {},
 ): void {
   response.writeHead(status, { 'content-type': 'application/xml', ...headers });
   response.end(
-    `<?xml version="1.0" encoding="UTF-8"?><Error><Code>${code}</Code><Message>${message}</Message>${extra}</Error>`,
+    `<?xml version="1.0" encoding="UTF-8"?><Error><Code>${code}</Code><Message>${message}</Message>${extraXmlElements}</Error>`,
   );
 }
 

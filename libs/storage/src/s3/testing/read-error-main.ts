@@ -14,7 +14,7 @@ export interface ReadOutcome {
   readonly advice: string;
 }
 
-export async function tryRead(url: string): Promise<ReadOutcome> {
+export async function tryReadStoreFile(url: string): Promise<ReadOutcome> {
   const storage = openWithCredentials(url);
   try {
     await storage.get('kloset.json');
@@ -27,4 +27,4 @@ export async function tryRead(url: string): Promise<ReadOutcome> {
   }
 }
 
-if (import.meta.main) process.stdout.write(JSON.stringify(await tryRead(process.argv[2]!)));
+if (import.meta.main) process.stdout.write(JSON.stringify(await tryReadStoreFile(process.argv[2]!)));

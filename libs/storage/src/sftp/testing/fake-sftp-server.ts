@@ -51,31 +51,33 @@ export class FakeSftpServer {
   static async start(options: FakeSftpServerOptions = {}): Promise<FakeSftpServer> {
     const folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-odd-server-'));
     fs.mkdirSync(path.join(folder, 'files'));
-    const key = generateParsableKeyPair();
-    let connectionCount = 0;
-    const server = new ssh2.Server({ hostKeys: [key.private] }, (client) => {
+    const hostKeyPair = generateParsableKeyPair();
+    let openConnectionCount = 0;
+    const server = new ssh2.Server({ hostKeys: [hostKeyPair.private] }, (client) => {
       // This method is missing from ssh2's type declarations.
       (client as unknown as { setNoDelay(isSet: boolean): void }).setNoDelay(true);
-      connectionCount += 1;
-      client.on('close', () => (connectionCount -= 1));
+      openConnectionCount += 1;
+      client.on('close', () => (openConnectionCount -= 1));
       client.on('error', () => undefined);
       client.on('authentication', (context) => {
-        if (connectionCount > (options.connections ?? 100)) client.end();
+        if (openConnectionCount > (options.connections ?? 100)) client.end();
         else if (context.method === 'password' && options.asks !== 'keyboard-interactive')
-          acceptIf(context.password === PASSWORD, context);
+          acceptOrRejectLogin(context.password === PASSWORD, context);
         else if (context.method === 'keyboard-interactive' && options.asks !== 'password')
-          context.prompt('Password: ', ([given]) => acceptIf(given === PASSWORD, context));
+          context.prompt('Password: ', ([enteredPassword]) =>
+            acceptOrRejectLogin(enteredPassword === PASSWORD, context),
+          );
         else context.reject(['password', 'keyboard-interactive']);
       });
       client.on('session', (accept) => {
         const session = accept();
-        const { insteadOfSftp } = options;
-        if (insteadOfSftp === undefined)
+        const { insteadOfSftp: customSubsystemHandler } = options;
+        if (customSubsystemHandler === undefined)
           session.on('sftp', (acceptSftp) => serveSftpRequests(acceptSftp(), options, fakeServer.asked));
-        else session.on('subsystem', (acceptChannel) => insteadOfSftp(acceptChannel()));
+        else session.on('subsystem', (acceptChannel) => customSubsystemHandler(acceptChannel()));
       });
     });
-    const [, publicKey] = key.public.split(' ');
+    const [, publicKey] = hostKeyPair.public.split(' ');
     const fakeServer = new FakeSftpServer(
       folder,
       server,
@@ -103,7 +105,7 @@ export class FakeSftpServer {
   }
 }
 
-function acceptIf(isRight: boolean, context: { accept(): void; reject(): void }): void {
+function acceptOrRejectLogin(isRight: boolean, context: { accept(): void; reject(): void }): void {
   if (isRight) context.accept();
   else context.reject();
 }
@@ -114,9 +116,9 @@ function serveSftpRequests(
   requestCounts: Map<string, number>,
 ): void {
   const openHandles = new Map<number, { fd: number } | { names: string[] | undefined; folder: string }>();
-  const registerHandle = (entry: { fd: number } | { names: string[]; folder: string }): Buffer => {
+  const registerHandle = (openHandleState: { fd: number } | { names: string[]; folder: string }): Buffer => {
     const handleId = openHandles.size;
-    openHandles.set(handleId, entry);
+    openHandles.set(handleId, openHandleState);
     const handle = Buffer.alloc(4);
     handle.writeUInt32BE(handleId);
     return handle;
@@ -130,9 +132,9 @@ function serveSftpRequests(
   ): void => {
     sftp.on(event as 'READ', (id: number, ...args: unknown[]) => {
       requestCounts.set(event, (requestCounts.get(event) ?? 0) + 1);
-      const hostileHandler = options.hostile?.[event as Requests];
-      if (hostileHandler !== undefined) {
-        hostileHandler(sftp, id, args[0] as Buffer, args[1] as number, args[2] as number);
+      const overrideHandler = options.hostile?.[event as Requests];
+      if (overrideHandler !== undefined) {
+        overrideHandler(sftp, id, args[0] as Buffer, args[1] as number, args[2] as number);
         return;
       }
       try {
@@ -170,17 +172,17 @@ function serveSftpRequests(
   );
   registerRequestHandler('READ', (id, handle: Buffer, offset: number, length: number) => {
     const bytes = Buffer.alloc(length);
-    const count = fs.readSync(getFd(handle), bytes, 0, length, offset);
-    if (count === 0) return () => sftp.status(id, STATUS_CODE.EOF);
-    return () => sftp.data(id, bytes.subarray(0, count));
+    const bytesRead = fs.readSync(getFd(handle), bytes, 0, length, offset);
+    if (bytesRead === 0) return () => sftp.status(id, STATUS_CODE.EOF);
+    return () => sftp.data(id, bytes.subarray(0, bytesRead));
   });
   registerRequestHandler('WRITE', (_id, handle: Buffer, offset: number, bytes: Buffer) => {
     fs.writeSync(getFd(handle), bytes, 0, bytes.length, offset);
     return undefined;
   });
   registerRequestHandler('CLOSE', (_id, handle: Buffer) => {
-    const entry = openHandles.get(handle.readUInt32BE())!;
-    if ('fd' in entry) fs.closeSync(entry.fd);
+    const openHandleState = openHandles.get(handle.readUInt32BE())!;
+    if ('fd' in openHandleState) fs.closeSync(openHandleState.fd);
     return undefined;
   });
   registerRequestHandler(
@@ -188,8 +190,11 @@ function serveSftpRequests(
     (id, folder: string) => () => sftp.handle(id, registerHandle({ names: fs.readdirSync(folder), folder })),
   );
   registerRequestHandler('READDIR', (id, handle: Buffer) => {
-    const entry = openHandles.get(handle.readUInt32BE()) as { names: string[] | undefined; folder: string };
-    const names = entry.names?.splice(0, 100) ?? [];
+    const openHandleState = openHandles.get(handle.readUInt32BE()) as {
+      names: string[] | undefined;
+      folder: string;
+    };
+    const names = openHandleState.names?.splice(0, 100) ?? [];
     if (names.length === 0) return () => sftp.status(id, STATUS_CODE.EOF);
     // Omit the file types, as some servers do.
     return () =>

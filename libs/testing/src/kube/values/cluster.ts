@@ -1,17 +1,17 @@
 import { type KubeObject } from '../kube-object.ts';
-import { isoTime, encodeObjectMeta, encodeTime } from '../metadata.ts';
+import { formatIsoTime, encodeObjectMeta, encodeTime } from '../metadata.ts';
 import { mapField, varintField, encodeStorageEnvelope, textField, repeatedField } from '../protobuf.ts';
 import { createRandom } from '../random.ts';
 import { PARTS, TEAMS, WORDS, ZONES } from '../vocabulary.ts';
-import { appLabels, encodeQuantityMap, templateHash, uidFromSeed } from './common.ts';
+import { appLabels, encodeQuantityMap, generatePodTemplateHash, uidFromSeed } from './common.ts';
 
 /** core/v1 Node: its images and conditions make it large, its heartbeat makes it change. */
-export function nodeValue(node: KubeObject): Buffer {
+export function encodeNodeValue(node: KubeObject): Buffer {
   const random = createRandom(node.seed);
   const zone = random.pick(ZONES);
-  const address = `10.0.${random.between(0, 7)}.${random.between(4, 250)}`;
+  const internalIp = `10.0.${random.between(0, 7)}.${random.between(4, 250)}`;
   const capacity = { cpu: '16', memory: '65841212Ki', 'ephemeral-storage': '203056560Ki', pods: '110' };
-  const meta = encodeObjectMeta({
+  const encodedMetadata = encodeObjectMeta({
     name: node.name,
     uid: uidFromSeed(node.seed ^ 2),
     created: node.created,
@@ -65,7 +65,7 @@ export function nodeValue(node: KubeObject): Buffer {
       ),
     ].join(''),
   );
-  const info = [
+  const systemInfoValues = [
     '5.15.0-122-generic',
     'Ubuntu 22.04.5 LTS',
     'containerd://1.7.22',
@@ -78,24 +78,28 @@ export function nodeValue(node: KubeObject): Buffer {
     encodeQuantityMap(1, capacity) + encodeQuantityMap(2, { ...capacity, cpu: '15890m' }),
     repeatedField(4, conditions),
     repeatedField(5, [
-      textField(1, 'InternalIP') + textField(2, address),
+      textField(1, 'InternalIP') + textField(2, internalIp),
       textField(1, 'Hostname') + textField(2, node.name),
     ]),
     textField(
       7,
-      [random.hex(32), random.uuid(), random.uuid(), ...info]
-        .map((fact, at) => textField(at + 1, fact))
+      [random.hex(32), random.uuid(), random.uuid(), ...systemInfoValues]
+        .map((fact, index) => textField(index + 1, fact))
         .join(''),
     ),
     repeatedField(8, images),
   ].join('');
-  return encodeStorageEnvelope('v1', 'Node', textField(1, meta) + textField(2, spec) + textField(3, status));
+  return encodeStorageEnvelope(
+    'v1',
+    'Node',
+    textField(1, encodedMetadata) + textField(2, spec) + textField(3, status),
+  );
 }
 
 /** core/v1 Service. */
-export function serviceValue(service: KubeObject): Buffer {
+export function encodeServiceValue(service: KubeObject): Buffer {
   const random = createRandom(service.seed);
-  const ip = `10.96.${random.between(0, 255)}.${random.between(1, 254)}`;
+  const clusterIp = `10.96.${random.between(0, 255)}.${random.between(1, 254)}`;
   const encodeServicePort = (name: string, portNumber: number): string =>
     textField(1, name) +
     textField(2, 'TCP') +
@@ -104,14 +108,14 @@ export function serviceValue(service: KubeObject): Buffer {
   const spec = [
     repeatedField(1, [encodeServicePort('http', 80), encodeServicePort('metrics', 9090)]),
     mapField(2, { 'app.kubernetes.io/name': service.app.name }),
-    textField(3, ip) +
+    textField(3, clusterIp) +
       textField(4, 'ClusterIP') +
       textField(7, 'None') +
-      textField(18, ip) +
+      textField(18, clusterIp) +
       textField(19, 'IPv4'),
     textField(17, 'SingleStack') + textField(22, 'Cluster'),
   ].join('');
-  const fields =
+  const managedFieldsJson =
     '{"f:metadata":{"f:labels":{".":{}}},"f:spec":{"f:internalTrafficPolicy":{},"f:ports":{".":{},' +
     '"k:{\\"port\\":80,\\"protocol\\":\\"TCP\\"}":{".":{},"f:name":{},"f:port":{},"f:protocol":{},"f:targetPort":{}},' +
     '"k:{\\"port\\":9090,\\"protocol\\":\\"TCP\\"}":{".":{},"f:name":{},"f:port":{},"f:protocol":{},"f:targetPort":{}}},' +
@@ -119,7 +123,7 @@ export function serviceValue(service: KubeObject): Buffer {
   return encodeStorageEnvelope(
     'v1',
     'Service',
-    textField(1, encodeHelmObjectMeta(service, 'helm', fields)) +
+    textField(1, encodeHelmObjectMeta(service, 'helm', managedFieldsJson)) +
       textField(2, spec) +
       textField(3, textField(1, '')),
   );
@@ -129,66 +133,71 @@ export function serviceValue(service: KubeObject): Buffer {
  * discovery.k8s.io/v1 EndpointSlice. It changes whenever a pod of its application is created, deleted or
  * becomes unready.
  */
-export function endpointSliceValue(slice: KubeObject): Buffer {
+export function encodeEndpointSliceValue(slice: KubeObject): Buffer {
   const { app } = slice;
-  const endpoints = Array.from({ length: app.replicas }, (_, at) => {
-    const random = createRandom(app.seed ^ (at * 1009) ^ (app.revision * 31));
-    const ready = slice.changes % 2 === 0 || at > 0 ? 1 : 0;
-    const pod = `${app.name}-${templateHash(app, app.revision)}-${random.suffix(5)}`;
+  const endpoints = Array.from({ length: app.replicas }, (_, index) => {
+    const random = createRandom(app.seed ^ (index * 1009) ^ (app.revision * 31));
+    const readyFlag = slice.changes % 2 === 0 || index > 0 ? 1 : 0;
+    const podName = `${app.name}-${generatePodTemplateHash(app, app.revision)}-${random.suffix(5)}`;
     return [
       textField(1, `10.244.${random.between(0, 255)}.${random.between(2, 254)}`),
-      textField(2, varintField(1, ready) + varintField(2, ready) + varintField(3, 0)),
+      textField(2, varintField(1, readyFlag) + varintField(2, readyFlag) + varintField(3, 0)),
       textField(
         4,
-        textField(1, 'Pod') + textField(2, app.namespace) + textField(3, pod) + textField(4, random.uuid()),
+        textField(1, 'Pod') +
+          textField(2, app.namespace) +
+          textField(3, podName) +
+          textField(4, random.uuid()),
       ),
       textField(6, `node-${random.between(1, 80)}`) + textField(7, random.pick(ZONES)),
     ].join('');
   });
   const ports = ['http', 'metrics'].map(
-    (name, at) => textField(1, name) + textField(2, 'TCP') + varintField(3, [8080, 9090][at]!),
+    (name, index) => textField(1, name) + textField(2, 'TCP') + varintField(3, [8080, 9090][index]!),
   );
-  const fields =
+  const managedFieldsJson =
     '{"f:addressType":{},"f:endpoints":{},"f:metadata":{"f:generateName":{},"f:labels":{".":{},' +
     '"f:endpointslice.kubernetes.io/managed-by":{},"f:kubernetes.io/service-name":{}},"f:ownerReferences":{}},"f:ports":{}}';
   const body =
-    textField(1, encodeHelmObjectMeta(slice, 'kube-controller-manager', fields)) +
+    textField(1, encodeHelmObjectMeta(slice, 'kube-controller-manager', managedFieldsJson)) +
     repeatedField(2, endpoints) +
     repeatedField(3, ports);
   return encodeStorageEnvelope('discovery.k8s.io/v1', 'EndpointSlice', body + textField(4, 'IPv4'));
 }
 
 /** core/v1 ServiceAccount. */
-export function serviceAccountValue(account: KubeObject): Buffer {
-  const fields = '{"f:metadata":{"f:annotations":{".":{}},"f:labels":{".":{}}}}';
+export function encodeServiceAccountValue(account: KubeObject): Buffer {
+  const managedFieldsJson = '{"f:metadata":{"f:annotations":{".":{}},"f:labels":{".":{}}}}';
   return encodeStorageEnvelope(
     'v1',
     'ServiceAccount',
-    textField(1, encodeHelmObjectMeta(account, 'helm', fields)) + varintField(4, 1),
+    textField(1, encodeHelmObjectMeta(account, 'helm', managedFieldsJson)) + varintField(4, 1),
   );
 }
 
 /** rbac.authorization.k8s.io/v1 RoleBinding. */
-export function roleBindingValue(binding: KubeObject): Buffer {
-  const group = 'rbac.authorization.k8s.io';
-  const fields = '{"f:metadata":{"f:labels":{".":{}}},"f:roleRef":{},"f:subjects":{}}';
+export function encodeRoleBindingValue(binding: KubeObject): Buffer {
+  const rbacApiGroup = 'rbac.authorization.k8s.io';
+  const managedFieldsJson = '{"f:metadata":{"f:labels":{".":{}}},"f:roleRef":{},"f:subjects":{}}';
   const subject =
     textField(1, 'ServiceAccount') +
     textField(2, '') +
     textField(3, binding.app.name) +
     textField(4, binding.namespace);
-  const role = textField(1, group) + textField(2, 'Role') + textField(3, binding.app.name);
+  const encodedRoleRef = textField(1, rbacApiGroup) + textField(2, 'Role') + textField(3, binding.app.name);
   return encodeStorageEnvelope(
-    `${group}/v1`,
+    `${rbacApiGroup}/v1`,
     'RoleBinding',
-    textField(1, encodeHelmObjectMeta(binding, 'helm', fields)) + textField(2, subject) + textField(3, role),
+    textField(1, encodeHelmObjectMeta(binding, 'helm', managedFieldsJson)) +
+      textField(2, subject) +
+      textField(3, encodedRoleRef),
   );
 }
 
 /** apiextensions.k8s.io/v1 CustomResourceDefinition. It is stored as JSON, and its schema makes it large. */
-export function customResourceDefinitionValue(definition: KubeObject): Buffer {
+export function encodeCrdValue(definition: KubeObject): Buffer {
   const random = createRandom(definition.seed);
-  const [plural = '', ...group] = definition.name.split('.');
+  const [plural = '', ...apiGroupSegments] = definition.name.split('.');
   const generateSchema = (depth: number): object => ({
     description: `The ${random.pick(WORDS)} that limits how a ${random.pick(WORDS)} is bound to its ${random.pick(WORDS)}.`,
     type: 'object',
@@ -211,11 +220,11 @@ export function customResourceDefinitionValue(definition: KubeObject): Buffer {
     metadata: {
       name: definition.name,
       uid: uidFromSeed(definition.seed),
-      creationTimestamp: isoTime(definition.created),
+      creationTimestamp: formatIsoTime(definition.created),
       annotations: { 'controller-gen.kubebuilder.io/version': 'v0.16.4' },
     },
     spec: {
-      group: group.join('.'),
+      group: apiGroupSegments.join('.'),
       names: { plural, kind: plural, listKind: `${plural}List` },
       scope: 'Namespaced',
       versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: generateSchema(3) } }],
@@ -224,7 +233,7 @@ export function customResourceDefinitionValue(definition: KubeObject): Buffer {
 }
 
 /** A custom resource. It is stored as JSON, and its controller updates its status occasionally. */
-export function customResourceValue(resource: KubeObject): Buffer {
+export function encodeCustomResourceValue(resource: KubeObject): Buffer {
   const random = createRandom(resource.seed);
   const { app } = resource;
   const routes = Array.from({ length: random.between(4, 22) }, () => ({
@@ -253,7 +262,7 @@ export function customResourceValue(resource: KubeObject): Buffer {
     kind: 'Route',
     metadata: {
       annotations: { 'meta.helm.sh/release-name': app.name, 'meta.helm.sh/release-namespace': app.namespace },
-      creationTimestamp: isoTime(resource.created),
+      creationTimestamp: formatIsoTime(resource.created),
       generation: 3,
       labels: appLabels(app),
       managedFields: [
@@ -266,7 +275,7 @@ export function customResourceValue(resource: KubeObject): Buffer {
           },
           manager: 'helm',
           operation: 'Update',
-          time: isoTime(resource.created),
+          time: formatIsoTime(resource.created),
         },
       ],
       name: resource.name,
@@ -277,7 +286,7 @@ export function customResourceValue(resource: KubeObject): Buffer {
     status: {
       conditions: [
         {
-          lastTransitionTime: isoTime(resource.changedAt),
+          lastTransitionTime: formatIsoTime(resource.changedAt),
           message: 'The route is accepted by all gateways',
           observedGeneration: 3,
           reason: 'Accepted',
@@ -290,7 +299,7 @@ export function customResourceValue(resource: KubeObject): Buffer {
   });
 }
 
-function encodeHelmObjectMeta(object: KubeObject, manager: string, fields: string): string {
+function encodeHelmObjectMeta(object: KubeObject, manager: string, managedFieldsJson: string): string {
   return encodeObjectMeta({
     name: object.name,
     namespace: object.namespace,
@@ -302,7 +311,7 @@ function encodeHelmObjectMeta(object: KubeObject, manager: string, fields: strin
       'meta.helm.sh/release-name': object.app.name,
       'meta.helm.sh/release-namespace': object.namespace,
     },
-    managed: [{ manager, apiVersion: 'v1', time: object.changedAt, fields }],
+    managed: [{ manager, apiVersion: 'v1', time: object.changedAt, fields: managedFieldsJson }],
   });
 }
 

@@ -17,17 +17,17 @@ export function chartVersion(app: App): string {
   return `1.${app.seed % 20}.${app.seed % 7}`;
 }
 
-export function formatImageReference(app: App, revision: number): string {
-  return `${REGISTRY}/${app.namespace}/${app.name}:v2.${app.seed % 30}.${revision}`;
+export function formatImageReference(app: App, deploymentRevision: number): string {
+  return `${REGISTRY}/${app.namespace}/${app.name}:v2.${app.seed % 30}.${deploymentRevision}`;
 }
 
-export function imageDigest(app: App, revision: number): string {
-  return `sha256:${createRandom(app.seed ^ (revision * 7919)).hex(64)}`;
+export function imageDigest(app: App, deploymentRevision: number): string {
+  return `sha256:${createRandom(app.seed ^ (deploymentRevision * 7919)).hex(64)}`;
 }
 
 /** The hash that a deployment gives to the replica set and pods of one revision. */
-export function templateHash(app: App, revision: number): string {
-  const random = createRandom(app.seed ^ (revision * 104_729));
+export function generatePodTemplateHash(app: App, deploymentRevision: number): string {
+  const random = createRandom(app.seed ^ (deploymentRevision * 104_729));
   return random.hex(1) + random.suffix(8);
 }
 

@@ -5,11 +5,11 @@ import { createRandom } from '../random.ts';
 import { uidFromSeed } from './common.ts';
 
 /** coordination.k8s.io/v1 Lease of a node's kubelet or of an elected leader: only times change. */
-export function leaseValue(lease: KubeObject): Buffer {
+export function encodeLeaseValue(lease: KubeObject): Buffer {
   const isNodeLease = lease.kind === 'nodeLease';
-  const manager = isNodeLease ? 'kubelet' : lease.name;
-  const holder = isNodeLease ? lease.name : `control-plane-1_${uidFromSeed(lease.seed ^ 1)}`;
-  const meta = encodeObjectMeta({
+  const fieldManagerName = isNodeLease ? 'kubelet' : lease.name;
+  const holderIdentity = isNodeLease ? lease.name : `control-plane-1_${uidFromSeed(lease.seed ^ 1)}`;
+  const encodedMetadata = encodeObjectMeta({
     name: lease.name,
     namespace: lease.namespace,
     uid: uidFromSeed(lease.seed),
@@ -19,7 +19,7 @@ export function leaseValue(lease: KubeObject): Buffer {
       : undefined,
     managed: [
       {
-        manager,
+        manager: fieldManagerName,
         apiVersion: 'coordination.k8s.io/v1',
         time: lease.changedAt,
         fields:
@@ -28,7 +28,7 @@ export function leaseValue(lease: KubeObject): Buffer {
     ],
   });
   const spec = [
-    textField(1, holder) + varintField(2, isNodeLease ? 40 : 15),
+    textField(1, holderIdentity) + varintField(2, isNodeLease ? 40 : 15),
     textField(3, encodeMicroTime(lease.created, 0)),
     textField(
       4,
@@ -36,23 +36,27 @@ export function leaseValue(lease: KubeObject): Buffer {
     ),
     varintField(5, 1),
   ].join('');
-  return encodeStorageEnvelope('coordination.k8s.io/v1', 'Lease', textField(1, meta) + textField(2, spec));
+  return encodeStorageEnvelope(
+    'coordination.k8s.io/v1',
+    'Lease',
+    textField(1, encodedMetadata) + textField(2, spec),
+  );
 }
 
 /** core/v1 Event, about one of the application's pods. */
-export function eventValue(event: KubeObject, nodeName: string): Buffer {
+export function encodeEventValue(event: KubeObject, nodeName: string): Buffer {
   const { app } = event;
   const random = createRandom(event.seed);
-  const [type, reason, component, message] = random.pick(EVENT_TEMPLATES);
+  const [type, reason, component, messageTemplate] = random.pick(EVENT_TEMPLATES);
   const podName = `${app.name}-${random.suffix(9)}-${random.suffix(5)}`;
   const sourceHost = component === 'kubelet' ? nodeName : '';
-  const messageText = message
+  const messageText = messageTemplate
     .replace('POD', `${app.namespace}/${podName}`)
     .replace('NODE', nodeName)
     .replace('IMAGE', `registry.example.net/${app.namespace}/${app.name}:v2.${app.seed % 30}.${app.revision}`)
     .replace('IP', `10.244.${random.between(0, 255)}.${random.between(2, 254)}`)
     .replace('MS', String(random.between(100, 9000)));
-  const meta = encodeObjectMeta({
+  const encodedMetadata = encodeObjectMeta({
     name: event.name,
     namespace: event.namespace,
     uid: uidFromSeed(event.seed),
@@ -68,7 +72,10 @@ export function eventValue(event: KubeObject, nodeName: string): Buffer {
     textField(7, component === 'kubelet' ? `spec.containers{${app.name}}` : ''),
   ].join('');
   const body = [
-    textField(1, meta) + textField(2, involvedObject) + textField(3, reason) + textField(4, messageText),
+    textField(1, encodedMetadata) +
+      textField(2, involvedObject) +
+      textField(3, reason) +
+      textField(4, messageText),
     textField(5, textField(1, component) + textField(2, sourceHost)),
     textField(6, encodeTime(event.created)) +
       textField(7, encodeTime(event.created)) +

@@ -5,7 +5,7 @@ import { WORDS } from '../vocabulary.ts';
 import { formatImageReference, encodeQuantityMap } from './common.ts';
 
 /** core/v1 PodSpec, as used in pods, replica sets, deployments and jobs. */
-export function podSpec(app: App, revision: number, nodeName?: string, tokenVolume?: string): Message {
+export function encodePodSpec(app: App, revision: number, nodeName?: string, tokenVolume?: string): Message {
   const random = createRandom(app.seed);
   return [
     textField(
@@ -18,8 +18,8 @@ export function podSpec(app: App, revision: number, nodeName?: string, tokenVolu
     textField(1, encodeVolume('tls', textField(6, textField(1, `${app.name}-tls`) + varintField(3, 420)))),
     textField(1, encodeVolume('tmp', textField(2, textField(1, '')))),
     textField(1, tokenVolume && encodeVolume(tokenVolume, encodeProjectedTokenSource())),
-    textField(2, mainContainer(app, revision, random, tokenVolume)),
-    textField(2, random.oneIn(3) ? proxyContainer(tokenVolume) : undefined),
+    textField(2, encodeMainContainer(app, revision, random, tokenVolume)),
+    textField(2, random.oneIn(3) ? encodeProxySidecar(tokenVolume) : undefined),
     textField(3, 'Always'),
     varintField(4, 30),
     textField(6, 'ClusterFirst'),
@@ -43,12 +43,14 @@ export function podSpec(app: App, revision: number, nodeName?: string, tokenVolu
 }
 
 /** core/v1 PodTemplateSpec. */
-export function podTemplate(app: App, revision: number, meta: Message): Message {
-  return textField(1, meta) + textField(2, podSpec(app, revision));
+export function encodePodTemplate(app: App, revision: number, meta: Message): Message {
+  return textField(1, meta) + textField(2, encodePodSpec(app, revision));
 }
 
-function mainContainer(app: App, revision: number, random: Random, tokenVolume?: string): Message {
-  const variables = Array.from({ length: 12 + (app.seed % 40) }, () => encodeEnvVariable(app, random));
+function encodeMainContainer(app: App, revision: number, random: Random, tokenVolume?: string): Message {
+  const encodedEnvVariables = Array.from({ length: 12 + (app.seed % 40) }, () =>
+    encodeEnvVariable(app, random),
+  );
   return [
     textField(1, app.name),
     textField(2, formatImageReference(app, revision)),
@@ -62,7 +64,7 @@ function mainContainer(app: App, revision: number, random: Random, tokenVolume?:
       textField(1, 'http') + varintField(2, 0) + varintField(3, 8080) + textField(4, 'TCP'),
       textField(1, 'metrics') + varintField(2, 0) + varintField(3, 9090) + textField(4, 'TCP'),
     ]),
-    repeatedField(7, variables),
+    repeatedField(7, encodedEnvVariables),
     repeatedField(7, ['POD_NAME', 'POD_NAMESPACE', 'POD_IP'].map(encodeDownwardApiVariable)),
     textField(
       8,
@@ -90,7 +92,7 @@ function mainContainer(app: App, revision: number, random: Random, tokenVolume?:
   ].join('');
 }
 
-function proxyContainer(tokenVolume: string | undefined): Message {
+function encodeProxySidecar(tokenVolume: string | undefined): Message {
   return [
     textField(1, 'mesh-proxy'),
     textField(2, 'registry.example.net/mesh/proxy:1.24.2'),
@@ -201,9 +203,9 @@ function encodeAffinity(app: App): Message {
 }
 
 function encodeToleration(condition: string): Message {
-  const key = `node.kubernetes.io/${condition}`;
+  const taintKey = `node.kubernetes.io/${condition}`;
   return (
-    textField(1, key) +
+    textField(1, taintKey) +
     textField(2, 'Exists') +
     textField(3, '') +
     textField(4, 'NoExecute') +

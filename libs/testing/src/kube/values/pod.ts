@@ -7,22 +7,22 @@ import {
   formatImageReference,
   imageDigest,
   encodeQuantityMap,
-  templateHash,
+  generatePodTemplateHash,
   uidFromSeed,
 } from './common.ts';
-import { podSpec } from './pod-template.ts';
+import { encodePodSpec } from './pod-template.ts';
 
 /** core/v1 Pod. A status update changes only a few timestamps and counters. */
-export function podValue(pod: KubeObject, nodeName: string): Buffer {
+export function encodePodValue(pod: KubeObject, nodeName: string): Buffer {
   const random = createRandom(pod.seed);
-  const hash = templateHash(pod.app, pod.revision);
-  const meta = encodeObjectMeta({
+  const podTemplateHash = generatePodTemplateHash(pod.app, pod.revision);
+  const encodedMetadata = encodeObjectMeta({
     name: pod.name,
-    generateName: `${pod.app.name}-${hash}-`,
+    generateName: `${pod.app.name}-${podTemplateHash}-`,
     namespace: pod.namespace,
     uid: uidFromSeed(pod.seed),
     created: pod.created,
-    labels: { ...appLabels(pod.app), 'pod-template-hash': hash },
+    labels: { ...appLabels(pod.app), 'pod-template-hash': podTemplateHash },
     annotations: {
       'checksum/config': createRandom(pod.app.seed ^ pod.revision).hex(64),
       'prometheus.io/path': '/metrics',
@@ -32,31 +32,37 @@ export function podValue(pod: KubeObject, nodeName: string): Buffer {
     owner: {
       apiVersion: 'apps/v1',
       kind: 'ReplicaSet',
-      name: `${pod.app.name}-${hash}`,
+      name: `${pod.app.name}-${podTemplateHash}`,
       uid: uidFromSeed(pod.app.seed ^ pod.revision),
     },
-    managed: listFieldManagers(pod),
+    managed: buildManagedFieldsEntries(pod),
   });
-  const spec = podSpec(pod.app, pod.revision, nodeName, `kube-api-access-${random.suffix(5)}`);
+  const spec = encodePodSpec(pod.app, pod.revision, nodeName, `kube-api-access-${random.suffix(5)}`);
   return encodeStorageEnvelope(
     'v1',
     'Pod',
-    textField(1, meta) + textField(2, spec) + textField(3, encodePodStatus(pod, random)),
+    textField(1, encodedMetadata) + textField(2, spec) + textField(3, encodePodStatus(pod, random)),
   );
 }
 
 function encodePodStatus(pod: KubeObject, random: Random): Message {
-  const restarts = pod.changes >> 1;
-  const ready = pod.changes % 2 === 0;
+  const restartCount = pod.changes >> 1;
+  const isReady = pod.changes % 2 === 0;
   const podIp = `10.244.${random.between(0, 255)}.${random.between(2, 254)}`;
-  const conditions = ['PodReadyToStartContainers', 'Initialized', 'Ready', 'ContainersReady', 'PodScheduled'];
+  const conditionTypes = [
+    'PodReadyToStartContainers',
+    'Initialized',
+    'Ready',
+    'ContainersReady',
+    'PodScheduled',
+  ];
   return [
     textField(1, 'Running'),
     repeatedField(
       2,
-      conditions.map((type) => {
+      conditionTypes.map((type) => {
         const isReadinessCondition = type === 'Ready' || type === 'ContainersReady';
-        const isConditionTrue = ready || !isReadinessCondition;
+        const isConditionTrue = isReady || !isReadinessCondition;
         const lastTransitionTime = isReadinessCondition ? pod.changedAt : pod.created;
         const conditionMessage = isConditionTrue ? '' : `containers with unready status: [${pod.app.name}]`;
         return [
@@ -73,28 +79,28 @@ function encodePodStatus(pod: KubeObject, random: Random): Message {
       textField(5, `10.0.${random.between(0, 7)}.${random.between(4, 250)}`),
     textField(6, podIp),
     textField(7, encodeTime(pod.created)),
-    textField(8, containerStatus(pod, restarts, ready)),
+    textField(8, encodeContainerStatus(pod, restartCount, isReady)),
     textField(9, 'Burstable'),
     textField(12, textField(1, podIp)),
   ].join('');
 }
 
-function containerStatus(pod: KubeObject, restarts: number, ready: boolean): Message {
-  const startedAt = restarts === 0 ? pod.created + 3 : pod.changedAt;
+function encodeContainerStatus(pod: KubeObject, restartCount: number, isReady: boolean): Message {
+  const startedAt = restartCount === 0 ? pod.created + 3 : pod.changedAt;
   const runningState = textField(2, textField(1, encodeTime(startedAt)));
-  const containerId = `containerd://${createRandom(pod.seed ^ (restarts * 31)).hex(64)}`;
+  const containerId = `containerd://${createRandom(pod.seed ^ (restartCount * 31)).hex(64)}`;
   const terminatedState = [
     varintField(1, 137) +
       varintField(2, 9) +
       textField(3, 'OOMKilled') +
       textField(5, encodeTime(pod.created)),
     textField(6, encodeTime(pod.changedAt)) +
-      textField(7, `containerd://${createRandom(pod.seed ^ (restarts * 37)).hex(64)}`),
+      textField(7, `containerd://${createRandom(pod.seed ^ (restartCount * 37)).hex(64)}`),
   ].join('');
   return [
     textField(1, pod.app.name) + textField(2, runningState),
-    textField(3, restarts === 0 ? '' : textField(3, terminatedState)),
-    varintField(4, ready ? 1 : 0) + varintField(5, restarts),
+    textField(3, restartCount === 0 ? '' : textField(3, terminatedState)),
+    varintField(4, isReady ? 1 : 0) + varintField(5, restartCount),
     textField(6, formatImageReference(pod.app, pod.revision)),
     textField(
       7,
@@ -105,7 +111,7 @@ function containerStatus(pod: KubeObject, restarts: number, ready: boolean): Mes
   ].join('');
 }
 
-function listFieldManagers(pod: KubeObject): ManagedFields[] {
+function buildManagedFieldsEntries(pod: KubeObject): ManagedFields[] {
   const apiVersion = 'v1';
   return [
     {
@@ -119,9 +125,9 @@ function listFieldManagers(pod: KubeObject): ManagedFields[] {
 }
 
 function buildControllerManagedFields(pod: KubeObject): string {
-  const labels = Object.keys(appLabels(pod.app)).map((label) => `"f:${label}":{}`);
-  const owner = `"k:{\\"uid\\":\\"${uidFromSeed(pod.app.seed ^ pod.revision)}\\"}":{}`;
-  const container = [
+  const labelFieldEntries = Object.keys(appLabels(pod.app)).map((label) => `"f:${label}":{}`);
+  const ownerRefFieldsJson = `"k:{\\"uid\\":\\"${uidFromSeed(pod.app.seed ^ pod.revision)}\\"}":{}`;
+  const containerFieldsJson = [
     '".":{},"f:args":{},"f:command":{},"f:env":{".":{}',
     ...['POD_NAME', 'POD_NAMESPACE', 'POD_IP'].map(
       (name) => `,"k:{\\"name\\":\\"${name}\\"}":{".":{},"f:name":{},"f:valueFrom":{".":{},"f:fieldRef":{}}}`,
@@ -137,8 +143,8 @@ function buildControllerManagedFields(pod: KubeObject): string {
   ].join('');
   return [
     '{"f:metadata":{"f:annotations":{".":{},"f:checksum/config":{},"f:prometheus.io/path":{}},"f:generateName":{},',
-    `"f:labels":{".":{},${labels.join(',')},"f:pod-template-hash":{}},"f:ownerReferences":{".":{},${owner}}},`,
-    `"f:spec":{"f:affinity":{},"f:containers":{"k:{\\"name\\":\\"${pod.app.name}\\"}":{${container}}},`,
+    `"f:labels":{".":{},${labelFieldEntries.join(',')},"f:pod-template-hash":{}},"f:ownerReferences":{".":{},${ownerRefFieldsJson}}},`,
+    `"f:spec":{"f:affinity":{},"f:containers":{"k:{\\"name\\":\\"${pod.app.name}\\"}":{${containerFieldsJson}}},`,
     '"f:dnsPolicy":{},"f:enableServiceLinks":{},"f:restartPolicy":{},"f:schedulerName":{},"f:securityContext":{},',
     '"f:serviceAccount":{},"f:serviceAccountName":{},"f:terminationGracePeriodSeconds":{},"f:volumes":{".":{}}}}',
   ].join('');

@@ -1,5 +1,5 @@
 import { type KubeObject } from '../kube-object.ts';
-import { isoTime, encodeObjectMeta, encodeTime } from '../metadata.ts';
+import { formatIsoTime, encodeObjectMeta, encodeTime } from '../metadata.ts';
 import {
   mapField,
   type Message,
@@ -8,13 +8,19 @@ import {
   textField,
   repeatedField,
 } from '../protobuf.ts';
-import { appLabels, chartVersion, formatImageReference, templateHash, uidFromSeed } from './common.ts';
-import { podTemplate } from './pod-template.ts';
+import {
+  appLabels,
+  chartVersion,
+  formatImageReference,
+  generatePodTemplateHash,
+  uidFromSeed,
+} from './common.ts';
+import { encodePodTemplate } from './pod-template.ts';
 
 /** apps/v1 Deployment. */
-export function deploymentValue(deployment: KubeObject): Buffer {
+export function encodeDeploymentValue(deployment: KubeObject): Buffer {
   const { app } = deployment;
-  const meta = encodeObjectMeta({
+  const encodedMetadata = encodeObjectMeta({
     name: deployment.name,
     namespace: deployment.namespace,
     uid: uidFromSeed(deployment.seed),
@@ -44,7 +50,10 @@ export function deploymentValue(deployment: KubeObject): Buffer {
   const spec = [
     varintField(1, app.replicas),
     textField(2, mapField(1, { 'app.kubernetes.io/name': app.name })),
-    textField(3, podTemplate(app, app.revision, encodeObjectMeta({ ...EMPTY, labels: appLabels(app) }))),
+    textField(
+      3,
+      encodePodTemplate(app, app.revision, encodeObjectMeta({ ...EMPTY, labels: appLabels(app) })),
+    ),
     textField(4, strategy) + varintField(5, 0) + varintField(6, 10) + varintField(9, 600),
   ].join('');
   const status = [
@@ -62,7 +71,7 @@ export function deploymentValue(deployment: KubeObject): Buffer {
       encodeDeploymentCondition(
         'Progressing',
         'NewReplicaSetAvailable',
-        `ReplicaSet "${app.name}-${templateHash(app, app.revision)}" has successfully progressed.`,
+        `ReplicaSet "${app.name}-${generatePodTemplateHash(app, app.revision)}" has successfully progressed.`,
         deployment,
       ),
     ]),
@@ -71,17 +80,17 @@ export function deploymentValue(deployment: KubeObject): Buffer {
   return encodeStorageEnvelope(
     'apps/v1',
     'Deployment',
-    textField(1, meta) + textField(2, spec) + textField(3, status),
+    textField(1, encodedMetadata) + textField(2, spec) + textField(3, status),
   );
 }
 
 /** apps/v1 ReplicaSet: either the current one, or an old one that is kept for rollbacks. */
-export function replicaSetValue(set: KubeObject): Buffer {
+export function encodeReplicaSetValue(set: KubeObject): Buffer {
   const { app, revision } = set;
-  const hash = templateHash(app, revision);
+  const podTemplateHash = generatePodTemplateHash(app, revision);
   const replicas = revision === app.revision ? app.replicas : 0;
-  const labels = { ...appLabels(app), 'pod-template-hash': hash };
-  const meta = encodeObjectMeta({
+  const labels = { ...appLabels(app), 'pod-template-hash': podTemplateHash };
+  const encodedMetadata = encodeObjectMeta({
     name: set.name,
     namespace: set.namespace,
     uid: uidFromSeed(app.seed ^ revision),
@@ -105,8 +114,8 @@ export function replicaSetValue(set: KubeObject): Buffer {
   });
   const spec = [
     varintField(1, replicas),
-    textField(2, mapField(1, { 'app.kubernetes.io/name': app.name, 'pod-template-hash': hash })),
-    textField(3, podTemplate(app, revision, encodeObjectMeta({ ...EMPTY, labels }))),
+    textField(2, mapField(1, { 'app.kubernetes.io/name': app.name, 'pod-template-hash': podTemplateHash })),
+    textField(3, encodePodTemplate(app, revision, encodeObjectMeta({ ...EMPTY, labels }))),
   ].join('');
   const status =
     varintField(1, replicas) +
@@ -116,19 +125,19 @@ export function replicaSetValue(set: KubeObject): Buffer {
   return encodeStorageEnvelope(
     'apps/v1',
     'ReplicaSet',
-    textField(1, meta) + textField(2, spec) + textField(3, status),
+    textField(1, encodedMetadata) + textField(2, spec) + textField(3, status),
   );
 }
 
 /** batch/v1 Job, finished. */
-export function jobValue(job: KubeObject): Buffer {
+export function encodeJobValue(job: KubeObject): Buffer {
   const { app } = job;
   const labels = {
     ...appLabels(app),
     'batch.kubernetes.io/controller-uid': uidFromSeed(job.seed),
     'batch.kubernetes.io/job-name': job.name,
   };
-  const meta = encodeObjectMeta({
+  const encodedMetadata = encodeObjectMeta({
     name: job.name,
     namespace: job.namespace,
     uid: uidFromSeed(job.seed),
@@ -154,7 +163,7 @@ export function jobValue(job: KubeObject): Buffer {
   const spec = [
     varintField(1, 1) + varintField(2, 1) + varintField(7, 6),
     textField(4, mapField(1, { 'batch.kubernetes.io/controller-uid': uidFromSeed(job.seed) })),
-    textField(6, podTemplate(app, job.revision, encodeObjectMeta({ ...EMPTY, labels }))),
+    textField(6, encodePodTemplate(app, job.revision, encodeObjectMeta({ ...EMPTY, labels }))),
   ].join('');
   const status = [
     textField(
@@ -166,7 +175,7 @@ export function jobValue(job: KubeObject): Buffer {
   return encodeStorageEnvelope(
     'batch/v1',
     'Job',
-    textField(1, meta) + textField(2, spec) + textField(3, status),
+    textField(1, encodedMetadata) + textField(2, spec) + textField(3, status),
   );
 }
 
@@ -178,23 +187,37 @@ function encodeDeploymentCondition(
   message: string,
   object: KubeObject,
 ): Message {
-  const times = textField(6, encodeTime(object.changedAt)) + textField(7, encodeTime(object.created));
-  return textField(1, type) + textField(2, 'True') + times + textField(4, reason) + textField(5, message);
+  const encodedTimestampFields =
+    textField(6, encodeTime(object.changedAt)) + textField(7, encodeTime(object.created));
+  return (
+    textField(1, type) +
+    textField(2, 'True') +
+    encodedTimestampFields +
+    textField(4, reason) +
+    textField(5, message)
+  );
 }
 
 /** A job condition uses different field numbers than a deployment condition. */
 function encodeJobCondition(type: string, reason: string, message: string, object: KubeObject): Message {
-  const times = textField(3, encodeTime(object.changedAt)) + textField(4, encodeTime(object.created));
-  return textField(1, type) + textField(2, 'True') + times + textField(5, reason) + textField(6, message);
+  const encodedTimestampFields =
+    textField(3, encodeTime(object.changedAt)) + textField(4, encodeTime(object.created));
+  return (
+    textField(1, type) +
+    textField(2, 'True') +
+    encodedTimestampFields +
+    textField(5, reason) +
+    textField(6, message)
+  );
 }
 
-function buildLastAppliedConfiguration({ app, created }: KubeObject): string {
+function buildLastAppliedConfiguration({ app, created: createdAtSeconds }: KubeObject): string {
   return JSON.stringify({
     apiVersion: 'apps/v1',
     kind: 'Deployment',
     metadata: {
       annotations: {
-        'app.example.net/released': isoTime(created),
+        'app.example.net/released': formatIsoTime(createdAtSeconds),
         'app.example.net/chart': chartVersion(app),
       },
       labels: appLabels(app),
