@@ -60,13 +60,18 @@ function buildFile(writes: readonly Write[]): Buffer {
 interface Backup {
   readonly isNewCluster?: boolean;
   readonly minutesLater?: number;
+  readonly members?: SnapshotSummary['etcd']['members'];
 }
+
+const ON_PROD_HOST: Backup = {
+  members: [{ id: '1', name: 'cp1', peerUrls: ['https://cp1:2380'], learner: false }],
+};
 
 /** Stores a snapshot under the name `prod`, from an etcd cluster with the given id. */
 async function backUp(
   clusterId: string,
   writes: readonly Write[],
-  { isNewCluster, minutesLater = 10 }: Backup = {},
+  { isNewCluster, minutesLater = 10, members = [] }: Backup = {},
 ): Promise<SnapshotSummary> {
   minute += minutesLater;
   const time = new Date(STARTED_AT.getTime() + minute * 60_000);
@@ -80,7 +85,7 @@ async function backUp(
     isNewCluster,
     warnings,
     warn: (each) => warnings.push(each),
-    facts: { ...FACTS, time, etcd: { ...FACTS.etcd, clusterId } },
+    facts: { ...FACTS, time, etcd: { ...FACTS.etcd, clusterId, members } },
   });
   return commitDraft(cluster, draft, (sequence) => sink.findStoredChunk(sequence), { now, loadTable });
 }
@@ -89,7 +94,7 @@ const objectPath = (name: string): string => path.join(test.folder, 'clusters', 
 
 /** Stores a snapshot before a data loss and one after it, and deletes the tables of the first. */
 async function loseDataAndTables(): Promise<SnapshotSummary> {
-  const prod = await backUp('a', rows('prod', 10, 200));
+  const prod = await backUp('a', rows('prod', 10, 200), ON_PROD_HOST);
   const tables = await readdir(objectPath('tables'));
   expect((await backUp('a', rows('new', 5, 20))).insteadOf).toBe(prod.id);
   for (const table of tables) await rm(objectPath(`tables/${table}`));
@@ -167,6 +172,12 @@ describe('a name that is used for another cluster', () => {
     expect(empty.warnings).toContainEqual(expect.stringMatching(`^etcd lost its data.*${prod.id}`));
   });
 
+  it('is detected when the tables of the first cluster are unreadable', async () => {
+    const prod = await backUp('a', rows('prod', 10, 200));
+    await rm(objectPath('tables'), { recursive: true });
+    expect((await backUp('b', rows('staging', 10, 150))).insteadOf).toBe(prod.id);
+  });
+
   it('is detected when a clone runs the backup timer of the original', async () => {
     await backUp('a', rows('prod', 10, 200));
     await backUp('clone', [...rows('prod', 10, 200), ...rows('clone', 200, 220)]);
@@ -218,13 +229,18 @@ describe('a data loss', () => {
 
   it('is not cleared by a new cluster id while the tables from before the loss are unreadable', async () => {
     const prod = await loseDataAndTables();
-    expect((await backUp('b', rows('new', 5, 30))).insteadOf).toBe(prod.id);
+    expect((await backUp('b', rows('new', 5, 30), ON_PROD_HOST)).insteadOf).toBe(prod.id);
     await expect(latest()).rejects.toMatchObject({ code: 'snapshot.ambiguous' });
   });
 
-  it('is cleared by a restore under a new cluster id while those tables are unreadable', async () => {
+  it('is cleared by a restore on the same host under a new cluster id while those tables are unreadable', async () => {
     await loseDataAndTables();
-    expect((await backUp('b', rows('prod', 10, 205))).insteadOf).toBeUndefined();
+    expect((await backUp('b', rows('prod', 10, 205), ON_PROD_HOST)).insteadOf).toBeUndefined();
+  });
+
+  it('is not cleared by a cluster on other hosts while those tables are unreadable', async () => {
+    const prod = await loseDataAndTables();
+    expect((await backUp('b', rows('staging', 10, 150))).insteadOf).toBe(prod.id);
   });
 });
 

@@ -141,8 +141,10 @@ export async function findLastUnambiguousSnapshotId(
     (otherClusterSnapshot && newSnapshot.isRolledBack
       ? await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)
       : undefined) ??
-    (ambiguousSnapshot === undefined ||
-      (await descendsFrom(ambiguousSnapshot.id, ambiguousSnapshot)) === false);
+    // If no rows can be compared, only a shared cluster id or peer URL is evidence of the same cluster.
+    (!isKnownToBeOtherEtcd(newSnapshot, previous) &&
+      (ambiguousSnapshot === undefined ||
+        (await descendsFrom(ambiguousSnapshot.id, ambiguousSnapshot)) === false));
   if (otherClusterSnapshot !== undefined) {
     // A single switch back to the earlier cluster may mean that a restore was undone. It is accepted unless the two
     // clusters keep alternating or have no data in common.
