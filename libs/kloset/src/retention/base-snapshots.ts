@@ -4,7 +4,7 @@ import { getSnapshotRevisionSpan } from '../change-log/change-log-holes.ts';
 import { computeMaxReplayCost, estimateReplayCost } from '../change-log/replay-limit.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { type SegmentOutline } from '../change-log/segment-header-summaries.ts';
-import { readTimelines } from '../change-log/timelines.ts';
+import { readTimelinesAndAllSegments } from '../change-log/timelines.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 
@@ -51,7 +51,9 @@ export async function findRequiredBaseSnapshots(
   const requiredBaseIds = new Set<string>();
   if (oldestFirst.every(({ id }) => isKeptByPolicy(id))) return requiredBaseIds;
   const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
-  for (const { snapshots, segments } of await readTimelines(cluster, oldestFirst, signal)) {
+  // Read the change log from its start. If its first base snapshot is lost, a later snapshot may still hold those revisions.
+  const { timelines } = await readTimelinesAndAllSegments(cluster, oldestFirst, signal, 0);
+  for (const { snapshots, segments } of timelines) {
     const corruptSegmentIds = new Set(
       segments.filter(({ digest }) => corruptDigests.has(digest)).map(({ id }) => id),
     );

@@ -91,6 +91,19 @@ describe('the replay limit in retention', () => {
   });
 });
 
+describe('a change log whose first base snapshot is lost', () => {
+  it('keeps a much later snapshot that still holds its revisions', async () => {
+    const etcd = { clusterId: ETCD, members: [], alarms: [], timeline: 1 };
+    const description = { etcdCluster: ETCD, timeline: 1, after: 1, to: 11, times: [] };
+    await putSegment(cluster, description, encodeRawRows(sampleRows(2, 10)), clock.now);
+    clock.now = new Date(+clock.now + 72 * 60 * MINUTE);
+    revision = 20;
+    const uncompacted = await backUp(30, { etcd, compactRevision: 0 });
+    const last = await backUp(30, { etcd });
+    expect(await listKept({ rules: { last: 1 } })).toEqual([uncompacted, last]);
+  });
+});
+
 describe('extra base snapshots', () => {
   it('neither displace scheduled snapshots nor change the learned interval', async () => {
     const scheduled: string[] = [];
