@@ -148,6 +148,8 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
     const jobLists = await Promise.all(
       queues.flatMap((queue) =>
         states.map(async (state) => {
+          // The range includes the jobs that finished at the position's own time. They may all be listed already.
+          const tiedJobCount = await redis.client.zcount(queue.toKey(state), maxScore, maxScore);
           const idsAndScores = await redis.client.zrevrangebyscore(
             queue.toKey(state),
             maxScore,
@@ -155,7 +157,7 @@ export async function* iterateFinishedJobs<Of extends Pick<Queue, 'toKey'>>(
             'WITHSCORES',
             'LIMIT',
             0,
-            BATCH,
+            BATCH + tiedJobCount,
           );
           return toScorePairs(idsAndScores).map(([id, finishedAtMs]): EndedJob<Of> => ({
             id,

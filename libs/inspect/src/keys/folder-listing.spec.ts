@@ -74,6 +74,11 @@ describe('listing keys as a folder', () => {
     ]);
   });
 
+  it('resumes after a key that equals the prefix', async () => {
+    expect(await listed(['/a/', '/a/b'], '/a/', '/a/')).toEqual([['/a/b', 1, 10]]);
+    expect(await listed(['/', '/a'], '', '/')).toEqual([['/a', 1, 10]]);
+  });
+
   it('returns complete counts for thousands of folders', async () => {
     const many = Array.from({ length: 5000 }, (_, at) => `/k/${String(at).padStart(4, '0')}/${at % 3}`);
     const all = await listed([...many, ...many.map((key) => `${key}x`)], '/k/');

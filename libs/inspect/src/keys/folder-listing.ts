@@ -45,12 +45,14 @@ export async function* listFolder(
 async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<readonly ListingItem[]> {
   const prefixLength = range.prefix?.length ?? 0;
   const afterKey = decodeLatin1(range.after);
+  // The prefix itself can be a key that ends with a slash.
+  const isAfterFolder = afterKey.includes('/', Math.max(1, prefixLength)) && afterKey.endsWith('/');
   let itemBatch: ListingItem[] = [];
   let currentFolder: { latin1: string; keys: number; bytes: number; entry: undefined } | undefined;
   for await (const entries of view.entries(range)) {
     for (const entry of entries) {
       const { latin1: key, valueSize } = entry;
-      if (afterKey.endsWith('/') && key.startsWith(afterKey)) continue;
+      if (isAfterFolder && key.startsWith(afterKey)) continue;
       if (currentFolder !== undefined && key.startsWith(currentFolder.latin1)) {
         currentFolder.keys++;
         currentFolder.bytes += valueSize;
