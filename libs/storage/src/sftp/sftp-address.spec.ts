@@ -45,6 +45,7 @@ describe('parseSftpAddress', () => {
     ['sftp://host/~/', 'names no folder'],
     ['sftp://host/a/%2e%2e%2fb', 'contains ..'],
     ['sftp://host/%ff', 'cannot be decoded'],
+    ['sftp://a%zz@host/x', 'user name cannot be decoded'],
     ['sftp://host/a%00b', 'zero byte'],
     ['sftp://host/x#y', 'not a URL'],
     ['sftp://host/x?key=1', 'parameter "key"'],

@@ -47,7 +47,7 @@ export function parseSftpAddress(text: string, userName: string): SftpAddress {
   if (host === '') throw badAddressError('it names no host');
   if (hasDotSegment(text)) throw badAddressError('its path has . or .. in it');
   const parameters = readParameters(url, PARAMETERS, badAddressError, 'identity');
-  const user = decodeURIComponent(url.username) || userName;
+  const user = decodeAddressPart(url.username, 'user name') || userName;
   if (user === '') throw badAddressError('it names no user, and the local user has no name');
   const port = url.port === '' ? 22 : Number(url.port);
   const path = parsePath(url);
@@ -79,7 +79,11 @@ export function parseSftpAddress(text: string, userName: string): SftpAddress {
 export async function parseAddressWithSshConfig(text: string, localUser: string): Promise<SftpAddress> {
   const parsedAddress = parseSftpAddress(text, localUser);
   const url = new URL(text);
-  const sshConfigQuery = { host: parsedAddress.host, user: decodeURIComponent(url.username), port: url.port };
+  const sshConfigQuery = {
+    host: parsedAddress.host,
+    user: decodeAddressPart(url.username, 'user name'),
+    port: url.port,
+  };
   const sshConfig = await readSshConfig(sshConfigQuery, localUser);
   const { user = parsedAddress.user, port = parsedAddress.port } = sshConfig;
   // Keep the address's spelling of the host name, which ssh prints in lower case, because a known store is recognised
@@ -103,13 +107,16 @@ function formatUrl({ user, host, port, path }: Pick<SftpAddress, 'user' | 'host'
   return `sftp://${encodeURIComponent(user)}@${hostAndPort}${path.startsWith('~') ? '/' : ''}${encodeURI(path)}`;
 }
 
-function parsePath({ pathname }: URL): string {
-  let path: string;
+function decodeAddressPart(text: string, partName: string): string {
   try {
-    path = decodeURIComponent(pathname);
+    return decodeURIComponent(text);
   } catch {
-    throw badAddressError('its path cannot be decoded');
+    throw badAddressError(`its ${partName} cannot be decoded`);
   }
+}
+
+function parsePath({ pathname }: URL): string {
+  const path = decodeAddressPart(pathname, 'path');
   if (path.includes('\0')) throw badAddressError('its path has a zero byte in it');
   const trimmedPath = path.replace(/\/+/g, '/').replace(/\/$/, '');
   if (trimmedPath === '' || trimmedPath === '/~') throw badAddressError('it names no folder');
