@@ -60,4 +60,14 @@ await describeConsole('the key browser', (fixture) => {
     const commands = await page.getByLabel('Command').allInnerTexts();
     expect(commands).toContainEqual(expect.stringMatching(/ --manifest .* \| kubectl apply -f -$/));
   });
+
+  it('shows that user the command for the deleted objects of each cluster', async () => {
+    const page = await fixture.open('viewerKey');
+    for (const cluster of ['shop-eu', 'shop-us']) {
+      await page.goto(`./#/clusters/${cluster}/deleted`);
+      expect(await page.getByLabel('Command').filter({ hasText: cluster }).innerText()).toContain(
+        'etcd-kloset diff',
+      );
+    }
+  });
 });

@@ -30,7 +30,7 @@ export function CliCommands({ point, commandNames, query }: CliCommandsProps) {
   const { id, cluster, store, atRevision: revision } = point;
   const { hasOwnerKey } = useStorePermissions(point);
   const commandsQuery = useQuery({
-    queryKey: ['snapshot', id, 'commands', store, revision, query],
+    queryKey: ['snapshot', id, 'commands', cluster, store, revision, query],
     queryFn: () =>
       bodyOf(
         api.GET('/v1/snapshots/{snapshot}/commands', {
