@@ -34,7 +34,7 @@ export async function connectEtcd({ signal }: EtcdConnection): Promise<EtcdClien
   };
   const directory = {
     findEndpoint: () => Promise.resolve(endpoint),
-    closeIfIdle: () => undefined,
+    closeIdleConnections: () => undefined,
     requireExpectedMember(_endpoint: unknown, { id }: { id: string }, { memberId }: { memberId: bigint }) {
       if (BigInt(`0x${id}`) !== memberId) throw unreachableError();
     },

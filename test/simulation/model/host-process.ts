@@ -13,6 +13,7 @@ export interface Observation {
 
 /** A command or a follower, with its connections to etcd and to the stores. */
 export class HostProcess extends SimulatedProcess {
+  readonly startedAt: number = scheduler.now;
   readonly etcd: EtcdModel;
   readonly observations: Observation[] = [];
   /** The watches that this process has open, with the function that receives new states. */

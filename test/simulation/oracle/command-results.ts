@@ -3,6 +3,7 @@ import { type CheckResult } from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
+import { restore } from './ask-product.ts';
 import { compareAge, findRestorableStates, idOfObject, type Piece, type StoredPiece } from './inventory.ts';
 import { StoreFacts } from './store-facts.ts';
 
@@ -31,25 +32,36 @@ export async function expectWindowKept(
   const before = new StoreFacts(world, store);
   if (!(await runsAlone(world, command)) || before.hasUncheckedDamage(/./)) return;
   const after = new StoreFacts(world, store);
-  for (const { kind, era, states } of before.livePieces) {
-    const lost = states.find(
-      (state) =>
-        scheduler.now - state.writtenAt < windowMs &&
-        before.restorableStates(era).has(state) &&
-        !isRestorableInAnyEra(after, state),
+  const windowStartMs = scheduler.now - windowMs;
+  const statesToKeep = before.livePieces
+    .filter(({ kind }) => kind === 'segment')
+    .flatMap(({ era, states }) =>
+      states.filter((state) => state.writtenAt > windowStartMs && before.restorableStates(era).has(state)),
     );
-    if (kind === 'segment' && lost !== undefined) {
-      world.report(
-        'retention removes a restore point of the recovery window',
-        `revision ${lost.revision} of era ${era} in ${store.name}`,
-      );
-      return;
-    }
+  for (const state of new Set(statesToKeep)) {
+    if (isRestorableInAnyEra(after, state) || (await restoresFromAnySnapshot(after, state))) continue;
+    world.report(
+      'retention removes a restore point of the recovery window',
+      `revision ${state.revision} in ${store.name}`,
+    );
+    return;
   }
 }
 
+/** The inventory knows neither the chunks that a repair has rebuilt nor the older revisions in an incremental snapshot. */
+async function restoresFromAnySnapshot(
+  { world, store, pieces }: StoreFacts,
+  state: StoredPiece['state'],
+): Promise<boolean> {
+  for (const { id } of pieces.filter(({ kind }) => kind === 'snapshot')) {
+    const answer = await restore(world, store, { snapshot: id, revision: state.revision });
+    if ('states' in answer && answer.states.includes(state)) return true;
+  }
+  return false;
+}
+
 /** A rollback that undoes no stored write need not start a timeline, so the base snapshot may be from an earlier era. */
-function isRestorableInAnyEra({ pieces }: StoreFacts, state: StoredPiece['state']): boolean {
+function isRestorableInAnyEra({ pieces }: Pick<StoreFacts, 'pieces'>, state: StoredPiece['state']): boolean {
   return findRestorableStates(
     pieces.map((piece) => ({ ...piece, era: 0 })),
     0,
@@ -81,12 +93,7 @@ export async function expectCopied(
     ...piece,
     isIntact: piece.isIntact || piece.kind === 'snapshot',
   }));
-  if (
-    isRecent &&
-    warnings.length === 0 &&
-    isTargetIntact &&
-    !findRestorableStates(pieces, source.newest!.era).has(newest)
-  )
+  if (isRecent && warnings.length === 0 && isTargetIntact && !isRestorableInAnyEra({ pieces }, newest))
     world.report(
       'copy silently leaves out the newest restore point',
       `revision ${newest.revision} in ${target.name}`,

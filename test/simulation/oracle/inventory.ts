@@ -31,6 +31,8 @@ export interface Piece {
   readonly isFirst?: boolean;
   /** Whether the backup warned that the name may refer to another cluster, or that etcd has lost its data. */
   readonly hasWarned?: boolean;
+  /** When the process that took the backup started. */
+  readonly startedAt?: number;
   /** When the backup stored its record. */
   readonly storedAt?: number;
   /** How far the clock of the backup's host was ahead. */
@@ -173,6 +175,7 @@ function describeSnapshot(
           kind === 'snapshot' && isIntact && (file !== undefined || observedAt < at),
       ),
     hasWarned: insteadOf !== undefined,
+    startedAt: writer.startedAt,
     storedAt: modified.getTime(),
     clockErrorMs: Math.max(0, writer.clockErrorMs),
     isUndated: file?.isDated === false,

@@ -77,13 +77,13 @@ export class StoreFacts {
   get #hasLostClaim(): boolean {
     const all = [...this.world.inventory.pieces.values()].filter(({ kind }) => kind !== 'import');
     const foreign = all.filter(({ isForeign }) => isForeign);
-    return foreign.some(({ observedAt: end }) => {
+    return foreign.some(({ observedAt: end, startedAt }) => {
       const start = end - CLAIM_MS;
       return (
         foreign[0]!.observedAt <= start &&
         !all.some(
           ({ isForeign, observedAt, storedAt = observedAt }) =>
-            !isForeign && start < observedAt && storedAt < end,
+            !isForeign && start < observedAt && storedAt < startedAt!,
         )
       );
     });
@@ -101,8 +101,8 @@ export class StoreFacts {
     const all = [...this.world.inventory.pieces.values()];
     const overlaps = (own: Piece): boolean =>
       all.some(
-        ({ isForeign, observedAt }) =>
-          isForeign && own.observedAt <= observedAt && observedAt <= own.storedAt!,
+        ({ isForeign, observedAt, startedAt }) =>
+          isForeign && own.observedAt <= observedAt && startedAt! <= own.storedAt!,
       );
     const own = this.livePieces.findLast(({ kind }) => kind === 'snapshot');
     return (

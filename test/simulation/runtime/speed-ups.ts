@@ -3,7 +3,7 @@
 /** The oracle reads the same objects hundreds of times. A corrupt object has other bytes, and errors are not cached. */
 const PURE_FUNCTIONS = new Map([
   ['/libs/kloset/src/change-log/segment.ts', ['decryptSegmentHeader']],
-  ['/libs/kloset/src/objects/snapshot-record.ts', ['decryptSummary', 'decryptMap']],
+  ['/libs/kloset/src/objects/snapshot-record.ts', ['decryptSummary', 'decryptSnapshotMap']],
   ['/libs/kloset/src/objects/chunk-object.ts', ['createSectionDecrypter']],
   ['/libs/kloset/src/crypto/signature.ts', ['verifySignature', 'signInContext']],
   ['/libs/kloset/src/crypto/encrypt-metadata.ts', ['decryptMetadata']],
