@@ -57,7 +57,7 @@ export async function runJest(args: readonly string[]): Promise<number> {
       AWS_EC2_METADATA_DISABLED: 'true',
       // Tests reuse store URLs, so the state that the CLI keeps per store must not outlive the run.
       XDG_STATE_HOME: path.join(temp, 'state'),
-      // See `sharedFixture` in libs/testing.
+      // See `ensureSharedFixtureFolder` in libs/testing.
       ETCD_KLOSET_TEST_RUN: path.join(temp, 'run'),
       ...(needsProgram && { ETCD_KLOSET_PROGRAM_UNDER_TEST: program }),
     });

@@ -290,7 +290,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     maxBytes: options.spoolBytes,
     makeThreads: createBackupThreads,
     stallTimeoutMs: options.stallTimeoutMs,
-    onSnapshotRevisionKnown: (source, revision, ranked, startedAt) => {
+    onRevision: (source, revision, ranked, startedAt) => {
       // A second call means that the previous stream failed and another member is being read.
       memberHashRequests?.stopRequesting();
       memberHashRequests = new PendingHashes({

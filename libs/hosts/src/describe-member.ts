@@ -25,7 +25,7 @@ export async function buildHostMember(
     const value = launchConfig.settings.get(flag);
     return value === undefined || value === '' || hasUnresolvedExpansion(value) ? undefined : value;
   };
-  /** Like `readKnownSetting`, with a warning for a setting that a restore requires. */
+  /** Like `readSettingIfResolved`, with a warning for a setting that a restore requires. */
   const readSettingOrWarnIfUnresolved = (flag: string): string | undefined => {
     const value = launchConfig.settings.get(flag);
     if (value !== undefined && hasUnresolvedExpansion(value)) {

@@ -10,7 +10,7 @@ export { createKeyHasher, type KeyHasher, KeyMap } from './key-hash.ts';
 export {
   createEmptyFields,
   findUserKey,
-  computeKeyValueSize,
+  computeEncodedKeyValueSize,
   parseCanonicalKeyValue,
   writeKeyValue,
   type KeyValueFields,

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import {
   createEmptyFields,
   findUserKey,
-  computeKeyValueSize,
+  computeEncodedKeyValueSize,
   parseCanonicalKeyValue,
   writeKeyValue,
 } from './key-value.ts';
@@ -50,7 +50,7 @@ function rewritten(bytes: Uint8Array, start: number, end: number): Buffer | unde
   const value = bytes.subarray(fields.valueStart, fields.valueEnd);
   const out = Buffer.alloc(end - start + 64, 0xee);
   const written = writeKeyValue(out, 5, key, fields, value);
-  expect(written - 5).toBe(computeKeyValueSize(fields, key.length, value.length));
+  expect(written - 5).toBe(computeEncodedKeyValueSize(fields, key.length, value.length));
   expect(out.subarray(written).every((byte) => byte === 0xee)).toBe(true);
   return out.subarray(5, written);
 }

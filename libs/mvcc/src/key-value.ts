@@ -118,7 +118,7 @@ export function findUserKey(
 }
 
 /** The size that `writeKeyValue` will need. */
-export function computeKeyValueSize(
+export function computeEncodedKeyValueSize(
   fields: { createRevision: number; modRevision: number; version: number; lease: bigint },
   keySize: number,
   valueSize: number,

@@ -2,7 +2,7 @@ import { listObjectInfos } from './conformance/check.ts';
 import { withRequestCounts } from './counting-storage.ts';
 import { createLocalTestFolder } from './local/testing/local-test-folder.ts';
 
-describe('countingStorage', () => {
+describe('withRequestCounts', () => {
   it('counts requests by kind, listed objects, and bytes both ways', async () => {
     const place = await createLocalTestFolder();
     try {

@@ -1,6 +1,6 @@
 import { createLimiter, forEachConcurrently, mapConcurrentlyInOrder } from './concurrency.ts';
 
-describe('mapInOrder', () => {
+describe('mapConcurrentlyInOrder', () => {
   it('yields results in order and respects the concurrency limit', async () => {
     let running = 0;
     let peak = 0;

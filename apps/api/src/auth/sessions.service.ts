@@ -58,7 +58,7 @@ export class SessionsService {
     }
   }
 
-  /** Signs the browser in. @param signOutUrl returned by `endSession` */
+  /** Signs the browser in. @param signOutUrl the identity provider's sign-out URL, stored for `endSession` to return */
   async startSession(
     holder: Holder,
     response: Response,

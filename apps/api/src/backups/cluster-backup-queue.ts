@@ -141,7 +141,7 @@ export class ClusterBackupQueue {
     return lastBackupId === undefined ? [] : this.#listUnfinishedUpTo(lastBackupId);
   }
 
-  /** Lists the unfinished backups up to `last`, oldest first. Cancelled backups are omitted. */
+  /** Lists the unfinished backups up to `lastBackupId`, oldest first. Cancelled backups are omitted. */
   async #listUnfinishedUpTo(lastBackupId: string): Promise<QueuedJob[]> {
     const jobs: QueuedJob[] = [];
     const visitedIds = new Set<string>();

@@ -6,7 +6,7 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { CopiesService } from './copies.service.ts';
 import { startCopyReconciler } from './reconcile-copies.ts';
 
-/** Queues a copy job for every snapshot that a replication target lacks. */
+/** Queues a copy job for every snapshot that a replication target lacks and that its retention would keep. */
 @Injectable()
 export class CopyTasks extends BackgroundService {
   @Inject(BACKGROUND_QUEUES) private readonly backgroundQueues!: Queues;

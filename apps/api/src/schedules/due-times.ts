@@ -87,7 +87,7 @@ function* iterateDueTimes(
 }
 
 /**
- * The instants at which a local time is due, which are two in a repeated hour. @param offsets the UTC offsets
+ * The instants at which a local time is due, which are two in a repeated hour. @param utcOffsetsAroundDayMs the UTC offsets
  * before and after the day
  */
 function localTimeToInstants(

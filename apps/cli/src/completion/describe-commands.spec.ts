@@ -5,7 +5,7 @@ import { listCommandsForCompletion } from './describe-commands.ts';
 const commands = listCommandsForCompletion(shownCommands);
 const at = (...path: string[]) => commands.find((command) => command.path.join(' ') === path.join(' '))!;
 
-describe('describeCommands', () => {
+describe('listCommandsForCompletion', () => {
   it('includes every command and flag that the help shows', () => {
     for (const { name, options } of shownCommands) {
       const shown = Object.entries(options).filter(([, { hidden }]) => !hidden);

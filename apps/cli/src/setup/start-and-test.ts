@@ -69,7 +69,7 @@ export async function startAndTestUnits(
     await runTestStep('change log', 'waiting for continuous backup', () =>
       testContinuousBackup(session, plan, cluster),
     );
-    await runTestStep('health', 'monitoring the backups', () => testMonitoring(plan, cluster));
+    await runTestStep('health', 'monitoring the backups', () => runMonitoringAndCheckProblems(plan, cluster));
   }
   // The status timer is enabled last. Otherwise it would report that continuous backup has not begun.
   if (role === 'member')
@@ -204,7 +204,7 @@ function testContinuousBackup({ signal }: Session, plan: Plan, cluster: Cluster)
   });
 }
 
-async function testMonitoring(plan: Plan, cluster: Cluster): Promise<Outcome> {
+async function runMonitoringAndCheckProblems(plan: Plan, cluster: Cluster): Promise<Outcome> {
   // The hosts run one after the other, because rounds of monitoring must not overlap.
   for (const { operations } of plan.hosts) await operations.startUnit(serviceName('status'));
   const { problems } = (await readStatus(plan, cluster)).list;

@@ -14,13 +14,14 @@ interface ClusterActionsProps {
   readonly onConnectionTestResult: (probe: Probe) => void;
 }
 
-export function ClusterActions({ cluster, onConnectionTestResult: onProbe }: ClusterActionsProps) {
+export function ClusterActions({ cluster, onConnectionTestResult }: ClusterActionsProps) {
   const { name, schedule, status } = cluster;
   const canOperate = useHasRole('operator');
   const connectionTestRequest = { params: { path: { cluster: name } } };
   const backupMutation = useBackUp(name);
   const connectionTestMutation = useMutationWithNotification(
-    async () => onProbe(await bodyOf(api.POST('/v1/clusters/{cluster}/probe', connectionTestRequest))),
+    async () =>
+      onConnectionTestResult(await bodyOf(api.POST('/v1/clusters/{cluster}/probe', connectionTestRequest))),
     () => 'The connection test is complete.',
   );
   const isPaused = schedule?.paused === true;

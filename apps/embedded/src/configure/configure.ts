@@ -108,7 +108,7 @@ function mergeOptions(fileConfig: Configuration, options: Options, addedStores: 
   });
   return {
     ...fileConfig,
-    // The file's stores take precedence, because `extraConfiguration` has only their URLs, which were needed for validation.
+    // The file's stores take precedence, because `validatedCommandLineConfig` has only their URLs, which were needed for validation.
     stores: { ...validatedCommandLineConfig.stores, ...fileConfig.stores },
     clusters: { ...fileConfig.clusters, ...validatedCommandLineConfig.clusters },
     api: { ...fileConfig.api, listen: parseListenAddress(options) ?? fileConfig.api.listen },

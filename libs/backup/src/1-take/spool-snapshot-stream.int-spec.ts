@@ -82,7 +82,7 @@ await describeWith(requireEtcd('3.5'), 'a follower that falls behind just before
       now: () => new Date(),
       note: (sentence) => said.push(sentence),
       warn: (sentence) => said.push(sentence),
-      onSnapshotRevisionKnown: () => undefined,
+      onRevision: () => undefined,
     });
     return taken;
   }

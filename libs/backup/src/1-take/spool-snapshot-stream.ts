@@ -41,7 +41,7 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
   readonly signal?: AbortSignal | undefined;
   readonly now: () => Date;
   /** Called with the source member and the revision of its file as soon as that is known. */
-  readonly onSnapshotRevisionKnown: (
+  readonly onRevision: (
     source: Member,
     revision: number,
     ranked: readonly RankedMember[],
@@ -155,7 +155,7 @@ async function spoolFromMember(
       expected: status?.dbSize,
       usesHashThread: isHashThreadFaster(),
       onRevision: (revision) => {
-        options.onSnapshotRevisionKnown(member, revision, ranked, startedAt);
+        options.onRevision(member, revision, ranked, startedAt);
       },
     });
     spoolerToAbortOnError = streamSpooler;

@@ -18,7 +18,7 @@ import { type DraftSection, type SnapshotDraft } from '../4-store/snapshot-draft
  *
  *  1  version 1
  *  4  size of the rest before compression (u32, little-endian)
- *  …  the rest, compressed with Zstandard: see `writeDraft`
+ *  …  the rest, compressed with Zstandard: see `serializeDraftFields`
  */
 const VERSION = 1;
 const HEAD_BYTES = 5;

@@ -1,5 +1,10 @@
 import { type EtcdClient, type KeyPage, type StoredKey } from '@etcd-kloset/etcd';
-import { computeKeyValueSize, REVISION_KEY_SIZE, writeKeyValue, writeRevisionKey } from '@etcd-kloset/mvcc';
+import {
+  computeEncodedKeyValueSize,
+  REVISION_KEY_SIZE,
+  writeKeyValue,
+  writeRevisionKey,
+} from '@etcd-kloset/mvcc';
 
 /**
  * A member counts all keys of the range for every response, whatever the limit, so a few large pages are
@@ -63,7 +68,7 @@ export function encodeKeyAsRow(
   };
   const revisionKey = Buffer.alloc(REVISION_KEY_SIZE);
   writeRevisionKey(revisionKey, 0, numericFields.modRevision, sub, false);
-  const rowValue = Buffer.alloc(computeKeyValueSize(numericFields, key.length, value.length));
+  const rowValue = Buffer.alloc(computeEncodedKeyValueSize(numericFields, key.length, value.length));
   writeKeyValue(rowValue, 0, key, numericFields, value);
   return { key: revisionKey, value: rowValue };
 }

@@ -25,51 +25,54 @@ function corruptMeta(file: Uint8Array, pageStart: number): Uint8Array {
   return broken;
 }
 
-describe.each([1024, 4096, 8192, 16384, 32768, 65536])('readMeta with pages of %i bytes', (pageSize) => {
-  it('chooses the meta page of the later transaction', () => {
-    expect(readNewestValidMeta(fileWithMetaPages(pageSize, [4n, 5n]))).toMatchObject({
-      slot: 1,
-      root: 3,
-      txid: 5n,
-      otherMetaValid: true,
+describe.each([1024, 4096, 8192, 16384, 32768, 65536])(
+  'readNewestValidMeta with pages of %i bytes',
+  (pageSize) => {
+    it('chooses the meta page of the later transaction', () => {
+      expect(readNewestValidMeta(fileWithMetaPages(pageSize, [4n, 5n]))).toMatchObject({
+        slot: 1,
+        root: 3,
+        txid: 5n,
+        otherMetaValid: true,
+      });
+      expect(readNewestValidMeta(fileWithMetaPages(pageSize, [6n, 5n]))).toMatchObject({
+        slot: 0,
+        root: 2,
+        txid: 6n,
+        otherMetaValid: true,
+      });
     });
-    expect(readNewestValidMeta(fileWithMetaPages(pageSize, [6n, 5n]))).toMatchObject({
-      slot: 0,
-      root: 2,
-      txid: 6n,
-      otherMetaValid: true,
+
+    it('falls back to the other meta page if one is corrupt, and reports it', () => {
+      const file = fileWithMetaPages(pageSize, [4n, 5n]);
+      expect(readNewestValidMeta(corruptMeta(file, pageSize))).toMatchObject({
+        slot: 0,
+        pageSize,
+        otherMetaValid: false,
+      });
+      expect(readNewestValidMeta(corruptMeta(file, 0))).toMatchObject({
+        slot: 1,
+        pageSize,
+        otherMetaValid: false,
+      });
     });
-  });
 
-  it('falls back to the other meta page if one is corrupt, and reports it', () => {
-    const file = fileWithMetaPages(pageSize, [4n, 5n]);
-    expect(readNewestValidMeta(corruptMeta(file, pageSize))).toMatchObject({
-      slot: 0,
-      pageSize,
-      otherMetaValid: false,
+    it('rejects a file whose meta pages are both corrupt', () => {
+      const file = corruptMeta(corruptMeta(fileWithMetaPages(pageSize, [4n, 5n]), 0), pageSize);
+      expect(codeThrownBy(() => readNewestValidMeta(file))).toBe('bbolt.meta');
     });
-    expect(readNewestValidMeta(corruptMeta(file, 0))).toMatchObject({
-      slot: 1,
-      pageSize,
-      otherMetaValid: false,
+
+    it('rejects a file that ends before its second meta page', () => {
+      const file = fileWithMetaPages(pageSize, [4n, 5n]);
+      expect(codeThrownBy(() => readNewestValidMeta(file.subarray(0, pageSize + META_AT + 63)))).toBe(
+        'bbolt.truncated',
+      );
+      expect(readNewestValidMeta(file.subarray(0, pageSize + META_AT + 64)).slot).toBe(1);
     });
-  });
+  },
+);
 
-  it('rejects a file whose meta pages are both corrupt', () => {
-    const file = corruptMeta(corruptMeta(fileWithMetaPages(pageSize, [4n, 5n]), 0), pageSize);
-    expect(codeThrownBy(() => readNewestValidMeta(file))).toBe('bbolt.meta');
-  });
-
-  it('rejects a file that ends before its second meta page', () => {
-    const file = fileWithMetaPages(pageSize, [4n, 5n]);
-    expect(codeThrownBy(() => readNewestValidMeta(file.subarray(0, pageSize + META_AT + 63)))).toBe(
-      'bbolt.truncated',
-    );
-    expect(readNewestValidMeta(file.subarray(0, pageSize + META_AT + 64)).slot).toBe(1);
-  });
-});
-
-describe('readMeta', () => {
+describe('readNewestValidMeta', () => {
   it('reads what bbolt wrote', () => {
     expect(readNewestValidMeta(writtenByBbolt('plain'))).toMatchObject({
       pageSize: 4096,

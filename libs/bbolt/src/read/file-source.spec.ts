@@ -12,7 +12,7 @@ import { createCachedFileSource } from './file-source.ts';
 const SIZE = 700_001;
 const content = Uint8Array.from({ length: SIZE }, (_, i) => (i * 31 + (i >> 8) * 7) & 0xff);
 
-describe('fileSource', () => {
+describe('createCachedFileSource', () => {
   let folder: string;
   let fd: number;
 

@@ -167,7 +167,7 @@ export async function splitTimelineIntoBranches(
       branches.push(...branches.splice(branches.indexOf(continuedBranch.add(piece)), 1));
     else if (!isSegment(piece)) branches.push(new PieceList().add(piece));
     else {
-      // `conflicts` may be incomplete: if two followers stored the same revisions, the search for conflicts stops at
+      // `conflictingPieces` may be incomplete: if two followers stored the same revisions, the search for conflicts stops at
       // the first copy.
       const rolledBackPieces = currentBranch.removeMatching(
         (each) =>

@@ -1,5 +1,5 @@
 import {
-  computeKeyValueSize,
+  computeEncodedKeyValueSize,
   REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
   writeKeyValue,
@@ -95,7 +95,7 @@ export function decodeRowsPayload(index: Uint8Array, values: Uint8Array | undefi
       if (flagsByRow[i]! & ROW_RAW) return getRevisionKeySize(i) + getValueSize(i);
       return (
         getRevisionKeySize(i) +
-        computeKeyValueSize(readKeyValueFields(i), expandedUserKeys.keySizeOfRow(i), getValueSize(i))
+        computeEncodedKeyValueSize(readKeyValueFields(i), expandedUserKeys.keySizeOfRow(i), getValueSize(i))
       );
     },
     writeBoltRow(row, output, offset) {

@@ -34,17 +34,17 @@ export interface KeyRing {
    * @throws `key.wrong-cluster` for a cluster other than `clusterOnly`
    */
   getClusterId(name: string): string;
-  /** Returns the metadata key (32 bytes) for `sealMetadata`. Every role has it. @throws `key.wrong-cluster` */
+  /** Returns the metadata key (32 bytes) for `encryptMetadata`. Every role has it. @throws `key.wrong-cluster` */
   metadataKey(cluster: string | undefined, epoch: number): Uint8Array;
   /** Returns the id key (32 bytes) for `createRowHasher`. @throws `key.needs-writer`, `key.wrong-cluster` */
   rowHashKey(cluster: string | undefined, epoch: number): Uint8Array;
-  /** Returns the epoch's public data key (1,216 bytes) for `sealTo`. @throws `key.needs-writer` */
+  /** Returns the epoch's public data key (1,216 bytes) for encrypting data. @throws `key.needs-writer` */
   dataPublicKey(epoch: number): Uint8Array;
-  /** Returns the epoch's private data key (32 bytes) for `openWith`. @throws `key.needs-owner` */
+  /** Returns the epoch's private data key (32 bytes) for decrypting data. @throws `key.needs-owner` */
   dataPrivateKey(epoch: number): Uint8Array;
-  /** Returns the epoch's private maintenance key (32 bytes) for `signAsKeeper`. @throws `key.needs-keeper` */
+  /** Returns the epoch's private maintenance key (32 bytes) for `signInContext`. @throws `key.needs-keeper` */
   maintenancePrivateKey(epoch: number): Uint8Array;
-  /** Returns the epoch's public maintenance key (32 bytes) for `checkKeeperSignature`. Every role has it. */
+  /** Returns the epoch's public maintenance key (32 bytes) for `verifySignature`. Every role has it. */
   maintenancePublicKey(epoch: number): Uint8Array;
   /**
    * 32 bytes, for verifying that an owner of the current epoch announced the next one. Undefined in

@@ -66,7 +66,7 @@ const USUAL_ROW_BYTES = 40;
  * Reads the index section of a chunk of rows, which has keys, revisions and sizes but no values. This usually
  * takes one small range request. The local cache keeps the section in encrypted form.
  *
- * @throws the errors of `readChunk` and `openChunk`
+ * @throws the errors of `readEncryptedChunk` and `openChunk`
  */
 export async function readChunkIndexSection(
   cluster: Cluster,

@@ -24,7 +24,7 @@ export interface Principal {
    * folder.
    */
   readonly secretsFolder?: string | undefined;
-  /** The etcd key prefixes that a reader may see, in the format of `keyText`. If undefined, all keys. */
+  /** The etcd key prefixes that a reader may see, in the format of `formatKey`. If undefined, all keys. */
   readonly keyPrefixes?: readonly string[] | undefined;
   /** Whether a reader may ask for the values of Secrets. */
   readonly showSecrets?: boolean | undefined;

@@ -24,7 +24,7 @@ export interface PutSnapshot {
 }
 
 /**
- * Stores a snapshot with `chunks` new chunks of random bytes, plus the objects that it shares with another
+ * Stores a snapshot with `chunkCount` new chunks of random bytes, plus the objects that it shares with another
  * snapshot.
  */
 export async function putSnapshotWithRandomChunks(

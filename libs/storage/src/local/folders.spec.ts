@@ -27,7 +27,7 @@ function slowFlushes(): {
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-describe('createFolderSync', () => {
+describe('createCoalescingFolderFlush', () => {
   it('makes callers that arrive during a flush share the next flush', async () => {
     const { flush, begun, end } = slowFlushes();
     const sync = createCoalescingFolderFlush(flush);

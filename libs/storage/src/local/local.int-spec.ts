@@ -12,7 +12,7 @@ defineConformanceSuite('a folder on this machine', () => createLocalTestFolder(D
  * The wrappers must keep all guarantees. Multi-process checks are skipped, because child processes would
  * bypass the wrappers.
  */
-describe('a folder wrapped in withRetry and countingStorage', () => {
+describe('a folder wrapped in withRetry and withRequestCounts', () => {
   const { races: _races, crashes: _crashes, ...others } = conformanceChecks;
 
   async function decoratedPlace(): Promise<LocalPlace> {

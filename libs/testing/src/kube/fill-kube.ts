@@ -21,7 +21,7 @@ export interface FillKubeOptions {
 
 /**
  * Fills etcd with Kubernetes objects that have realistic keys, sizes and compressibility. Pass the result to
- * {@link churnKubeHour} to simulate activity.
+ * {@link simulateHourOfKubeActivity} to simulate activity.
  */
 export async function fillEtcdWithKubeObjects(
   client: EtcdClient,

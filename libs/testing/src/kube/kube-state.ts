@@ -20,7 +20,7 @@ export interface EventGroup {
   readonly events: readonly KubeObject[];
 }
 
-/** The state of a simulated cluster. `churnKubeHour` advances it. */
+/** The state of a simulated cluster. `simulateHourOfKubeActivity` advances it. */
 export interface KubeState {
   readonly seed: number;
   readonly scale: number;

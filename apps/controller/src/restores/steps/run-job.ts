@@ -36,7 +36,7 @@ export async function createOrCheckJob(
   const endCondition = job?.status?.conditions?.find(
     ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
   );
-  // The Job is created before the Secret with its download ticket, because `removeJobs` finds a ticket only through its
+  // The Job is created before the Secret with its download ticket, because `removeJobsAndTicketSecrets` finds a ticket only through its
   // Job. The pod waits for the Secret.
   if (job === undefined) await kube.create(buildObjectPath('Job', namespace), buildJob(context, description));
   if (endCondition === undefined) await createOrRenewTicketSecret(context, name, description.download);

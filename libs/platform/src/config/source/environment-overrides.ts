@@ -73,17 +73,17 @@ export function withEnvironmentOverrides(
   const mergedSettings = structuredClone(value);
   const envVariableBySettingPath = new Map<string, string>();
   for (const { path, variable, isList } of settings) {
-    const setVariableName = [variable, VARIABLE_ALIASES[variable]].find(
+    const overridingVariableName = [variable, VARIABLE_ALIASES[variable]].find(
       (each) => each !== undefined && (environment[each] ?? '') !== '',
     );
-    if (setVariableName === undefined) continue;
-    const variableValue = withoutLineEnding(environment[setVariableName]!);
+    if (overridingVariableName === undefined) continue;
+    const variableValue = withoutLineEnding(environment[overridingVariableName]!);
     setAtPath(
       mergedSettings,
       path,
       isList ? variableValue.split(',').map((each) => each.trim()) : variableValue,
     );
-    envVariableBySettingPath.set(path.join('.'), setVariableName);
+    envVariableBySettingPath.set(path.join('.'), overridingVariableName);
   }
   for (const alternativePaths of ALTERNATIVE_FORMS.filter((paths) =>
     paths.some((path) => envVariableBySettingPath.has(path)),
