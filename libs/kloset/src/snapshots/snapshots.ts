@@ -401,7 +401,8 @@ async function findLatestCompleteSnapshot(
     const latestSnapshot = await findLatestSnapshot(cluster, remainingIds, recordWriteTimesById);
     const loss =
       latestSnapshot !== undefined && markers.incomplete.includes(latestSnapshot.id)
-        ? (await readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers }, true)).loss
+        ? (await ignoreObjectError(readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers }, true)))
+            ?.loss
         : undefined;
     if (latestSnapshot === undefined || loss === undefined) {
       if (latestSnapshot === undefined || skippedReason === undefined) return latestSnapshot;
