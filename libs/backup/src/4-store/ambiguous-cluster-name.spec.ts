@@ -4,6 +4,8 @@ import {
   storeAcknowledgements,
   buildNewClusterConfirmationToken,
   createOwnerRing,
+  planRepair,
+  repair,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
@@ -60,6 +62,8 @@ function buildFile(writes: readonly Write[]): Buffer {
 interface Backup {
   readonly isNewCluster?: boolean;
   readonly minutesLater?: number;
+  /** Makes it a backup of a live cluster, which detects rollbacks. */
+  readonly readClusterRevision?: () => Promise<number>;
   readonly members?: SnapshotSummary['etcd']['members'];
 }
 
@@ -71,7 +75,7 @@ const ON_PROD_HOST: Backup = {
 async function backUp(
   clusterId: string,
   writes: readonly Write[],
-  { isNewCluster, minutesLater = 10, members = [] }: Backup = {},
+  { isNewCluster, minutesLater = 10, members = [], readClusterRevision }: Backup = {},
 ): Promise<SnapshotSummary> {
   minute += minutesLater;
   const time = new Date(STARTED_AT.getTime() + minute * 60_000);
@@ -83,6 +87,7 @@ async function backUp(
   const { draft, loadTable } = await draftFile(cluster, scratch, buildFile(writes), sink, {
     startedAt: time,
     isNewCluster,
+    readClusterRevision,
     warnings,
     warn: (each) => warnings.push(each),
     facts: { ...FACTS, time, etcd: { ...FACTS.etcd, clusterId, members } },
@@ -201,6 +206,28 @@ describe('a data loss', () => {
       expect.stringMatching(`^etcd lost its data.*etcd-kloset recover ${readable.id} .*--time now`),
     );
     expect(warnings.join()).not.toContain('two clusters');
+  });
+
+  it.each([
+    { rowCount: 10, isDetected: true },
+    { rowCount: 100, isDetected: false },
+  ])(
+    'is assumed without tables after a rollback from 190 to $rowCount rows: $isDetected',
+    async ({ rowCount, isDetected }) => {
+      const prod = await backUp('a', rows('prod', 10, 200));
+      await rm(objectPath('tables'), { recursive: true });
+      const readClusterRevision = () => Promise.resolve(9 + rowCount);
+      const { insteadOf } = await backUp('a', rows('prod', 10, 10 + rowCount), { readClusterRevision });
+      expect(insteadOf).toBe(isDetected ? prod.id : undefined);
+    },
+  );
+
+  it('is detected after a repair has marked the previous snapshot as incomplete', async () => {
+    const prod = await backUp('a', rows('prod', 10, 200));
+    await rm(objectPath('chunks'), { recursive: true });
+    await repair(await planRepair(test.cluster.store, createOwnerRing(test.bundle), {}), {});
+    expect(await readdir(objectPath('incomplete'))).toEqual([prod.id]);
+    expect((await backUp('a', rows('new', 10, 150))).insteadOf).toBe(prod.id);
   });
 
   it('is not accepted by the second backup after a week without any', async () => {

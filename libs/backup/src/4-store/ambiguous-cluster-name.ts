@@ -40,6 +40,8 @@ const CHANCE_OVERLAP = 0.1;
  * because a new control plane makes the same first writes.
  */
 const MIN_SURVIVING_SHARE = 0.01;
+/** If the rows cannot be compared, a rollback to less than this share of their number counts as a data loss. */
+const MIN_SHARE_AFTER_ROLLBACK = 0.1;
 
 /** The parent of a backup, chosen with knowledge of the etcd cluster id. */
 export interface OwnParent extends ReadParent {
@@ -141,8 +143,7 @@ export async function findLastUnambiguousSnapshotId(
     (otherClusterSnapshot && newSnapshot.isRolledBack
       ? await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)
       : undefined) ??
-    // If no rows can be compared, only a shared cluster id or peer URL is evidence of the same cluster.
-    (!isKnownToBeOtherEtcd(newSnapshot, previous) &&
+    (mayDescendFromUnreadable(newSnapshot, previous) &&
       (ambiguousSnapshot === undefined ||
         (await descendsFrom(ambiguousSnapshot.id, ambiguousSnapshot)) === false));
   if (otherClusterSnapshot !== undefined) {
@@ -316,6 +317,15 @@ function mayDescendFrom(newSnapshot: Newcomer, earlier: SnapshotSummary, rowOver
     return isRestoredFrom(newSnapshot, earlier, rowOverlap);
   // A compaction may have removed all rows of the earlier snapshot. Otherwise at least its last row must still exist.
   return sharedRowCount > 0 || (rowCountUpToStoredRevision === 0 && compactRevision >= storedRevision);
+}
+
+/** Like {@link mayDescendFrom}, but from the summary alone, for a snapshot whose rows cannot be compared. */
+function mayDescendFromUnreadable(newSnapshot: Newcomer, earlier: SnapshotSummary): boolean {
+  const { isRolledBack, rows: rowCount } = newSnapshot;
+  // A row count of 0 means that the database was not decoded, because an empty one can always be compared.
+  const hasLostMostRows =
+    isRolledBack && rowCount > 0 && rowCount < earlier.rows.total * MIN_SHARE_AFTER_ROLLBACK;
+  return !hasLostMostRows && !isKnownToBeOtherEtcd(newSnapshot, earlier);
 }
 
 /** @param unambiguousId the snapshot that `insteadOf` names */

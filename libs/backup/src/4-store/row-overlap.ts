@@ -124,7 +124,12 @@ async function measureOverlapWithSnapshot(
   { listing: { markers } }: Parent,
   signal: AbortSignal | undefined,
 ): Promise<Pick<RowOverlap, 'sharedRows' | 'sharedRevision' | 'olderRows' | 'hasDiverged'>> {
-  const { map: snapshotMap } = await readSnapshotWithRepairs({ cluster, id, markers });
+  // The tables of an incomplete snapshot still describe its lost chunks.
+  const { map: snapshotMap } = await readSnapshotWithRepairs({
+    cluster,
+    id,
+    markers: { ...markers, incomplete: [] },
+  });
   const storedRowBatchIterator = iterateLiveRows(
     snapshotMap.rowChunks,
     createTableLoader(cluster, snapshotMap.tables),
