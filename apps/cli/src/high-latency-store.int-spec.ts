@@ -83,12 +83,7 @@ await describeWith(
     });
 
     it('is recognised as the same store under another path', async () => {
-      await json([
-        'init',
-        server.url('named'),
-        '--generate-identity',
-        path.join(folder, 'named.key'),
-      ]);
+      await json(['init', server.url('named'), '--generate-identity', path.join(folder, 'named.key')]);
       symlinkSync('named', path.join(server.home, 'renamed'));
       const copy = ['copy', '--from', server.url('named'), '--to', server.url('renamed')];
       expect(await program.run(copy, { env: { HOME: folder } })).toMatchObject({

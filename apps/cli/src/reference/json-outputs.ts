@@ -166,7 +166,8 @@ function collectJsonOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker):
     } else if (ts.isCallExpression(node) && node.expression.getText() === 'confirmPlan') {
       if (node.arguments[2] !== undefined) addTypeToShape(extraPlanOutputShape, node.arguments[2]);
     } else if (ts.isObjectLiteralExpression(node)) {
-      const documentInitializer = findPropertyInitializer(node, 'toDocument');
+      const documentInitializer =
+        findPropertyInitializer(node, 'document') ?? findPropertyInitializer(node, 'toDocument');
       if (documentInitializer === undefined) continue;
       if (findPropertyInitializer(node, 'subject') !== undefined)
         addTypeToShape(extraThawOutputShape, documentInitializer);

@@ -57,9 +57,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures,', (pro
       { AZURE_STORAGE_ACCOUNT, AZURE_STORAGE_SAS_TOKEN: sasToken },
       { AZURE_STORAGE_CONNECTION_STRING: connectionString },
     ]) {
-      expect(await putAndGet(openWithEnvironment(server.url('container'), environment))).toBe(
-        'bytes',
-      );
+      expect(await putAndGet(openWithEnvironment(server.url('container'), environment))).toBe('bytes');
     }
     // A connection string also provides the account and the endpoint.
     const opening = openWithEnvironment('azblob://container/place', {
@@ -74,10 +72,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures,', (pro
   it('a rejected key is read from its file again, so that it can be replaced while the storage is open', async () => {
     const file = path.join(folder, 'rotated-key');
     await writeFile(file, 'cmV2b2tlZA==');
-    const storage = await openWithEnvironment(
-      `${server.url('container')}&account-key-file=${file}`,
-      {},
-    );
+    const storage = await openWithEnvironment(`${server.url('container')}&account-key-file=${file}`, {});
     await expect(storage.put('rotated', Buffer.from('a'))).rejects.toMatchObject({ retryable: false });
     await writeFile(file, server.credentials.AZURE_STORAGE_KEY);
     expect(await storage.put('rotated', Buffer.from('a'))).toBe('created');
@@ -93,9 +88,9 @@ await describeWith(requireAzurite(), 'on a server that checks signatures,', (pro
     ] as const) {
       const file = path.join(folder, name);
       await writeFile(file, `${text}\n`);
-      expect(
-        await putAndGet(openWithEnvironment(`${server.url('container')}&${name}=${file}`, wrong)),
-      ).toBe('bytes');
+      expect(await putAndGet(openWithEnvironment(`${server.url('container')}&${name}=${file}`, wrong))).toBe(
+        'bytes',
+      );
     }
     const nowhere = path.join(folder, 'nowhere');
     await expect(
@@ -120,9 +115,7 @@ await describeWith(requireAzurite(), 'on a server that checks signatures,', (pro
 
   it('the key of another account is not used, and no bearer token is sent without TLS', async () => {
     const other = { ...server.credentials, AZURE_STORAGE_ACCOUNT: 'another' };
-    await expect(
-      putAndGet(openWithEnvironment(server.url('container'), other)),
-    ).rejects.toMatchObject({
+    await expect(putAndGet(openWithEnvironment(server.url('container'), other))).rejects.toMatchObject({
       code: 'storage.bad-url',
       message: expect.stringContaining('it would travel in plain text') as string,
     });
