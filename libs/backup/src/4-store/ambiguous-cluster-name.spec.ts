@@ -293,6 +293,17 @@ describe('a name stays unambiguous', () => {
     expect((await backUp('a', rows('prod', 10, 205))).insteadOf).toBeUndefined();
   });
 
+  it.each([
+    ['a data loss and a restore', 'a'],
+    ['a backup of another cluster', 'b'],
+  ])('after %s, although the record of the last snapshot before it is missing', async (_, clusterId) => {
+    await backUp('a', rows('prod', 10, 200));
+    const missing = await backUp('a', rows('prod', 10, 210));
+    expect((await backUp(clusterId, rows('other', 5, 20))).insteadOf).toBe(missing.id);
+    await rm(objectPath(`snapshots/${missing.id}`));
+    expect((await backUp('a', rows('prod', 10, 215))).insteadOf).toBeUndefined();
+  });
+
   it('when all its rows have been rewritten and compacted since', async () => {
     // The test file is compacted up to revision 4.
     await backUp('a', rows('prod', 2, 4));

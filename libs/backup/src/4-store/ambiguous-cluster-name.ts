@@ -71,9 +71,11 @@ export async function chooseParentFromSameCluster(
   if (latestLiveClusterBackup === undefined || latestLiveClusterBackup.etcd.clusterId === clusterId)
     return defaultParent;
   if (latestLiveClusterBackup.insteadOf !== undefined) {
+    const { insteadOf } = latestLiveClusterBackup;
+    const unambiguousSnapshot = await readUnambiguousOrEarlier(cluster, insteadOf, defaultParent.listing);
     const unambiguousParent = await readFirstReadableParent(
       cluster,
-      [{ id: latestLiveClusterBackup.insteadOf }],
+      [{ id: unambiguousSnapshot?.id ?? insteadOf }],
       defaultParent,
       warn,
     );
@@ -88,6 +90,17 @@ export async function chooseParentFromSameCluster(
   return parent.snapshot === undefined
     ? defaultParent
     : { ...parent, otherClusterSnapshot: latestLiveClusterBackup };
+}
+
+/** Reads the snapshot that `insteadOf` names. If its record is unreadable, it returns the earlier backup that `findDataLoss` recommends. */
+async function readUnambiguousOrEarlier(
+  cluster: Cluster,
+  id: string,
+  { snapshots: snapshotIds }: OwnParent['listing'],
+): Promise<SnapshotSummary | undefined> {
+  return (
+    (await ignoreObjectError(readSummary(cluster, id))) ?? findLastUnambiguousBackup(cluster, snapshotIds, id)
+  );
 }
 
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
@@ -157,7 +170,7 @@ export async function findLastUnambiguousSnapshotId(
       : otherClusterSnapshot.id;
   }
   if (lastUnambiguousId === undefined) return isDescendant ? undefined : previous.id;
-  const unambiguousSnapshot = await ignoreObjectError(readSummary(cluster, lastUnambiguousId));
+  const unambiguousSnapshot = await readUnambiguousOrEarlier(cluster, lastUnambiguousId, listing);
   if (
     isDescendant &&
     (await hasOldClusterNameClaimExpired(
