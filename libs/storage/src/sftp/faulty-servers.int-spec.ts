@@ -2,6 +2,7 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { resolveTestProgram, runWithMemoryLimit, TcpProxy } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import ssh2, { type Attributes } from 'ssh2';
 import { isTemporaryName } from '../local/temporary-file.ts';
 import { type Storage } from '../storage.ts';
@@ -49,6 +50,17 @@ describe('an unusual SFTP server', () => {
       expect(names).toEqual(['a/b', 'raced']);
     },
   );
+
+  it('gets its handle back if a file appears between lstat and open', async () => {
+    const hostile: NonNullable<FakeSftpServerOptions['hostile']> = {};
+    const at = await open({ hostile });
+    await at.get('absent').catch(() => undefined);
+    writeFileSync(path.join(server!.folder, 'files/object'), 'x');
+    hostile.LSTAT = (sftp, id) => sftp.status(id, STATUS_CODE.NO_SUCH_FILE);
+    server!.asked.clear();
+    await expect(at.get('object')).rejects.toMatchObject({ code: 'storage.not-found' });
+    await pollUntil(() => server!.asked.has('CLOSE'));
+  });
 
   it('whose renames overwrite is rejected when a store is created', async () => {
     await expect(open({ renameOverwrites: true }, true)).rejects.toMatchObject({

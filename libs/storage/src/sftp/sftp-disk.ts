@@ -122,7 +122,13 @@ export function createSftpDisk(
         );
         openPromise.catch(() => undefined);
         const stats = await statPromise;
-        if (stats === undefined) throw systemError('ENOENT', 'open');
+        if (stats === undefined) {
+          // The open succeeds if the file was created just after the lstat.
+          openPromise
+            .then((handle) => connection.request('close', (sftp, done) => sftp.close(handle, done)))
+            .catch(() => undefined);
+          throw systemError('ENOENT', 'open');
+        }
         if (!stats.isFile()) {
           // Drop the connection: the open may have followed a link, or may block on a pipe and hold up all
           // later requests.
