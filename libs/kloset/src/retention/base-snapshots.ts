@@ -51,6 +51,8 @@ export async function findRequiredBaseSnapshots(
   const requiredBaseIds = new Set<string>();
   if (oldestFirst.every(({ id }) => isKeptByPolicy(id))) return requiredBaseIds;
   const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
+  const isDamaged = ({ id }: SnapshotSummary): Promise<boolean> =>
+    isSnapshotDamaged(cluster, listing, corruptDigests, id);
   // Read the change log from its start. If its first base snapshot is lost, a later snapshot may still hold those revisions.
   const { timelines } = await readTimelinesAndAllSegments(cluster, oldestFirst, signal, 0);
   for (const { snapshots, segments } of timelines) {
@@ -71,19 +73,16 @@ export async function findRequiredBaseSnapshots(
       const hasSegmentsToReplay = replayPlan.segments.length > 0;
       const replayBytes = estimateReplayCost(replayPlan.segments);
       if (lastKeptBase !== undefined) lastKeptBase.replayBytes += replayBytes;
-      if (
-        !isKeptByPolicy(summary.id) &&
-        (hasSegmentsToReplay || holdsRevisionCompactedInNext(summary, nextInTimeline, segments))
-      ) {
-        if (lastKeptBase !== undefined)
-          lastKeptBase.isDamaged ??= await isSnapshotDamaged(
-            cluster,
-            listing,
-            corruptDigests,
-            lastKeptBase.summary.id,
-          );
-        if (lastKeptBase === undefined || lastKeptBase.isDamaged === true) requiredBaseIds.add(summary.id);
-        else if (hasSegmentsToReplay) {
+      const coversLoggedRevisions =
+        hasSegmentsToReplay || holdsRevisionCompactedInNext(summary, nextInTimeline, segments);
+      // The next snapshot has the same revision, so it is the base of the following changes unless it is damaged.
+      const isSpareBase =
+        targetRevision === summary.revision && segments.some(({ to }) => to > targetRevision);
+      if (!isKeptByPolicy(summary.id) && (coversLoggedRevisions || isSpareBase)) {
+        if (lastKeptBase !== undefined) lastKeptBase.isDamaged ??= await isDamaged(lastKeptBase.summary);
+        if (lastKeptBase === undefined || lastKeptBase.isDamaged === true) {
+          if (coversLoggedRevisions || (await isDamaged(nextInTimeline!))) requiredBaseIds.add(summary.id);
+        } else if (hasSegmentsToReplay) {
           const isBaseTooOld = nextSnapshotTimeMs - Date.parse(lastKeptBase.summary.time) > MAX_REPLAY_MS;
           if (
             isBaseTooOld ||

@@ -28,7 +28,11 @@ beforeEach(async () => {
 afterEach(() => test.remove());
 
 /** Stores the record of a snapshot, lets some minutes pass, and returns its id. */
-async function backUp(minutes: number, changes: Partial<SnapshotSummary> = {}): Promise<string> {
+async function backUp(
+  minutes: number,
+  changes: Partial<SnapshotSummary> = {},
+  needs: Parameters<typeof putRecord>[2] = [],
+): Promise<string> {
   const [id, time] = [newTimestampedId(clock.now), clock.now.toISOString()];
   const etcd = { clusterId: ETCD, members: [], alarms: [] };
   const fields = {
@@ -41,7 +45,7 @@ async function backUp(minutes: number, changes: Partial<SnapshotSummary> = {}): 
     etcd,
     buckets: [],
   };
-  await putRecord(cluster, { ...fields, source: 'cluster', proof: 'proven', ...changes });
+  await putRecord(cluster, { ...fields, source: 'cluster', proof: 'proven', ...changes }, needs);
   clock.now = new Date(+clock.now + minutes * MINUTE);
   return (parent = id);
 }
@@ -101,6 +105,14 @@ describe('a change log whose first base snapshot is lost', () => {
     const uncompacted = await backUp(30, { etcd, compactRevision: 0 });
     const last = await backUp(30, { etcd });
     expect(await listKept({ rules: { last: 1 } })).toEqual([uncompacted, last]);
+  });
+
+  it('keeps an intact snapshot of the same revision', async () => {
+    const intact = await backUp(30);
+    await backUp(30, {}, [{ kind: 'chunk', digest: 'c'.repeat(64), size: 10 }]);
+    await follow(10);
+    const last = await backUp(30);
+    expect(await listKept({ rules: { last: 1 } })).toEqual([intact, last]);
   });
 });
 
