@@ -99,8 +99,12 @@ export async function compareHistoryTailWithEtcd(
       cause: 'rollback',
       reason: `The cluster's data up to revision ${tailEndRevision} differs from the stored data: it has been restored, or has lost its data.`,
     };
-  // Every history begins with the empty revision 1.
-  if (lastMatchingRevision === tailEndRevision || lastRowHashMatches === true || tailEndRevision === 1)
+  if (lastMatchingRevision === tailEndRevision || lastRowHashMatches === true) return recentRevisions;
+  // Every history begins with the empty revision 1. A watch can continue it unless etcd has compacted revision 2.
+  if (
+    tailEndRevision === 1 &&
+    (await client.findOldestReadableRevision(2, Math.min(3, currentRevision))) <= 2
+  )
     return recentRevisions;
   return {
     after: tailEndRevision,

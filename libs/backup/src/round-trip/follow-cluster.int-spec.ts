@@ -266,6 +266,16 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     expect(other.said.join('\n')).toMatch(/compacted.* Taking a full snapshot/);
   });
 
+  it('takes a full snapshot if the store has only an empty cluster, and etcd compacted its first writes', async () => {
+    await backUp();
+    await writer.put('a', '1');
+    await writer.compact(await writer.put('a', '2'), true);
+    const { said } = follow();
+    await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
+    await untilReached(await writer.put('a', '3'));
+    expect(said[0]).toMatch(/compacted the changes after revision 1\. Taking a full snapshot/);
+  });
+
   it('takes a full snapshot when the cluster has lost its data, and does not resume the old timeline', async () => {
     await backUp();
     const one = follow();
