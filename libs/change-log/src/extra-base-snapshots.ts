@@ -29,7 +29,7 @@ const MIN_INTERVAL_MS = 10 * 60_000;
  */
 const STEP_SHARE = 1 / 20;
 
-type Origin = Pick<SegmentDescription, 'etcdCluster' | 'timeline'>;
+type Origin = Pick<SegmentDescription, 'etcdCluster' | 'timeline' | 'to'>;
 
 interface ReplaySize {
   readonly bytes: number;
@@ -63,7 +63,7 @@ export class ExtraBaseSnapshots {
     this.#storedBytes += estimateReplayCost([{ after, to, rowBytes }]);
     if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#nextSnapshotAllowedAtMs)
       return;
-    this.#snapshotPromise ??= this.#takeSnapshotIfNeeded({ etcdCluster: etcdClusterId, timeline })
+    this.#snapshotPromise ??= this.#takeSnapshotIfNeeded({ etcdCluster: etcdClusterId, timeline, to })
       .catch(this.#fail)
       .finally(() => (this.#snapshotPromise = undefined));
   }
@@ -123,7 +123,7 @@ export class ExtraBaseSnapshots {
 
   async #measureReplaySinceLastBase(
     cluster: Cluster,
-    { etcdCluster: etcdClusterId, timeline }: Origin,
+    { etcdCluster: etcdClusterId, timeline, to: storedRevision }: Origin,
   ): Promise<ReplaySize> {
     const { signal } = this.#options;
     signal.throwIfAborted();
@@ -133,7 +133,13 @@ export class ExtraBaseSnapshots {
       ({ etcd }) => etcd.clusterId === etcdClusterId && (etcd.timeline ?? timeline) === timeline,
     );
     if (base === undefined) return { bytes: 0, limit: this.#minLimitBytes };
-    const { segments } = planReplay(base, Infinity, await readSegmentsAfterSnapshot(cluster, base, signal));
-    return { bytes: estimateReplayCost(segments), limit: computeMaxReplayCost(base, this.#minLimitBytes) };
+    const { segments, reached: lastReplayedRevision } = planReplay(
+      base,
+      Infinity,
+      await readSegmentsAfterSnapshot(cluster, base, signal),
+    );
+    // If a rollback has undone the base, or a segment is lost, the newest changes need an older base or have none.
+    const bytes = lastReplayedRevision < storedRevision ? Infinity : estimateReplayCost(segments);
+    return { bytes, limit: computeMaxReplayCost(base, this.#minLimitBytes) };
   }
 }

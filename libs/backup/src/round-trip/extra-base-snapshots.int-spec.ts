@@ -1,6 +1,7 @@
 import { jest } from '@jest/globals';
 import { followCluster } from '@etcd-kloset/change-log';
 import {
+  changeLogObjectName,
   EXTRA_BASE_FULL_EVERY_MS,
   EXTRA_BASE_LABELS,
   KlosetStoreError,
@@ -114,6 +115,16 @@ await describeWith(requireEtcd(), 'extra base snapshots', () => {
     await limit.mock.results[0]!.value;
     expect(take).not.toHaveBeenCalled();
     while (take.mock.calls.length === 0) await writeAndWaitUntilStored(1);
+  });
+
+  it('are taken if a lost segment cuts the newest changes off from their base', async () => {
+    const take = jest.fn(takeExtraBase);
+    follow(take);
+    await writeAndWaitUntilStored(4);
+    const [lostSegment] = (await readSegmentsAfterSnapshot(test.cluster, first)).filter(({ to }) => to === 3);
+    await test.storage.delete(changeLogObjectName(test.cluster.id, lostSegment!.id));
+    await writeAndWaitUntilStored(9);
+    await pollUntil(() => take.mock.calls.length > 0);
   });
 
   it('do not stop continuous backup when they hang or fail', async () => {
