@@ -45,7 +45,7 @@ export interface MemberData {
   readonly state: Pick<StoredState, 'alarms' | 'authEnabled'>;
   /** The cluster members that this member knew, including learners and members that never started. */
   readonly members: readonly KnownMember[];
-  /** The revisions and CRC-32Cs of the oldest writes in the database, by which `containsAnyRowFingerprint` recognises a backup of it. */
+  /** The revision and the CRC-32C of each of the database's oldest rows. A snapshot that has one of them is from the same cluster. */
   readonly oldestRows: readonly RowFingerprint[];
   /**
    * Compares the member's keys with a snapshot, regardless of their last revisions. `onlyHere` counts keys

@@ -57,7 +57,7 @@ export function toSentinelOptions(
   };
 }
 
-/** @param sentinelErrorMessages the message of ioredis for each Sentinel */
+/** Explains why no Sentinel named a master. `sentinelErrorMessages` has the error that ioredis reported for each Sentinel. */
 function toSentinelError(masterName: string, sentinelErrorMessages: readonly string[], error: Error): Error {
   const options = { retryable: true, cause: new Error(sentinelErrorMessages.join('; ') || error.message) };
   if (sentinelErrorMessages.some((message) => /No such master|invalid reply/.test(message)))
