@@ -4,6 +4,8 @@ import { Random } from './runtime/random.ts';
 const MINUTE = 60;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
+/** Lower seeds keep the histories with which they once failed. */
+const FIRST_SLOW_BACKUP_SEED = 1_000_000_000;
 
 const follower = (random: Random): number => random.pick([0, 0, 0, 1]);
 const store = (random: Random): 'primary' | 'copy' => random.pick(['primary', 'primary', 'primary', 'copy']);
@@ -147,8 +149,12 @@ export function generateHistory(seed: number, length: number): HistoryEvent[] {
     events.push({ type: 'start follower', follower: 0, intervalSeconds: random.pick([10, 60]) });
   while (events.length < length) events.push(create(random.pick(urn)));
   const episodes = new Random(`episode ${seed}`);
-  if (!episodes.oneIn(8)) return events;
-  const episode = generateUnseenRollback(episodes);
+  const episode = episodes.oneIn(8)
+    ? generateUnseenRollback(episodes)
+    : seed >= FIRST_SLOW_BACKUP_SEED && episodes.oneIn(8)
+      ? generateRollbackDuringBackup(episodes)
+      : undefined;
+  if (episode === undefined) return events;
   return events.toSpliced(
     episodes.between(2, Math.max(2, length - episode.length)),
     episode.length,
@@ -178,6 +184,20 @@ function generateUnseenRollback(random: Random): HistoryEvent[] {
     { type: 'resume followers' },
     createEvent('write', random),
     createEvent('wait', random),
+    { ...createEvent('compare with model', random), store: 'primary' },
+  ];
+}
+
+/** Generates a rollback or a data loss that a follower or a second backup stores before a slow backup has finished. */
+function generateRollbackDuringBackup(random: Random): HistoryEvent[] {
+  return [
+    { ...createEvent('backup', random), inBackground: true },
+    { ...createEvent(random.pick(['lose all data', 'roll back']), random), downSeconds: random.pick([1, 5]) },
+    random.oneIn(2)
+      ? { ...createEvent('backup', random), inBackground: false }
+      : { type: 'wait', seconds: 5 },
+    ...(random.oneIn(2) ? [createEvent('write', random)] : []),
+    { type: 'wait', seconds: 70 },
     { ...createEvent('compare with model', random), store: 'primary' },
   ];
 }

@@ -9,7 +9,7 @@ import { replaceModules } from './runtime/replace-modules.ts';
 
 const { values: options } = parseArgs({
   options: {
-    seed: { type: 'string', default: String(Date.now() % 1e9) },
+    seed: { type: 'string', default: String(1e9 + (Date.now() % 1e9)) },
     histories: { type: 'string', default: '1000' },
     minutes: { type: 'string', default: '8' },
     events: { type: 'string', default: '30' },

@@ -13,6 +13,7 @@ import {
   CLOCK_MARGIN_MS,
   compareCheckpoints,
   createCheckpoint,
+  getLastRevision,
   getObservationTimeMs,
   type SnapshotSummary,
   getWriteTimeUpperBoundMs,
@@ -55,7 +56,7 @@ export interface ObservedState {
   readonly epoch: number;
   /** When the backup began, by the store's clock. */
   readonly startedAtMs: number;
-  /** Whether a quorum confirmed the rows. Otherwise they may be from a member that is behind. */
+  /** Whether a quorum confirmed the rows or their revision. Otherwise they may be from a member that is behind. */
   readonly isConfirmed: boolean;
   /** Returns the revision that a quorum confirms now, or undefined without a quorum. */
   readonly readClusterRevision: () => Promise<number | undefined>;
@@ -126,16 +127,22 @@ async function findLastRevisionMatchingStore(
 }
 
 async function hasRevisionFallen(historyEnd: HistoryEnd, observed: ObservedState): Promise<boolean> {
-  const revision = Math.max(1, observed.revision);
-  if (historyEnd.revision <= revision) return false;
+  // A snapshot that a rollback has undone can have a higher revision than the pieces that were observed after it.
+  const furthestPiece =
+    historyEnd.snapshot.etcd.timeline === historyEnd.timeline &&
+    historyEnd.snapshot.revision > historyEnd.revision
+      ? historyEnd.snapshot
+      : historyEnd.newest;
+  const storedRevision = getLastRevision(furthestPiece);
+  if (storedRevision <= Math.max(1, observed.revision)) return false;
   if (
     observed.isConfirmed &&
-    getWriteTimeUpperBoundMs(historyEnd.newest) + CLOCK_MARGIN_MS < observed.startedAtMs
+    getWriteTimeUpperBoundMs(furthestPiece) + CLOCK_MARGIN_MS < observed.startedAtMs
   )
     return true;
   // The store may be ahead because another process stored newer writes during this backup. Only the cluster can tell.
   const currentRevision = await observed.readClusterRevision();
-  return currentRevision !== undefined && currentRevision < historyEnd.revision;
+  return currentRevision !== undefined && currentRevision < storedRevision;
 }
 
 /** `etcdutl snapshot restore` resets the Raft index, which otherwise never decreases. */

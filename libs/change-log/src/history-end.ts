@@ -1,6 +1,7 @@
 /* Finds the end of a cluster's stored history with a few requests. Every writer compares etcd with it. */
 import {
   type Checkpoints,
+  CLOCK_MARGIN_MS,
   type Cluster,
   compareByObservationTime,
   type HistoryPiece,
@@ -8,6 +9,7 @@ import {
   isBackdatedId,
   isSegment,
   getLastRevision,
+  getObservationTimeMs,
   listCheckpoints,
   mergeCheckpoints,
   planReplay,
@@ -39,9 +41,19 @@ export interface HistoryEnd extends HistoryTail {
   readonly snapshot: SnapshotSummary;
 }
 
+/** What a running backup has read from etcd. */
+interface RunningBackup {
+  readonly revision: number;
+  /** When the backup read etcd, by this host's clock. */
+  readonly time: Date;
+  /** How far the store's clock is ahead of this host's. */
+  readonly clockOffsetMs: number;
+}
+
 /**
  * @param latest the snapshot that a writer builds on
  * @param snapshotIds of all snapshots of the cluster, in order
+ * @param backup if etcd was rolled back during this backup, the history after that rollback is ignored
  * @returns undefined if the store holds no snapshot that was taken from a running cluster
  * @throws StorageError; the signal's reason
  */
@@ -50,7 +62,14 @@ export async function readHistoryEnd(
   latest: SnapshotSummary | undefined,
   snapshotIds: readonly string[],
   signal: AbortSignal | undefined,
+  backup?: RunningBackup,
 ): Promise<HistoryEnd | undefined> {
+  if (latest?.parent !== undefined && isAfterLaterRollback(latest, backup)) {
+    const parent = await ignoreObjectError(readSummary(cluster, latest.parent), signal);
+    // Comparing the ids keeps a cycle of forged records from causing an endless recursion.
+    if (parent !== undefined && parent.id < latest.id)
+      return readHistoryEnd(cluster, parent, snapshotIds, signal, backup);
+  }
   let snapshot = latest?.etcd.clusterId === undefined ? undefined : latest;
   let recordedTimelineNumber = snapshot?.etcd.timeline;
   for (const id of snapshotIds.slice(-MAX_SNAPSHOTS_READ).reverse()) {
@@ -72,7 +91,10 @@ export async function readHistoryEnd(
           await readSegmentsAfterSnapshot(cluster, snapshot, signal),
         ).segments.slice(-1)
       : (await readNewestSegments(cluster, new Date(snapshot.time), signal)).filter(
-          (each) => each.etcdCluster === etcdClusterId && each.timeline !== undefined,
+          (each) =>
+            each.etcdCluster === etcdClusterId &&
+            each.timeline !== undefined &&
+            (each.timeline === recordedTimelineNumber || !isAfterLaterRollback(each, backup)),
         );
   const getTimelineNumber = (piece: HistoryPiece): number =>
     (isSegment(piece) ? piece.timeline : undefined) ?? recordedTimelineNumber ?? 1;
@@ -90,6 +112,13 @@ export async function readHistoryEnd(
     newest: newestSnapshotOrSegment,
     snapshot,
   };
+}
+
+/** Whether etcd showed a piece while a backup was running, but with a lower revision than that backup had read. */
+function isAfterLaterRollback(piece: HistoryPiece, backup: RunningBackup | undefined): boolean {
+  if (backup === undefined || getLastRevision(piece) >= backup.revision) return false;
+  const observedAtMs = getObservationTimeMs(piece) - backup.clockOffsetMs;
+  return backup.time.getTime() < observedAtMs && observedAtMs < Date.now() + CLOCK_MARGIN_MS;
 }
 
 /** @param earlier pieces of the same timeline, oldest first. They supply the checkpoints before the last piece. */

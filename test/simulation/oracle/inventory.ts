@@ -199,12 +199,13 @@ function describeSegment(
     clockError,
     seenAt = Infinity,
   } = header;
-  const last = writer.observations.findLast(
-    ({ state, at }) =>
-      state.revision === to &&
-      (after < to || at <= seenAt + 1000) &&
-      (lastCrc === undefined || checksumRows(state.rows.slice(0, 1)) === lastCrc),
+  const candidates = writer.observations.filter(
+    ({ state }) =>
+      state.revision === to && (lastCrc === undefined || checksumRows(state.rows.slice(0, 1)) === lastCrc),
   );
+  // A roll-up repeats earlier observations, even if etcd has shown the same state again after a rollback.
+  const last =
+    candidates.findLast(({ at }) => at <= seenAt + 1000) ?? (after < to ? candidates.at(-1) : undefined);
   if (last === undefined || missed !== undefined || lost !== undefined) return undefined;
   const states = statesAfter(last.state, after);
   const isTimely = (state: State): boolean =>

@@ -56,8 +56,26 @@ export async function readSnapshotView(
     const fullView = usedRotatedKey
       ? { ...toSnapshotView(summary, config.name), ...ROTATED_KEY_VERDICT }
       : toSnapshotView(summary, config.name);
-    const { source, revision, parent, copiedFrom, etcd: etcdInfo, opaqueReason } = summary;
-    const orderingFields = { source, revision, parent, copiedFrom, etcd: etcdInfo, opaqueReason };
+    const {
+      source,
+      revision,
+      parent,
+      copiedFrom,
+      etcd: etcdInfo,
+      opaqueReason,
+      insteadOf,
+      durationMs,
+    } = summary;
+    const orderingFields = {
+      source,
+      revision,
+      parent,
+      copiedFrom,
+      etcd: etcdInfo,
+      opaqueReason,
+      insteadOf,
+      durationMs,
+    };
     const snapshotEvidence = toSnapshotEvidence(summary);
     if (fitsSizeLimit([fullView, orderingFields, snapshotEvidence])) {
       evidence.set(fullView, snapshotEvidence);

@@ -1,4 +1,11 @@
-import { type Cluster, putRetraction, type SnapshotSummary, ignoreObjectError } from '@etcd-kloset/kloset';
+import {
+  CLOCK_MARGIN_MS,
+  type Cluster,
+  getObservationTimeMs,
+  putRetraction,
+  type SnapshotSummary,
+  ignoreObjectError,
+} from '@etcd-kloset/kloset';
 import { type RowSequence } from '@etcd-kloset/mvcc';
 import { type AttachmentFile, type DecodedFile, type Observer, version } from '@etcd-kloset/snapshot-io';
 import {
@@ -41,7 +48,7 @@ export interface SnapshotFacts {
   readonly time: Date;
   readonly source: SnapshotSummary['source'];
   readonly etcd: SnapshotSummary['etcd'];
-  /** For a file that cannot be decoded: a revision that it is known to have reached. */
+  /** A revision that the database is known to have reached, or 0. In a full backup, a quorum has confirmed it. */
   readonly revisionAtLeast: number;
   /** The file is known to be corrupt. It is stored, but never counts as the latest snapshot. */
   readonly isDoubted?: boolean | undefined;
@@ -105,9 +112,13 @@ export async function buildSnapshotDraft(
 ): Promise<SnapshotDraft> {
   const { cluster, startedAt, signal } = options;
   const isFromLiveCluster = options.readClusterRevision !== undefined;
+  const clockOffsetMs = await chooseClockOffsetMs(options, parent.summary, scannedContent);
+  const runningBackup = { revision: scannedContent.revision, time: options.facts.time, clockOffsetMs };
   const [storedAttachments, storedHistoryEnd] = await Promise.all([
     storeAttachments(cluster, options.attachments, parent),
-    isFromLiveCluster ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal) : undefined,
+    isFromLiveCluster
+      ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal, runningBackup)
+      : undefined,
   ]);
   const compareRows = createRowComparison(cluster, scannedContent.sequence, parent, stored, signal);
   const timelineLink = await detectTimelineOfLiveBackup(
@@ -117,7 +128,6 @@ export async function buildSnapshotDraft(
     scannedContent,
   );
   const etcdInfoWithTimeline = { ...options.facts.etcd, ...timelineLink };
-  const clockOffsetMs = await options.clockOffset;
   const lastRevisionChecksums = findCheckpoints(
     scannedContent.sequence,
     scannedContent.compactRevision,
@@ -200,11 +210,32 @@ export async function buildSnapshotDraft(
   };
 }
 
+/**
+ * Returns the offset that converts the snapshot's time to the store's clock. The measured offset is exact only to a few seconds. If
+ * another backup has recorded a rollback within that margin, and etcd no longer has this snapshot's revision, the offset is lowered so
+ * that this snapshot sorts before the other one.
+ */
+async function chooseClockOffsetMs(
+  { clockOffset, facts: { time }, readClusterRevision }: RecordOptions,
+  lastBackup: SnapshotSummary | undefined,
+  { revision, verdict }: ScannedContent,
+): Promise<number> {
+  const measuredOffsetMs = (await clockOffset) ?? 0;
+  if (lastBackup?.etcd.linkedRevision !== 0 || verdict.proof === 'mismatch') return measuredOffsetMs;
+  const afterLastBackupMs = time.getTime() + measuredOffsetMs - getObservationTimeMs(lastBackup);
+  const wasReadBeforeRollback =
+    afterLastBackupMs >= 0 &&
+    afterLastBackupMs < CLOCK_MARGIN_MS &&
+    lastBackup.revision < revision &&
+    ((await readClusterRevision?.()) ?? Infinity) < revision;
+  return wasReadBeforeRollback ? measuredOffsetMs - afterLastBackupMs - 1 : measuredOffsetMs;
+}
+
 /** @returns undefined unless the snapshot was taken from a running cluster */
 async function detectTimelineOfLiveBackup(
   {
     cluster,
-    facts: { etcd: sourceEtcdInfo },
+    facts: { etcd: sourceEtcdInfo, revisionAtLeast: quorumRevision },
     readClusterRevision,
     startedAt,
     clockOffset: clockOffsetMsPromise,
@@ -222,7 +253,7 @@ async function detectTimelineOfLiveBackup(
     rows: verdict.proof === 'mismatch' ? undefined : rowSequence,
     epoch: cluster.ring.epoch,
     startedAtMs: startedAt.getTime() + ((await clockOffsetMsPromise) ?? 0),
-    isConfirmed: verdict.proof === 'proven',
+    isConfirmed: verdict.proof === 'proven' || (verdict.proof === 'unproven' && quorumRevision > 0),
     readClusterRevision,
     compareRows,
   });

@@ -147,6 +147,26 @@ describe('the latest snapshot', () => {
     expect(await ask([first, slow, fast])).toMatchObject({ id: fast.id, doubt: undefined });
   });
 
+  describe('after etcd lost its data during a slow backup', () => {
+    const onTimeline = (timeline: number, linkedRevision: number) => ({
+      etcd: { ...first.etcd, timeline, linkedRevision },
+    });
+    const afterLoss = taken(1, 1, first, { ...onTimeline(2, 0), insteadOf: first.id });
+
+    it.each([
+      ['saw the later snapshot', afterLoss, onTimeline(2, 1)],
+      ['saw only the later change log', first, onTimeline(3, 0)],
+    ])('is the snapshot after the loss, if the slow backup %s', async (_, parent, fields) => {
+      const slow = taken(1.01, 120, parent, { ...fields, durationMs: 0.02 * HOUR });
+      expect(await ask([first, slow, afterLoss])).toMatchObject({ id: afterLoss.id, doubt: undefined });
+    });
+
+    it('is a backup of the restored cluster, even if a wrong clock dates it before the loss', async () => {
+      const restored = taken(1.01, 120, afterLoss, { ...onTimeline(3, 0), durationMs: 1000 });
+      expect(await ask([first, restored, afterLoss])).toMatchObject({ id: restored.id });
+    });
+  });
+
   it('uses the store’s clock to decide what is in the future', async () => {
     const later = taken(-2, 130, first);
     const other = taken(1, 140, first);

@@ -5,7 +5,8 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 export type DatedSnapshot = Pick<
   SnapshotSummary,
   'source' | 'revision' | 'parent' | 'copiedFrom' | 'etcd' | 'opaqueReason'
->;
+> &
+  Partial<Pick<SnapshotSummary, 'insteadOf' | 'durationMs'>>;
 
 export interface Latest {
   readonly id: string;
@@ -128,6 +129,15 @@ async function chooseNewerOfLastTwoSnapshots(
   if (newestSnapshot?.etcd.clusterId === undefined || newestSnapshot.copiedFrom !== undefined) return { id };
   if (newestSnapshot.parent === previousId) return { id };
   const previousSnapshot = await readDated(previousId);
+  const startDifferenceMs = parseIdTime(id).getTime() - parseIdTime(previousId).getTime();
+  // A backup that read etcd before a rollback may finish after the snapshot that recorded the rollback. Its parent, its
+  // timeline number and its revision then all look newer, so only the times show the order.
+  if (
+    previousSnapshot !== undefined &&
+    startDifferenceMs < (previousSnapshot.durationMs ?? 0) &&
+    recordsRollbackSince(newestSnapshot, previousSnapshot)
+  )
+    return { id };
   if (
     previousSnapshot?.parent === id &&
     previousSnapshot.source === 'cluster' &&
@@ -196,6 +206,15 @@ async function wasTakenAfterFutureDatedSnapshots(
     );
   }
   return false;
+}
+
+/** Whether a snapshot began a timeline after a rollback or a data loss, and the other snapshot does not continue it. */
+function recordsRollbackSince(snapshot: DatedSnapshot, other: DatedSnapshot): boolean {
+  return (
+    snapshot.parent !== undefined &&
+    snapshot.etcd.linkedRevision === 0 &&
+    (snapshot.etcd.timeline !== other.etcd.timeline || snapshot.insteadOf !== other.insteadOf)
+  );
 }
 
 /** Whether each of two backups found the store empty, and so began the first timeline. */

@@ -1,0 +1,83 @@
+import { createOwnerRing } from '@etcd-kloset/kloset';
+import { openSnapshot } from '@etcd-kloset/restore';
+import { bindStorageMethods, makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
+import { type Storage } from '@etcd-kloset/storage';
+import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
+import { backupCluster } from './backup.ts';
+import { type BackupOptions } from './draft-snapshot.ts';
+
+await describeWith(requireEtcd(), 'a data loss while a backup waits for the store', () => {
+  let etcd: EtcdCluster;
+  let test: TestStore;
+  beforeEach(async () => {
+    [etcd, test] = await Promise.all([EtcdCluster.start(), makeTestStore()]);
+  });
+  afterEach(() => Promise.all([etcd.stop(), test.remove()]));
+
+  function backUp(options: Partial<BackupOptions> = {}): ReturnType<typeof backupCluster> {
+    const connection = { endpoints: etcd.endpoints };
+    return backupCluster({
+      store: test.cluster.store,
+      ring: test.ring,
+      cluster: 'prod',
+      connection,
+      ...options,
+    });
+  }
+
+  /** Starts a backup that reads etcd, but cannot list the store until the returned function is called. */
+  async function startSlowBackup(): Promise<() => ReturnType<typeof backupCluster>> {
+    const [storeAvailable, etcdRead] = [
+      Promise.withResolvers<undefined>(),
+      Promise.withResolvers<undefined>(),
+    ];
+    const storage: Storage = {
+      ...bindStorageMethods(test.storage),
+      async *list(...args) {
+        await storeAvailable.promise;
+        yield* test.storage.list(...args);
+      },
+    };
+    const backup = backUp({
+      store: { ...test.cluster.store, storage },
+      stageDone: (stage) => stage === 'prove' && etcdRead.resolve(undefined),
+    });
+    await Promise.race([etcdRead.promise, backup]);
+    return () => {
+      storeAvailable.resolve(undefined);
+      return backup;
+    };
+  }
+
+  async function loseData(): Promise<void> {
+    const member = etcd.members[0]!;
+    await member.kill();
+    await member.removeData();
+    await member.start();
+  }
+
+  it('is still reported after that backup has finished', async () => {
+    await etcd.etcdctl(['put', 'first', '1']);
+    await backUp();
+    await etcd.etcdctl(['put', 'second', '2']);
+    const finishSlowBackup = await startSlowBackup();
+    await loseData();
+    const afterLoss = await backUp();
+    const beforeLoss = await finishSlowBackup();
+    expect(beforeLoss).toMatchObject({ revision: 3, parent: afterLoss.id, etcd: { timeline: 1 } });
+    await expect(
+      openSnapshot(test.cluster.store, createOwnerRing(test.bundle), 'latest', 'prod'),
+    ).rejects.toMatchObject({
+      context: { snapshot: afterLoss.id, reason: 'data-loss' },
+    });
+  });
+
+  it('is detected by the next backup if the slow backup was the first with any data', async () => {
+    await etcd.etcdctl(['put', 'first', '1']);
+    const finishSlowBackup = await startSlowBackup();
+    await loseData();
+    await backUp();
+    const beforeLoss = await finishSlowBackup();
+    expect(await backUp()).toMatchObject({ insteadOf: beforeLoss.id });
+  });
+});
