@@ -139,7 +139,9 @@ export class ExtraBaseSnapshots {
       await readSegmentsAfterSnapshot(cluster, base, signal),
     );
     // If a rollback has undone the base, or a segment is lost, the newest changes need an older base or have none.
-    const bytes = lastReplayedRevision < storedRevision ? Infinity : estimateReplayCost(segments);
+    // An opaque database is exempt, because another snapshot of it would be no base either.
+    const isCutOff = base.encoding === 'rows' && lastReplayedRevision < storedRevision;
+    const bytes = isCutOff ? Infinity : estimateReplayCost(segments);
     return { bytes, limit: computeMaxReplayCost(base, this.#minLimitBytes) };
   }
 }
