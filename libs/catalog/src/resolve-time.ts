@@ -28,7 +28,7 @@ import { findRevisionByLeaseRenewals } from './kubernetes-lease-renewal-times.ts
 import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges } from './restore-ranges.ts';
-import { findStateAtTime, type StateAtTime } from './revision-at-time.ts';
+import { COARSEST_STEP_MS, findStateAtTime, type StateAtTime } from './revision-at-time.ts';
 import { buildUnrestorableTimeError } from './time-refusals.ts';
 
 /** The last state that is known from before the requested time. */
@@ -198,7 +198,7 @@ function findUncertainRevisionWarning(
       `Revision ${revision} is used, because it includes no later write`
     );
   }
-  if (+time - seenAtMs <= CLOCK_MARGIN_MS) return undefined;
+  if (+time - seenAtMs <= COARSEST_STEP_MS) return undefined;
   return `no follower was watching at ${time.toISOString()}. The cluster was at revision ${revision} before and after that time, but a restore in between could have undone other writes`;
 }
 

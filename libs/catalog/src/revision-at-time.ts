@@ -32,7 +32,7 @@ export interface StateAtTime extends RevisionAtTime {
 }
 
 /** Version 0.1, and the segments of a very busy cluster, date writes only to within this time. */
-const COARSEST_STEP_MS = 1000;
+export const COARSEST_STEP_MS = 1000;
 
 /** @returns undefined if the timeline does not show what happened around that time, as in a gap or after its last write */
 export function findRevisionAtTime(timeline: Timeline, time: Date): RevisionAtTime | undefined {
