@@ -13,6 +13,9 @@ export async function runHistory(seed: number, events: readonly HistoryEvent[]):
   clearCachedResults();
   seedEntropy(seed);
   const world = new World(seed);
+  const reportRejection = (error: unknown): void =>
+    world.report('an unhandled rejection would end a process', String((error as Error).stack));
+  process.on('unhandledRejection', reportRejection);
   const apply = async (event: HistoryEvent): Promise<void> => {
     world.note(`${describeEvent(event)} [revision ${world.etcd.disk.state.revision}]`);
     await applyEvent(world, event);
@@ -34,6 +37,7 @@ export async function runHistory(seed: number, events: readonly HistoryEvent[]):
       world.report('the history cannot be completed', String((error as Error).stack)),
     );
   await scheduler.run(killProcesses(world));
+  process.off('unhandledRejection', reportRejection);
   return world;
 }
 
