@@ -132,7 +132,7 @@ export class ExtraBaseSnapshots {
       cluster,
       ({ etcd }) => etcd.clusterId === etcdClusterId && (etcd.timeline ?? timeline) === timeline,
     );
-    if (base === undefined) return { bytes: 0, limit: this.#minLimitBytes };
+    if (base === undefined) return { bytes: Infinity, limit: this.#minLimitBytes };
     const { segments, reached: lastReplayedRevision } = planReplay(
       base,
       Infinity,
