@@ -9,6 +9,7 @@ import {
   putMarkerUnlessValidExists,
   putDamageNote,
   encryptRecord,
+  rotateKeys,
   type SnapshotMap,
   snapshotRecordName,
   type SnapshotSummary,
@@ -231,5 +232,25 @@ describe('young chunks', () => {
       }),
     );
     expect([...findChunksUnderMinStorageDuration({ classes }, now)]).toEqual(['a', 'c', 'e', 'f']);
+  });
+});
+
+describe('a retired key for a cluster that was added after the rotation', () => {
+  beforeEach(async () => {
+    await rotateKeys(test.cluster.store, test.bundle);
+    await rm(path.join(test.folder, 'clusters', test.cluster.id, 'epochs'), { recursive: true });
+  });
+  const expectRefusal = (): Promise<void> =>
+    expect(readParent(test.cluster, () => undefined)).rejects.toMatchObject({ code: 'key.ended' });
+
+  it('is refused for the second backup', async () => {
+    await record(1);
+    await expectRefusal();
+  });
+
+  it('is refused after backups that warned during the overlap period', async () => {
+    const warnings = ['the keys of this store were rotated'];
+    await record(2, { parent: await record(1, { warnings }), warnings });
+    await expectRefusal();
   });
 });

@@ -65,9 +65,10 @@ export async function readParent(
 ): Promise<ReadParent> {
   const startTime = new Date();
   const listing = await listClusterObjects(cluster);
+  const candidates = await listParentCandidatesInOrder(cluster, listing, importedFileTime);
   await requireCurrentEpoch(cluster, {
     epochs: listing.markers.epoch,
-    isFirstSnapshot: listing.snapshots.length === 0,
+    predatesNextEpoch: foundNoRotation(cluster, candidates[0]?.content),
     begun: startTime,
     now: new Date(),
     warn,
@@ -75,8 +76,17 @@ export async function readParent(
   const damagedDigests = await readDamagedDigests(cluster, listing.notes, (note, error) => {
     warn(`note ${note} cannot be read: ${(error as Error).message}`);
   });
-  const candidates = await listParentCandidatesInOrder(cluster, listing, importedFileTime);
   return readFirstReadableParent(cluster, candidates, { listing, corruptDigests: damagedDigests }, warn);
+}
+
+/**
+ * Whether a backup with the current keys found no announcement of a rotation after the cluster's folder had been created.
+ * It would have recorded a warning otherwise.
+ */
+function foundNoRotation({ ring }: Cluster, snapshot: SnapshotContent | undefined): boolean {
+  if (snapshot?.record.epoch !== ring.epoch) return false;
+  const { parent, copiedFrom, warnings } = snapshot.summary;
+  return parent !== undefined && copiedFrom === undefined && warnings.length === 0;
 }
 
 /**

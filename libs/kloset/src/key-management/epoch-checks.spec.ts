@@ -42,7 +42,7 @@ describe('a long backup', () => {
   });
 });
 
-it('the first backup of a cluster is refused with a retired key, although its folder has no marker', async () => {
+it('a retired key is refused for a cluster that was added after the rotation, although its folder has no marker', async () => {
   const test = await makeTestStore();
   try {
     const cluster = clusterByName(
@@ -50,8 +50,8 @@ it('the first backup of a cluster is refused with a retired key, although its fo
       createCredentialRing(issueWriterCredential(test.bundle)),
       'new',
     );
-    const now = new Date();
-    const check = { epochs: [], isFirstSnapshot: true, begun: now, now, warn: () => undefined };
+    const now = new Date(Date.now() + MINUTE);
+    const check = { epochs: [], begun: now, now, warn: () => undefined };
     await requireCurrentEpoch(cluster, check);
     await rotateKeys(test.store, test.bundle);
     await expect(requireCurrentEpoch(cluster, check)).rejects.toMatchObject({ code: 'key.ended' });

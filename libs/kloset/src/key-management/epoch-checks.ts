@@ -56,11 +56,15 @@ export async function requireCurrentMaintenanceKey(
   await requireNextEpochNotStarted(store, ring, warn);
 }
 
-/** @throws `key.ended` */
+/**
+ * @param backupTimes default: the store's current time
+ * @throws `key.ended`
+ */
 async function requireNextEpochNotStarted(
   store: Store,
   ring: KeyRing,
   warn: (sentence: string) => void,
+  backupTimes?: Pick<EpochCheck, 'begun' | 'now'>,
 ): Promise<void> {
   const nextEpoch = ring.epoch + 1;
   const announcement = await readAnnouncement(store, ring, nextEpoch);
@@ -69,8 +73,8 @@ async function requireNextEpochNotStarted(
     warn(formatUnsignedAnnouncementWarning(epochAnnouncementName(nextEpoch)));
     return;
   }
-  const now = await store.storage.now();
-  warnOrThrowForRotatedKeys(ring, announcement.begins, { begun: now, now, warn });
+  const now = backupTimes?.now ?? (await store.storage.now());
+  warnOrThrowForRotatedKeys(ring, announcement.begins, { begun: backupTimes?.begun ?? now, now, warn });
 }
 
 /**
@@ -90,10 +94,10 @@ interface EpochCheck {
   /** The ids of the `epoch` markers in the cluster's listing. */
   readonly epochs: readonly string[];
   /**
-   * A key rotation writes `epoch` markers only for existing clusters. A cluster's first backup therefore reads the
-   * store-wide announcement in `epochs/` instead.
+   * Whether the cluster's folder certainly existed before any announcement of the next epoch. A key rotation writes `epoch`
+   * markers only for existing clusters, so every other check also reads the store-wide announcement in `epochs/`.
    */
-  readonly isFirstSnapshot?: boolean | undefined;
+  readonly predatesNextEpoch?: boolean | undefined;
   /** When the backup began. */
   readonly begun: Date;
   readonly now: Date;
@@ -126,12 +130,14 @@ export async function recheckEpochBeforeCommit(
  */
 export async function requireCurrentEpoch(
   cluster: Cluster,
-  { epochs: epochMarkerIds, isFirstSnapshot = false, begun: backupStartTime, now, warn }: EpochCheck,
+  { epochs: epochMarkerIds, predatesNextEpoch = false, begun: backupStartTime, now, warn }: EpochCheck,
 ): Promise<void> {
   const { ring, id } = cluster;
   const nextEpoch = ring.epoch + 1;
   if (!epochMarkerIds.includes(formatEpochId(nextEpoch)))
-    return isFirstSnapshot ? requireNextEpochNotStarted(cluster.store, ring, warn) : undefined;
+    return predatesNextEpoch
+      ? undefined
+      : requireNextEpochNotStarted(cluster.store, ring, warn, { begun: backupStartTime, now });
   const warnAboutIgnoredMarker = (name: string, { message }: Error): void => {
     warn(`${name} is ignored: ${message}`);
   };
