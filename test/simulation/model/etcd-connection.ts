@@ -78,7 +78,7 @@ class ModelConnection {
   }
 
   async send<T>(handle: () => T): Promise<T> {
-    await this.#process.travel(MAX_LATENCY_MS);
+    await this.#travel();
     if (this.#signal.aborted) throw cancelledError(this.#signal);
     if (this.#process.isCutFromEtcd) {
       await scheduler.sleep(TIMEOUT_MS);
@@ -89,8 +89,15 @@ class ModelConnection {
     if ((this.clusterId ??= this.#etcd.disk.clusterId) !== this.#etcd.disk.clusterId)
       throw unreachableError();
     const response = handle();
-    await this.#process.travel(MAX_LATENCY_MS);
+    await this.#travel();
     return response;
+  }
+
+  /** A killed process gets the error of a cancelled request, because the real client throws only its own errors. */
+  #travel(): Promise<void> {
+    return this.#process
+      .travel(MAX_LATENCY_MS)
+      .catch(() => Promise.reject(cancelledError(this.#process.stop.signal)));
   }
 
   #observe(state: State, isWholeDatabase = false): void {

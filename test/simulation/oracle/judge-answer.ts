@@ -33,9 +33,12 @@ const CAUSES: readonly (readonly [RegExp, (facts: StoreFacts, question: Question
     /imported file without any keys/,
     ({ pieces }) => pieces.some(({ kind, state }) => kind === 'import' && state.keys.size === 0),
   ],
-  [/two clusters, or etcd may have lost its data/, (facts) => facts.hasForeignBackup || facts.hasDataLoss],
+  [
+    /two clusters, or etcd may have lost its data/,
+    (facts) => facts.hasForeignBackup || facts.hasDataLoss || facts.hasUnreadableRollback,
+  ],
   [/another cluster (was also backed up|had its name)/, (facts) => facts.hasForeignBackup],
-  [/(?<!may have )lost its data/, (facts) => facts.hasDataLoss],
+  [/(?<!may have )lost its data/, (facts) => facts.hasDataLoss || facts.hasUnreadableRollback],
   [/(before|after|by) (a|the) rollback|was rolled back/, (facts) => facts.hasRollback],
   [
     /is (corrupt|damaged)|was lost|lost or corrupt|permanently lost/,

@@ -129,6 +129,18 @@ export class StoreFacts {
     );
   }
 
+  /** Whether a rollback left under a tenth of the rows while tables were damaged. A backup takes that for a data loss. */
+  get hasUnreadableRollback(): boolean {
+    const snapshots = [...this.world.inventory.pieces.values()].filter(({ kind }) => kind === 'snapshot');
+    const countRows = ({ states }: Piece): number => states.flatMap(({ rows }) => rows).length;
+    return (
+      this.damagedObjects(/\/tables\//).length > 0 &&
+      snapshots.some((later) =>
+        snapshots.some((earlier) => earlier.era < later.era && 10 * countRows(later) < countRows(earlier)),
+      )
+    );
+  }
+
   /** Whether a state lacks the data of a piece or an imported file from an earlier era. It must then be restored only by an explicit choice. */
   isAfterDataLoss(state: State, era: number): boolean {
     return [...this.world.inventory.pieces.values()].some(
