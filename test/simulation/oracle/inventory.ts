@@ -205,7 +205,7 @@ function describeSegment(
   );
   // A roll-up repeats earlier observations, even if etcd has shown the same state again after a rollback.
   const last =
-    candidates.findLast(({ at }) => at <= seenAt + 1000) ?? (after < to ? candidates.at(-1) : undefined);
+    candidates.findLast(({ at }) => at <= seenAt + 1000) ?? (after < to ? candidates[0] : undefined);
   if (last === undefined || missed !== undefined || lost !== undefined) return undefined;
   const states = statesAfter(last.state, after);
   const isTimely = (state: State): boolean =>

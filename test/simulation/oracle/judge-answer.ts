@@ -35,10 +35,10 @@ const CAUSES: readonly (readonly [RegExp, (facts: StoreFacts, question: Question
   ],
   [
     /two clusters, or etcd may have lost its data/,
-    (facts) => facts.hasForeignBackup || facts.hasDataLoss || facts.hasUnreadableRollback,
+    (facts) => facts.hasForeignBackup || facts.hasApparentDataLoss,
   ],
   [/another cluster (was also backed up|had its name)/, (facts) => facts.hasForeignBackup],
-  [/(?<!may have )lost its data/, (facts) => facts.hasDataLoss || facts.hasUnreadableRollback],
+  [/(?<!may have )lost its data/, (facts) => facts.hasApparentDataLoss],
   [/(before|after|by) (a|the) rollback|was rolled back/, (facts) => facts.hasRollback],
   [
     /is (corrupt|damaged)|was lost|lost or corrupt|permanently lost/,

@@ -129,8 +129,26 @@ export class StoreFacts {
     );
   }
 
-  /** Whether a rollback left under a tenth of the rows while tables were damaged. A backup takes that for a data loss. */
-  get hasUnreadableRollback(): boolean {
+  /** Whether there was a data loss, or one of the rollbacks that a backup mistakes for it. limits.md lists them. */
+  get hasApparentDataLoss(): boolean {
+    return this.hasDataLoss || this.#hasUnreadableRollback || this.#hasAlternatingClusterIds;
+  }
+
+  /** Whether restores switched the cluster id back and forth, like a clone that is backed up in turn with its original. */
+  get #hasAlternatingClusterIds(): boolean {
+    const { periods } = this.world.etcd;
+    const clusterIds = [...this.world.inventory.pieces.values()]
+      .filter(({ kind, isForeign }) => kind === 'snapshot' && !isForeign)
+      .map(({ era }) => periods.find((period) => period.era === era)!.disk.clusterId)
+      .filter((id, index, ids) => id !== ids[index - 1]);
+    return clusterIds.some(
+      (id, index) =>
+        index >= 3 && id === clusterIds[index - 2] && clusterIds[index - 1] === clusterIds[index - 3],
+    );
+  }
+
+  /** Whether a rollback left under a tenth of the rows while tables were damaged. */
+  get #hasUnreadableRollback(): boolean {
     const snapshots = [...this.world.inventory.pieces.values()].filter(({ kind }) => kind === 'snapshot');
     const countRows = ({ states }: Piece): number => states.flatMap(({ rows }) => rows).length;
     return (
