@@ -351,7 +351,11 @@ async function findLastUnambiguousIdIfAmbiguous(
       : compareRows(snapshot);
   const newSnapshot = {
     etcd: snapshotMetadata.etcd,
-    isRolledBack: storedHistoryEnd !== undefined && timelineLink?.linkedRevision === 0,
+    // The new snapshot may continue a timeline that began after the previous snapshot.
+    isRolledBack:
+      storedHistoryEnd !== undefined &&
+      (timelineLink?.linkedRevision === 0 ||
+        storedHistoryEnd.timeline > (previousSnapshot.etcd.timeline ?? Infinity)),
     time: snapshotMetadata.time,
     revision,
     compactRevision,
