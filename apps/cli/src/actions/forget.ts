@@ -129,18 +129,15 @@ async function forgetByRules(
   const labels = Object.fromEntries(options.label);
   const plans: ForgetPlan[] = [];
   for (const cluster of await selectClusters(store, ring, options.cluster)) {
-    const planClusterForget = (): Promise<ForgetPlan> =>
-      planForget(cluster, { rules, every: options.backupInterval, labels, signal });
-    const initialPlan = await planClusterForget();
-    const shouldAcceptAnomalies =
-      initialPlan.stopped !== undefined && options.accept === true && options.dryRun !== true;
-    if (shouldAcceptAnomalies)
-      await acceptSnapshotAnomalies(
-        cluster,
-        { ...initialPlan.current!, every: options.backupInterval ?? initialPlan.current!.every },
-        new Date(),
-      );
-    plans.push(shouldAcceptAnomalies ? await planClusterForget() : initialPlan);
+    const forgetOptions = { rules, every: options.backupInterval, labels, signal };
+    const initialPlan = await planForget(cluster, forgetOptions);
+    if (initialPlan.stopped === undefined || options.accept !== true) {
+      plans.push(initialPlan);
+      continue;
+    }
+    const history = { ...initialPlan.current!, every: options.backupInterval ?? initialPlan.current!.every };
+    if (options.dryRun !== true) await acceptSnapshotAnomalies(cluster, history, new Date());
+    plans.push(await planForget(cluster, { ...forgetOptions, assumeAccepted: history }));
   }
   const areAllPlansUnobstructed = plans.every(
     ({ stopped: blockingAnomaly, unreadable: unreadableSnapshotIds }) =>

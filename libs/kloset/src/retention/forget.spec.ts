@@ -86,6 +86,19 @@ describe('planForget', () => {
     ]);
   });
 
+  it('keeps the newest intact snapshot if the later ones have lost an object', async () => {
+    const [, intact] = await hourly([0, 1]);
+    const time = new Date(begin + 2 * HOUR);
+    const damaged = newTimestampedId(time);
+    clock.now = time;
+    await putRecord(
+      cluster,
+      { id: damaged, cluster: 'prod', time: time.toISOString(), source: 'cluster', proof: 'proven' },
+      [{ kind: 'chunk', digest: 'c'.repeat(64), size: 10 }],
+    );
+    expect(await keptIds({ last: 1 })).toEqual([intact, damaged]);
+  });
+
   it('keeps the newest complete snapshot that has host files', async () => {
     const file = { name: 'etc/kubernetes/pki/ca.key', size: 0, mode: 0o600, sha256: '', chunks: [] };
     const withFiles = await hourly([0, 1, 2], { attachments: [{ ...file, wholePath: true }] });
@@ -146,6 +159,7 @@ describe('forgetting', () => {
     const found = await plan({ last: 2 });
     expect(found.stopped).toMatchObject({ code: 'retention.collapse', snapshot: empty });
     expect(await applyForgetPlan(found)).toEqual([]);
+    expect((await plan({ last: 2 }, { assumeAccepted: found.current })).stopped).toBeUndefined();
     await acceptSnapshotAnomalies(cluster, found.current!, new Date());
     expect(await applyForgetPlan(await plan({ last: 2 }))).toEqual(ids.slice(0, -1));
   });

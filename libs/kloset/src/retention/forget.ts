@@ -1,8 +1,10 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
+import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { hasHostFiles } from '../snapshots/host-files.ts';
+import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
@@ -21,7 +23,7 @@ import {
  * deletes nothing; prune does that later, and until then the decision can be undone.
  *
  * Invariants:
- * - Whatever the rules say, retention keeps the newest snapshot, the newest verified snapshot, pinned
+ * - Whatever the rules say, retention keeps the newest snapshot, the newest intact verified snapshot, pinned
  *   snapshots, snapshots that still have to be replicated, the newest copy of the host files, and the base
  *   snapshots of the change log.
  * - The follower's extra base snapshots never displace another snapshot.
@@ -44,6 +46,8 @@ export interface ForgetOptions {
   readonly wantedElsewhere?: ReadonlySet<string> | undefined;
   /** Only snapshots with these labels are considered. Default: all. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Plans as if {@link acceptSnapshotAnomalies} had stored this, for a preview. */
+  readonly assumeAccepted?: AcceptedHistory | undefined;
   /** Lets a simulation reach the replay limit with little data. See `computeMaxReplayCost`. */
   readonly minReplayLimitBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -94,7 +98,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     retiredKeySnapshots,
     unreadable: unreadableIds,
     pinned: pinnedIds,
-    lastAccepted: lastAcceptedHistory,
+    lastAccepted: storedAcceptedHistory,
     observedIntervalMs,
   } = await withSummaryCache(cluster, listing, (read) =>
     readSnapshotHistory(cluster, listing, (id) => {
@@ -102,6 +106,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
       return read(id);
     }),
   );
+  const lastAcceptedHistory = options.assumeAccepted ?? storedAcceptedHistory;
   const backupSchedule = {
     accepted: lastAcceptedHistory?.arrived,
     every: options.every ?? lastAcceptedHistory?.every ?? observedIntervalMs,
@@ -137,6 +142,10 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   );
   if (lastHostFilesSnapshot !== undefined && !isKept(lastHostFilesSnapshot.id))
     keepReasonsById.set(lastHostFilesSnapshot.id, ['host-files']);
+  if (!consideredSnapshots.every(({ id }) => isKept(id))) {
+    const intactId = await findNewestIntactSnapshot(cluster, listing, presentSnapshots);
+    if (intactId !== undefined && !isKept(intactId)) keepReasonsById.set(intactId, ['newest-proven']);
+  }
   for (const id of await findRequiredBaseSnapshots(
     cluster,
     listing,
@@ -169,6 +178,18 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     },
     shouldAcceptCurrent: lastAcceptedHistory === undefined || hasBackupIntervalGrown,
   };
+}
+
+/** Returns the id of the newest verified snapshot that neither the listing nor a check shows to be damaged. */
+async function findNewestIntactSnapshot(
+  cluster: Cluster,
+  listing: ClusterListing,
+  oldestFirst: readonly SummarizedCandidate[],
+): Promise<string | undefined> {
+  const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
+  for (const { id, retentionRank } of oldestFirst.toReversed())
+    if (retentionRank === 2 && !(await isSnapshotDamaged(cluster, listing, corruptDigests, id))) return id;
+  return undefined;
 }
 
 /**
