@@ -3,10 +3,12 @@ import {
   findLatestEligibleSnapshot,
   hashOfRow,
   ignoreObjectError,
+  isSnapshotDamaged,
   listClusterObjects,
   mergeCheckpoints,
   planReplay,
   readCheckpoints,
+  readDamagedDigests,
   readSegmentsAfterSnapshot,
   readSummary,
   requireCurrentEpoch,
@@ -55,6 +57,8 @@ export async function findResumePoint(
     ));
   if (snapshot?.summary.etcd.clusterId !== etcdClusterId) return undefined;
   const { summary, map: snapshotMap } = snapshot;
+  const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
+  if (await isSnapshotDamaged(cluster, listing, corruptDigests, summary.id)) return undefined;
   const { segments, retractedBy: retractionId } = planReplay(
     summary,
     Infinity,

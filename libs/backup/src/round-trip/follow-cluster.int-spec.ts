@@ -1,4 +1,4 @@
-import { rename } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   checkStore,
@@ -274,6 +274,15 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
     await untilReached(await writer.put('a', '3'));
     expect(said[0]).toMatch(/compacted the changes after revision 1\. Taking a full snapshot/);
+  });
+
+  it('takes a full snapshot at its start if the latest snapshot has lost its chunks', async () => {
+    await writer.put('a', '1');
+    await backUp();
+    await rm(`${test.folder}/clusters/${test.cluster.id}/chunks`, { recursive: true });
+    const { said } = follow();
+    await until(async () => (await listSnapshots([test.cluster])).snapshots.length === 2, 'a backup');
+    expect(said[0]).toContain('no usable base snapshot');
   });
 
   it('takes a full snapshot when the cluster has lost its data, and does not resume the old timeline', async () => {

@@ -41,6 +41,8 @@ export async function noSuchClusterError(
 export async function buildUnknownClusterAdvice(store: Store, ring: KeyRing, name: string): Promise<string> {
   const names = (await listClusters(store, ring)).map((each) => each.name);
   if (names.length === 0) return 'The store has no backups yet.';
+  if (names.includes(name))
+    return `The store has a folder for ${name}, but no usable snapshot. Run \`etcd-kloset check\`, and take a backup.`;
   const suggestion = suggestClosestName(name, names);
   const omittedCount = names.length - MAX_NAMES;
   const clusterListText = `${names.slice(0, MAX_NAMES).join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
