@@ -1,3 +1,4 @@
+import { findDataLoss } from '@etcd-kloset/change-log';
 import { createOwnerRing } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { bindStorageMethods, makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
@@ -25,8 +26,8 @@ await describeWith(requireEtcd(), 'a data loss while a backup waits for the stor
     });
   }
 
-  /** Starts a backup that reads etcd, but cannot list the store until the returned function is called. */
-  async function startSlowBackup(): Promise<() => ReturnType<typeof backupCluster>> {
+  /** Starts a backup that reads etcd, but cannot write to the store until the returned function is called. */
+  async function startSlowBackup({ canList = false } = {}): Promise<() => ReturnType<typeof backupCluster>> {
     const [storeAvailable, etcdRead] = [
       Promise.withResolvers<undefined>(),
       Promise.withResolvers<undefined>(),
@@ -34,9 +35,10 @@ await describeWith(requireEtcd(), 'a data loss while a backup waits for the stor
     const storage: Storage = {
       ...bindStorageMethods(test.storage),
       async *list(...args) {
-        await storeAvailable.promise;
+        if (!canList) await storeAvailable.promise;
         yield* test.storage.list(...args);
       },
+      put: (...args) => storeAvailable.promise.then(() => test.storage.put(...args)),
     };
     const backup = backUp({
       store: { ...test.cluster.store, storage },
@@ -69,6 +71,19 @@ await describeWith(requireEtcd(), 'a data loss while a backup waits for the stor
       openSnapshot(test.cluster.store, createOwnerRing(test.bundle), 'latest', 'prod'),
     ).rejects.toMatchObject({
       context: { snapshot: afterLoss.id, reason: 'data-loss' },
+    });
+  });
+
+  it('is recovered from that backup, because it has the last write before the loss', async () => {
+    await etcd.etcdctl(['put', 'first', '1']);
+    await backUp();
+    await etcd.etcdctl(['put', 'second', '2']);
+    const finishSlowBackup = await startSlowBackup({ canList: true });
+    await loseData();
+    const afterLoss = await backUp();
+    const { id } = await finishSlowBackup();
+    expect(await findDataLoss(test.cluster, afterLoss)).toMatchObject({
+      lastWrite: { snapshot: id, revision: 3 },
     });
   });
 

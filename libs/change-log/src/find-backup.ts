@@ -7,7 +7,7 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 
-const MAX_SNAPSHOTS_READ = 16;
+export const MAX_SNAPSHOTS_READ = 16;
 
 /**
  * Returns the snapshot that `insteadOf` names. If that snapshot is unreadable or an imported file, it returns the last readable backup

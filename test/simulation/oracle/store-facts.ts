@@ -110,6 +110,8 @@ export class StoreFacts {
     return (
       this.world.acceptedEras.size === 0 &&
       own?.isIntact === true &&
+      (own.hasWarned === true ||
+        all.some(({ isForeign, observedAt }) => isForeign && scheduler.now - observedAt < CLAIM_MS)) &&
       scheduler.now - own.observedAt < CLAIM_MS &&
       !overlaps(own)
     );

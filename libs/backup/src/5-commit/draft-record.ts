@@ -212,7 +212,7 @@ export async function buildSnapshotDraft(
 
 /**
  * Returns the offset that converts the snapshot's time to the store's clock. The measured offset is exact only to a few seconds. If
- * another backup has recorded a rollback within that margin, and etcd no longer has this snapshot's revision, the offset is lowered so
+ * another backup has recorded a data loss within that margin, and etcd no longer has this snapshot's revision, the offset is lowered so
  * that this snapshot sorts before the other one.
  */
 async function chooseClockOffsetMs(
@@ -221,14 +221,15 @@ async function chooseClockOffsetMs(
   { revision, verdict }: ScannedContent,
 ): Promise<number> {
   const measuredOffsetMs = (await clockOffset) ?? 0;
-  if (lastBackup?.etcd.linkedRevision !== 0 || verdict.proof === 'mismatch') return measuredOffsetMs;
+  if (lastBackup?.insteadOf === undefined || verdict.proof === 'mismatch') return measuredOffsetMs;
   const afterLastBackupMs = time.getTime() + measuredOffsetMs - getObservationTimeMs(lastBackup);
-  const wasReadBeforeRollback =
+  const wasReadBeforeLoss =
     afterLastBackupMs >= 0 &&
     afterLastBackupMs < CLOCK_MARGIN_MS &&
+    lastBackup.etcd.linkedRevision === 0 &&
     lastBackup.revision < revision &&
     ((await readClusterRevision?.()) ?? Infinity) < revision;
-  return wasReadBeforeRollback ? measuredOffsetMs - afterLastBackupMs - 1 : measuredOffsetMs;
+  return wasReadBeforeLoss ? measuredOffsetMs - afterLastBackupMs - 1 : measuredOffsetMs;
 }
 
 /** @returns undefined unless the snapshot was taken from a running cluster */

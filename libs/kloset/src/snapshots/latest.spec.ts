@@ -147,7 +147,7 @@ describe('the latest snapshot', () => {
     expect(await ask([first, slow, fast])).toMatchObject({ id: fast.id, doubt: undefined });
   });
 
-  describe('after etcd lost its data during a slow backup', () => {
+  describe('after a data loss or a rollback during a slow backup', () => {
     const onTimeline = (timeline: number, linkedRevision: number) => ({
       etcd: { ...first.etcd, timeline, linkedRevision },
     });
@@ -159,6 +159,12 @@ describe('the latest snapshot', () => {
     ])('is the snapshot after the loss, if the slow backup %s', async (_, parent, fields) => {
       const slow = taken(1.01, 120, parent, { ...fields, durationMs: 0.02 * HOUR });
       expect(await ask([first, slow, afterLoss])).toMatchObject({ id: afterLoss.id, doubt: undefined });
+    });
+
+    it('is the later snapshot too if neither backup noticed the rollback', async () => {
+      const slow = taken(1.01, 120, first, { ...onTimeline(1, 100), durationMs: 0.02 * HOUR });
+      const later = taken(1, 101, first, onTimeline(1, 100));
+      expect(await ask([first, slow, later])).toMatchObject({ id: later.id, doubt: undefined });
     });
 
     it('is a backup of the restored cluster, even if a wrong clock dates it before the loss', async () => {

@@ -1,3 +1,4 @@
+import { CLOCK_MARGIN_MS } from '../change-log/history-evidence.ts';
 import { isBackdatedId, parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 
@@ -135,7 +136,8 @@ async function chooseNewerOfLastTwoSnapshots(
   if (
     previousSnapshot !== undefined &&
     startDifferenceMs < (previousSnapshot.durationMs ?? 0) &&
-    recordsRollbackSince(newestSnapshot, previousSnapshot)
+    newestSnapshot.parent !== undefined &&
+    (startDifferenceMs > CLOCK_MARGIN_MS || recordsRollbackSince(newestSnapshot, previousSnapshot))
   )
     return { id };
   if (
@@ -156,7 +158,7 @@ async function chooseNewerOfLastTwoSnapshots(
     };
   }
   if (previousSnapshot !== undefined && wereAllTakenAsFirstBackup(previousSnapshot, newestSnapshot)) {
-    const overlapReason = `the first two backups overlapped, so ${id} was not compared with ${previousId}`;
+    const overlapReason = `the first two backups overlapped or used different keys, so ${id} was not compared with ${previousId}`;
     if (!isSameEtcdCluster(previousSnapshot, newestSnapshot))
       return { id, doubt: `${overlapReason}, which may be from another cluster` };
     if (
@@ -211,7 +213,6 @@ async function wasTakenAfterFutureDatedSnapshots(
 /** Whether a snapshot began a timeline after a rollback or a data loss, and the other snapshot does not continue it. */
 function recordsRollbackSince(snapshot: DatedSnapshot, other: DatedSnapshot): boolean {
   return (
-    snapshot.parent !== undefined &&
     snapshot.etcd.linkedRevision === 0 &&
     (snapshot.etcd.timeline !== other.etcd.timeline || snapshot.insteadOf !== other.insteadOf)
   );
