@@ -81,6 +81,7 @@ export {
   type DatabaseUsage,
   isNearQuota,
   lowestCompactRevision,
+  CLOCK_MARGIN_MS,
 } from './format/snapshot-summary.ts';
 export {
   encodeColumns,
@@ -222,7 +223,6 @@ export {
   mergeCheckpoints,
 } from './change-log/checkpoints.ts';
 export {
-  CLOCK_MARGIN_MS,
   compareByObservationTime,
   findEndCheckpoint,
   type HistoryPiece,

@@ -6,9 +6,6 @@ import { type SegmentOutline } from './segment-header-summaries.ts';
 /** A snapshot of a running cluster, or a segment. */
 export type HistoryPiece = SnapshotSummary | SegmentOutline;
 
-/** The clocks of a host and a store can differ by this much without being noticed. */
-export const CLOCK_MARGIN_MS = 3000;
-
 export function isSegment(piece: HistoryPiece): piece is SegmentOutline {
   return 'after' in piece;
 }

@@ -10,10 +10,9 @@
  */
 import { type Cluster, readSnapshot } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { CLOCK_MARGIN_MS, type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { checkpointsDiffer, checkpointsMatch, compareCheckpoints } from './checkpoints.ts';
 import {
-  CLOCK_MARGIN_MS,
   compareByObservationTime,
   findEndCheckpoint,
   findStartCheckpoint,

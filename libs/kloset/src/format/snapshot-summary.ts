@@ -2,6 +2,9 @@ import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
 import { hasTooManyElements, parseJson } from './parse-json.ts';
 
+/** The clocks of a host and a store can differ by this much without being noticed. */
+export const CLOCK_MARGIN_MS = 3000;
+
 const revision = z.number().int().nonnegative();
 const bytes = z.number().int().nonnegative();
 const count = z.number().int().nonnegative();

@@ -1,6 +1,5 @@
-import { CLOCK_MARGIN_MS } from '../change-log/history-evidence.ts';
 import { isBackdatedId, parseIdTime } from '../format/object-names.ts';
-import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { CLOCK_MARGIN_MS, type SnapshotSummary } from '../format/snapshot-summary.ts';
 
 /** The summary fields that decide which of two snapshots is newer. */
 export type DatedSnapshot = Pick<
