@@ -16,6 +16,7 @@ import {
   listClusterObjects,
   newTimestampedId,
   createOwnerRing,
+  putDamageNote,
   putSegment,
   putReport,
   encryptRecord,
@@ -233,6 +234,16 @@ describe('the state of a cluster', () => {
     });
     await storage.delete(oldest.chunk);
     expect(await state(5)).toMatchObject({ state: 'missing', newestVerified: undefined });
+  });
+
+  it('does not count a snapshot with a chunk that a check found corrupt', async () => {
+    const intact = await put(2);
+    const corrupt = await put(1);
+    await putDamageNote(cluster, { type: 'damaged', objects: [path.basename(corrupt.chunk)] }, now);
+    expect(await state(4)).toMatchObject({
+      newestVerified: intact.id,
+      health: { status: 'unhealthy', problems: [{ code: 'backup.incomplete' }] },
+    });
   });
 
   it('is unscheduled without an RPO, and unhealthy when the RPO is missed', async () => {

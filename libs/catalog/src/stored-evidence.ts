@@ -13,6 +13,7 @@ import {
   type Marker,
   planForget,
   readAcknowledgements,
+  readDamagedDigests,
   readForgottenIds,
   readMassDeletions,
   readSummary,
@@ -36,10 +37,10 @@ import {
 import { findHostFilesProblem } from './problems/host-files.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
-/** A verified snapshot that cannot be restored, because objects are missing or truncated. */
+/** A verified snapshot that cannot be restored, because objects are missing, truncated or known to be corrupt. */
 interface IncompleteSnapshot {
   readonly id: string;
-  /** The names of the missing or truncated objects, or of the marker that records a permanent loss. */
+  /** The names of those objects, or of the marker that records a permanent loss. */
   readonly missing: readonly string[];
 }
 
@@ -265,13 +266,14 @@ async function findNewestRestorable(
   listing: ClusterListing,
   snapshotsOldestFirst: readonly SnapshotSummary[],
 ): Promise<Pick<StoredEvidence, 'newestVerified' | 'restorable' | 'incomplete'>> {
+  const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   const incompleteSnapshots: IncompleteSnapshot[] = [];
   let restorableSnapshot: SnapshotSummary | undefined;
   for (const summary of snapshotsOldestFirst.toReversed()) {
     const isVerified = summary.proof === 'proven';
     if (restorableSnapshot === undefined ? !countsTowardsRpo(toSnapshotEvidence(summary)) : !isVerified)
       continue;
-    const missingObjects = await listMissingObjects(cluster, listing, summary.id);
+    const missingObjects = await listMissingObjects(cluster, listing, summary.id, corruptDigests);
     if (missingObjects.length === 0) restorableSnapshot ??= summary;
     else if (restorableSnapshot === undefined)
       incompleteSnapshots.push({ id: summary.id, missing: missingObjects });

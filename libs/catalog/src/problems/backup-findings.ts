@@ -21,7 +21,7 @@ export function* findBackupProblems(
   if (incompleteSnapshotIds.length > 0)
     yield {
       code: 'backup.incomplete',
-      cause: `Snapshot ${formatTruncatedList(incompleteSnapshotIds, 1)} cannot be restored, because objects are missing or truncated.`,
+      cause: `Snapshot ${formatTruncatedList(incompleteSnapshotIds, 1)} cannot be restored, because objects are missing or damaged.`,
       remedy: 'Take a new backup, and check the store.',
       action: 'back-up',
     };
