@@ -109,6 +109,9 @@ async function forgetById(
     () =>
       [
         `${formatForgetVerb(isUndo, options.dryRun === true)}: ${ids.join(', ')}`,
+        ...(options.dryRun === true && pruneResult !== undefined
+          ? ['prune would remove the snapshots to be forgotten too. The following figures omit them:']
+          : []),
         ...(pruneResult?.lines ?? []),
       ].join('\n'),
   );
