@@ -85,6 +85,7 @@ await describeWith(requireEtcd(), 'a data loss while a backup waits for the stor
     expect(await findDataLoss(test.cluster, afterLoss)).toMatchObject({
       lastWrite: { snapshot: id, revision: 3 },
     });
+    expect((await backUp()).warnings).toContainEqual(expect.stringContaining(`etcd-kloset recover ${id}`));
   });
 
   it('is detected by the next backup if the slow backup was the first with any data', async () => {

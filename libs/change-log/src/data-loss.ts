@@ -8,16 +8,14 @@ import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
   getLastWriteTime,
-  ignoreObjectError,
   listClusterObjects,
   getObservationTimeMs,
   planReplay,
   readSegmentsAfterSnapshot,
-  readSummary,
   type SegmentOutline,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { findFirstMatchingSummary, findLastUnambiguousBackup, MAX_SNAPSHOTS_READ } from './find-backup.ts';
+import { findFirstMatchingSummary, findLastBackupBeforeLoss } from './find-backup.ts';
 
 export interface DataLoss {
   /** The first snapshot after the loss, and when it was taken. */
@@ -92,30 +90,6 @@ export async function findDataLoss(
       `To recover the last write before the loss, run \`${recoverCommand}\` with your other options. The same snapshot and --time now also work ` +
       `with the other commands. If ${name} was rebuilt on purpose, confirm that with \`etcd-kloset backup --new-cluster\`.`,
   };
-}
-
-/**
- * Returns the backup that `insteadOf` names, or a later one of the same timeline. The backup that recorded the loss cannot name a
- * backup that was still running, or one that has newer keys.
- */
-async function findLastBackupBeforeLoss(
-  cluster: Cluster,
-  snapshotIds: readonly string[],
-  namedId: string,
-  signal: AbortSignal | undefined,
-): Promise<SnapshotSummary | undefined> {
-  let lastBackup = await findLastUnambiguousBackup(cluster, snapshotIds, namedId, signal);
-  for (const id of snapshotIds.filter((each) => each > namedId).slice(0, MAX_SNAPSHOTS_READ)) {
-    const later = await ignoreObjectError(readSummary(cluster, id), signal);
-    if (later === undefined) continue;
-    if (later.insteadOf !== undefined) break;
-    const continuesLastBackup =
-      (later.etcd.linkedRevision ?? 0) > 1 &&
-      (lastBackup === undefined ||
-        (later.etcd.timeline === lastBackup.etcd.timeline && later.revision > lastBackup.revision));
-    if (continuesLastBackup) lastBackup = later;
-  }
-  return lastBackup;
 }
 
 /** A paused follower receives the last writes only after the loss. Its last contact with etcd is then nearer to their time. */

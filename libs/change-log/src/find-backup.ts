@@ -7,7 +7,7 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 
-export const MAX_SNAPSHOTS_READ = 16;
+const MAX_SNAPSHOTS_READ = 16;
 
 /**
  * Returns the snapshot that `insteadOf` names. If that snapshot is unreadable or an imported file, it returns the last readable backup
@@ -28,6 +28,30 @@ export function findLastUnambiguousBackup(
     (each) => each.insteadOf === undefined && each.source === 'cluster',
     signal,
   );
+}
+
+/**
+ * Returns the backup that `insteadOf` names, or a later one of the same timeline. The backup that recorded the loss cannot name a
+ * backup that was still running, or one that has newer keys.
+ */
+export async function findLastBackupBeforeLoss(
+  cluster: Cluster,
+  snapshotIds: readonly string[],
+  namedId: string,
+  signal?: AbortSignal,
+): Promise<SnapshotSummary | undefined> {
+  let lastBackup = await findLastUnambiguousBackup(cluster, snapshotIds, namedId, signal);
+  for (const id of snapshotIds.filter((each) => each > namedId).slice(0, MAX_SNAPSHOTS_READ)) {
+    const later = await ignoreObjectError(readSummary(cluster, id), signal);
+    if (later === undefined) continue;
+    if (later.insteadOf !== undefined) break;
+    const continuesLastBackup =
+      (later.etcd.linkedRevision ?? 0) > 1 &&
+      (lastBackup === undefined ||
+        (later.etcd.timeline === lastBackup.etcd.timeline && later.revision > lastBackup.revision));
+    if (continuesLastBackup) lastBackup = later;
+  }
+  return lastBackup;
 }
 
 /**

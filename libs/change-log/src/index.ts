@@ -12,6 +12,7 @@ export {
 export {
   findFirstMatchingSummary,
   findLastNonImportedSnapshot,
+  findLastBackupBeforeLoss,
   findLastUnambiguousBackup,
 } from './find-backup.ts';
 export { type HistoryEnd, readHistoryEnd } from './history-end.ts';

@@ -1,6 +1,7 @@
 import {
   findDataLoss,
   findFirstMatchingSummary,
+  findLastBackupBeforeLoss,
   findLastNonImportedSnapshot,
   findLastUnambiguousBackup,
   sharesClusterIdOrPeerUrl,
@@ -348,7 +349,7 @@ export async function warnAboutAmbiguousName(
   unambiguousId: string,
   snapshotIds: readonly string[],
 ): Promise<void> {
-  const earlierBackup = await findLastUnambiguousBackup(cluster, snapshotIds, unambiguousId);
+  const earlierBackup = await findLastBackupBeforeLoss(cluster, snapshotIds, unambiguousId);
   if (earlierBackup !== undefined && sharesClusterIdOrPeerUrl(earlierBackup, { etcd })) {
     const suggestedRecoverCommand = suggestCommand('recover', [earlierBackup.id], {
       cluster: name,
