@@ -82,7 +82,8 @@ async function restoreListedPoints(facts: StoreFacts, random: Random): Promise<v
 function findBrokenProtection(facts: StoreFacts): string | undefined {
   const { livePieces, newest, store, world } = facts;
   const base = livePieces.findLast(({ kind }) => kind === 'snapshot');
-  if (facts.openDataLoss !== undefined) return 'etcd has lost its data';
+  const mayBeHiddenByImport = facts.hasForeignBackup && facts.pieces.some(({ kind }) => kind === 'import');
+  if (facts.openDataLoss !== undefined && !mayBeHiddenByImport) return 'etcd has lost its data';
   if (newest === undefined || base === undefined) return undefined;
   const isDamageKnown = !facts.hasUncheckedDamage(/./);
   if (isDamageKnown && newest.era === base.era && base.isIntact && facts.newestRestorable !== newest.state)

@@ -162,9 +162,14 @@ describe('the latest snapshot', () => {
     });
 
     it('is the later snapshot too if neither backup noticed the rollback', async () => {
-      const slow = taken(1.01, 120, first, { ...onTimeline(1, 100), durationMs: 0.02 * HOUR });
+      const slow = taken(1.01, 120, first, { ...onTimeline(1, 100), durationMs: 1000 });
       const later = taken(1, 101, first, onTimeline(1, 100));
       expect(await ask([first, slow, later])).toMatchObject({ id: later.id, doubt: undefined });
+    });
+
+    it('is the snapshot after the loss if an imprecise clock dates the slow backup a second later', async () => {
+      const slow = taken(1 - 1000 / HOUR, 120, first, onTimeline(1, 100));
+      expect(await ask([first, afterLoss, slow])).toMatchObject({ id: afterLoss.id });
     });
 
     it('is a backup of the restored cluster, even if a wrong clock dates it before the loss', async () => {

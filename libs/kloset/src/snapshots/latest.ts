@@ -129,16 +129,9 @@ async function chooseNewerOfLastTwoSnapshots(
   if (newestSnapshot?.etcd.clusterId === undefined || newestSnapshot.copiedFrom !== undefined) return { id };
   if (newestSnapshot.parent === previousId) return { id };
   const previousSnapshot = await readDated(previousId);
-  const startDifferenceMs = parseIdTime(id).getTime() - parseIdTime(previousId).getTime();
-  // A backup that read etcd before a rollback may finish after the snapshot that recorded the rollback. Its parent, its
-  // timeline number and its revision then all look newer, so only the times show the order.
-  if (
-    previousSnapshot !== undefined &&
-    startDifferenceMs < (previousSnapshot.durationMs ?? 0) &&
-    newestSnapshot.parent !== undefined &&
-    (startDifferenceMs > CLOCK_MARGIN_MS || recordsRollbackSince(newestSnapshot, previousSnapshot))
-  )
-    return { id };
+  const latestOfOverlapping =
+    previousSnapshot && chooseLaterOfOverlappingBackups([previousId, previousSnapshot], [id, newestSnapshot]);
+  if (latestOfOverlapping !== undefined) return { id: latestOfOverlapping };
   if (
     previousSnapshot?.parent === id &&
     previousSnapshot.source === 'cluster' &&
@@ -209,12 +202,35 @@ async function wasTakenAfterFutureDatedSnapshots(
   return false;
 }
 
-/** Whether a snapshot began a timeline after a rollback or a data loss, and the other snapshot does not continue it. */
-function recordsRollbackSince(snapshot: DatedSnapshot, other: DatedSnapshot): boolean {
-  return (
-    snapshot.etcd.linkedRevision === 0 &&
-    (snapshot.etcd.timeline !== other.etcd.timeline || snapshot.insteadOf !== other.insteadOf)
-  );
+/**
+ * Orders two backups that ran at the same time. One that read etcd before a rollback may finish after one that read it afterwards.
+ * Its parent, its timeline number and its revision then all look newer, so only the times show the order.
+ *
+ * @returns undefined if the backups did not overlap, or if their times are too close to decide
+ */
+function chooseLaterOfOverlappingBackups(
+  [firstId, first]: readonly [string, DatedSnapshot],
+  [secondId, second]: readonly [string, DatedSnapshot],
+): string | undefined {
+  const startDifferenceMs = parseIdTime(secondId).getTime() - parseIdTime(firstId).getTime();
+  // The duration omits the upload of the record, but a common parent also shows that neither backup saw the other.
+  const haveOverlapped =
+    startDifferenceMs < (first.durationMs ?? 0) ||
+    (second.etcd.timeline !== undefined && first.parent === second.parent);
+  if (!haveOverlapped || second.parent === undefined) return undefined;
+  if (startDifferenceMs > CLOCK_MARGIN_MS) return secondId;
+  // The clocks cannot order these two, but no data loss is repaired within seconds.
+  if (
+    isSameEtcdCluster(first, second) &&
+    first.etcd.linkedRevision === 0 &&
+    first.insteadOf !== undefined &&
+    second.insteadOf === undefined
+  )
+    return firstId;
+  const hasSecondRecordedRollback =
+    second.etcd.linkedRevision === 0 &&
+    (first.etcd.timeline !== second.etcd.timeline || first.insteadOf !== second.insteadOf);
+  return hasSecondRecordedRollback ? secondId : undefined;
 }
 
 /** Whether each of two backups found the store empty, and so began the first timeline. */
