@@ -40,8 +40,8 @@ describe('the backup after a large first one', () => {
       const first = await backup(enough, '2026-05-01T00:00:00Z');
       const second = await backup(enough + 10, '2026-05-01T01:00:00Z');
       expect(second.summary).toMatchObject({ parent: first.summary.id, rows: { new: 10 } });
-      // Only `kloset.json` and the cluster's configuration are read, because they are never cached.
-      expect(second.gets).toBe(2);
+      // Only `kloset.json`, the cluster's configuration and the next key epoch are requested, because they are never cached.
+      expect(second.gets).toBe(3);
       // It writes the new rows, the other buckets, a table and the record.
       expect(second.puts).toBe(4);
     } finally {
