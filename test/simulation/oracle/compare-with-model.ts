@@ -4,6 +4,7 @@ import { type Random } from '../runtime/random.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { CLUSTER_NAME, type SimulatedStore, type World } from '../world.ts';
 import { describeAnswer, describeQuestion, type Question, restore } from './ask-product.ts';
+import { type Piece } from './inventory.ts';
 import { isCoveredByHash, judgeAnswer, judgeData } from './judge-answer.ts';
 import { StoreFacts } from './store-facts.ts';
 
@@ -82,8 +83,8 @@ async function restoreListedPoints(facts: StoreFacts, random: Random): Promise<v
 function findBrokenProtection(facts: StoreFacts): string | undefined {
   const { livePieces, newest, store, world } = facts;
   const base = livePieces.findLast(({ kind }) => kind === 'snapshot');
-  const mayBeHiddenByImport = facts.hasForeignBackup && facts.pieces.some(({ kind }) => kind === 'import');
-  if (facts.openDataLoss !== undefined && !mayBeHiddenByImport) return 'etcd has lost its data';
+  if (facts.openDataLoss !== undefined && !mayImportHideLoss(facts, facts.openDataLoss))
+    return 'etcd has lost its data';
   if (newest === undefined || base === undefined) return undefined;
   const isDamageKnown = !facts.hasUncheckedDamage(/./);
   if (isDamageKnown && newest.era === base.era && base.isIntact && facts.newestRestorable !== newest.state)
@@ -93,6 +94,14 @@ function findBrokenProtection(facts: StoreFacts): string | undefined {
   const lastContact = Math.max(...store.storage.written.map(({ modified }) => modified.getTime()));
   const isIdle = store === world.stores.primary && scheduler.now - lastContact > DEAD_FOLLOWER_MS;
   return isIdle && newest.state !== world.etcd.disk.state ? 'continuous backup has stopped' : undefined;
+}
+
+/** An import cannot see a loss whose snapshot is not stored yet, or that precedes another cluster's backup. See limits.md. */
+function mayImportHideLoss({ pieces, hasForeignBackup }: StoreFacts, loss: Piece): boolean {
+  return pieces.some(
+    ({ kind, startedAt, storedAt }) =>
+      kind === 'import' && storedAt! > loss.observedAt && (hasForeignBackup || startedAt! < loss.storedAt!),
+  );
 }
 
 async function readHealth({ store, keys }: SimulatedStore) {

@@ -133,7 +133,11 @@ export class StoreFacts {
 
   /** Whether there was a data loss, or one of the rollbacks that a backup mistakes for it. limits.md lists them. */
   get hasApparentDataLoss(): boolean {
-    return this.hasDataLoss || this.#hasUnreadableRollback || this.#hasAlternatingClusterIds;
+    const isNameUndecidable =
+      this.hasForeignBackup && this.hasRollback && this.damagedObjects(/\/tables\//).length > 0;
+    return (
+      this.hasDataLoss || isNameUndecidable || this.#hasUnreadableRollback || this.#hasAlternatingClusterIds
+    );
   }
 
   /** Whether restores switched the cluster id back and forth, like a clone that is backed up in turn with its original. */
