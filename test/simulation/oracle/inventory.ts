@@ -33,6 +33,8 @@ export interface Piece {
   readonly hasWarned?: boolean;
   /** When the process that took the backup started. */
   readonly startedAt?: number;
+  /** The earliest time at which the backup may have listed the store. */
+  readonly listedAt?: number;
   /** When the backup stored its record. */
   readonly storedAt?: number;
   /** How far the clock of the backup's host was ahead. */
@@ -58,6 +60,8 @@ interface Placement {
 
 /** How long after a key rotation an object with the old key still counts. */
 const ROTATION_GRACE_MS = 3_600_000;
+/** A follower's backup lists the store at most this long before it reads etcd. */
+const FOLLOWER_LISTING_LEAD_MS = 100;
 
 export class Inventory {
   readonly pieces = new Map<string, Piece>();
@@ -176,6 +180,7 @@ function describeSnapshot(
       ),
     hasWarned: insteadOf !== undefined,
     startedAt: writer.startedAt,
+    listedAt: world.commands.has(writer) ? writer.startedAt : at - FOLLOWER_LISTING_LEAD_MS,
     storedAt: modified.getTime(),
     clockErrorMs: Math.max(0, writer.clockErrorMs),
     isUndated: file?.isDated === false,

@@ -5,8 +5,6 @@ import { findRestorableStates, type StoredPiece, type Piece } from './inventory.
 
 /** A cluster that was not backed up for this long loses its claim to the name. */
 const CLAIM_MS = 7 * 86_400_000;
-/** A backup lists the store at most this long before it reads etcd. */
-const LISTING_LEAD_MS = 100;
 
 /** What is true of one store at one time, according to the model. */
 export class StoreFacts {
@@ -197,7 +195,7 @@ export class StoreFacts {
     )!;
     // If a slow backup stores the first data only after the loss, one later backup may have overtaken it. See limits.md.
     const decidingBackup = snapshots.filter(({ era }) => era === latest.era)[1] ?? latest;
-    const couldBeDetected = first.storedAt! < decidingBackup.observedAt - LISTING_LEAD_MS;
+    const couldBeDetected = first.storedAt! < decidingBackup.listedAt!;
     return isRecent &&
       isFirstLoss &&
       couldBeDetected &&

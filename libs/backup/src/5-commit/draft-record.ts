@@ -326,9 +326,10 @@ async function findLastUnambiguousIdIfAmbiguous(
     previousSnapshot === undefined
   )
     return undefined;
+  // Every history shares the empty revision 1, so that link cannot resolve an ambiguous name.
   const continuesPreviousTimeline =
     timelineLink !== undefined &&
-    timelineLink.linkedRevision > 0 &&
+    timelineLink.linkedRevision > (parent.read.ambiguousSnapshot === undefined ? 0 : 1) &&
     timelineLink.timeline === previousSnapshot.etcd.timeline;
   const concurrentBackup = await findConcurrentFirstBackup(
     cluster,
