@@ -137,7 +137,13 @@ export async function readRecentHistory(
   if (firstSnapshot?.etcd.clusterId !== undefined) {
     const history = await readTimelinesAndAllSegments(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
-    if (!hasFork && findSegmentsWithoutBase(history, getObservationTimeMs(firstSnapshot)).length === 0)
+    const startMs = getObservationTimeMs(firstSnapshot);
+    // A follower whose clock had stopped may have stored changes that only the older segments contradict.
+    const hasSegmentOfUnknownAge = history.segments.some(
+      (each) =>
+        each.after < each.to && getObservationTimeMs(each) < startMs && startMs < (each.connectedAt ?? 0),
+    );
+    if (!hasFork && !hasSegmentOfUnknownAge && findSegmentsWithoutBase(history, startMs).length === 0)
       return history;
   }
   return readTimelinesAndAllSegments(cluster, await readAllSnapshots(), signal);
