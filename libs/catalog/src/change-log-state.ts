@@ -30,6 +30,7 @@ import {
   findNewerSegmentsWithoutBase,
   findNewestSnapshotOrSegment,
   findSegmentsWithoutBase,
+  hasSegmentOfUnknownAge,
   isImportedFileTimeline,
   readRecentHistory,
 } from './current-timeline.ts';
@@ -262,7 +263,11 @@ export async function findNewestWriteAfterSnapshot(
     segments.length === 0
       ? undefined
       : { revision: lastReplayedRevision, time: getLastWriteTime(segments.at(-1)!) };
-  if (timelineEnd !== undefined && timelineEnd.unusable === undefined)
+  if (
+    timelineEnd !== undefined &&
+    timelineEnd.unusable === undefined &&
+    !hasSegmentOfUnknownAge(recentHistory!, summary)
+  )
     return toNewestWrite(planReplay(summary, Infinity, timelineEnd.segments));
   const latestSnapshot = await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, signal));
   if (latestSnapshot?.id !== summary.id)
@@ -293,15 +298,16 @@ export async function findNewestWriteAfterSnapshot(
     lastWriteSegment === undefined
       ? new Date(getObservationTimeMs(newestSnapshotOrSegment))
       : getLastWriteTime(lastWriteSegment);
-  return {
-    revision,
-    time: lastWriteTime,
-    unusable: findRestorableTimelineEnd(
-      history,
-      currentTimeline,
-      currentTimeline.snapshots.at(-1)!,
-      new Set(),
-      true,
-    ).unusable,
-  };
+  const { unusable } = findRestorableTimelineEnd(
+    history,
+    currentTimeline,
+    currentTimeline.snapshots.at(-1)!,
+    new Set(),
+    true,
+  );
+  const hasNoNewerWrite =
+    unusable === undefined &&
+    revision === getLastRevision(summary) &&
+    currentTimeline.snapshots.some(({ id }) => id === summary.id);
+  return hasNoNewerWrite ? undefined : { revision, time: lastWriteTime, unusable };
 }

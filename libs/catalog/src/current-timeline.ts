@@ -121,6 +121,20 @@ export function describeUncertainTimelineOrder(
 }
 
 /**
+ * Whether a follower whose clock had stopped stored changes that may be older or newer than a snapshot. Only the segments before
+ * that snapshot can show whether these changes belong to another history.
+ */
+export function hasSegmentOfUnknownAge({ segments }: StoredHistory, snapshot: SnapshotSummary): boolean {
+  const snapshotTimeMs = getObservationTimeMs(snapshot);
+  return segments.some(
+    (each) =>
+      each.after < each.to &&
+      getObservationTimeMs(each) < snapshotTimeMs &&
+      snapshotTimeMs < (each.connectedAt ?? 0),
+  );
+}
+
+/**
  * Reads the history since the first of the given snapshots. If the change log since then does not simply continue these
  * snapshots, the whole history is read instead.
  *
@@ -137,13 +151,11 @@ export async function readRecentHistory(
   if (firstSnapshot?.etcd.clusterId !== undefined) {
     const history = await readTimelinesAndAllSegments(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
-    const startMs = getObservationTimeMs(firstSnapshot);
-    // A follower whose clock had stopped may have stored changes that only the older segments contradict.
-    const hasSegmentOfUnknownAge = history.segments.some(
-      (each) =>
-        each.after < each.to && getObservationTimeMs(each) < startMs && startMs < (each.connectedAt ?? 0),
-    );
-    if (!hasFork && !hasSegmentOfUnknownAge && findSegmentsWithoutBase(history, startMs).length === 0)
+    if (
+      !hasFork &&
+      !hasSegmentOfUnknownAge(history, firstSnapshot) &&
+      findSegmentsWithoutBase(history, getObservationTimeMs(firstSnapshot)).length === 0
+    )
       return history;
   }
   return readTimelinesAndAllSegments(cluster, await readAllSnapshots(), signal);
