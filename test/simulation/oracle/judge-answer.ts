@@ -109,8 +109,17 @@ export function* judgeAnswer(
   if (warnings.length === 0) yield `${kind} restores a wrong state without a warning`;
   else if (!states.some(expected.isEarlier) && !warnings.some((each) => /import|another cluster/.test(each)))
     yield `${kind} restores a later or foreign state`;
-  else if (expected.isTooEarly !== undefined && states.every(expected.isTooEarly))
+  else if (
+    expected.isTooEarly !== undefined &&
+    states.every(expected.isTooEarly) &&
+    !isNewestSegmentUndated(facts, warnings)
+  )
     yield `${kind} leaves out intact writes`;
+}
+
+/** A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories. See limits.md. */
+function isNewestSegmentUndated(facts: StoreFacts, warnings: readonly string[]): boolean {
+  return facts.hasConflictingNewestSegment && warnings.some((each) => /clock had stopped/.test(each));
 }
 
 /** Judges the rows and the verdict of a restore, whatever was asked for. */
