@@ -291,6 +291,13 @@ it('reports damage in a copy without making the cluster unhealthy, and keeps it 
   expect(derive(3, inOtherStore, { otherClusters: [{ name: 'a' }] })).toEqual([]);
 });
 
+it('reports damage to the only backup as one incident', () => {
+  const { latest } = cluster('a', 0).backups!;
+  const backups = { latest, restorable: undefined, incomplete: [latest!.id], revoked: [] };
+  expect(derive(1, [cluster('a', 0, { backups, damageFoundAt: at(1) })])).toEqual(['store.damaged a']);
+  expect(getRpoState(list!, 'a')).toBe('missing');
+});
+
 it('reports a loss of data as one incident and one alert, also if its snapshot arrives long after the gap', () => {
   const gap = {
     code: 'change-log.gap',

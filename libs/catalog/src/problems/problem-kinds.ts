@@ -84,14 +84,20 @@ export const PROBLEM_KINDS = {
   'backup.failed': defineProblemKind('error', 'Backup failed', ['backup.failed'], {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
   }),
+  'store.damaged': defineProblemKind('critical', 'Damaged backups', ['store.damaged'], {
+    explains: [
+      'backup.missing',
+      'backup.incomplete',
+      'change-log.unusable',
+      'drill.failed',
+      'retention.stopped',
+    ],
+  }),
   'backup.missing': defineProblemKind('critical', 'No verified backup', OVERDUE, RPO),
   'backup.predates-cluster': defineProblemKind('critical', 'No backup of this cluster', OVERDUE, RPO),
   'backup.in-the-future': defineProblemKind('critical', 'Backup dated in the future', OVERDUE),
   'backup.too-old': defineProblemKind('critical', 'RPO missed', OVERDUE, RPO),
   'backup.due': defineProblemKind('warning', 'Backup late', ['cluster.due'], RPO),
-  'store.damaged': defineProblemKind('critical', 'Damaged backups', ['store.damaged'], {
-    explains: ['backup.incomplete', 'change-log.unusable', 'drill.failed', 'retention.stopped'],
-  }),
   'backup.incomplete': defineProblemKind('critical', 'Incomplete backup', ['store.damaged']),
   'backup.revoked-key': defineProblemKind('critical', 'Revoked key in use', ['snapshot.found']),
   'etcd.corrupt': defineProblemKind('critical', 'Corrupt etcd member', ['backup.mismatch'], {
