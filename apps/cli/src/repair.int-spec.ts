@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
@@ -100,6 +100,25 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     expect(await program.runAndParseJson(['check', ...owner, '--read-data'])).toMatchObject({ sound: true });
     const words = ['restore', prod.snapshot, ...owner, '--cluster', 'prod', '--output', at('prod.db')];
     expect(await program.runAndParseJson(words)).toMatchObject({ statusHash: prod.statusHash });
+  });
+
+  it('trusts a snapshot again once its corrupt chunk was replaced by hand', async () => {
+    const chunk = readdirSync(at('store'), { recursive: true, encoding: 'utf8' }).find((name) =>
+      name.includes(`/chunks/${SHARED_ROWS}`),
+    )!;
+    const intactBytes = readFileSync(at('store', chunk));
+    const listProblemCodes = async (): Promise<string[]> => {
+      const { stdout } = await program.run(['status', ...owner, '--cluster', 'prod', '--json']);
+      return (JSON.parse(stdout) as { problems: { code: string }[] }).problems.map(({ code }) => code);
+    };
+    chmodSync(at('store', chunk), 0o600);
+    writeFileSync(at('store', chunk), Buffer.alloc(intactBytes.length));
+    expect((await program.run(['check', ...owner])).code).toBe(1);
+    expect(await listProblemCodes()).toContain('backup.incomplete');
+
+    writeFileSync(at('store', chunk), intactBytes);
+    expect(await program.runAndParseJson(['repair', ...owner])).toMatchObject({ done: [], left: [] });
+    expect(await listProblemCodes()).not.toContain('backup.incomplete');
   });
 
   it('rebuilds a lost chunk from the next backup, which reuses the rebuilt tables', async () => {

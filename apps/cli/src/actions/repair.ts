@@ -109,6 +109,8 @@ async function repairUntilDone(
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });
     const { steps, left: unrepairedObjects } = repairPlan;
+    // A plan without steps still removes the damage notes of the objects that were found intact.
+    if (steps.length === 0) await repairStore(repairPlan, { signal });
     if (steps.length === 0 || round > MAX_ROUNDS)
       return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
     if (options.yes !== true) {

@@ -173,6 +173,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     services: ['store-keeper'],
     async remedy(site) {
       await flipBit(site.listObjects('chunks')[0]!);
+      await site.command(['repair']);
       await site.call('POST', '/v1/stores/main/maintenance/check');
     },
   },
