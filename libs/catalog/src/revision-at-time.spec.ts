@@ -89,6 +89,13 @@ describe('findRevisionAtTime', () => {
     expect(revisionAt(20_000, paused, [[123, 15_000]])).toEqual([123, 127]);
   });
 
+  it('extends the range to the next snapshot if the change log ends within it', () => {
+    const killed = late(120, 125, 50_000);
+    expect(revisionAt(20_000, [killed], [[130, 60_000]])).toEqual([120, 130]);
+    const caughtUp = { ...killed, upToDateAt: START + 50_000 };
+    expect(revisionAt(20_000, [caughtUp], [[130, 60_000]])).toEqual([120, 125]);
+  });
+
   it('widens the range by the disagreement between the clocks of the follower and the store', () => {
     const ahead = [{ ...timely(120, [121, 61_000], [122, 62_000], [123, 90_000]), clockError: 60_000 }];
     expect([500, 2500].map((ms) => revisionAt(ms, ahead))).toEqual([120, [120, 122]]);

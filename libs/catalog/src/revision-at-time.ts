@@ -9,6 +9,7 @@ import {
   recordsEtcdHistory,
   getObservationTimeMs,
   type SegmentOutline,
+  type SnapshotSummary,
   type Timeline,
   type WriteTime,
 } from '@etcd-kloset/kloset';
@@ -50,14 +51,11 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
   if (lastCertainWrite === undefined) return undefined;
   const [revision, writtenAtMs] = lastCertainWrite;
   const nextSegment = findSegmentWithRevision(segments, revision + 1);
-  const segmentsContinuingState = segments.filter(
-    ({ after, to, upToDateAt = 0, clockError: clockErrorMs = 0 }) =>
-      to === revision ? upToDateAt - clockErrorMs >= timeMs : after <= revision && revision < to,
+  const segmentsContinuingState = segments.filter((each) =>
+    each.to === revision ? wasUpToDateAt(each, timeMs) : each.after <= revision && revision < each.to,
   );
   const hasLaterSnapshotAtRevision = timeline.snapshots.some(
-    (each) =>
-      Math.max(1, each.revision) === revision &&
-      Date.parse(each.time) + Math.min(0, each.clockOffsetMs ?? 0) >= timeMs,
+    (each) => Math.max(1, each.revision) === revision && wasTakenAtOrAfter(each, timeMs),
   );
   // Version 0.2 did not record when the follower was connected.
   const wasFollowerWatching =
@@ -67,7 +65,7 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
   const seenAtMs = [...timeline.snapshots, ...segments]
     .map(getObservationTimeMs)
     .reduce((latestMs, each) => (each <= timeMs ? Math.max(latestMs, each) : latestMs), 0);
-  const lastPossibleRevision = findLastPossibleRevisionAt(segments, revision, timeMs);
+  const lastPossibleRevision = findLastPossibleRevisionAt(timeline, segments, revision, timeMs);
   const nextWriteTimeMs =
     nextSegment &&
     (decodeWriteTimes(nextSegment.writeTimes).find(([writtenRevision]) => writtenRevision > revision)?.[1] ??
@@ -82,8 +80,17 @@ export function findStateAtTime(timeline: Timeline, time: Date): StateAtTime | u
   };
 }
 
+function wasUpToDateAt({ upToDateAt = 0, clockError = 0 }: SegmentOutline, timeMs: number): boolean {
+  return upToDateAt - clockError >= timeMs;
+}
+
+function wasTakenAtOrAfter({ time, clockOffsetMs = 0 }: SnapshotSummary, timeMs: number): boolean {
+  return Date.parse(time) + Math.min(0, clockOffsetMs) >= timeMs;
+}
+
 /** The highest revision that may have been written by a time, starting from one that certainly was. */
 function findLastPossibleRevisionAt(
+  { snapshots }: Timeline,
   segments: readonly SegmentOutline[],
   certainRevision: number,
   timeMs: number,
@@ -112,7 +119,14 @@ function findLastPossibleRevisionAt(
     }
     possibleRevision = segment.to;
   }
-  return possibleRevision;
+  if (
+    possibleRevision === certainRevision ||
+    segments.some((each) => each.to === possibleRevision && wasUpToDateAt(each, timeMs))
+  )
+    return possibleRevision;
+  // The change log ends within the uncertain writes, so only the next snapshot shows how many more there may have been.
+  const nextSnapshot = snapshots.find((each) => wasTakenAtOrAfter(each, timeMs));
+  return Math.max(possibleRevision, nextSnapshot?.revision ?? 0);
 }
 
 /** The highest revision that had certainly been written by a time. */
