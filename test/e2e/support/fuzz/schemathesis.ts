@@ -109,8 +109,11 @@ const REFUSALS: Readonly<Record<string, readonly number[]>> = {
 /** The statuses that reject an invalid request. One that is too large is rejected before it is parsed. */
 const REJECTIONS = [400, 401, 403, 404, 405, 409, 413, 415, 422, 431];
 
-function buildConfiguration({ key }: FuzzRun): string {
+function buildConfiguration({ key, mode }: FuzzRun): string {
   const refused = key === undefined ? [401, 403, 404, 409] : [403, 404, 409];
+  // A negative run also sends a few conforming requests. They can break rules between parameters, such as that `latest`
+  // needs a cluster, which OpenAPI cannot express. Positive runs avoid these combinations, and never accept 400.
+  if (mode === 'negative') refused.push(400);
   const statuses = (more: readonly number[]): string => JSON.stringify(['2xx', ...refused, ...more]);
   return [
     `request-timeout = 30`,
