@@ -67,6 +67,12 @@ export class ClusterViewService {
 
   async #readStatus(registered: RegisteredCluster, now: Date): Promise<ClusterView['status']> {
     const cluster = { ...registered, objectiveSeconds: getEffectiveRpoSeconds(registered) };
+    const { list: problemList, clusters: evidencePerCluster } = await this.problems.assessOpenProblems(
+      [registered],
+      now,
+    );
+    const evidence = evidencePerCluster[0]!;
+    // Read the index last. A scan may finish during the assessment, and a healthy cluster must show its snapshot.
     const storeState = this.storeIndex.get(cluster.store);
     const {
       newest: newestSnapshot,
@@ -76,11 +82,6 @@ export class ClusterViewService {
     } = findNewestClusterSnapshots(storeState, cluster.name);
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newestSnapshot);
-    const { list: problemList, clusters: evidencePerCluster } = await this.problems.assessOpenProblems(
-      [registered],
-      now,
-    );
-    const evidence = evidencePerCluster[0]!;
     return {
       health: toHealthDocument(assessHealth(problemList, evidence), ({ remedy }) => remedy),
       rpoSeconds: cluster.objectiveSeconds,

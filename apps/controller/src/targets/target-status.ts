@@ -220,6 +220,8 @@ function buildProtectedCondition(
   if (health.status === 'unknown') return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   if (health.status === 'starting')
     return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
+  if (newestSnapshot === undefined && newestVerified === undefined)
+    return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   // The API's summary is not used for a healthy cluster, because it contains the backup's age, which would change the
   // resource in every round.
   const backupDescription =
