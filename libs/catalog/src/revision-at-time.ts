@@ -124,7 +124,8 @@ function findLastPossibleRevisionAt(
     segments.some((each) => each.to === possibleRevision && wasUpToDateAt(each, timeMs))
   )
     return possibleRevision;
-  // The change log ends within the uncertain writes, so only the next snapshot shows how many more there may have been.
+  // The change log ends here, and etcd may have had more writes by the requested time that the follower never stored.
+  // The revision of the first snapshot after that time is an upper bound for them.
   const nextSnapshot = snapshots.find((each) => wasTakenAtOrAfter(each, timeMs));
   return Math.max(possibleRevision, nextSnapshot?.revision ?? 0);
 }

@@ -119,7 +119,7 @@ export class StoreFacts {
     return this.world.etcd.period.era > 0;
   }
 
-  /** Whether the newest piece is a segment with other writes for revisions that a segment stored before the rollback. */
+  /** Whether the newest piece is a segment that contradicts a segment from before a rollback. */
   get hasConflictingNewestSegment(): boolean {
     const { newest } = this;
     const conflictsWith = ({ kind, era, states }: Piece, later: Piece): boolean =>

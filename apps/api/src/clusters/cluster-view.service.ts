@@ -72,7 +72,8 @@ export class ClusterViewService {
       now,
     );
     const evidence = evidencePerCluster[0]!;
-    // Read the index last. A scan may finish during the assessment, and a healthy cluster must show its snapshot.
+    // Read the store index after assessing the problems. Otherwise a scan of the store could finish in between, and the
+    // response would call the cluster healthy but list no snapshot.
     const storeState = this.storeIndex.get(cluster.store);
     const {
       newest: newestSnapshot,

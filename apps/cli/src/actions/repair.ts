@@ -109,7 +109,7 @@ async function repairUntilDone(
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });
     const { steps, left: unrepairedObjects } = repairPlan;
-    // A plan without steps still removes the damage notes of the objects that were found intact.
+    // Execute an empty plan too, because that clears the record of corruption for objects that are intact again.
     if (steps.length === 0) await repairStore(repairPlan, { signal });
     if (steps.length === 0 || round > MAX_ROUNDS)
       return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };

@@ -326,7 +326,8 @@ async function findLastUnambiguousIdIfAmbiguous(
     previousSnapshot === undefined
   )
     return undefined;
-  // Every history shares the empty revision 1, so that link cannot resolve an ambiguous name.
+  // Every etcd starts empty at revision 1. If two clusters may share this name, a match at only that revision does not
+  // show that this backup and the previous snapshot come from the same cluster.
   const continuesPreviousTimeline =
     timelineLink !== undefined &&
     timelineLink.linkedRevision > (parent.read.ambiguousSnapshot === undefined ? 0 : 1) &&
