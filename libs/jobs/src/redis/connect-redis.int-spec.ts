@@ -1,3 +1,4 @@
+import { jest } from '@jest/globals';
 import { describeWith, reserveFreePorts, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { connectRedis, type ConnectRedisOptions, type RedisHandle } from './connect-redis.ts';
 import { orRedisError } from './redis-errors.ts';
@@ -74,6 +75,20 @@ await describeWith(requireRedis(), 'a connection to Redis', (program) => {
     await handle.close();
     await expect(handle.client.ping()).rejects.toThrow('Connection is closed');
     server.resume();
+  });
+
+  it('does not let ioredis print the errors of a copy, such as the blocking connection of a closed worker', async () => {
+    const [port] = await reserveFreePorts(1);
+    const printError = jest.spyOn(console, 'error').mockImplementation(() => undefined);
+    const copy = connect({ url: `redis://127.0.0.1:${port}` }).client.duplicate();
+    try {
+      // `events.once` would add an error listener.
+      await new Promise((resolve) => copy.once('reconnecting', resolve));
+      expect(printError).not.toHaveBeenCalled();
+    } finally {
+      copy.disconnect();
+      printError.mockRestore();
+    }
   });
 
   it('never includes a wrong password in errors', async () => {

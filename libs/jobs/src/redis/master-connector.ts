@@ -141,11 +141,21 @@ function openSocket(
   }
 }
 
-/**
- * Resends commands that the wrong server rejected, except commands in a transaction, which would then run
- * without the others.
- */
 export class MasterRedis extends Redis {
+  /**
+   * BullMQ copies the client for its blocking commands, and removes its error listener when it closes the copy. The copy keeps a
+   * listener of its own, because ioredis would otherwise print a late socket error as a stack trace.
+   */
+  override duplicate<Override extends Partial<RedisOptions> | undefined = undefined>(
+    overrides?: Override,
+  ): ReturnType<typeof Redis.prototype.duplicate<Override>> {
+    return super.duplicate(overrides).on('error', () => undefined);
+  }
+
+  /**
+   * Resends commands that the wrong server rejected, except commands in a transaction, which would then run
+   * without the others.
+   */
   override handleReconnection(error: Error, item: Parameters<Redis['handleReconnection']>[1]): void {
     if ('inTransaction' in item.command && item.command.inTransaction === true) {
       if (this.options.reconnectOnError?.(error) !== false) this.disconnect(true);
