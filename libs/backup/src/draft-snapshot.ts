@@ -31,7 +31,7 @@ import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts'
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
 import { compareHashes, buildUnverifiedVerdict, type Verdict } from './3-prove/compare-hashes.ts';
 import { type ChunkSink } from './4-store/chunk-sink.ts';
-import { type RecordOptions } from './5-commit/draft-record.ts';
+import { type RecordOptions } from './5-commit/record-inputs.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
 import { describeSourceCluster } from './1-take/describe-source.ts';
 import { getMemberLabel, spoolSnapshotStream } from './1-take/spool-snapshot-stream.ts';

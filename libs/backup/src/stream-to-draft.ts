@@ -31,12 +31,8 @@ import { convertBlocksToRows } from './4-store/blocks-as-rows.ts';
 import { storeDecodedRows } from './4-store/store-decoded-rows.ts';
 import { storeRows } from './4-store/store-rows.ts';
 import { storeBuckets } from './4-store/store-buckets-and-attachments.ts';
-import {
-  type ChosenParent,
-  buildSnapshotDraft,
-  type RecordOptions,
-  createWarnCallback,
-} from './5-commit/draft-record.ts';
+import { buildSnapshotDraft, createWarnCallback } from './5-commit/draft-record.ts';
+import { type ChosenParent, type RecordOptions } from './5-commit/record-inputs.ts';
 
 export interface MakeDraftOptions extends RecordOptions {
   readonly intake: Intake;

@@ -1,107 +1,23 @@
+import { CLOCK_MARGIN_MS, getObservationTimeMs, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Observer, version } from '@etcd-kloset/snapshot-io';
 import {
-  CLOCK_MARGIN_MS,
-  type Cluster,
-  getObservationTimeMs,
-  putRetraction,
-  type SnapshotSummary,
-  ignoreObjectError,
-} from '@etcd-kloset/kloset';
-import { type RowSequence } from '@etcd-kloset/mvcc';
-import { type AttachmentFile, type DecodedFile, type Observer, version } from '@etcd-kloset/snapshot-io';
-import {
-  findDifferingSegments,
-  type ChangeLogGap,
   detectTimeline,
   findCheckpoints,
   type HistoryEnd,
-  type ObservedState,
   readHistoryEnd,
   type TimelineLink,
 } from '@etcd-kloset/change-log';
 import { type SnapshotDraft } from '../4-store/snapshot-draft.ts';
-import { type Verdict } from '../3-prove/compare-hashes.ts';
-import { type StoredChunk } from '../4-store/chunk-sink.ts';
-import { type Intake } from '../1-take/stream-intake.ts';
 import { storeAttachments } from '../4-store/store-buckets-and-attachments.ts';
-import {
-  findAmbiguityWithConcurrentBackup,
-  findContestingSnapshotId,
-  findLastUnambiguousSnapshotId,
-  findConcurrentFirstBackup,
-  isNewClusterConfirmed,
-  type OwnParent,
-  warnAboutAmbiguousName,
-} from '../4-store/ambiguous-cluster-name.ts';
+import { findContestingSnapshotId, warnAboutAmbiguousName } from '../4-store/ambiguous-cluster-name.ts';
 import { type Parent } from '../4-store/parent-snapshot.ts';
-import {
-  type CompareRows,
-  compareWithSnapshotAndChangeLog,
-  createRowComparison,
-} from '../4-store/row-overlap.ts';
+import { type CompareRows, createRowComparison } from '../4-store/row-overlap.ts';
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
 import { warnIfRowCountHalved, warnIfOtherCluster } from '../1-take/source-warnings.ts';
+import { findLastUnambiguousIdIfAmbiguous } from './detect-ambiguous-name.ts';
+import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 import { newSnapshotId, chooseIdTimeAfterCorruptRecord, chooseIdTimeAfterParent } from './snapshot-id.ts';
-
-/** The metadata of a snapshot that does not come from its rows. */
-export interface SnapshotFacts {
-  readonly clusterName: string;
-  readonly time: Date;
-  readonly source: SnapshotSummary['source'];
-  readonly etcd: SnapshotSummary['etcd'];
-  /** A revision that the database is known to have reached, or 0. In a full backup, a quorum has confirmed it. */
-  readonly revisionAtLeast: number;
-  /** The file is known to be corrupt. It is stored, but never counts as the latest snapshot. */
-  readonly isDoubted?: boolean | undefined;
-  readonly labels: Readonly<Record<string, string>>;
-}
-
-/** The inputs of a record besides the results of the scan. */
-export interface RecordOptions extends Observer {
-  readonly cluster: Cluster;
-  /** The size and checksums of the stream. */
-  readonly intake: Pick<Intake, 'size' | 'sha256' | 'trailer'>;
-  readonly facts: SnapshotFacts;
-  /** True for a copy, which was already compared with its predecessor when it was first taken. */
-  readonly isAlreadyCompared?: boolean | undefined;
-  /** The user has declared that the name now refers to this cluster. */
-  readonly isNewCluster?: boolean | undefined;
-  /** Whether to verify the change log against the rows that etcd still has. */
-  readonly verifyChangeLog?: boolean | undefined;
-  /** Set for a backup of a live cluster, whose timeline has to be detected. */
-  readonly readClusterRevision?: ObservedState['readClusterRevision'] | undefined;
-  /** How far the store's clock is ahead of this host's, in milliseconds. */
-  readonly clockOffset?: Promise<number> | undefined;
-  readonly onGap?: ((gap: ChangeLogGap) => unknown) | undefined;
-  /** The list of the observer's warnings, which keeps growing. It is copied into the record. */
-  readonly warnings: readonly string[];
-  readonly attachments: readonly AttachmentFile[];
-  readonly startedAt: Date;
-  readonly signal: AbortSignal | undefined;
-}
-
-interface ScannedContent {
-  readonly encoding: SnapshotSummary['encoding'];
-  readonly revision: number;
-  readonly compactRevision: number;
-  readonly pageSize: number;
-  readonly total: number;
-  readonly buckets: SnapshotSummary['buckets'];
-  readonly statusHash: number;
-  readonly kubernetes: DecodedFile['kubernetes'];
-  /** The new bucket chunks. In the map they follow the reused ones. */
-  readonly bucketChunks: readonly StoredChunk[];
-  /** The parent's bucket chunks that are reused. */
-  readonly keptBucketChunks?: readonly StoredChunk[] | undefined;
-  readonly basis?: SnapshotSummary['basis'];
-  readonly verdict: Verdict;
-  readonly opaqueReason: string | undefined;
-  /** The rows, if the file was decoded. */
-  readonly sequence?: RowSequence | undefined;
-}
-
-export interface ChosenParent extends Parent {
-  readonly read: OwnParent;
-}
+import { verifyChangeLogAndRetractWrong } from './verify-change-log.ts';
 
 /** Drafts the record of a snapshot whose rows are stored. */
 export async function buildSnapshotDraft(
@@ -258,126 +174,6 @@ async function detectTimelineOfLiveBackup(
     readClusterRevision,
     compareRows,
   });
-}
-
-async function verifyChangeLogAndRetractWrong(
-  options: RecordOptions,
-  etcd: SnapshotSummary['etcd'],
-  scannedContent: ScannedContent,
-): Promise<void> {
-  const { cluster, facts: snapshotMetadata, signal } = options;
-  const { sequence: rows, revision, compactRevision } = scannedContent;
-  if (rows === undefined) return;
-  const observedEtcdState = {
-    etcdCluster: etcd.clusterId,
-    timeline: etcd.timeline,
-    time: snapshotMetadata.time,
-    revision,
-    compactRevision,
-    rows,
-  };
-  for (const {
-    after: revisionBeforeSegment,
-    to: segmentEndRevision,
-    hasSameLastRow,
-  } of await findDifferingSegments(cluster, observedEtcdState, signal)) {
-    // Retract segments only if the change log is certainly wrong. Otherwise the source member may be at fault, or the
-    // cluster was restored, which is when restore points are needed most.
-    const isChangeLogWrong = hasSameLastRow && scannedContent.verdict.proof === 'proven';
-    const reason =
-      `the change log from revision ${revisionBeforeSegment + 1} to ${segmentEndRevision} differs from the data in etcd` +
-      (isChangeLogWrong
-        ? ', so it is no longer used for restore points. Please report this'
-        : '. A restore of the cluster or a corrupt member can cause this. If neither applies, do not restore across these revisions, and report this as a bug');
-    options.warn?.(reason);
-    if (isChangeLogWrong)
-      await ignoreObjectError(
-        putRetraction(cluster, { etcdCluster: etcd.clusterId!, timeline: etcd.timeline }, [
-          revisionBeforeSegment,
-          segmentEndRevision + 1,
-        ]),
-        signal,
-      );
-    await options.onGap?.({ after: revisionBeforeSegment, reason });
-  }
-}
-
-/**
- * Determines the summary's `insteadOf`: the last unambiguous snapshot, if the cluster name has become
- * ambiguous.
- */
-async function findLastUnambiguousIdIfAmbiguous(
-  { cluster, facts: snapshotMetadata, isAlreadyCompared, isNewCluster, signal }: RecordOptions,
-  parent: ChosenParent,
-  {
-    end: storedHistoryEnd,
-    link: timelineLink,
-    compareRows,
-  }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
-  { revision, compactRevision, total: rowCount, sequence: rowSequence }: ScannedContent,
-): Promise<string | undefined> {
-  // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
-  // the name refers to.
-  const previousSnapshot = storedHistoryEnd?.snapshot ?? parent.summary;
-  if (
-    isAlreadyCompared === true ||
-    isNewCluster === true ||
-    snapshotMetadata.isDoubted === true ||
-    previousSnapshot === undefined
-  )
-    return undefined;
-  // Every etcd starts empty at revision 1. If two clusters may share this name, a match at only that revision does not
-  // show that this backup and the previous snapshot come from the same cluster.
-  const continuesPreviousTimeline =
-    timelineLink !== undefined &&
-    timelineLink.linkedRevision > (parent.read.ambiguousSnapshot === undefined ? 0 : 1) &&
-    timelineLink.timeline === previousSnapshot.etcd.timeline;
-  const concurrentBackup = await findConcurrentFirstBackup(
-    cluster,
-    previousSnapshot,
-    parent.listing.snapshots,
-  );
-  if (
-    continuesPreviousTimeline &&
-    (previousSnapshot.insteadOf ?? parent.read.otherClusterSnapshot ?? concurrentBackup) === undefined
-  )
-    return undefined;
-  const compareRowsIncludingChangeLog: CompareRows = (snapshot) =>
-    rowSequence && storedHistoryEnd
-      ? compareWithSnapshotAndChangeLog(
-          cluster,
-          snapshot,
-          { rows: rowSequence, compactRevision },
-          compareRows,
-          signal,
-        )
-      : compareRows(snapshot);
-  const newSnapshot = {
-    etcd: snapshotMetadata.etcd,
-    // The new snapshot may continue a timeline that began after the previous snapshot.
-    isRolledBack:
-      storedHistoryEnd !== undefined &&
-      (timelineLink?.linkedRevision === 0 ||
-        storedHistoryEnd.timeline > (previousSnapshot.etcd.timeline ?? Infinity)),
-    time: snapshotMetadata.time,
-    revision,
-    compactRevision,
-    rows: rowCount,
-    compareRows: compareRowsIncludingChangeLog,
-  };
-  const unambiguousId =
-    (await findLastUnambiguousSnapshotId(cluster, newSnapshot, previousSnapshot, parent.read)) ??
-    (concurrentBackup &&
-      (await findAmbiguityWithConcurrentBackup(
-        cluster,
-        newSnapshot,
-        previousSnapshot,
-        concurrentBackup,
-        parent.listing,
-      )));
-  return unambiguousId === undefined || (await isNewClusterConfirmed(cluster, unambiguousId))
-    ? undefined
-    : unambiguousId;
 }
 
 function buildSummary(

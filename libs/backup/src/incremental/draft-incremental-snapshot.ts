@@ -7,7 +7,8 @@ import { selectReusableParentChunks, type ReadParent } from '../4-store/parent-s
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
 import { storeIncrementalRows } from '../4-store/store-decoded-rows.ts';
 import { storeBuckets } from '../4-store/store-buckets-and-attachments.ts';
-import { buildSnapshotDraft, type RecordOptions, createWarnCallback } from '../5-commit/draft-record.ts';
+import { buildSnapshotDraft, createWarnCallback } from '../5-commit/draft-record.ts';
+import { type RecordOptions } from '../5-commit/record-inputs.ts';
 import { type ReadChanges } from './read-changes.ts';
 
 interface DraftChangesOptions extends Omit<RecordOptions, 'intake'> {

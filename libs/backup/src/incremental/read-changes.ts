@@ -24,7 +24,7 @@ import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/spool-
 import { PendingHashes } from '../3-prove/member-hashes.ts';
 import { compareHashes, type Verdict } from '../3-prove/compare-hashes.ts';
 import { type ReadParent } from '../4-store/parent-snapshot.ts';
-import { type SnapshotFacts } from '../5-commit/draft-record.ts';
+import { type SnapshotFacts } from '../5-commit/record-inputs.ts';
 import { type AssembledRows, assembleRows, type AssembleRowsOptions } from './assemble-rows.ts';
 import { FullSnapshotNeeded, NoUsableParent, UnknownOrder } from './fallback-errors.ts';
 import {

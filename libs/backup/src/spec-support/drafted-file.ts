@@ -1,6 +1,6 @@
 import { type Cluster } from '@etcd-kloset/kloset';
 import { scanInSlices, type ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
-import { type SnapshotFacts } from '../5-commit/draft-record.ts';
+import { type SnapshotFacts } from '../5-commit/record-inputs.ts';
 import { storeChunksAndDraftRecord, type MakeDraftOptions } from '../stream-to-draft.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
 import { buildUnverifiedVerdict } from '../3-prove/compare-hashes.ts';
