@@ -217,10 +217,9 @@ function buildProtectedCondition(
     newestVerified !== undefined &&
     registeredCluster.followSeconds !== undefined &&
     registeredCluster.status.followed === undefined;
-  if (health.status === 'unknown') return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   if (health.status === 'starting')
     return { type, status: 'False', reason: awaitsFollower ? 'Starting' : 'NoProvenBackup', message };
-  if (newestSnapshot === undefined && newestVerified === undefined)
+  if (health.status === 'unknown' || (newestSnapshot ?? newestVerified) === undefined)
     return { type, status: 'Unknown', reason: 'EvidenceMissing', message };
   // The API's summary is not used for a healthy cluster, because it contains the backup's age, which would change the
   // resource in every round.
