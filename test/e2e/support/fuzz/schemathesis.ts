@@ -111,10 +111,12 @@ const REJECTIONS = [400, 401, 403, 404, 405, 409, 413, 415, 422, 431];
 
 function buildConfiguration({ key, mode }: FuzzRun): string {
   const refused = key === undefined ? [401, 403, 404, 409] : [403, 404, 409];
-  // A negative run also sends a few conforming requests. They can break rules between parameters, such as that `latest`
-  // needs a cluster, which OpenAPI cannot express. Positive runs avoid these combinations, and never accept 400.
-  if (mode === 'negative') refused.push(400);
   const statuses = (more: readonly number[]): string => JSON.stringify(['2xx', ...refused, ...more]);
+  const allowStatuses = (operationFilter: string, more: readonly number[]): string[] => [
+    '[[operations]]',
+    operationFilter,
+    `checks = { positive_data_acceptance = { expected-statuses = ${statuses(more)} } }`,
+  ];
   return [
     `request-timeout = 30`,
     ...(key === undefined ? [] : ['[auth.openapi.apiKey]', 'bearer = "${ETCD_KLOSET_API_KEY}"']),
@@ -127,11 +129,12 @@ function buildConfiguration({ key, mode }: FuzzRun): string {
     '[[operations]]',
     'include-operation-id = "streamEvents"',
     'max-stream-events = 1',
-    ...Object.entries(REFUSALS).flatMap(([operation, more]) => [
-      '[[operations]]',
-      `include-operation-id = "${operation}"`,
-      `checks = { positive_data_acceptance = { expected-statuses = ${statuses(more)} } }`,
-    ]),
+    ...Object.entries(REFUSALS).flatMap(([operation, more]) =>
+      allowStatuses(`include-operation-id = "${operation}"`, more),
+    ),
+    // A negative run also sends a few conforming requests. OpenAPI cannot express that the snapshot `latest` needs a
+    // cluster, so these may omit it. Positive runs use snapshot ids, and never accept 400.
+    ...(mode === 'negative' ? allowStatuses('include-path-regex = "^/v1/snapshots/"', [400]) : []),
     '',
   ].join('\n');
 }
