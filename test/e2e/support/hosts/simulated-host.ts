@@ -1,5 +1,4 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import {
   closeSync,
   copyFileSync,
@@ -46,6 +45,7 @@ export class SimulatedHost {
   readonly #moreFlags: readonly string[];
   readonly #looking: NodeJS.Timeout;
   #etcd: ChildProcess | undefined;
+  #etcdExit: Promise<void> | undefined;
   #isOff = false;
   /** How often the API server was started. */
   apiServerStarts = 0;
@@ -197,18 +197,18 @@ export class SimulatedHost {
     closeSync(log);
     this.#etcd = child;
     this.#reaper.killOnExit(child.pid!);
-    child.once('exit', () => {
-      this.#reaper.unregisterProcess(child.pid!);
-      this.#etcd = undefined;
-    });
+    this.#etcdExit = new Promise((resolve) =>
+      child.once('exit', () => {
+        this.#reaper.unregisterProcess(child.pid!);
+        this.#etcd = undefined;
+        resolve();
+      }),
+    );
   }
 
   async #end(signal: NodeJS.Signals): Promise<void> {
-    const child = this.#etcd;
-    if (child === undefined) return;
-    const exit = once(child, 'exit');
-    child.kill(signal);
-    await exit;
+    this.#etcd?.kill(signal);
+    await this.#etcdExit;
   }
 
   #hostPath(file: string): string {
