@@ -115,10 +115,14 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     writeFileSync(at('store', chunk), Buffer.alloc(intactBytes.length));
     expect((await program.run(['check', ...owner])).code).toBe(1);
     expect(await listProblemCodes()).toContain('backup.incomplete');
+    const repairAdvice = 'until `etcd-kloset repair` has repaired them or found them intact';
+    expect((await program.run(['check', ...owner, '--quick'])).stderr).toContain(repairAdvice);
 
     writeFileSync(at('store', chunk), intactBytes);
+    expect((await program.run(['check', ...owner])).stderr).toContain(repairAdvice);
     expect(await program.runAndParseJson(['repair', ...owner])).toMatchObject({ done: [], left: [] });
     expect(await listProblemCodes()).not.toContain('backup.incomplete');
+    expect((await program.run(['check', ...owner])).stderr).not.toContain(repairAdvice);
   });
 
   it('rebuilds a lost chunk from the next backup, which reuses the rebuilt tables', async () => {
@@ -168,13 +172,29 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
   });
 
   it.each([
-    ['rows', SHARED_ROWS, /has permanently lost 26 of 54 rows/],
-    ['other buckets', BUCKETS, /has permanently lost all buckets but `key`/],
+    [
+      'rows',
+      SHARED_ROWS,
+      /has permanently lost 26 of 54 rows/,
+      /has lost 26 of 54 rows: keys may have an older value/,
+    ],
+    [
+      'other buckets',
+      BUCKETS,
+      /has permanently lost all buckets but `key`/,
+      /has lost all buckets .* users and leases$/,
+    ],
   ])(
     'reports permanent losses, and etcd starts on the remaining data: %s',
-    async (_, digest, expectedMessage) => {
+    async (_, digest, expectedMessage, expectedWarning) => {
       lose('chunks', digest);
-      await program.runAndParseJson(['repair', ...owner, '--yes']);
+      expect(await program.run(['repair', ...owner, '--yes'])).toMatchObject({
+        code: 0,
+        stdout: expect.stringMatching(/\d snapshots? could not be repaired; take a backup/) as string,
+      });
+      expect((await program.run(['check', ...owner])).stdout).toMatch(
+        /is intact, except for \d incomplete snapshot/,
+      );
       const { sound, incomplete } = await program.runAndParseJson<CheckDocument>(['check', ...owner]);
       expect([sound, incomplete.map(({ snapshot }) => snapshot).includes(SECOND)]).toEqual([true, true]);
       expect((await program.run(['moments', ...owner, '--json'])).stdout).not.toContain(SECOND);
@@ -185,7 +205,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
         stderr: expect.stringMatching(expectedMessage) as string,
       });
       const { file, warnings } = await program.runAndParseJson<Restored>([...words, '--allow-incomplete']);
-      expect(warnings[0]).toMatch(/are lost/);
+      expect(warnings[0]).toMatch(expectedWarning);
       const etcd = await RestoredEtcd.fromFile(tools, file);
       try {
         expect((await etcd.client.hashKV(68n)).hash).toBeGreaterThan(0);

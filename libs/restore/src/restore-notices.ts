@@ -16,7 +16,10 @@ export function listRestoreWarnings(
     ...(lossRecordedByRepair === undefined
       ? []
       : [
-          `${describeLoss(lossRecordedByRepair)} of this snapshot are lost: keys may have an older value or be missing, and deleted keys may reappear`,
+          `this snapshot has lost ${describeLoss(lossRecordedByRepair)}` +
+            (lossRecordedByRepair.rows === 0
+              ? ''
+              : ': keys may have an older value or be missing, and deleted keys may reappear'),
         ]),
     ...listProofWarnings(summary),
     ...listAlarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),

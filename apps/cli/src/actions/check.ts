@@ -392,9 +392,11 @@ function formatCheckResult(
     ...(serverCapabilities === null ? [] : [`server: ${formatServerCapabilities(serverCapabilities)}`]),
     ...(objectLockStatus === null ? [] : [`Object Lock: ${formatLocks(objectLockStatus)}`]),
     isIntact
-      ? frozenObjectTotals.objects + listedOnlyTotals.objects === 0
-        ? 'the store is intact'
-        : 'the store is intact, as far as it was read'
+      ? 'the store is intact' +
+        (frozenObjectTotals.objects + listedOnlyTotals.objects === 0 ? '' : ', as far as it was read') +
+        (incompleteSnapshots.length === 0
+          ? ''
+          : `, except for ${formatCountWithNoun(incompleteSnapshots.length, 'incomplete snapshot')}`)
       : `the store ${undeletedObjects.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${formatCountWithNoun(problems.length, 'problem')}`,
     ...(repairSteps.length === 0
       ? []

@@ -178,6 +178,7 @@ function formatRepairResult({
   planned: unexecutedSteps,
   left: unrepairedObjects,
 }: Outcome): string {
+  const incompleteCount = completedSteps.filter((step) => step.do === 'mark incomplete').length;
   return [
     ...(unexecutedSteps.length === 0
       ? []
@@ -187,9 +188,12 @@ function formatRepairResult({
           'Add --yes to run them.',
         ]),
     ...unrepairedObjects.map(({ object: objectName, why }) => `not repaired: ${objectName}\n  ${why}`),
-    ...(completedSteps.length === 0
+    ...(completedSteps.length === 0 ? [] : [`${formatCountWithNoun(completedSteps.length, 'step')} done`]),
+    ...(incompleteCount === 0
       ? []
-      : [`repaired: ${formatCountWithNoun(completedSteps.length, 'step')} done`]),
+      : [
+          `${formatCountWithNoun(incompleteCount, 'snapshot')} could not be repaired; take a backup unless \`etcd-kloset status\` shows a newer one`,
+        ]),
     ...(failedSteps.length === 0
       ? []
       : [`${formatCountWithNoun(failedSteps.length, 'step')} failed: see above, then run repair again`]),

@@ -22,7 +22,7 @@ export function* findBackupProblems(
     yield {
       code: 'backup.incomplete',
       cause: `Snapshot ${formatTruncatedList(incompleteSnapshotIds, 1)} cannot be restored, because objects are missing or damaged.`,
-      remedy: 'Take a new backup, and check the store.',
+      remedy: 'Take a new backup, and repair the store with `etcd-kloset repair`.',
       action: 'back-up',
     };
   if (revokedKeySnapshotIds.length > 0) yield buildRevokedKeyFinding(revokedKeySnapshotIds);

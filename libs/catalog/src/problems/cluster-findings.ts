@@ -180,7 +180,7 @@ export function* findMaintenanceProblems(
         damageFoundAt === undefined
           ? `${unreadableRecordCount} of the cluster's snapshot records cannot be read.`
           : `The check of ${formatTime(damageFoundAt)} found corrupt or missing objects.`,
-      remedy: 'Repair the store with `etcd-kloset repair`, and check it again.',
+      remedy: 'Take a new backup, repair the store with `etcd-kloset repair`, and check it again.',
       action: 'check',
     };
   if (retentionStop === undefined) return;

@@ -149,6 +149,7 @@ export async function checkCluster(
   );
   addOrphanCountsToReport(clusterCheckState);
   if (cluster === undefined) return;
+  warnAboutUnconfirmedDamageNotes(clusterCheckState, knownDamage, allProblems);
   await writeDamageNotes(clusterCheckState, cluster, allProblems, knownDamage.damaged, corruptSegmentDigests);
   if (!shouldStoreReport) return;
   const clusterResult: CheckedCluster = {
@@ -403,6 +404,30 @@ function addOrphanCountsToReport({
       report.orphans.bytes += size;
     }
   }
+}
+
+/**
+ * Warns about needed objects that are recorded as corrupt, but that this check did not read or found intact. Without the warning,
+ * the check would contradict `status`, which distrusts their snapshots until a repair.
+ */
+function warnAboutUnconfirmedDamageNotes(
+  { needs: neededObjects, report }: ClusterCheck,
+  { damaged: notedDigests, lost: lostDigests, replacements }: KnownDamage,
+  problems: readonly CheckProblem[],
+): void {
+  const reportedDigests = new Set(problems.map(({ object: objectName }) => parseObjectName(objectName).id));
+  const isNeeded = (digest: string): boolean =>
+    (['chunk', 'table'] as const).some(
+      (kind) => neededObjects.get(kind, digest) !== undefined && !findReplacement(replacements, kind, digest),
+    );
+  if (
+    [...notedDigests].some(
+      (digest) => isNeeded(digest) && !reportedDigests.has(digest) && !lostDigests.has(digest),
+    )
+  )
+    report.warnings.push(
+      'an earlier check recorded corrupt objects, and `status` distrusts their snapshots until `etcd-kloset repair` has repaired them or found them intact',
+    );
 }
 
 /**
