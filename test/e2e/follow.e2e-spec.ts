@@ -103,7 +103,7 @@ await describeWith(requireEtcd(), 'the follow command', () => {
     ]);
     expect(refused).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining(`The change log ends with revision ${before + 3}`) as string,
+      stderr: expect.stringContaining(`known to precede that time is revision ${before + 3}`) as string,
     });
   });
 

@@ -199,7 +199,7 @@ function findUncertainRevisionWarning(
     );
   }
   if (+time - seenAtMs <= COARSEST_STEP_MS) return undefined;
-  return `no follower was watching at ${time.toISOString()}. The cluster was at revision ${revision} before and after that time, but a restore in between could have undone other writes`;
+  return `the change log does not show that a follower was watching at ${time.toISOString()}. The cluster was at revision ${revision} before and after that time, but a restore in between could have undone other writes`;
 }
 
 /** Returns a warning if the last state of a timeline is the best answer for a time after it. */

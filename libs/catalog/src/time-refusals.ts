@@ -143,7 +143,7 @@ function describeNearestRestorePoint({ lastKnownState, damagedIds }: UnresolvedT
       ? `, written ${lastKnownState!.state.written.toISOString()}`
       : '';
   return (
-    `The change log ends with revision ${revision}${writeTimeSuffix}. Later writes up to the requested time may be missing. ` +
+    `The last restore point that is known to precede that time is revision ${revision}${writeTimeSuffix}. Later writes up to the requested time may be missing. ` +
     `Snapshot ${base.id} with ${revision > base.revision ? '--time now' : `--revision ${revision}`} restores that state.`
   );
 }
