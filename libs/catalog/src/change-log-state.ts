@@ -9,6 +9,7 @@ import {
   recordsEtcdHistory,
   KEEP_CHANGE_LOG_MS,
   getLastRevision,
+  type HistoryPiece,
   getLastWriteTime,
   listClusterObjects,
   getObservationTimeMs,
@@ -32,6 +33,7 @@ import {
   findSegmentsWithoutBase,
   hasSegmentOfUnknownAge,
   isImportedFileTimeline,
+  listSnapshotsAndSegments,
   readRecentHistory,
 } from './current-timeline.ts';
 import { findKnownDamagedIds } from './known-damage.ts';
@@ -279,10 +281,7 @@ export async function findNewestWriteAfterSnapshot(
   const currentTimeline = findCurrentTimeline(history.timelines);
   if (currentTimeline === undefined || findNewerImport(history.timelines, currentTimeline)?.id === summary.id)
     return undefined;
-  const snapshotsAndSegments = isImportedFileTimeline(currentTimeline)
-    ? findNewerSegmentsWithoutBase(history, currentTimeline)
-    : [findNewestSnapshotOrSegment(currentTimeline), ...findSegmentsWithoutBase(history, 0)];
-  const newestSnapshotOrSegment = snapshotsAndSegments.toSorted(compareByObservationTime).at(-1);
+  const newestSnapshotOrSegment = findPieceWithNewestWrite(history, currentTimeline);
   if (newestSnapshotOrSegment === undefined) return undefined;
   const revision = getLastRevision(newestSnapshotOrSegment);
   // An imported file that ends with the same revision as the stored history has the same data, so no write is left out.
@@ -310,4 +309,27 @@ export async function findNewestWriteAfterSnapshot(
     revision === getLastRevision(summary) &&
     currentTimeline.snapshots.some(({ id }) => id === summary.id);
   return hasNoNewerWrite ? undefined : { revision, time: lastWriteTime, unusable };
+}
+
+/** Returns the snapshot or segment that holds the newest write, on the current timeline or in segments whose base snapshot is gone. */
+function findPieceWithNewestWrite(
+  history: StoredHistory,
+  currentTimeline: Timeline,
+): HistoryPiece | undefined {
+  if (isImportedFileTimeline(currentTimeline))
+    return findNewerSegmentsWithoutBase(history, currentTimeline).toSorted(compareByObservationTime).at(-1);
+  const lastObservedPiece = findNewestSnapshotOrSegment(currentTimeline);
+  const lastObservedSegmentWithoutBase = findSegmentsWithoutBase(history, 0)
+    .toSorted(compareByObservationTime)
+    .at(-1);
+  if (
+    lastObservedSegmentWithoutBase &&
+    compareByObservationTime(lastObservedSegmentWithoutBase, lastObservedPiece) >= 0
+  )
+    return lastObservedSegmentWithoutBase;
+  // Within a timeline the revision decides, because a follower whose clock had stopped dates its segments too early.
+  return listSnapshotsAndSegments(currentTimeline).reduce(
+    (newest, each) => (getLastRevision(each) > getLastRevision(newest) ? each : newest),
+    lastObservedPiece,
+  );
 }
