@@ -15,7 +15,8 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { deriveTimelines, type TimelineDraft } from './derived-timelines.ts';
-import { getLastRevision, recordsEtcdHistory } from './history-evidence.ts';
+import { recordsEtcdHistory } from './history-evidence.ts';
+import { planReplay } from './replay-plan.ts';
 import { type SkippedObject } from './segment-headers.ts';
 import { type Branch, splitTimelineIntoBranches } from './timeline-forks.ts';
 import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
@@ -153,8 +154,12 @@ export async function readSegmentsAfterSnapshot(
       { snapshots: [base], segments: sameTimelineSegments },
       signal,
     );
-    // Segments behind a gap cannot contradict the snapshot, although they may continue another history with the same number.
-    if (branch?.segments.length === sameTimelineSegments.length && !hasGapAfter(base, sameTimelineSegments))
+    // Segments after a gap cannot contradict the snapshot, although they may continue another history with the same number.
+    const { reached: lastReplayableRevision } = planReplay(base, Infinity, sameTimelineSegments);
+    const hasSegmentAfterGap = sameTimelineSegments.some(
+      (segment) => recordsEtcdHistory(segment) && segment.to > lastReplayableRevision,
+    );
+    if (branch?.segments.length === sameTimelineSegments.length && !hasSegmentAfterGap)
       return sameTimelineSegments;
   }
   // The other snapshots decide which segments belong to this one, as they do in the catalog.
@@ -167,13 +172,4 @@ export async function readSegmentsAfterSnapshot(
     signal,
   );
   return timelines.find(({ snapshots }) => snapshots.includes(base))!.segments;
-}
-
-function hasGapAfter(base: SnapshotSummary, segments: readonly SegmentOutline[]): boolean {
-  let reachedRevision = getLastRevision(base);
-  for (const { after, to } of segments.filter(recordsEtcdHistory).sort((a, b) => a.after - b.after)) {
-    if (after > reachedRevision) return true;
-    reachedRevision = Math.max(reachedRevision, to);
-  }
-  return false;
 }
