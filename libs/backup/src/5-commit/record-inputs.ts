@@ -21,7 +21,7 @@ export interface SnapshotFacts {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** The inputs of a record besides the results of the scan. */
+/** What a snapshot record needs besides the content of the etcd database, which is in {@link ScannedContent}. */
 export interface RecordOptions extends Observer {
   readonly cluster: Cluster;
   /** The size and checksums of the stream. */
@@ -61,7 +61,7 @@ export interface ScannedContent {
   readonly basis?: SnapshotSummary['basis'];
   readonly verdict: Verdict;
   readonly opaqueReason: string | undefined;
-  /** The rows, if the file was decoded. */
+  /** The metadata of the snapshot's rows, in revision order. An opaque snapshot has none. */
   readonly sequence?: RowSequence | undefined;
 }
 
