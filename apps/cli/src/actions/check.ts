@@ -1,39 +1,31 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
-  type CheckProblem,
   type CheckReads,
-  type CheckResult,
   checkStore,
   resolveClusterName,
   CLUSTERS_PREFIX,
-  isIndexId,
   type KeyRing,
   listClusters,
   openStore,
-  parseObjectName,
   type Store,
 } from '@etcd-kloset/kloset';
 import { mergePlans, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 import { type Storage } from '@etcd-kloset/storage';
 import { type checkOptions } from '../commands/check.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
-import { type LocksDocument, formatLocks, testObjectLocks } from '../store/object-locks.ts';
+import { testObjectLocks } from '../store/object-locks.ts';
 import { toFlagName } from '../options/option.ts';
-import { formatBytes, formatCountWithNoun } from '../output/format.ts';
+import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKey, openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
-import {
-  toServerCapabilitiesDocument,
-  type ServerDocument,
-  formatServerCapabilities,
-  withStorage,
-} from '../store/with-storage.ts';
+import { toServerCapabilitiesDocument, withStorage } from '../store/with-storage.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import { UsageError } from '../usage-error.ts';
 import { showLastChecks } from './check-show-saved-reports.ts';
-import { listRepairSteps, formatProblemLabel } from './check-advice.ts';
+import { listRepairSteps } from './check-advice.ts';
 import { describeChangeLogResult, verifyChangeLogs } from './check-change-log.ts';
+import { type ClusterNames, describeImpact, formatCheckResult, toCheckDocument } from './check-output.ts';
 
 type CheckInvocation = Invocation<typeof checkOptions>;
 
@@ -167,19 +159,6 @@ function requireCompatibleOptions({ options }: CheckInvocation): void {
   throw new UsageError(`${firstFlag} and ${secondFlag} exclude each other.`, 'Give one of them.');
 }
 
-/**
- * Says whether the problems prevent a restore. A damaged object does not prevent one while an older version or a copy
- * of it survives.
- */
-function describeImpact({ problems }: CheckResult): string {
-  const hasUnrestorableData = problems.some(
-    ({ problem: problemType }) => !['overwritten', 'deleted', 'copied', 'endangered'].includes(problemType),
-  );
-  return hasUnrestorableData
-    ? 'the list above shows what cannot be restored'
-    : 'everything can still be restored while the older versions and copies exist; see above for the fix';
-}
-
 /** Returns a retrieval request for all chunks of the checked clusters. */
 function buildThawRequest(
   storage: Storage,
@@ -242,9 +221,6 @@ const ROOT_FILE_ERRORS: ReadonlySet<string> = new Set([
   'storage.io',
 ]);
 
-/** Maps cluster ids (folder names) to cluster names. */
-type ClusterNames = ReadonlyMap<string, string>;
-
 const NO_NAMES: ClusterNames = new Map();
 
 /**
@@ -260,177 +236,4 @@ async function readClusterNames(storage: Storage, ring: KeyRing, report: Report)
     );
     return NO_NAMES;
   }
-}
-
-function toCheckDocument(result: CheckResult, names: ClusterNames) {
-  const {
-    sound: isIntact,
-    problems,
-    warnings,
-    objects: objectCount,
-    bytes,
-    clusters,
-    snapshots,
-    orphans: orphanObjectTotals,
-    frozen: frozenObjectTotals,
-    noted: recordedCorruptDigests,
-    putBack: undeletedObjects,
-  } = result;
-  const {
-    listed: listedOnlyTotals,
-    incomplete: incompleteSnapshots,
-    gaps,
-    rulesKnown: areLifecycleRulesKnown,
-  } = result;
-  return {
-    sound: isIntact,
-    problems: problems.map(({ cluster, ...problem }) => ({
-      ...problem,
-      cluster: cluster ?? null,
-      clusterName: (cluster !== undefined && names.get(cluster)) || null,
-    })),
-    warnings,
-    objects: objectCount,
-    bytes,
-    clusters,
-    snapshots,
-    orphans: orphanObjectTotals,
-    frozen: frozenObjectTotals,
-    listed: listedOnlyTotals,
-    incomplete: incompleteSnapshots.map(({ cluster, snapshot }) => ({
-      snapshot,
-      cluster,
-      clusterName: names.get(cluster) ?? null,
-    })),
-    gaps: gaps.map(({ cluster, ...gap }) => ({ ...gap, cluster, clusterName: names.get(cluster) ?? null })),
-    rulesKnown: areLifecycleRulesKnown,
-    noted: recordedCorruptDigests,
-    putBack: undeletedObjects,
-  };
-}
-
-function formatCheckResult(
-  result: CheckResult,
-  names: ClusterNames,
-  {
-    readData,
-    withKey: wasCheckedWithKey,
-    locks: objectLockStatus,
-    next: repairSteps,
-    server: serverCapabilities,
-  }: {
-    readonly readData: boolean;
-    readonly withKey: boolean;
-    readonly locks: LocksDocument;
-    readonly next: readonly string[];
-    readonly server: ServerDocument;
-  },
-): string {
-  const {
-    sound: isIntact,
-    problems,
-    objects: objectCount,
-    bytes,
-    clusters,
-    snapshots,
-    orphans: orphanObjectTotals,
-    frozen: frozenObjectTotals,
-    noted: recordedCorruptDigests,
-    putBack: undeletedObjects,
-  } = result;
-  const { listed: listedOnlyTotals, incomplete: incompleteSnapshots, gaps } = result;
-  const checkedObjectsPhrase =
-    listedOnlyTotals.objects === 0 ? 'every object' : 'the objects scheduled for this run';
-  const checkScopePhrase = readData
-    ? listedOnlyTotals.objects === 0
-      ? 'every object, every row and every hash'
-      : 'the objects scheduled for this run, and their rows'
-    : wasCheckedWithKey
-      ? `${checkedObjectsPhrase} (with a key)`
-      : `${checkedObjectsPhrase} (without a key)`;
-  return [
-    ...problems.flatMap(
-      ({ object: objectName, problem: problemType, message, neededBy: dependentSnapshotIds, cluster }) => [
-        `${formatProblemLabel(problemType)}: ${objectName}${formatClusterSuffix(cluster, names)}`,
-        `  ${stripObjectName(message, objectName)}`,
-        ...(problemType === 'endangered'
-          ? []
-          : [`  ${describeWhatNeedsObject(objectName, dependentSnapshotIds)}`]),
-      ],
-    ),
-    `checked ${checkScopePhrase}: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
-    ...(listedOnlyTotals.objects === 0
-      ? []
-      : [
-          `${formatCountWithNoun(listedOnlyTotals.objects, 'object')} (${formatBytes(listedOnlyTotals.bytes)}) present with the right size, but not read in this run`,
-        ]),
-    ...(incompleteSnapshots.length === 0
-      ? []
-      : [
-          `permanently incomplete, as recorded by \`repair\`: ${incompleteSnapshots.map(({ snapshot }) => snapshot).join(', ')}`,
-        ]),
-    ...(orphanObjectTotals.count === 0
-      ? []
-      : [
-          `${formatCountWithNoun(orphanObjectTotals.count, 'object')} (${formatBytes(orphanObjectTotals.bytes)}) not needed by any snapshot; this is not damage`,
-        ]),
-    ...(gaps.length === 0
-      ? []
-      : [
-          `${formatCountWithNoun(gaps.length, 'gap')} in the change log, the last one after revision ${gaps.at(-1)!.after} up to ${gaps.at(-1)!.to}; this is not damage`,
-        ]),
-    ...(recordedCorruptDigests.length === 0
-      ? []
-      : [`recorded as corrupt: ${recordedCorruptDigests.length}; the next backup stores this data again`]),
-    ...(undeletedObjects.length === 0
-      ? []
-      : [`undeleted: ${undeletedObjects.length}; check again to see the current state`]),
-    ...formatColdObjects(frozenObjectTotals),
-    ...(result.rulesKnown
-      ? []
-      : ['lifecycle rules: no permission to read them; make sure that none deletes objects of the store']),
-    ...(serverCapabilities === null ? [] : [`server: ${formatServerCapabilities(serverCapabilities)}`]),
-    ...(objectLockStatus === null ? [] : [`Object Lock: ${formatLocks(objectLockStatus)}`]),
-    isIntact
-      ? 'the store is intact' +
-        (frozenObjectTotals.objects + listedOnlyTotals.objects === 0 ? '' : ', as far as it was read') +
-        (incompleteSnapshots.length === 0
-          ? ''
-          : `, except for ${formatCountWithNoun(incompleteSnapshots.length, 'incomplete snapshot')}`)
-      : `the store ${undeletedObjects.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${formatCountWithNoun(problems.length, 'problem')}`,
-    ...(repairSteps.length === 0
-      ? []
-      : ['', 'Next:', ...repairSteps.map((step, at) => `  ${at + 1}. ${step}`)]),
-  ].join('\n');
-}
-
-function describeWhatNeedsObject(objectName: string, dependentSnapshotIds: readonly string[]): string {
-  if (dependentSnapshotIds.length > 0) return `needed by ${dependentSnapshotIds.join(', ')}`;
-  const { kind, id } = parseObjectName(objectName);
-  if (kind !== 'followed') return 'no snapshot needs it';
-  return isIndexId(id)
-    ? 'it is an index, so no revision is lost'
-    : 'no snapshot needs it; the plan of `repair` shows whether revisions are lost';
-}
-
-function formatColdObjects({ objects: objectCount, bytes, snapshots }: CheckResult['frozen']): string[] {
-  if (objectCount === 0) return [];
-  return [
-    `${formatCountWithNoun(objectCount, 'object')} (${formatBytes(bytes)}) in cold storage: present with the right size, but not read` +
-      (snapshots === 0
-        ? ''
-        : `; ${formatCountWithNoun(snapshots, 'snapshot')} could therefore not be fully verified`),
-    'to read them too, add --thaw standard; --thaw-plan shows the cost',
-  ];
-}
-
-function formatClusterSuffix(cluster: string | undefined, names: ClusterNames): string {
-  const name = cluster === undefined ? undefined : names.get(cluster);
-  return name === undefined || name === cluster ? '' : ` (of ${name})`;
-}
-
-/** Removes the object's name from a message, because the line above already shows it. */
-function stripObjectName(message: CheckProblem['message'], objectName: string): string {
-  if (!message.startsWith(`${objectName} is `)) return message;
-  return message.slice(objectName.length + ' is '.length).replace(/^damaged: /, '');
 }

@@ -1,6 +1,5 @@
 import { tmpdir } from 'node:os';
 import { isStorageError, type Storage } from '@etcd-kloset/storage';
-import { isKlosetError } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '../errors.ts';
 import {
   clusterPrefix,
@@ -18,11 +17,10 @@ import { decryptClusterName } from '../cluster/cluster-config.ts';
 import { classifyRetiredKeyWrite } from '../keys/late-writes-with-retired-keys.ts';
 import { parseIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { verifyAndDecryptMarker } from '../markers/markers.ts';
-import { MAX_NOTED_OBJECTS, decryptDamageNote, putDamageNote } from '../damage/damage-notes.ts';
+import { decryptDamageNote } from '../damage/damage-notes.ts';
 import {
   readUnverifiedReplacements,
   readActiveReplacements,
-  type Replacement,
   findReplacement,
   findStillLostChunks,
 } from '../damage/replaced-object-markers.ts';
@@ -50,15 +48,17 @@ import {
   computeDigestRangeToRead,
 } from './check-reports.ts';
 import { verifySnapshotHashes } from './check-snapshots.ts';
-import { type CheckOptions, type CheckProblem, type ProblemKind } from './check-types.ts';
+import { type CheckOptions, type CheckProblem } from './check-types.ts';
 import { createTableSectionComparator, createChunkVerifier } from './verify-chunks.ts';
 import {
   type ClusterCheck,
+  type KnownDamage,
   addFinding,
   decryptUnlessKeyTooOld,
   collectProblems,
 } from './cluster-check-state.ts';
 import { createNeededObjectIndex } from './needed-objects.ts';
+import { warnAboutUnconfirmedDamageNotes, writeDamageNotes } from './note-damage.ts';
 import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
 
@@ -172,16 +172,6 @@ export async function checkCluster(
     report.warnings.push(`the report of this check could not be written: ${error.message}`);
     options.onReportFailure?.(error);
   }
-}
-
-/** The damage that notes and markers have already recorded for a cluster. */
-interface KnownDamage {
-  /** The digests in damage notes. */
-  readonly damaged: Set<string>;
-  readonly replacements: Map<string, Replacement>;
-  readonly incomplete: Map<string, ReadonlySet<string>>;
-  /** The lost objects of all incomplete snapshots. */
-  readonly lost: Set<string>;
 }
 
 function chooseDigestRangeToRead(
@@ -403,67 +393,5 @@ function addOrphanCountsToReport({
       report.orphans.count++;
       report.orphans.bytes += size;
     }
-  }
-}
-
-/**
- * Warns about needed objects that are recorded as corrupt, but that this check did not read or found intact. Without the warning,
- * the check would contradict `status`, which distrusts their snapshots until a repair.
- */
-function warnAboutUnconfirmedDamageNotes(
-  { needs: neededObjects, report }: ClusterCheck,
-  { damaged: notedDigests, lost: lostDigests, replacements }: KnownDamage,
-  problems: readonly CheckProblem[],
-): void {
-  const reportedDigests = new Set(problems.map(({ object: objectName }) => parseObjectName(objectName).id));
-  const isNeeded = (digest: string): boolean =>
-    (['chunk', 'table'] as const).some(
-      (kind) => neededObjects.get(kind, digest) !== undefined && !findReplacement(replacements, kind, digest),
-    );
-  if (
-    [...notedDigests].some(
-      (digest) => isNeeded(digest) && !reportedDigests.has(digest) && !lostDigests.has(digest),
-    )
-  )
-    report.warnings.push(
-      'an earlier check recorded corrupt objects, and `status` distrusts their snapshots until `etcd-kloset repair` has repaired them or found them intact',
-    );
-}
-
-/**
- * The problems that get no damage note. A backup detects missing objects by itself, and an object in a newer format may
- * be intact.
- */
-const NOT_NOTED: ReadonlySet<ProblemKind> = new Set(['missing', 'deleted', 'newer-format']);
-
-/**
- * Writes damage notes for corrupt chunks and tables, so that the next backup stores their rows again and a
- * repair finds them. A failed write only causes a warning.
- */
-export async function writeDamageNotes(
-  { options, report }: Pick<ClusterCheck, 'options' | 'report'>,
-  cluster: Cluster,
-  problems: readonly CheckProblem[],
-  alreadyNoted: ReadonlySet<string>,
-  corruptSegmentDigests: readonly string[] = [],
-): Promise<void> {
-  if (options.note === false) return;
-  const newlyDamagedDigests = problems
-    .filter(({ kind, problem }) => (kind === 'chunk' || kind === 'table') && !NOT_NOTED.has(problem))
-    .map(({ object: objectName }) => parseObjectName(objectName).id)
-    .concat(corruptSegmentDigests)
-    .filter((digest) => !alreadyNoted.has(digest));
-  try {
-    for (let start = 0; start < newlyDamagedDigests.length; start += MAX_NOTED_OBJECTS) {
-      const batch = newlyDamagedDigests.slice(start, start + MAX_NOTED_OBJECTS);
-      await putDamageNote(cluster, { type: 'damaged', objects: batch }, options.now?.() ?? new Date());
-      report.noted.push(...batch.filter((digest) => !corruptSegmentDigests.includes(digest)));
-    }
-  } catch (error) {
-    if (!isStorageError(error) && !(error instanceof KlosetStoreError)) throw error;
-    const reason = isKlosetError(error) ? error.message : '';
-    report.warnings.push(
-      `the damage could not be recorded in the store, so the next backup will not store that data again: ${reason}`,
-    );
   }
 }

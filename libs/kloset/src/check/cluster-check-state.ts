@@ -2,7 +2,11 @@ import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import { type ObjectKind, parseObjectName } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
-import { applyReplacementsToMap, type Replacements } from '../damage/replaced-object-markers.ts';
+import {
+  applyReplacementsToMap,
+  type Replacement,
+  type Replacements,
+} from '../damage/replaced-object-markers.ts';
 import { type CheckOptions, type CheckProblem } from './check-types.ts';
 import { type NeededObjectIndex } from './needed-objects.ts';
 import { type Finding, type Report } from './findings.ts';
@@ -35,6 +39,16 @@ export interface ClusterCheck {
   readonly findings: Map<string, Finding>;
   /** The names of objects that were skipped because they are in cold storage. */
   readonly frozenObjectNames: Set<string>;
+}
+
+/** The damage that notes and markers have already recorded for a cluster. */
+export interface KnownDamage {
+  /** The digests in damage notes. */
+  readonly damaged: Set<string>;
+  readonly replacements: Map<string, Replacement>;
+  readonly incomplete: Map<string, ReadonlySet<string>>;
+  /** The lost objects of all incomplete snapshots. */
+  readonly lost: Set<string>;
 }
 
 export function addFinding(check: ClusterCheck, objectName: string, finding: Finding): void {

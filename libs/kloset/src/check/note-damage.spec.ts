@@ -3,8 +3,8 @@ import { chunkName } from '../format/object-names.ts';
 import { clusterByName, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { type CheckProblem } from './check-types.ts';
-import { writeDamageNotes } from './check-cluster.ts';
 import { createCheckTracker } from './findings.ts';
+import { writeDamageNotes } from './note-damage.ts';
 import { makeTestStore } from './testing/test-store.ts';
 
 describe('the damage notes of a check', () => {

@@ -1,0 +1,194 @@
+import { type CheckProblem, type CheckResult, isIndexId, parseObjectName } from '@etcd-kloset/kloset';
+import { formatBytes, formatCountWithNoun } from '../output/format.ts';
+import { type LocksDocument, formatLocks } from '../store/object-locks.ts';
+import { type ServerDocument, formatServerCapabilities } from '../store/with-storage.ts';
+import { formatProblemLabel } from './check-advice.ts';
+
+/** Maps cluster ids (folder names) to cluster names. */
+export type ClusterNames = ReadonlyMap<string, string>;
+
+/**
+ * Says whether the problems prevent a restore. A damaged object does not prevent one while an older version or a copy
+ * of it survives.
+ */
+export function describeImpact({ problems }: CheckResult): string {
+  const hasUnrestorableData = problems.some(
+    ({ problem: problemType }) => !['overwritten', 'deleted', 'copied', 'endangered'].includes(problemType),
+  );
+  return hasUnrestorableData
+    ? 'the list above shows what cannot be restored'
+    : 'everything can still be restored while the older versions and copies exist; see above for the fix';
+}
+
+export function toCheckDocument(result: CheckResult, names: ClusterNames) {
+  const {
+    sound: isIntact,
+    problems,
+    warnings,
+    objects: objectCount,
+    bytes,
+    clusters,
+    snapshots,
+    orphans: orphanObjectTotals,
+    frozen: frozenObjectTotals,
+    noted: recordedCorruptDigests,
+    putBack: undeletedObjects,
+  } = result;
+  const {
+    listed: listedOnlyTotals,
+    incomplete: incompleteSnapshots,
+    gaps,
+    rulesKnown: areLifecycleRulesKnown,
+  } = result;
+  return {
+    sound: isIntact,
+    problems: problems.map(({ cluster, ...problem }) => ({
+      ...problem,
+      cluster: cluster ?? null,
+      clusterName: (cluster !== undefined && names.get(cluster)) || null,
+    })),
+    warnings,
+    objects: objectCount,
+    bytes,
+    clusters,
+    snapshots,
+    orphans: orphanObjectTotals,
+    frozen: frozenObjectTotals,
+    listed: listedOnlyTotals,
+    incomplete: incompleteSnapshots.map(({ cluster, snapshot }) => ({
+      snapshot,
+      cluster,
+      clusterName: names.get(cluster) ?? null,
+    })),
+    gaps: gaps.map(({ cluster, ...gap }) => ({ ...gap, cluster, clusterName: names.get(cluster) ?? null })),
+    rulesKnown: areLifecycleRulesKnown,
+    noted: recordedCorruptDigests,
+    putBack: undeletedObjects,
+  };
+}
+
+export function formatCheckResult(
+  result: CheckResult,
+  names: ClusterNames,
+  {
+    readData,
+    withKey: wasCheckedWithKey,
+    locks: objectLockStatus,
+    next: repairSteps,
+    server: serverCapabilities,
+  }: {
+    readonly readData: boolean;
+    readonly withKey: boolean;
+    readonly locks: LocksDocument;
+    readonly next: readonly string[];
+    readonly server: ServerDocument;
+  },
+): string {
+  const {
+    sound: isIntact,
+    problems,
+    objects: objectCount,
+    bytes,
+    clusters,
+    snapshots,
+    orphans: orphanObjectTotals,
+    frozen: frozenObjectTotals,
+    noted: recordedCorruptDigests,
+    putBack: undeletedObjects,
+  } = result;
+  const { listed: listedOnlyTotals, incomplete: incompleteSnapshots, gaps } = result;
+  const checkedObjectsPhrase =
+    listedOnlyTotals.objects === 0 ? 'every object' : 'the objects scheduled for this run';
+  const checkScopePhrase = readData
+    ? listedOnlyTotals.objects === 0
+      ? 'every object, every row and every hash'
+      : 'the objects scheduled for this run, and their rows'
+    : wasCheckedWithKey
+      ? `${checkedObjectsPhrase} (with a key)`
+      : `${checkedObjectsPhrase} (without a key)`;
+  return [
+    ...problems.flatMap(
+      ({ object: objectName, problem: problemType, message, neededBy: dependentSnapshotIds, cluster }) => [
+        `${formatProblemLabel(problemType)}: ${objectName}${formatClusterSuffix(cluster, names)}`,
+        `  ${stripObjectName(message, objectName)}`,
+        ...(problemType === 'endangered'
+          ? []
+          : [`  ${describeWhatNeedsObject(objectName, dependentSnapshotIds)}`]),
+      ],
+    ),
+    `checked ${checkScopePhrase}: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
+    ...(listedOnlyTotals.objects === 0
+      ? []
+      : [
+          `${formatCountWithNoun(listedOnlyTotals.objects, 'object')} (${formatBytes(listedOnlyTotals.bytes)}) present with the right size, but not read in this run`,
+        ]),
+    ...(incompleteSnapshots.length === 0
+      ? []
+      : [
+          `permanently incomplete, as recorded by \`repair\`: ${incompleteSnapshots.map(({ snapshot }) => snapshot).join(', ')}`,
+        ]),
+    ...(orphanObjectTotals.count === 0
+      ? []
+      : [
+          `${formatCountWithNoun(orphanObjectTotals.count, 'object')} (${formatBytes(orphanObjectTotals.bytes)}) not needed by any snapshot; this is not damage`,
+        ]),
+    ...(gaps.length === 0
+      ? []
+      : [
+          `${formatCountWithNoun(gaps.length, 'gap')} in the change log, the last one after revision ${gaps.at(-1)!.after} up to ${gaps.at(-1)!.to}; this is not damage`,
+        ]),
+    ...(recordedCorruptDigests.length === 0
+      ? []
+      : [`recorded as corrupt: ${recordedCorruptDigests.length}; the next backup stores this data again`]),
+    ...(undeletedObjects.length === 0
+      ? []
+      : [`undeleted: ${undeletedObjects.length}; check again to see the current state`]),
+    ...formatColdObjects(frozenObjectTotals),
+    ...(result.rulesKnown
+      ? []
+      : ['lifecycle rules: no permission to read them; make sure that none deletes objects of the store']),
+    ...(serverCapabilities === null ? [] : [`server: ${formatServerCapabilities(serverCapabilities)}`]),
+    ...(objectLockStatus === null ? [] : [`Object Lock: ${formatLocks(objectLockStatus)}`]),
+    isIntact
+      ? 'the store is intact' +
+        (frozenObjectTotals.objects + listedOnlyTotals.objects === 0 ? '' : ', as far as it was read') +
+        (incompleteSnapshots.length === 0
+          ? ''
+          : `, except for ${formatCountWithNoun(incompleteSnapshots.length, 'incomplete snapshot')}`)
+      : `the store ${undeletedObjects.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${formatCountWithNoun(problems.length, 'problem')}`,
+    ...(repairSteps.length === 0
+      ? []
+      : ['', 'Next:', ...repairSteps.map((step, at) => `  ${at + 1}. ${step}`)]),
+  ].join('\n');
+}
+
+function describeWhatNeedsObject(objectName: string, dependentSnapshotIds: readonly string[]): string {
+  if (dependentSnapshotIds.length > 0) return `needed by ${dependentSnapshotIds.join(', ')}`;
+  const { kind, id } = parseObjectName(objectName);
+  if (kind !== 'followed') return 'no snapshot needs it';
+  return isIndexId(id)
+    ? 'it is an index, so no revision is lost'
+    : 'no snapshot needs it; the plan of `repair` shows whether revisions are lost';
+}
+
+function formatColdObjects({ objects: objectCount, bytes, snapshots }: CheckResult['frozen']): string[] {
+  if (objectCount === 0) return [];
+  return [
+    `${formatCountWithNoun(objectCount, 'object')} (${formatBytes(bytes)}) in cold storage: present with the right size, but not read` +
+      (snapshots === 0
+        ? ''
+        : `; ${formatCountWithNoun(snapshots, 'snapshot')} could therefore not be fully verified`),
+    'to read them too, add --thaw standard; --thaw-plan shows the cost',
+  ];
+}
+
+function formatClusterSuffix(cluster: string | undefined, names: ClusterNames): string {
+  const name = cluster === undefined ? undefined : names.get(cluster);
+  return name === undefined || name === cluster ? '' : ` (of ${name})`;
+}
+
+/** Removes the object's name from a message, because the line above already shows it. */
+function stripObjectName(message: CheckProblem['message'], objectName: string): string {
+  if (!message.startsWith(`${objectName} is `)) return message;
+  return message.slice(objectName.length + ' is '.length).replace(/^damaged: /, '');
+}
