@@ -52,9 +52,10 @@ describe('a hostile server', () => {
       prefix.writeUInt32BE(length, 1);
       stream.write(prefix);
       stream.write(begin);
+      const closed = new Promise((resolve) => stream.once('close', resolve));
       while (sent < length && !stream.destroyed) {
         sent += block.length;
-        if (!stream.write(block)) await Promise.race([once(stream, 'drain'), once(stream, 'close')]);
+        if (!stream.write(block)) await Promise.race([once(stream, 'drain'), closed]);
       }
       stream.close();
     };
