@@ -1,7 +1,14 @@
 import { drainWorker } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Background, type Boot } from '@etcd-kloset/platform';
+import { withTimeoutOr } from '@etcd-kloset/timing';
 import { type BeforeApplicationShutdown, Inject, type OnApplicationBootstrap } from '@nestjs/common';
 import { type Worker } from 'bullmq';
+
+/**
+ * How long shutdown waits for the tasks if Redis is disconnected. A task that waits for Redis cannot end then, and
+ * another replica or the next start repeats its work.
+ */
+const STOP_WITHOUT_REDIS_MS = 5000;
 
 /** A running task, or a function that unsubscribes a listener. */
 export type BackgroundTask = Background | (() => void | Promise<void>);
@@ -26,9 +33,15 @@ export abstract class BackgroundService implements OnApplicationBootstrap, Befor
   }
 
   async beforeApplicationShutdown(): Promise<void> {
-    await (this.#stopCompletion ??= Promise.all(
+    await (this.#stopCompletion ??= this.#stopTasks());
+  }
+
+  async #stopTasks(): Promise<void> {
+    const tasksStopped = Promise.all(
       this.#tasks.map(async (task) => (typeof task === 'function' ? task() : task.stop())),
-    ));
+    );
+    if (this.boot.redis.client.status === 'ready') await tasksStopped;
+    else await withTimeoutOr(tasksStopped, STOP_WITHOUT_REDIS_MS, () => undefined);
   }
 
   /** A task that lets the worker finish its jobs at shutdown, within the drain timeout. */

@@ -110,4 +110,17 @@ await describeWith(requireRedis(), 'while Redis is unavailable', (program) => {
     redis.resume();
     await expectBack();
   });
+
+  it('a replica can still shut down', async () => {
+    const replica = await startTestApi({ redisUrl: redis.url, stores: { main: store } });
+    await untilScanned(replica, 'main');
+    await redis.kill();
+    await until(
+      () => replica.boot.redis.client.status,
+      (status) => status === 'reconnecting',
+    );
+    await replica.close();
+    await expect(fetch(`${replica.url}/v1/version`)).rejects.toThrow('fetch failed');
+    await redis.restart();
+  });
 });

@@ -55,7 +55,7 @@ function runScheduler(
       );
       const msUntilNextDueTime = Math.min(...nextDueTimesMs) - Date.now();
       if (msUntilNextDueTime < MINUTE_MS && !signal.aborted)
-        wakeTimer = setTimeout(() => schedulerLoop.wake(), msUntilNextDueTime);
+        wakeTimer = setTimeout(() => schedulerLoop.wake(), Math.max(0, msUntilNextDueTime));
       const failure = failurePerCluster.find((each) => each !== undefined);
       if (failure !== undefined) throw failure.error;
     },
