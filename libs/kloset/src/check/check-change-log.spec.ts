@@ -84,6 +84,18 @@ describe('a check of the change log', () => {
     expect((await checkStore(test)).sound).toBe(true);
   });
 
+  it('reports a corrupt segment in later quick checks too, until a repair has removed it', async () => {
+    const object = changeLogObjectName(cluster.id, await follow(10, 12));
+    await damageObject(test.folder, object, (bytes) => flipBit(bytes, 100));
+    const checkOnDay = (day: number, reads: 'all' | 'none') =>
+      checkStore(test, { ring: test.ring, report: true, reads, now: () => new Date(Date.UTC(2026, 6, day)) });
+    expect((await checkOnDay(1, 'none')).sound).toBe(true);
+    await checkOnDay(2, 'all');
+    for (const day of [3, 4]) expect((await checkOnDay(day, 'none')).problems).toMatchObject([{ object }]);
+    await repair(await planRepair(test.store, test.ring));
+    expect((await checkOnDay(5, 'none')).sound).toBe(true);
+  });
+
   it('keeps the damage note of a corrupt segment until a repair can delete the segment', async () => {
     const object = changeLogObjectName(cluster.id, await follow(10, 12));
     await damageObject(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));

@@ -53,10 +53,8 @@ export async function checkChangeLog(
   }
   const deletedSegments = new Set(listDeletedSegments(clusterId, check.removed));
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
-  // Damage notes do not name change-log objects, so a repair reads every change-log object.
   const shouldReadAllObjects =
-    options.reads === 'noted' ||
-    (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
+    check.mustReadChangeLog || (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
   // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
   const objectsToRead = allObjects.filter(
     (each) =>

@@ -2,6 +2,7 @@ import { tmpdir } from 'node:os';
 import { isStorageError, type Storage } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import {
+  changeLogPrefix,
   clusterPrefix,
   clusterConfigObjectName,
   deletionListName,
@@ -108,10 +109,15 @@ export async function checkCluster(
     cluster,
     listing,
     ...knownDamage,
+    // A partial check also reads the objects that earlier checks found corrupt, or its result would end their alert.
     shouldReadObject: (digest) =>
-      options.reads === 'noted'
-        ? knownDamage.damaged.has(digest) || knownDamage.lost.has(digest)
-        : isDigestInReadRange(digestRangeToRead, digest),
+      knownDamage.damaged.has(digest) ||
+      (options.reads === 'noted'
+        ? knownDamage.lost.has(digest)
+        : isDigestInReadRange(digestRangeToRead, digest)),
+    mustReadChangeLog:
+      options.reads === 'noted' ||
+      lastReport?.found.some(({ object }) => object.startsWith(changeLogPrefix(id))) === true,
     removed: deletedObjectsByName,
     needs: createNeededObjectIndex(),
     findings: new Map(),

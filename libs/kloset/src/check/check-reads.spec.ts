@@ -126,6 +126,25 @@ describe('a check that reads a share of the data', () => {
   });
 });
 
+describe('a partial check after one that found a corrupt chunk', () => {
+  it.each([['none'], [TEN_DAYS]] as const)(
+    'reports the chunk until it is intact again, although it reads only %j',
+    async (reads) => {
+      const chunk = chunkName(one.id, snapshots[0]!.map.rowChunks[0]!.digest);
+      const checkOnDay = (number: number, options: CheckOptions) =>
+        check({ ring: keeper, note: true, report: true, now: day(number), ...options });
+      await corrupt(chunk, (bytes) => flipBit(bytes, 1200));
+      await checkOnDay(0, {});
+      for (const number of [1, 2]) {
+        expect((await checkOnDay(number, { reads })).problems).toMatchObject([{ object: chunk }]);
+        expect(await readLastCheckReport(one, await reports())).toMatchObject({ sound: false });
+      }
+      await undo.pop()!();
+      expect((await checkOnDay(3, { reads })).sound).toBe(true);
+    },
+  );
+});
+
 describe('the report of a check', () => {
   it('records what was found and read, unless the check uses a writer key', async () => {
     const chunk = chunkName(one.id, snapshots[0]!.map.rowChunks[0]!.digest);

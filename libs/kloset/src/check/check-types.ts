@@ -4,8 +4,8 @@ import { type CheckReport } from './check-reports.ts';
 
 /**
  * Which chunks and tables a check reads: `all`, `none`, those in damage notes (`noted`), or a rotating share
- * that covers all of them within a period. For the others, only the listed size is checked. All other objects
- * are small and are always read.
+ * that covers all of them within a period. Those in damage notes are read in every case. For the others, only the
+ * listed size is checked. All other objects are small and are always read.
  */
 export type CheckReads = 'all' | 'none' | 'noted' | { readonly allWithinMs: number };
 

@@ -26,6 +26,11 @@ export interface ClusterCheck {
   readonly listing: ClusterListing;
   /** Whether a chunk or table is to be read, by its digest. */
   readonly shouldReadObject: (digest: string) => boolean;
+  /**
+   * Whether a partial check reads the whole change log. Damage notes do not name change-log objects, so a repair must read
+   * all of them. So must a check after one that found damage in the change log, or its result would end the alert.
+   */
+  readonly mustReadChangeLog: boolean;
   /** The deleted objects that still have an older version, by name. */
   readonly removed: ReadonlyMap<string, ObjectInfo>;
   readonly replacements: Replacements;

@@ -47,8 +47,8 @@ export async function writeDamageNotes(
 }
 
 /**
- * Warns if a damage note lists a needed object for which this check reports no problem, because the object was intact or was not
- * read. Without the warning, the check would contradict `status`, which distrusts the object's snapshots until a repair.
+ * Warns if a damage note lists a needed object in which this check has found no fault.
+ * Without the warning, the check would contradict `status`, which distrusts the object's snapshots until a repair.
  */
 export function warnAboutUnconfirmedDamageNotes(
   { needs: neededObjects, report }: ClusterCheck,
