@@ -115,10 +115,11 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     writeFileSync(at('store', chunk), Buffer.alloc(intactBytes.length));
     expect((await program.run(['check', ...owner])).code).toBe(1);
     expect(await listProblemCodes()).toContain('backup.incomplete');
-    const repairAdvice = 'until `etcd-kloset repair` has repaired them or found them intact';
-    expect((await program.run(['check', ...owner, '--quick'])).stderr).toContain(repairAdvice);
+    expect((await program.run(['check', ...owner, '--quick'])).code).toBe(1);
+    expect(await listProblemCodes()).toContain('store.damaged');
 
     writeFileSync(at('store', chunk), intactBytes);
+    const repairAdvice = 'until `etcd-kloset repair` has repaired them or found them intact';
     expect((await program.run(['check', ...owner])).stderr).toContain(repairAdvice);
     expect(await program.runAndParseJson(['repair', ...owner])).toMatchObject({ done: [], left: [] });
     expect(await listProblemCodes()).not.toContain('backup.incomplete');
@@ -205,6 +206,9 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
         stderr: expect.stringMatching(expectedMessage) as string,
       });
       const { file, warnings } = await program.runAndParseJson<Restored>([...words, '--allow-incomplete']);
+      const { stdout, stderr } = await program.run([...words.with(-1, at('again.db')), '--allow-incomplete']);
+      expect(stdout).toMatch(/status hash +[0-9a-f]{8}\n/);
+      expect(stderr).toMatch(/restore point: .*, INCOMPLETE\n/);
       expect(warnings[0]).toMatch(expectedWarning);
       const etcd = await RestoredEtcd.fromFile(tools, file);
       try {

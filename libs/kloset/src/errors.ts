@@ -77,7 +77,7 @@ export type StoreErrorCode =
 
 /** The advice for a damaged or missing object. */
 export const REPAIR_ADVICE =
-  'Run `etcd-kloset check`. It lists the snapshots that need this object and shows how to fix it with `etcd-kloset repair`.';
+  'Run `etcd-kloset check` before the next backup. It lists the snapshots that need this object and shows how to fix it with `etcd-kloset repair`.';
 
 /** An error about a store, its keys or its objects. */
 export class KlosetStoreError extends KlosetError<StoreErrorCode> {}

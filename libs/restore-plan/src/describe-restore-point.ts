@@ -10,13 +10,15 @@ const VERIFICATION_LABELS = {
 
 /** Describes a restore point with its own time and verification, which are not those of its base snapshot. */
 export function formatRestorePoint(plan: {
-  readonly snapshot: Pick<OpenedSnapshot, 'summary'>;
+  readonly snapshot: Pick<OpenedSnapshot, 'summary' | 'loss'>;
   readonly time: Date | undefined;
   readonly verification: Verification;
 }): string {
   const { snapshot, time, verification } = plan;
   const timeSuffix = time === undefined ? '' : ` of ${formatTime(time.toISOString())}`;
-  return `revision ${formatCount(snapshot.summary.revision)}${timeSuffix}, ${VERIFICATION_LABELS[verification.status]}`;
+  const isIncomplete = snapshot.loss !== undefined && verification.status !== 'mismatch';
+  const label = isIncomplete ? 'INCOMPLETE' : VERIFICATION_LABELS[verification.status];
+  return `revision ${formatCount(snapshot.summary.revision)}${timeSuffix}, ${label}`;
 }
 
 /** Says which revision a requested time has resolved to. */

@@ -221,6 +221,7 @@ async function restoreSnapshotFile(
   const { file, size, sha256, statusHash, revision, bumpRevision, leasesMade } = restoredFile;
   const writtenAttachmentPaths = await writeAttachmentsIfRequested(attachments, options.attachments);
   const followUpSteps = listNextStepsForFile(plan, restoredFile, options);
+  const isAsBackedUp = bumpRevision === 0 && snapshot.original === undefined && snapshot.loss === undefined;
   // --json: with --output
   report.answer(
     {
@@ -255,7 +256,7 @@ async function restoreSnapshotFile(
           [
             'status hash',
             summary.encoding === 'rows'
-              ? `${formatCrcAsHex(statusHash)}${bumpRevision === 0 && snapshot.original === undefined ? ', as backed up' : ''}`
+              ? `${formatCrcAsHex(statusHash)}${isAsBackedUp ? ', as backed up' : ''}`
               : undefined,
           ],
           ['attachments', formatAttachmentCount(writtenAttachmentPaths, options.attachments)],

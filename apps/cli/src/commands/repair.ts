@@ -42,7 +42,8 @@ from its chunks. A lost chunk is rebuilt from rows that later backups stored aga
 first.
 
 Snapshots whose data cannot be recovered are marked as incomplete. They never count as \`latest\`, and
-restoring one needs \`restore --allow-incomplete\`. The exit code is 1 if damage remains.`,
+restoring one needs \`restore --allow-incomplete\`. The exit code is 1 if damage remains that is neither
+repaired nor recorded as lost.`,
   arguments: [],
   options: repairOptions,
   examples: [

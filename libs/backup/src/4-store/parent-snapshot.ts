@@ -1,3 +1,4 @@
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import {
   type Cluster,
   type ClusterListing,
@@ -210,7 +211,7 @@ export function selectReusableParentChunks(
   const lostChunkCount = sameEncodingChunks.length - reusableChunks.length;
   if (lostChunkCount > 0) {
     warn(
-      `${lostChunkCount} chunks of snapshot ${summary!.id} are missing or corrupt: their rows are stored again`,
+      `snapshot ${summary!.id} has ${formatCountWithNoun(lostChunkCount, 'missing or corrupt chunk')}, whose rows are stored again`,
     );
   }
   return {
