@@ -137,7 +137,7 @@ describe('the parent of a backup', () => {
     const missing = await find();
     expect(missing.parent.chunks.map(({ digest }) => digest)).toEqual([second!.digest]);
     expect(missing.parent.intactChunks.has(first!.digest)).toBe(false);
-    expect(missing.warnings).toEqual([expect.stringMatching(/^1 chunks .* stored again$/)]);
+    expect(missing.warnings).toEqual([expect.stringMatching(/ has 1 missing or corrupt chunk, /)]);
 
     await test.storage.put(name, bytes.subarray(1));
     expect((await find()).parent.chunks.map(({ digest }) => digest)).toEqual([second!.digest]);
@@ -180,7 +180,7 @@ describe('the parent of a backup', () => {
     const { parent, warnings } = await find();
     expect(parent.chunks).toEqual([]);
     expect(parent.summary).toBeDefined();
-    expect(warnings).toEqual([expect.stringMatching(/^2 chunks/)]);
+    expect(warnings).toEqual([expect.stringMatching(/ has 2 missing or corrupt chunks, /)]);
     await rm(path.join(test.folder, tableName(test.cluster.id, table!.digest)));
     expect((await find()).parent.chunks).toEqual([]);
   });
