@@ -10,8 +10,9 @@ import {
 } from '../help.ts';
 import { toFlagName, type Option, OPTION_GROUPS, toEnvVariableName } from '../options/option.ts';
 import { PROGRAM } from '../version.ts';
-import { isThawOutput, type JsonOutput } from './json-outputs.ts';
+import { type JsonOutput } from './json-outputs.ts';
 import { formatShape } from './json-shape.ts';
+import { extractSharedTypes, listNestedShapes } from './shared-types.ts';
 
 type JsonOutputs = ReadonlyMap<string, readonly JsonOutput[]>;
 type NamedOption = readonly [key: string, option: Option<unknown>];
@@ -44,14 +45,15 @@ A failed command prints no document. The last line of standard error is then \`{
 non-zero exit code. If \`status\` cannot read the store, it prints both the error and a document that lists it as a problem.`;
 
 /** Returns docs/reference/cli.md, before Prettier formats it. */
-export function renderCliReference(outputs: JsonOutputs): string {
+export function renderCliReference(expandedOutputs: JsonOutputs): string {
   const sharedOptions = findSharedOptions();
   const listedCommands = new Set(Object.values(helpSections).flat());
   const commandsBySectionTitle = {
     ...helpSections,
     'Other commands': shownCommands.filter((each) => !listedCommands.has(each)),
   };
-  const thawShape = [...outputs.values()].flat().find(isThawOutput)!.shape.fields!.get('thaw')!.shape;
+  const outputs = structuredClone(expandedOutputs);
+  const sharedTypes = extractSharedTypes([...outputs.values()].flat().map(({ shape }) => shape));
   return [
     INTRODUCTION,
     formatMarkdownTable(
@@ -73,8 +75,10 @@ export function renderCliReference(outputs: JsonOutputs): string {
     '## Exit codes',
     formatMarkdownTable(['Code', 'Meaning'], EXIT_CODES),
     JSON_RULES,
-    'Commands that read from cold storage describe the retrieval with this type:',
-    formatCodeBlock('ts', `type Thaw = ${formatShape(thawShape)};`),
+    ...Array.from(sharedTypes).flatMap(([name, shape]) => [
+      `### ${name}`,
+      formatCodeBlock('ts', `type ${name} = ${formatShape(shape)};`),
+    ]),
     ...renderFormerNames(),
   ].join('\n\n');
 }
@@ -137,16 +141,21 @@ function renderCommand(
 
 function renderJsonOutputTypes(command: string, outputs: readonly JsonOutput[]): string {
   if (outputs.length === 0) throw new Error(`no --json output was found for ${command}`);
-  const typeDeclarations = outputs.map((output) => {
-    const { when: conditionComment, shape } = output;
-    const fields = new Map(shape.fields);
-    if (isThawOutput(output))
-      fields.set('thaw', { shape: { scalars: new Set(['Thaw']) }, isOptional: false });
-    return `${conditionComment === undefined ? '' : `// ${conditionComment}\n`}type Output = ${formatShape(isThawOutput(output) ? { ...shape, fields } : shape)};`;
-  });
+  const typeDeclarations = outputs.map(
+    ({ when: conditionComment, shape }) =>
+      `${conditionComment === undefined ? '' : `// ${conditionComment}\n`}type Output = ${formatShape(shape)};`,
+  );
+  const typeLinks = outputs
+    .flatMap(({ shape }) => listNestedShapes(shape))
+    .flatMap(({ baseType }) => (baseType === undefined ? [] : [formatHeadingLink(baseType, baseType)]));
   const distinctTypes = [...new Set(typeDeclarations)];
   const detailsTitle = distinctTypes.length === 1 ? 'JSON output' : 'JSON output (one of these)';
-  return `<details><summary>${detailsTitle}</summary>\n\n${formatCodeBlock('ts', distinctTypes.join('\n\n'))}\n\n</details>`;
+  return [
+    `<details><summary>${detailsTitle}</summary>`,
+    formatCodeBlock('ts', distinctTypes.join('\n\n')),
+    ...(typeLinks.length === 0 ? [] : [`See ${[...new Set(typeLinks)].join(', ')}.`]),
+    '</details>',
+  ].join('\n\n');
 }
 
 function formatOptionTable(options: readonly NamedOption[]): string {

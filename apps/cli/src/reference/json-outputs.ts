@@ -197,7 +197,7 @@ function collectJsonOutputs(nodes: readonly ts.Node[], checker: ts.TypeChecker):
   return outputs.toSorted((a, b) => Number(isThawOutput(a)) - Number(isThawOutput(b)));
 }
 
-export function isThawOutput({ shape }: JsonOutput): boolean {
+function isThawOutput({ shape }: JsonOutput): boolean {
   return shape.fields?.has('thaw') === true;
 }
 

@@ -5,6 +5,8 @@ export interface JsonShape {
   /** Primitive types and literals, such as `number` or `"proven"`. */
   readonly scalars: Set<string>;
   fields?: Map<string, JsonField>;
+  /** The name of a type whose fields the object has in addition to `fields`. */
+  baseType?: string;
   /** The items of an array. */
   items?: JsonShape;
   /** The values of an object with arbitrary keys. */
@@ -100,6 +102,7 @@ export function formatShape(shape: JsonShape): string {
 function formatUnionMembers({
   scalars,
   fields,
+  baseType,
   items: arrayItemShape,
   values: recordValueShape,
 }: JsonShape): string[] {
@@ -115,6 +118,9 @@ function formatUnionMembers({
       ([name, { shape, isOptional }]) =>
         `${JSON.stringify(name)}${isOptional ? '?' : ''}: ${formatShape(shape)}`,
     );
+  const objectTypes = baseType === undefined ? [] : [baseType];
+  if (fields !== undefined && (fields.size > 0 || (baseType === undefined && recordValueShape === undefined)))
+    objectTypes.push(`{ ${fieldDeclarations.join('; ')} }`);
   return [
     ...new Set(
       [...scalars]
@@ -122,9 +128,7 @@ function formatUnionMembers({
         .map((scalar) => (hasTooManyLiterals && scalar.startsWith('"') ? 'string' : scalar))
         .sort(),
     ),
-    ...(fields === undefined || (fieldDeclarations.length === 0 && recordValueShape !== undefined)
-      ? []
-      : [`{ ${fieldDeclarations.join('; ')} }`]),
+    ...(objectTypes.length === 0 ? [] : [objectTypes.join(' & ')]),
     ...(arrayItemShape === undefined ? [] : [`(${formatShape(arrayItemShape)})[]`]),
     ...(recordValueShape === undefined ? [] : [`Record<string, ${formatShape(recordValueShape)}>`]),
     ...(scalars.has('null') ? ['null'] : []),

@@ -55,7 +55,7 @@ function formatSettingsTables(): string {
         .filter((row) => row.schema.deprecated !== true)
         .map(
           ({ path, schema: keySchema, isRequired }) =>
-            `| \`${path}\` | ${describeType(keySchema)} | ${isRequired ? 'required' : describeDefault(keySchema)} | ${escapeMarkdownTableCell(keySchema.description ?? '')} | ${formatVariableCell(variableByPath.get(path))} |`,
+            `| \`${path}\` | ${describeType(keySchema)} | ${isRequired ? 'required' : describeDefault(keySchema)} | ${describeKey(path, keySchema)} | ${formatVariableCell(variableByPath.get(path))} |`,
         );
       return [
         `### \`${sectionName}\``,
@@ -91,6 +91,14 @@ export function listKeyRows(schema: JsonSchema, path: string, isRequired = false
   }
   if (schema.items?.properties !== undefined) return listKeyRows(schema.items, `${path}[]`);
   return [{ path, schema, isRequired }];
+}
+
+/** Retention policies have the same rules wherever they appear, so only those of a store are described. */
+function describeKey(keyPath: string, { description = '' }: JsonSchema): string {
+  const rule = /^(?:clusters\.NAME\.retention|stores\.NAME\.retentionFor\[\])\.(keep\w+|timeZone)$/.exec(
+    keyPath,
+  )?.[1];
+  return rule === undefined ? escapeMarkdownTableCell(description) : `See \`stores.NAME.retention.${rule}\`.`;
 }
 
 function describeType(schema: JsonSchema): string {
