@@ -96,6 +96,13 @@ describe('a check of the change log', () => {
     expect((await checkOnDay(5, 'none')).sound).toBe(true);
   });
 
+  it('reports corrupt rows in a later quick check although the first check saved no report', async () => {
+    const object = changeLogObjectName(cluster.id, await follow(10, 12));
+    await damageObject(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));
+    await checkStore(test, { ring: test.ring });
+    expect((await checkStore(test, { ring: test.ring, reads: 'none' })).problems).toMatchObject([{ object }]);
+  });
+
   it('keeps the damage note of a corrupt segment until a repair can delete the segment', async () => {
     const object = changeLogObjectName(cluster.id, await follow(10, 12));
     await damageObject(test.folder, object, (bytes) => flipBit(bytes, bytes.length - 50));

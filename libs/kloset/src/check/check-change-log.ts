@@ -54,7 +54,8 @@ export async function checkChangeLog(
   const deletedSegments = new Set(listDeletedSegments(clusterId, check.removed));
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
   const shouldReadAllObjects =
-    check.mustReadChangeLog || (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
+    check.mustReadChangeLog() ||
+    (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
   // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
   const objectsToRead = allObjects.filter(
     (each) =>

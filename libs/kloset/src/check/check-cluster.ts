@@ -109,14 +109,16 @@ export async function checkCluster(
     cluster,
     listing,
     ...knownDamage,
-    // A partial check also reads the objects that earlier checks found corrupt, or its result would end their alert.
+    // A partial check also reads the objects that earlier checks found corrupt, because `status` reads only the newest report.
     shouldReadObject: (digest) =>
       knownDamage.damaged.has(digest) ||
       (options.reads === 'noted'
         ? knownDamage.lost.has(digest)
         : isDigestInReadRange(digestRangeToRead, digest)),
-    mustReadChangeLog:
+    mustReadChangeLog: () =>
       options.reads === 'noted' ||
+      // A digest in a damage note that is not a listed chunk or table may belong to a segment.
+      [...knownDamage.damaged].some((digest) => !listing.chunks.has(digest) && !listing.tables.has(digest)) ||
       lastReport?.found.some(({ object }) => object.startsWith(changeLogPrefix(id))) === true,
     removed: deletedObjectsByName,
     needs: createNeededObjectIndex(),
@@ -369,17 +371,18 @@ async function dropProblemsOfPrunedSnapshots(
 }
 
 /**
- * Whether all affected snapshots already record this loss in an `incomplete` marker, so that it is not
- * reported again.
+ * Whether a repair has already recorded this loss, so that it is not reported again. All affected snapshots must have an
+ * `incomplete` marker for it. An object that no snapshot needs any longer must have a `replaced` marker.
  */
 function isKnownLoss(
-  { incomplete: lostDigestsBySnapshot }: ClusterCheck,
-  { object: objectName, neededBy: affectedSnapshotIds }: CheckProblem,
+  { incomplete: lostDigestsBySnapshot, listing }: ClusterCheck,
+  { object: objectName, kind, neededBy: affectedSnapshotIds }: CheckProblem,
 ): boolean {
   const { id: digest } = parseObjectName(objectName);
-  return (
-    affectedSnapshotIds.length > 0 &&
-    affectedSnapshotIds.every((snapshotId) => lostDigestsBySnapshot.get(snapshotId)?.has(digest) === true)
+  if (affectedSnapshotIds.length === 0)
+    return (kind === 'chunk' || kind === 'table') && listing.markers.replaced.includes(digest);
+  return affectedSnapshotIds.every(
+    (snapshotId) => lostDigestsBySnapshot.get(snapshotId)?.has(digest) === true,
   );
 }
 

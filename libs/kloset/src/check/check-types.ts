@@ -115,7 +115,7 @@ export interface CheckResult {
   readonly sound: boolean;
   /** Sorted by object name. */
   readonly problems: readonly CheckProblem[];
-  /** Lost objects that affect only snapshots already marked `incomplete`. */
+  /** Lost objects that a repair has already recorded, and that no complete snapshot needs. */
   readonly known: readonly CheckProblem[];
   readonly warnings: readonly string[];
   /** Objects that were read, and their bytes. */

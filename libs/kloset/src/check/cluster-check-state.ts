@@ -28,9 +28,9 @@ export interface ClusterCheck {
   readonly shouldReadObject: (digest: string) => boolean;
   /**
    * Whether a partial check reads the whole change log. Damage notes do not name change-log objects, so a repair must read
-   * all of them. So must a check after one that found damage in the change log, or its result would end the alert.
+   * all of them. So must a check after one that found damage there, because `status` reads only the newest report.
    */
-  readonly mustReadChangeLog: boolean;
+  readonly mustReadChangeLog: () => boolean;
   /** The deleted objects that still have an older version, by name. */
   readonly removed: ReadonlyMap<string, ObjectInfo>;
   readonly replacements: Replacements;

@@ -29,12 +29,9 @@ export async function deleteObsoleteMetadata(
     run.cluster,
     markerIdsByKind.replaced.filter((digest) => !run.replacements.has(digest)),
   );
+  // A marker stays until its corrupt original is deleted, or a check would report that object as new damage.
   const obsoleteReplacementMarkers = markerIdsByKind.replaced
-    .filter(
-      (digest) =>
-        restoredOriginalDigests.has(digest) ||
-        (!run.isNeeded('table', digest) && !run.isNeeded('chunk', digest)),
-    )
+    .filter((digest) => restoredOriginalDigests.has(digest) || !isPresentOrNeeded(run, listing, digest))
     .map((digest) => markerName(run.cluster.id, 'replaced', digest));
   const obsoleteRootCopyNames = await findObsoleteRootCopies(run.cluster, listing.roots, run.options.signal);
   const obsoleteDeletionListIds = findObsoleteDeletionLists(run, listing, pruneStartedAt);
@@ -60,10 +57,15 @@ async function removeDeletedFromDamageNotes(run: PruneRun, listing: PruneListing
   const segments = await ignoreObjectError(readSegmentOutlines(run.cluster, new Date(1), signal), signal);
   if (segments === undefined) return;
   const segmentDigests = new Set(segments.map(({ digest }) => digest));
-  const isPresentOrNeeded = (digest: string): boolean =>
-    segmentDigests.has(digest) ||
-    (['chunk', 'table'] as const).some((kind) => listing[kind].has(digest) || run.isNeeded(kind, digest));
-  await removeRepairedFromDamageNotes(run.cluster, listing.notes, isPresentOrNeeded, run.options.now());
+  const isStillRelevant = (digest: string): boolean =>
+    segmentDigests.has(digest) || isPresentOrNeeded(run, listing, digest);
+  await removeRepairedFromDamageNotes(run.cluster, listing.notes, isStillRelevant, run.options.now());
+}
+
+function isPresentOrNeeded(run: PruneRun, listing: PruneListing, digest: string): boolean {
+  return (['chunk', 'table'] as const).some(
+    (kind) => listing[kind].has(digest) || run.isNeeded(kind, digest),
+  );
 }
 
 /**

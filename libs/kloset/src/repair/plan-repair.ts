@@ -239,6 +239,7 @@ async function planClusterRepair(
     lostChunkDigests,
     lostTableDigests,
     objectReferences,
+    [...replacements.keys(), ...problems.map(({ object }) => parseObjectName(object).id)],
   )) {
     if (rebuild.found <= (rebuildsByLostDigest.get(digest)?.found ?? 0)) continue;
     rebuildsByLostDigest.set(digest, rebuild);
@@ -430,12 +431,17 @@ function isPermanentlyLost({ problem }: CheckProblem): boolean {
   return !['unreadable', 'overwritten', 'deleted', 'newer-format'].includes(problem);
 }
 
-/** Searches all intact chunks for the rows of the lost chunks. */
+/**
+ * Searches all intact chunks for the rows of the lost chunks.
+ *
+ * @param damagedDigests all objects that are damaged before the repair, including replaced and unneeded ones
+ */
 async function searchForLostRows(
-  { cluster, listing, stillDamagedDigests, options }: RepairPlanner,
+  { cluster, listing, steps, options }: RepairPlanner,
   lostChunks: ReadonlySet<string>,
   lostTables: ReadonlySet<string>,
   { locationsByChunk }: Uses,
+  damagedDigests: readonly string[],
 ): Promise<Map<string, ChunkRebuild>> {
   const lostSections: TableSection[] = [];
   for (const digest of lostChunks) {
@@ -445,12 +451,15 @@ async function searchForLostRows(
     if (section?.digest === digest) lostSections.push(section);
   }
   if (lostSections.length === 0) return new Map();
+  const unusableDigests = new Set(damagedDigests);
+  for (const step of steps)
+    if (step.do === 'put back') unusableDigests.delete(parseObjectName(step.object).id);
   const finder = createLostRowFinder(lostSections);
   for (const tableDigest of listing.tables.keys()) {
     options.signal?.throwIfAborted();
     for (const section of await tryReadSections(cluster, tableDigest)) {
       const isIntact =
-        listing.chunks.get(section.digest) === section.objectSize && !stillDamagedDigests.has(section.digest);
+        listing.chunks.get(section.digest) === section.objectSize && !unusableDigests.has(section.digest);
       if (isIntact) finder.matchLostRows(section);
     }
   }

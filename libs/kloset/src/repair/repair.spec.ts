@@ -12,6 +12,7 @@ import { createCredentialRing, issueMaintenanceCredential } from '../keys/creden
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { decryptLostEtcdKeyNames, readIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { readMarker } from '../markers/markers.ts';
+import { prune } from '../prune/prune.ts';
 import { findSnapshot, readSnapshotWithRepairs } from '../snapshots/snapshots.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
@@ -255,6 +256,59 @@ describe('a lost chunk without a copy', () => {
       rows: 20,
       ofRows: 40,
     });
+  });
+});
+
+describe('a corrupt chunk that is still in the store', () => {
+  const corruptAndCheck = async (...names: string[]): Promise<void> => {
+    for (const name of names) await damageObject(test.folder, name, flipped);
+    await checkStore(test, { ring: test.ring });
+  };
+  const backUp = (rows: PlainRow[]): Promise<SnapshotParts> =>
+    putSnapshot(test, { cluster: 'prod', chunks: [rows], time: hour(2) });
+
+  it('is not used to rebuild its own lost replacement', async () => {
+    await corruptAndCheck(chunk(first));
+    const later = await backUp(base);
+    await runRepair();
+    const { map } = await readSnapshotWithRepairs(
+      await findSnapshot(test.store, test.ring, first.summary.id),
+    );
+    await corruptAndCheck(chunk({ ...first, map }), chunk(later));
+    expect(steps(await runRepair())).toEqual(
+      [first, second, later].map((each) => `mark incomplete ${record(each)}`),
+    );
+    expect(await isIntact()).toBe(true);
+    expect(steps(await runRepair())).toEqual([]);
+  });
+
+  it('is not used to rebuild another chunk, even if no snapshot needs it', async () => {
+    const later = await backUp(base);
+    await test.storage.delete(record(later));
+    await corruptAndCheck(chunk(first), chunk(later));
+    expect(steps(await runRepair())).toEqual([
+      `remove ${chunk(later)}`,
+      ...[first, second].map((each) => `mark incomplete ${record(each)}`),
+    ]);
+  });
+
+  it.each([
+    ['rebuilt', base],
+    ['partly rebuilt', base.slice(5)],
+    ['recorded as lost', sampleRows(60, 3)],
+  ])('is not reported again while it is pending deletion, if it was %s', async (_, laterRows) => {
+    await corruptAndCheck(chunk(first));
+    await backUp(laterRows);
+    await runRepair();
+    for (const snapshot of [first, second]) await test.storage.delete(record(snapshot));
+    await prune(test.store, test.ring);
+    expect(await test.storage.stat(chunk(first))).toBeDefined();
+    expect(await isIntact()).toBe(true);
+    expect(await runRepair()).toMatchObject({ failed: [], left: [] });
+
+    await test.storage.delete(chunk(first));
+    await prune(test.store, test.ring);
+    expect((await listClusterObjects(first.cluster)).markers.replaced).toEqual([]);
   });
 });
 
