@@ -205,7 +205,15 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
         code: 1,
         stderr: expect.stringMatching(expectedMessage) as string,
       });
-      const { file, warnings } = await program.runAndParseJson<Restored>([...words, '--allow-incomplete']);
+      const { file, warnings, ...result } = await program.runAndParseJson<Restored>([
+        ...words,
+        '--allow-incomplete',
+      ]);
+      expect(result).toMatchObject({
+        verification: 'unverified',
+        verifiedUpTo: null,
+        lost: { buckets: digest === BUCKETS },
+      });
       const { stdout, stderr } = await program.run([...words.with(-1, at('again.db')), '--allow-incomplete']);
       expect(stdout).toMatch(/status hash +[0-9a-f]{8}\n/);
       expect(stderr).toMatch(/restore point: .*, INCOMPLETE\n/);

@@ -257,7 +257,7 @@ export { hasHostFiles } from './snapshots/host-files.ts';
 export { cacheKeyList, readCachedKeyList, readChunkIndexSection } from './snapshots/key-list-cache.ts';
 export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
 export { countDeletedNewerBackups } from './readers/deleted-backups.ts';
-export { type Loss, describeLoss } from './damage/snapshot-losses.ts';
+export { type Loss, describeLoss, readIncompleteMarker } from './damage/snapshot-losses.ts';
 export {
   type Marker,
   MAX_MARKER_BYTES,

@@ -10,9 +10,10 @@ import {
   type Cluster,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { newStore } from '@etcd-kloset/kloset/testing';
+import { newStore, putIncompleteMarker } from '@etcd-kloset/kloset/testing';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { openNamedSnapshot, type SnapshotUse } from './open-named-snapshot.ts';
+import { previewRestorePoint } from './preview-restore-point.ts';
 
 let folder: string;
 let storage: Storage;
@@ -129,4 +130,17 @@ describe('the latest snapshot, for a restore', () => {
       advice: 'Did you mean prod? There are backups of prod.',
     });
   });
+});
+
+it.each([
+  ['rows', false, { rows: 3 }],
+  ['users and leases', false, { buckets: true }],
+  ['only an attachment', true, { files: ['ca.key'] }],
+])('the preview of a snapshot that has lost %s has verified: %s', async (_, verified, lostParts) => {
+  const request = { reference: await record(1, {}), cluster: 'prod' };
+  const loss = { objects: [], rows: 0, ofRows: 20, buckets: false, files: [], ...lostParts };
+  await putIncompleteMarker(cluster, request.reference, loss, [], new Date());
+  const point = await resolveRestorePoint(cluster, request);
+  const readCatalog = (): Promise<never> => Promise.reject(new Error('a snapshot needs no catalog'));
+  expect(await previewRestorePoint(point, request, readCatalog)).toMatchObject({ verified });
 });

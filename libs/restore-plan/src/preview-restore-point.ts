@@ -4,7 +4,7 @@ import {
   type RestorePoint,
   type RestorePointCatalog,
 } from '@etcd-kloset/catalog';
-import { readSummary } from '@etcd-kloset/kloset';
+import { readIncompleteMarker, readSummary } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { determineVerificationStatus } from '@etcd-kloset/restore';
 import { warnIfUnverifiedButOlderVerified } from './open-named-snapshot.ts';
@@ -36,7 +36,8 @@ export async function previewRestorePoint(
   const warnings = [...point.warnings];
   if (request.reference === 'latest' && (request.time ?? request.revision) === undefined)
     await warnIfUnverifiedButOlderVerified({ cluster, summary }, (warning) => warnings.push(warning));
-  const isBaseVerified = (await determineVerificationStatus({ summary })).status === 'verified';
+  const loss = await readIncompleteMarker(cluster, snapshot);
+  const isBaseVerified = (await determineVerificationStatus({ summary, loss })).status === 'verified';
   if (revision === summary.revision)
     return { revision, time: new Date(summary.time), isSnapshot: true, verified: isBaseVerified, warnings };
 

@@ -1,5 +1,10 @@
 import { describeLoss } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot, SnapshotOperationError, type Verification } from '@etcd-kloset/snapshot-io';
+import {
+  type KeyRowVisitor,
+  type OpenedSnapshot,
+  SnapshotOperationError,
+  type Verification,
+} from '@etcd-kloset/snapshot-io';
 import { type GuessedLease } from './lease-rows.ts';
 import { type StoredAlarm, type StoredState } from './data-dir/read-members-and-alarms.ts';
 
@@ -77,12 +82,24 @@ export function formatLeaseWarning(leases: readonly GuessedLease[]): string {
   );
 }
 
-/** How far the state to be restored is confirmed by etcd's hashes. */
-export async function determineVerificationStatus({
-  summary,
-  verify: verifyReplayedChanges,
-}: Pick<OpenedSnapshot, 'summary' | 'verify'>): Promise<Verification> {
-  if (verifyReplayedChanges !== undefined) return verifyReplayedChanges();
+/**
+ * How far the state to be restored is confirmed by etcd's hashes. A database that has lost data is never verified.
+ *
+ * @param visitKeyRow receives the rows that are read to verify a replayed change log
+ */
+export async function determineVerificationStatus(
+  { summary, loss, verify: verifyReplayedChanges }: Pick<OpenedSnapshot, 'summary' | 'loss' | 'verify'>,
+  visitKeyRow?: KeyRowVisitor,
+): Promise<Verification> {
+  const verification = (await verifyReplayedChanges?.(visitKeyRow)) ?? getVerificationOfProof(summary);
+  const hasLostData = loss !== undefined && (loss.rows > 0 || loss.buckets);
+  if (!hasLostData) return verification;
+  return verification.status === 'mismatch'
+    ? { ...verification, verifiedUpTo: undefined }
+    : { status: 'unverified', verifiedUpTo: undefined, reason: 'its snapshot is incomplete' };
+}
+
+function getVerificationOfProof(summary: OpenedSnapshot['summary']): Verification {
   if (summary.proof === 'proven') return { status: 'verified', verifiedUpTo: summary.revision };
   return {
     status: summary.proof === 'mismatch' ? 'mismatch' : 'unverified',
@@ -103,7 +120,7 @@ export function describeVerification(
       : `it is verified up to revision ${lastVerifiedRevision}`;
   if (status === 'mismatch')
     return `the restored data may be wrong: ${reason ?? 'a hash differs'}; ${verificationText}. Restore a verified revision if you can`;
-  return `revision ${revision} is unverified, because no hash from etcd covers it; ${verificationText}`;
+  return `revision ${revision} is unverified, because ${reason ?? 'no hash from etcd covers it'}; ${verificationText}`;
 }
 
 /**

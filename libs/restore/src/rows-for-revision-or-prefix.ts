@@ -58,9 +58,10 @@ export async function verifyAndPrepareRowsAndLeases(
   );
   // The hashes cover all keys, so a restore of one prefix needs a pass of its own.
   const selectsRowsWhileVerifying = verifyReplayedChanges !== undefined && keySubset === undefined;
-  const verification = await (selectsRowsWhileVerifying
-    ? verifyReplayedChanges(visitKeyRow)
-    : determineVerificationStatus(snapshot));
+  const verification = await determineVerificationStatus(
+    snapshot,
+    selectsRowsWhileVerifying ? visitKeyRow : undefined,
+  );
   if (!selectsRowsWhileVerifying)
     await forEachKeyRow(
       abortableSnapshot,

@@ -143,7 +143,11 @@ async function printValues(
   }
 }
 
-function toValueDocument({ entry, value, object }: FoundValue) {
+function toValueDocument({ entry, value, object }: FoundValue): ReturnType<typeof toKeyDocument> & {
+  object?: unknown;
+  value?: string;
+  valueBase64?: string;
+} {
   if (isDeleted(entry)) return toKeyDocument(entry);
   if (object !== undefined) return { ...toKeyDocument(entry), object: preserveBigInts(object) };
   return { ...toKeyDocument(entry), ...toTextOrBase64Field('value', value) };

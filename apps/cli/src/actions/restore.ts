@@ -1,4 +1,3 @@
-import { toTextOrBase64Field, formatKey, decodeLatin1 } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot, SnapshotOperationError, tuneGcForStreaming } from '@etcd-kloset/snapshot-io';
 import { findRestoreToolOnHost } from '@etcd-kloset/recover';
 import {
@@ -27,7 +26,7 @@ import {
 import { allowYoungGenerationGrowth, limitYoungGeneration } from '../gc-tuning.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
-import { formatBytes, formatCount, formatCrcAsHex, formatCountWithNoun } from '../output/format.ts';
+import { formatBytes, formatCrcAsHex } from '../output/format.ts';
 import { formatFields } from '../output/table.ts';
 import { rejectRevisionWithTime } from '../store/resolve-restore-point.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
@@ -44,6 +43,12 @@ import {
   formatRestoredRevision,
 } from './restore-advice.ts';
 import { requireValidDestinationOptions } from './restore-option-conflicts.ts';
+import {
+  formatAttachmentCount,
+  formatPrefixSummary,
+  toPrefixDocument,
+  toRestorePointDocument,
+} from './restore-output.ts';
 
 type RestoreInvocation = Invocation<typeof restoreOptions>;
 
@@ -186,18 +191,6 @@ async function planDataDirWithEtcdutlFallback(
       cause: error.cause,
     });
   }
-}
-
-function toRestorePointDocument({ time, verification, newerWrite }: RestorePlan) {
-  return {
-    time: time?.toISOString() ?? null,
-    verification: verification.status,
-    verifiedUpTo: verification.verifiedUpTo ?? null,
-    newerChanges:
-      newerWrite === undefined
-        ? null
-        : { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
-  };
 }
 
 async function restoreSnapshotFile(
@@ -361,23 +354,6 @@ async function restoreDataDirectory(
   );
 }
 
-/** Returns the extra `--json` fields of a restore that was limited to a prefix. */
-function toPrefixDocument({ keySubset }: OpenedSnapshot) {
-  return keySubset === undefined
-    ? {}
-    : { ...toTextOrBase64Field('prefix', keySubset.prefix), keys: keySubset.keys };
-}
-
-/**
- * Describes a restore that was limited to a prefix. The members' hash covers all keys, so a subset is
- * verified only by its row checksums.
- */
-function formatPrefixSummary({ keySubset, summary }: OpenedSnapshot): string | undefined {
-  if (keySubset === undefined) return undefined;
-  const subsetText = `${formatCount(keySubset.keys)} under ${formatKey(decodeLatin1(keySubset.prefix))}`;
-  return `${subsetText}; all ${formatCount(summary.rows.total)} rows match their backed-up checksums`;
-}
-
 async function restoreAttachmentsOnly(
   snapshot: OpenedSnapshot,
   invocation: RestoreInvocation,
@@ -402,8 +378,4 @@ async function writeAttachmentsIfRequested(
   folder: string | undefined,
 ): Promise<string[]> {
   return folder === undefined || files.length === 0 ? [] : writeAttachments(files, folder);
-}
-
-function formatAttachmentCount(files: readonly string[], folder: string | undefined): string | undefined {
-  return folder === undefined ? undefined : `${formatCountWithNoun(files.length, 'file')} in ${folder}`;
 }

@@ -6,3 +6,4 @@ export { joinSegmentsNow } from './join-segments-now.ts';
 export { type CountingStorage, createCountingStorage } from './counting-storage.ts';
 export { forgeIndexes } from './forge-index.ts';
 export { putRecord } from '../spec-support/forged-objects.ts';
+export { putIncompleteMarker } from '../damage/snapshot-losses.ts';

@@ -59,6 +59,6 @@ export interface Verification {
   readonly status: 'verified' | 'unverified' | 'mismatch';
   /** The last revision, up to the restore point, whose state matches etcd's hashes. */
   readonly verifiedUpTo: number | undefined;
-  /** Describes a mismatch. */
+  /** Why the state is not verified. */
   readonly reason?: string | undefined;
 }
