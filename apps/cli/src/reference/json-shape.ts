@@ -73,7 +73,8 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
       isOptional: !isFirstMergedObject,
     };
     fields.set(property.name, field);
-    if (undefinedCount === 0 && !(property.flags & ts.SymbolFlags.Optional)) requiredFieldNames.add(property.name);
+    if (undefinedCount === 0 && !(property.flags & ts.SymbolFlags.Optional))
+      requiredFieldNames.add(property.name);
     mergeTypeIntoShape(field.shape, propertyType, checker);
   }
   for (const [name, field] of fields) field.isOptional ||= !requiredFieldNames.has(name);
