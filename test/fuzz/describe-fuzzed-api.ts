@@ -13,6 +13,7 @@ export const SEED = Number(process.env['ETCD_KLOSET_SEED'] ?? randomInt(2 ** 31)
 const EXAMPLES = Number(process.env['ETCD_KLOSET_FUZZ_EXAMPLES'] ?? 20);
 
 const MIB = 1024 * 1024;
+const MEMORY_LIMIT_MIB = 600;
 export const TIMEOUT_MS = 3_600_000;
 
 /** The names of the API keys. `undefined` is a caller without a key. */
@@ -34,7 +35,9 @@ export async function describeFuzzedApi(suite: (api: FuzzedApi) => void): Promis
     let system: FuzzSystem;
     let requests = 0;
     beforeAll(async () => {
-      system = await startFuzzSystem();
+      // In a container, Node limits its heap to half of the memory limit. Without a limit, it lets garbage accumulate
+      // according to the machine's memory, and the peak would depend on when a collection happens to run.
+      system = await startFuzzSystem([`--max-old-space-size=${MEMORY_LIMIT_MIB / 2}`]);
       await requireConfinement(system);
     });
     afterAll(async () => {
@@ -67,7 +70,7 @@ export async function describeFuzzedApi(suite: (api: FuzzedApi) => void): Promis
 
     it('stays within its memory', () => {
       // Two snapshots are decrypted at a time, each with threads of its own: that is most of it.
-      expect(system.api.peakRss()).toBeLessThan(600 * MIB);
+      expect(system.api.peakRss()).toBeLessThan(MEMORY_LIMIT_MIB * MIB);
     });
   });
 }

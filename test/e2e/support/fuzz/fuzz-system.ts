@@ -38,7 +38,8 @@ export interface FuzzSystem {
   stop(): Promise<void>;
 }
 
-export async function startFuzzSystem(): Promise<FuzzSystem> {
+/** @param nodeOptions further Node flags for the process of the services */
+export async function startFuzzSystem(nodeOptions: readonly string[] = []): Promise<FuzzSystem> {
   const etcd = await EtcdCluster.start();
   const client = await etcd.createClient();
   await client.txn(
@@ -59,9 +60,10 @@ export async function startFuzzSystem(): Promise<FuzzSystem> {
   writeFileSync(path.join(system.folder, 'definitions.pub'), publicKey);
   const endpoints = [...etcd.endpoints, `http://127.0.0.1:${unusedPort!}`];
   const ownPorts = [system.redisServer.url, ...endpoints].map((address) => Number(new URL(address).port));
+  const confinement = confineConnections([...ownPorts, inside.port]);
   const api = await system.run('embedded', {
     ETCD_KLOSET_STATE: path.join(system.folder, 'state'),
-    ...confineConnections([...ownPorts, inside.port]),
+    NODE_OPTIONS: [confinement['NODE_OPTIONS'], ...nodeOptions].join(' '),
   });
   const url = `http://127.0.0.1:${port!}`;
   await fillLists({ apiUrl: url, apiKey: keys.admin });
