@@ -77,9 +77,7 @@ describe('three kubeadm hosts that the chart backs up', () => {
     const cluster = getCluster();
     [images] = await Promise.all([prepareForChart(cluster), encryptSecrets(cluster)]);
     // Only the member on the first host starts again without its data, so the follower must run there to see that.
-    await cluster.kubectl('cordon cp2 cp3');
-    sheet = await installChart(cluster);
-    await cluster.kubectl('uncordon cp2 cp3');
+    sheet = await installChart(cluster, 'cp1');
 
     const ownerKey = await cluster.desk.sh('grep AGE-SECRET etcd-owner.key');
     for (const secret of [ownerKey, S3_CREDENTIALS.AWS_SECRET_ACCESS_KEY])
@@ -96,10 +94,11 @@ describe('three kubeadm hosts that the chart backs up', () => {
   it("are recovered with the command in a critical notification after etcd's data is deleted on all of them", async () => {
     const cluster = getCluster();
     const waitForMessage = (title: RegExp): Promise<string> =>
-      waitFor(
-        `${title.source} in Slack`,
-        async () => (await readSlackMessages(cluster)).find((message) => title.test(message)) ?? false,
-      );
+      waitFor(`${title.source} in Slack`, async () => {
+        const messages = await readSlackMessages(cluster);
+        expect(messages).toContainEqual(expect.stringMatching(title));
+        return messages.find((message) => title.test(message))!;
+      });
     await writeMarkerToChangeLog('before the loss');
     await Promise.all(
       cluster.controlPlanes.map((host) =>

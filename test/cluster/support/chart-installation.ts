@@ -13,10 +13,13 @@ const FOLLOW_AND_RETENTION = '--set kubeadm.cluster.follow=10s,config.stores.mai
 /**
  * Installs the chart as printed, with its Slack webhook. Continuous backup and retention are set as in the page's table.
  *
+ * @param node the node for all pods
  * @returns the recovery sheet that `helm test` printed
  */
-export async function installChart(cluster: TestCluster): Promise<string> {
-  for (const command of [generateKey!, writeValues!, `${install!.trim()} ${FOLLOW_AND_RETENTION}`])
+export async function installChart(cluster: TestCluster, node: string): Promise<string> {
+  // Cordoning the other nodes is unreliable, because the scheduler's view of them is stale after the API servers restart.
+  const options = `${FOLLOW_AND_RETENTION} --set 'nodeSelector.kubernetes\\.io/hostname=${node}'`;
+  for (const command of [generateKey!, writeValues!, `${install!.trim()} ${options}`])
     await runInRepository(cluster.desk, command);
   return /^Recovery sheet[^]*--undo$/m.exec(await runHelmTest(cluster))![0];
 }
