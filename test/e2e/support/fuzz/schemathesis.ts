@@ -106,6 +106,21 @@ const REFUSALS: Readonly<Record<string, readonly number[]>> = {
   downloadWithTicket: [401],
 };
 
+/**
+ * Operations that can answer 404 for a new cluster, because it has no snapshot or open problem yet. Schemathesis
+ * would conclude that the cluster itself was not created.
+ */
+const NEED_SNAPSHOT_OR_PROBLEM = [
+  'acceptRetention',
+  'acknowledgeProblem',
+  'buildRestoreManifest',
+  'drillCluster',
+  'listMoments',
+  'readTimeline',
+  'resolveRestorePoint',
+  'searchDeleted',
+];
+
 /** The statuses that reject an invalid request. One that is too large is rejected before it is parsed. */
 const REJECTIONS = [400, 401, 403, 404, 405, 409, 413, 415, 422, 431];
 
@@ -129,6 +144,9 @@ function buildConfiguration({ key, mode }: FuzzRun): string {
     '[[operations]]',
     'include-operation-id = "streamEvents"',
     'max-stream-events = 1',
+    '[[operations]]',
+    `include-operation-id = ${JSON.stringify(NEED_SNAPSHOT_OR_PROBLEM)}`,
+    'checks = { ensure_resource_availability = { enabled = false } }',
     ...Object.entries(REFUSALS).flatMap(([operation, more]) =>
       allowStatuses(`include-operation-id = "${operation}"`, more),
     ),
