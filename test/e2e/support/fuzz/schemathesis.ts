@@ -2,7 +2,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { CommandFailedError, run } from '@etcd-kloset/testing';
+import { inRepository } from '../../../shipping/support/repository.ts';
 import { type Document } from './document.ts';
+
+const HOOKS_FILE = inRepository('test/e2e/support/fuzz/schemathesis-hooks.py');
 
 export interface FuzzRun {
   readonly url: string;
@@ -68,7 +71,15 @@ export async function fuzz(schemathesis: string, options: FuzzRun): Promise<Fuzz
         ],
         ...['--report', 'json', '--report-json-path', pathInFolder('report.json')],
       ],
-      { cwd: folder, env: { ...process.env, ETCD_KLOSET_API_KEY: key } },
+      {
+        cwd: folder,
+        env: {
+          ...process.env,
+          ETCD_KLOSET_API_KEY: key,
+          SCHEMATHESIS_HOOKS: HOOKS_FILE,
+          PYTHONDONTWRITEBYTECODE: '1',
+        },
+      },
     );
     return summarizeReport(JSON.parse(await readFile(pathInFolder('report.json'), 'utf8')) as JsonReport);
   } catch (error) {
@@ -106,21 +117,6 @@ const REFUSALS: Readonly<Record<string, readonly number[]>> = {
   downloadWithTicket: [401],
 };
 
-/**
- * Operations that can answer 404 for a new cluster, because it has no snapshot or open problem yet. Schemathesis
- * would conclude that the cluster itself was not created.
- */
-const NEED_SNAPSHOT_OR_PROBLEM = [
-  'acceptRetention',
-  'acknowledgeProblem',
-  'buildRestoreManifest',
-  'drillCluster',
-  'listMoments',
-  'readTimeline',
-  'resolveRestorePoint',
-  'searchDeleted',
-];
-
 /** The statuses that reject an invalid request. One that is too large is rejected before it is parsed. */
 const REJECTIONS = [400, 401, 403, 404, 405, 409, 413, 415, 422, 431];
 
@@ -144,9 +140,6 @@ function buildConfiguration({ key, mode }: FuzzRun): string {
     '[[operations]]',
     'include-operation-id = "streamEvents"',
     'max-stream-events = 1',
-    '[[operations]]',
-    `include-operation-id = ${JSON.stringify(NEED_SNAPSHOT_OR_PROBLEM)}`,
-    'checks = { ensure_resource_availability = { enabled = false } }',
     ...Object.entries(REFUSALS).flatMap(([operation, more]) =>
       allowStatuses(`include-operation-id = "${operation}"`, more),
     ),
