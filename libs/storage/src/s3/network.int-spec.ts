@@ -122,13 +122,13 @@ describe('an S3 connection', () => {
     expect(message).toContain(`in s3://bucket/ at ${AWS_ENDPOINT_URL}:`);
   });
 
-  needs('root').it('works for a user without a name or home folder', async () => {
+  needs('root', { program: 'setpriv' }).it('works for a user without a name or home folder', async () => {
     const url = `s3://bucket/?endpoint=http://127.0.0.1:${port(server)}`;
     const program = resolveTestProgram(path.join(import.meta.dirname, 'testing/read-error-main.ts'));
-    const unprivilegedArguments = ['--import', 'data:text/javascript,process.setuid(54321)'];
-    const { stdout } = await run(process.execPath, [...unprivilegedArguments, program, url], {
-      env: { HOME: '' },
-    });
+    // The capability lets the user load the program from a clone in a private folder, such as root's home.
+    const userOptions = ['--reuid=54321', '--inh-caps=+dac_override', '--ambient-caps=+dac_override'];
+    // Node looks the user up only if HOME is unset, and not if it is empty.
+    const { stdout } = await run('setpriv', [...userOptions, process.execPath, program, url], { env: {} });
     expect(JSON.parse(stdout)).toMatchObject({ code: 'none' });
   });
 });
