@@ -125,9 +125,9 @@ describe('an S3 connection', () => {
   needs('root', { program: 'setpriv' }).it('works for a user without a name or home folder', async () => {
     const url = `s3://bucket/?endpoint=http://127.0.0.1:${port(server)}`;
     const program = resolveTestProgram(path.join(import.meta.dirname, 'testing/read-error-main.ts'));
-    // The capability lets the user load the program from a clone in a private folder, such as root's home.
+    // CAP_DAC_OVERRIDE lets this user read the program even if the repository is in a folder such as /root.
     const userOptions = ['--reuid=54321', '--inh-caps=+dac_override', '--ambient-caps=+dac_override'];
-    // Node looks the user up only if HOME is unset, and not if it is empty.
+    // HOME must be unset: only then does os.homedir() search /etc/passwd, and throw for this unknown user.
     const { stdout } = await run('setpriv', [...userOptions, process.execPath, program, url], { env: {} });
     expect(JSON.parse(stdout)).toMatchObject({ code: 'none' });
   });
