@@ -19,3 +19,4 @@ export { formatBytes, formatCount, formatTime, formatCountWithNoun } from './for
 export { formatFields, formatTable } from './format/table.ts';
 export { formatNameList } from './format/name-list.ts';
 export { UsageError } from './usage-error.ts';
+export type { Probe } from './probe.ts';
