@@ -129,7 +129,7 @@ async function addHostVariablesIfNoStoreGiven(
   const isStoreSpecified =
     parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toEnvVariableName('store')]);
   if (options['store']?.required !== true || isStoreSpecified) return environment;
-  const hostVariables = await (await import('./host/host-configuration.ts')).readHostVariables(environment);
+  const hostVariables = await (await import('./host/host-variables.ts')).readHostVariables(environment);
   // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
   Object.assign(process.env, hostVariables);
   return { ...environment, ...hostVariables };

@@ -4,6 +4,14 @@
  */
 
 export { findApiServerPod } from './kube-apiserver-settings.ts';
+export { parseEnvironmentFile, updateEnvironmentFile, type Variables } from './environment-file.ts';
+export {
+  CONFIG_FILES,
+  CONFIG_FOLDER,
+  findConfigFolder,
+  readHostVariables,
+  readOptionalFile,
+} from './host-configuration.ts';
 export { HostError } from './errors.ts';
 export { findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';

@@ -1,9 +1,9 @@
 /* What `setup` has decided for a host, and what its units do. The file is a stored format, and only `setup` writes it. */
 import path from 'node:path';
+import { CONFIG_FILES, findConfigFolder, readOptionalFile } from '@etcd-kloset/hosts';
 import { type ChannelSettings } from '@etcd-kloset/notify';
 import { CliError } from '../cli-error.ts';
 import { type Environment } from '../options/resolve-options.ts';
-import { CONFIG_FILES, findConfigFolder, readOptionalFile } from './host-configuration.ts';
 
 /** A `member` host runs etcd and backs it up. A `retention` machine only maintains the store. */
 export type HostRole = 'member' | 'retention';

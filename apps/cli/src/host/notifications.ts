@@ -15,13 +15,13 @@ import {
   readStoreStatus,
 } from '@etcd-kloset/catalog';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import { readOptionalFile } from '@etcd-kloset/hosts';
 import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { Notifier, type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
-import { toStatusPolicy } from '../store/status-policy.ts';
 import { type ExitCode } from '../commands/command.ts';
+import { toStatusPolicy } from '../store/status-policy.ts';
 import { UsageError } from '../usage-error.ts';
-import { readOptionalFile } from './host-configuration.ts';
 import { type HostChannel, type HostSettings, toChannelSettings } from './host-settings.ts';
 import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
 

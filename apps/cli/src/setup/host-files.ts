@@ -1,5 +1,6 @@
 /* Turns the plan into the files of one host. It has no side effects. */
 import { isKlosetError } from '@etcd-kloset/errors';
+import { updateEnvironmentFile, CONFIG_FILES } from '@etcd-kloset/hosts';
 import {
   type Credential,
   encodeCredential,
@@ -9,8 +10,6 @@ import {
   parseCredential,
 } from '@etcd-kloset/kloset';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
-import { updateEnvironmentFile } from '../host/environment-file.ts';
-import { CONFIG_FILES } from '../host/host-configuration.ts';
 import { type HostSettings } from '../host/host-settings.ts';
 import { type HostFiles } from './host-operations.ts';
 import { type Plan, type PlannedHost } from './plan.ts';

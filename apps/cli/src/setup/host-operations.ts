@@ -1,10 +1,9 @@
 /* Everything that `setup` can ask of a host. The local host is called directly, and the others through their agents. */
 import { chmod, mkdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { existsOnHost, listHostFolder } from '@etcd-kloset/hosts';
+import { existsOnHost, listHostFolder, CONFIG_FOLDER } from '@etcd-kloset/hosts';
 import { createHostOperations, type HostContext, type ProgramResult, runOnHost } from '@etcd-kloset/recover';
 import { CliError } from '../cli-error.ts';
-import { CONFIG_FOLDER } from '../host/host-configuration.ts';
 import { inspectInstallation, inspectMember, readConfigFiles } from './inspect-host.ts';
 import { installProgram, removeProgram } from './installed-program.ts';
 import { listTasks, listUnitNames, serviceName, getStateFolderName, UNIT_FOLDER, UNITS } from './units.ts';

@@ -1,6 +1,7 @@
 /* Gives `setup` its hosts: this machine, or those of `--ssh`. The rest of the command treats both alike. */
 import { hostname } from 'node:os';
 import path from 'node:path';
+import { parseEnvironmentFile, type Variables, CONFIG_FILES } from '@etcd-kloset/hosts';
 import {
   describeOperator,
   runOnAll,
@@ -11,8 +12,6 @@ import {
 import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type setupOptions } from '../commands/setup.ts';
-import { parseEnvironmentFile, type Variables } from '../host/environment-file.ts';
-import { CONFIG_FILES } from '../host/host-configuration.ts';
 import { type HostSettings, parseHostSettings } from '../host/host-settings.ts';
 import { createSetupOperations, type SetupOperations } from './host-operations.ts';
 import { type Installation } from './inspect-host.ts';

@@ -2,11 +2,18 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { connectEtcd } from '@etcd-kloset/etcd';
-import { existsOnHost, type HostMember, listHostFolder } from '@etcd-kloset/hosts';
+import {
+  existsOnHost,
+  type HostMember,
+  listHostFolder,
+  parseEnvironmentFile,
+  type Variables,
+  CONFIG_FILES,
+  CONFIG_FOLDER,
+  readOptionalFile,
+} from '@etcd-kloset/hosts';
 import { createHostOperations, type HostContext, isSameMember } from '@etcd-kloset/recover';
 import { CliError } from '../cli-error.ts';
-import { parseEnvironmentFile, type Variables } from '../host/environment-file.ts';
-import { CONFIG_FILES, CONFIG_FOLDER, readOptionalFile } from '../host/host-configuration.ts';
 import { resolveOptions } from '../options/resolve-options.ts';
 import { etcdOptions } from '../options/shared-options.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';

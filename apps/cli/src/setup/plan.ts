@@ -1,11 +1,11 @@
 /* Decides what `setup` installs. An option that is left out keeps the value that the hosts have. */
 import { formatNameList } from '@etcd-kloset/errors';
+import { CONFIG_FILES } from '@etcd-kloset/hosts';
 import { runOnAll } from '@etcd-kloset/recover';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind, REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { CliError } from '../cli-error.ts';
 import { retentionOptions } from '../commands/setup.ts';
-import { CONFIG_FILES } from '../host/host-configuration.ts';
 import { type HostChannel, type HostRole } from '../host/host-settings.ts';
 import { toFlagName } from '../options/option.ts';
 import { UsageError } from '../usage-error.ts';

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isKlosetError } from '@etcd-kloset/errors';
+import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
 import { readSecretFile } from '@etcd-kloset/kloset';
 import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
 import { detectStorageKind, STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
@@ -11,9 +12,8 @@ import {
   parseCredentialsFile,
   resolveS3AddressAndKeys,
 } from '@etcd-kloset/storage/s3-access';
-import { RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { CliError } from '../cli-error.ts';
-import { CONFIG_FILES, CONFIG_FOLDER } from '../host/host-configuration.ts';
+import { RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { type Host, type Session } from './hosts.ts';
 import { STORE_FILE_PREFIX } from './inspect-host.ts';

@@ -1,8 +1,7 @@
 /* The configuration of a host that takes backups. The systemd units and the commands that name no store read the same files. */
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { type Environment } from '../options/resolve-options.ts';
-import { UsageError } from '../usage-error.ts';
+import { UsageError } from '@etcd-kloset/errors';
 import { parseEnvironmentFile, type Variables } from './environment-file.ts';
 
 export const CONFIG_FOLDER = '/etc/etcd-kloset';
@@ -22,7 +21,7 @@ const FILE_VARIABLES = {
   AWS_SHARED_CREDENTIALS_FILE: CONFIG_FILES.s3Credentials,
 } as const;
 
-export function findConfigFolder(environment: Environment): string {
+export function findConfigFolder(environment: Partial<Variables>): string {
   return environment['ETCD_KLOSET_HOST_CONFIG'] || CONFIG_FOLDER;
 }
 
@@ -31,7 +30,7 @@ export function findConfigFolder(environment: Environment): string {
  *
  * @throws UsageError if the configuration cannot be read
  */
-export async function readHostVariables(environment: Environment): Promise<Variables> {
+export async function readHostVariables(environment: Partial<Variables>): Promise<Variables> {
   const folder = findConfigFolder(environment);
   const environmentFile = path.join(folder, CONFIG_FILES.variables);
   const text = await readOptionalFile(environmentFile).catch((error: unknown) => {
