@@ -44,7 +44,7 @@ await describeWith(requireEtcd(), 'recover on a distribution with its own restor
     const words = ['recover', 'latest', ...owner, '--host-root', at('k3s')];
     const asked = await runCommand(words);
     expect(asked).toMatchObject({ code: 1, stdout: '' });
-    expect(asked.stderr).toMatch(/k3s server --cluster-reset\n[\s\S]*write the snapshot to/);
+    expect(asked.stderr).toMatch(/k3s server --server= --cluster-reset\n[\s\S]*write the snapshot to/);
 
     const { file, bumpRevision, next } = await runJson<HandedOver>([...words, '--yes']);
     expect(path.dirname(file)).toBe(at('k3s/var/lib/rancher/k3s/server/db/snapshots'));

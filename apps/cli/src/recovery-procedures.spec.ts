@@ -3,7 +3,7 @@ import path from 'node:path';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { buildInspectCommands } from '@etcd-kloset/inspect';
 import {
-  DISTRIBUTIONS,
+  RECOVERED_DISTRIBUTIONS,
   formatRecoverySheet,
   listRecoveryProcedures,
   type StoreDescription,
@@ -32,7 +32,7 @@ const summary = {
 } as unknown as SnapshotSummary;
 
 const ways = await Promise.all(
-  DISTRIBUTIONS.map(async (distribution) => ({
+  RECOVERED_DISTRIBUTIONS.map(async (distribution) => ({
     distribution,
     ...(await listRecoveryProcedures(summary, store, { distribution })),
   })),

@@ -95,6 +95,7 @@ export async function buildHostMember(
           ? undefined
           : { etcdPrefix: apiServer.etcdPrefix, encryptionConfig: apiServer.encryptionConfig },
       etcdServers: apiServer?.etcdServers ?? [],
+      server: launchConfig.server,
       image: launchConfig.image,
       peerFlags: listPeerFlags(launchConfig),
     },

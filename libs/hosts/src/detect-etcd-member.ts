@@ -5,8 +5,8 @@ import { findEtcdPods, findMovedEtcdPods, listControlPlaneManifestPaths } from '
 import { findEtcdServices } from './etcd-services.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost } from './host-files.ts';
-import { type FoundHost, type HostKind } from './host-member.ts';
-import { findEmbeddedEtcd, readK3sOrRke2Settings } from './k3s-and-rke2.ts';
+import { type FoundHost } from './host-member.ts';
+import { DISTRIBUTIONS, type HostKind, UNSUPPORTED_DISTRIBUTIONS } from './distributions/table.ts';
 import { findStaticPodFolder, readManifest, readManifestFolder } from './static-pods.ts';
 import { UNIT_FOLDERS } from './systemd.ts';
 
@@ -20,7 +20,7 @@ export interface GivenHost {
  * Detects the etcd member of this host and how it is started. It changes nothing.
  *
  * @throws HostError `host.several` if there are several members, and `host.no-such-member` if the selected
- * one is not among them. If there is no member: `host.no-etcd`, or the first file that could not be read or
+ * one is not among them. If there is no member: `host.no-etcd`, `host.unsupported`, or the first file that could not be read or
  * parsed
  */
 export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = {}): Promise<FoundHost> {
@@ -47,6 +47,12 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
       warnings.push(
         `etcd's manifest is at ${movedManifestPath}, outside the kubelet's folder ${staticPodFolder}.`,
       );
+    }
+  }
+  if (launchConfigs.length === 0 && givenHost.member === undefined) {
+    for (const distribution of Object.values(UNSUPPORTED_DISTRIBUTIONS)) {
+      const refusal = await runAndCollectHostError([], () => distribution.recognise(files));
+      if (refusal !== undefined) throw refusal;
     }
   }
   if (launchConfigs.length === 0) launchConfigs = unusedLaunchConfigs.filter(matchesRequestedKind);
@@ -115,12 +121,11 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
   const unusedLaunchConfigs: EtcdStart[] = [];
   const searchedPaths = [staticPodFolder];
 
-  for (const kind of ['k3s', 'rke2'] as const) {
-    const launchConfig = await runAndCollectHostError(hostErrors, async () => {
-      const settings = await readK3sOrRke2Settings(files, kind);
-      searchedPaths.push(settings.folder);
-      return findEmbeddedEtcd(files, kind, settings, hostErrors);
-    });
+  for (const { detection } of Object.values(DISTRIBUTIONS)) {
+    if (detection?.runsAs !== 'embedded') continue;
+    const launchConfig = await runAndCollectHostError(hostErrors, () =>
+      detection.findEtcd(files, searchedPaths, hostErrors),
+    );
     if (launchConfig !== undefined) usedLaunchConfigs.push(launchConfig);
   }
 

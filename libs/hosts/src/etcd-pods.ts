@@ -2,7 +2,8 @@ import { stat } from 'node:fs/promises';
 import { runAndCollectHostError } from './errors.ts';
 import { readEffectiveSettings, getTlsPathsFromEtcdctlEnv, type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
-import { type HostKind, type HostTls } from './host-member.ts';
+import { DISTRIBUTIONS, HOST_KINDS, type HostKind } from './distributions/table.ts';
+import { type HostTls } from './host-member.ts';
 import { findEtcdCommand } from './find-etcd-command.ts';
 import { type Container, type Manifest, type Pod, readManifest, resolveCommandLine } from './static-pods.ts';
 
@@ -77,7 +78,12 @@ export function listControlPlaneManifestPaths(manifests: readonly Manifest[]): s
 }
 
 function detectHostKind(pod: Pod): HostKind {
-  return pod.namespace === 'openshift-etcd' ? 'openshift' : 'kubeadm';
+  return (
+    HOST_KINDS.find((kind) => {
+      const { detection } = DISTRIBUTIONS[kind];
+      return detection.runsAs === 'static-pod' && detection.namespace === pod.namespace;
+    }) ?? 'kubeadm'
+  );
 }
 
 async function parseEtcdContainer(

@@ -1,7 +1,8 @@
 import { type ApiServer } from './kube-apiserver-settings.ts';
 import { HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
-import { type HostKind, type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
+import { type HostKind } from './distributions/table.ts';
+import { type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
 import { type Variables } from './shell-commands.ts';
 import { parseGoFlags, type StartedCommand } from './find-etcd-command.ts';
 import { getField, parseYaml, asString } from './yaml.ts';
@@ -29,6 +30,7 @@ export interface EtcdStart {
   readonly clientTls: readonly HostTls[];
   /** Set if the API server is part of the same program, as in k3s. */
   readonly apiServer?: ApiServer;
+  readonly server?: HostMember['server'];
 }
 
 /**

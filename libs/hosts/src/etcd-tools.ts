@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { constants, existsSync, readdirSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import path from 'node:path';
+import { DISTRIBUTIONS } from './distributions/table.ts';
 import { text } from 'node:stream/consumers';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
 import { hasAnyFileOpen, readFileIdentity, readProcessName, listProcesses } from './processes.ts';
@@ -77,9 +78,12 @@ function listEnvPathFolders({ root }: HostFiles): string[] {
  * The folders in which container engines unpack image layers, and the subfolder that is each layer's root.
  */
 const LAYERS = [
-  ['/var/lib/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots', 'fs'],
-  ['/var/lib/rancher/rke2/agent/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots', 'fs'],
-  ['/var/lib/rancher/k3s/agent/containerd/io.containerd.snapshotter.v1.overlayfs/snapshots', 'fs'],
+  ...[
+    '/var/lib/containerd',
+    ...Object.values(DISTRIBUTIONS).flatMap(({ detection }) =>
+      detection?.runsAs === 'embedded' ? detection.containerdRoot : [],
+    ),
+  ].map((root) => [`${root}/io.containerd.snapshotter.v1.overlayfs/snapshots`, 'fs'] as const),
   ['/var/lib/containers/storage/overlay', 'diff'],
   ['/var/lib/docker/overlay2', 'diff'],
 ] as const;

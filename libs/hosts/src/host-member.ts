@@ -1,5 +1,4 @@
-/** What runs etcd on a control-plane host. */
-export type HostKind = 'kubeadm' | 'systemd' | 'k3s' | 'rke2' | 'openshift';
+import { type HostKind } from './distributions/table.ts';
 
 /**
  * The etcd member of a host, as its manifest, unit and configuration describe it. Paths are host paths,
@@ -50,6 +49,24 @@ export interface HostMember {
   readonly image?: string | undefined;
   /** The member's peer flags, with host paths. */
   readonly peerFlags?: readonly string[];
+  readonly server?: EmbeddingServer | undefined;
+}
+
+/** The server of a distribution that manages etcd itself, as K3s does. */
+export interface EmbeddingServer {
+  readonly configFile: string;
+  /** The port on which other servers join, if one is configured. */
+  readonly joinPort: number | undefined;
+  /** How its unit starts it. Undefined if there is no unit, or if the unit runs a script. */
+  readonly command:
+    | {
+        readonly program: string;
+        readonly flags: readonly (readonly [name: string, value: string])[];
+        readonly variables: readonly (readonly [name: string, value: string])[];
+        /** The flags and variables that were left out because they contain secrets. */
+        readonly secretNames: readonly string[];
+      }
+    | undefined;
 }
 
 export interface HostTls {

@@ -17,13 +17,25 @@ export { findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';
 export { findApiServer, detectEtcdMember } from './detect-etcd-member.ts';
 export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder } from './host-files.ts';
-export { type HostKind, type HostMember, type HostTls } from './host-member.ts';
+export { type HostMember, type HostTls } from './host-member.ts';
 export { readKubeconfig } from './kubeconfig.ts';
 export {
   findProcessesStartedFrom,
   describeProcessesStartedFrom,
   describeProcessesWithFilesOpen,
 } from './processes.ts';
-export { type Distribution, findSqliteProblem, SERVICES, readK3sOrRke2Settings } from './k3s-and-rke2.ts';
+export {
+  type AttachPreset,
+  DISTRIBUTION_NAMES,
+  type DistributionName,
+  DISTRIBUTIONS,
+  type HostKind,
+  isAttachPreset,
+  isHostKind,
+  isPresetLocation,
+} from './distributions/table.ts';
+export { type Distribution, type OwnRestore } from './distributions/descriptor.ts';
+export { findReachableAddress, type Handover, type HandoverStep } from './distributions/handover.ts';
+export { type PresetPaths } from './distributions/preset-paths.ts';
 export { hasUnresolvedExpansion } from './shell-commands.ts';
 export { findStaticPodFolder, readManifestFolder } from './static-pods.ts';

@@ -72,8 +72,7 @@ export {
 } from './authentication/plan-authentication.ts';
 export { buildGenericEtcdutlCommand, buildEtcdutlCommands } from './etcdutl-commands.ts';
 export { chownContents, withOpenFolder, removeTree, syncFolder } from './symlink-safe-folders.ts';
-export { detectDistribution, DISTRIBUTIONS } from './instructions/detect-distribution.ts';
-export { type Handover, buildDistributionProcedure } from './instructions/distribution-procedures.ts';
+export { detectDistribution, RECOVERED_DISTRIBUTIONS } from './instructions/detect-distribution.ts';
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
 export { describeStore } from './instructions/describe-store.ts';
 export { formatRecoverySheet } from './instructions/recovery-sheet.ts';

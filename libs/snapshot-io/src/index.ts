@@ -26,12 +26,6 @@ export {
   requireNotDataDirOrStore,
   requireWithinSizeLimit,
 } from './attachments/validate-attachments.ts';
-export {
-  type AttachPreset,
-  isPresetLocation,
-  type PresetPaths,
-  listPresetPaths,
-} from './attachments/presets.ts';
 export { isSafeAttachmentName } from './attachments/safe-name.ts';
 export { SnapshotOperationError, type SnapshotOperationErrorCode, corruptSpoolError } from './errors.ts';
 export { type Observer, type Progress, throttleProgress, timeStage, type TimedStage } from './progress.ts';

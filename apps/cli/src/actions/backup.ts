@@ -1,4 +1,5 @@
 import { type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
+import { DISTRIBUTIONS } from '@etcd-kloset/hosts/distributions';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { backupCluster, type BackupOptions, requireProof } from '@etcd-kloset/backup';
 import { type ChangeLogGap } from '@etcd-kloset/change-log';
@@ -55,9 +56,10 @@ async function findSqliteDatastoreError(
   error: unknown,
   { attachPreset, attachRoot = '/' }: Invocation<typeof backupOptions>['options'],
 ): Promise<Error | undefined> {
-  if (!(error instanceof EtcdError) || (attachPreset !== 'k3s' && attachPreset !== 'rke2')) return undefined;
-  const { findSqliteProblem } = await import('@etcd-kloset/hosts');
-  return findSqliteProblem({ root: attachRoot }, attachPreset).catch(() => undefined);
+  if (!(error instanceof EtcdError) || attachPreset === undefined) return undefined;
+  const { detection } = DISTRIBUTIONS[attachPreset];
+  if (detection.runsAs !== 'embedded') return undefined;
+  return detection.findDatastoreProblem({ root: attachRoot }).catch(() => undefined);
 }
 
 type BackupInvocation = Invocation<Omit<typeof followOptions, 'interval' | 'hashInterval'>>;

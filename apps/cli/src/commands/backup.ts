@@ -1,3 +1,4 @@
+import { ATTACH_PRESETS } from '@etcd-kloset/hosts/distributions';
 import {
   clusterOption,
   etcdOptions,
@@ -34,7 +35,7 @@ export const labelAndAttachOptions = {
   attachPreset: choiceOption(
     'DISTRIBUTION',
     'attach the files that a new control-plane host needs: keys, tokens, EncryptionConfiguration, manifests',
-    ['kubeadm', 'k3s', 'rke2', 'openshift'],
+    ATTACH_PRESETS,
   ),
   attachRoot: valueOption(
     'DIR',

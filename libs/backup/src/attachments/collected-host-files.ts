@@ -7,7 +7,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { describeError } from '@etcd-kloset/errors';
 import { encryptOwnerOnlyAttachment, type KeyRing } from '@etcd-kloset/kloset';
-import { type AttachPreset } from '@etcd-kloset/snapshot-io';
+import { type AttachPreset } from '@etcd-kloset/hosts';
 import { type EncryptedAttachment } from './read-attachments.ts';
 
 const collectionSchema = z.union([

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, w
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { restoreHostFiles } from '@etcd-kloset/restore';
-import { type AttachPreset, isPresetLocation } from '@etcd-kloset/snapshot-io';
+import { type AttachPreset, isPresetLocation } from '@etcd-kloset/hosts';
 import { readPresetFiles } from './preset-files.ts';
 import { readAttachedFiles } from './read-attachments.ts';
 

@@ -1,13 +1,17 @@
 import { type Stats } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { HostError, type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
+import {
+  HostError,
+  type HostFiles,
+  resolveHostPath,
+  type AttachPreset,
+  type PresetPaths,
+  DISTRIBUTIONS,
+} from '@etcd-kloset/hosts';
 import {
   type AttachmentFile,
-  type AttachPreset,
   badAttachmentError,
-  type PresetPaths,
-  listPresetPaths,
   requireNoAgeIdentity,
   requireNotDataDirOrStore,
   requireWithinSizeLimit,
@@ -87,7 +91,7 @@ async function resolvePresetPaths(
   parseErrors: HostError[],
 ): Promise<PresetPaths> {
   try {
-    return await listPresetPaths(preset, host, parseErrors);
+    return await DISTRIBUTIONS[preset].preset.listPaths(host, parseErrors);
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     const { context: errorContext, cause } = error;

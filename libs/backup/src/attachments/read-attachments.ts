@@ -1,8 +1,8 @@
 import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
+import { type AttachPreset } from '@etcd-kloset/hosts';
 import {
   type AttachmentFile,
-  type AttachPreset,
   badAttachmentError,
   type Observer,
   suspiciousAttachmentWarning,

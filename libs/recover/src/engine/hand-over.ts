@@ -2,11 +2,9 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { formatBytes, formatCountWithNoun, formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
-import { resolveHostPath } from '@etcd-kloset/hosts';
+import { DISTRIBUTIONS, type Handover, resolveHostPath } from '@etcd-kloset/hosts';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
-  buildDistributionProcedure,
-  type Handover,
   readAttachments,
   removeTree,
   requireNotOpaqueForBump,
@@ -27,7 +25,7 @@ import { type Session } from './session.ts';
 type DistributionHost = Host & { readonly member: RecoverableMember };
 
 export function hasDistributionRestoreCommand(host: Host): host is DistributionHost {
-  return host.member !== undefined && ['k3s', 'rke2', 'openshift'].includes(host.member.kind);
+  return host.member !== undefined && DISTRIBUTIONS[host.member.kind].ownRestore !== undefined;
 }
 
 /** @param host undefined for Talos, whose procedure starts from a file on the operator's machine */
@@ -37,7 +35,7 @@ export async function prepareDistributionRestore(
   request: RequestedSource,
 ): Promise<0> {
   const { options, report } = session;
-  const distribution = host?.member.kind ?? 'talos';
+  const distribution = host?.member.kind ?? options.distribution!;
   if (request.point === undefined) {
     throw new RecoverError(
       'recover.nothing-there',
@@ -68,11 +66,11 @@ export async function prepareDistributionRestore(
   // The revision bump is written into the snapshot file, because only OpenShift 4.18 and later adds one itself. A
   // second bump is harmless.
   if (restorePlan.bumpRevision > 0) requireNotOpaqueForBump(summary);
-  const procedure = (await buildDistributionProcedure(
-    host?.member ?? 'talos',
-    summary,
-    async (file) => (await host?.operations.hasFile(file)) ?? false,
-  ))!;
+  const procedure = await DISTRIBUTIONS[distribution].ownRestore!.buildProcedure({
+    snapshot: summary,
+    member: host?.member ?? { peerUrls: [] },
+    hostHasFile: host && ((file) => host.operations.hasFile(file)),
+  });
   restorePlan.notes.forEach(report.note);
   restorePlan.warnings.forEach(report.warn);
   const restorePointLine = `Restore point: ${formatRestorePoint(restorePlan)}.`;
@@ -131,8 +129,8 @@ export async function prepareDistributionRestore(
       description: `write the snapshot to ${snapshotFilePath}${restorePlan.bumpRevision === 0 ? '' : `, with its revision bumped by ${restorePlan.bumpRevision}`}`,
       execute: async () => {
         await mkdir(path.dirname(snapshotFilePath), { recursive: true, mode: 0o700 });
-        if (distribution === 'openshift')
-          await writeStaticPodArchive(session, restorePlan.snapshot, toLocalPath(procedure.needs[0]!.path));
+        if (procedure.staticPodArchive !== undefined)
+          await writeStaticPodArchive(session, restorePlan.snapshot, toLocalPath(procedure.staticPodArchive));
         const { size } = await restoreToFile(restorePlan.snapshot, snapshotFilePath, {
           progress: report.progress,
           signal: session.signal,

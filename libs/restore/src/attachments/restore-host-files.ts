@@ -2,8 +2,8 @@ import { hash, randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import { link, lstat, mkdir, open, readFile, rmdir, symlink, unlink } from 'node:fs/promises';
 import path from 'node:path';
-import { resolveHostPath } from '@etcd-kloset/hosts';
-import { isPresetLocation, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { resolveHostPath, isPresetLocation } from '@etcd-kloset/hosts';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { syncFolder } from '../symlink-safe-folders.ts';
 import { type AttachedFile, requireSafeName } from './read-attachments.ts';
 

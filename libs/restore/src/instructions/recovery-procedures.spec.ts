@@ -57,7 +57,7 @@ describe('the recovery commands', () => {
       distribution: 'k3s',
     });
     const commands = ways[0]!.steps.map(({ command }) => command).join('\n');
-    expect(commands).toContain('k3s server --data-dir=/data/k3s --cluster-reset');
+    expect(commands).toContain('k3s server --data-dir=/data/k3s --server= --cluster-reset');
   });
 
   it('quote all text from the snapshot record', async () => {

@@ -1,12 +1,8 @@
+import { findReachableAddress, type HandoverStep, type OwnRestore } from '@etcd-kloset/hosts';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { formatShellCommand } from '@etcd-kloset/snapshot-io';
 import { formatInitialCluster } from '../data-dir/initial-cluster.ts';
-import { type RecoveredDistribution } from './detect-distribution.ts';
-import {
-  buildDistributionProcedure,
-  findReachableAddress,
-  type HandoverStep,
-} from './distribution-procedures.ts';
+import { getDistribution, type RecoveredDistribution } from './detect-distribution.ts';
 import {
   listStoreAccessSetupCommands,
   type RestorePointChoice,
@@ -62,15 +58,16 @@ export async function listRecoveryProcedures(
   const { distribution } = choices;
   const hosts = listRecoveryHosts(summary, choices.host);
   const commands = buildCommands(summary, store, choices);
-  const isInPlace = distribution === 'kubeadm' || distribution === 'etcd';
+  const { ownRestore, detection } = getDistribution(distribution);
+  const isInPlace = ownRestore === undefined;
   const preparationSteps = buildPreparationSteps(
     store,
     commands,
-    isInPlace ? 'all' : distribution === 'talos' ? 'elsewhere' : 'first',
+    isInPlace ? 'all' : detection === undefined ? 'elsewhere' : 'first',
   );
   const procedures = isInPlace
     ? buildInPlaceProcedures(distribution, commands, preparationSteps, hosts)
-    : await buildDistributionProcedures(summary, distribution, commands, preparationSteps, hosts);
+    : await buildDistributionProcedures(summary, distribution, ownRestore, commands, preparationSteps, hosts);
   const { storeName } = choices;
   const restoreRunProcedures =
     storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
@@ -188,7 +185,7 @@ function buildPreparationSteps(
 
 /** The procedures for distributions whose etcd etcd-kloset restores in place. */
 function buildInPlaceProcedures(
-  distribution: 'kubeadm' | 'etcd',
+  distribution: RecoveredDistribution,
   commands: Commands,
   preparationSteps: readonly Step[],
   hosts: readonly RecoveryHost[],
@@ -199,8 +196,7 @@ function buildInPlaceProcedures(
     command: commands.follow,
     next: 'Use /var/lib/etcd-kloset/etcd-recovery-plan.txt from the first host. Recover the hosts one after another without delay. etcd becomes available once a majority is recovered.',
   };
-  const finalCheckSteps: Step[] =
-    distribution === 'etcd' ? [] : [buildFinalCheckStep('kubectl get nodes', 'elsewhere')];
+  const finalCheckSteps = buildFinalCheckSteps(distribution);
   const undoHint = '`etcd-kloset recover --undo` returns the host to its previous state.';
   return [
     {
@@ -298,30 +294,23 @@ function buildMemberArguments(hosts: readonly RecoveryHost[]): string[] {
 }
 
 /**
- * The procedures for K3s, RKE2, OpenShift and Talos. etcd-kloset writes the snapshot where their own tools
+ * The procedures for distributions that restore etcd themselves. etcd-kloset writes the snapshot where their own tools
  * expect it.
  */
 async function buildDistributionProcedures(
   summary: SnapshotSummary,
-  distribution: Exclude<RecoveredDistribution, 'kubeadm' | 'etcd'>,
+  distribution: RecoveredDistribution,
+  ownRestore: OwnRestore,
   commands: Commands,
   preparationSteps: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Promise<Way[]> {
   const [firstHost] = hosts;
-  const procedure = (await buildDistributionProcedure(
-    distribution === 'talos'
-      ? distribution
-      : {
-          kind: distribution,
-          configuredIn: findEtcdConfigPath(summary, distribution),
-          peerUrls: firstHost?.peerUrls ?? [],
-        },
-    summary,
-    // Assume a recent OpenShift release. On the host, `recover` prints the commands for the actual release.
-    () => Promise.resolve(true),
-    hosts.flatMap(({ address }) => (address === undefined ? [] : [address.replaceAll(/[[\]]/g, '')])),
-  ))!;
+  const procedure = await ownRestore.buildProcedure({
+    snapshot: summary,
+    member: { peerUrls: firstHost?.peerUrls ?? [] },
+    nodes: hosts.flatMap(({ address }) => (address === undefined ? [] : [address.replaceAll(/[[\]]/g, '')])),
+  });
   const toSteps = (steps: readonly HandoverStep[]): Step[] =>
     steps.map(({ title, on: hostSelector, command, why }) => ({
       title,
@@ -329,30 +318,22 @@ async function buildDistributionProcedures(
       command,
       next: why,
     }));
-  const isTalos = distribution === 'talos';
+  const lacksShell = getDistribution(distribution).detection === undefined;
   const writeSnapshotStep: Step = {
     title: 'Write the snapshot where the distribution expects it',
-    on: isTalos ? 'elsewhere' : 'first',
-    command: isTalos ? commands.recover('--distribution', distribution) : commands.recover(),
+    on: lacksShell ? 'elsewhere' : 'first',
+    command: lacksShell ? commands.recover('--distribution', distribution) : commands.recover(),
     next: [
       `The command asks first, writes ${procedure.folder}/${procedure.file}, and prints the next steps.`,
-      ...(distribution === 'openshift'
-        ? [
-            'The backup must be from the same z-stream release. For 4.17 and earlier, follow the printed steps instead of these.',
-          ]
-        : []),
+      ...(procedure.caveat === undefined ? [] : [procedure.caveat]),
       ...procedure.needs.map(
         ({ path, what: requiredFileDescription }) => `Also required: ${path}, ${requiredFileDescription}.`,
       ),
     ].join(' '),
   };
   const steps = toSteps(procedure.commands);
-  // K3s and RKE2 must be stopped before anything is written next to their data.
-  const clusterResetStepIndex = Math.max(
-    0,
-    procedure.commands.findIndex(({ command }) => command.includes('--cluster-reset')),
-  );
-  const finalCheckSteps = FINAL_CHECK_STEPS[distribution];
+  const { commandsBeforeSnapshot = 0 } = procedure;
+  const finalCheckSteps = buildFinalCheckSteps(distribution);
   return [
     {
       name: 'snapshot',
@@ -360,9 +341,9 @@ async function buildDistributionProcedures(
       when: 'etcd is down or contains bad data.',
       steps: [
         ...preparationSteps,
-        ...steps.slice(0, clusterResetStepIndex),
+        ...steps.slice(0, commandsBeforeSnapshot),
         writeSnapshotStep,
-        ...steps.slice(clusterResetStepIndex),
+        ...steps.slice(commandsBeforeSnapshot),
         ...finalCheckSteps,
       ],
     },
@@ -375,31 +356,14 @@ async function buildDistributionProcedures(
   ];
 }
 
-/**
- * Returns the path of etcd's configuration. The path of the attached token reveals a custom data directory.
- */
-function findEtcdConfigPath({ attachments }: SnapshotSummary, distribution: RecoveredDistribution): string {
-  const dataDir = attachments.map(({ name }) => /^(.+)\/server\/token$/.exec(name)?.[1]).find(Boolean);
-  return `/${dataDir ?? `var/lib/rancher/${distribution}`}/server/db/etcd/config`;
+function buildFinalCheckSteps(distribution: RecoveredDistribution): Step[] {
+  const { finalCheck } = getDistribution(distribution);
+  if (finalCheck === undefined) return [];
+  return [
+    {
+      title: 'Check that the cluster works',
+      ...finalCheck,
+      next: 'Then remove the owner key from the hosts, and take a new backup of the cluster.',
+    },
+  ];
 }
-
-function buildFinalCheckStep(command: string, hostSelector: RecoveryStep['on']): Step {
-  return {
-    title: 'Check that the cluster works',
-    on: hostSelector,
-    command,
-    next: 'Then remove the owner key from the hosts, and take a new backup of the cluster.',
-  };
-}
-
-const FINAL_CHECK_STEPS = {
-  k3s: [buildFinalCheckStep('k3s kubectl get nodes', 'first')],
-  rke2: [
-    buildFinalCheckStep(
-      '/var/lib/rancher/rke2/bin/kubectl --kubeconfig /etc/rancher/rke2/rke2.yaml get nodes',
-      'first',
-    ),
-  ],
-  openshift: [],
-  talos: [buildFinalCheckStep('kubectl get nodes', 'elsewhere')],
-} as const;

@@ -1,5 +1,5 @@
 import { DESTINATION_KINDS } from '@etcd-kloset/jobs/internal';
-import { DISTRIBUTIONS } from '@etcd-kloset/restore';
+import { RECOVERED_DISTRIBUTIONS } from '@etcd-kloset/restore';
 import * as z from 'zod';
 import {
   cluster,
@@ -76,7 +76,7 @@ export const recoverySchema = z
         'The warnings of the restore plan that need no owner key. `restore-plan` and the commands themselves show all of them.',
     }),
     store: recoveryStoreSchema,
-    distribution: z.enum(DISTRIBUTIONS),
+    distribution: z.enum(RECOVERED_DISTRIBUTIONS),
     certain: z.boolean().meta({
       description:
         'True if the distribution was requested or identified from the snapshot. False if it is a guess.',
@@ -119,7 +119,7 @@ export const readRecovery = defineRoute({
   query: z.strictObject({
     ...snapshotScope,
     distribution: z
-      .enum(DISTRIBUTIONS)
+      .enum(RECOVERED_DISTRIBUTIONS)
       .optional()
       .meta({ description: 'The Kubernetes distribution. Default: detected from the snapshot.' }),
     host: z

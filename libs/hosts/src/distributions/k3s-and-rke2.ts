@@ -1,22 +1,16 @@
 import path from 'node:path';
-import { parseApiServerSettings } from './kube-apiserver-settings.ts';
-import { runAndCollectHostError, HostError } from './errors.ts';
-import { findEtcdPods } from './etcd-pods.ts';
-import { type EtcdSettings, type EtcdStart, parseConfigFile } from './etcd-settings.ts';
-import { type HostFiles, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
-import { type HostKind } from './host-member.ts';
-import { parseGoFlags, findCommand } from './find-etcd-command.ts';
-import { readManifestFolder } from './static-pods.ts';
-import { readServiceByName } from './systemd.ts';
-import { asList, parseYamlEntries, asString } from './yaml.ts';
-
-/** K3s and RKE2 have the same layout, in folders named after them. */
-export type Distribution = Extract<HostKind, 'k3s' | 'rke2'>;
-
-export const SERVICES: Readonly<Record<Distribution, string>> = {
-  k3s: 'k3s.service',
-  rke2: 'rke2-server.service',
-};
+import { parseApiServerSettings } from '../kube-apiserver-settings.ts';
+import { runAndCollectHostError, HostError } from '../errors.ts';
+import { findEtcdPods } from '../etcd-pods.ts';
+import { type EtcdSettings, type EtcdStart, parseConfigFile } from '../etcd-settings.ts';
+import { type HostFiles, existsOnHost, listHostFolder, readHostText } from '../host-files.ts';
+import { type EmbeddingServer } from '../host-member.ts';
+import { parseGoFlags, findCommand, type StartedCommand } from '../find-etcd-command.ts';
+import { readManifestFolder } from '../static-pods.ts';
+import { readServiceByName } from '../systemd.ts';
+import { asList, parseYamlEntries, asString } from '../yaml.ts';
+import { listRancherPaths, RANCHER_TITLES, type RancherKind, SERVICES } from './k3s-and-rke2-layout.ts';
+import { type PresetPaths, toAttachmentName } from './preset-paths.ts';
 
 /** The settings of a K3s or RKE2 server. */
 interface ServerSettings {
@@ -28,6 +22,9 @@ interface ServerSettings {
   readonly config: string;
   /** The files that `--kube-apiserver-arg` tells the API server to read. */
   readonly apiServerReads: readonly string[];
+  /** The EncryptionConfiguration that `--kube-apiserver-arg` names. */
+  readonly encryptionConfig: string | undefined;
+  readonly server: EmbeddingServer;
 }
 
 /**
@@ -39,7 +36,7 @@ interface ServerSettings {
  */
 export async function readK3sOrRke2Settings(
   files: HostFiles,
-  kind: Distribution,
+  kind: RancherKind,
   malformed?: HostError[],
 ): Promise<ServerSettings> {
   const systemdService = await readServiceByName(files, SERVICES[kind]);
@@ -62,14 +59,44 @@ export async function readK3sOrRke2Settings(
   const apiServerArgs = allFlags
     .filter(([name]) => name === 'kube-apiserver-arg')
     .map(([, value]) => value.replace(/^-*/, '--'));
+  const apiServer = parseApiServerSettings([...parseGoFlags(apiServerArgs)], (file) =>
+    path.posix.normalize(file),
+  );
+  // RKE2 always accepts other servers on the same port.
+  const joinPort =
+    kind === 'k3s'
+      ? (findLastFlagValue(allFlags, 'supervisor-port') ?? findLastFlagValue(allFlags, 'https-listen-port'))
+      : undefined;
   return {
     folder: path.posix.resolve('/', dataDir),
     datastore:
       findLastFlagValue(allFlags, 'datastore-endpoint') ?? readPrefixedEnvVariable('DATASTORE_ENDPOINT'),
     config: configFilePath,
-    apiServerReads: parseApiServerSettings([...parseGoFlags(apiServerArgs)], (file) =>
-      path.posix.normalize(file),
-    ).reads,
+    apiServerReads: apiServer.reads,
+    encryptionConfig: apiServer.encryptionConfig,
+    server: {
+      configFile: configFilePath,
+      joinPort: Number(joinPort) || undefined,
+      command: startCommand && withoutSecrets(startCommand, commandLineFlags),
+    },
+  };
+}
+
+const SECRET_NAME = /^t$|(token|secret|pass(word)?|key(_id)?|auth)$/i;
+const URL_WITH_PASSWORD = /:[^/]*@(?!sha256:)/;
+
+/** The command is printed, and may end up in logs and tickets. */
+function withoutSecrets(
+  { program, variables }: StartedCommand,
+  flags: readonly [string, string][],
+): EmbeddingServer['command'] {
+  const isSecret = ([name, value]: readonly [string, string]): boolean =>
+    SECRET_NAME.test(name) || URL_WITH_PASSWORD.test(value);
+  return {
+    program,
+    flags: flags.filter((flag) => !isSecret(flag)),
+    variables: [...variables].filter((variable) => !isSecret(variable)),
+    secretNames: [...flags, ...variables].filter(isSecret).map(([name]) => name),
   };
 }
 
@@ -118,18 +145,18 @@ async function readConfigFlags(
  * uses another datastore, that is added to `problems`.
  */
 export async function findEmbeddedEtcd(
+  kind: RancherKind,
   files: HostFiles,
-  kind: Distribution,
-  { folder: dataDir, datastore: datastoreEndpoint }: ServerSettings,
+  searchedPaths: string[],
   problems: HostError[],
 ): Promise<EtcdStart | undefined> {
+  const serverSettings = await readK3sOrRke2Settings(files, kind);
+  const dataDir = serverSettings.folder;
+  searchedPaths.push(dataDir);
   const serverDir = `${dataDir}/server`;
   const etcdDataDir = `${serverDir}/db/etcd`;
   if (!(await existsOnHost(files, serverDir))) return undefined;
-  const datastoreError = await findNonEtcdDatastoreError(files, kind, {
-    folder: dataDir,
-    datastore: datastoreEndpoint,
-  });
+  const datastoreError = await findNonEtcdDatastoreError(files, kind, serverSettings);
   if (datastoreError !== undefined) {
     problems.push(datastoreError);
     return undefined;
@@ -152,6 +179,7 @@ export async function findEmbeddedEtcd(
     version: podLaunchConfig?.version,
     manifests: podLaunchConfig?.manifests ?? [],
     unit: SERVICES[kind],
+    server: serverSettings.server,
     clientTls: [
       {
         caFile: `${serverDir}/tls/etcd/server-ca.crt`,
@@ -161,7 +189,9 @@ export async function findEmbeddedEtcd(
     ],
     apiServer: {
       etcdPrefix: undefined,
-      encryptionConfig: (await existsOnHost(files, encryptionConfigPath)) ? encryptionConfigPath : undefined,
+      encryptionConfig:
+        serverSettings.encryptionConfig ??
+        ((await existsOnHost(files, encryptionConfigPath)) ? encryptionConfigPath : undefined),
       etcdServers: [],
       clientTls: [],
       reads: [],
@@ -170,10 +200,7 @@ export async function findEmbeddedEtcd(
 }
 
 /** Returns `host.no-etcd` if the server of this host keeps its state in SQLite. */
-export async function findSqliteProblem(
-  files: HostFiles,
-  kind: Distribution,
-): Promise<HostError | undefined> {
+export async function findSqliteProblem(files: HostFiles, kind: RancherKind): Promise<HostError | undefined> {
   const settings = await readK3sOrRke2Settings(files, kind);
   // An external datastore may be an etcd.
   return settings.datastore === undefined ? findNonEtcdDatastoreError(files, kind, settings) : undefined;
@@ -182,7 +209,7 @@ export async function findSqliteProblem(
 /** k3s creates `db/etcd/name` with every datastore, so only `db/etcd/member` shows that etcd is in use. */
 async function findNonEtcdDatastoreError(
   files: HostFiles,
-  kind: Distribution,
+  kind: RancherKind,
   { folder: dataDir, datastore: datastoreEndpoint }: Pick<ServerSettings, 'folder' | 'datastore'>,
 ): Promise<HostError | undefined> {
   if (await existsOnHost(files, `${dataDir}/server/db/etcd/member`)) return undefined;
@@ -207,8 +234,8 @@ async function readEmbeddedEtcdSettings(files: HostFiles, file: string): Promise
     : new Map([['initial-advertise-peer-urls', routablePeerUrls.join(',')], ...settings]);
 }
 
-function noEtcdError(kind: Distribution, sqlitePath: string | undefined): HostError {
-  const distributionName = { k3s: 'K3s', rke2: 'RKE2' }[kind];
+function noEtcdError(kind: RancherKind, sqlitePath: string | undefined): HostError {
+  const distributionName = RANCHER_TITLES[kind];
   const datastoreName = sqlitePath === undefined ? 'an external database' : `SQLite (${sqlitePath})`;
   return new HostError(
     'host.no-etcd',
@@ -221,4 +248,22 @@ function noEtcdError(kind: Distribution, sqlitePath: string | undefined): HostEr
       context: { path: sqlitePath },
     },
   );
+}
+
+export async function findRancherPaths(
+  distribution: RancherKind,
+  host: HostFiles,
+  malformedFileErrors: HostError[],
+): Promise<PresetPaths> {
+  const {
+    folder: dataDir,
+    config: configPath,
+    apiServerReads: apiServerFilePaths,
+  } = await readK3sOrRke2Settings(host, distribution, malformedFileErrors);
+  const { optionalPaths, ...nonOptionalPaths } = listRancherPaths(distribution, toAttachmentName(dataDir));
+  return {
+    ...nonOptionalPaths,
+    optionalPaths: [...optionalPaths, toAttachmentName(configPath), `${toAttachmentName(configPath)}.d`],
+    apiServerFiles: apiServerFilePaths.map(toAttachmentName),
+  };
 }

@@ -1,7 +1,7 @@
-import { detectEtcdMember } from './detect-etcd-member.ts';
-import { type FoundHost } from './host-member.ts';
+import { detectEtcdMember } from '../detect-etcd-member.ts';
+import { type FoundHost } from '../host-member.ts';
 import { readK3sOrRke2Settings } from './k3s-and-rke2.ts';
-import { createTestHost, type TestHostFile } from './spec-support/test-host.ts';
+import { createTestHost, type TestHostFile } from '../spec-support/test-host.ts';
 
 async function found(files: Readonly<Record<string, TestHostFile>>): Promise<FoundHost> {
   using host = createTestHost(files);

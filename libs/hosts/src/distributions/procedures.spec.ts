@@ -1,7 +1,8 @@
-import { type HostKind, type HostMember } from '@etcd-kloset/hosts';
-import { type Handover, buildDistributionProcedure as handoverOf } from './distribution-procedures.ts';
+import { type HostMember } from '../host-member.ts';
+import { type Handover } from './handover.ts';
+import { DISTRIBUTIONS, type HostKind } from './table.ts';
 
-const SNAPSHOT = { id: '7f3a9c', time: '2026-01-02T03:04:05.678Z' };
+const SNAPSHOT = { id: '7f3a9c', time: '2026-01-02T03:04:05.678Z', attachments: [] };
 
 function member(kind: HostKind, configuredIn = '', peerUrls: readonly string[] = []): HostMember {
   return {
@@ -30,7 +31,12 @@ async function handover(
 ): Promise<Handover> {
   const isOnHost = (file: string) =>
     Promise.resolve(scripts.some((name) => file === `/usr/local/bin/${name}`));
-  return (await handoverOf(of, SNAPSHOT, isOnHost))!;
+  const { ownRestore } = DISTRIBUTIONS[of === 'talos' ? of : of.kind];
+  return (await ownRestore?.buildProcedure({
+    snapshot: SNAPSHOT,
+    member: of === 'talos' ? { peerUrls: [] } : of,
+    hostHasFile: isOnHost,
+  }))!;
 }
 
 async function commands(of: HostMember): Promise<[string, string][]> {
@@ -52,18 +58,22 @@ describe('the restore procedure of a distribution', () => {
       ],
       [
         'every other server',
-        "mkdir -p /etc/rancher/k3s/config.yaml.d && echo 'server: https://10.0.0.2:6443' > /etc/rancher/k3s/config.yaml.d/zz-restored.yaml",
+        "mkdir -p /etc/rancher/k3s/config.yaml.d && printf '%s\\n' 'server: https://10.0.0.2:6443' 'token-file: \"/var/lib/rancher/k3s/server/token\"' > /etc/rancher/k3s/config.yaml.d/zz-restored.yaml",
       ],
       ['every other server', 'systemctl start k3s'],
+      ['every other server', 'rm /etc/rancher/k3s/config.yaml.d/zz-restored.yaml'],
     ];
     expect(await commands(k3s)).toEqual([
       ['this server', 'systemctl stop k3s'],
       ['every other server', 'systemctl stop k3s'],
-      ['this server', `k3s server --cluster-reset --cluster-reset-restore-path=${snapshot} --etcd-s3=false`],
+      [
+        'this server',
+        `k3s server --server= --cluster-reset --cluster-reset-restore-path=${snapshot} --etcd-s3=false`,
+      ],
       ...joining,
     ]);
     expect(way.withoutBackup.map(({ where, command }) => [where, command])).toEqual(
-      expect.arrayContaining([['this server', 'k3s server --cluster-reset'], ...joining]),
+      expect.arrayContaining([['this server', 'k3s server --server= --cluster-reset'], ...joining]),
     );
   });
 
@@ -83,7 +93,7 @@ describe('the restore procedure of a distribution', () => {
     const rke2 = await commands(member('rke2', '/srv/rke 2/server/db/etcd/config'));
     expect(rke2).toContainEqual([
       'this server',
-      "rke2 server '--data-dir=/srv/rke 2' --cluster-reset " +
+      "rke2 server '--data-dir=/srv/rke 2' --server= --cluster-reset " +
         "'--cluster-reset-restore-path=/srv/rke 2/server/db/snapshots/etcd-kloset-2026-01-02T03-04-05-7f3a9c' --etcd-s3=false",
     ]);
     expect(rke2).toContainEqual(['every other server', "env 'RKE2_DATA_DIR=/srv/rke 2' rke2-killall.sh"]);
@@ -133,7 +143,7 @@ describe('the restore procedure of a distribution', () => {
     for (const way of ways) {
       for (const steps of [way.commands, way.withoutBackup]) {
         const all = steps.map(({ command }) => command);
-        expect(all.some((command) => /\brm\b/.test(command))).toBe(false);
+        expect(all.some((command) => /\brm\b(?! \S+\/zz-restored\.yaml$)/.test(command))).toBe(false);
         const wipes = all.findIndex((command) => command.includes('to-wipe'));
         if (wipes >= 0) expect(all.slice(0, wipes).join()).toContain('member/snap/db');
       }

@@ -1,0 +1,48 @@
+import { HostError } from '../errors.ts';
+import { type HostFiles, listHostFolder } from '../host-files.ts';
+import { findApiServerPod } from '../kube-apiserver-settings.ts';
+import { findStaticPodFolder, readManifestFolder } from '../static-pods.ts';
+import { KUBELET, KUBERNETES, type PresetPaths, toAttachmentName } from './preset-paths.ts';
+
+/** The files that a control-plane host needs besides etcd's data, according to the source of kubeadm and the kubelet. */
+export async function findKubeadmPaths(
+  host: HostFiles,
+  malformedFileErrors: HostError[],
+): Promise<PresetPaths> {
+  const recordMalformedFile = (error: unknown): void => {
+    if (!(error instanceof HostError) || error.code !== 'host.malformed') throw error;
+    malformedFileErrors.push(error);
+  };
+  const manifestsFolder =
+    (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
+  const manifestErrors: HostError[] = [];
+  const apiServerPod = await findApiServerPod(
+    host,
+    await readManifestFolder(host, manifestsFolder, manifestErrors),
+    manifestErrors,
+  );
+  // If no API server was found, report the malformed manifests, because one of them may be the API server's.
+  if (apiServerPod === undefined) manifestErrors.forEach(recordMalformedFile);
+  return {
+    identifyingPaths: [`${KUBERNETES}/pki`],
+    expectedPaths: [
+      toAttachmentName(manifestsFolder),
+      ...['admin', 'controller-manager', 'scheduler', 'kubelet'].map((name) => `${KUBERNETES}/${name}.conf`),
+      // Without the following files, the kubelet starts no static pod.
+      `${KUBELET}/config.yaml`,
+      `${KUBELET}/kubeadm-flags.env`,
+      // kubelet.conf refers to this file after a certificate renewal. The older certificates beside it are
+      // obsolete.
+      `${KUBELET}/pki/kubelet-client-current.pem`,
+    ],
+    // Attach only the configuration files, not the whole folder: `kubeadm upgrade` keeps copies of etcd's
+    // data in tmp/.
+    optionalPaths: [
+      ...(await listHostFolder(host, KUBERNETES))
+        .filter((name) => /\.(conf|ya?ml|json)$/.test(name))
+        .map((name) => `${KUBERNETES}/${name}`),
+      ...['instance-config.yaml', 'pki/kubelet.crt', 'pki/kubelet.key'].map((name) => `${KUBELET}/${name}`),
+    ],
+    apiServerFiles: (apiServerPod?.reads ?? []).map(toAttachmentName),
+  };
+}

@@ -1,0 +1,24 @@
+import path from 'node:path';
+
+/** Absolute paths of files and folders, without the leading slash. */
+export interface PresetPaths {
+  /** The paths that identify the distribution. A host that has none of them runs another distribution. */
+  readonly identifyingPaths: readonly string[];
+  /** The paths that a host normally has. The backup warns if one is missing. */
+  readonly expectedPaths: readonly string[];
+  /** Optional paths, which are attached if they exist. */
+  readonly optionalPaths: readonly string[];
+  /**
+   * Files that the API server is configured to read. They are required: without them it cannot start or
+   * decrypt.
+   */
+  readonly apiServerFiles: readonly string[];
+}
+
+export const KUBERNETES = 'etc/kubernetes';
+export const KUBELET = 'var/lib/kubelet';
+
+/** Converts an absolute path to an attachment name by removing the leading and trailing slashes. */
+export function toAttachmentName(file: string): string {
+  return path.posix.normalize(file).replace(/^\/+|\/+$/g, '');
+}
