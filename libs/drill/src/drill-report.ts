@@ -5,6 +5,8 @@ export interface DrillReport {
   readonly type: 'drill';
   readonly snapshot: string;
   readonly passed: boolean;
+  /** Absent for `drill`. `file` means that a snapshot file was restored and verified, but that no etcd was started. */
+  readonly method?: 'rehearsal' | 'file';
   /** The error code of a failed drill. */
   readonly code?: string | undefined;
   readonly message?: string | undefined;

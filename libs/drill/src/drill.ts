@@ -6,10 +6,8 @@ import { type KlosetError } from '@etcd-kloset/errors';
 import { EtcdError } from '@etcd-kloset/etcd';
 import {
   type Cluster,
-  isObjectError,
   KlosetStoreError,
   listClusterObjects,
-  putReport,
   readSnapshotWithRepairs,
   type SnapshotSummary,
   readSegmentsAfterSnapshot,
@@ -20,7 +18,6 @@ import {
   type OpenedSnapshot,
   SnapshotOperationError,
   type SnapshotOperationErrorCode,
-  version,
   type Verification,
 } from '@etcd-kloset/snapshot-io';
 import {
@@ -45,6 +42,7 @@ import {
 import { type DrillReport, isDrillReport, readNewestReports } from './drill-report.ts';
 import { type DrillTools, requireCompatibleEtcd } from './find-etcd-programs.ts';
 import { createDrillWorkspace, type DrillWorkspace } from './workspace.ts';
+import { saveReport } from './save-report.ts';
 import { type Probe, runProbe } from './run-probe.ts';
 import { startTemporaryEtcd, type ThrowawayEtcd, generateMemberName } from './throwaway-etcd.ts';
 import { encryptProbeOutput } from './encrypt-probe-output.ts';
@@ -117,7 +115,7 @@ export async function drillSnapshot(
     cluster,
     markers.report,
     ['drill'],
-    (marker) => isDrillReport(marker) && marker.passed,
+    (marker) => isDrillReport(marker) && marker.passed && marker.keys !== undefined,
   );
   const warnings: string[] = [];
   const warn = (sentence: string): void => {
@@ -153,7 +151,7 @@ export async function drillSnapshot(
     warnings,
   };
   const probeOutput = failure?.context['output'];
-  const report: DrillReport & { tool: string } = {
+  const report: DrillReport = {
     type: 'drill',
     ...result,
     ...(keyCountBaseline && { before: keyCountBaseline }),
@@ -161,7 +159,6 @@ export async function drillSnapshot(
     ...(failure && { code: failure.code, message: failure.message }),
     ...(typeof probeOutput === 'string' &&
       probeOutput !== '' && { output: encryptProbeOutput(cluster, probeOutput) }),
-    tool: `etcd-kloset ${version}`,
   };
   const { proof, proofReason } = partialResult.summary ?? {};
   return {
@@ -171,22 +168,6 @@ export async function drillSnapshot(
     proofReason,
     report: shouldSaveReport ? await saveReport(cluster, report, now(), warn) : undefined,
   };
-}
-
-/** Stores the report. A failure is only a warning, so that a read-only user still gets the result. */
-async function saveReport(
-  cluster: Cluster,
-  report: DrillReport,
-  now: Date,
-  warn: (sentence: string) => void,
-): Promise<string | undefined> {
-  try {
-    return await putReport(cluster, { ...report }, now);
-  } catch (error) {
-    if (!isObjectError(error)) throw error;
-    warn(`the result of this drill could not be saved in the store: ${error.message}`);
-    return undefined;
-  }
 }
 
 /** The results collected so far, which survive a failure of a later stage. */
@@ -468,7 +449,7 @@ const DRILL_FAILURE_CODES: readonly SnapshotOperationErrorCode[] = [
 ];
 
 /** Whether an error means that the drill failed, as opposed to that it could not be run. */
-function isDrillFailure(error: unknown): error is KlosetError {
+export function isDrillFailure(error: unknown): error is KlosetError {
   if (error instanceof SnapshotOperationError) return DRILL_FAILURE_CODES.includes(error.code);
   if (error instanceof KlosetStoreError) return /^(object|seal)\./.test(error.code);
   return error instanceof EtcdError || error instanceof BoltError;
