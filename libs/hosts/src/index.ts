@@ -3,7 +3,7 @@
  * here changes a host.
  */
 
-export { findApiServerPod } from './kube-apiserver-settings.ts';
+export { findApiServerPod, parseApiServerSettings } from './kube-apiserver-settings.ts';
 export { parseEnvironmentFile, updateEnvironmentFile, type Variables } from './environment-file.ts';
 export {
   CONFIG_FILES,
@@ -38,4 +38,5 @@ export { type Distribution, type OwnRestore } from './distributions/descriptor.t
 export { findReachableAddress, type Handover, type HandoverStep } from './distributions/handover.ts';
 export { type PresetPaths } from './distributions/preset-paths.ts';
 export { hasUnresolvedExpansion } from './shell-commands.ts';
-export { findStaticPodFolder, readManifestFolder } from './static-pods.ts';
+export { findStaticPodFolder, parsePods, readManifestFolder, resolveCommandLine } from './static-pods.ts';
+export { parseYaml } from './yaml.ts';

@@ -11,6 +11,8 @@ export interface Container {
   /** `command` and `args`, with the container's variables expanded. */
   readonly words: readonly string[];
   readonly variables: Variables;
+  /** The paths in the container at which the volumes of a pod are mounted. */
+  readonly mountPaths?: readonly string[];
   /** Translates a container path to a host path. Returns undefined if no hostPath volume contains it. */
   readonly toHostPath: (path: string) => string | undefined;
   readonly runAs: { readonly uid: number; readonly gid: number } | undefined;
@@ -100,6 +102,9 @@ function parseContainer(pod: unknown, container: unknown): Container {
     image: asString(getField(container, 'image')) ?? '',
     words: commandAndArgs.map((word) => expandVariables(asString(word) ?? '', variables)),
     variables,
+    mountPaths: asList(getField(container, 'volumeMounts')).flatMap(
+      (mount) => asString(getField(mount, 'mountPath')) ?? [],
+    ),
     toHostPath: createMountResolver(pod, container),
     runAs: parseRunAs(pod, container),
   };
