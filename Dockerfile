@@ -51,6 +51,7 @@ COPY libs/recover/package.json libs/recover/
 COPY libs/replication/package.json libs/replication/
 COPY libs/restore/package.json libs/restore/
 COPY libs/restore-plan/package.json libs/restore-plan/
+COPY libs/setup/package.json libs/setup/
 COPY libs/snapshot-io/package.json libs/snapshot-io/
 COPY libs/storage/package.json libs/storage/
 COPY libs/testing/package.json libs/testing/

@@ -43,7 +43,7 @@ const features = [
   'recover',
 ];
 const featureTags = features.map((name) => `layer:${name}`);
-const engine = `libs/{bbolt,mvcc,etcd,hosts,http,kloset,notify,storage,kubernetes,${features.join(',')}}`;
+const engine = `libs/{bbolt,mvcc,etcd,hosts,http,kloset,notify,setup,storage,kubernetes,${features.join(',')}}`;
 
 /** Dependencies point one way: apps → feature libraries, jobs, platform → kloset, etcd → storage, bbolt, mvcc, kubernetes, hosts → errors, timing. */
 const layers = [
@@ -84,6 +84,21 @@ const layers = [
       'layer:http',
       'layer:catalog',
       'layer:jobs',
+      'layer:platform',
+      'layer:testing',
+    ],
+  },
+  {
+    // `setup` reads notification channels from a configuration file of the platform.
+    sourceTag: 'layer:setup',
+    onlyDependOnLibsWithTags: [
+      'layer:base',
+      'layer:hosts',
+      'layer:storage',
+      'layer:etcd',
+      'layer:kloset',
+      ...featureTags,
+      'layer:notify',
       'layer:platform',
       'layer:testing',
     ],
@@ -159,6 +174,7 @@ const layers = [
       'layer:notify',
       'layer:platform',
       'layer:service',
+      'layer:setup',
       'layer:testing',
     ],
   },

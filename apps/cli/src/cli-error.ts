@@ -34,16 +34,8 @@ type CliErrorCode =
   | 'moment.none'
   /** The user did not confirm the plan of a recovery. */
   | 'recover.not-agreed'
-  /** A host has no systemd or no etcd that `setup` supports. */
-  | 'setup.unsupported-host'
-  /** The hosts do not fit together, or have something that `setup` must not replace. */
-  | 'setup.conflict'
-  /** The hosts would have no credentials that work with the store. */
-  | 'setup.no-credentials'
   | 'setup.no-store'
   | 'setup.not-agreed'
-  | 'setup.not-installed'
-  | 'setup.host-failed'
   /** Neither the snapshot nor the cluster has any of the given keys. */
   | 'write-back.no-such-key'
   /** The keys are Kubernetes objects, which should be written through the API server. */

@@ -1,17 +1,18 @@
 /* The commands that `recover --ssh` and `setup --ssh` start on each host. */
 import path from 'node:path';
 import { createHostOperations, serveAgent } from '@etcd-kloset/recover';
+import { createSetupOperations } from '@etcd-kloset/setup';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type agentOptions } from '../commands/recover.ts';
 import { toErrorDocument } from '../output/failure.ts';
-import { createSetupOperations } from '../setup/host-operations.ts';
+import { buildConnection } from '../setup/host-options.ts';
 import { UsageError } from '../usage-error.ts';
 
 export const runRecoveryAgent: Action<typeof agentOptions> = (invocation) =>
   serveOperations('recover', createHostOperations, invocation);
 
 export const runSetupAgent: Action<typeof agentOptions> = (invocation) =>
-  serveOperations('setup', createSetupOperations, invocation);
+  serveOperations('setup', (context) => createSetupOperations(context, buildConnection), invocation);
 
 /** Serves the requests on standard input until the connection ends. */
 async function serveOperations(

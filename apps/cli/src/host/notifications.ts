@@ -18,11 +18,11 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { readOptionalFile } from '@etcd-kloset/hosts';
 import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { Notifier, type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
+import { type HostChannel, type HostSettings, toChannelSettings } from '@etcd-kloset/setup';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { type ExitCode } from '../commands/command.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
 import { UsageError } from '../usage-error.ts';
-import { type HostChannel, type HostSettings, toChannelSettings } from './host-settings.ts';
 import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
 
 /** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isKlosetError } from '@etcd-kloset/errors';
+import { isKlosetError, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
 import { readSecretFile } from '@etcd-kloset/kloset';
 import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
@@ -12,11 +12,10 @@ import {
   parseCredentialsFile,
   resolveS3AddressAndKeys,
 } from '@etcd-kloset/storage/s3-access';
-import { CliError } from '../cli-error.ts';
-import { RETRY_TIMEOUT_MS } from '../store/create-store.ts';
-import { UsageError } from '../usage-error.ts';
-import { type Host, type Session } from './hosts.ts';
+import { SetupError } from './errors.ts';
+import { type Host } from './hosts.ts';
 import { STORE_FILE_PREFIX } from './inspect-host.ts';
+import { type Session } from './session.ts';
 import {
   type AddressParameter,
   findParameter,
@@ -25,6 +24,7 @@ import {
   withParameters,
 } from './store-address.ts';
 
+const RETRY_TIMEOUT_MS = 5000;
 const FILE_PARAMETER = /-file$|^identity$|^known-hosts$/;
 const AZURE_VARIABLE = /^AZURE_STORAGE_(ACCOUNT|KEY|SAS_TOKEN|CONNECTION_STRING)$/;
 const AWS_KEY_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_PROFILE'];
@@ -141,7 +141,7 @@ function pickEntriesByKeyPattern(
 
 function requireLongLivedCredentials(isLongLived: boolean): void {
   if (isLongLived) return;
-  throw new CliError(
+  throw new SetupError(
     'setup.no-credentials',
     'the S3 credentials are temporary, so the hosts cannot use them',
     {
@@ -187,7 +187,7 @@ async function readFilesAndRewriteAddress(address: string): Promise<Pick<StoreAc
  * Writes and deletes a small object with the hosts' credentials, in a hidden folder that listings skip.
  *
  * @returns whether any host can delete, or undefined if this machine cannot find out
- * @throws CliError `setup.no-credentials` if a host could not store a backup
+ * @throws SetupError `setup.no-credentials` if a host could not store a backup
  */
 export async function probeWhetherHostsCanDelete(
   session: Session,
@@ -242,7 +242,7 @@ async function probeWriteAndDeletePermission(
     await withProbeFolder(unlockedAddress, credentials, (storage) => storage.put('unlocked', content));
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    throw new CliError(
+    throw new SetupError(
       'setup.no-credentials',
       `the hosts' credentials cannot store backups: ${error.message}`,
       {

@@ -11,13 +11,13 @@ import {
   CONFIG_FILES,
   CONFIG_FOLDER,
   readOptionalFile,
+  DISTRIBUTIONS,
+  isAttachPreset,
 } from '@etcd-kloset/hosts';
 import { createHostOperations, type HostContext, isSameMember } from '@etcd-kloset/recover';
-import { CliError } from '../cli-error.ts';
-import { resolveOptions } from '../options/resolve-options.ts';
-import { etcdOptions } from '../options/shared-options.ts';
-import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
+import { SetupError } from './errors.ts';
 import { findProgramPath, compareInstalledWithRunning, type ProgramState } from './installed-program.ts';
+import { type ConnectionBuilder } from './session.ts';
 import { listUnitNames, UNIT_FOLDER } from './units.ts';
 
 /** The names of the files that the store's address refers to begin with this. */
@@ -42,11 +42,11 @@ export interface ClusterMember {
   readonly variables: Variables;
 }
 
-/** @throws CliError `setup.unsupported-host` */
+/** @throws SetupError `setup.unsupported-host` */
 export async function inspectInstallation(context: HostContext): Promise<Installation> {
   const { files: hostFileSystem } = context;
   if (!(await existsOnHost(hostFileSystem, '/run/systemd/system'))) {
-    throw new CliError('setup.unsupported-host', 'systemd is not running', {
+    throw new SetupError('setup.unsupported-host', 'systemd is not running', {
       advice:
         'Name the etcd hosts with --ssh. For hosts without systemd, see the guide for your distribution.',
     });
@@ -79,11 +79,12 @@ export async function readConfigFiles({
 /**
  * Detects the host's member, and connects to it as the units will.
  *
- * @throws CliError `setup.unsupported-host`; HostError; EtcdError
+ * @throws SetupError `setup.unsupported-host`; HostError; EtcdError
  */
 export async function inspectMember(
   context: HostContext,
   selector: string | undefined,
+  buildConnection: ConnectionBuilder,
 ): Promise<ClusterMember> {
   const { report, signal } = context;
   const {
@@ -94,8 +95,8 @@ export async function inspectMember(
     member: selector,
     isUndo: false,
   });
-  if (member === undefined || member.kind === 'openshift') {
-    throw new CliError(
+  if (member === undefined || !DISTRIBUTIONS[member.kind].supportsSetup) {
+    throw new SetupError(
       'setup.unsupported-host',
       'no etcd of kubeadm, k3s, RKE2 or a systemd unit was found',
       {
@@ -108,7 +109,7 @@ export async function inspectMember(
     recoveryJournal?.state === 'under way' ||
     recoveryJournal?.state === 'undoing'
   )
-    throw new CliError('setup.unsupported-host', 'a recovery is under way', {
+    throw new SetupError('setup.unsupported-host', 'a recovery is under way', {
       advice: 'Finish or undo it first.',
     });
   const configuredVariables = parseEnvironmentFile(
@@ -116,13 +117,8 @@ export async function inspectMember(
   );
   const detectedVariables = await detectValuesForUnsetVariables(context, member, configuredVariables);
   const environment = { ...configuredVariables, ...detectedVariables };
-  const { values: options, sourceOf } = resolveOptions(
-    etcdOptions,
-    { getOptionValue: () => undefined },
-    environment,
-  );
   const client = await connectEtcd({
-    ...(await buildEtcdConnectionSettings({ options, sourceOf, report, environment })),
+    ...(await buildConnection(environment, report)),
     signal,
   });
   try {
@@ -152,7 +148,8 @@ async function detectValuesForUnsetVariables(
   const hasKubeadmFiles =
     (kind === 'kubeadm' || apiServer !== undefined) &&
     (await existsOnHost(hostFileSystem, '/etc/kubernetes/pki'));
-  const attachPreset = kind === 'k3s' || kind === 'rke2' ? kind : hasKubeadmFiles ? 'kubeadm' : undefined;
+  const attachPreset =
+    kind !== 'kubeadm' && isAttachPreset(kind) ? kind : hasKubeadmFiles ? 'kubeadm' : undefined;
   const needsDetectedTlsFiles = endpoint?.startsWith('https:') === true && !isSet('CACERT') && !isSet('CERT');
   return {
     ...(attachPreset !== undefined && !isSet('ATTACH_PRESET') && { ETCD_KLOSET_ATTACH_PRESET: attachPreset }),

@@ -1,11 +1,11 @@
+import { UsageError } from '@etcd-kloset/errors';
 import {
   buildConfigurationFromObject,
   listChannelSettings,
   loadConfiguration,
 } from '@etcd-kloset/platform/configuration';
-import { type HostChannel } from '../host/host-settings.ts';
-import { UsageError } from '../usage-error.ts';
-import { type Session } from './hosts.ts';
+import { type HostChannel } from './host-settings.ts';
+import { type Session } from './session.ts';
 
 const HEARTBEAT = 'heartbeat';
 

@@ -5,9 +5,9 @@ import { temporaryFolder } from '@etcd-kloset/testing';
 import { planNotificationChannels } from './channels.ts';
 import { confirmPlan } from './confirm-plan.ts';
 import { buildHostFiles } from './host-files.ts';
-import { type Session } from './hosts.ts';
 import { type Plan, type PlannedHost } from './plan.ts';
 import { chooseObjectLockTerms, mayHostsPrune, needsConsentToDelete, type Protection } from './protection.ts';
+import { type Session } from './session.ts';
 import { planStoreAccess } from './store-access.ts';
 
 const folder = temporaryFolder();
@@ -19,6 +19,7 @@ const EXPOSED: Protection = {
   isDeleteAllowed: false,
   hasOtherClusters: false,
 };
+const ARCHIVE = { launcher: '', backupUnit: '' };
 const HOST = {
   name: 'cp1',
   hostname: 'cp1',
@@ -31,7 +32,14 @@ const PLAN: Plan = {
   role: 'member',
   hosts: [HOST],
   address: 's3://backups/prod',
-  survey: { bundle: undefined, newOwners: [], clusters: [], locks: undefined, requestedLock: undefined },
+  survey: {
+    bundle: undefined,
+    newKeyFiles: [],
+    withStore: jest.fn(),
+    clusters: [],
+    locks: undefined,
+    requestedLock: undefined,
+  },
   cluster: 'prod',
   protection: EXPOSED,
   retention: ['--keep-daily', '7'],
@@ -42,7 +50,7 @@ const PLAN: Plan = {
 function createSession(options: Partial<Session['options']>, ...answers: string[]): Session {
   const report = { explain: () => undefined, warn: () => undefined };
   const ask = (): Promise<string | undefined> => Promise.resolve(answers.shift());
-  return { options, environment: {}, report, ask } as unknown as Session;
+  return { options, environment: {}, report, ask, confirm: () => Promise.resolve() } as unknown as Session;
 }
 
 describe('the protection of the backups', () => {
@@ -90,20 +98,26 @@ describe('the files of a host', () => {
   const bundle = createMasterBundle();
 
   it('keep a current key, and replace it after a rotation', () => {
-    const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, bundle).config };
-    expect(buildHostFiles(PLAN, installed, bundle).config).toEqual(installed.files);
-    expect(buildHostFiles(PLAN, installed, addEpoch(bundle)).config['writer.key']).toContain('key epoch 2');
+    const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, bundle, ARCHIVE).config };
+    expect(buildHostFiles(PLAN, installed, bundle, ARCHIVE).config).toEqual(installed.files);
+    expect(buildHostFiles(PLAN, installed, addEpoch(bundle), ARCHIVE).config['writer.key']).toContain(
+      'key epoch 2',
+    );
   });
 
   it('set the interval of continuous backup only if one was chosen', () => {
-    const readVariables = (host: PlannedHost) => buildHostFiles(PLAN, host, bundle).config['backup.env'];
+    const readVariables = (host: PlannedHost) =>
+      buildHostFiles(PLAN, host, bundle, ARCHIVE).config['backup.env'];
     expect(readVariables({ ...HOST, interval: '1s' })).toMatch(/^ETCD_KLOSET_INTERVAL=1s$/m);
     expect(readVariables(HOST)).not.toContain('ETCD_KLOSET_INTERVAL');
   });
 
   it('include no key if the host has a key command', () => {
     const host = { ...HOST, variables: { ETCD_KLOSET_KEY_COMMAND: 'vault kv get' } };
-    expect(Object.keys(buildHostFiles(PLAN, host, bundle).config)).toEqual(['setup.json', 'backup.env']);
+    expect(Object.keys(buildHostFiles(PLAN, host, bundle, ARCHIVE).config)).toEqual([
+      'setup.json',
+      'backup.env',
+    ]);
   });
 
   it('include the files that an SFTP address names', async () => {

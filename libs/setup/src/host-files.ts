@@ -10,10 +10,11 @@ import {
   parseCredential,
 } from '@etcd-kloset/kloset';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
-import { type HostSettings } from '../host/host-settings.ts';
 import { type HostFiles } from './host-operations.ts';
+import { type HostSettings } from './host-settings.ts';
 import { type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
+import { type Session } from './session.ts';
 import { formatUnits } from './units.ts';
 
 /** The default environment variables, which the administrator may change in backup.env. */
@@ -23,7 +24,12 @@ export const DEFAULT_VARIABLES = {
   ETCD_KLOSET_VERIFY_CHANGE_LOG: 'true',
 } as const;
 
-export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBundle): HostFiles {
+export function buildHostFiles(
+  plan: Plan,
+  host: PlannedHost,
+  bundle: MasterBundle,
+  archive: Session['archive'],
+): HostFiles {
   const { role, cluster, protection, retention, channels } = plan;
   const { member, access: storeAccess, program } = host;
   const settings: HostSettings = {
@@ -64,7 +70,9 @@ export function buildHostFiles(plan: Plan, host: PlannedHost, bundle: MasterBund
       [CONFIG_FILES.settings]: `${JSON.stringify(settings, undefined, 2)}\n`,
       [CONFIG_FILES.variables]: updateEnvironmentFile(host.files[CONFIG_FILES.variables] ?? '', variables),
     },
+    launcher: archive.launcher,
     units: formatUnits({
+      backupUnit: archive.backupUnit,
       role,
       program: program.path,
       position: Math.max(0, member?.memberNames.indexOf(member.name) ?? 0),

@@ -1,10 +1,14 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { needs, run, temporaryFolder } from '@etcd-kloset/testing';
 import { formatUnits, listUnitNames, type UnitOptions } from './units.ts';
 
 const folder = temporaryFolder();
 const OPTIONS: UnitOptions = {
+  backupUnit: readFileSync(
+    path.join(import.meta.dirname, '../../../apps/cli/archive/systemd/etcd-backup.service'),
+    'utf8',
+  ),
   role: 'member',
   program: '/bin/true',
   position: 1,

@@ -1,19 +1,16 @@
 /* Decides what `setup` installs. An option that is left out keeps the value that the hosts have. */
-import { formatNameList } from '@etcd-kloset/errors';
+import { formatNameList, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES } from '@etcd-kloset/hosts';
 import { runOnAll } from '@etcd-kloset/recover';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind, REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
-import { CliError } from '../cli-error.ts';
-import { retentionOptions } from '../commands/setup.ts';
-import { type HostChannel, type HostRole } from '../host/host-settings.ts';
-import { toFlagName } from '../options/option.ts';
-import { UsageError } from '../usage-error.ts';
 import { planNotificationChannels } from './channels.ts';
-import { type Host, requireNoForeignUnits, type Session } from './hosts.ts';
+import { SetupError } from './errors.ts';
+import { type HostChannel, type HostRole } from './host-settings.ts';
+import { type Host, requireNoForeignUnits } from './hosts.ts';
 import { type ClusterMember } from './inspect-host.ts';
-import { type StoreSurvey, inspectStoreLocation } from './owner-store.ts';
 import { chooseObjectLockTerms, type Protection } from './protection.ts';
+import { type Session, type StoreSurvey } from './session.ts';
 import { planStoreAccess, type StoreAccess, probeWhetherHostsCanDelete } from './store-access.ts';
 import { getLastPathComponent, findParameter, withObjectLockParameter } from './store-address.ts';
 
@@ -45,15 +42,16 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const role = chooseRole(session, hosts);
   const members = role === 'member' ? await inspectMembers(session, hosts) : [];
   const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
-  const retentionArguments =
-    listRetentionArguments(session) ?? installedSettings?.retention ?? DEFAULT_RETENTION;
+  const retentionArguments = options.retention ?? installedSettings?.retention ?? DEFAULT_RETENTION;
   const enteredStoreAddress =
     options.store ?? (hosts.some(hasStoreConfigured) ? undefined : await askForStore(session));
   const sessionWithStore = { ...session, options: { ...options, store: enteredStoreAddress } };
   const channels = await planNotificationChannels(session, installedSettings?.channels);
 
   const givenAddress = chooseStoreAddress(sessionWithStore, hosts);
-  const storeSurvey = await inspectStoreLocation(sessionWithStore, givenAddress);
+  const storeSurvey = await session.surveyStore(givenAddress, {
+    mayCreate: enteredStoreAddress !== undefined && options.retentionOnly !== true,
+  });
   const objectLockTerms = chooseObjectLockTerms(storeSurvey.locks, storeSurvey.requestedLock);
   const addressWithLockTerms =
     objectLockTerms?.isInAddress === true
@@ -63,7 +61,7 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
   const storeAccessPerHost = await planStoreAccess(sessionWithStore, addressWithLockTerms, hosts);
   const canHostsDelete = await probeWhetherHostsCanDelete(session, addressWithLockTerms, storeAccessPerHost);
   if (role === 'retention' && canHostsDelete === false) {
-    throw new CliError('setup.no-credentials', 'retention needs credentials that can delete', {
+    throw new SetupError('setup.no-credentials', 'retention needs credentials that can delete', {
       advice:
         'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
     });
@@ -111,7 +109,7 @@ function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
       settings?.role === 'member' || configTextByFileName[CONFIG_FILES.writerKey],
   );
   if (isRetentionOnly && backupHost !== undefined) {
-    throw new CliError(
+    throw new SetupError(
       'setup.conflict',
       `${backupHost.name} takes backups, so it cannot be the machine for retention`,
       {
@@ -129,7 +127,7 @@ async function inspectMembers(session: Session, hosts: readonly Host[]): Promise
   );
   const otherClusterHosts = hosts.filter((_, index) => members[index]!.clusterId !== members[0]!.clusterId);
   if (otherClusterHosts.length > 0) {
-    throw new CliError(
+    throw new SetupError(
       'setup.conflict',
       `${hosts[0]!.name} and ${otherClusterHosts[0]!.name} belong to different etcd clusters`,
       {
@@ -138,19 +136,6 @@ async function inspectMembers(session: Session, hosts: readonly Host[]): Promise
     );
   }
   return members;
-}
-
-function listRetentionArguments({ options }: Session): string[] | undefined {
-  const keepOptionNames = Object.keys(retentionOptions) as (keyof typeof retentionOptions)[];
-  const retentionArguments = keepOptionNames.flatMap((name) =>
-    options[name] === undefined
-      ? []
-      : [toFlagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
-  );
-  if (retentionArguments.length === 0) return undefined;
-  if (keepOptionNames.every((name) => !options[name]))
-    throw new UsageError('These --keep options keep no snapshot.', 'Give a rule such as --keep-daily 14.');
-  return retentionArguments;
 }
 
 async function askForStore({ ask }: Session): Promise<string> {

@@ -1,9 +1,10 @@
 /* Checks an installation without changing it. */
 import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Check, runOnAll } from '@etcd-kloset/recover';
-import { type HostRole } from '../host/host-settings.ts';
-import { type Host, type Session } from './hosts.ts';
+import { type HostRole } from './host-settings.ts';
+import { type Host } from './hosts.ts';
 import { listMembersNotAmongHosts } from './plan.ts';
+import { type Session } from './session.ts';
 import { listTasks, listUnitNames, getUnitNameToEnable } from './units.ts';
 
 export type SetupCheck = Check<

@@ -2,9 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Store } from '@etcd-kloset/kloset';
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
-import { labelFromFileName } from '../store/new-owners.ts';
-import { type Session } from './hosts.ts';
 import { listMembersNotAmongHosts, type Plan } from './plan.ts';
+import { type Session } from './session.ts';
 
 /**
  * Writes the recovery sheet into the current folder. It names all members, including those that this run leaves out.
@@ -22,9 +21,8 @@ export async function writeRecoverySheet(
     ...sshDestinations,
     ...listMembersNotAmongHosts(members),
   ]);
-  const file = path.resolve(
-    `${labelFromFileName(`recovery-sheet-${cluster!.replaceAll('/', '-')}.txt`)}.txt`,
-  );
+  const name = `recovery-sheet-${cluster!.toLowerCase().replace(/[^a-z0-9._-]+/g, '-')}`;
+  const file = path.resolve(`${name.slice(0, 63)}.txt`);
   await writeFile(file, `${sheet}\n`);
   return file;
 }

@@ -3,9 +3,7 @@ import { formatFields, formatNameList, suggestCommand } from '@etcd-kloset/error
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
-import { CliError } from '../cli-error.ts';
-import { requireUserConfirmation } from '../output/confirmation.ts';
-import { type Session } from './hosts.ts';
+import { SetupError } from './errors.ts';
 import { hasStoreConfigured, listMembersNotAmongHosts, type Plan, type PlannedHost } from './plan.ts';
 import {
   describeRiskWithoutObjectLock,
@@ -13,16 +11,17 @@ import {
   mayHostsPrune,
   needsConsentToDelete,
 } from './protection.ts';
+import { type Session } from './session.ts';
 
 /**
  * @returns the plan with the operator's answers
- * @throws CliError `setup.not-agreed`
+ * @throws SetupError `setup.not-agreed`
  */
 export async function confirmPlan(session: Session, proposed: Plan): Promise<Plan> {
   const plan = needsConsentToDelete(proposed.protection)
     ? await requireConsentToDelete(session, proposed)
     : proposed;
-  await requireUserConfirmation(session, formatPlan(plan), 'setup.not-agreed');
+  await session.confirm(formatPlan(plan));
   return plan;
 }
 
@@ -36,7 +35,7 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
   if (answer?.trim().toLowerCase() === 'yes')
     return { ...plan, protection: { ...plan.protection, isDeleteAllowed: true } };
   const hostS3Policy = buildHostS3Policy(plan);
-  throw new CliError(
+  throw new SetupError(
     'setup.not-agreed',
     "the hosts' credentials could delete backups that no lock protects",
     {
@@ -88,9 +87,7 @@ function formatPlan(plan: Plan): string {
     retention: retentionArguments,
     channels,
   } = plan;
-  const ownerKeyFilesToGenerate = storeSurvey.newOwners.flatMap((owner) =>
-    owner.kind === 'identity' ? owner.file : [],
-  );
+  const { newKeyFiles } = storeSurvey;
   const leftOutMemberNames = listMembersNotAmongHosts(hosts.map(({ member }) => member));
   const newOrExistingClusterNote = storeSurvey.clusters.includes(cluster ?? '')
     ? 'its backups continue'
@@ -106,10 +103,7 @@ function formatPlan(plan: Plan): string {
     formatFields([
       ['store', `${toPortableAddress(address)} (${storeSurvey.bundle === undefined ? 'new' : 'exists'})`],
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${newOrExistingClusterNote})`],
-      [
-        'owner key',
-        ownerKeyFilesToGenerate.length === 0 ? undefined : `${formatNameList(ownerKeyFilesToGenerate)} (new)`,
-      ],
+      ['owner key', newKeyFiles.length === 0 ? undefined : `${formatNameList(newKeyFiles)} (new)`],
       ...hosts.map((host): [string, string] => [host.name, describePlannedHostChanges(host, plan)]),
       [
         'left out',

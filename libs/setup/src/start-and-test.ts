@@ -7,15 +7,12 @@ import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kl
 import { runOnAll } from '@etcd-kloset/recover';
 import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
-import { toStatusPolicy } from '../store/status-policy.ts';
-import { CliError } from '../cli-error.ts';
-import { healthOptions } from '../commands/setup.ts';
-import { resolveOptions } from '../options/resolve-options.ts';
 import { checkUnits, type SetupCheck, toFailedCheck } from './check-hosts.ts';
+import { SetupError } from './errors.ts';
 import { DEFAULT_VARIABLES } from './host-files.ts';
-import { type Session } from './hosts.ts';
 import { type Plan } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
+import { type Session } from './session.ts';
 import { listTasks, serviceName, getUnitNameToEnable } from './units.ts';
 
 /** How long to wait for a follower. This is long enough for a standby host to take over from a lost host. */
@@ -69,7 +66,9 @@ export async function startAndTestUnits(
     await runTestStep('change log', 'waiting for continuous backup', () =>
       testContinuousBackup(session, plan, cluster),
     );
-    await runTestStep('health', 'monitoring the backups', () => runMonitoringAndCheckProblems(plan, cluster));
+    await runTestStep('health', 'monitoring the backups', () =>
+      runMonitoringAndCheckProblems(session, plan, cluster),
+    );
   }
   // The status timer is enabled last. Otherwise it would report that continuous backup has not begun.
   if (role === 'member')
@@ -98,7 +97,7 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
   }
   const snapshot = await findNewestVerifiedSnapshot(cluster);
   if (snapshot === undefined || snapshot.id === earlierBackup?.id) {
-    throw new CliError('setup.host-failed', `the backup of ${name} is not in this store`, {
+    throw new SetupError('setup.host-failed', `the backup of ${name} is not in this store`, {
       advice: `Look for another address in the drop-in files of \`systemctl cat ${serviceName('backup')}\`.`,
     });
   }
@@ -171,19 +170,18 @@ async function testMaintenance({ hosts, protection }: Plan): Promise<Outcome> {
 }
 
 /** Reads the status with the limits that the first host has. */
-function readStatus({ cluster, hosts }: Plan, { store, ring }: Cluster): Promise<StoreStatus> {
+function readStatus(
+  session: Session,
+  { cluster, hosts }: Plan,
+  { store, ring }: Cluster,
+): Promise<StoreStatus> {
   const variables = { ...DEFAULT_VARIABLES, ...hosts[0]!.variables };
-  const { values: healthOptionValues } = resolveOptions(
-    healthOptions,
-    { getOptionValue: () => undefined },
-    variables,
-  );
-  return readStoreStatus(store, ring, toStatusPolicy({ ...healthOptionValues, cluster }, new Date()));
+  return readStoreStatus(store, ring, { ...session.parseStatusPolicy(variables), cluster });
 }
 
-function testContinuousBackup({ signal }: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
+function testContinuousBackup(session: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
   const probeFollower = async (): Promise<Outcome | undefined> => {
-    const { clusters, list: problemList } = await readStatus(plan, cluster);
+    const { clusters, list: problemList } = await readStatus(session, plan, cluster);
     const { follower: followerLiveness, revision } = clusters[0]?.changeLog ?? {};
     // A follower that was stopped records no due time for its next segment.
     const isAlive =
@@ -200,14 +198,18 @@ function testContinuousBackup({ signal }: Session, plan: Plan, cluster: Cluster)
     intervalMs: POLL_MS,
     timeoutMs: FOLLOWER_TIMEOUT_MS,
     onTimeout: buildTimeoutFailure,
-    signal,
+    signal: session.signal,
   });
 }
 
-async function runMonitoringAndCheckProblems(plan: Plan, cluster: Cluster): Promise<Outcome> {
+async function runMonitoringAndCheckProblems(
+  session: Session,
+  plan: Plan,
+  cluster: Cluster,
+): Promise<Outcome> {
   // The hosts run one after the other, because rounds of monitoring must not overlap.
   for (const { operations } of plan.hosts) await operations.startUnit(serviceName('status'));
-  const { problems } = (await readStatus(plan, cluster)).list;
+  const { problems } = (await readStatus(session, plan, cluster)).list;
   if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };
   return {
     status: problems.some(isOngoingCriticalProblem) ? 'failed' : 'warning',

@@ -2,23 +2,12 @@
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { parseEnvironmentFile, type Variables, CONFIG_FILES } from '@etcd-kloset/hosts';
-import {
-  describeOperator,
-  runOnAll,
-  unreachableError,
-  type WaitNotices,
-  withSshHosts,
-} from '@etcd-kloset/recover';
-import { CliError } from '../cli-error.ts';
-import { type Invocation } from '../commands/command.ts';
-import { type setupOptions } from '../commands/setup.ts';
-import { type HostSettings, parseHostSettings } from '../host/host-settings.ts';
+import { describeOperator, runOnAll, unreachableError, withSshHosts } from '@etcd-kloset/recover';
+import { SetupError } from './errors.ts';
 import { createSetupOperations, type SetupOperations } from './host-operations.ts';
+import { type HostSettings, parseHostSettings } from './host-settings.ts';
 import { type Installation } from './inspect-host.ts';
-
-export interface Session extends Invocation<typeof setupOptions> {
-  readonly waits: WaitNotices;
-}
+import { type Session } from './session.ts';
 
 export interface Host extends Installation {
   /** The ssh destination, or the name of this machine. */
@@ -77,15 +66,18 @@ export async function withHosts<Result>(
     );
   }
   if (hostRoot === '/' && process.geteuid?.() !== 0) {
-    throw new CliError('setup.unsupported-host', 'only root can set up this host', {
+    throw new SetupError('setup.unsupported-host', 'only root can set up this host', {
       advice: 'Name the etcd hosts with --ssh, or run the command as root.',
     });
   }
-  const localOperations = createSetupOperations({
-    files: { root: path.resolve(hostRoot) },
-    report: { note: report.note, warn: report.warn, waitingFor: () => undefined },
-    signal,
-  });
+  const localOperations = createSetupOperations(
+    {
+      files: { root: path.resolve(hostRoot) },
+      report: { note: report.note, warn: report.warn, waitingFor: () => undefined },
+      signal,
+    },
+    session.buildConnection,
+  );
   try {
     return await work([await lockAndInspectHost({ name: hostname(), operations: localOperations })], []);
   } finally {
@@ -93,11 +85,11 @@ export async function withHosts<Result>(
   }
 }
 
-/** @throws CliError `setup.conflict` if `setup` would replace or remove the unit of another program */
+/** @throws SetupError `setup.conflict` if `setup` would replace or remove the unit of another program */
 export function requireNoForeignUnits(hosts: readonly Host[]): void {
   const host = hosts.find(({ foreignUnits }) => foreignUnits.length > 0);
   if (host === undefined) return;
-  throw new CliError(
+  throw new SetupError(
     'setup.conflict',
     `${host.name} has a unit ${host.foreignUnits[0]!} of another program`,
     {

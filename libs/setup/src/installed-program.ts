@@ -18,8 +18,7 @@ import path from 'node:path';
 import { describeError, formatBytes } from '@etcd-kloset/errors';
 import { existsOnHost } from '@etcd-kloset/hosts';
 import { type HostContext, listOwnProgramFiles, PROGRAM_BYTES, RESERVED_BYTES } from '@etcd-kloset/recover';
-import { CliError } from '../cli-error.ts';
-import { LAUNCHER } from './archive-files.ts';
+import { SetupError } from './errors.ts';
 
 const FOLDER = '/opt/etcd-kloset';
 const PROGRAM = `${FOLDER}/etcd-kloset`;
@@ -57,23 +56,23 @@ async function readFileFingerprint(file: string): Promise<string> {
   return stats.isDirectory() ? 'folder' : String(stats.size);
 }
 
-/** @throws CliError `setup.host-failed` */
-export async function installProgram(context: HostContext): Promise<void> {
+/** @throws SetupError `setup.host-failed` */
+export async function installProgram(context: HostContext, launcher: string): Promise<void> {
   const { files: hostFileSystem, report } = context;
   if (findProgramPath() !== PROGRAM) return removeProgramSymlink(context);
   if ((await compareInstalledWithRunning(context)) !== 'current')
-    await copyProgram(path.join(hostFileSystem.root, FOLDER));
+    await copyProgram(path.join(hostFileSystem.root, FOLDER), launcher);
   await symlink(PROGRAM, path.join(hostFileSystem.root, LINK)).catch(async (error: unknown) => {
     if (!(await isSymlinkToInstalledProgram(context)))
       report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
   });
 }
 
-async function copyProgram(folder: string): Promise<void> {
+async function copyProgram(folder: string, launcher: string): Promise<void> {
   await mkdir(path.dirname(folder), { recursive: true });
   const { bavail, bsize } = await statfs(path.dirname(folder));
   if (bavail * bsize < PROGRAM_BYTES + RESERVED_BYTES) {
-    throw new CliError('setup.host-failed', `${FOLDER} has only ${formatBytes(bavail * bsize)} free`, {
+    throw new SetupError('setup.host-failed', `${FOLDER} has only ${formatBytes(bavail * bsize)} free`, {
       advice: `The program needs ${formatBytes(PROGRAM_BYTES + RESERVED_BYTES)} there, including a reserve for etcd.`,
     });
   }
@@ -98,7 +97,7 @@ async function copyProgram(folder: string): Promise<void> {
   if ((await lstat(libFolder).catch(() => undefined)) !== undefined) await rename(libFolder, oldLibFolder);
   await rename(newLibFolder, libFolder);
   const launcherPath = path.join(folder, path.basename(PROGRAM));
-  await writeFile(launcherPath, LAUNCHER);
+  await writeFile(launcherPath, launcher);
   for (const installedPath of [folder, libFolder, launcherPath]) await chmod(installedPath, 0o755);
   await rm(oldLibFolder, { recursive: true, force: true });
 }

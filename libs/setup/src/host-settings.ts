@@ -1,9 +1,8 @@
 /* What `setup` has decided for a host, and what its units do. The file is a stored format, and only `setup` writes it. */
 import path from 'node:path';
-import { CONFIG_FILES, findConfigFolder, readOptionalFile } from '@etcd-kloset/hosts';
+import { CONFIG_FILES, findConfigFolder, readOptionalFile, type Variables } from '@etcd-kloset/hosts';
 import { type ChannelSettings } from '@etcd-kloset/notify';
-import { CliError } from '../cli-error.ts';
-import { type Environment } from '../options/resolve-options.ts';
+import { SetupError } from './errors.ts';
 
 /** A `member` host runs etcd and backs it up. A `retention` machine only maintains the store. */
 export type HostRole = 'member' | 'retention';
@@ -29,12 +28,12 @@ export interface HostSettings {
   readonly channels: readonly HostChannel[];
 }
 
-/** @throws CliError `setup.not-installed` */
-export async function readHostSettings(environment: Environment): Promise<HostSettings> {
+/** @throws SetupError `setup.not-installed` */
+export async function readHostSettings(environment: Partial<Variables>): Promise<HostSettings> {
   const file = path.join(findConfigFolder(environment), CONFIG_FILES.settings);
   const settings = parseHostSettings(await readOptionalFile(file));
   if (settings !== undefined) return settings;
-  throw new CliError('setup.not-installed', `${file} is missing or damaged`, {
+  throw new SetupError('setup.not-installed', `${file} is missing or damaged`, {
     advice: 'Run `etcd-kloset setup` again.',
   });
 }

@@ -3,9 +3,10 @@ import { chmod, mkdir, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { existsOnHost, listHostFolder, CONFIG_FOLDER } from '@etcd-kloset/hosts';
 import { createHostOperations, type HostContext, type ProgramResult, runOnHost } from '@etcd-kloset/recover';
-import { CliError } from '../cli-error.ts';
+import { SetupError } from './errors.ts';
 import { inspectInstallation, inspectMember, readConfigFiles } from './inspect-host.ts';
 import { installProgram, removeProgram } from './installed-program.ts';
+import { type ConnectionBuilder } from './session.ts';
 import { listTasks, listUnitNames, serviceName, getStateFolderName, UNIT_FOLDER, UNITS } from './units.ts';
 
 /** systemd keeps the folders of a `DynamicUser` unit in `private`, and links to them. */
@@ -16,6 +17,7 @@ export type SetupOperations = ReturnType<typeof createSetupOperations>;
 export interface HostFiles {
   /** The content of the configuration folder. Files of an earlier installation that it lacks are removed. */
   readonly config: Readonly<Record<string, string>>;
+  readonly launcher: string;
   readonly units: Readonly<Record<string, string>>;
 }
 
@@ -27,14 +29,15 @@ export interface UnitState {
 }
 
 /** Each operation takes at most one argument. Arguments and results must be plain data. */
-export function createSetupOperations(context: HostContext) {
+export function createSetupOperations(context: HostContext, buildConnection: ConnectionBuilder) {
   const recoveryOperations = createHostOperations(context);
   return {
     /** `setup` and `recover` share this lock, so they never change a host at the same time. */
     lock: (operator: string) => recoveryOperations.lock(operator),
     unlock: recoveryOperations.unlock,
     inspectInstallation: () => inspectInstallation(context),
-    inspectMember: ({ selector }: { selector: string | undefined }) => inspectMember(context, selector),
+    inspectMember: ({ selector }: { selector: string | undefined }) =>
+      inspectMember(context, selector, buildConnection),
     install: (files: HostFiles) => install(context, files),
     remove: () => remove(context),
     /** For a oneshot service, which a timer normally starts, this waits until the service has finished. */
@@ -48,9 +51,9 @@ export function createSetupOperations(context: HostContext) {
   };
 }
 
-async function install(context: HostContext, { config, units }: HostFiles): Promise<void> {
+async function install(context: HostContext, { config, launcher, units }: HostFiles): Promise<void> {
   const configFolder = path.join(context.files.root, CONFIG_FOLDER);
-  await installProgram(context);
+  await installProgram(context, launcher);
   await mkdir(configFolder, { recursive: true, mode: 0o700 });
   for (const [name, text] of Object.entries(config))
     await replaceFileAtomically(path.join(configFolder, name), text, 0o600);
@@ -115,7 +118,7 @@ async function startUnit(context: HostContext, unit: string): Promise<void> {
     '--quiet',
   ];
   const { stdout } = await runOnHost('journalctl', journalctlArguments, context.signal);
-  throw new CliError('setup.host-failed', `${unit} failed:\n${stdout.trim() || stderr}`, {
+  throw new SetupError('setup.host-failed', `${unit} failed:\n${stdout.trim() || stderr}`, {
     advice: `See \`journalctl -u ${unit}\`.`,
   });
 }
@@ -153,5 +156,5 @@ function runProgram(
 async function runSystemctl({ signal }: HostContext, words: readonly string[]): Promise<string> {
   const { ok, stdout, stderr } = await runOnHost('systemctl', words, signal);
   if (ok) return stdout;
-  throw new CliError('setup.host-failed', `systemctl ${words.join(' ')} failed: ${stderr}`);
+  throw new SetupError('setup.host-failed', `systemctl ${words.join(' ')} failed: ${stderr}`);
 }

@@ -1,6 +1,5 @@
 /* The systemd units that `setup` installs. They have the sandbox of the archive's backup unit. */
-import { type HostRole } from '../host/host-settings.ts';
-import { BACKUP_UNIT } from './archive-files.ts';
+import { type HostRole } from './host-settings.ts';
 
 export const UNIT_FOLDER = '/etc/systemd/system';
 
@@ -33,6 +32,8 @@ const HEADER =
   '# Written by `etcd-kloset setup`, which replaces this file. Make changes with `systemctl edit`.';
 
 export interface UnitOptions {
+  /** The text of the archive's backup unit. */
+  readonly backupUnit: string;
   readonly role: HostRole;
   /** The path of the installed program. */
   readonly program: string;
@@ -78,9 +79,10 @@ export function formatUnits(options: UnitOptions): Record<string, string> {
   return textByUnitName;
 }
 
-function formatService(task: Task, { program, storeFolder }: UnitOptions): string {
+function formatService(task: Task, { backupUnit, program, storeFolder }: UnitOptions): string {
   const quotedStoreFolder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
-  const serviceDirectives = BACKUP_UNIT.slice(BACKUP_UNIT.indexOf('# The spool'))
+  const serviceDirectives = backupUnit
+    .slice(backupUnit.indexOf('# The spool'))
     .replace(/^ExecStart=.*/m, `StateDirectory=%N\nExecStart=${program} run-unit ${task}`)
     .replaceAll('%N', getStateFolderName(task))
     .trimEnd();

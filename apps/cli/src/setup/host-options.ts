@@ -1,0 +1,21 @@
+/* Interprets the variables of a host as the commands on that host do. */
+import { type StatusOptions } from '@etcd-kloset/catalog';
+import { type Variables } from '@etcd-kloset/hosts';
+import { type ConnectionBuilder } from '@etcd-kloset/setup';
+import { healthOptions } from '../commands/setup.ts';
+import { resolveOptions } from '../options/resolve-options.ts';
+import { etcdOptions } from '../options/shared-options.ts';
+import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
+import { toStatusPolicy } from '../store/status-policy.ts';
+
+const EMPTY_COMMAND_LINE = { getOptionValue: (): undefined => undefined };
+
+export function parseStatusPolicy(variables: Variables): StatusOptions {
+  const { values } = resolveOptions(healthOptions, EMPTY_COMMAND_LINE, variables);
+  return toStatusPolicy({ ...values, cluster: undefined }, new Date());
+}
+
+export const buildConnection: ConnectionBuilder = (environment, report) => {
+  const { values, sourceOf } = resolveOptions(etcdOptions, EMPTY_COMMAND_LINE, environment);
+  return buildEtcdConnectionSettings({ options: values, sourceOf, report, environment });
+};

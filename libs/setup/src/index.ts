@@ -1,0 +1,6 @@
+/* Installs backups and monitoring on the hosts of one cluster. */
+
+export { createSetupOperations } from './host-operations.ts';
+export { type HostChannel, type HostSettings, readHostSettings, toChannelSettings } from './host-settings.ts';
+export type { ConnectionBuilder, StoreSurvey } from './session.ts';
+export { runSetup } from './setup.ts';

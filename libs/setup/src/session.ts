@@ -1,0 +1,107 @@
+import { type StatusOptions } from '@etcd-kloset/catalog';
+import { type EtcdConnection } from '@etcd-kloset/etcd';
+import { type Variables } from '@etcd-kloset/hosts';
+import { type MasterBundle, type Store } from '@etcd-kloset/kloset';
+import { WaitNotices } from '@etcd-kloset/recover';
+import { type Progress } from '@etcd-kloset/snapshot-io';
+import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
+
+/** The options of `etcd-kloset setup`, whose help describes them. */
+interface SetupOptions {
+  readonly store: string | undefined;
+  readonly cluster: string | undefined;
+  readonly ssh: readonly string[];
+  readonly heartbeat: string | undefined;
+  readonly notify: string | undefined;
+  readonly interval: number | undefined;
+  readonly hostCredentials: string | undefined;
+  readonly allowDelete: boolean | undefined;
+  readonly retentionOnly: boolean | undefined;
+  /** The `--keep-…` options, as arguments of `forget`. */
+  readonly retention: readonly string[] | undefined;
+  readonly check: boolean | undefined;
+  readonly remove: boolean | undefined;
+  readonly yes: boolean | undefined;
+  readonly member: string | undefined;
+  readonly sshProgram: string | undefined;
+  readonly hostRoot: string | undefined;
+}
+
+interface SetupReport {
+  readonly note: (sentence: string) => void;
+  readonly warn: (sentence: string) => void;
+  /** Prints text that the operator must read before confirming. */
+  readonly explain: (text: string) => void;
+  readonly progress: (progress: Progress) => void;
+  /** Prints the result, as a document or as text. */
+  readonly answer: (document: unknown, text: () => string) => void;
+  /** Like `answer`, but `--quiet` suppresses the text. */
+  readonly done: (document: unknown, text: () => string) => void;
+  /** Sets the last lines that are printed if the command fails or is interrupted from now on. */
+  readonly adviseOnFailure: (advise: () => string) => void;
+}
+
+/** What is at a store's address. */
+export interface StoreSurvey {
+  /** Undefined if the store is yet to be created. */
+  readonly bundle: MasterBundle | undefined;
+  /** The owner keys that are generated together with a new store. */
+  readonly newKeyFiles: readonly string[];
+  readonly clusters: readonly string[];
+  readonly locks: LockReport | undefined;
+  /** The Object Lock mode and period that the store's address requests. */
+  readonly requestedLock: LockTerms | undefined;
+  /** Runs `work` with the store, and creates it first if it is new. The address may have gained Object Lock terms. */
+  readonly withStore: <Result>(
+    address: string,
+    work: (store: Store, bundle: MasterBundle) => Promise<Result>,
+  ) => Promise<Result>;
+}
+
+/** Everything that `setup` needs from its caller. */
+export interface SetupRequest {
+  readonly options: SetupOptions;
+  readonly environment: Partial<Variables>;
+  /** The files of the release archive on which an installation is based. */
+  readonly archive: { readonly launcher: string; readonly backupUnit: string };
+  /** Inspects an address with the operator's keys. Unless `mayCreate` is set, a store must exist there. */
+  readonly surveyStore: (address: string, options: { readonly mayCreate: boolean }) => Promise<StoreSurvey>;
+  /** Returns the limits that `status` applies on a host with these variables. */
+  readonly parseStatusPolicy: (variables: Variables) => StatusOptions;
+  /** Shows the plan, and rejects unless the operator confirms it. */
+  readonly confirm: (plan: string) => Promise<void>;
+  /** Prompts the operator and returns the answer. Undefined without a terminal. */
+  readonly ask: ((question: string) => Promise<string>) | undefined;
+  readonly buildConnection: ConnectionBuilder;
+  readonly report: SetupReport;
+  readonly signal: AbortSignal;
+}
+
+export type ConnectionBuilder = (
+  variables: Variables,
+  report: Pick<SetupReport, 'warn'>,
+) => Promise<EtcdConnection>;
+
+/** One run of `setup`. */
+export interface Session extends SetupRequest {
+  readonly waits: WaitNotices;
+}
+
+/** Starts printing notices when an operation takes long. The caller must stop `waits` at the end. */
+export function startSession(request: SetupRequest): Session {
+  const { report, ask, confirm } = request;
+  const waits = new WaitNotices(report.note);
+  return {
+    ...request,
+    waits,
+    ask: ask && ((question) => waits.muteDuringPrompt(ask(question))),
+    confirm: (plan) => waits.muteDuringPrompt(confirm(plan)),
+    report: {
+      ...report,
+      note(sentence) {
+        waits.resetSilenceTimer();
+        report.note(sentence);
+      },
+    },
+  };
+}
