@@ -20,6 +20,7 @@ import {
   BUMP,
   type ExpectedPlan,
   KEYS_ONLY,
+  LATER_USER_SCENARIO,
   NOT_BUMPED,
   type PlanRequest,
   SCENARIO_NAMES,
@@ -182,6 +183,15 @@ await describeWith(
           }),
       },
     };
+
+    it('is followed by a download, which has the users from before the restore point', async () => {
+      const { snapshot, ...query } = scenarios.get(LATER_USER_SCENARIO)!.request;
+      const { data } = await clientOf(system).GET('/v1/snapshots/{snapshot}/download', {
+        params: { path: { snapshot }, query },
+        parseAs: 'text',
+      });
+      expect(data!.match(/operator|intruder/g)).toEqual(['operator', 'operator']);
+    });
 
     describe.each(Object.entries(INTERFACES))('of %s', (_, { plan, adjust }) => {
       it.each(SCENARIO_NAMES)('agrees with the table for %s', async (name) => {

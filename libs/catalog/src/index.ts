@@ -33,3 +33,8 @@ export { findRevisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 export { listDeletedKeys } from './deleted-keys.ts';
 export { toMassDeletionReport, summarizeTimeline } from './timeline-summary.ts';
 export { createWriteTimeLookup } from './write-time.ts';
+export {
+  hasUsersOrRoles,
+  listDifferingAttachments,
+  listSnapshotsAroundPoint,
+} from './snapshots-around-point.ts';

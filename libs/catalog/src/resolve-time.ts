@@ -6,6 +6,7 @@
  */
 import {
   CLOCK_MARGIN_MS,
+  createReplayPlanner,
   ignoreObjectError,
   getLastRevision,
   getObservationTimeMs,
@@ -29,6 +30,7 @@ import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges } from './restore-ranges.ts';
 import { COARSEST_STEP_MS, findStateAtTime, type StateAtTime } from './revision-at-time.ts';
+import { hasUsersOrRoles, listDifferingAttachments } from './snapshots-around-point.ts';
 import { buildUnrestorableTimeError } from './time-refusals.ts';
 
 /** The last state that is known from before the requested time. */
@@ -175,7 +177,37 @@ function findLastKnownState(
   const base =
     chooseBaseSnapshot(listIntactRanges(timeline, damagedIds), state.revision) ??
     chooseBaseSnapshot(listRestoreRanges(timeline), state.revision);
-  return { timeline, state, base: isLatest ? base : summary };
+  const chosenBase = isLatest ? base : summary;
+  return {
+    timeline,
+    state,
+    base: chosenBase && preferBaseBeforeTime(chosenBase, bestCandidate, time, damagedIds),
+  };
+}
+
+/**
+ * Changes to users, alarms and files do not raise the revision, so a snapshot of the right revision can still have
+ * changes from after the requested time. If it may, the last snapshot before that time is used instead.
+ */
+function preferBaseBeforeTime(
+  base: SnapshotSummary,
+  { timeline, state: { revision } }: Omit<LastKnownState, 'base'>,
+  time: Date,
+  damagedIds: ReadonlySet<string>,
+): SnapshotSummary {
+  if (getLastRevision(base) !== revision || wasTakenAtOrBefore(base, time)) return base;
+  const earlier = timeline.snapshots.findLast(
+    (each) => wasTakenAtOrBefore(each, time) && each.revision <= revision && !damagedIds.has(each.id),
+  );
+  if (earlier === undefined) return base;
+  const mayDiffer =
+    [earlier, base].some(hasUsersOrRoles) ||
+    base.etcd.alarms.length > 0 ||
+    listDifferingAttachments(earlier, base).length > 0;
+  return mayDiffer &&
+    createReplayPlanner(timeline.segments, damagedIds)(earlier, revision).reached >= revision
+    ? earlier
+    : base;
 }
 
 function findUncertainRevisionWarning(

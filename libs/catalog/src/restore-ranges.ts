@@ -65,8 +65,9 @@ export function getRangeEndTime({ snapshots, changeLogUntil }: RestoreRange): st
 }
 
 /**
- * Chooses the snapshot from which a revision is restored. The first snapshot that holds the revision is best, because its users, roles
- * and leases are nearest to it. Otherwise the change log is replayed on the last snapshot before it.
+ * Chooses the snapshot from which a revision is restored. The first snapshot that holds the revision is best, because it needs
+ * no change log. It supplies only keys and leases if it was taken later: see `listSnapshotsAroundPoint`.
+ * Otherwise the change log is replayed on the last snapshot before it.
  *
  * @returns undefined if none of the ranges has the revision
  */

@@ -5,3 +5,4 @@ export { planRestore, previewRestoreNotices, type RestorePlan } from './plan-res
 export { planRevisionBump, planUndoBump, type RevisionBumpChoices } from './plan-revision-bump.ts';
 export { previewRestorePoint } from './preview-restore-point.ts';
 export { type RestoreRequest, type SelectedPoint, selectRestorePoint } from './select-restore-point.ts';
+export { describeLaterCopy, withStateBeforePoint } from './state-before-point.ts';

@@ -12,6 +12,7 @@ import {
   listEncryptionKeyNotes,
   type GuessedLease,
   formatLeaseWarning,
+  isAlarmRestored,
   planAuthentication,
   verifyAndPrepareRowsAndLeases,
   readAlarmsAndAuthState,
@@ -27,6 +28,7 @@ import {
   listDamageWarningsForRevision,
   requireNeededObjectsReadable,
 } from './snapshot-damage.ts';
+import { listUserSourceWarnings, withEarlierUsers } from './state-before-point.ts';
 
 export interface RestoreChoices extends RevisionBumpChoices {
   /** Restores only the keys with this prefix. */
@@ -47,7 +49,7 @@ export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionB
   readonly snapshot: OpenedSnapshot;
   /** The verification status of the restore point itself, as opposed to that of its base snapshot. */
   readonly verification: Verification;
-  /** The alarms and the authentication setting that come from the base snapshot, like its users and attachments. */
+  /** The alarms and the authentication setting that are restored. */
   readonly baseState: StoredState;
   /** The users that the restored cluster gets. It is set if the choices have `authentication`. */
   readonly authentication: AuthenticationPlan | undefined;
@@ -70,7 +72,9 @@ export async function planRestore(
   const { prefix, isDownload = false, hasOwnUsers = false } = choices;
   const snapshotWithAllKeys = await openSnapshotAtPoint();
   const snapshotToRestore =
-    prefix === undefined ? snapshotWithAllKeys : await narrowToPrefix(snapshotWithAllKeys, prefix, signal);
+    prefix === undefined
+      ? await withEarlierUsers(snapshotWithAllKeys)
+      : await narrowToPrefix(snapshotWithAllKeys, prefix, signal);
   const { summary } = snapshotToRestore;
   await requireNeededObjectsReadable(snapshotToRestore, point.damage).catch((error: unknown) => {
     throw isDownload && isObjectError(error) ? incompleteSnapshotError(summary.id, error) : error;
@@ -86,13 +90,20 @@ export async function planRestore(
   const alarmsAndAuthState = await readAlarmsAndAuthState(snapshotToRestore);
   // A tenant's restore writes only keys into a running etcd, so the snapshot's alarms do not apply.
   const alarms = hasOwnUsers && prefix !== undefined ? [] : alarmsAndAuthState.alarms;
+  const authentication =
+    choices.authentication &&
+    (await planAuthentication(snapshot.earlier?.users ?? point.base, choices.authentication));
+  const restoresUsers =
+    prefix === undefined &&
+    authentication?.usersFrom === undefined &&
+    !(choices.authentication?.users === 'current' && authentication?.live === 'enabled');
   return {
     ...point,
     ...revisionBumpPlan,
     snapshot: { ...snapshot, verify: undefined },
     verification,
     baseState: alarmsAndAuthState,
-    authentication: choices.authentication && (await planAuthentication(point.base, choices.authentication)),
+    authentication,
     guessedLeases,
     warnings: [
       ...point.warnings,
@@ -104,6 +115,7 @@ export async function planRestore(
         alarms,
         authEnabled: alarmsAndAuthState.authEnabled && !hasOwnUsers,
       }),
+      ...(restoresUsers ? await listUserSourceWarnings(point.base, snapshot, point.requestedTime) : []),
       ...(guessedLeases.length === 0 ? [] : [formatLeaseWarning(guessedLeases)]),
       ...revisionBumpPlan.warnings,
     ],
@@ -137,11 +149,18 @@ export function previewRestoreNotices(point: SelectedPoint): Pick<RestorePlan, '
     warnings: [
       ...point.warnings,
       ...listDamageWarningsForRevision(baseSnapshot, revision, point.damage),
-      ...listRestoreWarnings(baseSnapshot, { alarms: summary.etcd.alarms, authEnabled: false }),
+      ...listRestoreWarnings(baseSnapshot, {
+        alarms: summary.etcd.alarms.filter((alarm) => isAlarmRestored(point, alarm)),
+        authEnabled: false,
+      }),
     ],
     notes: [
       ...point.notes,
-      ...listRestorePointNotes({ summary: { ...summary, revision }, original: originalSnapshot }),
+      ...listRestorePointNotes({
+        summary: { ...summary, revision },
+        original: originalSnapshot,
+        earlier: point.earlier,
+      }),
       ...listEncryptionKeyNotes(summary),
     ],
   };

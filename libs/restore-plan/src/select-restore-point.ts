@@ -19,7 +19,7 @@ import {
   withRestoreMemo,
   chooseAndConfirmRestorePoint,
 } from '@etcd-kloset/kloset';
-import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import { type EarlierSources, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
 import {
   describeDeletedBackups,
@@ -29,6 +29,7 @@ import {
 } from './describe-restore-point.ts';
 import { openNamedSnapshot } from './open-named-snapshot.ts';
 import { findSnapshotDamage, type SnapshotDamage } from './snapshot-damage.ts';
+import { describeAttachmentSource, findEarlierSources } from './state-before-point.ts';
 
 export interface RestoreRequest {
   /** `latest`, a snapshot id, or a prefix of one. */
@@ -47,8 +48,11 @@ export interface RestoreRequest {
 
 /** A restore point that has been resolved, but whose data has not been read. */
 export interface SelectedPoint {
-  /** The snapshot from which the restore starts. Everything except the keys comes from it. */
+  /** The snapshot from which the restore starts. */
   readonly base: OpenedSnapshot;
+  /** Set if the base snapshot was taken after the revision. */
+  readonly earlier: EarlierSources | undefined;
+  readonly requestedTime: TargetTime | undefined;
   /** Undefined for the base snapshot's own revision, unless that was requested by number. */
   readonly revision: number | undefined;
   /** The restore point had been written by this time. It is unknown for a revision before that of the base snapshot. */
@@ -136,20 +140,24 @@ export async function selectRestorePoint(
     }
   }
 
+  const earlier = await findEarlierSources(baseSnapshot, revision);
+  const attachmentNotices = describeAttachmentSource(baseSnapshot, earlier, time);
   let snapshotAtPointPromise: Promise<OpenedSnapshot> | undefined;
   return {
     base: baseSnapshot,
+    earlier,
+    requestedTime: time,
     revision,
     time: resolvedPoint?.at?.written ?? (await findWriteTime(baseSnapshot, revision, signal)),
     newerWrite: newestOmittedWrite,
     damage: await findSnapshotDamage(baseSnapshot, listing, signal),
-    warnings,
-    notes,
+    warnings: [...warnings, ...attachmentNotices.warnings],
+    notes: [...notes, ...attachmentNotices.notes],
     openState: () =>
       (snapshotAtPointPromise ??=
         revision === undefined
           ? Promise.resolve(baseSnapshot)
-          : deriveSnapshotAtRevision(baseSnapshot, revision, signal)),
+          : deriveSnapshotAtRevision({ ...baseSnapshot, earlier }, revision, signal)),
   };
 }
 

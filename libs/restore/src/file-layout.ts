@@ -17,6 +17,7 @@ import {
   missingMetaError,
   withScheduledCompaction,
 } from './bump-revision.ts';
+import { isAlarmRestored, parseAlarm } from './data-dir/read-members-and-alarms.ts';
 import { isLeaseBucket } from './lease-rows.ts';
 import { findLaterCompactRevision } from './rows-for-revision-or-prefix.ts';
 
@@ -96,6 +97,7 @@ export async function planFileLayout(
         rows = withScheduledCompaction(rows, compactedRevision);
       if (isLeaseBucket(name)) rows = leases ?? rows;
       const bucketName = Buffer.from(name).toString();
+      if (bucketName === 'alarm') rows = rows.filter(({ key }) => isAlarmRestored(snapshot, parseAlarm(key)));
       // A restore of one prefix omits the users and roles of the whole cluster.
       if (AUTH_BUCKETS.includes(bucketName) && (keySubset ?? authRows) !== undefined)
         rows = authRows?.get(bucketName) ?? [];

@@ -52,6 +52,7 @@ export {
   readStoredLeaseTtls,
   readStoredMembers,
   type StoredState,
+  isAlarmRestored,
   readAlarmsAndAuthState,
   decodeUtf8,
 } from './data-dir/read-members-and-alarms.ts';
@@ -62,6 +63,7 @@ export {
   type LiveAuthState,
   readFileAuthState,
   readLiveAuthState,
+  listAuthDifferences,
   withAuthFromSnapshot,
 } from './authentication/auth-state.ts';
 export {

@@ -41,11 +41,17 @@ export function listRestorePointNotes({
   summary,
   original: originalSnapshot,
   keySubset,
-}: Pick<OpenedSnapshot, 'summary' | 'original' | 'keySubset'>): string[] {
+  earlier,
+}: Pick<OpenedSnapshot, 'summary' | 'original' | 'keySubset' | 'earlier'>): string[] {
   if (originalSnapshot === undefined) return [];
   if (keySubset !== undefined) {
     return [
       `only these keys are restored, as they were at revision ${summary.revision}; the users and roles of the shared cluster are left out, and authentication is off`,
+    ];
+  }
+  if (earlier?.nearest !== undefined) {
+    return [
+      `keys are restored as they were at revision ${summary.revision}; users, roles and alarms are those of the earlier snapshot ${earlier.nearest.id}, which was taken at revision ${earlier.nearest.revision}`,
     ];
   }
   return [

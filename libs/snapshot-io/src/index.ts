@@ -38,7 +38,12 @@ export {
   mainThreadWork,
 } from './read/chunk-opener.ts';
 export { forEachKeyRow } from './read/key-rows.ts';
-export { type KeyRowVisitor, type OpenedSnapshot, type Verification } from './read/opened-snapshot.ts';
+export {
+  type EarlierSources,
+  type KeyRowVisitor,
+  type OpenedSnapshot,
+  type Verification,
+} from './read/opened-snapshot.ts';
 export { summarizeKubernetesData } from './scan/summarize-kubernetes-data.ts';
 export {
   isKubernetesSnapshot,

@@ -64,6 +64,9 @@ export const BUMP = 1_000_000_000;
 export const NOT_BUMPED = 'the revision is not bumped';
 export const USERS_RETURN = 'authentication is enabled in this snapshot';
 export const KEYS_ONLY = 'users, roles, alarms and attached files are those of the snapshot';
+export const LATER_USER_SCENARIO = 'a revision from before a user was added';
+const EARLIER_USERS = 'users and roles are restored from snapshot';
+const LATER_ROLE = 'after the restore point. Check them for later changes: role "later"';
 const OLDER_IS_VERIFIED = 'The newest verified snapshot is';
 const KUBERNETES_KEY = '/registry/configmaps/default/a';
 
@@ -159,6 +162,25 @@ const SCENARIOS = {
     await etcdctl('--user', 'root:secret', 'auth', 'disable');
     await etcdctl('user', 'delete', 'root');
     return { expected: { revision, warnings: [USERS_RETURN] } };
+  },
+  [LATER_USER_SCENARIO]: async ({ etcdctl, put, backUp }) => {
+    await etcdctl('user', 'add', 'operator:secret');
+    const { id } = await backUp();
+    const revision = await put();
+    await etcdctl('user', 'delete', 'operator');
+    await etcdctl('user', 'add', 'intruder:secret');
+    await put();
+    await backUp();
+    await etcdctl('user', 'delete', 'intruder');
+    return { request: { revision }, expected: { revision, warnings: [`${EARLIER_USERS} ${id}`] } };
+  },
+  'a revision whose only snapshot has a later role': async ({ etcdctl, put, backUp }) => {
+    const revision = await put();
+    await etcdctl('role', 'add', 'later');
+    await put();
+    await backUp();
+    await etcdctl('role', 'delete', 'later');
+    return { request: { revision }, expected: { revision, warnings: [LATER_ROLE] } };
   },
   'a snapshot from after etcd lost its data': async ({ cluster, backUp }) => {
     const { id, etcd } = await backUp();

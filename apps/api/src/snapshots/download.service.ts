@@ -11,7 +11,7 @@ import {
   streamThroughSpool,
   streamSnapshot,
 } from '@etcd-kloset/restore';
-import { planRevisionBump } from '@etcd-kloset/restore-plan';
+import { planRevisionBump, withStateBeforePoint } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import type * as z from 'zod';
@@ -123,10 +123,13 @@ export class DownloadService {
     const { store, ring } = await stores.open(view.store, 'decrypt');
     let snapshotStream: Awaited<ReturnType<typeof streamSnapshot>>;
     try {
-      const transformSnapshot =
-        prefix === undefined
-          ? transform
-          : (baseSnapshot: OpenedSnapshot) => narrowToPrefix(baseSnapshot, prefix, signal);
+      const transformSnapshot = async (snapshot: OpenedSnapshot): Promise<OpenedSnapshot> => {
+        const state = await withStateBeforePoint(
+          prefix === undefined ? snapshot : await narrowToPrefix(snapshot, prefix, signal),
+          revision,
+        );
+        return prefix === undefined && transform !== undefined ? transform(state) : state;
+      };
       const options = { revision, bumpRevision, partOf: transformSnapshot };
       snapshotStream = await streamSnapshot(store, ring, view.id, view.cluster, signal, options);
     } catch (error) {

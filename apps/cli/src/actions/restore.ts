@@ -99,9 +99,10 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     }
     const restorePlan = await planRestore(restorePoint, { ...options, ...fileBumpOptions, prefix }, signal);
     report.note(`restore point: ${formatRestorePoint(restorePlan)}`);
-    [...restorePlan.notes.slice(restorePoint.notes.length), ...listAttachmentNotes(snapshot.summary)].forEach(
-      report.note,
-    );
+    [
+      ...restorePlan.notes.slice(restorePoint.notes.length),
+      ...listAttachmentNotes((snapshot.earlier?.attachments ?? snapshot).summary),
+    ].forEach(report.note);
     restorePlan.warnings.slice(restorePoint.warnings.length).forEach(report.warn);
     if (output !== undefined)
       await restoreSnapshotFile(restorePlan, output, fileBumpOptions!.isInFile, invocation);
@@ -112,11 +113,11 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
 
 /** Returns a retrieval request for the chunks that this restore reads. */
 function buildThawRequest(
-  { cluster, summary, map }: OpenedSnapshot,
+  { cluster, summary, map, earlier }: OpenedSnapshot,
   { options, signal }: RestoreInvocation,
 ): ThawRequest {
   const chunks = listSnapshotChunks(
-    { summary, map },
+    { summary, map, earlier },
     {
       database:
         options.output !== undefined || options.dataDir !== undefined || options.attachments === undefined,

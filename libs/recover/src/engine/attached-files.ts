@@ -1,8 +1,10 @@
 import { hash } from 'node:crypto';
+import { listSnapshotsAroundPoint } from '@etcd-kloset/catalog';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
-import { findNewestSnapshot, hasHostFiles } from '@etcd-kloset/kloset';
+import { hasHostFiles, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
+import { describeLaterCopy } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
@@ -23,7 +25,11 @@ export interface HostFileSet {
   readonly files: readonly AttachedFile[];
   /** The host that the files came from. Undefined unless it is a kubeadm host. */
   readonly origin: HostIdentity | undefined;
+  /** Set if the files are from after the restore point, and the restore plan does not say so. */
+  readonly laterCopyWarning?: string | undefined;
 }
+
+type SnapshotFilter = (summary: SnapshotSummary) => boolean;
 
 /** How a host's files compare with the attached files that it should have. */
 export interface FileComparison {
@@ -36,7 +42,8 @@ export interface FileComparison {
 export class AttachedFiles {
   readonly #session: Session;
   readonly #snapshot: OpenedSnapshot | undefined;
-  readonly #sets = new Map<string, Promise<HostFileSet | undefined>>();
+  readonly #sets = new Map<string, Promise<HostFileSet>>();
+  #otherSnapshots: ReturnType<typeof listSnapshotsAroundPoint> | undefined;
 
   constructor(session: Session, snapshot: OpenedSnapshot | undefined) {
     this.#session = session;
@@ -44,14 +51,44 @@ export class AttachedFiles {
   }
 
   /**
-   * Returns the host files of the restore point's snapshot. If it has none, as after a remote backup or `--from-member`,
-   * it uses the newest snapshot that has host files. With the fallback `earlier`, only older snapshots are considered.
+   * Returns the host files of the restore point. If its snapshot has none, as after a remote backup or `--from-member`,
+   * they come from the last snapshot before it that has some. Only if there is none, the fallback `newest` accepts the
+   * first such snapshot after the restore point.
+   *
+   * @param hasFiles whether a snapshot has the files that the caller needs
    */
-  readHostFiles(fallback: 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
-    const snapshotChoice =
-      this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary) ? 'own' : fallback;
-    if (!this.#sets.has(snapshotChoice)) this.#sets.set(snapshotChoice, this.#findHostFiles(snapshotChoice));
-    return this.#sets.get(snapshotChoice)!;
+  async readHostFiles(
+    fallback: 'newest' | 'earlier',
+    hasFiles: SnapshotFilter = hasHostFiles,
+  ): Promise<HostFileSet | undefined> {
+    const snapshot = this.#snapshot;
+    if (snapshot === undefined) return undefined;
+    const ownSource = snapshot.earlier?.attachments ?? snapshot;
+    if (hasFiles(ownSource.summary)) return this.#readOnce(ownSource.summary.id, () => this.#read(ownSource));
+    const base = { cluster: snapshot.cluster, summary: (snapshot.original ?? snapshot).summary };
+    const { preceding, earlier, later } = await (this.#otherSnapshots ??= listSnapshotsAroundPoint(
+      base,
+      snapshot.summary.revision,
+    ));
+    const earlierSource = preceding.findLast(hasFiles) ?? earlier.findLast(hasFiles);
+    const source =
+      earlierSource ?? (fallback === 'newest' ? [base.summary, ...later].find(hasFiles) : undefined);
+    if (source === undefined) return undefined;
+    return this.#readOnce(source.id, async () => {
+      const { requireStore, report, isLocal } = this.#session;
+      const hostFileSet = await this.#read(
+        await requireStore().openSnapshot(source.id, source.cluster, report.warn),
+      );
+      if (source === earlierSource) return hostFileSet;
+      const laterCopyWarning = describeLaterCopy(
+        'host files',
+        source.id,
+        source.attachments.map(({ name }) => name),
+      );
+      // Without SSH, a blank host gets its files before the plan of the recovery is shown.
+      if (isLocal) report.warn(laterCopyWarning);
+      return { ...hostFileSet, laterCopyWarning };
+    });
   }
 
   /**
@@ -106,27 +143,25 @@ export class AttachedFiles {
             hostFileSet.origin!,
             newHostSetup,
           ).files;
-    return compareAttachedFilesWithHost(
+    const { missing, lines } = await compareAttachedFilesWithHost(
       host,
       expectedFiles.filter(({ name }) => !replacedFiles.includes(`/${name}`)),
       hostFileSet.summary.id,
     );
+    const { laterCopyWarning } = hostFileSet;
+    return {
+      missing,
+      lines: laterCopyWarning === undefined ? lines : [...lines, `Warning: ${laterCopyWarning}`],
+    };
   }
 
-  async #findHostFiles(snapshotChoice: 'own' | 'newest' | 'earlier'): Promise<HostFileSet | undefined> {
-    const { requireStore, report, signal } = this.#session;
-    let sourceSnapshot = this.#snapshot;
-    if (sourceSnapshot !== undefined && snapshotChoice !== 'own') {
-      const beforeSnapshotId = snapshotChoice === 'earlier' ? sourceSnapshot.summary.id : undefined;
-      const summary = await findNewestSnapshot(sourceSnapshot.cluster, hasHostFiles, {
-        before: beforeSnapshotId,
-        limit: Infinity,
-      });
-      sourceSnapshot =
-        summary && (await requireStore().openSnapshot(summary.id, summary.cluster, report.warn));
-    }
-    if (sourceSnapshot === undefined) return undefined;
-    const files = await readAttachments(sourceSnapshot, signal);
+  #readOnce(snapshotId: string, read: () => Promise<HostFileSet>): Promise<HostFileSet> {
+    if (!this.#sets.has(snapshotId)) this.#sets.set(snapshotId, read());
+    return this.#sets.get(snapshotId)!;
+  }
+
+  async #read(sourceSnapshot: OpenedSnapshot): Promise<HostFileSet> {
+    const files = await readAttachments(sourceSnapshot, this.#session.signal);
     const member = await detectMemberFromAttachedFiles(selectAttachmentsForHost(files, undefined));
     const originHostIdentity =
       member?.kind === 'kubeadm'

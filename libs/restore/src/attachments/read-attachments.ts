@@ -27,7 +27,7 @@ export interface AttachedFile {
 
 /**
  * Reads all attachments of a snapshot into memory (at most 64 MiB), so that they are verified before any is
- * written.
+ * written. A restore point before its base snapshot has the attachments of an earlier snapshot.
  *
  * @throws SnapshotOperationError `restore.bad-attachment`; KlosetStoreError
  */
@@ -35,6 +35,8 @@ export async function readAttachments(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
 ): Promise<AttachedFile[]> {
+  if (snapshot.earlier?.attachments !== undefined)
+    return readAttachments(snapshot.earlier.attachments, signal);
   const { cluster, summary, loss: lossRecordedByRepair } = snapshot;
   const threads = new WorkerThreads(1);
   try {

@@ -95,6 +95,40 @@ export async function withAuthFromSnapshot(
   return { ...snapshot, authRows: source === undefined ? new Map() : await readAuthRows(source) };
 }
 
+/** Names the users, the roles and the setting in which two snapshots differ. Without `other`, it names all of them. */
+export async function listAuthDifferences(
+  snapshot: OpenedSnapshot,
+  other: OpenedSnapshot | undefined,
+): Promise<string[]> {
+  const rows = await readAuthRows(snapshot);
+  const otherRows: AuthRows = other === undefined ? new Map() : await readAuthRows(other);
+  const listDifferingNames = (bucket: string, noun: string): string[] =>
+    [
+      ...Map.groupBy([...(rows.get(bucket) ?? []), ...(otherRows.get(bucket) ?? [])], ({ key }) =>
+        decodeUtf8(key),
+      ),
+    ]
+      .filter(
+        ([, [first, second]]) => second === undefined || Buffer.compare(first!.value, second.value) !== 0,
+      )
+      .map(([name]) => `${noun} ${JSON.stringify(name.slice(0, 100))}`);
+  const { enabled } = parseAuthState(rows);
+  const differences = [
+    ...(enabled === parseAuthState(otherRows).enabled
+      ? []
+      : [`authentication (turned ${enabled ? 'on' : 'off'})`]),
+    ...listDifferingNames('authUsers', 'user'),
+    ...listDifferingNames('authRoles', 'role'),
+  ];
+  const omittedCount = differences.length - MAX_DIFFERENCES_NAMED;
+  return omittedCount > 0
+    ? [...differences.slice(0, MAX_DIFFERENCES_NAMED), `and ${omittedCount} more`]
+    : differences;
+}
+
+/** A RestoreRun keeps the warnings of its plan in its status, whose size is limited. */
+const MAX_DIFFERENCES_NAMED = 50;
+
 async function readAuthRows(snapshot: OpenedSnapshot): Promise<AuthRows> {
   const bucketNameAndRowsPairs = (await readNonKeyBuckets(snapshot)).map(
     ({ name, rows }) => [decodeUtf8(name), rows] as const,

@@ -1,6 +1,6 @@
 /*
  * Decides which users, roles and passwords a restored cluster gets. The change log does not record them, so a restore point has
- * those of its base snapshot, which may predate a new tenant, a changed password, or authentication itself.
+ * those of the last snapshot before it, which may predate a new tenant, a changed password, or authentication itself.
  *
  * Invariant: authentication that is known to be enabled stays enabled, unless the caller chose `none`.
  */
@@ -12,7 +12,13 @@ import {
   readSnapshotWithRepairs,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { type AuthState, matchesLiveAuthRevision, type LiveAuthState, readAuthState } from './auth-state.ts';
+import {
+  type AuthState,
+  listAuthDifferences,
+  matchesLiveAuthRevision,
+  type LiveAuthState,
+  readAuthState,
+} from './auth-state.ts';
 
 /** `current` keeps the destination's users, `snapshot` restores those of the base snapshot, and `none` removes all. */
 export type UsersChoice = 'current' | 'snapshot' | 'none';
@@ -41,6 +47,7 @@ export interface AuthenticationPlan {
 
 interface Source {
   readonly id: string;
+  readonly snapshot: OpenedSnapshot;
   readonly state: AuthState | undefined;
 }
 
@@ -66,7 +73,7 @@ export async function planAuthentication(
     ];
     return { ...sharedFields, enabled: false, usersFrom: 'none', summary: 'none, as requested', warnings };
   }
-  const baseSnapshotAuth = { id: snapshot.summary.id, state: await readAuthState(snapshot) };
+  const baseSnapshotAuth = { id: snapshot.summary.id, snapshot, state: await readAuthState(snapshot) };
   const isAuthOffDespiteUsers = liveAuthState.status === 'disabled' && liveAuthState.users.length > 0;
   const newerSnapshotWithUsers = isAuthOffDespiteUsers
     ? undefined
@@ -87,6 +94,7 @@ export async function planAuthentication(
     ...(usersMode === 'current'
       ? listOmittedUserWarnings(listUsers(baseSnapshotAuth), liveUsers ?? listUsers(restoredUsersSource))
       : listRevertedUserWarnings(baseSnapshotAuth, liveUsers ?? listUsers(newestUsersSource))),
+    ...(keepsLiveUsers ? [] : await listLaterUserWarnings(snapshot, restoredUsersSource)),
     ...listAuthSettingWarnings(liveAuthState, willAuthBeEnabled, restoredUsersSource),
   ];
   return {
@@ -113,10 +121,8 @@ async function findNewerSnapshotWithUsers(cluster: Cluster, baseId: string): Pro
     try {
       const { buckets } = await readSummary(cluster, id);
       if (!buckets.some(({ name, rows: rowCount }) => name === 'authUsers' && rowCount > 0)) continue;
-      return {
-        id,
-        state: await readAuthState({ cluster, ...(await readSnapshotWithRepairs({ cluster, id })) }),
-      };
+      const snapshot = { cluster, ...(await readSnapshotWithRepairs({ cluster, id })) };
+      return { id, snapshot, state: await readAuthState(snapshot) };
     } catch (error) {
       if (!isObjectError(error)) throw error;
     }
@@ -140,6 +146,16 @@ function listAuthSettingWarnings(
   if (live.status !== 'unknown') return [];
   return [
     `the live cluster cannot be asked for its users, so changes to users and authentication after the snapshot ${source.id} may be lost`,
+  ];
+}
+
+/** If the destination has lost its users, `current` takes them from its newest backup. */
+async function listLaterUserWarnings(snapshot: OpenedSnapshot, source: Source): Promise<string[]> {
+  const differences =
+    source.snapshot === snapshot ? [] : await listAuthDifferences(source.snapshot, snapshot);
+  if (differences.length === 0) return [];
+  return [
+    `the current users come from the later snapshot ${source.id}, in which these differ from the restore point: ${differences.join(', ')}`,
   ];
 }
 

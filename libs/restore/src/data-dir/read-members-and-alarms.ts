@@ -27,16 +27,29 @@ export async function readAlarmsAndAuthState(snapshot: OpenedSnapshot): Promise<
   );
   const buckets = hasRelevantRows ? await readNonKeyBuckets(snapshot) : [];
   const getBucketRows = (name: string): PlainBucket['rows'] =>
-    buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? [];
+    snapshot.authRows?.get(name) ?? buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? [];
   const findBucketValue = (bucket: string, key: string): Uint8Array | undefined =>
     getBucketRows(bucket).find((row) => decodeUtf8(row.key) === key)?.value;
   const clusterVersion = findBucketValue('cluster', 'clusterVersion');
   return {
     // etcd stores each alarm as the key of its row.
-    alarms: getBucketRows('alarm').map(({ key }) => parseAlarm(key)),
+    alarms: getBucketRows('alarm')
+      .map(({ key }) => parseAlarm(key))
+      .filter((alarm) => isAlarmRestored(snapshot, alarm)),
     authEnabled: snapshot.keySubset === undefined && findBucketValue('auth', 'authEnabled')?.[0] === 1,
     clusterVersion: clusterVersion && decodeUtf8(clusterVersion),
   };
+}
+
+/**
+ * An alarm that the last snapshot before the restore point lacks is left out. CORRUPT always stays, because it
+ * concerns the rows that are restored.
+ */
+export function isAlarmRestored(
+  { earlier }: Pick<OpenedSnapshot, 'earlier'>,
+  { alarm }: StoredAlarm,
+): boolean {
+  return alarm === 'CORRUPT' || (earlier?.nearest?.etcd.alarms.some((each) => each.alarm === alarm) ?? true);
 }
 
 /** Reads the cluster members from the snapshot's database. For an imported file this is the only source. */

@@ -54,20 +54,25 @@ export function listSnapshotChunks(
     summary,
     map: chunkAndTableMap,
     loss: lossRecordedByRepair,
-  }: Pick<OpenedSnapshot, 'summary' | 'map' | 'loss'>,
+    earlier,
+  }: Pick<OpenedSnapshot, 'summary' | 'map' | 'loss' | 'earlier'>,
   { database: includesDatabase, attachments: includesAttachments }: WantedParts,
 ): WantedChunks {
   const chunkSizesByDigest = new Map<string, number | undefined>();
   if (includesDatabase) {
     for (const { digest, objectSize } of chunkAndTableMap.rowChunks)
       chunkSizesByDigest.set(digest, objectSize);
-    for (const { digest, size } of chunkAndTableMap.bucketChunks) chunkSizesByDigest.set(digest, size);
+    for (const { digest, size } of [
+      ...chunkAndTableMap.bucketChunks,
+      ...(earlier?.users?.map.bucketChunks ?? []),
+    ])
+      chunkSizesByDigest.set(digest, size);
   }
   // Take the chunks of attachments from the summary, because the snapshot's map does not list them.
   if (includesAttachments) {
-    const intactFiles = summary.attachments.filter(
-      ({ name }) => lossRecordedByRepair?.files.includes(name) !== true,
-    );
+    const intactFiles =
+      earlier?.attachments?.summary.attachments ??
+      summary.attachments.filter(({ name }) => lossRecordedByRepair?.files.includes(name) !== true);
     for (const digest of intactFiles.flatMap(({ chunks }) => chunks)) {
       if (!chunkSizesByDigest.has(digest)) chunkSizesByDigest.set(digest, undefined);
     }

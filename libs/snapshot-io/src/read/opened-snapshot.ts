@@ -15,6 +15,15 @@ interface KeySubset {
   readonly keys: number;
 }
 
+/** The snapshots from before a restore point that supply what has no revision. */
+export interface EarlierSources {
+  /** The last snapshot before the restore point, if there is one. */
+  readonly nearest: SnapshotSummary | undefined;
+  /** Undefined if there is none, or if neither it nor the base snapshot has users or roles. */
+  readonly users: OpenedSnapshot | undefined;
+  readonly attachments: OpenedSnapshot | undefined;
+}
+
 /** A snapshot whose record has been read, so that its tables and chunks can be located. */
 export interface OpenedSnapshot {
   readonly cluster: Cluster;
@@ -24,6 +33,8 @@ export interface OpenedSnapshot {
   readonly loss?: Loss | undefined;
   /** The original snapshot, if this one was derived from it by `deriveSnapshotAtRevision` or `narrowToPrefix`. */
   readonly original?: Pick<OpenedSnapshot, 'summary' | 'map'> | undefined;
+  /** Set by the restore plan if the original snapshot was taken after the restore point. */
+  readonly earlier?: EarlierSources | undefined;
   /** Chunks that were decoded while deriving this state, by digest. A restore reuses them. */
   readonly decodedChunks?: ReadonlyMap<string, DecodedRows> | undefined;
   /** Set if `narrowToPrefix` limited this snapshot to some of its keys. */

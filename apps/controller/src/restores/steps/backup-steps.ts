@@ -45,7 +45,7 @@ export const determineUsersToRestore: Step = async (context) => {
       ? { backup: undefined, waitsFor: undefined }
       : await requestOrPollBestEffortBackup(context, 'users', status.usersBackup);
   if (waitReason !== undefined) return waitingResult(waitReason, { usersBackup });
-  const { cluster, store, snapshot } = plan.point;
+  const { cluster, store, snapshot, revision } = plan.point;
   const {
     needsBackup,
     enabled: willAuthBeEnabled,
@@ -53,7 +53,7 @@ export const determineUsersToRestore: Step = async (context) => {
     usersFrom,
     summary: usersSummary,
   } = requireUsersModeAccepted(
-    await api.planRestore(snapshot, { cluster, store, into: destinationCluster, users: usersMode }),
+    await api.planRestore(snapshot, { cluster, store, revision, into: destinationCluster, users: usersMode }),
   );
   const authenticationFailure = (message: string): RestoreFailure =>
     new RestoreFailure('restore-run.authentication', message);
