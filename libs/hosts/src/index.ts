@@ -16,7 +16,7 @@ export { HostError } from './errors.ts';
 export { findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';
 export { findApiServer, detectEtcdMember } from './detect-etcd-member.ts';
-export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder } from './host-files.ts';
+export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 export { type HostMember, type HostTls } from './host-member.ts';
 export { readKubeconfig } from './kubeconfig.ts';
 export {

@@ -35,6 +35,8 @@ export interface Handover {
   readonly needs: readonly { readonly path: string; readonly what: string }[];
   /** Where the procedure expects an archive of the attached static pod resources. */
   readonly staticPodArchive?: string;
+  /** Set if the procedure replaces the API server's EncryptionConfiguration with that of the backup. */
+  readonly restoresEncryptionConfig?: boolean;
   /** How many of the commands should run before the snapshot file is written. Default: none. */
   readonly commandsBeforeSnapshot?: number;
   /** What the reader must know if the procedure was built without inspecting the host. */

@@ -104,6 +104,8 @@ export function buildRancherProcedure(kind: RancherKind, request: HandoverReques
         what: 'the server token from the time of the backup, which encrypts the certificates in the snapshot; on a new host, pass it with --token',
       },
     ],
+    // The reset writes the files in cred/ from the bootstrap data in the snapshot.
+    restoresEncryptionConfig: member.apiServer?.encryptionConfig?.startsWith(`${serverDir}/cred/`) ?? true,
     commandsBeforeSnapshot: stopSteps.length,
     commands: [
       ...stopSteps,

@@ -76,6 +76,7 @@ export async function buildOpenshiftProcedure({ snapshot, hostHasFile }: Handove
       },
     ],
     staticPodArchive,
+    restoresEncryptionConfig: true,
     caveat:
       'The backup must be from the same z-stream release. For 4.17 and earlier, follow the printed steps instead of these.',
     commands: isPre418Release

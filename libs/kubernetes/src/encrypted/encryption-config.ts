@@ -41,11 +41,31 @@ export function parseEncryptionKeys(text: string): readonly EncryptionKey[] {
     }),
   );
   if (talosKeys.length > 0) return talosKeys;
+  return listResourceEntries(documents).flatMap(listProviders).flatMap(parseProviderKeys);
+}
+
+/**
+ * Returns the providers that apply to Secrets. An entry that names them takes precedence over a wildcard.
+ * @throws {@link KubernetesError} `encryption-config.bad`
+ */
+export function listSecretProviders(text: string): readonly Json[] {
+  const entries = listResourceEntries(parseYamlDocuments(text));
+  const matches = ['secrets', 'secrets.', '*.', '*.*'].map((name) =>
+    entries.filter((entry) => asList(getAtPath(entry, 'resources')).includes(name)),
+  );
+  return (matches.find(({ length }) => length > 0) ?? []).flatMap(listProviders);
+}
+
+function listProviders(entry: Json): readonly Json[] {
+  return asList(getAtPath(entry, 'providers'));
+}
+
+function listResourceEntries(documents: readonly Json[]): readonly Json[] {
   const resources = documents.flatMap((document) => asList(getAtPath(document, 'resources')));
   // The kind is not checked, because it was EncryptionConfig before Kubernetes 1.13.
   if (resources.length === 0)
     throw invalidConfigError('The file is not an EncryptionConfiguration: it has no resources.');
-  return resources.flatMap((resource) => asList(getAtPath(resource, 'providers'))).flatMap(parseProviderKeys);
+  return resources;
 }
 
 /**
@@ -84,7 +104,7 @@ function parseYamlDocuments(text: string): readonly Json[] {
   }
 }
 
-function parseProviderKeys(provider: Json): EncryptionKey[] {
+export function parseProviderKeys(provider: Json): EncryptionKey[] {
   return (Object.keys(SIZES) as KeyProvider[]).flatMap((name) =>
     asList(getAtPath(provider, name, 'keys')).map((key) => parseKey(name, key)),
   );

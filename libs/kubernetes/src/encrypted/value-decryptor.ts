@@ -20,7 +20,10 @@ export interface ValueDecryptor {
  * @throws {@link KubernetesError} `encryption-config.bad`
  */
 export function createDecryptor(encryptionConfigs: readonly string[]): ValueDecryptor {
-  const encryptionKeys = encryptionConfigs.flatMap(parseEncryptionKeys);
+  return createDecryptorForKeys(encryptionConfigs.flatMap(parseEncryptionKeys));
+}
+
+export function createDecryptorForKeys(encryptionKeys: readonly EncryptionKey[]): ValueDecryptor {
   return {
     decrypt: (etcdKey, value) => {
       if (!isEncrypted(value)) return value;
