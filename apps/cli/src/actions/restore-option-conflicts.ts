@@ -30,13 +30,13 @@ export function requireValidDestinationOptions({
     );
   }
   if (
-    (options.revision !== undefined || options.time !== undefined || prefixArgument !== undefined) &&
+    prefixArgument !== undefined &&
     options.output === undefined &&
     options.dataDir === undefined &&
     options.thawPlan !== true
   ) {
     throw new UsageError(
-      `${prefixArgument === undefined ? '--revision and --time select' : 'PREFIX selects'} keys, and ${prefixArgument === undefined ? 'have' : 'has'} no effect on attached files.`,
+      'PREFIX selects keys, and has no effect on attached files.',
       'Give --output FILE or --data-dir DIR as well.',
     );
   }
