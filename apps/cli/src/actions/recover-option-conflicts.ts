@@ -13,6 +13,26 @@ const RESTORE_POINT_OPTIONS: readonly Name[] = ['revision', 'time', 'fromMember'
  */
 const CONFLICTS: readonly (readonly [mode: Name, others: readonly Name[], reason: string])[] = [
   [
+    'rehearse',
+    [
+      'undo',
+      'check',
+      'rejoin',
+      'fromMember',
+      'recoveryPlan',
+      'restoreManifests',
+      'otherCluster',
+      'dropOtherMembers',
+      'member',
+      'name',
+      'initialCluster',
+      'initialAdvertisePeerUrls',
+      'dataDir',
+      'walDir',
+    ],
+    'A rehearsal restores a backup into a temporary folder on one spare host.',
+  ],
+  [
     'ssh',
     ['recoveryPlan', 'name', 'initialCluster', 'initialAdvertisePeerUrls'],
     'The members are those of the hosts that you name.',
@@ -48,7 +68,7 @@ export function requireCompatibleOptions({
         `${toFlagName(modeOptionName)} and ${toFlagName(conflictingOption)} cannot be combined.`,
         reason,
       );
-    if (modeOptionName !== 'ssh' && snapshot !== undefined)
+    if (modeOptionName !== 'ssh' && modeOptionName !== 'rehearse' && snapshot !== undefined)
       throw new UsageError(`${toFlagName(modeOptionName)} takes no snapshot.`, reason);
   }
   if (options.time !== undefined && options.revision !== undefined)
@@ -62,6 +82,8 @@ export function requireCompatibleOptions({
       `${toFlagName(optionWithEmptyHostList)} names no host.`,
       `Give ${toFlagName(optionWithEmptyHostList)} HOST,HOST,…`,
     );
+  if (options.rehearse === true && options.ssh.length > 1)
+    throw new UsageError('--rehearse takes one host.', 'Name a spare host that no cluster uses: --ssh SPARE');
   if (options.rejoin.length > 0 && options.ssh.length === 0) {
     throw new UsageError(
       '--rejoin needs --ssh.',

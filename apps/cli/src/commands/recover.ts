@@ -46,6 +46,9 @@ export const recoverOptions = {
       commandLineOnly: true,
     },
   ),
+  rehearse: flagOption('test the recovery on a spare host, without a network, and remove it again', {
+    commandLineOnly: true,
+  }),
   dryRun: flagOption('only show the plan', { letter: 'n', commandLineOnly: true }),
   check: flagOption('only check that etcd, Kubernetes and the backups work', { commandLineOnly: true }),
   requireChecks: flagOption('exit with 1 if a check fails (default: with --ssh and --check)'),
@@ -154,6 +157,10 @@ After an interruption the same command resumes. For k3s, RKE2, OpenShift and Tal
     {
       what: 'all hosts, from your workstation',
       line: 'recover latest --ssh cp1,cp2,cp3 --store s3://backups/etcd --cluster prod --key-file identity.txt',
+    },
+    {
+      what: 'a rehearsal, while production runs',
+      line: 'recover --rehearse --ssh spare --store s3://backups/etcd --cluster prod --key-file identity.txt',
     },
     { what: 'a host that was down during the recovery', line: 'recover --ssh cp1 --rejoin cp3' },
     { what: 'only run the checks', line: 'recover --ssh cp1,cp2,cp3 --check' },

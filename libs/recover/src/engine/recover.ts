@@ -19,6 +19,7 @@ import { suggestCommand } from '@etcd-kloset/errors';
 import { removeAbandonedPlaintextFolders } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type Journal } from '../host/journal.ts';
+import { rehearseRecovery } from '../rehearsal/rehearse.ts';
 import { registerRecoveryFailureAdvice, registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { runPostRecoveryChecks } from './check-hosts.ts';
@@ -42,6 +43,7 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
   const { options, report } = session;
   try {
     await removeAbandonedPlaintextFolders(report);
+    if (options.rehearse === true) return await withOpenStore(session, rehearseRecovery);
     // Talos has no SSH and no shell, so there is no host to inspect.
     if (options.distribution === 'talos' && options.undo !== true && options.check !== true)
       return await withOpenStore(session, async (sessionWithStore) =>

@@ -28,6 +28,7 @@ export interface RecoverOptions extends MemberOptions {
   readonly dropOtherMembers: boolean | undefined;
   readonly restoreManifests: boolean | undefined;
   readonly otherCluster: boolean | undefined;
+  readonly rehearse: boolean | undefined;
   readonly undo: boolean | undefined;
   readonly check: boolean | undefined;
   readonly requireChecks: boolean | undefined;
