@@ -5,7 +5,7 @@ import { findEtcdPods, findMovedEtcdPods, listControlPlaneManifestPaths } from '
 import { findEtcdServices } from './etcd-services.ts';
 import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost } from './host-files.ts';
-import { type FoundHost } from './host-member.ts';
+import { type FoundHost, type HostMember } from './host-member.ts';
 import { DISTRIBUTIONS, type HostKind, UNSUPPORTED_DISTRIBUTIONS } from './distributions/table.ts';
 import { findStaticPodFolder, readManifest, readManifestFolder } from './static-pods.ts';
 import { UNIT_FOLDERS } from './systemd.ts';
@@ -88,6 +88,13 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
     looked: searchedPaths,
     warnings: [...warnings, ...hostErrors.map(({ message }) => message), ...memberWithWarnings.warnings],
   };
+}
+
+/** Lists the units or manifests of the members that this host runs besides `member`. */
+export async function listOtherEtcdMembers(files: HostFiles, member: HostMember): Promise<string[]> {
+  return (await scanHost(files)).used
+    .map(formatUnitOrSourceFile)
+    .filter((name) => name !== (member.unit ?? member.configuredIn));
 }
 
 /** Finds the API server that this host runs as a static pod or a systemd unit. */

@@ -15,7 +15,7 @@ export {
 export { HostError } from './errors.ts';
 export { findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools } from './etcd-tools.ts';
-export { findApiServer, detectEtcdMember } from './detect-etcd-member.ts';
+export { findApiServer, detectEtcdMember, listOtherEtcdMembers } from './detect-etcd-member.ts';
 export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 export { type HostMember, type HostTls } from './host-member.ts';
 export { readKubeconfig } from './kubeconfig.ts';

@@ -3,14 +3,20 @@
 export { type Check, formatChecks, hasFailed } from './check-result.ts';
 export { recover } from './engine/recover.ts';
 export type { OwnerStore } from './engine/session.ts';
-export type { HostContext } from './host-context.ts';
+export type { ConnectionBuilder, HostContext } from './host-context.ts';
 export { PROGRAM_BYTES, RESERVED_BYTES } from './host-folders.ts';
-export { isConnectionSettingsError } from './host/check-member.ts';
 export { findRestoreToolOnHost } from './host/choose-tools.ts';
 export { disarmRestoredAlarms } from './host/disarm-restored-alarms.ts';
 export { checkVotersHealthAndHashes } from './host/etcd-check.ts';
 export { describeOperator } from './host/host-lock.ts';
 export { createHostOperations } from './host/host-operations.ts';
+export { inspectHost } from './host/inspect-host.ts';
+export {
+  buildHostConnection,
+  isConnectionSettingsError,
+  readConfiguredVariables,
+} from './host/member-connection.ts';
+export { isMemberOfCluster } from './host/probe-member.ts';
 export { isSameMember } from './host/members.ts';
 export { type ProgramResult, runOnHost } from './host/run-on-host.ts';
 export { runOnAll } from './run-on-all.ts';

@@ -6,7 +6,6 @@ import { createHostOperations, type HostContext, type ProgramResult, runOnHost }
 import { SetupError } from './errors.ts';
 import { inspectInstallation, inspectMember, readConfigFiles } from './inspect-host.ts';
 import { installProgram, removeProgram } from './installed-program.ts';
-import { type ConnectionBuilder } from './session.ts';
 import { listTasks, listUnitNames, serviceName, getStateFolderName, UNIT_FOLDER, UNITS } from './units.ts';
 
 /** systemd keeps the folders of a `DynamicUser` unit in `private`, and links to them. */
@@ -29,15 +28,14 @@ export interface UnitState {
 }
 
 /** Each operation takes at most one argument. Arguments and results must be plain data. */
-export function createSetupOperations(context: HostContext, buildConnection: ConnectionBuilder) {
+export function createSetupOperations(context: HostContext) {
   const recoveryOperations = createHostOperations(context);
   return {
     /** `setup` and `recover` share this lock, so they never change a host at the same time. */
     lock: (operator: string) => recoveryOperations.lock(operator),
     unlock: recoveryOperations.unlock,
     inspectInstallation: () => inspectInstallation(context),
-    inspectMember: ({ selector }: { selector: string | undefined }) =>
-      inspectMember(context, selector, buildConnection),
+    inspectMember: ({ selector }: { selector: string | undefined }) => inspectMember(context, selector),
     install: (files: HostFiles) => install(context, files),
     remove: () => remove(context),
     /** For a oneshot service, which a timer normally starts, this waits until the service has finished. */

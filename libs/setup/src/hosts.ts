@@ -70,14 +70,12 @@ export async function withHosts<Result>(
       advice: 'Name the etcd hosts with --ssh, or run the command as root.',
     });
   }
-  const localOperations = createSetupOperations(
-    {
-      files: { root: path.resolve(hostRoot) },
-      report: { note: report.note, warn: report.warn, waitingFor: () => undefined },
-      signal,
-    },
-    session.buildConnection,
-  );
+  const localOperations = createSetupOperations({
+    files: { root: path.resolve(hostRoot) },
+    report: { note: report.note, warn: report.warn, waitingFor: () => undefined },
+    signal,
+    buildConnection: session.buildConnection,
+  });
   try {
     return await work([await lockAndInspectHost({ name: hostname(), operations: localOperations })], []);
   } finally {

@@ -2,5 +2,5 @@
 
 export { createSetupOperations } from './host-operations.ts';
 export { type HostChannel, type HostSettings, readHostSettings, toChannelSettings } from './host-settings.ts';
-export type { ConnectionBuilder, StoreSurvey } from './session.ts';
+export type { StoreSurvey } from './session.ts';
 export { runSetup } from './setup.ts';

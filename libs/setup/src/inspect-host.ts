@@ -1,12 +1,13 @@
 /* Finds out what a host has: its etcd member, and an earlier installation. It runs on the host, and changes nothing. */
 import { hostname } from 'node:os';
 import path from 'node:path';
+import { type Probe } from '@etcd-kloset/errors';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import {
   existsOnHost,
   type HostMember,
   listHostFolder,
-  parseEnvironmentFile,
+  listOtherEtcdMembers,
   type Variables,
   CONFIG_FILES,
   CONFIG_FOLDER,
@@ -14,10 +15,16 @@ import {
   DISTRIBUTIONS,
   isAttachPreset,
 } from '@etcd-kloset/hosts';
-import { createHostOperations, type HostContext, isSameMember } from '@etcd-kloset/recover';
+import {
+  buildHostConnection,
+  type HostContext,
+  inspectHost,
+  isMemberOfCluster,
+  isSameMember,
+  readConfiguredVariables,
+} from '@etcd-kloset/recover';
 import { SetupError } from './errors.ts';
 import { findProgramPath, compareInstalledWithRunning, type ProgramState } from './installed-program.ts';
-import { type ConnectionBuilder } from './session.ts';
 import { listUnitNames, UNIT_FOLDER } from './units.ts';
 
 /** The names of the files that the store's address refers to begin with this. */
@@ -79,19 +86,18 @@ export async function readConfigFiles({
 /**
  * Detects the host's member, and connects to it as the units will.
  *
- * @throws SetupError `setup.unsupported-host`; HostError; EtcdError
+ * @throws SetupError `setup.unsupported-host`, `setup.conflict`; HostError; EtcdError
  */
 export async function inspectMember(
   context: HostContext,
   selector: string | undefined,
-  buildConnection: ConnectionBuilder,
 ): Promise<ClusterMember> {
   const { report, signal } = context;
   const {
     member,
     journal: recoveryJournal,
     joinState,
-  } = await createHostOperations(context).inspectHost({
+  } = await inspectHost(context, {
     member: selector,
     isUndo: false,
   });
@@ -112,20 +118,25 @@ export async function inspectMember(
     throw new SetupError('setup.unsupported-host', 'a recovery is under way', {
       advice: 'Finish or undo it first.',
     });
-  const configuredVariables = parseEnvironmentFile(
-    (await readConfigFiles(context))[CONFIG_FILES.variables] ?? '',
-  );
+  const configuredVariables = await readConfiguredVariables(context.files);
   const detectedVariables = await detectValuesForUnsetVariables(context, member, configuredVariables);
   const environment = { ...configuredVariables, ...detectedVariables };
   const client = await connectEtcd({
-    ...(await buildConnection(environment, report)),
+    ...(await buildHostConnection(context, environment)),
     signal,
   });
   try {
     const members = (await client.members()).filter(({ name }) => name !== '');
-    const ownMember = members.find((each) => isSameMember(each, member));
+    requireChosenMember(
+      member,
+      await isMemberOfCluster(context, member, { clusterId: client.clusterId, members }),
+    );
+    for (const other of await listOtherEtcdMembers(context.files, member))
+      report.warn(
+        `this installation does not back up the second etcd on this host, ${other}. ${SECOND_ETCD_ADVICE}`,
+      );
     return {
-      name: ownMember?.name ?? member.name,
+      name: members.find((each) => isSameMember(each, member))!.name,
       kind: member.kind,
       clusterId: client.clusterId,
       memberNames: members.map(({ name }) => name).sort(),
@@ -134,6 +145,24 @@ export async function inspectMember(
   } finally {
     client.close();
   }
+}
+
+const SECOND_ETCD_ADVICE =
+  'To protect a second etcd, schedule `etcd-kloset backup` with its own --store, --cluster, --key-file and --endpoints';
+
+/** Otherwise the backups would hold the data of another etcd under this cluster's name. */
+function requireChosenMember({ unit, configuredIn }: HostMember, isMember: Probe): void {
+  if (isMember.answer === 'yes') return;
+  const chosen = unit ?? configuredIn;
+  throw new SetupError(
+    'setup.conflict',
+    isMember.answer === 'no'
+      ? `this host's backup settings lead to another etcd than ${chosen}`
+      : `it is unknown whether this host's backup settings lead to ${chosen}: ${isMember.reason}`,
+    {
+      advice: `Nothing was changed. \`setup\` protects one etcd per host. ${SECOND_ETCD_ADVICE}. If the settings are outdated, correct the endpoints in ${CONFIG_FOLDER}/${CONFIG_FILES.variables}.`,
+    },
+  );
 }
 
 /** The administrator's own connection settings and preset stay. */

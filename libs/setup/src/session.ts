@@ -1,8 +1,7 @@
 import { type StatusOptions } from '@etcd-kloset/catalog';
-import { type EtcdConnection } from '@etcd-kloset/etcd';
 import { type Variables } from '@etcd-kloset/hosts';
 import { type MasterBundle, type Store } from '@etcd-kloset/kloset';
-import { WaitNotices } from '@etcd-kloset/recover';
+import { type ConnectionBuilder, WaitNotices } from '@etcd-kloset/recover';
 import { type Progress } from '@etcd-kloset/snapshot-io';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
 
@@ -76,11 +75,6 @@ export interface SetupRequest {
   readonly report: SetupReport;
   readonly signal: AbortSignal;
 }
-
-export type ConnectionBuilder = (
-  variables: Variables,
-  report: Pick<SetupReport, 'warn'>,
-) => Promise<EtcdConnection>;
 
 /** One run of `setup`. */
 export interface Session extends SetupRequest {

@@ -12,7 +12,7 @@ export const runRecoveryAgent: Action<typeof agentOptions> = (invocation) =>
   serveOperations('recover', createHostOperations, invocation);
 
 export const runSetupAgent: Action<typeof agentOptions> = (invocation) =>
-  serveOperations('setup', (context) => createSetupOperations(context, buildConnection), invocation);
+  serveOperations('setup', createSetupOperations, invocation);
 
 /** Serves the requests on standard input until the connection ends. */
 async function serveOperations(
@@ -27,6 +27,7 @@ async function serveOperations(
     input: process.stdin,
     output: process.stdout,
     describeFailure: toErrorDocument,
+    buildConnection,
     signal,
   });
   // Exit explicitly, because a half-open connection would keep standard input open, which would keep this process

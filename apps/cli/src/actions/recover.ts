@@ -6,6 +6,7 @@ import { type Action, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { type Source } from '../options/resolve-options.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
+import { buildConnection } from '../setup/host-options.ts';
 import { isKeyCommandPseudoFile } from '../store/key-command.ts';
 import { type GivenKeys, buildSuggestedStoreAndKeyOptions } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
@@ -29,6 +30,7 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
     withStore: (work) => withOwnerStore(invocation, work),
     confirm: (plan) => requireUserConfirmation(invocation, plan, 'recover.not-agreed'),
     ask,
+    buildConnection,
     report,
     signal,
   });

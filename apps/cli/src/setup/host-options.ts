@@ -1,7 +1,7 @@
 /* Interprets the variables of a host as the commands on that host do. */
 import { type StatusOptions } from '@etcd-kloset/catalog';
 import { type Variables } from '@etcd-kloset/hosts';
-import { type ConnectionBuilder } from '@etcd-kloset/setup';
+import { type ConnectionBuilder } from '@etcd-kloset/recover';
 import { healthOptions } from '../commands/setup.ts';
 import { resolveOptions } from '../options/resolve-options.ts';
 import { etcdOptions } from '../options/shared-options.ts';

@@ -223,20 +223,29 @@ export function requireMemberInPlan(
 }
 
 /**
- * Refuses if an excluded member answers on its peer URL. Two clusters that have both accepted writes cannot be merged.
+ * Refuses if an excluded member accepts connections on its peer URL. Two clusters that have both accepted writes cannot be merged.
  *
+ * @returns the excluded members that may or may not be stopped, each with the reason
  * @throws RecoverError `recover.still-runs`
  */
 export async function requireExcludedMembersStopped(
   { operations, journal }: Pick<Participant, 'operations' | 'journal'>,
   excluded: readonly KnownMember[],
   unreachable: readonly UnreachableHost[],
-): Promise<void> {
-  const runningMembers = await operations.findRunningMembers({ member: journal.host, others: excluded });
-  if (runningMembers.length === 0) return;
+): Promise<UnreachableHost[]> {
+  const peers = await operations.probePeers({ member: journal.host, others: excluded });
+  const runningMembers = excluded.filter((_, at) => peers[at]!.isRunning.answer === 'yes');
+  if (runningMembers.length === 0) {
+    return peers.flatMap(({ isRunning }, at) =>
+      isRunning.answer === 'unknown'
+        ? [{ name: formatMemberName(excluded[at]!), reason: isRunning.reason }]
+        : [],
+    );
+  }
   const splitBrainMessage = `etcd is running on ${formatNameList(runningMembers.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
   const howToStop =
-    'Stop etcd and the API server there, and keep them stopped across a reboot: move their manifests out of /etc/kubernetes/manifests, ' +
+    'If that cluster is in use, leave it running, and do not recover a second copy of it. Only if you mean to replace it: ' +
+    'stop etcd and the API server there, and keep them stopped across a reboot: move their manifests out of /etc/kubernetes/manifests, ' +
     'or run `systemctl disable --now etcd`. Then run this command again.';
   if (unreachable.length === 0)
     throw new RecoverError('recover.still-runs', splitBrainMessage, {

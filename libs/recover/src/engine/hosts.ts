@@ -58,7 +58,14 @@ export function withInspectedHosts<Result>(
   return withSshHosts([...options.ssh, ...options.rejoin], sshOptions, lockInspectAndRunWork);
 }
 
-function createLocalOperations({ options, report, ask, signal, waitNotices }: Session): HostOperations {
+function createLocalOperations({
+  options,
+  report,
+  ask,
+  signal,
+  waitNotices,
+  buildConnection,
+}: Session): HostOperations {
   const operations = createHostOperations({
     files: { root: path.resolve(options.hostRoot ?? '/') },
     report: {
@@ -67,6 +74,7 @@ function createLocalOperations({ options, report, ask, signal, waitNotices }: Se
       waitingFor: (subject) => waitNotices.setWaitSubject(THIS_HOST, subject),
     },
     ask,
+    buildConnection,
     signal,
   });
   return new Proxy(operations, {

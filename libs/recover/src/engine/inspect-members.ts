@@ -167,8 +167,10 @@ export function formatHosts(
   };
   if (isLocal) return formatLocalHost(hosts[0]!, describeData(hosts[0]!));
   const snapshotMembers = summary?.etcd.members ?? [];
-  const describeEtcdServingState = ({ cluster, runningIn }: MemberState): string =>
-    cluster?.quorum === true ? 'serves' : (cluster ?? runningIn) === undefined ? 'down' : 'no quorum';
+  const describeEtcdServingState = ({ hasQuorum, peer }: MemberState): string =>
+    ({ yes: 'serves', no: peer.isRunning.answer === 'no' ? 'down' : 'no quorum', unknown: 'unknown' })[
+      hasQuorum.answer
+    ];
   return formatTable(
     ['HOST', 'MEMBER', 'PEER URL', 'IN SNAPSHOT', 'ETCD', 'DATA'].map((title) => ({ title })),
     hosts.map((host) => [
@@ -187,7 +189,10 @@ export function formatHosts(
 }
 
 /** A single host cannot show the other members in rows of their own, so it lists their answers. */
-function formatLocalHost({ member, state: { cluster } }: MemberHost, dataDescription: string): string {
+function formatLocalHost(
+  { member, state: { cluster, hasQuorum } }: MemberHost,
+  dataDescription: string,
+): string {
   const { name, peerUrls, version, kind, configuredIn, dataDir } = member;
   const members = cluster?.members ?? [];
   const unresponsiveNames = members
@@ -201,7 +206,14 @@ function formatLocalHost({ member, state: { cluster } }: MemberHost, dataDescrip
     formatFields([
       ['member', [name, ...peerUrls].join(' ')],
       ['data', `${dataDir}: ${dataDescription}`],
-      ['cluster', cluster === undefined ? 'no member answers' : clusterStatusText],
+      [
+        'cluster',
+        hasQuorum.answer === 'unknown'
+          ? 'unknown'
+          : cluster === undefined
+            ? 'this member does not answer'
+            : clusterStatusText,
+      ],
     ]),
   ].join('\n');
 }

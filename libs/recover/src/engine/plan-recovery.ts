@@ -141,7 +141,7 @@ export async function planRecovery(
       ...(isDataLost ? [describeHowToResumeRetention(session, recoveryPlanChoices.cluster)] : []),
     ],
   });
-  if (!isLocal) await requireAllHostsOrConsent(session, participants[0]!, oldMembers, members, unreachable);
+  if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);
 
   return {
     participants,
@@ -327,19 +327,35 @@ async function createToolVersionCheck(snapshot: OpenedSnapshot): Promise<(tool: 
 
 async function requireAllHostsOrConsent(
   session: Session,
-  firstParticipant: Participant,
+  participants: readonly Participant[],
   { all: allOldMembers, latestMembership }: OldMembers,
   members: InitialCluster,
   unreachable: Hosts['unreachable'],
 ): Promise<void> {
+  const firstParticipant = participants[0]!;
   const listExcluded = (oldMembers: readonly KnownMember[]) =>
     listExcludedMembers(oldMembers, members, firstParticipant.journal.host);
-  await requireExcludedMembersStopped(firstParticipant, listExcluded(allOldMembers), unreachable);
+  // A blank host can have the name of an old member that still runs at another address.
+  const plannedUrls = [...members.values()].flat();
+  const replacedMembers = allOldMembers.filter(
+    ({ name, peerUrls }) =>
+      participants.some(({ journal }) => journal.newHost?.name === name) &&
+      !peerUrls.some((url) => plannedUrls.includes(url)),
+  );
+  const unconfirmed = await requireExcludedMembersStopped(
+    firstParticipant,
+    [...listExcluded(allOldMembers), ...replacedMembers],
+    unreachable,
+  );
+  for (const { name, reason } of unconfirmed)
+    session.report.warn(`it is unknown whether etcd is stopped on ${name}: ${reason}`);
   const excludedVoterNames = listExcluded(latestMembership.filter(({ learner }) => !learner))
     .map(formatMemberName)
     .sort();
   requireConsentToExcludeHosts(
     session,
-    excludedVoterNames.length > 0 ? excludedVoterNames : unreachable.map(({ name }) => name),
+    excludedVoterNames.length > 0
+      ? excludedVoterNames
+      : [...new Set([...unreachable, ...unconfirmed].map(({ name }) => name))],
   );
 }

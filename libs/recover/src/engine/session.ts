@@ -2,6 +2,7 @@ import { type TargetTime } from '@etcd-kloset/catalog';
 import { type CommandOptions, UsageError } from '@etcd-kloset/errors';
 import { type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot, type Progress } from '@etcd-kloset/snapshot-io';
+import { type ConnectionBuilder } from '../host-context.ts';
 import { type MemberOptions } from '../host/find-member.ts';
 import { WaitNotices } from '../wait-notices.ts';
 
@@ -78,6 +79,7 @@ export interface RecoverRequest {
   readonly confirm: (plan: string) => Promise<void>;
   /** Prompts the operator and returns the answer. Undefined without a terminal. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
+  readonly buildConnection: ConnectionBuilder;
   readonly report: RecoverReport;
   readonly signal: AbortSignal;
 }

@@ -1,9 +1,10 @@
-import { connectEtcd, type EtcdClient, EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
+import { type EtcdClient, EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
 import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { disarmRestoredAlarms } from './disarm-restored-alarms.ts';
 import { type Journal, parseJournalPlan } from './journal.ts';
+import { connectToMemberOrReturnError, isConnectionSettingsError } from './member-connection.ts';
 import { isSameMember, computeQuorumSize } from './members.ts';
 import { fetchClusterInfoFromPeerPort, isPeerPortListening, resolveTlsPaths } from './probe-peer-ports.ts';
 
@@ -17,15 +18,6 @@ const ELECTION_MS = 60_000;
 const POLL_MS = 250;
 
 type Expected = NonNullable<Journal['expected']>;
-
-/** Errors which mean that etcd runs but rejects this client. Retrying does not help. */
-const CLIENT_REJECTED_CODES = new Set<string>([
-  'etcd.tls',
-  'etcd.auth',
-  'etcd.permission-denied',
-  'etcd.file',
-  'etcd.bad-endpoint',
-]);
 
 /**
  * Waits until etcd serves, if a quorum of members is recovered, and compares its data with the snapshot.
@@ -80,7 +72,7 @@ export async function checkMemberRecoveredHostByHost(
     );
     return { before: [] };
   }
-  if (otherMembers.length === 0)
+  if (otherMembers.length === 0 || clientOrError.code === 'etcd.different-clusters')
     throw notServingError(`etcd is running but not serving: ${clientOrError.message}`);
   report.warn(
     `etcd is running here but not serving yet. Of the other members, ${recoveredNames.length} are recovered and ${namesWithUnknownCluster.length} did not report their cluster. If they are all recovered, read the log of etcd`,
@@ -111,9 +103,7 @@ export async function checkMemberStartedWithOthers(
   }
   try {
     const listedMembers = await clientOrError.members();
-    const ownMember = listedMembers.find((member) => isSameMember(member, host));
-    if (ownMember === undefined)
-      throw notServingError(`the etcd at ${host.clientUrls.join(', ')} is not the restored member`);
+    const ownMember = listedMembers.find((member) => isSameMember(member, host))!;
     if (expectedHashKv !== undefined)
       await verifyHashMatchesSnapshot(clientOrError, ownMember, expectedHashKv, context);
     return {
@@ -159,14 +149,14 @@ async function verifyHashesAndDisarmAlarms(
 ): Promise<Partial<Journal>> {
   try {
     const listedMembers = await client.members();
-    const ownMember = listedMembers.find(({ name }) => name === host.name);
-    if (expectedHashKv !== undefined && ownMember !== undefined)
+    const ownMember = listedMembers.find((member) => isSameMember(member, host))!;
+    if (expectedHashKv !== undefined)
       await verifyHashMatchesSnapshot(client, ownMember, expectedHashKv, context);
     // A member has client URLs only once it has started.
     const startedMembers = listedMembers.filter(
       ({ name, clientUrls }) => name !== host.name && clientUrls.length > 0,
     );
-    if (ownMember !== undefined && startedMembers.length > 0)
+    if (startedMembers.length > 0)
       await verifyHashMatchesOtherMembers(client, ownMember, startedMembers, context);
     const remainingAlarms = await disarmRestoredAlarms(client, listedMembers, alarms, context.report);
     return { before: startedMembers.map(({ name }) => name), isServing: true, alarms: remainingAlarms };
@@ -179,54 +169,6 @@ function notServingError(message: string): RecoverError {
   return new RecoverError('recover.not-serving', message, {
     advice: 'Read the log of etcd (`crictl logs` or `journalctl`).',
   });
-}
-
-/**
- * Connects to this host's member. Returns the error if the member refuses the connection or does not answer within the retry
- * timeout.
- *
- * @param options.mayUseOtherMembers whether the client may also connect to the other members
- */
-export async function connectToMemberOrReturnError(
-  { files: hostFileSystem, report, signal }: HostContext,
-  { host }: Pick<Journal, 'host'>,
-  {
-    retryTimeoutMs,
-    mayUseOtherMembers = false,
-  }: { readonly retryTimeoutMs: number; readonly mayUseOtherMembers?: boolean },
-): Promise<EtcdClient | EtcdError> {
-  const tls = resolveTlsPaths(hostFileSystem, host.tls);
-  let lastError: EtcdError | undefined;
-  const tryConnect = async (): Promise<EtcdClient | EtcdError | undefined> => {
-    try {
-      return await connectEtcd({
-        endpoints: host.clientUrls,
-        tls,
-        onlyEndpoints: !mayUseOtherMembers,
-        signal,
-      });
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!(error instanceof EtcdError)) throw error;
-      lastError = error;
-      report.waitingFor('etcd does not serve yet');
-      return isConnectionSettingsError(error) ? error : undefined;
-    }
-  };
-  return pollUntil(tryConnect, {
-    intervalMs: POLL_MS,
-    timeoutMs: retryTimeoutMs,
-    onTimeout: () => lastError!,
-    signal,
-  });
-}
-
-export function isConnectionSettingsError({ code, context, failures }: EtcdError): boolean {
-  // A failed handshake is not a refusal: a member that is starting or stopping drops connections.
-  return (
-    (CLIENT_REJECTED_CODES.has(code) && context['reason'] !== 'handshake') ||
-    failures.some(isConnectionSettingsError)
-  );
 }
 
 async function verifyHashMatchesSnapshot(

@@ -1,6 +1,6 @@
 import { EtcdError } from '@etcd-kloset/etcd';
 import { type HostContext } from '../host-context.ts';
-import { connectToMemberOrReturnError } from './check-member.ts';
+import { connectToMemberOrReturnError } from './member-connection.ts';
 import { type RecoverableMember } from './member-folders.ts';
 
 const CONNECT_MS = 60_000;

@@ -1,16 +1,18 @@
-import { formatCountWithNoun, suggestCommand, formatNameList } from '@etcd-kloset/errors';
+import { formatCountWithNoun, formatNameList } from '@etcd-kloset/errors';
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type Check } from '../check-result.ts';
 import { type HostContext } from '../host-context.ts';
+import { fetchHashAtRevision } from './check-member.ts';
 import {
+  CONNECTION_SETTINGS_ADVICE,
   connectToMemberOrReturnError,
-  fetchHashAtRevision,
+  hasFailureReason,
   isConnectionSettingsError,
-} from './check-member.ts';
+} from './member-connection.ts';
 import { type RecoverableMember } from './member-folders.ts';
 import { formatMemberName } from './members.ts';
-import { fetchClusterInfoFromPeerPort, resolveTlsPaths } from './probe-peer-ports.ts';
+import { probePeers } from './probe-member.ts';
 
 export interface EtcdCheck {
   readonly check: Check;
@@ -42,30 +44,43 @@ export async function checkEtcd(
   if (client instanceof EtcdError) return { check: etcdErrorToCheckResult(client) };
   try {
     const { clusterId } = client;
-    const tls = resolveTlsPaths(context.files, host.tls);
-    const clusterInfoPerMember = await Promise.all(
-      knownMembers.map(({ peerUrls }) => fetchClusterInfoFromPeerPort(peerUrls, tls)),
-    );
-    const memberNamesInSecondCluster = knownMembers
-      .filter((_, at) => ![undefined, clusterId].includes(clusterInfoPerMember[at]?.clusterId))
-      .map(formatMemberName);
     const otherNames = otherCheckedMembers.map(({ name }) => name);
-    if (memberNamesInSecondCluster.length === 0)
-      return { clusterId, check: await checkVotersHealthAndHashes(client, host.name, otherNames) };
-    const remedy = `Remove them from the load balancer, then run: ${suggestCommand('recover', [], { ssh: host.name, rejoin: memberNamesInSecondCluster.join(',') })}`;
-    return {
-      clusterId,
-      check: failedCheck(
-        `a second etcd cluster runs on ${formatNameList(memberNamesInSecondCluster)}`,
-        remedy,
-      ),
-    };
+    const check =
+      (await findSecondCluster(context, client, host, knownMembers)) ??
+      (await checkVotersHealthAndHashes(client, host.name, otherNames));
+    return { clusterId, check };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     return { clusterId: client.clusterId, check: etcdErrorToCheckResult(error) };
   } finally {
     client.close();
   }
+}
+
+/** The remedy has no command, because the other cluster may be the one that is in use. */
+async function findSecondCluster(
+  context: HostContext,
+  client: EtcdClient,
+  host: RecoverableMember,
+  knownMembers: readonly KnownMember[],
+): Promise<Check | undefined> {
+  const peers = await probePeers(context, host, knownMembers);
+  const ownUrls = (await client.members()).flatMap(({ peerUrls }) => peerUrls);
+  const inOtherCluster = knownMembers.filter(
+    (_, at) => ![undefined, client.clusterId].includes(peers[at]!.clusterId),
+  );
+  const inUnknownCluster = knownMembers.filter(
+    ({ peerUrls }, at) =>
+      peers[at]!.isRunning.answer === 'yes' &&
+      peers[at]!.clusterId === undefined &&
+      !peerUrls.some((url) => ownUrls.includes(url)),
+  );
+  const suspects = inOtherCluster.length > 0 ? inOtherCluster : inUnknownCluster;
+  if (suspects.length === 0) return undefined;
+  return failedCheck(
+    `a second etcd cluster ${inOtherCluster.length > 0 ? 'runs' : 'may run'} on ${formatNameList(suspects.map(formatMemberName))}`,
+    'It may be in use and have newer writes. Find out which cluster the clients use, and back up both before you give one up. See "Two clusters" in the disaster recovery guide.',
+  );
 }
 
 /** Checks that all voters answer, have no alarm, and have the same hash as the named one. `otherNames` must be voters too. */
@@ -116,8 +131,10 @@ export async function checkVotersHealthAndHashes(
 
 function etcdErrorToCheckResult(error: EtcdError): Check {
   if (!isConnectionSettingsError(error)) return failedCheck(error.message, SEE_LOG);
-  const remedy = 'Run `etcdctl endpoint hashkv --cluster` with your own credentials.';
-  return { name: 'etcd', status: 'warning', detail: `etcd refused the check: ${error.message}`, remedy };
+  const remedy = hasFailureReason(error, 'not-valid-now')
+    ? "Renew etcd's certificate, or correct the host's clock."
+    : CONNECTION_SETTINGS_ADVICE;
+  return failedCheck(`etcd could not be checked: ${error.message}`, remedy);
 }
 
 function failedCheck(detail: string, remedy: string): Check {

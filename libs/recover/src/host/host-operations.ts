@@ -41,9 +41,9 @@ import {
   getRecoveryFolderNames,
   withDataInSubfolder,
 } from './member-folders.ts';
-import { findRunningMembers } from './members.ts';
 import { readPreRecoveryData } from './pre-recovery-data.ts';
 import { requireNoNestedMounts, requireDiskSpaceForRestore } from './preconditions.ts';
+import { probePeers } from './probe-member.ts';
 import { resolveTlsPaths, waitForPeerPort } from './probe-peer-ports.ts';
 import { stageReplacements } from './replace-files.ts';
 import { listRestoredFiles, removeRestoredFiles, restoreAttachedFiles } from './restore-attachments.ts';
@@ -90,13 +90,8 @@ function createInspectOperations(context: HostContext) {
       await requireNoNestedMounts(hostFileSystem, member);
       await requireDiskSpaceForRestore(listDataAndWalFolders(hostFileSystem, member)[0]!, bytes);
     },
-    findRunningMembers: ({
-      member,
-      others: membersToProbe,
-    }: {
-      member: RecoverableMember;
-      others: readonly KnownMember[];
-    }) => findRunningMembers(hostFileSystem, member, membersToProbe),
+    probePeers: ({ member, others }: { member: RecoverableMember; others: readonly KnownMember[] }) =>
+      probePeers(context, member, others),
     findTools: ({ member, version }: { member: RecoverableMember; version: string | undefined }) =>
       findHostTools(hostFileSystem, member, version),
     /** @returns a path of the program that remains valid after etcd's container has stopped */

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { readFile, realpath } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { hostname } from 'node:os';
-import { type ClusterProbe, probeCluster } from '@etcd-kloset/backup';
-import { isKlosetError } from '@etcd-kloset/errors';
+import { type ClusterProbe } from '@etcd-kloset/backup';
+import { isKlosetError, type Probe } from '@etcd-kloset/errors';
 import { EtcdError } from '@etcd-kloset/etcd';
 import { existsOnHost, findApiServer } from '@etcd-kloset/hosts';
 import { type MemberData } from '@etcd-kloset/inspect';
@@ -14,7 +14,8 @@ import { explainMissingMember, findMember, type MemberOptions } from './find-mem
 import { type JoinState, readJoinState } from './join-member.ts';
 import { type Journal, readJournal } from './journal.ts';
 import { readHostMemberData, type RecoverableMember } from './member-folders.ts';
-import { fetchClusterInfoFromPeerPort, listOwnAddresses, resolveTlsPaths } from './probe-peer-ports.ts';
+import { type PeerState, probeOwnCluster, probePeers, probeQuorum } from './probe-member.ts';
+import { listOwnAddresses } from './probe-peer-ports.ts';
 import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 
 /** What is set up on a host. */
@@ -39,8 +40,8 @@ export interface MemberState {
   readonly cluster: ClusterProbe | undefined;
   /** How the member's keys differ from the snapshot's. Undefined if they were not compared. */
   readonly differences: KeyDifferences | undefined;
-  /** The cluster that the running member belongs to. A member reports it even without a quorum. */
-  readonly runningIn: string | undefined;
+  readonly peer: PeerState;
+  readonly hasQuorum: Probe;
 }
 
 /** Returns the same text for two ssh destinations that lead to the same host. */
@@ -99,18 +100,15 @@ export async function inspectMember(
 ): Promise<MemberState> {
   const { files: hostFileSystem, report, signal } = context;
   report.waitingFor("reading etcd's data");
-  const peerAnswer = await fetchClusterInfoFromPeerPort(
-    member.peerUrls,
-    resolveTlsPaths(hostFileSystem, member.tls),
-  );
-  const isMemberListedByPeer = peerAnswer?.members.some(({ peerUrls }) =>
-    peerUrls.some((url) => member.peerUrls.includes(url)),
-  );
-  const liveClusterFields = {
-    runningIn: isMemberListedByPeer === true ? peerAnswer?.clusterId : undefined,
-    cluster: await tryProbeCluster(context, member),
-  };
+  const peer = (await probePeers(context, member, [member]))[0]!;
+  const cluster = await probeOwnCluster(context, member);
   const memberData = await readHostMemberData(hostFileSystem, member);
+  const knownMembers = typeof memberData === 'string' ? [] : memberData.members;
+  const liveClusterFields = {
+    peer,
+    cluster: cluster instanceof EtcdError ? undefined : cluster,
+    hasQuorum: await probeQuorum(context, member, { cluster, peer, knownMembers }),
+  };
   if (typeof memberData === 'string')
     return { ...liveClusterFields, data: memberData, differences: undefined };
   // The function is dropped so that the result can be sent over ssh.
@@ -124,24 +122,6 @@ export async function inspectMember(
       return undefined;
     }));
   return { ...liveClusterFields, data: serializableMemberData, differences: keyDiffAgainstBackup };
-}
-
-async function tryProbeCluster(
-  { files: hostFileSystem, signal }: HostContext,
-  { tls, clientUrls }: RecoverableMember,
-): Promise<ClusterProbe | undefined> {
-  if (clientUrls.length === 0) return undefined;
-  try {
-    const connectionOptions = {
-      endpoints: clientUrls,
-      tls: resolveTlsPaths(hostFileSystem, tls),
-      commandTimeoutMs: 3000,
-    };
-    return await probeCluster(connectionOptions, signal);
-  } catch (error) {
-    if (error instanceof EtcdError) return undefined;
-    throw error;
-  }
 }
 
 /**

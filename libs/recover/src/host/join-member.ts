@@ -9,7 +9,7 @@ import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { STATE_FOLDER } from '../host-folders.ts';
-import { connectToMemberOrReturnError, isConnectionSettingsError } from './check-member.ts';
+import { connectToMemberOrReturnError, isConnectionSettingsError } from './member-connection.ts';
 import { stopEtcdAndControlPlane } from './host-control.ts';
 import { writeStateFile } from './journal.ts';
 import {

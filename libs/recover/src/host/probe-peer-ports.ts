@@ -1,8 +1,10 @@
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import http from 'node:http';
 import https from 'node:https';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { describeError, type Probe } from '@etcd-kloset/errors';
 import { type EtcdTls, parseEndpoint } from '@etcd-kloset/etcd';
 import { type HostFiles, resolveHostPath, type HostTls } from '@etcd-kloset/hosts';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -74,19 +76,38 @@ async function requestMembers(url: string, tls: EtcdTls | undefined): Promise<Pe
   };
 }
 
+/** For waiting until a member has started. Use {@link probeListening} to decide whether a member is stopped. */
 export async function isPeerPortListening(peerUrls: readonly string[]): Promise<boolean> {
-  const { host, port } = parseEndpoint(peerUrls[0]!);
-  return new Promise((resolve) => {
-    const socket = connect({ host, port, timeout: RESPONSE_TIMEOUT_MS });
-    const createFinishHandler = (answer: boolean) => (): void => {
-      socket.destroy();
-      resolve(answer);
-    };
-    socket
-      .on('connect', createFinishHandler(true))
-      .on('timeout', createFinishHandler(false))
-      .on('error', createFinishHandler(false));
-  });
+  return (await probeListening(peerUrls)).answer === 'yes';
+}
+
+/** Whether one of the URLs accepts a TCP connection, which needs no certificate. Only refused connections mean `no`. */
+export async function probeListening(urls: readonly string[]): Promise<Probe> {
+  const probes = await Promise.all(urls.map(probePort));
+  return (
+    probes.find(({ answer }) => answer === 'yes') ??
+    probes.find(({ answer }) => answer === 'unknown') ??
+    probes[0] ?? { answer: 'unknown', reason: 'its address is not known' }
+  );
+}
+
+async function probePort(url: string): Promise<Probe> {
+  let socket: Socket | undefined;
+  try {
+    const { host, port } = parseEndpoint(url);
+    socket = connect({ host, port, timeout: RESPONSE_TIMEOUT_MS });
+    socket.on('timeout', () => socket?.destroy(new Error('the connection timed out')));
+    await once(socket, 'connect');
+    return { answer: 'yes' };
+  } catch (error) {
+    const failures = (error instanceof AggregateError ? error.errors : [error]) as NodeJS.ErrnoException[];
+    // A name can also have an address of a family that this host does not use.
+    const codes = new Set(failures.map(({ code }) => code).filter((code) => code !== 'EADDRNOTAVAIL'));
+    if (codes.size === 1 && codes.has('ECONNREFUSED')) return { answer: 'no' };
+    return { answer: 'unknown', reason: `${url} cannot be reached: ${describeError(failures[0])}` };
+  } finally {
+    socket?.destroy();
+  }
 }
 
 /** Translates the host's paths of a client certificate to paths that this process can open. */

@@ -6,7 +6,7 @@
 import { type HostReport } from '../host-context.ts';
 
 /** Raise this when a message changes. The agent may come from another build: see `--ssh-program`. */
-export const PROTOCOL = 4;
+export const PROTOCOL = 5;
 
 /** The agent writes this line before its first frame. */
 export const AGENT_GREETING = 'agent';

@@ -19,7 +19,7 @@ const GRACE_MS = 10_000;
 /** The operations of an agent. Each takes at most one argument, and both the argument and the result are plain data. */
 export type AgentOperations = Record<string, (argument: never) => Promise<unknown>>;
 
-export interface AgentOptions extends Pick<HostContext, 'files' | 'signal'> {
+export interface AgentOptions extends Pick<HostContext, 'files' | 'signal' | 'buildConnection'> {
   readonly input: Readable;
   readonly output: Writable;
   readonly describeFailure: (error: unknown) => Extract<Reply, { error: unknown }>['error'];
@@ -28,7 +28,14 @@ export interface AgentOptions extends Pick<HostContext, 'files' | 'signal'> {
 /** Serves the requests of the operator's machine until the connection ends or its pings stop. */
 export async function serveAgent(
   createOperations: (context: HostContext) => AgentOperations,
-  { files: hostFileSystem, input, output, describeFailure, signal: interruptSignal }: AgentOptions,
+  {
+    files: hostFileSystem,
+    input,
+    output,
+    describeFailure,
+    buildConnection,
+    signal: interruptSignal,
+  }: AgentOptions,
 ): Promise<void> {
   const sendReply = (reply: Reply): void => {
     for (const part of encodeFrame(reply)) output.write(part);
@@ -39,6 +46,7 @@ export async function serveAgent(
   const operations = createOperations({
     files: hostFileSystem,
     signal,
+    buildConnection,
     report: {
       note: (text) => sendReply({ report: 'note', text }),
       warn: (text) => sendReply({ report: 'warn', text }),
