@@ -14,7 +14,8 @@ export {
 } from './host-configuration.ts';
 export { HostError } from './errors.ts';
 export { findEtcdContainer } from './etcd-container.ts';
-export { type EtcdTool, findTools } from './etcd-tools.ts';
+export { type EtcdTool, findTools, readInstalledVersion } from './etcd-tools.ts';
+export { findCommand, parseGoFlags } from './find-etcd-command.ts';
 export { findApiServer, detectEtcdMember, listOtherEtcdMembers } from './detect-etcd-member.ts';
 export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 export { type HostMember, type HostTls } from './host-member.ts';
@@ -23,6 +24,8 @@ export {
   findProcessesStartedFrom,
   describeProcessesStartedFrom,
   describeProcessesWithFilesOpen,
+  listProcesses,
+  readProcessName,
 } from './processes.ts';
 export {
   type AttachPreset,

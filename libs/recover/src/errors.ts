@@ -21,6 +21,10 @@ type RecoverErrorCode =
   | 'recover.frozen'
   /** This host has no etcdutl or etcdctl that can create a data directory. */
   | 'recover.no-tool'
+  /** The host of a rehearsal belongs to a cluster. */
+  | 'recover.not-spare'
+  /** A rehearsal cannot start the control plane of this backup. */
+  | 'recover.cannot-rehearse'
   /** ssh cannot log in to a host. */
   | 'recover.unreachable'
   /** An ssh session ended in the middle of a recovery. */

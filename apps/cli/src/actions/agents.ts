@@ -1,6 +1,6 @@
 /* The commands that `recover --ssh` and `setup --ssh` start on each host. */
 import path from 'node:path';
-import { createHostOperations, serveAgent } from '@etcd-kloset/recover';
+import { createHostOperations, serveAgent, serveSandbox } from '@etcd-kloset/recover';
 import { createSetupOperations } from '@etcd-kloset/setup';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type agentOptions } from '../commands/recover.ts';
@@ -32,5 +32,18 @@ async function serveOperations(
   });
   // Exit explicitly, because a half-open connection would keep standard input open, which would keep this process
   // running and its lock held.
+  process.exit(0);
+}
+
+export async function runRehearsalSandbox({ signal }: { readonly signal: AbortSignal }): Promise<never> {
+  await serveSandbox({
+    files: { root: '/' },
+    input: process.stdin,
+    output: process.stdout,
+    describeFailure: toErrorDocument,
+    buildConnection,
+    signal,
+  });
+  // The servers are still running. The kernel ends them with this process.
   process.exit(0);
 }

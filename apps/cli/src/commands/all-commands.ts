@@ -21,7 +21,7 @@ import { get } from './get.ts';
 import { log } from './key-history.ts';
 import { ls } from './ls.ts';
 import { restorePoints } from './restore-points.ts';
-import { recover, recoverAgent } from './recover.ts';
+import { recover, recoverAgent, rehearsalSandbox } from './recover.ts';
 import { repair } from './repair.ts';
 import { restore } from './restore.ts';
 import { restoreJob } from './restore-job.ts';
@@ -53,6 +53,7 @@ export const shownCommands: readonly CommandDefinition[] = [
 export const allCommands: readonly CommandDefinition[] = [
   ...shownCommands,
   recoverAgent,
+  rehearsalSandbox,
   setupAgent,
   runUnit,
   restoreJob,

@@ -195,3 +195,12 @@ export const recoverAgent = defineCommand({
   examples: [{ what: 'as `recover --ssh` starts it', line: 'recover-agent --host-root /' }],
   load: async () => (await import('../actions/agents.ts')).runRecoveryAgent,
 });
+
+export const rehearsalSandbox = defineCommand({
+  name: 'rehearsal-sandbox',
+  about: 'serve `recover --rehearse`, which starts this command without a network',
+  arguments: [],
+  options: {},
+  examples: [{ what: 'as `recover --rehearse` starts it', line: 'rehearsal-sandbox' }],
+  load: async () => (await import('../actions/agents.ts')).runRehearsalSandbox,
+});

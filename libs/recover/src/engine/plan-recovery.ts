@@ -320,7 +320,7 @@ async function checkHostsAndCreateParticipants(
 }
 
 /** Returns a function that throws if a program is too old for the snapshot. */
-async function createToolVersionCheck(snapshot: OpenedSnapshot): Promise<(tool: RestoreTool) => void> {
+export async function createToolVersionCheck(snapshot: OpenedSnapshot): Promise<(tool: RestoreTool) => void> {
   const { clusterVersion } = await readAlarmsAndAuthState(snapshot);
   return (tool) => requireCompatibleTool(snapshot.summary, clusterVersion, tool);
 }

@@ -102,7 +102,7 @@ export async function restoreDatabaseFileOnHosts(
   }
 }
 
-async function writeSnapshotFileToHosts(
+export async function writeSnapshotFileToHosts(
   { isLocal, report, signal }: Session,
   snapshot: OpenedSnapshot,
   destinations: readonly Destination[],
@@ -119,7 +119,7 @@ async function writeSnapshotFileToHosts(
 }
 
 /** Returns the hash and the alarms that etcd will have on the restored data. */
-async function predictHashAndAlarms(
+export async function predictHashAndAlarms(
   { report, signal }: Session,
   snapshot: OpenedSnapshot,
   bumpRevision: number,

@@ -18,6 +18,7 @@ import {
   removeTree,
 } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
+import { createSpareOperations } from '../rehearsal/spare-operations.ts';
 import { createFileOperations } from '../ssh/transfer.ts';
 import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';
 import { copyMemberDataAndApplyWal, removeMemberCopy } from './copy-member.ts';
@@ -61,6 +62,7 @@ export function createHostOperations(context: HostContext) {
     ...createInspectOperations(context),
     ...createRecoveryOperations(context),
     ...createJoinOperations(context),
+    ...createSpareOperations(context),
   };
 }
 

@@ -1,5 +1,106 @@
-import { UsageError } from '@etcd-kloset/errors';
+/* `recover --rehearse`: restores a backup in a sandbox on a spare host, checks it, and removes it. */
+import path from 'node:path';
+import { isDrillFailure } from '@etcd-kloset/drill';
+import { describeError } from '@etcd-kloset/errors';
+import { formatRestorePoint, openNamedSnapshot } from '@etcd-kloset/restore-plan';
+import { askToRestoreNewestWrite } from '../engine/choose-source.ts';
+import { type Host, withInspectedHosts } from '../engine/hosts.ts';
+import { confirmPlan, formatNumberedList } from '../engine/phases.ts';
+import { predictHashAndAlarms, writeSnapshotFileToHosts } from '../engine/restore-on-hosts.ts';
+import { openRestorePoint } from '../engine/restore-point.ts';
+import { type OwnerStore, type Session } from '../engine/session.ts';
+import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
+import { planRehearsal, type RehearsalPlan } from './plan-rehearsal.ts';
+import { providePrograms, requireSpare } from './prepare-spare.ts';
+import { type RehearsalResult, reportResult } from './report-result.ts';
 
-export function rehearseRecovery(): Promise<0 | 1> {
-  throw new UsageError('This build cannot rehearse a recovery.', 'Run `etcd-kloset drill`.');
+const START_MS = 300_000;
+
+/** As in a drill, only a fault of the backup is a result. A fault of the spare host is an error, and is not recorded. */
+export async function rehearseRecovery(sessionWithCache: Session): Promise<0 | 1> {
+  const session = withoutCache(sessionWithCache);
+  const { options, signal } = session;
+  const time = (await askToRestoreNewestWrite(session)) ? 'now' : options.time;
+  const point = await openRestorePoint(session, { ...options, time });
+  let result: RehearsalResult;
+  try {
+    const plan = await planRehearsal(session, point);
+    // `--distribution` describes the backup, and must not narrow the search for a member on the spare.
+    const hostSession = { ...session, options: { ...options, distribution: undefined } };
+    result = await withInspectedHosts(hostSession, ({ hosts }) =>
+      rehearseAndRemove(session, hosts[0]!, plan),
+    );
+  } catch (error) {
+    if (signal.aborted || options.dryRun === true || !isDrillFailure(error)) throw error;
+    result = { checks: [{ name: 'restore', status: 'failed', detail: error.message, remedy: error.advice }] };
+  }
+  return reportResult(session, point.snapshot, result);
+}
+
+/** A cached object would hide that the store's copy is damaged. */
+function withoutCache(session: Session): Session {
+  const owner = session.requireStore();
+  const store = { ...owner.store, cache: undefined };
+  const openedStore: OwnerStore = {
+    store,
+    ring: owner.ring,
+    openSnapshot: (...args) => openNamedSnapshot(store, owner.ring, ...args),
+  };
+  return { ...session, openedStore, requireStore: () => openedStore };
+}
+
+async function rehearseAndRemove(
+  session: Session,
+  host: Host,
+  plan: RehearsalPlan,
+): Promise<RehearsalResult> {
+  const { report, signal } = session;
+  await requireSpare(host);
+  const result = await rehearse(session, host, plan).catch(async (error: unknown) => {
+    await host.operations.endRehearsal().catch((cause: unknown) => {
+      if (!signal.aborted)
+        report.warn(`the removal of the rehearsal is not confirmed: ${describeError(cause)}`);
+    });
+    throw error;
+  });
+  await host.operations.endRehearsal();
+  report.note(`removed the rehearsal from ${host.name}`);
+  return result;
+}
+
+async function rehearse(session: Session, host: Host, plan: RehearsalPlan): Promise<RehearsalResult> {
+  const { operations } = host;
+  const { snapshot, bumpRevision, baseState } = plan.point;
+  const folder = await operations.beginRehearsal(estimateRestoredDatabaseBytes(snapshot.summary));
+  await confirmPlan(session, formatPlan(host, plan));
+  const startedAt = performance.now();
+  const tools = await providePrograms(session, host, plan, folder);
+  const snapshotFile = path.posix.join(folder, 'snapshot.db');
+  await writeSnapshotFileToHosts(session, snapshot, [{ host: operations, file: snapshotFile }]);
+  const checks = await operations.runRehearsal({
+    ...(await predictHashAndAlarms(session, snapshot, bumpRevision)),
+    folder,
+    snapshotFile,
+    tools,
+    bumpRevision,
+    hasAuthentication: baseState.authEnabled,
+    timeoutMs: session.options.checkTimeout ?? START_MS,
+    apiServer: plan.apiServer,
+  });
+  return { checks, durationMs: Math.round(performance.now() - startedAt) };
+}
+
+function formatPlan({ name }: Host, { point, apiServer, filesSnapshot, warnings }: RehearsalPlan): string {
+  return [
+    `Restore point: ${formatRestorePoint(point)}`,
+    ...warnings.map((warning) => `Warning: ${warning}`),
+    formatNumberedList(`What will be rehearsed on ${name}, in a sandbox without a network:`, [
+      'restore the data into a temporary folder',
+      'start etcd, and compare it with the backup',
+      ...(apiServer === undefined
+        ? []
+        : ['decrypt every Secret', `start ${apiServer.image} with the files of snapshot ${filesSnapshot!}`]),
+      'remove the sandbox and the folder, and record the result in the store',
+    ]),
+  ].join('\n');
 }

@@ -39,6 +39,7 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
   'services api-key': 'It has no store and no selector.',
   'services signing-key': 'It has no store and no selector.',
   completion: 'It has no store and no selector.',
+  'rehearsal-sandbox': 'Only `recover` starts it.',
   'recover-agent': 'Only `recover` starts it.',
   setup: 'It needs hosts, so setup.compat-spec.ts tests it.',
   'setup-agent': 'Only `setup` starts it.',

@@ -1,0 +1,81 @@
+/* Decides from the store alone what a rehearsal restores and starts. */
+import path from 'node:path';
+import { formatNameList, suggestCommand } from '@etcd-kloset/errors';
+import { DISTRIBUTIONS, isPresetLocation } from '@etcd-kloset/hosts';
+import { detectDistribution } from '@etcd-kloset/restore';
+import { type RestorePlan } from '@etcd-kloset/restore-plan';
+import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
+import { AttachedFiles } from '../engine/attached-files.ts';
+import { type OpenedPoint, planRestoreForRecovery } from '../engine/restore-point.ts';
+import { type Session } from '../engine/session.ts';
+import { RecoverError } from '../errors.ts';
+import { detectMemberFromAttachedFiles } from '../host/set-up-new-kubeadm-host.ts';
+import { type ApiServerPlan } from './job.ts';
+import { isApiServerManifest, planApiServer } from './plan-api-server.ts';
+
+export interface RehearsalPlan {
+  readonly point: RestorePlan;
+  /** Undefined for an etcd without Kubernetes. */
+  readonly apiServer?: ApiServerPlan;
+  /** The id of the snapshot that has the API server's files. */
+  readonly filesSnapshot?: string;
+  readonly etcdImage?: string | undefined;
+  readonly warnings: readonly string[];
+}
+
+/** @throws RecoverError `recover.cannot-rehearse`; what a recovery's plan throws */
+export async function planRehearsal(session: Session, openedPoint: OpenedPoint): Promise<RehearsalPlan> {
+  const { summary } = openedPoint.snapshot;
+  const refusal = (reason: string, advice: string): RecoverError =>
+    new RecoverError('recover.cannot-rehearse', `this recovery cannot be rehearsed, because ${reason}`, {
+      advice: `${advice}To test the key and etcd's data, run: ${suggestDrill(session, summary.cluster)}`,
+    });
+  const { distribution: detected, isCertain } = detectDistribution(summary);
+  const distribution = session.options.distribution ?? detected;
+  if (distribution !== 'etcd' && DISTRIBUTIONS[distribution].ownRestore !== undefined)
+    throw refusal(
+      `${DISTRIBUTIONS[distribution].title} restores etcd with its own procedure`,
+      isCertain || session.options.distribution !== undefined
+        ? ''
+        : 'If this is a kubeadm cluster, add --distribution kubeadm. ',
+    );
+  const point = await planRestoreForRecovery(session, openedPoint, {
+    bumpRevision: session.options.bumpRevision,
+  });
+  if (!isKubernetesSnapshot(summary)) return { point, warnings: point.warnings };
+  const hostFiles = await new AttachedFiles(session, openedPoint.snapshot).readHostFiles(
+    'newest',
+    ({ attachments }) => attachments.some(isApiServerManifest),
+  );
+  if (hostFiles === undefined)
+    throw refusal(
+      "no snapshot has the API server's manifest",
+      "A recovery onto new hosts needs the control plane's files too, and `etcd-kloset setup` backs them up. ",
+    );
+  const apiServer = planApiServer(hostFiles.files);
+  const manualFiles = hostFiles.files
+    .filter(({ name, wholePath }) => wholePath === true && !isPresetLocation(name))
+    .map(({ name }) => `/${name}`);
+  const { version } = summary.etcd;
+  return {
+    point,
+    apiServer,
+    filesSnapshot: hostFiles.summary.id,
+    // An external etcd has no manifest here, but Kubernetes' registries have an image of most versions.
+    etcdImage:
+      (await detectMemberFromAttachedFiles(hostFiles.files))?.image ??
+      (version && `${path.posix.dirname(apiServer.image)}/etcd:${version}-0`),
+    warnings: [
+      ...point.warnings,
+      // Without SSH, the lookup has printed this warning.
+      ...(hostFiles.laterCopyWarning === undefined || session.isLocal ? [] : [hostFiles.laterCopyWarning]),
+      ...(manualFiles.length === 0
+        ? []
+        : [`in a real recovery, you must restore ${formatNameList(manualFiles)} by hand`]),
+    ],
+  };
+}
+
+export function suggestDrill({ storeOptions }: Session, cluster: string): string {
+  return suggestCommand('drill', [], { ...storeOptions, cluster });
+}
