@@ -152,9 +152,17 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
       expect(await host.get('a')).toBe(value);
     });
 
-    it('any other answer changes nothing', async () => {
-      const { code, output } = await answer('3');
-      expect([code, output]).toEqual([1, expect.stringContaining('no restore point was chosen')]);
+    it('any other answer is asked for again, and changes nothing', async () => {
+      const { code, output } = await runInTerminal(
+        ['recover', ...owner, '--host-root', host.root],
+        host.environment,
+        [
+          [QUESTION, '3'],
+          [QUESTION, '2'],
+          ['Type yes: ', 'no'],
+        ],
+      );
+      expect([code, output]).toEqual([1, expect.stringMatching(/Type 1 or 2[^]*the plan was not confirmed/)]);
       expect(existsSync(dataDir())).toBe(false);
     });
   });

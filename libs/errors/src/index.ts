@@ -20,3 +20,4 @@ export { formatFields, formatTable } from './format/table.ts';
 export { formatNameList } from './format/name-list.ts';
 export { UsageError } from './usage-error.ts';
 export type { Probe } from './probe.ts';
+export { askForChoice, askForConsent, askUntilAccepted } from './prompts.ts';

@@ -1,4 +1,4 @@
-import { describeError } from '@etcd-kloset/errors';
+import { askForConsent, describeError } from '@etcd-kloset/errors';
 import {
   type KeyRing,
   listClusters,
@@ -117,8 +117,7 @@ async function repairUntilDone(
       if (ask === undefined)
         return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
       report.explain(['Repair plan:', ...steps.map((step) => `  ${formatStep(step)}`)].join('\n'));
-      const answer = await ask('Continue? Type yes: ');
-      if (answer.trim().toLowerCase() !== 'yes')
+      if (!(await askForConsent(ask, 'Continue? Type yes: ')))
         return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
     }
     const result = await repairStore(repairPlan, { from: sourceStore, signal }, (step) => {

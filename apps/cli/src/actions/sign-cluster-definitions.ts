@@ -1,5 +1,6 @@
 import { createPublicKey } from 'node:crypto';
 import path from 'node:path';
+import { askForConsent } from '@etcd-kloset/errors';
 import { openStore, readSecretFile, writePublicFile, writeSecretFile } from '@etcd-kloset/kloset';
 import {
   generateDefinitionKeyPair,
@@ -53,7 +54,7 @@ export const signDefinitions: Action<typeof definitionsSignOptions> = async (inv
     report.explain(unsignedDefinitions.map(formatDefinition).join('\n'));
     if (
       options.yes !== true &&
-      (await ask?.(formatConfirmationPrompt(unsignedDefinitions.length)))?.trim() !== 'yes'
+      !(await askForConsent(ask, formatConfirmationPrompt(unsignedDefinitions.length)))
     ) {
       printResult(
         false,

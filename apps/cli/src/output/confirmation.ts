@@ -1,3 +1,4 @@
+import { askForConsent } from '@etcd-kloset/errors';
 import { CliError } from '../cli-error.ts';
 import { type Report } from './report.ts';
 
@@ -18,8 +19,7 @@ export async function requireUserConfirmation(
 ): Promise<void> {
   report.explain(text);
   if (options.yes === true) return;
-  const answer = await ask?.('Do this? Type yes: ');
-  if (answer?.trim().toLowerCase() === 'yes') return;
+  if (await askForConsent(ask, 'Do this? Type yes: ')) return;
   throw new CliError(code, 'the plan was not confirmed, so it was not carried out', {
     advice: ask === undefined ? 'To confirm it, run the command again with --yes.' : undefined,
   });

@@ -1,6 +1,12 @@
 /* Decides between the two sources of a recovery: a restore point in the store, or the data of a member. */
 import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
-import { formatCount, formatTime, isKlosetError, formatCountWithNoun } from '@etcd-kloset/errors';
+import {
+  askForChoice,
+  formatCount,
+  formatCountWithNoun,
+  formatTime,
+  isKlosetError,
+} from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { listAlarmAndAuthWarnings } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
@@ -103,14 +109,13 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       },
     );
   }
-  for (;;) {
-    const answer = (await ask('Recover from this member or from the snapshot? [member/snapshot] '))
-      .trim()
-      .toLowerCase();
-    if (answer === 'member' || answer === 'snapshot') return answer;
-    if (answer === '')
-      throw new RecoverError('recover.not-agreed', 'no source was chosen, so nothing was changed');
-  }
+  const source = await askForChoice(
+    ask,
+    'Recover from this member or from the snapshot? [member/snapshot] ',
+    ['member', 'snapshot'],
+  );
+  if (source !== undefined) return source;
+  throw new RecoverError('recover.not-agreed', 'no source was chosen, so nothing was changed');
 }
 
 /**
@@ -245,7 +250,5 @@ export async function askToRestoreNewestWrite({
       'To undo a mistake, cancel and give a time before it with --time.',
     ].join('\n'),
   );
-  const answer = (await ask('Restore point (1 or 2) [1]: ')).trim();
-  if (['', '1', '2'].includes(answer)) return answer !== '2';
-  throw new RecoverError('recover.not-agreed', 'no restore point was chosen, so nothing was changed');
+  return (await askForChoice(ask, 'Restore point (1 or 2) [1]: ', ['1', '2'])) !== '2';
 }
