@@ -58,7 +58,7 @@ await describeWith(tools, 'the recovery commands', ([program]) => {
     const { body } = await call(api, 'readRecovery', 200, { key: 'operator', params, query });
     expect(body.hosts[0]).toEqual({ name: '10.0.0.9', address: '10.0.0.9' });
     const commands = body.ways[0]!.steps.map(({ command }) => command).join('\n');
-    expect(commands).toContain("echo 'server: https://10.0.0.9:6443'");
+    expect(commands).toContain("'server: https://10.0.0.9:6443'");
     expect(commands).toContain(`-${params.snapshot} --etcd-s3=false`);
   });
 

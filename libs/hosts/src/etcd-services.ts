@@ -14,6 +14,7 @@ interface EtcdService {
   readonly start: EtcdStart;
   /** Whether the unit starts at boot. A package may have installed a unit that is not used. */
   readonly isEnabled: boolean;
+  readonly environmentFiles: readonly string[];
 }
 
 interface EtcdServices {
@@ -30,7 +31,12 @@ export async function findEtcdServices(files: HostFiles, problems: HostError[]):
     await runAndCollectHostError(problems, async () => {
       const service = await readService(files, unit);
       const launchConfig = await parseEtcdService(files, unit, service);
-      if (launchConfig !== undefined) services.push({ start: launchConfig, isEnabled: unit.isEnabled });
+      if (launchConfig !== undefined)
+        services.push({
+          start: launchConfig,
+          isEnabled: unit.isEnabled,
+          environmentFiles: service.environmentFiles,
+        });
       for (const commandWords of service.commands) {
         const apiServerCommand = findCommand(/^kube-apiserver$/, commandWords, service.variables);
         if (apiServerCommand !== undefined)

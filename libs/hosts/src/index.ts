@@ -43,3 +43,6 @@ export { type PresetPaths } from './distributions/preset-paths.ts';
 export { hasUnresolvedExpansion } from './shell-commands.ts';
 export { findStaticPodFolder, parsePods, readManifestFolder, resolveCommandLine } from './static-pods.ts';
 export { parseYaml } from './yaml.ts';
+export { type ControlPlanePods, findControlPlanePods } from './control-plane-pods.ts';
+export { getCaKeyFile } from './distributions/etcd-unit.ts';
+export { findEtcdServices } from './etcd-services.ts';

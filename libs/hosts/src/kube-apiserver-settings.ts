@@ -10,6 +10,7 @@ import { getField, asList, parseYaml, asString } from './yaml.ts';
 export type ApiServer = NonNullable<HostMember['apiServer']> & {
   /** Where this API server itself listens, not its load balancer. */
   readonly url?: string;
+  readonly advertiseAddress?: string | undefined;
   readonly etcdServers: readonly string[];
   readonly clientTls: readonly HostTls[];
   /** The host files that its flags tell it to read. Files inside its image are not included. */
@@ -60,6 +61,7 @@ export function parseApiServerSettings(options: Options, toHostPath: OnHost): Ap
       : bindAddress;
   return {
     url: `https://${connectAddress.includes(':') ? `[${connectAddress}]` : connectAddress}:${lastValueByOption.get('secure-port') ?? 6443}`,
+    advertiseAddress: lastValueByOption.get('advertise-address'),
     etcdPrefix: lastValueByOption.get('etcd-prefix'),
     encryptionConfig: getOptionHostPath('encryption-provider-config'),
     etcdServers: (lastValueByOption.get('etcd-servers') ?? '').split(',').filter((url) => url !== ''),

@@ -94,6 +94,7 @@ async function readDropIns(files: HostFiles, unit: string): Promise<string[]> {
 export interface Service {
   readonly commands: readonly (readonly string[])[];
   readonly variables: Variables;
+  readonly environmentFiles: readonly string[];
   readonly user: string | undefined;
   readonly group: string | undefined;
   /** The working directory. */
@@ -126,12 +127,14 @@ export async function readService(
       splitWords(expandSpecifiers(text)).flatMap(parseAssignment),
     ),
   );
+  const environmentFiles: string[] = [];
   // `EnvironmentFile=` overrides `Environment=`.
   for (const environmentFilePattern of listSettingValues(settings, 'EnvironmentFile')) {
     for (const file of await globHostFiles(
       files,
       expandSpecifiers(environmentFilePattern).replace(/^-/, ''),
     )) {
+      environmentFiles.push(file);
       for (const [name, value] of parseEnvironmentFile((await readHostText(files, file)) ?? '')) {
         variables.set(name, value);
       }
@@ -143,6 +146,7 @@ export async function readService(
       parseExecStart(expandSpecifiers(text), variables),
     ),
     variables,
+    environmentFiles,
     user: getLastSettingValue('User'),
     group: getLastSettingValue('Group'),
     folder: workingDirectory === '~' ? '/root' : workingDirectory,

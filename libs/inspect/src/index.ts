@@ -91,3 +91,4 @@ export {
   writeBack,
   type WriteOutcome,
 } from './write-back/write-back.ts';
+export { listSecretReadProblems } from './keys/unreadable-secrets.ts';

@@ -253,7 +253,12 @@ export {
 export { readSegment, readSegmentChunk, readChunksOfSegments } from './change-log/segment-rows.ts';
 export { renewRootCopyAndIdleFlags, renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
 export { findNewestSnapshot } from './snapshots/find-newest-snapshot.ts';
-export { hasHostFiles } from './snapshots/host-files.ts';
+export {
+  hasHostFilePart,
+  hasHostFiles,
+  type HostFilePart,
+  listHostFileParts,
+} from './snapshots/host-files.ts';
 export { cacheKeyList, readCachedKeyList, readChunkIndexSection } from './snapshots/key-list-cache.ts';
 export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
 export { countDeletedNewerBackups } from './readers/deleted-backups.ts';

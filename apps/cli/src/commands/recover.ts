@@ -1,3 +1,4 @@
+import { DISTRIBUTION_NAMES } from '@etcd-kloset/hosts/distributions';
 import {
   cacheOptions,
   clusterOption,
@@ -87,14 +88,7 @@ export const recoverOptions = {
       commandLineOnly: true,
     }),
   ),
-  distribution: choiceOption('NAME', 'how etcd is run on this host (default: detected)', [
-    'kubeadm',
-    'systemd',
-    'k3s',
-    'rke2',
-    'openshift',
-    'talos',
-  ]),
+  distribution: choiceOption('NAME', 'how etcd is run on this host (default: detected)', DISTRIBUTION_NAMES),
   member: valueOption(
     'UNIT|MANIFEST',
     'the systemd unit or static pod manifest of etcd, if several run on this host',

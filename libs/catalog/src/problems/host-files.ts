@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import {
   type Cluster,
   findNewestSnapshot,
+  hasHostFilePart,
   hasHostFiles,
   ignoreObjectError,
   readSummary,
@@ -26,9 +27,10 @@ const OWN_CHOICE = /(^|\/)(ca\.key|controlplane\.yaml)$/;
 export function lacksRequiredHostFiles(summary: Summary): boolean {
   return (
     isKubernetesSnapshot(summary) &&
-    summary.etcd.members.some(({ peerUrls }) => peerUrls.some(isPeerUrlWithHostIp)) &&
+    (hasHostFilePart(summary, 'etcd') ||
+      summary.etcd.members.some(({ peerUrls }) => peerUrls.some(isPeerUrlWithHostIp))) &&
     !hasHostFiles(summary) &&
-    !summary.attachments.some(({ name }) => OWN_CHOICE.test(name))
+    !summary.attachments.some(({ name, wholePath }) => wholePath !== true && OWN_CHOICE.test(name))
   );
 }
 
@@ -61,7 +63,7 @@ export function buildHostFilesFinding(problem: HostFilesProblem): Finding {
         ? 'No backup has the certificate authorities and the configuration of a control-plane host, so lost hosts cannot be replaced.'
         : 'The cluster encrypts data with a key that may be newer than the last backup of its host files, so new hosts may be unable to read that data.',
     remedy:
-      'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). If the Helm chart runs in this cluster, the log of its container host-files names the cause.',
+      'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). If etcd has hosts of its own, also name the hosts of the API servers in `setup --ssh`. If the Helm chart runs in this cluster, the log of its container host-files names the cause.',
   };
 }
 

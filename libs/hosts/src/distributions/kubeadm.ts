@@ -2,7 +2,14 @@ import { HostError } from '../errors.ts';
 import { type HostFiles, listHostFolder } from '../host-files.ts';
 import { findApiServerPod } from '../kube-apiserver-settings.ts';
 import { findStaticPodFolder, readManifestFolder } from '../static-pods.ts';
-import { KUBELET, KUBERNETES, type PresetPaths, toAttachmentName } from './preset-paths.ts';
+import { findEtcdUnitPaths } from './etcd-unit.ts';
+import {
+  KUBELET,
+  KUBELET_UNIT_PATHS,
+  KUBERNETES,
+  type PresetPaths,
+  toAttachmentName,
+} from './preset-paths.ts';
 
 /** The files that a control-plane host needs besides etcd's data, according to the source of kubeadm and the kubelet. */
 export async function findKubeadmPaths(
@@ -23,6 +30,7 @@ export async function findKubeadmPaths(
   );
   // If no API server was found, report the malformed manifests, because one of them may be the API server's.
   if (apiServerPod === undefined) manifestErrors.forEach(recordMalformedFile);
+  const etcdUnitPaths = await findEtcdUnitPaths(host);
   return {
     identifyingPaths: [`${KUBERNETES}/pki`],
     expectedPaths: [
@@ -39,9 +47,15 @@ export async function findKubeadmPaths(
     // data in tmp/.
     optionalPaths: [
       ...(await listHostFolder(host, KUBERNETES))
-        .filter((name) => /\.(conf|ya?ml|json)$/.test(name))
+        .filter((name) => /\.(conf|ya?ml|json|env)$/.test(name))
         .map((name) => `${KUBERNETES}/${name}`),
       ...['instance-config.yaml', 'pki/kubelet.crt', 'pki/kubelet.key'].map((name) => `${KUBELET}/${name}`),
+      // kubespray keeps the certificates here, and makes pki a link to this folder.
+      `${KUBERNETES}/ssl`,
+      // kubespray has its own unit for the kubelet, and a host of an external etcd has a drop-in.
+      ...KUBELET_UNIT_PATHS,
+      ...etcdUnitPaths.identifyingPaths,
+      ...etcdUnitPaths.optionalPaths,
     ],
     apiServerFiles: (apiServerPod?.reads ?? []).map(toAttachmentName),
   };

@@ -17,6 +17,10 @@ export interface PresetPaths {
 
 export const KUBERNETES = 'etc/kubernetes';
 export const KUBELET = 'var/lib/kubelet';
+export const KUBELET_UNIT_PATHS = [
+  'etc/systemd/system/kubelet.service',
+  'etc/systemd/system/kubelet.service.d',
+];
 
 /** Converts an absolute path to an attachment name by removing the leading and trailing slashes. */
 export function toAttachmentName(file: string): string {

@@ -4,14 +4,19 @@
  */
 import type { Distribution, MemberDetection, Preset, UnsupportedDistribution } from './descriptor.ts';
 import { listRancherLocations, RANCHER_TITLES, type RancherKind } from './k3s-and-rke2-layout.ts';
-import { KUBELET, KUBERNETES } from './preset-paths.ts';
+import { KUBELET, KUBELET_UNIT_PATHS, KUBERNETES } from './preset-paths.ts';
 
 const kubeadm: Distribution<MemberDetection, Preset> = {
   title: 'kubeadm',
   detection: { runsAs: 'static-pod', namespace: 'kube-system' },
   preset: {
     listPaths: async (...args) => (await import('./kubeadm.ts')).findKubeadmPaths(...args),
-    listLocations: () => [KUBERNETES, KUBELET],
+    listLocations: () => [KUBERNETES, KUBELET, ...KUBELET_UNIT_PATHS],
+    essentialFiles: {
+      "the key of the cluster's certificate authority": /^etc\/kubernetes\/pki\/ca\.key$/,
+      'the key that signs service account tokens': /^etc\/kubernetes\/pki\/sa\.key$/,
+      "the control plane's manifests": /\/kube-apiserver[^/]*$/,
+    },
   },
   snapshotSigns: { attachment: /^etc\/kubernetes\// },
   ownRestore: undefined,
@@ -19,10 +24,21 @@ const kubeadm: Distribution<MemberDetection, Preset> = {
   supportsSetup: true,
 };
 
-const systemd: Distribution<MemberDetection, undefined> = {
+const systemd: Distribution<MemberDetection, Preset> = {
   title: 'etcd under systemd',
   detection: { runsAs: 'unit' },
-  preset: undefined,
+  preset: {
+    listPaths: async (host) => (await import('./etcd-unit.ts')).findEtcdUnitPaths(host),
+    listLocations: () => [
+      'etc/systemd/system/etcd.service',
+      'etc/systemd/system/etcd.service.d',
+      'etc/default/etcd',
+      'etc/etcd.env',
+      'etc/etcd',
+      'etc/ssl/etcd',
+    ],
+    essentialFiles: {},
+  },
   snapshotSigns: {},
   ownRestore: undefined,
   finalCheck: undefined,
@@ -45,6 +61,7 @@ function describeRancherDistribution(
     preset: {
       listPaths: async (...args) => (await import('./k3s-and-rke2.ts')).findRancherPaths(kind, ...args),
       listLocations: (attachmentName) => listRancherLocations(kind, attachmentName),
+      essentialFiles: { 'the server token, which decrypts the certificate authorities': /\/server\/token$/ },
     },
     snapshotSigns: { attachment: new RegExp(`^(var/lib|etc)/rancher/${kind}/`), memberName: /-[0-9a-f]{8}$/ },
     ownRestore: {
@@ -69,6 +86,7 @@ const openshift: Distribution<MemberDetection, Preset> = {
   preset: {
     listPaths: async (host) => (await import('./openshift.ts')).findOpenShiftPaths(host),
     listLocations: () => [`${KUBERNETES}/static-pod-resources`],
+    essentialFiles: { 'the static pod resources': /^etc\/kubernetes\/static-pod-resources\// },
   },
   snapshotSigns: {
     attachment: /^etc\/kubernetes\/static-pod-resources\//,

@@ -1,5 +1,12 @@
 import { decodeText } from '@etcd-kloset/errors';
-import { isObjectError, listClusterObjects, readSnapshotWithRepairs, readSummary } from '@etcd-kloset/kloset';
+import {
+  hasHostFiles,
+  isObjectError,
+  type SnapshotSummary,
+  listClusterObjects,
+  readSnapshotWithRepairs,
+  readSummary,
+} from '@etcd-kloset/kloset';
 import { findEncryptionConfigs, type ValueDecryptor, createDecryptor } from '@etcd-kloset/kubernetes';
 import { readAttachments } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
@@ -22,10 +29,11 @@ export async function createValueDecryptor(
 ): Promise<ValueDecryptor> {
   const encryptionConfigTexts = [...givenConfigTexts];
   for (const snapshot of givenConfigTexts.length > 0 ? [] : [snapshots].flat()) {
-    const { kubernetes: kubernetesSummary, attachments } = snapshot.summary;
+    const { kubernetes: kubernetesSummary } = snapshot.summary;
     if ((kubernetesSummary?.encrypted.length ?? 0) === 0) continue;
-    const snapshotWithAttachments =
-      attachments.length > 0 ? snapshot : await findEarlierSnapshotWithAttachments(snapshot, signal);
+    const snapshotWithAttachments = mayHaveEncryptionConfig(snapshot.summary)
+      ? snapshot
+      : await findEarlierSnapshotWithAttachments(snapshot, signal);
     if (snapshotWithAttachments === undefined) continue;
     const files = await readAttachments(snapshotWithAttachments, signal);
     encryptionConfigTexts.push(
@@ -33,6 +41,11 @@ export async function createValueDecryptor(
     );
   }
   return createDecryptor(encryptionConfigTexts);
+}
+
+/** The preset of a host that runs only etcd never includes an EncryptionConfiguration. */
+function mayHaveEncryptionConfig(summary: SnapshotSummary): boolean {
+  return hasHostFiles(summary) || summary.attachments.some(({ wholePath }) => wholePath !== true);
 }
 
 async function findEarlierSnapshotWithAttachments(
@@ -44,8 +57,7 @@ async function findEarlierSnapshotWithAttachments(
   for (const id of earlierIds.slice(-MAX_EARLIER_SNAPSHOTS).reverse()) {
     signal?.throwIfAborted();
     try {
-      const { attachments } = await readSummary(cluster, id);
-      if (attachments.length > 0)
+      if (mayHaveEncryptionConfig(await readSummary(cluster, id)))
         return { cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers }, true)) };
     } catch (error) {
       if (!isObjectError(error)) throw error;

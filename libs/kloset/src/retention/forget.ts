@@ -3,7 +3,7 @@ import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
-import { hasHostFiles } from '../snapshots/host-files.ts';
+import { selectSnapshotsForHostFiles } from '../snapshots/host-files.ts';
 import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
@@ -137,11 +137,11 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   );
   const possibleBases = presentSnapshots.filter(canBeBaseSnapshot);
   const isKept = (id: string): boolean => keepReasonsById.get(id)?.length !== 0;
-  const lastHostFilesSnapshot = presentSnapshots.findLast(
-    ({ retentionRank, summary }) => retentionRank > 0 && hasHostFiles(summary),
+  const rankedSummaries = presentSnapshots.flatMap(({ retentionRank, summary }) =>
+    retentionRank > 0 ? [summary] : [],
   );
-  if (lastHostFilesSnapshot !== undefined && !isKept(lastHostFilesSnapshot.id))
-    keepReasonsById.set(lastHostFilesSnapshot.id, ['host-files']);
+  for (const { id } of selectSnapshotsForHostFiles(rankedSummaries))
+    if (!isKept(id)) keepReasonsById.set(id, ['host-files']);
   if (!consideredSnapshots.every(({ id }) => isKept(id))) {
     const intactId = await findNewestIntactSnapshot(cluster, listing, presentSnapshots);
     if (intactId !== undefined && !isKept(intactId)) keepReasonsById.set(intactId, ['newest-proven']);

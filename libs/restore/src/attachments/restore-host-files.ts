@@ -231,7 +231,7 @@ export function selectSharedHostFiles(files: readonly AttachedFile[]): AttachedF
 }
 
 const HOST_SPECIFIC =
-  /^(etc\/kubernetes\/(manifests|static-pod-resources)|etc\/(rancher|systemd|default)|var\/lib\/kubelet)\/|\/(cred|tls)\/|\.conf$/;
+  /^(etc\/kubernetes\/(manifests|static-pod-resources)|etc\/(rancher|systemd|default|etcd)|var\/lib\/kubelet)\/|\/(cred|tls)\/|\.(conf|env)$|\/kube(let|adm)-[\w-]+\.yaml$/;
 
 const KEY = /\.(crt|key|pem|pub)$/;
 
