@@ -65,6 +65,23 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     await runAsOperator(desk, `${USE}${CHECK!}`);
   });
 
+  it('return to their installation if a unit fails with new settings', async () => {
+    const cluster = getCluster();
+    const cp3 = cluster.controlPlanes[2]!;
+    const dropIns = '/etc/systemd/system/etcd-backup.service.d';
+    const readState = (): Promise<string[]> =>
+      onAllHosts(
+        'find /etc/etcd-kloset -type f | sort | xargs sha256sum; systemctl is-active etcd-follow.service etcd-backup.timer',
+      );
+    const before = await readState();
+    await cp3.sh(`mkdir ${dropIns}; cat >${dropIns}/fail.conf`, '[Service]\nExecStartPre=/bin/false\n');
+    const result = await tryOnWorkstation(cluster, 'etcd-kloset setup --ssh cp1,cp2,cp3 --interval 5s --yes');
+    await cp3.sh(`rm -r ${dropIns}; systemctl daemon-reload`);
+    expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('was rolled back') as string });
+    expect(await readState()).toEqual(before);
+    await runAsOperator(cluster.desk, CHECK!);
+  });
+
   it('are still backed up and monitored after the active host is powered off', async () => {
     const [cp1, cp2] = getCluster().controlPlanes as [Host, Host];
     await cp1.powerOff();

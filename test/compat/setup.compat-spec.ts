@@ -1,7 +1,8 @@
-import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { appendFileSync, globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { findCommands } from '@etcd-kloset/cli/testing';
-import { buildS3Policy, formatCredentialsFile } from '@etcd-kloset/storage/s3-access';
+import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
 import {
   describeWith,
   reserveFreePorts,
@@ -30,7 +31,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
   let receiver: WebhookReceiver;
   let hosts: [SimulatedHost, SimulatedHost, SimulatedHost];
   let writes: NodeJS.Timeout;
-  const ssh = installFakeSsh(folder);
+  const ssh = { ...installFakeSsh(folder), AWS_EC2_METADATA_DISABLED: 'true' };
   const setup = (...words: string[]): Promise<CommandResult> =>
     runCommand(['setup', ...ALL, ...words], { ...ssh, ...minio.credentials }, folder);
   const readFile = ({ root }: SimulatedHost, file: string): string =>
@@ -38,6 +39,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
   const onHost = ({ root }: SimulatedHost): Record<string, string> => ({
     ETCD_KLOSET_HOST_CONFIG: path.join(root, 'etc/etcd-kloset'),
     ETCD_KLOSET_ATTACH_ROOT: root,
+    AWS_EC2_METADATA_DISABLED: 'true',
   });
   const systemctl = ({ root }: SimulatedHost, ...words: string[]): Promise<unknown> =>
     run(path.join(root, 'bin/systemctl'), words);
@@ -46,13 +48,13 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
   const countSnapshots = async (): Promise<number> =>
     (await runJson<unknown[]>(['snapshots'], onHost(hosts[1]))).length;
 
-  /** Creates a user with the policy that `setup` prints. @returns its credentials file */
+  /** Creates a user with the policy that `setup` prints. @returns its key, as the AWS console's CSV file */
   async function addHostUser(name: string, deletes: boolean): Promise<string> {
     const keys = await minio.addUser(
       name,
       buildS3Policy(minio.url('locked', 'prod'), { locks: true, deletes }),
     );
-    const text = formatCredentialsFile({ accessKeyId: name, secretAccessKey: keys.AWS_SECRET_ACCESS_KEY });
+    const text = `\ufeffAccess key ID,Secret access key\r\n${name},${keys.AWS_SECRET_ACCESS_KEY}\r\n`;
     writeFileSync(path.join(folder, name), text, { mode: 0o600 });
     return name;
   }
@@ -102,6 +104,52 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     expect(globSync(['identity.txt', 'cp*/etc/etcd-kloset'], { cwd: folder })).toEqual([]);
   });
 
+  it('prints the policy without credentials', async () => {
+    const store = minio.url('locked', 'prod');
+    const { code, stdout, stderr } = await runCommand(['setup', '--print-policy', '--store', store], {
+      ...ssh,
+      HOME: folder,
+    });
+    expect([code, stderr]).toEqual([0, expect.stringContaining('assumes that the bucket has Object Lock')]);
+    expect(JSON.parse(stdout)).toEqual(buildS3Policy(store, { locks: true, deletes: true }));
+  });
+
+  it('does not take a denied request for a bucket without Object Lock, and neither does init', async () => {
+    const keys = await minio.addUser('narrow', {
+      Version: '2012-10-17',
+      Statement: [
+        {
+          Effect: 'Allow',
+          Action: ['s3:ListBucket', 's3:GetObject', 's3:PutObject'],
+          Resource: 'arn:aws:s3:::locked*',
+        },
+      ],
+    });
+    const store = minio.url('locked', 'narrow');
+    const { code, stderr } = await runCommand(
+      ['setup', ...ALL, '--store', store, '--yes'],
+      { ...ssh, ...keys },
+      folder,
+    );
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(
+        /lifecycle rules cannot be read[^]*unknown whether the bucket has Object Lock[^]*s3:GetBucketObjectLockConfiguration/,
+      ),
+    ]);
+    expect(
+      await runJson(['init', store, '--generate-identity', `${folder}/narrow.txt`], { ...ssh, ...keys }),
+    ).toMatchObject({ locks: { enabled: null, versioned: null, enforced: null } });
+  });
+
+  it('refuses an old systemd', async () => {
+    const file = path.join(hosts[1].root, 'run/systemd/version');
+    writeFileSync(file, '239');
+    const { code, stderr } = await setup('--store', minio.url('locked', 'prod'), '--yes');
+    rmSync(file);
+    expect([code, stderr]).toEqual([1, expect.stringContaining('cp2 has systemd 239')]);
+  });
+
   it('protects three hosts with one snapshot and one follower, and adopts the installation of one', async () => {
     const store = minio.url('locked', 'prod');
     const slack = {
@@ -141,7 +189,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       'standing by for cp1',
       'standing by for cp1',
     ]);
-    expect(['/slack', '/ping/log', '/ping'].map((route) => listBodies(route).length)).toEqual([3, 3, 3]);
+    expect(['/slack', '/ping/log', '/ping'].map((route) => listBodies(route).length)).toEqual([3, 3, 1]);
     expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(ownLines);
     expect(readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8')).toContain(
       'recover --ssh cp1,cp2,cp3',
@@ -149,6 +197,75 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     const ownerKey = /^AGE-SECRET.*/m.exec(readFileSync(path.join(folder, 'identity.txt'), 'utf8'))![0];
     for (const file of globSync(`${folder}/cp*/etc/etcd-kloset/*`))
       expect(readFileSync(file, 'utf8')).not.toContain(ownerKey);
+  });
+
+  describe('leaves every host as it was', () => {
+    const readInstallations = (): string[] =>
+      globSync(
+        'cp*/{{etc/etcd-kloset,etc/systemd/system,opt/etcd-kloset}/{*,.*},opt/etcd-kloset/lib/etcd-kloset.js,run/{*.enabled,etcd-kloset-trial}}',
+        { cwd: folder },
+      )
+        .sort()
+        .map((name) => {
+          const file = path.join(folder, name);
+          return statSync(file).isFile() ? `${name} ${hash('sha256', readFileSync(file))}` : name;
+        });
+    const hook = path.join(folder, 'cp3/run/etcd-backup.service.before');
+    const CHANGE = ['--host-credentials', 'others', '--yes'];
+    let before: string[];
+
+    beforeAll(async () => {
+      await addHostUser('others', false);
+      writeFileSync(path.join(folder, 'half'), '[hosts]\naws_access_key_id = id\n');
+      writeFileSync(path.join(folder, 'empty'), '');
+      appendFileSync(
+        path.join(hosts[0].root, 'opt/etcd-kloset/lib/etcd-kloset.js'),
+        '\n// an earlier version\n',
+      );
+      await systemctl(hosts[0], 'disable', 'etcd-kloset-maintenance.timer');
+      before = readInstallations();
+    });
+    afterEach(() => rmSync(hook, { force: true }));
+
+    it.each([
+      ['half', 2, /secret access key is missing/],
+      ['empty', 1, /test on cp1 failed[^]*No host was changed/],
+    ])('if the credentials file is %s, and the hosts have no role', async (file, exitCode, message) => {
+      const { code, stderr } = await setup('--host-credentials', file, '--yes');
+      expect([code, stderr]).toEqual([exitCode, expect.stringMatching(message)]);
+      expect(readInstallations()).toEqual(before);
+    });
+
+    it('if a new channel fails', async () => {
+      const wrong = await WebhookReceiver.start(() => ({ status: 404 }));
+      const { code, stderr } = await setup('--heartbeat', `http://127.0.0.1:${wrong.port}/typo`, '--yes');
+      await wrong.stop();
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/answered 404[^]*No host was changed/)]);
+      expect(readInstallations()).toEqual(before);
+    });
+
+    it("if the last host's unit fails", async () => {
+      writeFileSync(hook, 'exit 1');
+      const { code, stdout } = await setup(...CHANGE);
+      expect([code, stdout]).toEqual([1, expect.stringMatching(/FAILED +backup[^]*was rolled back/)]);
+      expect(readInstallations()).toEqual(before);
+    });
+
+    it.each(['SIGINT', 'SIGKILL'] as const)('after %s', async (signal) => {
+      const command = startCommand(['setup', ...ALL, ...CHANGE], { ...ssh, ...minio.credentials }, folder);
+      let during: string | undefined;
+      command.process.stderr!.on('data', (text: Buffer | string) => {
+        if (!String(text).includes('restoring the backup')) return;
+        during = readFile(hosts[0], 'etc/etcd-kloset/aws');
+        command.process.kill(signal);
+      });
+      await command.result;
+      expect(during).toContain('others');
+      // This run waits for the hosts' locks, which the agents hold until they have rolled back.
+      expect((await setup()).stderr).toContain('the plan was not confirmed');
+      expect(readInstallations()).toEqual(before);
+      expect(await runJson(['backup'], onHost(hosts[0]))).toMatchObject({ proof: 'proven' });
+    });
   });
 
   it('replaces the credentials, and takes retention from hosts that can no longer delete', async () => {

@@ -80,6 +80,41 @@ await describeWith(requireEtcd(), 'a configured host', () => {
     expect(stderr).toContain('No key was given');
   });
 
+  it.each([
+    ['a command', { ETCD_KLOSET_HOST_CONFIG: at('edited') }],
+    [
+      'a unit of the archive',
+      {
+        ETCD_KLOSET_STORE: at('a&b'),
+        ETCD_KLOSET_MAX_AGE: '2h',
+        ETCD_KLOSET_UNIT_ENV_FILE: at('edited/backup.env'),
+      },
+    ],
+  ])('applies `export` lines in %s, and names the lines without an effect', async (_, variables) => {
+    const lines = [
+      `ETCD_KLOSET_STORE=${at('a&b')}`,
+      'ETCD_KLOSET_MAX_AGE=2h',
+      'export ETCD_KLOSET_MAX_AGE=3h',
+      'ETCD_KLOSET_MAXLAG=5m',
+      'WARN_AGE=1h',
+      'ETCD_KLOSET_LABEL: secret',
+      'VAULT_ADDR=vault',
+      '# A comment',
+    ];
+    mkdirSync(at('edited'), { recursive: true });
+    writeFileSync(at('edited/backup.env'), lines.join('\r\n'));
+    const { stdout, stderr } = await program.run(
+      ['status', '--json', '--key-file', at('config/writer.key')],
+      { env: variables },
+    );
+    expect(JSON.parse(stdout)).toMatchObject({ maxAgeSeconds: 10_800 });
+    expect(stderr.match(/(?<=backup\.env: )[^"\n]*/g)).toEqual([
+      'ETCD_KLOSET_MAXLAG is not a setting, and has no effect; did you mean ETCD_KLOSET_MAX_LAG?',
+      'WARN_AGE is not a setting, and has no effect; did you mean ETCD_KLOSET_WARN_AGE?',
+      'line 6 is not of the form NAME=VALUE, and has no effect',
+    ]);
+  });
+
   it('takes several keys from a command, and suggests no file in their place', async () => {
     const keyCommand = `cat ${at('config/writer.key')} ${at('identity.txt')}`;
     const words = ['restore', 'latest', '--output', at('restored.db'), '--key-command', keyCommand];

@@ -55,7 +55,13 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     parsedCommand: Command,
     positional: readonly string[],
   ): Promise<void> => {
-    const environment = await addHostVariablesIfNoStoreGiven(definition, parsedCommand, host.environment);
+    const settingWarnings: string[] = [];
+    const environment = await addHostVariablesIfNoStoreGiven(
+      definition,
+      parsedCommand,
+      host.environment,
+      (warning) => settingWarnings.push(warning),
+    );
     const resolvedOptions = resolveOptions(definition.options, parsedCommand, environment);
     isJsonOutput = resolvedOptions.values['json'] === true;
     const { values, sourceOf } = await resolveKeyCommandAndRoles(resolvedOptions, environment, signal);
@@ -66,6 +72,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       quiet: values['quiet'] === true,
       adviseOnFailure: (advise) => (getFailureAdvice = advise),
     });
+    settingWarnings.forEach(report.warn);
     try {
       const action = await definition.load();
       exitCode = await action({
@@ -120,16 +127,20 @@ async function runInnerCommand(words: readonly string[], host: Host): Promise<Co
   return { exitCode, error };
 }
 
-/** A command that needs a store and names none uses the configuration of this host. */
+/** A command that needs a store and names none uses the configuration of this host, as the archive's units always do. */
 async function addHostVariablesIfNoStoreGiven(
   { options }: CommandDefinition,
   parsedCommand: Command,
   environment: Environment,
+  warn: (sentence: string) => void,
 ): Promise<Environment> {
   const isStoreSpecified =
     parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toEnvVariableName('store')]);
-  if (options['store']?.required !== true || isStoreSpecified) return environment;
-  const hostVariables = await (await import('./host/host-variables.ts')).readHostVariables(environment);
+  const unitFile = environment['ETCD_KLOSET_UNIT_ENV_FILE'] || undefined;
+  if (options['store']?.required !== true || (isStoreSpecified && unitFile === undefined)) return environment;
+  const hostVariables = await (
+    await import('./host/host-variables.ts')
+  ).loadHostVariables(environment, unitFile, warn);
   // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
   Object.assign(process.env, hostVariables);
   return { ...environment, ...hostVariables };

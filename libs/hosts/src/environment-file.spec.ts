@@ -15,7 +15,7 @@ describe('an environment file', () => {
   });
 
   it('keeps comments and other variables when it is updated', () => {
-    const text = '# Ours\nKEPT=a&b\nCHANGED=1\nREMOVED=1\nOTHER=1';
+    const text = '# Ours\nKEPT=a&b\nexport CHANGED=1\nREMOVED=1\nexport REMOVED=2\nOTHER=1';
     const changes = { KEPT: 'a&b', CHANGED: '2', REMOVED: undefined, ADDED: '3', ABSENT: undefined };
     expect(updateEnvironmentFile(text, changes)).toBe('# Ours\nKEPT=a&b\nCHANGED=2\nOTHER=1\nADDED=3\n');
   });

@@ -1,10 +1,10 @@
-/* Reads and edits files in the format of systemd's `EnvironmentFile=`, which systemd.exec(5) describes. */
+/* Reads and edits files in the format of systemd's `EnvironmentFile=`, which systemd.exec(5) describes. A line may also begin with `export`. */
 
 export type Variables = Readonly<Record<string, string>>;
 
 /** A name, and a value that may begin with a quoted part. Quotes and a backslash can continue a value on the next line. */
 const ASSIGNMENT =
-  /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*(?:'([^']*)'|"((?:[^"\\]|\\[^])*)")?((?:[^\\\n]|\\[^])*)(?:\n|$)/gm;
+  /^[ \t\u00a0]*(?:export[ \t\u00a0]+)?([A-Za-z_]\w*)[ \t\u00a0]*=[ \t\u00a0]*(?:'([^']*)'|"((?:[^"\\]|\\[^])*)")?((?:[^\\\n]|\\[^])*)(?:\n|$)/gm;
 
 export function parseEnvironmentFile(text: string): Variables {
   const unescape = (_escape: string, character: string): string => (character === '\n' ? '' : character);
@@ -19,6 +19,23 @@ export function parseEnvironmentFile(text: string): Variables {
       ],
     ),
   );
+}
+
+/** Returns the variables of the `export` lines, which systemd itself skips. */
+export function parseExportedVariables(text: string): Variables {
+  return Object.fromEntries(
+    Object.entries(parseEnvironmentFile(text)).filter(([name]) =>
+      new RegExp(`^\\s*export\\s+${name}\\s*=`, 'm').test(text),
+    ),
+  );
+}
+
+/** Returns the numbers of the lines that are neither assignments, comments nor empty. */
+export function listUnreadableLines(text: string): number[] {
+  return stripBomAndNormalizeNewlines(text)
+    .replace(ASSIGNMENT, (assignment) => assignment.replace(/[^\n]/g, ''))
+    .split('\n')
+    .flatMap((line, index) => (/^\s*([#;]|$)/.test(line) ? [] : index + 1));
 }
 
 /** Sets variables, or removes those that are undefined. Comments and all other lines stay as they are. */

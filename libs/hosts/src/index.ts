@@ -4,7 +4,13 @@
  */
 
 export { findApiServerPod, parseApiServerSettings } from './kube-apiserver-settings.ts';
-export { parseEnvironmentFile, updateEnvironmentFile, type Variables } from './environment-file.ts';
+export {
+  listUnreadableLines,
+  parseEnvironmentFile,
+  parseExportedVariables,
+  updateEnvironmentFile,
+  type Variables,
+} from './environment-file.ts';
 export {
   CONFIG_FILES,
   CONFIG_FOLDER,

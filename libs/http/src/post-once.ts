@@ -23,6 +23,8 @@ export interface PostLimits {
 const LIMITS = { connectMs: 5_000, wholeMs: 20_000, answerBytes: 65_536 };
 
 export interface PostOptions {
+  /** For a receiver that takes no POST. The body must then be empty. */
+  readonly method?: 'GET' | undefined;
   readonly body: Uint8Array;
   readonly headers: OutgoingHttpHeaders;
   /** Whether the URL may resolve to a private address. The proxy itself may always have a private address. */
@@ -76,7 +78,7 @@ export async function postOnce(url: URL, options: PostOptions): Promise<PostedAn
     ...(options.signal === undefined ? [] : [options.signal]),
   ]);
   try {
-    const response = await client.send(url, { method: 'POST', headers, body, signal });
+    const response = await client.send(url, { method: options.method ?? 'POST', headers, body, signal });
     clearTimeout(responseHeadersTimer);
     const responseBodyExcerpt = await readBodyExcerpt(response, limits.answerBytes);
     return { status: response.statusCode!, headers: response.headers, text: responseBodyExcerpt };

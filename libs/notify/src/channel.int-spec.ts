@@ -54,12 +54,12 @@ describe('a notification over HTTP', () => {
   let server: Server;
   let url: string;
   let answer: { status: number; body?: string; headers?: Record<string, string> };
-  let received: { path: string; headers: IncomingHttpHeaders; body: string }[];
+  let received: { method: string; path: string; headers: IncomingHttpHeaders; body: string }[];
   const bodies = (): unknown[] => received.map(({ body }) => JSON.parse(body) as unknown);
   beforeAll(async () => {
     server = createServer((request, response) => {
       void text(request).then((body) => {
-        received.push({ path: request.url!, headers: request.headers, body });
+        received.push({ method: request.method!, path: request.url!, headers: request.headers, body });
         response.writeHead(answer.status, answer.headers).end(answer.body);
       });
     }).listen(0, '127.0.0.1');
@@ -157,6 +157,18 @@ describe('a notification over HTTP', () => {
     expect(received.map((each) => each.path)).toEqual(
       ['/', '/fail', '/log'].map((end) => `/secret-path${end}?create=1`),
     );
+  });
+
+  it('gives Uptime Kuma the state in the query of its push URL', async () => {
+    const channel = open({ format: 'heartbeat', url: `${url}/api/push/token?status=up&msg=OK&ping=` });
+    await channel.ping('success', 'fine');
+    await channel.ping('fail', 'late');
+    await channel.sendTest('ada');
+    expect(received.map((each) => `${each.method} ${each.path}`)).toEqual([
+      'GET /secret-path/api/push/token?status=up&msg=fine&ping=',
+      'GET /secret-path/api/push/token?status=down&msg=late&ping=',
+      expect.stringContaining('GET /secret-path/api/push/token?status=up&msg='),
+    ]);
   });
 
   it('carries the headers of a file, which cannot replace the signature', async () => {

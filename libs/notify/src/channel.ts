@@ -23,6 +23,10 @@ import { type NotifiedIncident } from './state.ts';
  */
 const PING_LENGTH = 3000;
 
+/** A push monitor of Uptime Kuma takes the state and the text in the query. GET works with all of its versions. */
+const UPTIME_KUMA_PATH = /\/api\/push\/[^/]+\/?$/;
+const UPTIME_KUMA_MESSAGE_LENGTH = 250;
+
 /** Sends to one channel, in its format. Every method makes one attempt, and throws a KlosetError if it fails. */
 export class Channel {
   readonly #settings: ChannelSettings;
@@ -74,10 +78,20 @@ export class Channel {
     }
   }
 
-  /** Pings a heartbeat URL. `log` leaves the state of the check unchanged. */
+  /** Pings a heartbeat URL. `log` leaves the state of the check unchanged, except in Uptime Kuma, where it is a success. */
   async ping(kind: 'success' | 'fail' | 'log', text: string, signal?: AbortSignal): Promise<void> {
     const secrets = this.#settings.readSecrets();
     const url = new URL(secrets.url);
+    if (UPTIME_KUMA_PATH.test(url.pathname)) {
+      url.searchParams.set('status', kind === 'fail' ? 'down' : 'up');
+      url.searchParams.set('msg', truncate(text, UPTIME_KUMA_MESSAGE_LENGTH));
+      await postToWebhook(
+        this.#buildTarget({ ...secrets, url: url.href }),
+        { method: 'GET', body: Buffer.alloc(0), headers: {} },
+        { signal, limits: { wholeMs: this.#settings.timeout } },
+      );
+      return;
+    }
     if (kind !== 'success') url.pathname = `${url.pathname.replace(/\/$/, '')}/${kind}`;
     await this.#post({ ...secrets, url: url.href }, truncate(text, PING_LENGTH), signal, readPingFailure);
   }

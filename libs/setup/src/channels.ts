@@ -1,4 +1,4 @@
-import { UsageError } from '@etcd-kloset/errors';
+import { askUntilAccepted, UsageError } from '@etcd-kloset/errors';
 import {
   buildConfigurationFromObject,
   listChannelSettings,
@@ -19,16 +19,21 @@ export async function planNotificationChannels(
   installed: readonly HostChannel[] | undefined,
 ): Promise<HostChannel[]> {
   const shouldAskForHeartbeat =
-    installed === undefined && options.notify === undefined && options.yes !== true;
-  const heartbeatUrl =
-    options.heartbeat ??
-    (shouldAskForHeartbeat
-      ? (await ask?.('Heartbeat URL, such as https://hc-ping.com/UUID (empty for none): '))?.trim()
-      : undefined);
+    installed === undefined &&
+    options.heartbeat === undefined &&
+    options.notify === undefined &&
+    options.yes !== true;
+  const heartbeatChannels = options.heartbeat
+    ? createHeartbeatChannel(options.heartbeat)
+    : await askUntilAccepted(
+        shouldAskForHeartbeat ? ask : undefined,
+        'Heartbeat URL, such as https://hc-ping.com/UUID (empty for none): ',
+        createHeartbeatChannel,
+      );
   const channels = [
     ...(installed ?? []).filter(({ name }) => options.notify === undefined || name === HEARTBEAT),
     ...(options.notify === undefined ? [] : readChannels(options.notify)),
-    ...(heartbeatUrl ? createHeartbeatChannel(heartbeatUrl) : []),
+    ...(heartbeatChannels ?? []),
   ];
   return [...new Map(channels.map((channel) => [channel.name, channel])).values()];
 }

@@ -1,9 +1,10 @@
 /* Shows the plan of `setup`, and gets the operator's consent. */
-import { formatFields, formatNameList, suggestCommand } from '@etcd-kloset/errors';
+import { askForConsent, formatFields, formatNameList, suggestCommand } from '@etcd-kloset/errors';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
 import { SetupError } from './errors.ts';
+import { formatPolicy } from './host-policy.ts';
 import { hasStoreConfigured, listMembersNotAmongHosts, type Plan, type PlannedHost } from './plan.ts';
 import {
   describeRiskWithoutObjectLock,
@@ -31,8 +32,7 @@ export async function confirmPlan(session: Session, proposed: Plan): Promise<Pla
  */
 async function requireConsentToDelete({ options, report, ask }: Session, plan: Plan): Promise<Plan> {
   report.explain(describeRiskWithoutObjectLock(plan.protection, detectStorageKind(plan.address)!));
-  const answer = options.yes === true ? undefined : await ask?.('Let the hosts delete backups? Type yes: ');
-  if (answer?.trim().toLowerCase() === 'yes')
+  if (options.yes !== true && (await askForConsent(ask, 'Let the hosts delete backups? Type yes: ')))
     return { ...plan, protection: { ...plan.protection, isDeleteAllowed: true } };
   const hostS3Policy = buildHostS3Policy(plan);
   throw new SetupError(
@@ -53,15 +53,13 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
 }
 
 /** The least-privilege policy for the hosts' credentials. Only S3 has one. */
-export function buildHostS3Policy({ address, protection }: Plan): S3Policy | undefined {
+export function buildHostS3Policy({ address, protection, bucket }: Plan): S3Policy | undefined {
   if (detectStorageKind(address) !== 's3') return undefined;
-  return buildS3Policy(address, { locks: protection.lock !== undefined, deletes: mayHostsPrune(protection) });
-}
-
-/** Formats the S3 policy as JSON, with one statement on each line. */
-export function formatPolicy({ Version, Statement }: S3Policy): string {
-  const statements = Statement.map((statement) => `  ${JSON.stringify(statement)}`).join(',\n');
-  return `{"Version":"${Version}","Statement":[\n${statements}\n]}`;
+  return buildS3Policy(
+    address,
+    { locks: protection.lock !== undefined, deletes: mayHostsPrune(protection) },
+    bucket,
+  );
 }
 
 /** The command that installs retention on another machine, if the hosts do not apply it. */
@@ -123,10 +121,7 @@ function formatPlan(plan: Plan): string {
           ? `now and every day: forget ${retentionArguments.join(' ')} --prune`
           : 'not on these hosts',
       ],
-      [
-        'protection',
-        protection.lock === undefined ? 'none: the store has no Object Lock' : describeLock(protection.lock),
-      ],
+      ['protection', describeLock(protection)],
       ['credentials', credentialOriginLabels[hosts[0]!.access.origin]],
       ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],
     ]),

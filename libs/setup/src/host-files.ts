@@ -10,7 +10,7 @@ import {
   parseCredential,
 } from '@etcd-kloset/kloset';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
-import { type HostFiles } from './host-operations.ts';
+import { type HostFiles } from './pending-installation.ts';
 import { type HostSettings } from './host-settings.ts';
 import { type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';

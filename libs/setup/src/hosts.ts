@@ -9,6 +9,8 @@ import { type HostSettings, parseHostSettings } from './host-settings.ts';
 import { type Installation } from './inspect-host.ts';
 import { type Session } from './session.ts';
 
+const MIN_SYSTEMD_VERSION = 247;
+
 export interface Host extends Installation {
   /** The ssh destination, or the name of this machine. */
   readonly name: string;
@@ -94,4 +96,18 @@ export function requireNoForeignUnits(hosts: readonly Host[]): void {
       advice: 'Nothing was changed. Rename that unit and its timer in /etc/systemd/system, or remove them.',
     },
   );
+}
+
+/** A host that `setup` has installed before gets only a warning, so that its credentials can still be replaced. */
+export async function requireSupportedSystemd(session: Session, hosts: readonly Host[]): Promise<void> {
+  await runOnAll(session, hosts, async ({ name, operations, settings }) => {
+    const version = await operations.readSystemdVersion();
+    if (version !== undefined && version >= MIN_SYSTEMD_VERSION) return;
+    const message = `${name} has systemd ${version ?? 'of an unknown version'}, but the units need ${MIN_SYSTEMD_VERSION} or later`;
+    if (settings !== undefined) return session.report.warn(message);
+    throw new SetupError('setup.unsupported-host', message, {
+      advice:
+        'Nothing was changed. Upgrade the host, or schedule backups with cron, as docs/backup.md describes.',
+    });
+  });
 }

@@ -2,7 +2,6 @@
 import {
   chmod,
   cp,
-  lstat,
   mkdir,
   readdir,
   readFile,
@@ -19,6 +18,7 @@ import { describeError, formatBytes } from '@etcd-kloset/errors';
 import { existsOnHost } from '@etcd-kloset/hosts';
 import { type HostContext, listOwnProgramFiles, PROGRAM_BYTES, RESERVED_BYTES } from '@etcd-kloset/recover';
 import { SetupError } from './errors.ts';
+import { type FileChanges, lstatIfExists } from './file-changes.ts';
 
 const FOLDER = '/opt/etcd-kloset';
 const PROGRAM = `${FOLDER}/etcd-kloset`;
@@ -57,18 +57,27 @@ async function readFileFingerprint(file: string): Promise<string> {
 }
 
 /** @throws SetupError `setup.host-failed` */
-export async function installProgram(context: HostContext, launcher: string): Promise<void> {
+export async function installProgram(
+  context: HostContext,
+  launcher: string,
+  changes: FileChanges,
+): Promise<void> {
   const { files: hostFileSystem, report } = context;
-  if (findProgramPath() !== PROGRAM) return removeProgramSymlink(context);
+  const linkPath = path.join(hostFileSystem.root, LINK);
+  if (findProgramPath() !== PROGRAM) {
+    if (await isSymlinkToInstalledProgram(context)) await changes.clear(linkPath);
+    return;
+  }
   if ((await compareInstalledWithRunning(context)) !== 'current')
-    await copyProgram(path.join(hostFileSystem.root, FOLDER), launcher);
-  await symlink(PROGRAM, path.join(hostFileSystem.root, LINK)).catch(async (error: unknown) => {
+    await copyProgram(path.join(hostFileSystem.root, FOLDER), launcher, changes);
+  if ((await lstatIfExists(linkPath)) === undefined) await changes.clear(linkPath);
+  await symlink(PROGRAM, linkPath).catch(async (error: unknown) => {
     if (!(await isSymlinkToInstalledProgram(context)))
       report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
   });
 }
 
-async function copyProgram(folder: string, launcher: string): Promise<void> {
+async function copyProgram(folder: string, launcher: string, changes: FileChanges): Promise<void> {
   await mkdir(path.dirname(folder), { recursive: true });
   const { bavail, bsize } = await statfs(path.dirname(folder));
   if (bavail * bsize < PROGRAM_BYTES + RESERVED_BYTES) {
@@ -77,12 +86,9 @@ async function copyProgram(folder: string, launcher: string): Promise<void> {
     });
   }
   // If the folder is a symlink, remove the link, so that the files it points to stay untouched.
-  if ((await lstat(folder).catch(() => undefined))?.isSymbolicLink() === true) await rm(folder);
-  const [libFolder, newLibFolder, oldLibFolder] = ['lib', 'lib.new', 'lib.old'].map((name) =>
-    path.join(folder, name),
-  ) as [string, string, string];
-  for (const leftoverPath of [newLibFolder, oldLibFolder])
-    await rm(leftoverPath, { recursive: true, force: true });
+  if ((await lstatIfExists(folder))?.isDirectory() !== true) await changes.clear(folder);
+  const [libFolder, newLibFolder] = [path.join(folder, 'lib'), path.join(folder, 'lib.new')];
+  await changes.clear(newLibFolder);
   await mkdir(newLibFolder, { recursive: true });
   await writeFile(path.join(newLibFolder, 'package.json'), '{ "type": "module" }\n');
   for (const [name, sourcePath] of await listOwnProgramFiles())
@@ -94,24 +100,18 @@ async function copyProgram(folder: string, launcher: string): Promise<void> {
       path.join(entry.parentPath, entry.name),
       entry.isDirectory() || entry.name === 'node' ? 0o755 : 0o644,
     );
-  if ((await lstat(libFolder).catch(() => undefined)) !== undefined) await rename(libFolder, oldLibFolder);
+  for (const each of [folder, newLibFolder]) await chmod(each, 0o755);
+  await changes.clear(libFolder);
   await rename(newLibFolder, libFolder);
-  const launcherPath = path.join(folder, path.basename(PROGRAM));
-  await writeFile(launcherPath, launcher);
-  for (const installedPath of [folder, libFolder, launcherPath]) await chmod(installedPath, 0o755);
-  await rm(oldLibFolder, { recursive: true, force: true });
+  await changes.write(path.join(folder, path.basename(PROGRAM)), launcher, 0o755);
 }
 
 /** Removes the installed program, unless the administrator unpacked it from a release archive, which its README.md shows. */
 export async function removeProgram(context: HostContext): Promise<void> {
   const { files: hostFileSystem } = context;
   if (await existsOnHost(hostFileSystem, `${FOLDER}/README.md`)) return;
-  await removeProgramSymlink(context);
+  if (await isSymlinkToInstalledProgram(context)) await rm(path.join(hostFileSystem.root, LINK));
   await rm(path.join(hostFileSystem.root, FOLDER), { recursive: true, force: true });
-}
-
-async function removeProgramSymlink(context: HostContext): Promise<void> {
-  if (await isSymlinkToInstalledProgram(context)) await rm(path.join(context.files.root, LINK));
 }
 
 async function isSymlinkToInstalledProgram({ files: hostFileSystem }: HostContext): Promise<boolean> {

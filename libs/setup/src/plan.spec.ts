@@ -14,8 +14,9 @@ const folder = temporaryFolder();
 const LOCK = { mode: 'compliance', days: 30 } as const;
 const EXPOSED: Protection = {
   lock: undefined,
-  isVersioned: false,
-  canDelete: true,
+  isLockEnforced: { answer: 'no' },
+  isVersioned: { answer: 'no' },
+  canDelete: { answer: 'yes' },
   isDeleteAllowed: false,
   hasOtherClusters: false,
 };
@@ -54,13 +55,13 @@ function createSession(options: Partial<Session['options']>, ...answers: string[
 }
 
 describe('the protection of the backups', () => {
-  it.each([
+  it.each<[Partial<Protection>, boolean, boolean]>([
     [{}, true, false],
     [{ isDeleteAllowed: true }, false, true],
-    [{ canDelete: false }, false, false],
-    [{ canDelete: undefined }, false, false],
+    [{ canDelete: { answer: 'no' } }, false, false],
+    [{ canDelete: { answer: 'unknown', reason: 'only the hosts can test it' } }, false, false],
     [{ lock: LOCK }, false, true],
-    [{ lock: LOCK, canDelete: false }, false, false],
+    [{ lock: LOCK, canDelete: { answer: 'no' } }, false, false],
     [{ lock: LOCK, hasOtherClusters: true }, false, false],
   ])(
     'with %j asks for consent to deletions (%s), and lets the hosts prune (%s)',
@@ -72,12 +73,12 @@ describe('the protection of the backups', () => {
 
   it("uses the bucket's own terms, and no lock that the server does not enforce", () => {
     const report = {
-      enabled: true,
-      versioned: true,
+      enabled: { answer: 'yes' },
+      versioned: { answer: 'yes' },
       enforced: true,
       byDefault: undefined,
       reason: undefined,
-    };
+    } as const;
     const byDefault = { mode: 'governance', days: 7 } as const;
     expect(chooseObjectLockTerms(report, undefined)).toEqual({ terms: LOCK, isInAddress: true });
     expect(chooseObjectLockTerms({ ...report, byDefault }, undefined)).toEqual({
@@ -137,8 +138,11 @@ describe('the files of a host', () => {
   });
 });
 
-it('the first run asks for a heartbeat URL, and later runs keep it', async () => {
-  const channels = await planNotificationChannels(createSession({}, 'https://ping.example.net/a'), undefined);
+it('the first run asks for a heartbeat URL until it is valid, and later runs keep it', async () => {
+  const channels = await planNotificationChannels(
+    createSession({}, 'htps://typo', 'https://ping.example.net/a'),
+    undefined,
+  );
   expect(channels).toMatchObject([{ format: 'heartbeat', secrets: { url: 'https://ping.example.net/a' } }]);
   expect(await planNotificationChannels(createSession({}, 'https://ping.example.net/b'), channels)).toEqual(
     channels,

@@ -1,17 +1,20 @@
 /* Decides what `setup` installs. An option that is left out keeps the value that the hosts have. */
-import { formatNameList, UsageError } from '@etcd-kloset/errors';
+import { askUntilAccepted, formatNameList, type Probe, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES } from '@etcd-kloset/hosts';
 import { runOnAll } from '@etcd-kloset/recover';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind, REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
+import { type BucketFacts, readBucketFacts } from '@etcd-kloset/storage/s3-access';
 import { planNotificationChannels } from './channels.ts';
 import { SetupError } from './errors.ts';
+import { rethrowWithPolicy } from './host-policy.ts';
 import { type HostChannel, type HostRole } from './host-settings.ts';
-import { type Host, requireNoForeignUnits } from './hosts.ts';
+import { type Host, requireNoForeignUnits, requireSupportedSystemd } from './hosts.ts';
 import { type ClusterMember } from './inspect-host.ts';
-import { chooseObjectLockTerms, type Protection } from './protection.ts';
+import { probeWhetherHostsCanDelete } from './probe-permissions.ts';
+import { chooseObjectLockTerms, type Protection, toEnforcementProbe } from './protection.ts';
 import { type Session, type StoreSurvey } from './session.ts';
-import { planStoreAccess, type StoreAccess, probeWhetherHostsCanDelete } from './store-access.ts';
+import { planStoreAccess, type StoreAccess } from './store-access.ts';
 import { getLastPathComponent, findParameter, withObjectLockParameter } from './store-address.ts';
 
 const DEFAULT_RETENTION = '--keep-hourly 48 --keep-daily 14 --keep-weekly 8 --keep-monthly 12'.split(' ');
@@ -30,6 +33,8 @@ export interface Plan {
   /** This machine's address of the store, including any Object Lock parameter. */
   readonly address: string;
   readonly survey: StoreSurvey;
+  /** Only an S3 store has these facts. */
+  readonly bucket?: BucketFacts | undefined;
   /** Undefined if `--retention-only` applies to all clusters of the store. */
   readonly cluster: string | undefined;
   readonly protection: Protection;
@@ -40,34 +45,41 @@ export interface Plan {
 export async function planSetup(session: Session, hosts: readonly Host[]): Promise<Plan> {
   const { options } = session;
   const role = chooseRole(session, hosts);
+  await requireSupportedSystemd(session, hosts);
+  for (const { name, files } of hosts)
+    for (const mistake of session.findIgnoredSettings(files[CONFIG_FILES.variables] ?? ''))
+      session.report.warn(`${CONFIG_FILES.variables} on ${name}: ${mistake}`);
   const members = role === 'member' ? await inspectMembers(session, hosts) : [];
   const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
   const retentionArguments = options.retention ?? installedSettings?.retention ?? DEFAULT_RETENTION;
-  const enteredStoreAddress =
-    options.store ?? (hosts.some(hasStoreConfigured) ? undefined : await askForStore(session));
-  const sessionWithStore = { ...session, options: { ...options, store: enteredStoreAddress } };
-  const channels = await planNotificationChannels(session, installedSettings?.channels);
-
-  const givenAddress = chooseStoreAddress(sessionWithStore, hosts);
-  const storeSurvey = await session.surveyStore(givenAddress, {
-    mayCreate: enteredStoreAddress !== undefined && options.retentionOnly !== true,
-  });
+  const { sessionWithStore, givenAddress, storeSurvey } = await chooseAndSurveyStore(session, hosts);
   const objectLockTerms = chooseObjectLockTerms(storeSurvey.locks, storeSurvey.requestedLock);
   const addressWithLockTerms =
     objectLockTerms?.isInAddress === true
       ? withObjectLockParameter(givenAddress, `${objectLockTerms.terms.mode}:${objectLockTerms.terms.days}d`)
       : givenAddress;
   const cluster = chooseClusterName(session, role, hosts, addressWithLockTerms, storeSurvey);
-  const storeAccessPerHost = await planStoreAccess(sessionWithStore, addressWithLockTerms, hosts);
-  const canHostsDelete = await probeWhetherHostsCanDelete(session, addressWithLockTerms, storeAccessPerHost);
-  if (role === 'retention' && canHostsDelete === false) {
-    throw new SetupError('setup.no-credentials', 'retention needs credentials that can delete', {
-      advice:
-        'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
-    });
-  }
   const wasDeleteAllowed =
     storeSurvey.bundle !== undefined && installedSettings?.mayDeleteFrom === storeSurvey.bundle.store;
+  const isDeleteAllowed = role === 'retention' || (options.allowDelete ?? wasDeleteAllowed);
+  const isLockEnforced = toEnforcementProbe(storeSurvey.locks);
+  const extendsLocks = objectLockTerms !== undefined;
+  let storeAccessPerHost: StoreAccess[];
+  let canHostsDelete: Probe;
+  try {
+    // Hosts that extend locks today must not stop doing so only because this machine cannot see the lock.
+    const acceptsUnknownLock = options.allowDelete ?? (wasDeleteAllowed && !installedSettings.extendsLocks);
+    if (!extendsLocks && !acceptsUnknownLock) requireKnownLock(isLockEnforced);
+    storeAccessPerHost = await planStoreAccess(sessionWithStore, addressWithLockTerms, hosts);
+    canHostsDelete = await probeWhetherHostsCanDelete(addressWithLockTerms, storeAccessPerHost, {
+      extendsLocks,
+      signal: session.signal,
+    });
+    requireDeletePermissionForRetention(role, canHostsDelete);
+  } catch (error) {
+    return rethrowWithPolicy(session, givenAddress, error);
+  }
+  const channels = await planNotificationChannels(session, installedSettings?.channels);
   return {
     role,
     hosts: hosts.map((host, index) => ({
@@ -78,17 +90,42 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
     })),
     address: addressWithLockTerms,
     survey: storeSurvey,
+    bucket:
+      detectStorageKind(givenAddress) === 's3'
+        ? await readBucketFacts(givenAddress, session.signal)
+        : undefined,
     cluster,
     protection: {
       lock: objectLockTerms?.terms,
-      isVersioned: storeSurvey.locks?.versioned === true,
+      isLockEnforced,
+      isVersioned: storeSurvey.locks?.versioned ?? { answer: 'no' },
       canDelete: canHostsDelete,
-      isDeleteAllowed: role === 'retention' || (options.allowDelete ?? wasDeleteAllowed),
+      isDeleteAllowed,
       hasOtherClusters: storeSurvey.clusters.some((name) => name !== cluster),
     },
     retention: retentionArguments,
     channels,
   };
+}
+
+function requireKnownLock(isLockEnforced: Probe): void {
+  if (isLockEnforced.answer !== 'unknown') return;
+  throw new SetupError(
+    'setup.no-credentials',
+    `it is unknown whether the bucket has Object Lock: ${isLockEnforced.reason}`,
+    {
+      advice:
+        "Give this machine's credentials that permission. To continue without locks, and let the hosts delete backups if they can, add --allow-delete.",
+    },
+  );
+}
+
+export function requireDeletePermissionForRetention(role: HostRole, canDelete: Probe): void {
+  if (role !== 'retention' || canDelete.answer !== 'no') return;
+  throw new SetupError('setup.no-credentials', 'retention needs credentials that can delete', {
+    advice:
+      'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
+  });
 }
 
 export function hasStoreConfigured({ variables }: Host): boolean {
@@ -138,9 +175,36 @@ async function inspectMembers(session: Session, hosts: readonly Host[]): Promise
   return members;
 }
 
-async function askForStore({ ask }: Session): Promise<string> {
-  const answer = (await ask?.('Store, such as s3://etcd-backups/prod?region=eu-central-1: '))?.trim();
-  if (answer) return answer;
+interface ChosenStore {
+  /** The session, with an address from the prompt as its `--store`. */
+  readonly sessionWithStore: Session;
+  readonly givenAddress: string;
+  readonly storeSurvey: StoreSurvey;
+}
+
+/** Asks for the address if neither the options nor the hosts have one, until the store can be inspected. */
+async function chooseAndSurveyStore(session: Session, hosts: readonly Host[]): Promise<ChosenStore> {
+  const { options, ask } = session;
+  const survey = async (store: string | undefined): Promise<ChosenStore> => {
+    const sessionWithStore = { ...session, options: { ...options, store } };
+    const givenAddress = chooseStoreAddress(sessionWithStore, hosts);
+    const mayCreate = store !== undefined && options.retentionOnly !== true;
+    return {
+      sessionWithStore,
+      givenAddress,
+      storeSurvey: await session.surveyStore(givenAddress, { mayCreate }),
+    };
+  };
+  if (options.store !== undefined || hosts.some(hasStoreConfigured)) {
+    const address = chooseStoreAddress(session, hosts);
+    return survey(options.store).catch((error: unknown) => rethrowWithPolicy(session, address, error));
+  }
+  const chosenStore = await askUntilAccepted(
+    ask,
+    'Store, such as s3://etcd-backups/prod?region=eu-central-1: ',
+    survey,
+  );
+  if (chosenStore !== undefined) return chosenStore;
   throw new UsageError(
     '--store is missing.',
     'Give --store STORE, such as s3://etcd-backups/prod?region=eu-central-1.',

@@ -1,5 +1,5 @@
 /* Decides what protects the backups from an intruder on a host, and what the hosts may therefore do. It has no side effects. */
-import { formatCountWithNoun } from '@etcd-kloset/errors';
+import { formatCountWithNoun, type Probe } from '@etcd-kloset/errors';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
 
@@ -12,9 +12,11 @@ const DEFAULT_LOCK: LockTerms = { mode: 'compliance', days: 30 };
 export interface Protection {
   /** The terms with which new objects are locked. */
   readonly lock: LockTerms | undefined;
-  readonly isVersioned: boolean;
-  /** Whether the hosts' credentials can delete. Undefined if that could not be tested. */
-  readonly canDelete: boolean | undefined;
+  /** Whether the storage refuses to delete a locked object. */
+  readonly isLockEnforced: Probe;
+  readonly isVersioned: Probe;
+  /** Whether the hosts' credentials can delete. The hosts answer this before anything is installed. */
+  readonly canDelete: Probe;
   /** Whether the operator has allowed the hosts to delete. */
   readonly isDeleteAllowed: boolean;
   /** Whether the store also holds other clusters. This matters because a maintenance key is valid for all of them. */
@@ -30,8 +32,14 @@ export function chooseObjectLockTerms(
   requested: LockTerms | undefined,
 ): { readonly terms: LockTerms; readonly isInAddress: boolean } | undefined {
   if (requested !== undefined) return { terms: requested, isInAddress: true };
-  if (report?.enabled !== true || report.enforced === false) return undefined;
+  if (report?.enabled.answer !== 'yes' || report.enforced === false) return undefined;
   return { terms: report.byDefault ?? DEFAULT_LOCK, isInAddress: report.byDefault === undefined };
+}
+
+export function toEnforcementProbe(report: LockReport | undefined): Probe {
+  if (report === undefined) return { answer: 'no' };
+  if (report.enforced !== undefined) return { answer: report.enforced ? 'yes' : 'no' };
+  return report.enabled.answer === 'yes' ? { answer: 'unknown', reason: report.reason! } : report.enabled;
 }
 
 export function needsConsentToDelete({
@@ -39,7 +47,7 @@ export function needsConsentToDelete({
   canDelete,
   isDeleteAllowed,
 }: Protection): boolean {
-  return objectLockTerms === undefined && canDelete === true && !isDeleteAllowed;
+  return objectLockTerms === undefined && canDelete.answer === 'yes' && !isDeleteAllowed;
 }
 
 /** Whether the hosts get a maintenance key and apply retention. */
@@ -49,27 +57,44 @@ export function mayHostsPrune({
   isDeleteAllowed,
   hasOtherClusters,
 }: Protection): boolean {
-  return canDelete !== false && (isDeleteAllowed || (objectLockTerms !== undefined && !hasOtherClusters));
+  return (
+    canDelete.answer !== 'no' && (isDeleteAllowed || (objectLockTerms !== undefined && !hasOtherClusters))
+  );
 }
 
-export function describeLock({ mode, days }: LockTerms): string {
+export function describeLock({ lock, isLockEnforced }: Protection): string {
+  if (lock === undefined)
+    return isLockEnforced.answer === 'unknown'
+      ? `unknown: ${isLockEnforced.reason}`
+      : 'none: the store has no Object Lock';
+  const { mode, days } = lock;
+  if (isLockEnforced.answer === 'unknown')
+    return `Object Lock in ${mode} mode for ${formatCountWithNoun(days, 'day')}, which could not be tested: ${isLockEnforced.reason}`;
   const lockBypassNote =
     mode === 'compliance' ? 'not even an administrator' : 'except with s3:BypassGovernanceRetention';
   return `Object Lock in ${mode} mode: for ${formatCountWithNoun(days, 'day')} nobody can delete a backup, ${lockBypassNote}`;
 }
 
 /** Says what an intruder can do to backups without a lock, and how to prevent it. */
-export function describeRiskWithoutObjectLock(
-  { canDelete, isVersioned }: Protection,
-  kind: StorageKind,
-): string {
-  const intruderRiskText =
-    canDelete === true
-      ? 'An intruder on a host can delete every backup, and so can an intruder in the storage.'
-      : canDelete === undefined
-        ? "The hosts' credentials could not be tested. If they can delete, an intruder on a host can destroy every backup."
-        : isVersioned || kind === 'azblob'
-          ? 'The hosts cannot delete backups, but an intruder in the storage can.'
-          : 'The hosts cannot delete backups, but an intruder on a host can overwrite them, because the bucket keeps no versions.';
-  return `The backups are not immutable. ${intruderRiskText} To protect them, use ${STORAGE_BACKENDS[kind].immutabilityAdvice}.`;
+export function describeRiskWithoutObjectLock(protection: Protection, kind: StorageKind): string {
+  const { isLockEnforced } = protection;
+  const lockText =
+    isLockEnforced.answer === 'unknown'
+      ? `The backups may not be immutable: ${isLockEnforced.reason}. The following applies unless the bucket locks them.`
+      : 'The backups are not immutable.';
+  return `${lockText} ${describeIntruderRisk(protection, kind)} To protect them, use ${STORAGE_BACKENDS[kind].immutabilityAdvice}.`;
+}
+
+function describeIntruderRisk({ canDelete, isVersioned }: Protection, kind: StorageKind): string {
+  if (canDelete.answer === 'yes')
+    return 'An intruder on a host can delete every backup, and so can an intruder in the storage.';
+  if (canDelete.answer === 'unknown')
+    return `The hosts' credentials could not be tested: ${canDelete.reason}. If they can delete, an intruder on a host can destroy every backup.`;
+  if (isVersioned.answer === 'yes' || kind === 'azblob')
+    return 'The hosts cannot delete backups, but an intruder in the storage can.';
+  const condition =
+    isVersioned.answer === 'no'
+      ? 'because the bucket keeps no versions'
+      : `unless the bucket keeps versions (${isVersioned.reason})`;
+  return `The hosts cannot delete backups, but an intruder on a host can overwrite them, ${condition}.`;
 }

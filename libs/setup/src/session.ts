@@ -18,6 +18,7 @@ interface SetupOptions {
   readonly retentionOnly: boolean | undefined;
   /** The `--keep-…` options, as arguments of `forget`. */
   readonly retention: readonly string[] | undefined;
+  readonly printPolicy: boolean | undefined;
   readonly check: boolean | undefined;
   readonly remove: boolean | undefined;
   readonly yes: boolean | undefined;
@@ -67,6 +68,8 @@ export interface SetupRequest {
   readonly surveyStore: (address: string, options: { readonly mayCreate: boolean }) => Promise<StoreSurvey>;
   /** Returns the limits that `status` applies on a host with these variables. */
   readonly parseStatusPolicy: (variables: Variables) => StatusOptions;
+  /** Describes the lines of a backup.env that have no effect. */
+  readonly findIgnoredSettings: (text: string) => string[];
   /** Shows the plan, and rejects unless the operator confirms it. */
   readonly confirm: (plan: string) => Promise<void>;
   /** Prompts the operator and returns the answer. Undefined without a terminal. */

@@ -4,20 +4,16 @@ import { formatChecks, hasFailed, runOnAll } from '@etcd-kloset/recover';
 import { toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { checkInstallation, type SetupCheck } from './check-hosts.ts';
-import {
-  confirmPlan,
-  buildHostS3Policy,
-  suggestRetentionSetupCommand,
-  formatPolicy,
-} from './confirm-plan.ts';
+import { buildHostS3Policy, confirmPlan, suggestRetentionSetupCommand } from './confirm-plan.ts';
 import { SetupError } from './errors.ts';
-import { buildHostFiles } from './host-files.ts';
+import { formatPolicy, printHostPolicy } from './host-policy.ts';
 import { type Host, requireNoForeignUnits, withHosts } from './hosts.ts';
+import { installOrRollBack, RUN_AGAIN } from './install.ts';
 import { hasStoreConfigured, type Plan, planSetup } from './plan.ts';
 import { describeRiskWithoutObjectLock, describeLock } from './protection.ts';
 import { writeRecoverySheet } from './recovery-sheet.ts';
 import { type Session, type SetupRequest, startSession } from './session.ts';
-import { startAndTestUnits } from './start-and-test.ts';
+import { testAccessOnHosts } from './trial.ts';
 
 type ExitCode = 0 | 1;
 
@@ -26,6 +22,7 @@ export async function runSetup(request: SetupRequest): Promise<ExitCode> {
   const session = startSession(request);
   const { options, report } = session;
   try {
+    if (options.printPolicy === true) return await printHostPolicy(session);
     return await withHosts(session, async (hosts, unreachable) => {
       if (options.remove === true) return removeInstallation(session, hosts);
       if (options.check !== true)
@@ -46,28 +43,25 @@ export async function runSetup(request: SetupRequest): Promise<ExitCode> {
   }
 }
 
-function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
+function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode> {
   const { report } = session;
-  const { role, hosts, address, survey, cluster } = plan;
-  report.adviseOnFailure(
-    () => 'The setup is not complete. Correct the cause, and run the same command again.',
-  );
+  const { role, hosts, address, survey, cluster } = confirmedPlan;
+  report.adviseOnFailure(() => `No host was changed. ${RUN_AGAIN}`);
   return survey.withStore<ExitCode>(address, async (store, bundle) => {
-    const recoverySheetFile = role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
-    report.note(`installing on ${formatNameList(hosts.map(({ name }) => name))}`);
-    await runOnAll(session, hosts, (host) =>
-      host.operations.install(buildHostFiles(plan, host, bundle, session.archive)),
-    );
+    const plan = await testAccessOnHosts(session, confirmedPlan, bundle);
     const clusterInStore =
       role === 'member' ? clusterByName(store, createOwnerRing(bundle), cluster!) : undefined;
-    const checks = [
-      ...(await startAndTestUnits(session, plan, clusterInStore)),
-      checkObjectLockProtection(plan),
-    ];
+    const { checks: hostChecks, rollback } = await installOrRollBack(session, plan, bundle, clusterInStore);
+    const isInstalled = rollback === undefined;
+    // After a rollback, the earlier recovery sheet still applies.
+    const recoverySheetFile =
+      isInstalled && role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
+    const checks = [...hostChecks, ...(isInstalled ? [checkObjectLockProtection(plan)] : [])];
     const hasPassed = !checks.some(hasFailed);
     report.answer(
       {
         ok: hasPassed,
+        installed: isInstalled,
         store: toPortableAddress(store.storage.url),
         storeId: store.id,
         cluster: cluster ?? null,
@@ -81,8 +75,8 @@ function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
       () =>
         [
           formatChecks(checks),
-          ...listNextSteps(session, plan, recoverySheetFile),
-          formatVerdict(plan, hasPassed),
+          ...(isInstalled ? listNextSteps(session, plan, recoverySheetFile) : []),
+          rollback ?? formatVerdict(plan, hasPassed),
         ].join('\n\n'),
     );
     return hasPassed ? 0 : 1;
@@ -90,13 +84,19 @@ function installOnHosts(session: Session, plan: Plan): Promise<ExitCode> {
 }
 
 function checkObjectLockProtection({ protection, address }: Plan): SetupCheck {
-  return protection.lock === undefined
-    ? {
-        name: 'protection',
-        status: 'warning',
-        detail: describeRiskWithoutObjectLock(protection, detectStorageKind(address)!),
-      }
-    : { name: 'protection', status: 'passed', detail: describeLock(protection.lock) };
+  const { lock, isLockEnforced } = protection;
+  const name = 'protection';
+  if (lock === undefined)
+    return {
+      name,
+      status: 'warning',
+      detail: describeRiskWithoutObjectLock(protection, detectStorageKind(address)!),
+    };
+  return {
+    name,
+    status: isLockEnforced.answer === 'yes' ? 'passed' : 'warning',
+    detail: describeLock(protection),
+  };
 }
 
 function listNextSteps({ options }: Session, plan: Plan, recoverySheetFile: string | undefined): string[] {

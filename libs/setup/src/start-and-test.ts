@@ -4,12 +4,13 @@ import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@et
 import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
 import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { runOnAll } from '@etcd-kloset/recover';
+import { hasFailed, runOnAll } from '@etcd-kloset/recover';
 import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
 import { checkUnits, type SetupCheck, toFailedCheck } from './check-hosts.ts';
 import { SetupError } from './errors.ts';
 import { DEFAULT_VARIABLES } from './host-files.ts';
+import { type PingPacer } from './ping-pacer.ts';
 import { type Plan } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
 import { type Session } from './session.ts';
@@ -22,15 +23,22 @@ const POLL_MS = 2000;
 /** A check without its name. */
 type Outcome = Omit<SetupCheck, 'name'>;
 
-/**
- * The units are enabled even if a test fails, so that they begin to work, and to notify, once the cause is corrected.
- *
- * @param cluster undefined with `--retention-only`
- */
+interface StartOptions {
+  /** Undefined with `--retention-only`. */
+  readonly cluster: Cluster | undefined;
+  /**
+   * Whether a failed test of the backups ends the run without a commit. Otherwise the units are enabled anyway, so that
+   * they begin to work, and to notify, once the cause is corrected.
+   */
+  readonly stopsAtFailure: boolean;
+  readonly commit: () => Promise<void>;
+  readonly pace: PingPacer;
+}
+
 export async function startAndTestUnits(
   session: Session,
   plan: Plan,
-  cluster: Cluster | undefined,
+  { cluster, stopsAtFailure, commit, pace }: StartOptions,
 ): Promise<SetupCheck[]> {
   const { hosts, role } = plan;
   const checks: SetupCheck[] = [];
@@ -48,9 +56,11 @@ export async function startAndTestUnits(
     checks.push(check);
     return check.status !== 'failed';
   };
+  const mustStop = (): boolean => stopsAtFailure && checks.some(hasFailed);
   const isBackedUp =
     cluster !== undefined &&
     (await runTestStep('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
+  if (mustStop()) return checks;
   // The first host starts alone, so that it claims the follower role and the other hosts stand by.
   const unitsToEnable = listTasks(role)
     .filter((task) => task !== 'status')
@@ -58,18 +68,22 @@ export async function startAndTestUnits(
   await hosts[0]!.operations.enableUnits(unitsToEnable);
   if (isBackedUp)
     await runTestStep('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
-  await runTestStep('notify', 'sending a test notification', () => testNotifications(session, plan));
+  if (mustStop()) return checks;
   await runOnAll(session, hosts.slice(1), ({ operations }) => operations.enableUnits(unitsToEnable));
-  if (isBackedUp || role === 'retention')
-    await runTestStep('store', 'checking the store', () => testMaintenance(plan));
-  if (isBackedUp) {
+  if (isBackedUp)
     await runTestStep('change log', 'waiting for continuous backup', () =>
       testContinuousBackup(session, plan, cluster),
     );
+  if (mustStop()) return checks;
+  // The remaining steps follow the commit. Retention cannot be undone, and damage that the store already has must not
+  // prevent new credentials.
+  await commit();
+  if (isBackedUp || role === 'retention')
+    await runTestStep('store', 'checking the store', () => testMaintenance(plan));
+  if (isBackedUp)
     await runTestStep('health', 'monitoring the backups', () =>
-      runMonitoringAndCheckProblems(session, plan, cluster),
+      runMonitoringAndCheckProblems(session, plan, cluster, pace),
     );
-  }
   // The status timer is enabled last. Otherwise it would report that continuous backup has not begun.
   if (role === 'member')
     await runOnAll(session, hosts, ({ operations }) =>
@@ -137,28 +151,6 @@ async function testRestore({ report, signal }: Session, cluster: Cluster): Promi
   };
 }
 
-async function testNotifications(session: Session, { hosts, channels }: Plan): Promise<Outcome> {
-  if (channels.length === 0) {
-    const remedy = 'Run the command again with --heartbeat URL or --notify FILE.';
-    return { status: 'warning', detail: 'nobody is notified if backups stop', remedy };
-  }
-  const failureMessagesPerHost = await runOnAll(session, hosts, async ({ name, operations, program }) => {
-    const { ok, stderr } = await operations.runProgram({
-      program: program.path,
-      words: ['run-unit', 'test-notification'],
-    });
-    return ok ? [] : [`${name}: ${stderr.replace(/^warning: /gm, '')}`];
-  });
-  if (failureMessagesPerHost.flat().length > 0) {
-    const remedy = 'These channels have replaced the earlier ones on the hosts, so correct them now.';
-    return { status: 'failed', detail: failureMessagesPerHost.flat().join('\n'), remedy };
-  }
-  return {
-    status: 'passed',
-    detail: `every host sent a test to ${formatNameList(channels.map(({ name }) => name))}`,
-  };
-}
-
 async function testMaintenance({ hosts, protection }: Plan): Promise<Outcome> {
   await hosts[0]!.operations.startUnit(serviceName('maintenance'));
   const succeededStepNames = [
@@ -206,9 +198,10 @@ async function runMonitoringAndCheckProblems(
   session: Session,
   plan: Plan,
   cluster: Cluster,
+  pace: PingPacer,
 ): Promise<Outcome> {
-  // The hosts run one after the other, because rounds of monitoring must not overlap.
-  for (const { operations } of plan.hosts) await operations.startUnit(serviceName('status'));
+  // Only one host runs a round, because each round pings the heartbeat.
+  await pace(() => plan.hosts[0]!.operations.startUnit(serviceName('status')));
   const { problems } = (await readStatus(session, plan, cluster)).list;
   if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };
   return {

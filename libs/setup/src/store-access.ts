@@ -1,16 +1,16 @@
-/* Gives the hosts their own access to the store, and finds out what that access allows. */
+/* Gives the hosts their own access to the store. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isKlosetError, UsageError } from '@etcd-kloset/errors';
+import { UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
 import { readSecretFile } from '@etcd-kloset/kloset';
-import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
-import { detectStorageKind, STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import {
   formatCredentialsFile,
   parseCredentialsFile,
   resolveS3AddressAndKeys,
+  toCredentialsFile,
 } from '@etcd-kloset/storage/s3-access';
 import { SetupError } from './errors.ts';
 import { type Host } from './hosts.ts';
@@ -24,10 +24,15 @@ import {
   withParameters,
 } from './store-address.ts';
 
-const RETRY_TIMEOUT_MS = 5000;
 const FILE_PARAMETER = /-file$|^identity$|^known-hosts$/;
 const AZURE_VARIABLE = /^AZURE_STORAGE_(ACCOUNT|KEY|SAS_TOKEN|CONNECTION_STRING)$/;
-const AWS_KEY_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_PROFILE'];
+const AWS_KEY_VARIABLES = [
+  'AWS_ACCESS_KEY_ID',
+  'AWS_SECRET_ACCESS_KEY',
+  'AWS_SESSION_TOKEN',
+  'AWS_PROFILE',
+  'AWS_SHARED_CREDENTIALS_FILE',
+];
 
 export interface StoreAccess {
   /** The address on the host. */
@@ -100,13 +105,12 @@ export async function planStoreAccess(
       files: { ...addressAndFiles.files, [CONFIG_FILES.s3Credentials]: credentialsFileText },
     });
     if (givenCredentialsFile) {
-      requireLongLivedCredentials(
-        parseCredentialsFile(givenCredentialsFile.text)?.sessionToken === undefined,
-      );
+      const text = toCredentialsFile(givenCredentialsFile.text, options.hostCredentials!);
+      requireLongLivedCredentials(parseCredentialsFile(text)?.sessionToken === undefined);
       // Remove the AWS key variables, because they would take precedence over the credentials file.
       const awsVariablesToUnset = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));
       return {
-        ...withCredentials(givenCredentialsFile.text),
+        ...withCredentials(text),
         variables: awsVariablesToUnset,
         origin: 'given',
       };
@@ -146,7 +150,7 @@ function requireLongLivedCredentials(isLongLived: boolean): void {
     'the S3 credentials are temporary, so the hosts cannot use them',
     {
       advice:
-        'Give an AWS credentials file with an access key to --host-credentials. If the hosts have an instance role, give an empty file.',
+        'Give a file with an access key to --host-credentials. If the hosts have an instance role, give an empty file.',
     },
   );
 }
@@ -181,86 +185,4 @@ async function readFilesAndRewriteAddress(address: string): Promise<Pick<StoreAc
     ]);
   }
   return { address: withParameters(address, rewrittenParameters), files: textByHostFileName };
-}
-
-/**
- * Writes and deletes a small object with the hosts' credentials, in a hidden folder that listings skip.
- *
- * @returns whether any host can delete, or undefined if this machine cannot find out
- * @throws SetupError `setup.no-credentials` if a host could not store a backup
- */
-export async function probeWhetherHostsCanDelete(
-  session: Session,
-  address: string,
-  accesses: readonly StoreAccess[],
-): Promise<boolean | undefined> {
-  const storageKind = detectStorageKind(address)!;
-  if (!STORAGE_BACKENDS[storageKind].isBucket) return true;
-  if (storageKind !== 's3')
-    return accesses.every(({ origin }) => origin === 'this machine')
-      ? probeWriteAndDeletePermission(session, address, {})
-      : undefined;
-  const canDeletePerCredential = [];
-  for (const credentialsFileText of new Set(
-    accesses.map(({ files }) => files[CONFIG_FILES.s3Credentials]!),
-  )) {
-    const credentials = parseCredentialsFile(credentialsFileText);
-    canDeletePerCredential.push(
-      credentials &&
-        (await probeWriteAndDeletePermission(session, address, {
-          s3Credentials: () => Promise.resolve(credentials),
-        })),
-    );
-  }
-  return canDeletePerCredential.includes(true)
-    ? true
-    : canDeletePerCredential.includes(undefined)
-      ? undefined
-      : false;
-}
-
-async function probeWriteAndDeletePermission(
-  { signal }: Session,
-  address: string,
-  credentials: OpenOptions,
-): Promise<boolean | undefined> {
-  const probeFolderAddress = address.replace(/\/*(?=\?|$)/, '/.setup-probe');
-  const content = Buffer.from('probe\n');
-  const withProbeFolder = async (
-    url: string,
-    openOptions: OpenOptions,
-    work: (storage: Storage) => Promise<unknown>,
-  ): Promise<void> => {
-    const storage = await openStorageWithRetry(url, openOptions, { signal, giveUpAfterMs: RETRY_TIMEOUT_MS });
-    await work(storage).finally(() => storage.close());
-  };
-  const unlockedAddress = withObjectLockParameter(probeFolderAddress, undefined);
-  try {
-    // The locked probe object cannot be deleted, so every run uses the same name.
-    if (findParameter(probeFolderAddress, 'lock') !== undefined)
-      await withProbeFolder(probeFolderAddress, credentials, (storage) => storage.put('locked', content));
-    await withProbeFolder(unlockedAddress, credentials, (storage) => storage.put('unlocked', content));
-  } catch (error) {
-    if (!isKlosetError(error)) throw error;
-    throw new SetupError(
-      'setup.no-credentials',
-      `the hosts' credentials cannot store backups: ${error.message}`,
-      {
-        advice: `No host was changed. ${error.advice ?? ''} Correct their policy, or give others with --host-credentials.`,
-      },
-    );
-  }
-  try {
-    await withProbeFolder(unlockedAddress, credentials, (storage) => storage.delete('unlocked'));
-    return true;
-  } catch (error) {
-    // A bucket's default retention hides whether the credentials could delete.
-    if (isStorageError(error) && error.code === 'storage.locked') return undefined;
-    if (!isStorageError(error) || error.code !== 'storage.denied') throw error;
-    // A failed cleanup is ignored: this machine may not be allowed to delete either, and the probe object does no harm.
-    await withProbeFolder(unlockedAddress, {}, (storage) => storage.delete('unlocked')).catch(
-      () => undefined,
-    );
-    return false;
-  }
 }

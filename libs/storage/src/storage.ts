@@ -1,3 +1,5 @@
+import { type Probe } from '@etcd-kloset/errors';
+
 /**
  * The interface of all storage backends. A storage holds named byte strings and does not interpret them.
  *
@@ -195,10 +197,10 @@ export interface LockState {
 
 export interface LockReport {
   /** Whether the bucket has Object Lock enabled. */
-  readonly enabled: boolean;
+  readonly enabled: Probe;
   /** The bucket's default retention for new objects. */
   readonly byDefault: LockTerms | undefined;
-  readonly versioned: boolean;
+  readonly versioned: Probe;
   /**
    * Whether the lock prevented a deletion. Undefined if the test was inconclusive, and `reason` then says
    * why.

@@ -11,14 +11,22 @@ import { UsageError } from '../usage-error.ts';
 export const runRecoveryAgent: Action<typeof agentOptions> = (invocation) =>
   serveOperations('recover', createHostOperations, invocation);
 
-export const runSetupAgent: Action<typeof agentOptions> = (invocation) =>
-  serveOperations('setup', createSetupOperations, invocation);
+export const runSetupAgent: Action<typeof agentOptions> = (invocation) => {
+  let operations: ReturnType<typeof createSetupOperations>;
+  return serveOperations(
+    'setup',
+    (context) => (operations = createSetupOperations(context)),
+    invocation,
+    () => operations.unlock(),
+  );
+};
 
 /** Serves the requests on standard input until the connection ends. */
 async function serveOperations(
   command: string,
   createOperations: Parameters<typeof serveAgent>[0],
   { options, signal }: Invocation<typeof agentOptions>,
+  finish?: () => Promise<void>,
 ): Promise<never> {
   if (process.stdin.isTTY)
     throw new UsageError(`\`${command} --ssh\` starts this command on each host.`, `Run \`${command}\`.`);
@@ -30,6 +38,7 @@ async function serveOperations(
     buildConnection,
     signal,
   });
+  await finish?.();
   // Exit explicitly, because a half-open connection would keep standard input open, which would keep this process
   // running and its lock held.
   process.exit(0);

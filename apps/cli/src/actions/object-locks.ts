@@ -95,11 +95,11 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
 /** Returns the lock period from the store URL, or else the bucket's default. */
 async function getDefaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
   const objectLockApi = requireLockSupport(storage);
-  const lockPeriodDays =
-    objectLockApi.requestedTerms?.days ?? (await objectLockApi.verifyEnforcement({ signal })).byDefault?.days;
-  if (lockPeriodDays !== undefined) return lockPeriodDays;
+  if (objectLockApi.requestedTerms !== undefined) return objectLockApi.requestedTerms.days;
+  const { byDefault } = await objectLockApi.verifyEnforcement({ signal });
+  if (byDefault !== undefined) return byDefault.days;
   throw new UsageError(
-    'The lock period is missing: neither the store URL nor the bucket sets one.',
+    'The lock period is missing: the store URL sets none, and the bucket has no default that these credentials can read.',
     'Give --days, or add lock=compliance:30d to the store URL.',
   );
 }

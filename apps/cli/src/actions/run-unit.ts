@@ -6,7 +6,12 @@ import { type Evidence } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { findNewestSnapshot, isExtraBaseSnapshot, newTimestampedId } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';
-import { type HostSettings, readHostSettings, toChannelSettings } from '@etcd-kloset/setup';
+import {
+  type HostSettings,
+  probeStorePermissions,
+  readHostSettings,
+  toChannelSettings,
+} from '@etcd-kloset/setup';
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action, type CommandOutcome, type ExitCode } from '../commands/command.ts';
 import { type runUnitOptions } from '../commands/setup.ts';
@@ -14,6 +19,7 @@ import { runMonitoringRound, notifyChannelsOfUnitOutcome } from '../host/notific
 import { followOrStandBy } from '../host/standby.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
 import { toErrorDocument } from '../output/failure.ts';
+import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 
 const HOUR_MS = 3_600_000;
@@ -23,6 +29,7 @@ const TASKS = new Map<string, (invocation: UnitInvocation, settings: HostSetting
   ['follow', (invocation, { name }) => followOrStandBy(invocation, name)],
   ['status', runMonitoringRound],
   ['maintenance', maintainStore],
+  ['test-access', testAccess],
   ['test-notification', sendTestNotifications],
 ]);
 
@@ -114,6 +121,21 @@ function describeFailure(
       ? { code: 'exit-code', message: `${command} exited with code ${exitCode}`, advice: null }
       : toErrorDocument(error);
   return { code, message: `on ${name}, ${message}`, advice: advice ?? `Read the journal of ${name}.` };
+}
+
+/** Tests that this host reaches etcd and can use the store. It prints, as JSON, whether the host can delete. */
+async function testAccess(
+  invocation: UnitInvocation,
+  { role, extendsLocks }: HostSettings,
+): Promise<ExitCode> {
+  const { options, report, signal } = invocation;
+  const canDelete = await probeStorePermissions(options.store, { extendsLocks, signal });
+  if (role === 'member') {
+    await readEtcdClusterId(invocation);
+    await withClusterInStore(invocation, (cluster) => findNewestSnapshot(cluster, () => true));
+  } else await withStore(invocation, 'read', () => Promise.resolve());
+  report.answer(canDelete, () => JSON.stringify(canDelete));
+  return 0;
 }
 
 async function sendTestNotifications(

@@ -1,6 +1,7 @@
 import { runSetup } from '@etcd-kloset/setup';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { retentionOptions, type setupOptions } from '../commands/setup.ts';
+import { findIgnoredSettings } from '../host/host-variables.ts';
 import { toFlagName } from '../options/option.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { BACKUP_UNIT, LAUNCHER } from '../setup/archive-files.ts';
@@ -18,6 +19,7 @@ export const setup: Action<typeof setupOptions> = (invocation) => {
     archive: { launcher: LAUNCHER, backupUnit: BACKUP_UNIT },
     surveyStore: (address, { mayCreate }) => surveyStore(invocation, address, mayCreate),
     parseStatusPolicy,
+    findIgnoredSettings,
     buildConnection,
     confirm: (plan) => requireUserConfirmation(invocation, plan, 'setup.not-agreed'),
     ask,
@@ -36,6 +38,7 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
     (name) => options[name] === true,
   );
   const installOnlyOptions = [
+    'printPolicy',
     'interval',
     'heartbeat',
     'notify',

@@ -31,7 +31,7 @@ export const setupOptions = {
   ssh: { ...recoverOptions.ssh, about: 'set up these etcd hosts over ssh (default: this host)' },
   heartbeat: valueOption(
     'URL',
-    'ping this URL of healthchecks.io or a similar service while the backups are healthy',
+    'ping this URL of healthchecks.io, Uptime Kuma or a similar service while the backups are healthy',
   ),
   notify: valueOption('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
     completes: 'file',
@@ -43,7 +43,7 @@ export const setupOptions = {
   ),
   hostCredentials: valueOption(
     'FILE',
-    "the AWS credentials file for the hosts (default: keep theirs, or copy this machine's access key)",
+    "the hosts' access key, as an AWS credentials file, a CSV file or variables (default: keep theirs, or copy this machine's access key)",
     undefined,
     { completes: 'file' },
   ),
@@ -54,6 +54,9 @@ export const setupOptions = {
     commandLineOnly: true,
   }),
   ...retentionOptions,
+  printPolicy: flagOption("only print the IAM policy for the hosts' access key, which needs no credentials", {
+    commandLineOnly: true,
+  }),
   check: flagOption('only check the installation', { commandLineOnly: true }),
   remove: flagOption('remove the installation from the hosts, and keep the store', { commandLineOnly: true }),
   yes: recoverOptions.yes,
@@ -85,7 +88,8 @@ cluster is named after the last part of the store's address, unless you give --c
 locked for 30 days in compliance mode, unless the address or the bucket sets other terms. Retention keeps 48 hourly, 14
 daily, 8 weekly and 12 monthly snapshots, unless you give --keep options.
 
-Run it again to upgrade the program, add a host or change a setting. Settings that you leave out stay as they are.`,
+Run it again to upgrade the program, add a host or change a setting. Settings that you leave out stay as they are.
+If the backups fail with the new settings, the hosts keep their earlier installation.`,
   arguments: [],
   options: setupOptions,
   examples: [

@@ -4,12 +4,15 @@ import { isStorageError, type LockReport, type LockTerms, type Storage } from '@
 import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 
+const JSON_ANSWERS = { yes: true, no: false, unknown: null } as const;
+
 /** Describes the storage's object locks in `--json` output. Null if the storage has no locks. */
 export type LocksDocument = {
   readonly asked: LockTerms | null;
   readonly byDefault: LockTerms | null;
-  readonly enabled: boolean;
-  readonly versioned: boolean;
+  /** Null if it is unknown, like `versioned`. */
+  readonly enabled: boolean | null;
+  readonly versioned: boolean | null;
   /** Whether a test deletion was refused. Null if the test could not be run. */
   readonly enforced: boolean | null;
   readonly reason: string | null;
@@ -37,14 +40,14 @@ export async function testObjectLocks(
   if (enforced === false && requestedLock !== undefined) {
     report.warn(`the store URL requests locks, but they are not enforced: ${reason ?? 'unknown reason'}`);
   }
-  if (enforced === undefined && (enabled || requestedLock !== undefined)) {
+  if (enforced === undefined && (enabled.answer === 'yes' || requestedLock !== undefined)) {
     report.warn(`could not test whether locks are enforced: ${reason ?? 'unknown reason'}`);
   }
   return {
     asked: requestedLock ?? null,
     byDefault: bucketDefaultLock ?? null,
-    enabled,
-    versioned,
+    enabled: JSON_ANSWERS[enabled.answer],
+    versioned: JSON_ANSWERS[versioned.answer],
     enforced: enforced ?? null,
     reason: reason ?? null,
   };
@@ -63,16 +66,22 @@ async function inspectObjectLocks(
   } catch (error) {
     if (isNewStore || !isStorageError(error)) throw error;
     const reason = describeError(error);
-    return { enabled: false, byDefault: undefined, versioned: false, enforced: undefined, reason };
+    const unknown = { answer: 'unknown', reason } as const;
+    return { enabled: unknown, byDefault: undefined, versioned: unknown, enforced: undefined, reason };
   }
 }
 
 export function formatLocks(locks: LocksDocument): string {
   if (locks === null) return 'none: this storage has no object locks';
   const { asked: requestedLock, byDefault: bucketDefaultLock, enforced, enabled, versioned, reason } = locks;
-  const versioningText = versioned ? 'older versions are kept' : 'no older versions are kept';
+  const versioningText =
+    versioned === null
+      ? 'it is unknown whether older versions are kept'
+      : versioned
+        ? 'older versions are kept'
+        : 'no older versions are kept';
   if (enforced === false) return `none: ${reason ?? 'not enforced'}; ${versioningText}`;
-  if (enforced === null && !enabled) return `unknown: ${reason ?? 'could not be tested'}`;
+  if (enforced === null && enabled !== true) return `unknown: ${reason ?? 'could not be tested'}`;
   const effectiveLockTerms = requestedLock ?? bucketDefaultLock;
   const lockText =
     effectiveLockTerms === null

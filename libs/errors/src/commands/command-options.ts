@@ -52,7 +52,7 @@ export interface CommandArguments {
 // prettier-ignore
 export interface CommandOptions {
   'setup':
-    & Flags<'allowDelete' | 'retentionOnly' | 'check' | 'remove' | 'yes' | 'json' | 'quiet'>
+    & Flags<'allowDelete' | 'retentionOnly' | 'printPolicy' | 'check' | 'remove' | 'yes' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':

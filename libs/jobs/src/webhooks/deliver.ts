@@ -81,12 +81,17 @@ export async function deliver(
 /** Posts any body, with the address checks and the errors of {@link deliver}. */
 export async function postToWebhook(
   webhook: WebhookTarget,
-  { body, headers }: { readonly body: Uint8Array; readonly headers: Readonly<Record<string, string>> },
+  {
+    method,
+    body,
+    headers,
+  }: Pick<PostOptions, 'method' | 'body'> & { readonly headers: Readonly<Record<string, string>> },
   options: Pick<DeliverOptions, 'signal' | 'limits' | 'resolve'> & { readonly readFailure?: ReadFailure },
 ): Promise<Delivered> {
   const url = parseWebhookUrl(webhook);
   const startedAtMs = performance.now();
   const response = await postAndClassifyErrors(webhook, url, {
+    method,
     body,
     headers: {
       'user-agent': 'etcd-kloset',

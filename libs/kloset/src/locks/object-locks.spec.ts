@@ -40,9 +40,9 @@ const lock: ObjectLock = {
   requestedTerms: { mode: 'compliance', days: 30 },
   verifyEnforcement: () =>
     Promise.resolve({
-      enabled: true,
+      enabled: { answer: 'yes' },
       byDefault: undefined,
-      versioned: true,
+      versioned: { answer: 'yes' },
       enforced: true,
       reason: undefined,
     }),
@@ -206,7 +206,12 @@ describe('extending locks', () => {
 });
 
 describe('the location of a new store', () => {
-  const report = { enabled: true, byDefault: undefined, versioned: true, reason: 'it was removed' };
+  const report = {
+    enabled: { answer: 'yes' },
+    byDefault: undefined,
+    versioned: { answer: 'yes' },
+    reason: 'it was removed',
+  } as const;
   const place = (wanted: ObjectLock['requestedTerms']): Storage => ({
     ...test.storage,
     lock: { ...lock, requestedTerms: wanted },

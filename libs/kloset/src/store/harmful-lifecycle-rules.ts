@@ -65,14 +65,18 @@ export async function findHarmfulRules(
 /**
  * Checks the lifecycle rules before a new store is created.
  *
- * @returns a warning for each harmful rule that is not fatal
+ * @returns a warning for each harmful rule that is not fatal, or one warning if the rules are unknown
  * @throws KlosetStoreError `store.endangered` if a rule is fatal
  */
 export async function requireNoFatalLifecycleRules(
   storage: Storage,
   signal?: AbortSignal,
 ): Promise<string[]> {
-  const harmfulRules = (await findHarmfulRules(storage, signal)) ?? [];
+  const harmfulRules = await findHarmfulRules(storage, signal);
+  if (harmfulRules === undefined)
+    return [
+      "The bucket's lifecycle rules cannot be read. Make sure that none of them deletes objects of the store.",
+    ];
   const fatalRule = harmfulRules.find(({ isFatal }) => isFatal);
   if (fatalRule === undefined) return harmfulRules.map(({ message }) => message);
   throw new KlosetStoreError(

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -73,7 +73,7 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
   const scripts = (await readdir(folder)).filter((name) => name.endsWith('.js')).sort();
   const localPathByLibName = new Map(scripts.map((name) => [name, path.join(folder, name)])).set(
     'node',
-    process.execPath,
+    findPortableNode(folder),
   );
   let modulePath = import.meta.filename;
   for (const name of ['@node-rs/crc32', `@node-rs/crc32-linux-${process.arch}-gnu`]) {
@@ -83,14 +83,29 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
   return localPathByLibName;
 }
 
+/**
+ * Prefers the Node of the release archive, or the pinned one that npm has installed. The running Node may be a
+ * distribution's build, which needs libraries that the hosts lack.
+ */
+function findPortableNode(programFolder: string): string {
+  const packageName = `node-${process.platform}-${process.arch}`;
+  const packageFolders = createRequire(import.meta.filename).resolve.paths(packageName) ?? [];
+  const candidates = [
+    path.join(programFolder, 'node'),
+    ...packageFolders.map((folder) => path.join(folder, packageName, 'bin/node')),
+  ];
+  return candidates.find((file) => existsSync(file)) ?? process.execPath;
+}
+
 async function prepareRunningProgramArchive(): Promise<ProgramArchive> {
   const localPathByLibName = await listOwnProgramFiles();
   const scriptContentPromises = [...localPathByLibName]
     .filter(([name]) => name.endsWith('.js'))
     .map(([, file]) => readFile(file));
+  const { size: nodeBytes } = await stat(localPathByLibName.get('node')!);
   let archivePromise: Promise<Buffer> | undefined;
   return {
-    digest: computeDigest([process.version, ...(await Promise.all(scriptContentPromises))]),
+    digest: computeDigest([String(nodeBytes), ...(await Promise.all(scriptContentPromises))]),
     read: () => (archivePromise ??= packProgramArchive(localPathByLibName)),
   };
 }

@@ -29,8 +29,8 @@ afterEach(async () => {
 describe('an immutability policy', () => {
   it('is verified as enforced, and the test leaves no blob behind', async () => {
     expect(await storage.lock!.verifyEnforcement()).toEqual({
-      enabled: true,
-      versioned: true,
+      enabled: { answer: 'yes' },
+      versioned: { answer: 'yes' },
       byDefault: undefined,
       enforced: true,
       reason: undefined,
@@ -48,22 +48,31 @@ describe('an immutability policy', () => {
 
   it('is reported as missing or as container-level', async () => {
     server.immutability = 'none';
-    expect(await storage.lock!.verifyEnforcement()).toMatchObject({ enabled: false, enforced: false });
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({
+      enabled: { answer: 'no' },
+      enforced: false,
+    });
     await storage.put('a', Buffer.from('bytes'));
     await expect(storage.lock!.extend('a', inDays(1))).rejects.toMatchObject({
       message: expect.stringContaining('it has no version-level immutability') as string,
     });
     server.immutability = 'container-level';
-    expect(await storage.lock!.verifyEnforcement()).toMatchObject({ enabled: true, enforced: undefined });
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({
+      enabled: { answer: 'yes' },
+      enforced: undefined,
+    });
     expect(server.listVersions('a')).toHaveLength(1);
   });
 
   it('is tested even if the token may not read the container properties', async () => {
     server.isOpen = false;
-    expect(await storage.lock!.verifyEnforcement()).toMatchObject({ enabled: true, enforced: true });
+    expect(await storage.lock!.verifyEnforcement()).toMatchObject({
+      enabled: { answer: 'yes' },
+      enforced: true,
+    });
     server.immutability = 'none';
     expect(await storage.lock!.verifyEnforcement()).toMatchObject({
-      enabled: false,
+      enabled: { answer: 'no' },
       enforced: false,
       reason: 'the container has no version-level immutability',
     });

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Probe } from '@etcd-kloset/errors';
 import { type LockReport, type LockState, type LockTerms } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type ServerClock } from './request-limits.ts';
@@ -131,11 +132,17 @@ export function buildLockReport(
   { enforced, reason, isLockable }: LockTestResult,
 ): LockReport {
   const { byDefault: defaultRetention } = reportedSettings;
-  const isEnabled = isLockable ?? reportedSettings.enabled ?? false;
+  const isEnabled = isLockable ?? reportedSettings.enabled;
+  const toProbe = (value: boolean | undefined, setting: string): Probe =>
+    value === undefined
+      ? { answer: 'unknown', reason: `these credentials may not read the ${setting}` }
+      : { answer: value ? 'yes' : 'no' };
+  // Locks need versions, but a bucket without locks may keep versions too.
+  const isVersioned = enforced === true || (reportedSettings.versioned ?? (isEnabled || undefined));
   return {
-    enabled: isEnabled,
+    enabled: toProbe(isEnabled, 'lock configuration'),
     byDefault: defaultRetention,
-    versioned: enforced === true || (reportedSettings.versioned ?? isEnabled),
+    versioned: toProbe(isVersioned, 'versioning configuration'),
     enforced,
     reason,
   };

@@ -18,7 +18,7 @@ await describeWith(requireVersitygw(), 'credentials that may only put, get and l
   });
   afterAll(() => server.stop());
 
-  /** Creates a bucket with the policy from docs/stores/s3.md as its bucket policy. */
+  /** Creates a bucket with the minimal permissions from docs/stores/s3.md as its bucket policy. */
   async function makeBucket(
     name: string,
     objectLock: boolean,

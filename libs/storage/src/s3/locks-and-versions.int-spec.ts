@@ -112,7 +112,12 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
 
   describe('a lock', () => {
     it('is verified as enforced, also with default retention, and the test leaves nothing behind', async () => {
-      const wanted = { enabled: true, versioned: true, enforced: true, reason: undefined };
+      const wanted = {
+        enabled: { answer: 'yes' },
+        versioned: { answer: 'yes' },
+        enforced: true,
+        reason: undefined,
+      };
       await Promise.all([
         using(server.url('locked', 'probe'), async (storage) => {
           expect(await storage.lock!.verifyEnforcement()).toEqual({ ...wanted, byDefault: undefined });
@@ -132,7 +137,7 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
     it('in default compliance mode is reported but not tested', async () => {
       await using(server.url('complied'), async (storage) =>
         expect(await storage.lock!.verifyEnforcement()).toMatchObject({
-          enabled: true,
+          enabled: { answer: 'yes' },
           byDefault: { mode: 'compliance', days: 7 },
           enforced: undefined,
           reason: expect.stringContaining('7 days') as string,
@@ -143,8 +148,8 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
     it('is reported as missing in a bucket without Object Lock', async () => {
       await using(server.url('plain'), async (storage) =>
         expect(await storage.lock!.verifyEnforcement()).toMatchObject({
-          enabled: false,
-          versioned: false,
+          enabled: { answer: 'no' },
+          versioned: { answer: 'no' },
           enforced: false,
           reason: 'the bucket was made without Object Lock',
         }),

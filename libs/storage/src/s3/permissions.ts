@@ -8,6 +8,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
   ListObjectVersions: 'ListBucketVersions',
   GetObjectLockConfiguration: 'GetBucketObjectLockConfiguration',
   GetBucketLifecycleConfiguration: 'GetLifecycleConfiguration',
+  GetBucketEncryption: 'GetEncryptionConfiguration',
   ListBucketIntelligentTieringConfigurations: 'GetIntelligentTieringConfiguration',
 };
 

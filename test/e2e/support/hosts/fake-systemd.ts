@@ -3,13 +3,15 @@ import path from 'node:path';
 
 /**
  * Gives a simulated host a `systemctl` that runs the `ExecStart` of its unit files. Timers never fire, and there is no sandbox:
- * `npm run test:cluster` tests both. The id of a running service's process is in `run/UNIT.pid`.
+ * `npm run test:cluster` tests both. The id of a running service's process is in `run/UNIT.pid`. A test can
+ * make a service fail or wait with shell commands in `run/UNIT.before`.
  */
 export function installFakeSystemd(root: string): void {
   const systemctl = `#!/bin/sh
 cd '${root}'
 execute() {
   mkdir -p "var/lib/$1"
+  if [ -f "run/$1.before" ]; then . "./run/$1.before"; fi
   exec env -i PATH=/usr/bin:/bin HOME="$PWD/root" STATE_DIRECTORY="$PWD/var/lib/$1" AWS_EC2_METADATA_DISABLED=true \\
     ETCD_KLOSET_HOST_CONFIG="$PWD/etc/etcd-kloset" ETCD_KLOSET_ATTACH_ROOT="$PWD" \\
     $(sed -n "s#^ExecStart=#$PWD#p" "etc/systemd/system/$1") </dev/null >>"run/$1.log" 2>&1
@@ -28,6 +30,7 @@ stop() {
   rm -f "run/$1.active" "run/$1.pid"
 }
 verb=$1; shift
+if [ "$verb" = --version ]; then echo "systemd $(cat run/systemd/version 2>/dev/null || echo 257)"; fi
 for unit; do
   case $verb:$unit in
     *:--*) ;;

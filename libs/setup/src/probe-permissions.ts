@@ -1,0 +1,110 @@
+/* Finds out what the hosts' credentials allow, with small objects in a hidden folder that listings skip. */
+import { isKlosetError, type Probe } from '@etcd-kloset/errors';
+import { CONFIG_FILES } from '@etcd-kloset/hosts';
+import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
+import { detectStorageKind, isBucketAddress } from '@etcd-kloset/storage/backends';
+import { parseCredentialsFile } from '@etcd-kloset/storage/s3-access';
+import { SetupError } from './errors.ts';
+import { type StoreAccess } from './store-access.ts';
+import { findParameter, withObjectLockParameter } from './store-address.ts';
+
+const RETRY_TIMEOUT_MS = 5000;
+const CONTENT = Buffer.from('probe\n');
+const NEEDS_HOST: Probe = { answer: 'unknown', reason: 'only the hosts can test their credentials' };
+
+interface ProbeOptions extends Pick<OpenOptions, 's3Credentials'> {
+  readonly extendsLocks: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** Runs {@link probeStorePermissions} on this machine, with those credentials of the hosts that it has. */
+export async function probeWhetherHostsCanDelete(
+  address: string,
+  accesses: readonly StoreAccess[],
+  options: ProbeOptions,
+): Promise<Probe> {
+  if (detectStorageKind(address) !== 's3') {
+    const needsHost = isBucketAddress(address) && accesses.some(({ origin }) => origin !== 'this machine');
+    return needsHost ? NEEDS_HOST : probeStorePermissions(address, options);
+  }
+  // These variables take precedence over the default profile of the credentials file.
+  const fileTexts = accesses.map(({ files, variables }) =>
+    variables['AWS_ACCESS_KEY_ID'] || variables['AWS_PROFILE'] ? '' : files[CONFIG_FILES.s3Credentials]!,
+  );
+  const probes: Probe[] = [];
+  for (const text of new Set(fileTexts)) {
+    const credentials = parseCredentialsFile(text);
+    probes.push(
+      credentials === undefined
+        ? NEEDS_HOST
+        : await probeStorePermissions(address, {
+            ...options,
+            s3Credentials: () => Promise.resolve(credentials),
+          }),
+    );
+  }
+  return combineDeleteProbes(probes);
+}
+
+/** Whether any host can delete. */
+export function combineDeleteProbes(probes: readonly Probe[]): Probe {
+  return (
+    probes.find(({ answer }) => answer === 'yes') ??
+    probes.find(({ answer }) => answer === 'unknown') ?? { answer: 'no' }
+  );
+}
+
+/**
+ * @returns whether the credentials can delete
+ * @throws SetupError `setup.no-credentials` if they could not store a backup, or read its lock
+ */
+export async function probeStorePermissions(
+  address: string,
+  { signal, extendsLocks, ...credentials }: ProbeOptions,
+): Promise<Probe> {
+  if (!isBucketAddress(address)) return { answer: 'yes' };
+  const withProbeFolder = async (
+    url: string,
+    work: (storage: Storage) => Promise<unknown>,
+  ): Promise<void> => {
+    const folderAddress = url.replace(/\/*(?=\?|$)/, '/.setup-probe');
+    const storage = await openStorageWithRetry(folderAddress, credentials, {
+      signal,
+      giveUpAfterMs: RETRY_TIMEOUT_MS,
+    });
+    await work(storage).finally(() => storage.close());
+  };
+  const unlockedAddress = withObjectLockParameter(address, undefined);
+  try {
+    // A probe object may be impossible to delete, so every run uses the same names.
+    if (findParameter(address, 'lock') !== undefined)
+      await withProbeFolder(address, (storage) => storage.put('locked', CONTENT));
+    await withProbeFolder(unlockedAddress, async (storage) => {
+      await storage.put('unlocked', CONTENT);
+      await storage.get('unlocked');
+      if (!extendsLocks) return;
+      await storage.lock?.getLock('unlocked');
+      await storage.versions?.removed?.('', { failIfDenied: true });
+    });
+  } catch (error) {
+    if (!isKlosetError(error) || !['storage.denied', 'storage.bad-credentials'].includes(error.code))
+      throw error;
+    throw new SetupError(
+      'setup.no-credentials',
+      `the hosts' credentials cannot store backups: ${error.message}`,
+      {
+        advice: `${error.advice ?? ''} Correct their policy, or give others with --host-credentials.`,
+      },
+    );
+  }
+  try {
+    await withProbeFolder(unlockedAddress, (storage) => storage.delete('unlocked'));
+    return { answer: 'yes' };
+  } catch (error) {
+    if (!isStorageError(error)) throw error;
+    if (error.code === 'storage.denied') return { answer: 'no' };
+    if (error.code === 'storage.locked')
+      return { answer: 'unknown', reason: 'the bucket has locked the test object' };
+    throw error;
+  }
+}

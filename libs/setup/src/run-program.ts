@@ -1,0 +1,64 @@
+/* Runs etcd-kloset on this host with the host's configuration, and with none of the operator's variables. */
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
+import { type HostContext, listOwnProgramFiles, type ProgramResult, runOnHost } from '@etcd-kloset/recover';
+import { type HostFiles } from './pending-installation.ts';
+
+/** The folder is in memory, so keys that fail their test never reach the disk. */
+const TRIAL_FOLDER = '/run/etcd-kloset-trial';
+
+export interface TrialRequest extends Pick<HostFiles, 'config'> {
+  readonly words: readonly string[];
+}
+
+export function runInstalledProgram(
+  context: HostContext,
+  { program, words }: { program: string; words: readonly string[] },
+): Promise<ProgramResult> {
+  return runWithConfiguration(context, CONFIG_FOLDER, [path.join(context.files.root, program), ...words]);
+}
+
+/** Runs the new program with a new configuration, without installing either. */
+export async function runTrial(
+  context: HostContext,
+  { config, words }: TrialRequest,
+): Promise<ProgramResult> {
+  const folder = path.join(context.files.root, TRIAL_FOLDER);
+  const programFiles = await listOwnProgramFiles();
+  const redirectPaths = (text: string): string =>
+    text.replace(new RegExp(`${CONFIG_FOLDER}/([\\w.-]+)`, 'g'), (file, name: string) =>
+      name in config ? path.join(folder, name) : file,
+    );
+  await removeTrialFolder(context);
+  await mkdir(folder, { mode: 0o700 });
+  try {
+    for (const [name, text] of Object.entries(config))
+      await writeFile(path.join(folder, name), name === CONFIG_FILES.variables ? redirectPaths(text) : text, {
+        mode: 0o600,
+      });
+    const command = [programFiles.get('node')!, programFiles.get('etcd-kloset.js')!, ...words];
+    return await runWithConfiguration(context, TRIAL_FOLDER, command);
+  } finally {
+    await removeTrialFolder(context);
+  }
+}
+
+export function removeTrialFolder({ files }: HostContext): Promise<void> {
+  return rm(path.join(files.root, TRIAL_FOLDER), { recursive: true, force: true });
+}
+
+function runWithConfiguration(
+  { files: { root }, signal }: HostContext,
+  configFolder: string,
+  command: readonly string[],
+): Promise<ProgramResult> {
+  const assignments = [
+    `PATH=${process.env['PATH'] ?? ''}`,
+    `HOME=${path.join(root, 'root')}`,
+    `ETCD_KLOSET_HOST_CONFIG=${path.join(root, configFolder)}`,
+    // A host below another root is not this machine, so it must not use this machine's instance role.
+    ...(root === '/' ? [] : [`ETCD_KLOSET_ATTACH_ROOT=${root}`, 'AWS_EC2_METADATA_DISABLED=true']),
+  ];
+  return runOnHost('env', ['-i', ...assignments, ...command], signal);
+}

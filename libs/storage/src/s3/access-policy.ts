@@ -1,0 +1,146 @@
+/* Generates the IAM policy for a store from its address and the settings of its bucket. */
+import { GetBucketEncryptionCommand } from '@aws-sdk/client-s3';
+import { type Probe } from '@etcd-kloset/errors';
+import { isStorageError } from '../storage-error.ts';
+import { readAwsProfile } from './aws-profile.ts';
+import { parseS3Address } from './s3-address.ts';
+import { connectS3, type S3Connection } from './s3-connection.ts';
+import { getHttpStatus } from './s3-error.ts';
+import { readLockConfiguration } from './verify-lock.ts';
+
+const PARTITIONS_BY_REGION_PREFIX = {
+  'cn-': 'aws-cn',
+  'us-gov-': 'aws-us-gov',
+  'eusc-': 'aws-eusc',
+} as const;
+
+export interface BucketFacts {
+  /** The region and the server, which may come from the environment or a profile. */
+  readonly region: string | undefined;
+  readonly endpoint: string | undefined;
+  readonly hasObjectLock: Probe;
+  /** Whether new objects are encrypted with a customer's KMS key, which `kmsKey` then names. */
+  readonly usesCustomerKey: Probe;
+  readonly kmsKey: string | undefined;
+}
+
+/** Reads what this machine's credentials may read. It needs none, and changes nothing. */
+export async function readBucketFacts(url: string, signal: AbortSignal): Promise<BucketFacts> {
+  const address = parseS3Address(url);
+  const profile = await readAwsProfile(address);
+  const s3 = connectS3(address, undefined, undefined, profile);
+  const probe = async (
+    operation: string,
+    read: (signal: AbortSignal) => Promise<boolean | undefined>,
+  ): Promise<Probe> => {
+    try {
+      const value = await s3.request(operation, signal, 0, read);
+      if (value !== undefined) return { answer: value ? 'yes' : 'no' };
+      return { answer: 'unknown', reason: `these credentials may not ${operation}` };
+    } catch (error) {
+      if (!isStorageError(error)) throw error;
+      return { answer: 'unknown', reason: error.message };
+    }
+  };
+  try {
+    let kmsKey = address.encryption?.kmsKey;
+    const hasObjectLock = await probe(
+      'read the lock configuration',
+      async (abortSignal) => (await readLockConfiguration(s3, abortSignal)).enabled,
+    );
+    const usesCustomerKey = await probe('read the default encryption', async (abortSignal) => {
+      if (address.encryption === undefined) kmsKey = await readDefaultKmsKey(s3, abortSignal);
+      return kmsKey !== undefined;
+    });
+    // The probes have reported a missing region.
+    const region = await s3.client.config.region().catch(() => undefined);
+    return { region, endpoint: address.endpoint ?? profile.endpoint, hasObjectLock, usesCustomerKey, kmsKey };
+  } finally {
+    s3.close();
+  }
+}
+
+async function readDefaultKmsKey(s3: S3Connection, abortSignal: AbortSignal): Promise<string | undefined> {
+  try {
+    const { ServerSideEncryptionConfiguration: configuration } = await s3.client.send(
+      new GetBucketEncryptionCommand({ Bucket: s3.address.bucket }),
+      { abortSignal },
+    );
+    return configuration?.Rules?.flatMap(
+      (rule) => rule.ApplyServerSideEncryptionByDefault?.KMSMasterKeyID || [],
+    )[0];
+  } catch (error) {
+    // These statuses mean that the bucket has no default encryption, or that the server does not support it.
+    if ((error as Error).name !== 'NoSuchBucket' && [404, 405, 501].includes(getHttpStatus(error) ?? 0))
+      return undefined;
+    throw error;
+  }
+}
+
+export interface S3Policy {
+  readonly Version: string;
+  readonly Statement: readonly {
+    readonly Effect: string;
+    readonly Action: readonly string[];
+    readonly Resource: string;
+  }[];
+}
+
+/** The IAM policy for backups, monitoring and checks. It never allows bypassing a lock or changing the bucket. */
+export function buildS3Policy(
+  url: string,
+  { locks: allowsLocking, deletes: allowsDeleting }: { readonly locks: boolean; readonly deletes: boolean },
+  facts?: BucketFacts,
+): S3Policy {
+  const address = parseS3Address(url);
+  const { bucket, prefix, encryption } = address;
+  const { region, endpoint } = facts ?? address;
+  // Other servers expect `arn:aws` in every region, and reject the actions of AWS KMS.
+  const isAws = endpoint === undefined || /\.amazonaws\.(com|com\.cn|eu)(:\d+)?(\/|$)/.test(endpoint);
+  const bucketArn = `arn:${isAws ? findPartition(region) : 'aws'}:s3:::${bucket}`;
+  const kmsKey = encryption?.kmsKey ?? facts?.kmsKey;
+  const usesKms = isAws && (kmsKey !== undefined || encryption?.algorithm.startsWith('aws:kms') === true);
+  const buildAllowStatement = (
+    resource: string,
+    actions: readonly string[],
+  ): S3Policy['Statement'][number] => ({
+    Effect: 'Allow',
+    Action: actions,
+    Resource: resource,
+  });
+  return {
+    Version: '2012-10-17',
+    Statement: [
+      buildAllowStatement(bucketArn, [
+        's3:ListBucket',
+        's3:ListBucketVersions',
+        's3:GetBucketVersioning',
+        's3:GetBucketObjectLockConfiguration',
+        's3:GetLifecycleConfiguration',
+        ...(isAws ? ['s3:GetEncryptionConfiguration'] : []),
+      ]),
+      buildAllowStatement(`${bucketArn}/${prefix}*`, [
+        's3:GetObject',
+        's3:GetObjectVersion',
+        's3:PutObject',
+        ...(allowsLocking ? ['s3:GetObjectRetention', 's3:GetObjectLegalHold', 's3:PutObjectRetention'] : []),
+        ...(allowsDeleting ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
+      ]),
+      ...(usesKms
+        ? [buildAllowStatement(formatKmsResource(kmsKey, region), ['kms:GenerateDataKey', 'kms:Decrypt'])]
+        : []),
+    ],
+  };
+}
+
+function findPartition(region = ''): string {
+  return (
+    Object.entries(PARTITIONS_BY_REGION_PREFIX).find(([prefix]) => region.startsWith(prefix))?.[1] ?? 'aws'
+  );
+}
+
+/** A policy cannot name a key by its alias, so an alias needs the wildcard. */
+function formatKmsResource(key: string | undefined, region: string | undefined): string {
+  if (key === undefined || /(^|:)alias\//.test(key)) return '*';
+  return key.startsWith('arn:') ? key : `arn:${findPartition(region)}:kms:${region ?? '*'}:*:key/${key}`;
+}
