@@ -5,6 +5,8 @@ type RecoverErrorCode =
   | 'recover.other-cluster'
   /** The backup has no manifests that fit the restore point. */
   | 'recover.no-manifests'
+  /** The hosts' EncryptionConfiguration lacks a key of the backup's Secrets. */
+  | 'recover.unreadable-secrets'
   /** The recovery plan is corrupt or was modified. */
   | 'recover.bad-plan'
   /** The recovery plan belongs to another store or cluster. */

@@ -50,6 +50,8 @@ export interface PlanChoices {
   readonly isOtherCluster?: boolean | undefined;
   /** The value of `--restore-manifests`. */
   readonly restoresManifests?: boolean | undefined;
+  /** The value of `--api-servers`. */
+  readonly apiServers?: readonly string[] | undefined;
   /** The restore point as the operator wrote it. Journals of earlier releases lack it. */
   readonly request?: RequestedPoint | undefined;
 }

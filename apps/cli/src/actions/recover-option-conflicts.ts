@@ -18,6 +18,7 @@ const CONFLICTS: readonly (readonly [mode: Name, others: readonly Name[], reason
       'undo',
       'check',
       'rejoin',
+      'apiServers',
       'fromMember',
       'recoveryPlan',
       'restoreManifests',
@@ -74,7 +75,7 @@ export function requireCompatibleOptions({
   if (options.time !== undefined && options.revision !== undefined)
     throw new UsageError('--time and --revision exclude each other.', 'Give one of them.');
   // Reject an empty host list, such as one from an unset shell variable. Otherwise the command would recover the local machine.
-  const optionWithEmptyHostList = (['ssh', 'rejoin'] as const).find(
+  const optionWithEmptyHostList = (['ssh', 'rejoin', 'apiServers'] as const).find(
     (name) => isOnCommandLine(name) && options[name].length === 0,
   );
   if (optionWithEmptyHostList !== undefined)
@@ -90,8 +91,21 @@ export function requireCompatibleOptions({
       'Name a host of the recovered cluster: --ssh cp1 --rejoin cp3',
     );
   }
-  const hosts = [...options.ssh, ...options.rejoin];
+  if (options.apiServers.length > 0 && options.ssh.length === 0)
+    throw new UsageError(
+      '--api-servers needs --ssh.',
+      'Name the etcd hosts too: --ssh etcd1,etcd2,etcd3 --api-servers cp1,cp2',
+    );
+  if (options.apiServers.length > 0 && options.restoreManifests === true)
+    throw new UsageError(
+      '--api-servers and --restore-manifests cannot be combined.',
+      'Write the manifests into a folder with `restore --attachments DIR`, and copy them to the hosts.',
+    );
+  const hosts = [...options.ssh, ...options.rejoin, ...options.apiServers];
   const duplicateHost = hosts.find((host, at) => hosts.indexOf(host) !== at);
   if (duplicateHost !== undefined)
-    throw new UsageError(`${duplicateHost} is named twice.`, 'Name each host once, in --ssh or in --rejoin.');
+    throw new UsageError(
+      `${duplicateHost} is named twice.`,
+      'Name each host once, in --ssh, --rejoin or --api-servers.',
+    );
 }

@@ -77,6 +77,7 @@ function pickOptionsForSuggestedCommands({
   const optionNamesToRepeat = REPEATED_OPTIONS.filter((name) => sourceOf(name) === 'command line');
   return {
     ssh: options.ssh.join(',') || undefined,
+    apiServers: options.apiServers.join(',') || undefined,
     ...Object.fromEntries(optionNamesToRepeat.map((name) => [name, options[name]])),
     keyFile:
       sourceOf('identityFile') === 'command line'

@@ -38,6 +38,12 @@ export const recoverOptions = {
       commandLineOnly: true,
     },
   ),
+  apiServers: listOption(
+    'HOST,…',
+    'the control-plane hosts, if the --ssh hosts run only etcd',
+    parseSshDestination,
+    { commas: true, commandLineOnly: true },
+  ),
   rejoin: listOption(
     'HOST,…',
     'join these returning hosts to the cluster of the --ssh hosts',

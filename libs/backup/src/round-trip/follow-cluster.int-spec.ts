@@ -15,6 +15,7 @@ import {
 import { describeWith, type EtcdClient, EtcdCluster, requireEtcd, TcpProxy } from '@etcd-kloset/testing';
 import { type ChangeLogGap, followCluster, type FollowOptions } from '@etcd-kloset/change-log';
 import { makeTestStore, encodeRow, type TestStore, type Write } from '@etcd-kloset/snapshot-io/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { backupCluster } from '../backup.ts';
 
 /** In ms. */
@@ -164,6 +165,12 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     const other = follow({ everyMs: 60_000 });
     await until(() => other.said.length > 0, 'it begins');
     expect(other.said).toEqual([expect.stringContaining(`after revision ${first + 1n}`)]);
+    // A write gets a time only if it is made after the watch has begun.
+    await pollUntil(async () =>
+      /^etcd_debugging_mvcc_watcher_total [1-9]/m.test(
+        await (await fetch(`${etcd.endpoints[0]!}/metrics`)).text(),
+      ),
+    );
     await writer.put('a', '4');
     // The test cannot observe when the follower has received the write.
     await sleep(1000);

@@ -1,26 +1,30 @@
 import { hash } from 'node:crypto';
 import { listSnapshotsAroundPoint } from '@etcd-kloset/catalog';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
-import { hasHostFiles, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { DISTRIBUTIONS, isPresetLocation } from '@etcd-kloset/hosts';
+import {
+  hasHostFilePart,
+  hasHostFiles,
+  type HostFilePart,
+  listHostFileParts,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
+import { type AttachedFile, readAttachments, selectSharedHostFiles } from '@etcd-kloset/restore';
 import { describeLaterCopy } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
+import { type AttachedLayout, detectAttachedLayout } from '../host/attached-layout.ts';
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
 import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
-import {
-  adaptFilesToNewHost,
-  detectMemberFromAttachedFiles,
-  type HostIdentity,
-  type NewHostSetup,
-} from '../host/set-up-new-kubeadm-host.ts';
+import { type HostIdentity, type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
+import { listEtcdCaKeys, listReplacementFiles, type Membership, planReplacement } from './blank-hosts.ts';
 import { type Host } from './hosts.ts';
 import { type Session } from './session.ts';
 
-/** The files of one control-plane host that are attached to a snapshot. */
-export interface HostFileSet {
+/** The files of one host that are attached to a snapshot. */
+export interface HostFileSet extends AttachedLayout {
   readonly summary: OpenedSnapshot['summary'];
   readonly files: readonly AttachedFile[];
   /** The host that the files came from. Undefined unless it is a kubeadm host. */
@@ -92,6 +96,32 @@ export class AttachedFiles {
   }
 
   /**
+   * Returns the files of a host that ran an etcd member. With an external etcd, they are not those of the control plane,
+   * and the key of etcd's authority may come from yet another host.
+   */
+  async readMemberFiles(): Promise<HostFileSet | undefined> {
+    const controlPlaneFiles = await this.readHostFiles('newest');
+    const isEtcdElsewhere =
+      controlPlaneFiles === undefined ||
+      (controlPlaneFiles.controlPlane !== undefined && !hasHostFilePart(controlPlaneFiles.summary, 'etcd'));
+    const hostFileSet = isEtcdElsewhere ? await this.#readPart('etcd') : controlPlaneFiles;
+    if (hostFileSet === undefined || (isEtcdElsewhere && hostFileSet.member === undefined)) return undefined;
+    const missingKeys = listEtcdCaKeys(hostFileSet).filter(
+      (key) => !hostFileSet.files.some(({ name }) => name === key),
+    );
+    if (missingKeys.length === 0) return hostFileSet;
+    const caFiles = await this.#readPart('etcd-ca');
+    return {
+      ...hostFileSet,
+      files: [
+        ...hostFileSet.files,
+        ...(caFiles?.files ?? []).filter(({ name }) => missingKeys.includes(name)),
+      ],
+      laterCopyWarning: hostFileSet.laterCopyWarning ?? caFiles?.laterCopyWarning,
+    };
+  }
+
+  /**
    * Plans the etcd member and the node setup for a blank host (one without etcd), from the host files in a snapshot.
    *
    * @param oldAddresses the addresses of old members that no other host has
@@ -101,58 +131,74 @@ export class AttachedFiles {
     host: Host,
     oldAddresses: readonly string[],
   ): Promise<{ member: RecoverableMember; newHost: NewHostSetup }> {
-    const hostFileSet = await this.readHostFiles('newest');
-    if (hostFileSet?.origin === undefined) {
+    const hostFileSet = await this.readMemberFiles();
+    if (
+      hostFileSet?.member === undefined ||
+      DISTRIBUTIONS[hostFileSet.member.kind].ownRestore !== undefined
+    ) {
       throw new RecoverError(
         'recover.no-member',
-        `${host.name} has no etcd, and no snapshot has the files of a kubeadm host`,
+        `${host.name} has no etcd, and no snapshot has the files of a kubeadm host that ran etcd`,
         {
           advice:
             `If a control-plane host survives, leave ${host.name} out, and join it later with kubeadm. Otherwise copy /etc/kubernetes/pki from ` +
-            'a backup of an old host, run `kubeadm init` and `kubeadm join` with it, and then recover those hosts.',
+            'a backup of an old host, run `kubeadm init` and `kubeadm join` with it, and then recover those hosts. ' +
+            'If etcd ran under systemd, install it as on the old hosts first.',
         },
       );
     }
-    const address = await host.operations.chooseAddress([...oldAddresses, hostFileSet.origin.address]);
-    const { files, setup: newHostSetup } = adaptFilesToNewHost(
-      selectAttachmentsForHost(hostFileSet.files, undefined),
-      hostFileSet.origin,
-      {
-        name: host.hostname,
-        address,
-      },
-    );
-    return { member: (await detectMemberFromAttachedFiles(files))!, newHost: newHostSetup };
+    const { member, newHost } = await planReplacement(host, hostFileSet, oldAddresses);
+    return { member: member!, newHost };
   }
 
   /** Compares a host with the files that it should have after the recovery in this journal. */
   async compareWithHost(
     host: Pick<Host, 'name' | 'operations'>,
-    journal: Pick<Journal, 'host' | 'newHost' | 'replacedFiles'>,
+    journal: Journal | { readonly host: RecoverableMember; newHost?: undefined; replacedFiles?: undefined },
   ): Promise<FileComparison> {
-    const { host: member, newHost: newHostSetup, replacedFiles = [] } = journal;
-    const snapshotHasHostFiles = this.#snapshot !== undefined && hasHostFiles(this.#snapshot.summary);
-    const hostFileSet =
-      newHostSetup !== undefined || snapshotHasHostFiles ? await this.readHostFiles('newest') : undefined;
-    if (hostFileSet === undefined) return { missing: [], lines: [] };
-    const expectedFiles =
-      newHostSetup === undefined
-        ? selectAttachmentsForHost(hostFileSet.files, member.name)
-        : adaptFilesToNewHost(
-            selectAttachmentsForHost(hostFileSet.files, undefined),
-            hostFileSet.origin!,
-            newHostSetup,
-          ).files;
-    const { missing, lines } = await compareAttachedFilesWithHost(
-      host,
-      expectedFiles.filter(({ name }) => !replacedFiles.includes(`/${name}`)),
-      hostFileSet.summary.id,
+    const { host: member, replacedFiles = [] } = journal;
+    if (journal.newHost !== undefined) {
+      const { newHost } = journal;
+      return compareSet(host, await this.readMemberFiles(), (set) =>
+        listReplacementFiles(set, newHost, journal),
+      );
+    }
+    if (this.#snapshot === undefined || listHostFileParts(this.#snapshot.summary).length === 0)
+      return NO_FILES;
+    const selectFiles = ({ files }: HostFileSet): AttachedFile[] =>
+      selectAttachmentsForHost(files, member.name).filter(({ name }) => !replacedFiles.includes(`/${name}`));
+    const controlPlaneFiles = await this.readHostFiles('newest');
+    const runsOnlyEtcd =
+      controlPlaneFiles === undefined ||
+      (member.apiServer === undefined &&
+        controlPlaneFiles.controlPlane !== undefined &&
+        controlPlaneFiles.origin === undefined);
+    if (!runsOnlyEtcd) return compareSet(host, controlPlaneFiles, selectFiles);
+    // Such a host must get neither the keys of Kubernetes, nor an authority's key that it was never given.
+    const etcdFiles = await this.readHostFiles(
+      'earlier',
+      (each) => hasHostFilePart(each, 'etcd') && !hasHostFiles(each),
     );
-    const { laterCopyWarning } = hostFileSet;
-    return {
-      missing,
-      lines: laterCopyWarning === undefined ? lines : [...lines, `Warning: ${laterCopyWarning}`],
-    };
+    return compareSet(host, etcdFiles, (set) =>
+      selectFiles(set).filter(({ name }) => isPresetLocation(name) && !listEtcdCaKeys(set).includes(name)),
+    );
+  }
+
+  /** Like {@link compareWithHost}, for a control-plane host without a member. */
+  async compareWithApiServerHost(
+    host: Pick<Host, 'name' | 'operations'>,
+    newHost: NewHostSetup | undefined,
+    membership: Membership,
+  ): Promise<FileComparison> {
+    return compareSet(host, await this.readHostFiles('newest'), (set) =>
+      newHost === undefined
+        ? selectSharedHostFiles(set.files)
+        : listReplacementFiles(set, newHost, membership),
+    );
+  }
+
+  #readPart(part: HostFilePart): Promise<HostFileSet | undefined> {
+    return this.readHostFiles('newest', (summary) => hasHostFilePart(summary, part));
   }
 
   #readOnce(snapshotId: string, read: () => Promise<HostFileSet>): Promise<HostFileSet> {
@@ -162,13 +208,30 @@ export class AttachedFiles {
 
   async #read(sourceSnapshot: OpenedSnapshot): Promise<HostFileSet> {
     const files = await readAttachments(sourceSnapshot, this.#session.signal);
-    const member = await detectMemberFromAttachedFiles(selectAttachmentsForHost(files, undefined));
+    const layout = await detectAttachedLayout(selectAttachmentsForHost(files, undefined));
+    const { member } = layout;
     const originHostIdentity =
       member?.kind === 'kubeadm'
         ? { name: member.name, address: parsePeerAddress(member.peerUrls) }
         : undefined;
-    return { summary: sourceSnapshot.summary, files, origin: originHostIdentity };
+    return { ...layout, summary: sourceSnapshot.summary, files, origin: originHostIdentity };
   }
+}
+
+const NO_FILES: FileComparison = { missing: [], lines: [] };
+
+async function compareSet(
+  host: Pick<Host, 'name' | 'operations'>,
+  hostFileSet: HostFileSet | undefined,
+  selectFiles: (hostFileSet: HostFileSet) => readonly AttachedFile[],
+): Promise<FileComparison> {
+  if (hostFileSet === undefined) return NO_FILES;
+  const { summary, laterCopyWarning } = hostFileSet;
+  const { missing, lines } = await compareAttachedFilesWithHost(host, selectFiles(hostFileSet), summary.id);
+  return {
+    missing,
+    lines: laterCopyWarning === undefined ? lines : [...lines, `Warning: ${laterCopyWarning}`],
+  };
 }
 
 /** The files can contain private keys, so only their names are sent to the host. */

@@ -31,8 +31,8 @@ export function suggestRecoverForSameHosts(
   { repeatedOptions }: Session,
   options: CommandOptions['recover'],
 ): string {
-  const { ssh, sshProgram, hostRoot } = repeatedOptions;
-  return suggestCommand('recover', [], { ssh, ...options, sshProgram, hostRoot });
+  const { ssh, apiServers, sshProgram, hostRoot } = repeatedOptions;
+  return suggestCommand('recover', [], { ssh, apiServers, ...options, sshProgram, hostRoot });
 }
 
 /**

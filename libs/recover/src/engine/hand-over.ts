@@ -15,6 +15,7 @@ import {
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
+import { checkEncryption } from './check-encryption.ts';
 import { findHighestMemberRevision } from './choose-source.ts';
 import { type Host } from './hosts.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
@@ -73,6 +74,18 @@ export async function prepareDistributionRestore(
   });
   restorePlan.notes.forEach(report.note);
   restorePlan.warnings.forEach(report.warn);
+  const { missing: missingFiles = [], lines: fileComparisonLines = [] } =
+    (host && session.isLocal
+      ? await request.attachedFiles.compareWithHost(host, { host: host.member })
+      : undefined) ?? {};
+  if (host !== undefined && procedure.restoresEncryptionConfig !== true) {
+    const reader = {
+      ...host,
+      encryptionConfig: host.member.apiServer?.encryptionConfig,
+      missing: missingFiles,
+    };
+    (await checkEncryption(session, restorePlan.snapshot, [reader])).forEach(report.warn);
+  }
   const restorePointLine = `Restore point: ${formatRestorePoint(restorePlan)}.`;
   const recoverFromMemberLines =
     procedure.withoutBackup.length === 0
@@ -113,8 +126,6 @@ export async function prepareDistributionRestore(
       ? path.resolve(file)
       : resolveHostPath({ root: path.resolve(options.hostRoot ?? '/') }, file).here;
   const snapshotFilePath = path.join(toLocalPath(procedure.folder), procedure.file);
-  const { missing: missingFiles = [], lines: fileComparisonLines = [] } =
-    (host && (await request.attachedFiles.compareWithHost(host, { host: host.member }))) ?? {};
   // The snapshot file is written last. It never overwrites a file, so an interrupted run can be repeated only while it does not exist.
   const phases: Phase[] = [
     ...(missingFiles.length === 0

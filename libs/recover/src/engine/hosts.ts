@@ -6,7 +6,12 @@ import { describeOperator } from '../host/host-lock.ts';
 import { createHostOperations, type HostOperations } from '../host/host-operations.ts';
 import { type HostFacts } from '../host/inspect-host.ts';
 import { runOnAll } from '../run-on-all.ts';
-import { type ConnectedHosts, type UnreachableHost, withSshHosts } from '../ssh/connect-to-hosts.ts';
+import {
+  type ConnectedHosts,
+  type UnreachableHost,
+  unreachableError,
+  withSshHosts,
+} from '../ssh/connect-to-hosts.ts';
 import { type Session } from './session.ts';
 
 export interface Host extends HostFacts {
@@ -26,7 +31,7 @@ const THIS_HOST = 'this host';
 /** Connects to the hosts, locks them unless they are only checked, inspects them, and runs `work`. */
 export function withInspectedHosts<Result>(
   session: Session,
-  work: (hosts: Hosts) => Promise<Result>,
+  work: (hosts: Hosts, apiServerHosts: readonly Host[]) => Promise<Result>,
 ): Promise<Result> {
   const { options, report, signal, waitNotices } = session;
   const lockInspectAndRunWork = async ({
@@ -34,10 +39,15 @@ export function withInspectedHosts<Result>(
     unreachable,
   }: ConnectedHosts<HostOperations>): Promise<Result> => {
     if (options.check !== true) await lockHosts(session, hosts);
-    return work({
-      hosts: await runOnAll(session, hosts, (host) => inspectRecoveryHost(session, host)),
-      unreachable,
-    });
+    const isApiServer = ({ name }: { name: string }): boolean => options.apiServers.includes(name);
+    if (hosts.every(isApiServer)) throw unreachableError(unreachable);
+    if (unreachable.some(isApiServer) && options.check !== true)
+      throw unreachableError(unreachable.filter(isApiServer));
+    const inspected = await runOnAll(session, hosts, (host) => inspectRecoveryHost(session, host));
+    return work(
+      { hosts: inspected.filter((host) => !isApiServer(host)), unreachable },
+      inspected.filter(isApiServer),
+    );
   };
   if (session.isLocal) {
     const localOperations = createLocalOperations(session);
@@ -55,7 +65,11 @@ export function withInspectedHosts<Result>(
     signal,
     waits: waitNotices,
   };
-  return withSshHosts([...options.ssh, ...options.rejoin], sshOptions, lockInspectAndRunWork);
+  return withSshHosts(
+    [...options.ssh, ...options.rejoin, ...options.apiServers],
+    sshOptions,
+    lockInspectAndRunWork,
+  );
 }
 
 function createLocalOperations({
@@ -150,7 +164,7 @@ export function noMemberError({ name, role, cause }: Host): RecoverError {
   const [problem, advice] = {
     'api-server': [
       'runs an API server, but no etcd',
-      'Name the etcd hosts, and stop the API servers by hand first.',
+      'Name the etcd hosts in --ssh, and this host in --api-servers.',
     ],
     worker: ['is a node without etcd', 'Name only control-plane hosts.'],
     blank: ['is a blank host', 'Join it with `kubeadm join --control-plane`.'],

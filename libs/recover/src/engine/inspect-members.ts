@@ -11,6 +11,7 @@ import {
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { RecoverError } from '../errors.ts';
+import { detectAttachedLayout } from '../host/attached-layout.ts';
 import { MICROK8S } from '../host/find-member.ts';
 import { type MemberState } from '../host/inspect-host.ts';
 import { type KubernetesFacts } from '../host/inspect-kubernetes.ts';
@@ -19,7 +20,7 @@ import { isSameMember } from '../host/members.ts';
 import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
 import { listOwnAddresses, parsePeerAddress } from '../host/probe-peer-ports.ts';
 import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
-import { detectMemberFromAttachedFiles, type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
+import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles, compareAttachedFilesWithHost } from './attached-files.ts';
 import { hasLostData } from './choose-source.ts';
@@ -90,7 +91,7 @@ export async function setUpReplacementHost(
     );
   const hostFileSet = (await host.operations.hasFile(MICROK8S))
     ? undefined
-    : await attachedFiles.readHostFiles('newest');
+    : await attachedFiles.readMemberFiles();
   if (hostFileSet === undefined) throw noEtcdError(host);
   const { id, time } = hostFileSet.summary;
   const { missing: missingFiles, lines: fileComparisonLines } = await compareAttachedFilesWithHost(
@@ -99,7 +100,7 @@ export async function setUpReplacementHost(
     id,
   );
   if (missingFiles.length === 0) throw noEtcdError(host);
-  const member = await detectMemberFromAttachedFiles(missingFiles);
+  const { member } = await detectAttachedLayout(missingFiles);
   if (member !== undefined) await requireRestoreToolAndSpace(session, { ...host, member }, snapshot!.summary);
   session.report.explain(
     `${noEtcdError(host).message}.\nSnapshot ${id} of ${formatTime(time)} has the files of a host attached. Continue only if this host replaces that host, with the same name and address.`,

@@ -73,6 +73,7 @@ export function updateJournals(
  * Returns " on all hosts" for the description of a step. Without SSH it returns an empty string, because the plan's
  * heading already says "on this host".
  */
-export function formatAllHostsSuffix({ isLocal }: Session): string {
-  return isLocal ? '' : ' on all hosts';
+export function formatAllHostsSuffix({ isLocal, apiServerHosts }: Session): string {
+  if (isLocal) return '';
+  return apiServerHosts.length === 0 ? ' on all hosts' : ' on all etcd hosts';
 }

@@ -246,6 +246,7 @@ function collectPlanChoices(
     initialCluster: options.initialCluster,
     alone: options.dropOtherMembers === true,
     restoresManifests: point !== undefined && options.restoreManifests === true,
+    apiServers: options.apiServers,
     revision: point?.revision,
     bumpRevision: options.bumpRevision,
     request: point && {

@@ -49,7 +49,9 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
       return await withOpenStore(session, async (sessionWithStore) =>
         prepareDistributionRestore(sessionWithStore, undefined, await openRecoverySource(sessionWithStore)),
       );
-    return await withInspectedHosts(session, (hosts) => runRequestedRecoverAction(session, hosts));
+    return await withInspectedHosts(session, (hosts, apiServerHosts) =>
+      runRequestedRecoverAction({ ...session, apiServerHosts }, hosts),
+    );
   } catch (error) {
     if (!(error instanceof PlanOnly)) throw error;
     // --json: with --dry-run, or with --ssh and without --yes

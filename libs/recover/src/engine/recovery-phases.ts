@@ -7,6 +7,7 @@ import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { type RecoveryStep } from '../host/steps.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type UnreachableHost } from '../ssh/connect-to-hosts.ts';
+import { listApiServerPhases, type PlannedApiServer } from './api-server-hosts.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import {
   formatAllHostsSuffix,
@@ -43,10 +44,12 @@ export interface Recovery {
 export function listRecoveryPhases(
   session: Session,
   { participants, attachedFiles, point: restorePlan }: Recovery,
+  apiServers: readonly PlannedApiServer[],
 ): Phase[] {
   const firstParticipant = participants[0]!;
   const { way: recoveryMethod, host, id, choices } = firstParticipant.journal;
   const controlPlaneHosts = participants.filter(({ journal }) => hasControlPlanePods(journal.host));
+  const apiServerPhases = listApiServerPhases(session, apiServers, firstParticipant);
   const hostsSuffix = formatAllHostsSuffix(session);
   const createStepRunner =
     (step: RecoveryStep): RunStep =>
@@ -93,6 +96,7 @@ export function listRecoveryPhases(
         await restoreSnapshotOnHosts(session, participants, restorePlan?.snapshot);
       },
     },
+    ...apiServerPhases.prepare,
     {
       description: 'restore the attached files that are missing, if any',
       execute: () =>
@@ -107,6 +111,7 @@ export function listRecoveryPhases(
           });
         }),
     },
+    ...apiServerPhases.stop,
     {
       description:
         recoveryMethod === 'member' ? `make sure that etcd is still stopped${hostsSuffix}` : stopDescription,
@@ -129,6 +134,7 @@ export function listRecoveryPhases(
       execute: () => runStepOnAllHosts('check'),
     },
     ...(controlPlaneHosts.length > 0 ? [startControlPlanePhase] : []),
+    ...apiServerPhases.start,
   ];
 }
 

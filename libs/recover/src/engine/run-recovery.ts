@@ -6,6 +6,9 @@ import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { formatMemberName, computeQuorumSize } from '../host/members.ts';
 import { registerRecoveryFailureAdvice } from './advise-on-failure.ts';
+import { planApiServers } from './api-server-hosts.ts';
+import { describeReplacement } from './blank-hosts.ts';
+import { checkEncryptionOfRecovery } from './check-encryption.ts';
 import { listExcludedMembers, requireExcludedMembersStopped } from './choose-members.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
 import {
@@ -21,8 +24,14 @@ import { listRecoveryPhases, type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
-export async function runRecovery(session: Session, recovery: Recovery): Promise<0 | 1> {
+export async function runRecovery(session: Session, planned: Recovery): Promise<0 | 1> {
   const { report, isLocal } = session;
+  const apiServers = await planApiServers(session, planned.participants[0]!.journal, planned.attachedFiles);
+  const recovery = {
+    ...planned,
+    lines: [...planned.lines, ...apiServers.flatMap(({ lines }) => lines)],
+    warnings: [...planned.warnings, ...(await checkEncryptionOfRecovery(session, planned, apiServers))],
+  };
   const { participants, unreachable } = recovery;
   const firstParticipant = participants[0]!;
   const { members } = getNewClusterTitleAndMembers(firstParticipant.journal);
@@ -49,7 +58,7 @@ export async function runRecovery(session: Session, recovery: Recovery): Promise
       });
     },
   };
-  const phases = [...listRecoveryPhases(session, recovery), verifyPhase];
+  const phases = [...listRecoveryPhases(session, recovery, apiServers), verifyPhase];
   recovery.point?.notes.forEach(report.note);
   recovery.warnings.forEach(report.warn);
   const confirmationText = [
@@ -179,8 +188,11 @@ async function formatPlan(
     if (newHostSetup === undefined) lines.push(...attachedFileComparison.lines);
     else {
       lines.push(
-        `${participant.name} is blank and becomes the control-plane node ${newHostSetup.name} at ${newHostSetup.address}, with new certificates and ` +
-          `${formatCountWithNoun(attachedFileComparison.missing.length, 'attached file')}. Point the load balancer at that address.`,
+        describeReplacement(
+          participant.name,
+          newHostSetup,
+          formatCountWithNoun(attachedFileComparison.missing.length, 'attached file'),
+        ),
         ...attachedFileComparison.lines.slice(1),
       );
     }
@@ -198,7 +210,10 @@ async function formatPlan(
       'Keep them off and out of the load balancer. They can return later with --rejoin.',
     );
   }
-  return [...new Set(lines), ...describeUnmanagedClients(journal.host)];
+  return [
+    ...new Set(lines),
+    ...(session.apiServerHosts.length > 0 ? [] : describeUnmanagedClients(journal.host)),
+  ];
 }
 
 function listNextSteps(

@@ -5,6 +5,7 @@ import { type OpenedSnapshot, type Progress } from '@etcd-kloset/snapshot-io';
 import { type ConnectionBuilder } from '../host-context.ts';
 import { type MemberOptions } from '../host/find-member.ts';
 import { WaitNotices } from '../wait-notices.ts';
+import type { Host } from './hosts.ts';
 
 /** The options of `etcd-kloset recover`, whose help describes them. */
 export interface RecoverOptions extends MemberOptions {
@@ -17,6 +18,7 @@ export interface RecoverOptions extends MemberOptions {
   readonly store: string | undefined;
   readonly cluster: string | undefined;
   readonly ssh: readonly string[];
+  readonly apiServers: readonly string[];
   readonly rejoin: readonly string[];
   readonly sshProgram: string | undefined;
   readonly hostRoot: string | undefined;
@@ -88,6 +90,8 @@ export interface RecoverRequest {
 export interface Session extends RecoverRequest {
   /** Whether the only participant is this machine. Other members are then recovered by commands on their own hosts. */
   readonly isLocal: boolean;
+  /** The hosts of `--api-servers`, once they are connected. */
+  readonly apiServerHosts: readonly Host[];
   readonly waitNotices: WaitNotices;
   /** The store, once this run has opened it. */
   readonly openedStore: OwnerStore | undefined;
@@ -118,6 +122,7 @@ export function startSession(request: RecoverRequest): Session {
     confirm: (plan) => waitNotices.muteDuringPrompt(confirm(plan)),
     isLocal: options.ssh.length === 0,
     waitNotices,
+    apiServerHosts: [],
     openedStore: undefined,
     requireStore: () => {
       throw new UsageError('This step needs the store.', 'Give --store STORE and --key-file FILE.');

@@ -17,6 +17,7 @@ import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { type UndoStep } from '../host/steps.ts';
 import { receiveFile, sendFile } from '../ssh/transfer.ts';
 import { registerUndoFailureAdvice } from './advise-on-failure.ts';
+import { listApiServerUndoPhases } from './api-server-hosts.ts';
 import { type Host, type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import {
@@ -133,6 +134,7 @@ async function listUndoPhases(
 ): Promise<Phase[]> {
   const firstParticipant = participants[0]!;
   const { host, id, choices } = firstParticipant.journal;
+  const apiServerPhases = await listApiServerUndoPhases(session, firstParticipant.journal);
   const hostsSuffix = formatAllHostsSuffix(session);
   const createStepRunner =
     (step: UndoStep): RunStep =>
@@ -167,6 +169,7 @@ async function listUndoPhases(
   return [
     ...(undo.source === undefined ? [] : [copyOldDataPhase]),
     stopPhase,
+    ...apiServerPhases.stop,
     {
       description: `move the recovered data to ${host.dataDir}/${getRecoveryFolderNames(id).undone}; nothing is deleted`,
       execute: () => runUndoStepOnAllHosts('aside'),
@@ -186,6 +189,7 @@ async function listUndoPhases(
           await firstParticipant.operations.deleteStaleLeases({ host, revision: bumpedOldDataRevision });
       },
     },
+    ...apiServerPhases.start,
   ];
 }
 

@@ -16,8 +16,16 @@ export async function verifyCluster(
   { clusterName, ...request }: VerifyRequest,
 ): Promise<Check[]> {
   const { options, report } = session;
+  const hosts = [
+    ...request.hosts,
+    ...session.apiServerHosts.map(({ name, operations }) => ({
+      name,
+      probes: operations,
+      member: undefined,
+    })),
+  ];
   const runClusterChecks = (cluster: Cluster | undefined): Promise<Check[]> =>
-    pollChecksUntilPassOrTimeout({ ...request, cluster, timeoutMs: options.checkTimeout }, session);
+    pollChecksUntilPassOrTimeout({ ...request, hosts, cluster, timeoutMs: options.checkTimeout }, session);
   if (options.store === undefined) return runClusterChecks(undefined);
   const checksBegunFlag = { hasBegun: false };
   try {

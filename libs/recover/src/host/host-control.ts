@@ -26,9 +26,13 @@ const POLL_MS = 250;
  */
 const ETCD_GRACE_MS = 2000;
 
-interface MemberContext {
+/** A member, or only the control plane of a host whose etcd runs elsewhere. */
+type Programs = Pick<RecoverableMember, 'manifests' | 'manifestFolder'> &
+  Partial<Pick<RecoverableMember, 'unit' | 'dataDir'>>;
+
+interface MemberContext<Member = RecoverableMember> {
   readonly files: HostFiles;
-  readonly member: RecoverableMember;
+  readonly member: Member;
   readonly report?: Pick<HostReport, 'waitingFor'>;
   readonly signal: AbortSignal;
 }
@@ -50,7 +54,7 @@ export async function stopEtcdAndControlPlane({
   member,
   report,
   signal,
-}: MemberContext): Promise<void> {
+}: MemberContext<Programs>): Promise<void> {
   for (const manifestPath of member.manifests) await disableStaticPod(hostFileSystem, member, manifestPath);
   if (member.unit !== undefined) await stopUnitAndBlockRestart(hostFileSystem, member.unit, signal);
   const disabledManifestPaths = member.manifests.map((manifestPath) =>
@@ -121,10 +125,8 @@ async function terminateStaticPodProcesses(
  * Lists the member's database file and those that were moved aside. An etcd that started just before the move
  * keeps its file open.
  */
-async function listDatabaseFiles(
-  hostFileSystem: HostFiles,
-  { dataDir }: RecoverableMember,
-): Promise<string[]> {
+async function listDatabaseFiles(hostFileSystem: HostFiles, { dataDir }: Programs): Promise<string[]> {
+  if (dataDir === undefined) return [];
   const { here: localDataDir } = resolveHostPath(hostFileSystem, dataDir);
   const recoveryFolderNames = (await readdir(localDataDir).catch(() => [])).filter((name) =>
     name.startsWith(OWN_PREFIX),
@@ -149,10 +151,16 @@ export async function startEtcd({ files: hostFileSystem, member, signal }: Membe
   // etcd's own manifest is the last in the list.
   const etcdManifest = member.unit === undefined ? member.manifests.at(-1) : undefined;
   if (etcdManifest !== undefined) await enableStaticPod(hostFileSystem, member, etcdManifest);
-  // Restart the kubelet, because it remembers crashes of the old pods and would delay their start by up to five minutes.
-  if (member.manifests.length > 0 && runsOnHostItself(hostFileSystem))
-    await runOnHost('systemctl', ['restart', 'kubelet'], signal);
+  if (member.manifests.length > 0) await restartKubelet(hostFileSystem, signal);
   if (member.unit !== undefined) await unblockAndStartUnit(hostFileSystem, member.unit, signal);
+}
+
+/** The kubelet remembers crashes of the old pods, and would delay their start by up to five minutes. */
+export async function restartKubelet(hostFileSystem: HostFiles, signal: AbortSignal): Promise<void> {
+  if (!runsOnHostItself(hostFileSystem)) return;
+  // The recovery may have restored the kubelet's unit.
+  await runOnHost('systemctl', ['daemon-reload'], signal);
+  await runOnHost('systemctl', ['restart', 'kubelet'], signal);
 }
 
 /**
@@ -162,7 +170,7 @@ export async function startEtcd({ files: hostFileSystem, member, signal }: Membe
  * server is still unhealthy exits after 10 s, and no controller runs until its lease has expired.
  */
 export async function startControlPlanePods(
-  { files: hostFileSystem, member }: Pick<MemberContext, 'files' | 'member'>,
+  { files: hostFileSystem, member }: Pick<MemberContext<Programs>, 'files' | 'member'>,
   waitForApiServer?: () => Promise<void>,
 ): Promise<void> {
   const { first: manifestsToEnableFirst = [], last: controllerManagerManifests = [] } = Object.groupBy(
@@ -189,7 +197,7 @@ export const HELD_MANIFESTS_FOLDER = 'etcd-kloset-held-manifests';
 /** Stops a static pod by moving its manifest out of the kubelet's folder. */
 async function disableStaticPod(
   hostFileSystem: HostFiles,
-  member: RecoverableMember,
+  member: Programs,
   manifestPath: string,
 ): Promise<void> {
   const {
@@ -214,7 +222,7 @@ async function disableStaticPod(
 /** Starts a static pod by moving its manifest back into the kubelet's folder. */
 async function enableStaticPod(
   hostFileSystem: HostFiles,
-  member: RecoverableMember,
+  member: Programs,
   manifestPath: string,
 ): Promise<void> {
   const { active: activePath, disabled: disabledPath } = resolveManifestPaths(
@@ -233,7 +241,7 @@ async function enableStaticPod(
 /** Returns the path of a manifest while its pod is stopped. */
 export function getDisabledManifestPath(
   hostFileSystem: HostFiles,
-  member: RecoverableMember,
+  member: Programs,
   manifestPath: string,
 ): string {
   return resolveManifestPaths(hostFileSystem, member, manifestPath).disabled;
@@ -245,7 +253,7 @@ export function getDisabledManifestPath(
  */
 function resolveManifestPaths(
   hostFileSystem: HostFiles,
-  { manifestFolder }: RecoverableMember,
+  { manifestFolder }: Programs,
   manifestPath: string,
 ): Record<'active' | 'detected' | 'disabled', string> {
   const folder = resolveHostPath(hostFileSystem, manifestFolder ?? path.dirname(manifestPath)).here;
@@ -314,7 +322,7 @@ async function unblockAndStartUnit(
   await runSystemctl(['start', '--no-block', unit], signal);
 }
 
-async function runSystemctl(args: readonly string[], signal: AbortSignal): Promise<void> {
+export async function runSystemctl(args: readonly string[], signal: AbortSignal): Promise<void> {
   const { ok, stderr } = await runOnHost('systemctl', args, signal);
   if (ok) return;
   const unit = args.at(-1)!;

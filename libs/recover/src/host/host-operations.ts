@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { existsOnHost, resolveHostPath } from '@etcd-kloset/hosts';
+import { existsOnHost, readHostText, resolveHostPath } from '@etcd-kloset/hosts';
 import { readKnownMembers } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
@@ -20,6 +20,7 @@ import {
 import { type HostContext } from '../host-context.ts';
 import { createSpareOperations } from '../rehearsal/spare-operations.ts';
 import { createFileOperations } from '../ssh/transfer.ts';
+import { createApiServerOperations } from './api-server-host.ts';
 import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';
 import { copyMemberDataAndApplyWal, removeMemberCopy } from './copy-member.ts';
 import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
@@ -62,6 +63,7 @@ export function createHostOperations(context: HostContext) {
     ...createInspectOperations(context),
     ...createRecoveryOperations(context),
     ...createJoinOperations(context),
+    ...createApiServerOperations(context),
     ...createSpareOperations(context),
   };
 }
@@ -88,6 +90,7 @@ function createInspectOperations(context: HostContext) {
     inspectKubernetes: (member: RecoverableMember) => inspectKubernetes(context, member),
     chooseAddress,
     hasFile: (file: string) => existsOnHost(hostFileSystem, file),
+    readText: (file: string) => readHostText(hostFileSystem, file),
     async requireSpace({ member, bytes }: { member: RecoverableMember; bytes: number }) {
       await requireNoNestedMounts(hostFileSystem, member);
       await requireDiskSpaceForRestore(listDataAndWalFolders(hostFileSystem, member)[0]!, bytes);
@@ -216,7 +219,8 @@ function createRecoveryOperations(context: HostContext) {
     deleteStaleLeases: ({ host, revision }: { host: RecoverableMember; revision: number }) =>
       deleteStaleLeases(context, host, revision),
     async finishNewNode({ newHost: newHostSetup }: Journal): Promise<void> {
-      if (newHostSetup !== undefined) await finalizeNewControlPlaneNode(context, newHostSetup);
+      if (newHostSetup !== undefined && newHostSetup.hasControlPlane !== false)
+        await finalizeNewControlPlaneNode(context, newHostSetup);
     },
     copyMember({ journal, data: currentOrOldData }: { journal: Journal; data: 'current' | 'old' }) {
       const { host, id } = journal;

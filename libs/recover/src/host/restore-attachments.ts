@@ -23,6 +23,9 @@ import { isFolder } from './member-folders.ts';
  */
 const MANIFESTS = /^etc\/kubernetes\/manifests\//;
 
+/** A host that has a member keeps the way in which it starts its programs. */
+const UNITS = /\/systemd\/system\/(etcd|kubelet)/;
+
 /**
  * Returns the attached files that a host should have. A host other than the one that was backed up gets only the
  * files that all hosts share.
@@ -42,7 +45,7 @@ export function selectAttachmentsForHost(
   }
   return (
     areFromMemberHost(attachedFiles, memberName) ? attachedFiles : selectSharedHostFiles(attachedFiles)
-  ).filter(({ name }) => !MANIFESTS.test(name));
+  ).filter(({ name }) => !MANIFESTS.test(name) && !UNITS.test(name));
 }
 
 /**

@@ -4,17 +4,18 @@
  * and kubeadm issues the host's own certificates.
  */
 import { X509Certificate } from 'node:crypto';
-import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
+import { copyFile, mkdir, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { detectEtcdMember, type HostFiles, readKubeconfig } from '@etcd-kloset/hosts';
+import { getCaKeyFile, type HostFiles, type HostTls, readKubeconfig } from '@etcd-kloset/hosts';
 import { type AttachedFile, removeTree } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
+import { STATE_FOLDER } from '../host-folders.ts';
+import { CONFIGURATION_FILES } from './attached-layout.ts';
 import { ADMIN_KUBECONFIG } from './host-probes.ts';
 import { writeStateFile } from './journal.ts';
-import { type RecoverableMember } from './member-folders.ts';
 import { escapeRegExp } from './restore-attachments.ts';
 import { runOnHost } from './run-on-host.ts';
 
@@ -27,36 +28,24 @@ export interface HostIdentity {
 export interface NewHostSetup extends HostIdentity {
   /** Names and addresses of the old API server certificate that were not the old host's own. */
   readonly certSans: readonly string[];
+  /** False for a host that runs only etcd. */
+  readonly hasControlPlane?: boolean;
+  /** False if etcd runs under systemd, or on other hosts. */
+  readonly hasEtcdPod?: boolean;
+  /** The certificates to issue for an etcd under systemd. */
+  readonly unitCertificates?: readonly HostTls[];
+  /** Set if it is not kubeadm's default. */
+  readonly certificatesDir?: string;
 }
+
+/** Where kubespray keeps the certificates. It makes kubeadm's own folder a link to this one. */
+export const KUBESPRAY_CERTIFICATES = '/etc/kubernetes/ssl';
+const KUBEADM_CERTIFICATES = '/etc/kubernetes/pki';
 
 /** Files whose keys or certificates belong to one host. */
 const HOST_SPECIFIC_FILES =
-  /^etc\/kubernetes\/(pki\/(apiserver|etcd\/(server|peer))\.(crt|key)|kubelet\.conf)$|^var\/lib\/kubelet\/pki\//;
-/** Files that can contain the host's name or address. */
-const FILES_WITH_HOST_IDENTITY = /manifests\/|^etc\/kubernetes\/[^/]+\.conf$|^var\/lib\/kubelet\//;
-
-/** Returns the member that a host would have with these files, without writing anything to the host. */
-export async function detectMemberFromAttachedFiles(
-  files: readonly AttachedFile[],
-): Promise<RecoverableMember | undefined> {
-  const temporaryHostRoot = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-host-'));
-  try {
-    for (const { name, bytes } of files.filter(
-      ({ wholePath: isNamedByFullPath }) => isNamedByFullPath === true,
-    )) {
-      await mkdir(path.dirname(path.join(temporaryHostRoot, name)), { recursive: true });
-      // Detection only needs key files to exist, so their content is not written to disk.
-      await writeFile(
-        path.join(temporaryHostRoot, name),
-        /manifests\/|^var\/lib\/kubelet\/[^/]+$/.test(name) ? bytes : '',
-      );
-    }
-    const { member, missing: missingSettings } = await detectEtcdMember({ root: temporaryHostRoot });
-    return member === undefined || missingSettings.length > 0 ? undefined : (member as RecoverableMember);
-  } finally {
-    await removeTree(temporaryHostRoot);
-  }
-}
+  /^etc\/kubernetes\/((pki|ssl)\/(apiserver|etcd\/(server|peer))\.(crt|key)|kubelet\.conf)$|^var\/lib\/kubelet\/pki\//;
+const KUBECONFIG_FILES = /^etc\/kubernetes\/[^/]+\.conf$/;
 
 /** Rewrites the old host's files for a host with another name or address. */
 export function adaptFilesToNewHost(
@@ -66,14 +55,15 @@ export function adaptFilesToNewHost(
 ): { readonly files: AttachedFile[]; readonly setup: NewHostSetup } {
   const oldAddressPattern = new RegExp(`(?<![\\w.])${escapeRegExp(oldIdentity.address)}(?![\\w.])`, 'g');
   const oldNameFlagPattern = new RegExp(
-    `(--(?:name|hostname-override)=|--initial-cluster=(?:\\S*,)?)${escapeRegExp(oldIdentity.name)}(?![\\w.-])`,
-    'g',
+    `((?:--name[= ]|ETCD_NAME=|^name: *)["']?|(?:--initial-cluster[= ]|ETCD_INITIAL_CLUSTER=|^initial-cluster: *)["']?(?:\\S*,)?)${escapeRegExp(oldIdentity.name)}(?![\\w.-])`,
+    'gm',
   );
   const replaceNameAndAddress = (bytes: Uint8Array): Buffer =>
     Buffer.from(
       Buffer.from(bytes)
         .toString()
         .replace(oldAddressPattern, () => newIdentity.address)
+        .replace(/(?<=--hostname-override=)[\w.-]+/g, () => newIdentity.name)
         .replace(oldNameFlagPattern, (_, flag: string) => `${flag}${newIdentity.name}`),
     );
   const apiServerCertFile = files.find((file) => file.name === 'etc/kubernetes/pki/apiserver.crt');
@@ -86,7 +76,7 @@ export function adaptFilesToNewHost(
     files: files
       .filter((file) => !HOST_SPECIFIC_FILES.test(file.name))
       .map((file) =>
-        FILES_WITH_HOST_IDENTITY.test(file.name)
+        CONFIGURATION_FILES.test(file.name) || KUBECONFIG_FILES.test(file.name)
           ? { ...file, bytes: replaceNameAndAddress(file.bytes) }
           : file,
       ),
@@ -101,23 +91,69 @@ export function adaptFilesToNewHost(
  * Issues the host's certificates and its kubelet's kubeconfig with the restored certificate authorities. kubeadm keeps
  * any of these files that already exist.
  */
-export async function issueHostCertificates(
-  { files: hostFileSystem, signal }: HostContext,
+export async function issueHostCertificates(context: HostContext, setup: NewHostSetup): Promise<void> {
+  const { hasControlPlane = true, hasEtcdPod = true, unitCertificates = [], certificatesDir } = setup;
+  if (certificatesDir !== undefined && !existsSync(KUBEADM_CERTIFICATES))
+    await symlink(certificatesDir, KUBEADM_CERTIFICATES);
+  for (const certificate of unitCertificates) await issueUnitCertificate(context, setup, certificate);
+  await runInitPhases(context, setup, [
+    ...(hasControlPlane ? ['certs apiserver', 'kubeconfig kubelet'] : []),
+    ...(hasEtcdPod ? ['certs etcd-server', 'certs etcd-peer'] : []),
+  ]);
+  if (hasControlPlane || hasEtcdPod) await runOnHost('systemctl', ['enable', 'kubelet'], context.signal);
+}
+
+/** kubeadm's peer certificate is valid for servers and clients, so it serves every purpose of a member. */
+async function issueUnitCertificate(
+  context: HostContext,
   setup: NewHostSetup,
+  { caFile, certFile, keyFile }: HostTls,
 ): Promise<void> {
-  const kubeadmConfigPath = await writeKubeadmConfig(hostFileSystem, setup, signal);
-  for (const kubeadmInitPhase of [
-    'certs apiserver',
-    'certs etcd-server',
-    'certs etcd-peer',
-    'kubeconfig kubelet',
-  ]) {
-    await runKubeadm(
-      ['init', 'phase', ...kubeadmInitPhase.split(' '), '--config', kubeadmConfigPath],
-      signal,
-    );
+  const certificatesDir = path.join(STATE_FOLDER, 'certificates');
+  const folder = path.join(certificatesDir, 'etcd');
+  await removeTree(certificatesDir);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  try {
+    await symlink(caFile, path.join(folder, 'ca.crt'));
+    await symlink(getCaKeyFile(caFile), path.join(folder, 'ca.key'));
+    await runInitPhases(context, { ...setup, certificatesDir }, ['certs etcd-peer']);
+    for (const [name, file] of [
+      ['peer.crt', certFile],
+      ['peer.key', keyFile],
+    ] as const) {
+      await mkdir(path.dirname(file), { recursive: true });
+      await copyFile(path.join(folder, name), file);
+    }
+  } finally {
+    await removeTree(certificatesDir);
   }
-  await runOnHost('systemctl', ['enable', 'kubelet'], signal);
+}
+
+async function runInitPhases(
+  { files, signal }: HostContext,
+  setup: NewHostSetup,
+  phases: readonly string[],
+): Promise<void> {
+  const kubeadmConfigPath = await writeKubeadmConfig(files, setup, signal);
+  for (const phase of phases)
+    await runKubeadm(['init', 'phase', ...phase.split(' '), '--config', kubeadmConfigPath], signal);
+}
+
+/** Undoes {@link issueHostCertificates}, so that the next recovery finds a blank host. */
+export async function removeIssuedFiles(
+  { signal }: HostContext,
+  { unitCertificates = [] }: NewHostSetup,
+): Promise<void> {
+  await runOnHost('systemctl', ['stop', 'kubelet'], signal);
+  const issuedFiles = [
+    '/etc/kubernetes/kubelet.conf',
+    '/var/lib/kubelet/pki/kubelet-client-current.pem',
+    ...['apiserver', 'etcd/server', 'etcd/peer'].flatMap((name) =>
+      ['crt', 'key'].map((suffix) => `${KUBEADM_CERTIFICATES}/${name}.${suffix}`),
+    ),
+    ...unitCertificates.flatMap(({ certFile, keyFile }) => [certFile, keyFile]),
+  ];
+  for (const file of issuedFiles) await rm(file, { force: true });
 }
 
 const REGISTRATION_MS = 300_000;
@@ -143,7 +179,7 @@ export async function finalizeNewControlPlaneNode(
 
 async function writeKubeadmConfig(
   hostFileSystem: HostFiles,
-  { name, address, certSans }: NewHostSetup,
+  { name, address, certSans, certificatesDir }: NewHostSetup,
   signal: AbortSignal,
 ): Promise<string> {
   const [apiVersion] =
@@ -159,6 +195,7 @@ async function writeKubeadmConfig(
     {
       apiVersion,
       kind: 'ClusterConfiguration',
+      certificatesDir,
       apiServer: { certSANs: certSans },
       // Set the version explicitly, because kubeadm would otherwise look it up on the internet.
       kubernetesVersion: (await runKubeadm(['version', '-o', 'short'], signal)).trim(),

@@ -4,6 +4,7 @@ import { type HostContext } from '../host-context.ts';
 import { checkMemberRecoveredHostByHost, checkMemberStartedWithOthers } from './check-member.ts';
 import {
   hasMemberFolder,
+  runSystemctl,
   startControlPlanePods,
   startEtcd,
   stopEtcdAndControlPlane,
@@ -18,8 +19,9 @@ import {
   getRecoveryFolderNames,
 } from './member-folders.ts';
 import { replaceHostFilesFromBackup, restoreReplacedFiles } from './replace-files.ts';
-import { removeRestoredFiles } from './restore-attachments.ts';
+import { listRestoredFiles, removeRestoredFiles } from './restore-attachments.ts';
 import { runsOnHostItself } from './run-on-host.ts';
+import { removeIssuedFiles } from './set-up-new-kubeadm-host.ts';
 import { waitForApiServer } from './wait-for-api-server.ts';
 
 export interface StepRequest<Name> {
@@ -73,6 +75,10 @@ const RECOVERY_STEPS = {
     // The plan file is written first, so that the operator can start on the next host while this one waits.
     await writePlanFile(context.files, journal);
     await startEtcd({ ...context, member: journal.host });
+    // A restored unit is enabled only now, so that no reboot starts it without its data.
+    const { unit, configuredIn } = journal.host;
+    if (unit !== undefined && listRestoredFiles(context.files, journal.id).includes(configuredIn.slice(1)))
+      await runSystemctl(['enable', unit], context.signal);
   },
   check: (context, { journal, isHostByHost }) =>
     (isHostByHost === true ? checkMemberRecoveredHostByHost : checkMemberStartedWithOthers)(context, journal),
@@ -115,6 +121,7 @@ const UNDO_STEPS = {
     await restoreReplacedFiles(context.files, journal);
   },
   files: async (context, { journal }): Promise<undefined> => {
+    if (journal.newHost !== undefined) await removeIssuedFiles(context, journal.newHost);
     await removeRestoredFiles(context, journal.id);
   },
   start: async (context, { journal: { host } }): Promise<undefined> => {

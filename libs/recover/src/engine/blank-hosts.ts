@@ -1,0 +1,153 @@
+/* Turns the attached files of a lost host into those of a blank host, which has another name and address. */
+import { formatNameList } from '@etcd-kloset/errors';
+import { getCaKeyFile, isPresetLocation } from '@etcd-kloset/hosts';
+import { type AttachedFile } from '@etcd-kloset/restore';
+import { RecoverError } from '../errors.ts';
+import { replaceEtcdServers } from '../host/api-server-host.ts';
+import { type AttachedLayout, detectAttachedLayout } from '../host/attached-layout.ts';
+import { type Journal } from '../host/journal.ts';
+import { type RecoverableMember } from '../host/member-folders.ts';
+import { parsePeerAddress } from '../host/probe-peer-ports.ts';
+import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
+import {
+  adaptFilesToNewHost,
+  type HostIdentity,
+  KUBESPRAY_CERTIFICATES,
+  type NewHostSetup,
+} from '../host/set-up-new-kubeadm-host.ts';
+import { type Host } from './hosts.ts';
+import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
+
+interface LostHost extends AttachedLayout {
+  readonly files: readonly AttachedFile[];
+}
+
+export type Membership = Pick<Journal, 'plan' | 'members' | 'choices' | 'oldMembers'>;
+
+/**
+ * @param oldAddresses the addresses of old members that no other host has
+ * @throws RecoverError `recover.no-member` if the host or the backup lacks something that the lost host had
+ */
+export async function planReplacement(
+  host: Host,
+  lostHost: LostHost,
+  oldAddresses: readonly string[],
+): Promise<{ member: RecoverableMember | undefined; newHost: NewHostSetup }> {
+  await requirePrerequisites(host, lostHost);
+  const { member, controlPlane, unitCertificates } = lostHost;
+  const address = await host.operations.chooseAddress([...oldAddresses, getIdentity(lostHost).address]);
+  const { files, setup } = adapt(lostHost, { name: host.hostname, address });
+  const isKubespray = files.some(({ name }) => `/${name}` === `${KUBESPRAY_CERTIFICATES}/ca.crt`);
+  return {
+    member: (await detectAttachedLayout(files)).member,
+    newHost: {
+      ...setup,
+      ...(controlPlane === undefined && { hasControlPlane: false }),
+      ...(member?.kind !== 'kubeadm' && { hasEtcdPod: false, unitCertificates }),
+      ...(isKubespray && { certificatesDir: KUBESPRAY_CERTIFICATES }),
+    },
+  };
+}
+
+/** Lists the files that a blank host gets. It issues its own certificates. */
+export function listReplacementFiles(
+  lostHost: LostHost,
+  newHost: NewHostSetup,
+  membership: Membership,
+): AttachedFile[] {
+  const issuedFiles = lostHost.unitCertificates.flatMap(({ certFile, keyFile }) => [certFile, keyFile]);
+  const isBehindLink = (name: string): boolean =>
+    newHost.certificatesDir !== undefined && name.startsWith('etc/kubernetes/pki/');
+  const etcdServers = findNewEtcdServers(lostHost.controlPlane?.apiServer.etcdServers ?? [], membership);
+  return adapt(lostHost, newHost)
+    .files.filter(({ name }) => !issuedFiles.includes(`/${name}`) && !isBehindLink(name))
+    .map((file) =>
+      etcdServers !== undefined && file.name.includes('manifests/')
+        ? { ...file, bytes: replaceEtcdServers(file.bytes, etcdServers) }
+        : file,
+    );
+}
+
+/**
+ * Returns a new `--etcd-servers`, if the old one names a member whose host is replaced. Other addresses, such as
+ * loopback or a load balancer, stay.
+ */
+export function findNewEtcdServers(urls: readonly string[], membership: Membership): string[] | undefined {
+  const getHost = (url: string): string => URL.parse(url)?.hostname ?? url;
+  const oldHosts = (membership.oldMembers ?? []).flatMap(({ peerUrls }) => peerUrls.map(getHost));
+  const newHosts = Array.from(getNewClusterTitleAndMembers(membership).members.values(), ([url]) =>
+    getHost(url!),
+  );
+  const staleUrl = urls.find((url) => oldHosts.includes(getHost(url)) && !newHosts.includes(getHost(url)));
+  if (staleUrl === undefined || newHosts.every((host) => oldHosts.includes(host))) return undefined;
+  return newHosts.map((host) => staleUrl.replace(`//${getHost(staleUrl)}`, `//${host}`));
+}
+
+/** Lists the keys that sign the certificates of the lost host's member, as attachment names. */
+export function listEtcdCaKeys({ member, unitCertificates }: AttachedLayout): string[] {
+  if (member?.kind === 'kubeadm') return ['etc/kubernetes/pki/etcd/ca.key'];
+  return [...new Set(unitCertificates.map(({ caFile }) => getCaKeyFile(caFile).slice(1)))];
+}
+
+export function describeReplacement(
+  hostName: string,
+  { name, address, hasControlPlane }: NewHostSetup,
+  files: string,
+): string {
+  const [role, advice] =
+    hasControlPlane === false
+      ? ['etcd member', '']
+      : ['control-plane node', ' Point the load balancer at that address.'];
+  return `${hostName} is blank and becomes the ${role} ${name} at ${address}, with new certificates and ${files}.${advice}`;
+}
+
+function adapt(lostHost: LostHost, { name, address }: HostIdentity): ReturnType<typeof adaptFilesToNewHost> {
+  return adaptFilesToNewHost(selectAttachmentsForHost(lostHost.files, undefined), getIdentity(lostHost), {
+    name,
+    address,
+  });
+}
+
+function getIdentity({ member, controlPlane }: AttachedLayout): HostIdentity {
+  return member === undefined
+    ? { name: '', address: controlPlane!.apiServer.advertiseAddress! }
+    : { name: member.name, address: parsePeerAddress(member.peerUrls) };
+}
+
+async function requirePrerequisites({ name, operations }: Host, lostHost: LostHost): Promise<void> {
+  const refuse = (reason: string, advice: string): never => {
+    throw new RecoverError('recover.no-member', `cannot set up the blank host ${name}: ${reason}`, {
+      advice: `Nothing was changed. ${advice}`,
+    });
+  };
+  const files = lostHost.files.filter((file) => isPresetLocation(file.name));
+  const unitText = files
+    .filter((file) => file.name.startsWith('etc/systemd/'))
+    .map(({ bytes }) => Buffer.from(bytes).toString())
+    .join('\n');
+  const installEtcd = 'Install etcd there as on the old hosts, then run this command again.';
+  const user = /^User=(?!root\s*$)(\S+)/m.exec(unitText)?.[1];
+  if (user !== undefined) refuse(`etcd runs as the user ${user}`, installEtcd);
+  const certificateFiles = lostHost.unitCertificates.flatMap(({ caFile, certFile, keyFile }) => [
+    caFile,
+    certFile,
+    keyFile,
+  ]);
+  const foreignFile = certificateFiles.find((file) => !files.some((each) => `/${each.name}` === file));
+  if (foreignFile !== undefined) refuse(`a recovery does not write ${foreignFile}`, installEtcd);
+  const listAbsent = async (paths: readonly string[]): Promise<string[]> => {
+    const isPresent = await Promise.all(paths.map((file) => operations.hasFile(file)));
+    return [...new Set(paths.filter((_, index) => isPresent[index] !== true))];
+  };
+  const programs = await listAbsent(unitText.match(/(?<=^ExecStart=)\/\S+/gm) ?? []);
+  if (programs.length > 0)
+    refuse(`it lacks ${formatNameList(programs)}`, 'Install the same versions as the old hosts had.');
+  const caKeys = await listAbsent(
+    listEtcdCaKeys(lostHost).flatMap((key) => (files.some((file) => file.name === key) ? [] : `/${key}`)),
+  );
+  if (caKeys.length > 0)
+    refuse(
+      `no backup has ${formatNameList(caKeys)}, which signs etcd's certificates`,
+      `Copy that key to ${name}.`,
+    );
+}
