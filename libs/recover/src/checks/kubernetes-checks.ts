@@ -9,7 +9,7 @@ export interface ApiHost extends KubernetesAddresses {
 }
 
 interface Lease {
-  readonly metadata: { readonly name: string };
+  readonly metadata: { readonly name: string; readonly labels?: Readonly<Record<string, string>> };
   readonly spec: { readonly holderIdentity?: string; readonly renewTime?: string };
 }
 
@@ -35,11 +35,20 @@ const buildLeasesPath = (namespace: string): string =>
 export class KubernetesChecks {
   readonly #hosts: readonly [ApiHost, ...ApiHost[]];
   readonly #leftBehind: readonly string[];
+  readonly #newNodes: readonly string[];
   /** The renew time of each lease when its namespace was first listed. */
   readonly #firstSeen = new Map<string, ReadonlyMap<string, string | undefined>>();
 
-  /** @param leftBehind names of control-plane nodes that are not part of the recovered cluster */
-  constructor(hosts: readonly [ApiHost, ...ApiHost[]], leftBehind: readonly string[]) {
+  /**
+   * @param leftBehind names of control-plane nodes that are not part of the recovered cluster
+   * @param newNodes the blank hosts that have become control-plane nodes. The nodes that they replace are not waited for
+   */
+  constructor(
+    hosts: readonly [ApiHost, ...ApiHost[]],
+    leftBehind: readonly string[],
+    newNodes: readonly string[] = [],
+  ) {
+    this.#newNodes = newNodes;
     this.#hosts = hosts;
     this.#leftBehind = leftBehind;
   }
@@ -136,7 +145,14 @@ export class KubernetesChecks {
     );
     const nodeNames = (items ?? []).map(({ metadata }) => metadata.name);
     const nodesNotRenewingLease = nodeNames.filter((name) => !renewedLeaseNames.has(name));
-    const unexpectedlyDownNodes = nodesNotRenewingLease.filter((name) => !this.#leftBehind.includes(name));
+    // The names of etcd's members do not identify these nodes if etcd is external, or was installed by kubespray.
+    const replacedNodes = (this.#newNodes.length === 0 ? [] : (items ?? [])).flatMap(
+      ({ metadata: { name, labels = {} } }) =>
+        'node-role.kubernetes.io/control-plane' in labels && !this.#newNodes.includes(name) ? name : [],
+    );
+    const unexpectedlyDownNodes = nodesNotRenewingLease.filter(
+      (name) => ![...this.#leftBehind, ...replacedNodes].includes(name),
+    );
     if (nodeNames.length === 0)
       return failedOutcome('the cluster has no nodes', 'etcd may be empty: recover from a snapshot.');
     if (unexpectedlyDownNodes.length > 0) {

@@ -29,6 +29,8 @@ export interface CheckRequest {
   readonly hosts: readonly CheckedHost[];
   /** Old members that are not part of the cluster. They must not run, and their nodes are not waited for. */
   readonly leftBehind: readonly KnownMember[];
+  /** The blank hosts that have become control-plane nodes. */
+  readonly newNodes?: readonly string[];
   /** The cluster in the store, if a store was given. */
   readonly cluster: Cluster | undefined;
   /** Starts the hosts' backup services as soon as etcd is healthy. */
@@ -43,6 +45,7 @@ export async function pollChecksUntilPassOrTimeout(
   {
     hosts,
     leftBehind: excludedMembers,
+    newNodes,
     cluster,
     startsBackup,
     isEtcdStarting = false,
@@ -53,7 +56,7 @@ export async function pollChecksUntilPassOrTimeout(
   const [firstApiHost, ...otherApiHosts] = await findApiServerHosts(hosts);
   const excludedMemberNames = excludedMembers.map(({ name }) => name);
   const kubernetesChecker =
-    firstApiHost && new KubernetesChecks([firstApiHost, ...otherApiHosts], excludedMemberNames);
+    firstApiHost && new KubernetesChecks([firstApiHost, ...otherApiHosts], excludedMemberNames, newNodes);
   const backupUnits = await listBackupServiceUnits(hosts);
   const isEtcdOnly = kubernetesChecker === undefined && backupUnits.length === 0;
   const deadlineMs =

@@ -1,5 +1,5 @@
 /* Turns the attached files of a lost host into those of a blank host, which has another name and address. */
-import { formatNameList } from '@etcd-kloset/errors';
+import { formatNameList, suggestCommand } from '@etcd-kloset/errors';
 import { getCaKeyFile, isPresetLocation } from '@etcd-kloset/hosts';
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
@@ -17,6 +17,7 @@ import {
 } from '../host/set-up-new-kubeadm-host.ts';
 import { type Host } from './hosts.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
+import { type Session } from './session.ts';
 
 interface LostHost extends AttachedLayout {
   readonly files: readonly AttachedFile[];
@@ -101,6 +102,40 @@ export function describeReplacement(
   return `${hostName} is blank and becomes the ${role} ${name} at ${address}, with new certificates and ${files}.${advice}`;
 }
 
+export function listStepsAfterReplacement(
+  {
+    options: { ssh, apiServers },
+    repeatedOptions: { store, storeId, keyFile, passphraseFile, sshProgram },
+  }: Session,
+  cluster: string,
+  newHosts: readonly NewHostSetup[],
+  lostMembers: readonly string[],
+): string[] {
+  if (newHosts.length === 0) return [];
+  const isStacked = newHosts.every(
+    ({ hasControlPlane, hasEtcdPod }) => hasControlPlane !== false && hasEtcdPod !== false,
+  );
+  const setupOptions = {
+    ssh: [...apiServers, ...ssh].join(','),
+    store,
+    storeId,
+    cluster,
+    keyFile,
+    passphraseFile,
+    sshProgram,
+  };
+  return [
+    `The new hosts take no backups. If \`setup\` protected the old ones, run it with the --keep options of the recovery sheet, and your channels: ${suggestCommand('setup', [], setupOptions)}`,
+    ...(lostMembers.length === 0
+      ? []
+      : [
+          isStacked
+            ? `If the old hosts are gone for good, remove their nodes: kubectl delete node ${lostMembers.join(' ')}`
+            : "Before the next upgrade, put etcd's new endpoints into your inventory, and into kubeadm's configuration: kubectl -n kube-system edit configmap kubeadm-config",
+        ]),
+  ];
+}
+
 function adapt(lostHost: LostHost, { name, address }: HostIdentity): ReturnType<typeof adaptFilesToNewHost> {
   return adaptFilesToNewHost(selectAttachmentsForHost(lostHost.files, undefined), getIdentity(lostHost), {
     name,
@@ -133,7 +168,10 @@ async function requirePrerequisites({ name, operations }: Host, lostHost: LostHo
     certFile,
     keyFile,
   ]);
-  const foreignFile = certificateFiles.find((file) => !files.some((each) => `/${each.name}` === file));
+  const namedFiles = lostHost.files.map((file) => `/${file.name}`).filter((file) => unitText.includes(file));
+  const foreignFile = [...namedFiles, ...certificateFiles].find(
+    (file) => !files.some((each) => `/${each.name}` === file),
+  );
   if (foreignFile !== undefined) refuse(`a recovery does not write ${foreignFile}`, installEtcd);
   const listAbsent = async (paths: readonly string[]): Promise<string[]> => {
     const isPresent = await Promise.all(paths.map((file) => operations.hasFile(file)));

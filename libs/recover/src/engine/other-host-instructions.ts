@@ -112,7 +112,12 @@ function canOldClusterKeepQuorum(
  * @param recoveredHost the ssh destination of a recovered host
  */
 export function listRejoinInstructions(
-  { kind, clientUrls, tls }: Pick<RecoverableMember, 'kind' | 'clientUrls' | 'tls'>,
+  {
+    kind,
+    clientUrls,
+    tls,
+    manifests,
+  }: Partial<Pick<RecoverableMember, 'manifests'>> & Pick<RecoverableMember, 'kind' | 'clientUrls' | 'tls'>,
   excluded: readonly KnownMember[],
   recoveredHost: string,
 ): string[] {
@@ -128,7 +133,8 @@ export function listRejoinInstructions(
         : `\n     When that has finished, do the same for ${otherMembers.map(formatMemberName).join(', then ')}.`
     }`,
   ];
-  if (kind === 'kubeadm') {
+  // `kubeadm join` cannot add a host that has only etcd's manifest.
+  if (kind === 'kubeadm' && manifests?.length !== 1) {
     return [
       ...sshRejoinSteps,
       'Or, without ssh or with new hosts: power on one old host, run `kubeadm reset` there, and only then power on the next.' +

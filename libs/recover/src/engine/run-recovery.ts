@@ -5,9 +5,10 @@ import { type Check, formatChecks } from '../check-result.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { formatMemberName, computeQuorumSize } from '../host/members.ts';
+import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { registerRecoveryFailureAdvice } from './advise-on-failure.ts';
 import { planApiServers } from './api-server-hosts.ts';
-import { describeReplacement } from './blank-hosts.ts';
+import { describeReplacement, listStepsAfterReplacement } from './blank-hosts.ts';
 import { checkEncryptionOfRecovery } from './check-encryption.ts';
 import { listExcludedMembers, requireExcludedMembersStopped } from './choose-members.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
@@ -40,6 +41,10 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     members,
     firstParticipant.journal.host,
   );
+  const newHosts = [
+    ...participants.map(({ journal }) => journal),
+    ...apiServers.map(({ state }) => state),
+  ].flatMap(({ newHost }) => newHost ?? []);
   let checks: Check[] = [];
   const verifyPhase: Phase = {
     description: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
@@ -53,6 +58,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
           member: journal.host,
         })),
         leftBehind: excludedMembers,
+        newNodes: newHosts.flatMap(({ name, hasControlPlane }) => (hasControlPlane === false ? [] : name)),
         clusterName: firstParticipant.journal.choices.cluster,
         startsBackup: true,
       });
@@ -88,7 +94,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
 
   const { journal } = firstParticipant;
   const { snapshot, token: clusterToken } = parseJournalPlan(journal);
-  const followUpSteps = listNextSteps(session, recovery, excludedMembers, planFile);
+  const followUpSteps = listNextSteps(session, recovery, excludedMembers, planFile, newHosts);
   const localHostJsonFields = {
     member: journal.host.name,
     serving: journal.isServing ?? null,
@@ -221,13 +227,11 @@ function listNextSteps(
   recovery: Recovery,
   excluded: readonly KnownMember[],
   planFile: string | undefined,
+  newHosts: readonly NewHostSetup[],
 ): string[] {
   const { name, journal } = recovery.participants[0]!;
   const { host, alarms = [], isServing } = journal;
   const unrecoveredMemberNames = listMembersNotYetRecovered(session, journal);
-  const hasReplacedHosts =
-    excluded.length > 0 &&
-    recovery.participants.some((participant) => participant.journal.newHost !== undefined);
   const excludedNames = excluded.map((member) => member.name).filter((memberName) => memberName !== '');
   return [
     ...(unrecoveredMemberNames.length === 0
@@ -244,11 +248,7 @@ function listNextSteps(
           `When all hosts are recovered, check the cluster: ${suggestRecoverForSameHosts(session, { check: true })}`,
         ]
       : []),
-    ...(hasReplacedHosts
-      ? [
-          `If the old hosts are gone for good, remove their nodes: kubectl delete node ${excludedNames.join(' ')}`,
-        ]
-      : []),
+    ...listStepsAfterReplacement(session, journal.choices.cluster, newHosts, excludedNames),
     ...(unrecoveredMemberNames.length > 0
       ? []
       : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),

@@ -31,7 +31,7 @@ export async function detectAttachedLayout(files: readonly AttachedFile[]): Prom
   const host = { root: await mkdtemp(path.join(tmpdir(), 'etcd-kloset-host-')) };
   try {
     for (const { name, bytes, wholePath } of files) {
-      if (wholePath !== true || !isPresetLocation(name)) continue;
+      if (wholePath !== true || (name.includes('/systemd/') && !isPresetLocation(name))) continue;
       await mkdir(path.dirname(path.join(host.root, name)), { recursive: true });
       // Detection only needs key files to exist, so their content is not written to disk.
       await writeFile(path.join(host.root, name), CONFIGURATION_FILES.test(name) ? bytes : '');

@@ -9,7 +9,6 @@ import { AttachedFiles } from '../engine/attached-files.ts';
 import { type OpenedPoint, planRestoreForRecovery } from '../engine/restore-point.ts';
 import { type Session } from '../engine/session.ts';
 import { RecoverError } from '../errors.ts';
-import { detectMemberFromAttachedFiles } from '../host/set-up-new-kubeadm-host.ts';
 import { type ApiServerPlan } from './job.ts';
 import { isApiServerManifest, planApiServer } from './plan-api-server.ts';
 
@@ -63,8 +62,7 @@ export async function planRehearsal(session: Session, openedPoint: OpenedPoint):
     filesSnapshot: hostFiles.summary.id,
     // An external etcd has no manifest here, but Kubernetes' registries have an image of most versions.
     etcdImage:
-      (await detectMemberFromAttachedFiles(hostFiles.files))?.image ??
-      (version && `${path.posix.dirname(apiServer.image)}/etcd:${version}-0`),
+      hostFiles.member?.image ?? (version && `${path.posix.dirname(apiServer.image)}/etcd:${version}-0`),
     warnings: [
       ...point.warnings,
       // Without SSH, the lookup has printed this warning.
