@@ -33,7 +33,7 @@ describe('a rehearsal beside a running cluster', () => {
   };
   /** Backs up with a copy of the host's files that `script` has changed. Production keeps its own. */
   const backUpChangedFiles = async (script: string): Promise<void> => {
-    await production.sh(`rm -rf copy; mkdir copy; cp -a --parents /etc/kubernetes /var/lib/kubelet/{config.yaml,kubeadm-flags.env,pki} copy
+    await production.sh(`rm -rf copy; mkdir copy; tar -cC / etc/kubernetes var/lib/kubelet/{config.yaml,kubeadm-flags.env,pki} | tar -xC copy
       (cd copy/etc/kubernetes; ${script}); /opt/etcd-kloset/etcd-kloset backup --attach-root "$PWD/copy"`);
   };
 
@@ -99,6 +99,12 @@ describe('a rehearsal beside a running cluster', () => {
   it.each([
     ['Ctrl-C', () => cluster().desk.sh('kill -INT "$(cat pid)"')],
     ['the loss of the workstation', () => cluster().desk.sh('kill -KILL "$(cat pid)"')],
+    [
+      'a silent loss of the connection',
+      () =>
+        spare.sh(`iptables -I INPUT -p tcp --dport 22 -j DROP; trap 'iptables -D INPUT 1' EXIT
+      timeout 300 sh -c 'while [ -e /var/lib/etcd-kloset ]; do sleep 1; done'`),
+    ],
     ['a kill on the spare', () => spare.sh('kill -KILL $(ps -o ppid= -C unshare)')],
   ])('removes itself after %s, and records nothing', async (_, interrupt) => {
     const lastDrill = await readLastDrill();
