@@ -179,6 +179,7 @@ function toClusterEvidence(
     changeLog,
     follower: toFollowerEvidence(changeLog, options),
     drill: stored.lastDrill,
+    firstBackupAt: stored.firstBackupAt ?? options.now.toISOString(),
     damageFoundAt: lastCheck?.sound === false ? lastCheck.time : undefined,
     unreadableRecords: stored.unreadable.length,
   };

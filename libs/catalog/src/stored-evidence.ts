@@ -60,6 +60,8 @@ export interface StoredEvidence {
   /** Ids of snapshots that were written with a revoked key. */
   readonly endedKeys: readonly string[];
   readonly unreadable: readonly UnreadableSnapshot[];
+  /** When the cluster was first backed up, even if retention has removed that snapshot. */
+  readonly firstBackupAt?: string | undefined;
   readonly lastDrill: (DrillReport & Marker) | undefined;
   readonly lastCheck: { readonly time: string; readonly sound: boolean } | undefined;
   /** Undefined for a cluster without continuous backup. */
@@ -119,6 +121,7 @@ export async function readStoredEvidence(
     newest: newestSnapshot,
     endedKeys: revokedKeySnapshotIds,
     unreadable: unreadableSnapshots,
+    firstBackupAt: listing.createdAt?.toISOString() ?? intactSnapshots[0]?.time,
     lastDrill: drillReport !== undefined && isDrillReport(drillReport) ? drillReport : undefined,
     lastCheck: checkReport && { time: checkReport.time, sound: checkReport['sound'] === true },
     ...(await readChangeLogEvidence(

@@ -1,4 +1,5 @@
 /* The configuration of a host that takes backups. The systemd units and the commands that name no store read the same files. */
+import { existsSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { UsageError } from '@etcd-kloset/errors';
@@ -20,6 +21,9 @@ const FILE_VARIABLES = {
   ETCD_KLOSET_KEEPER_KEY_FILE: CONFIG_FILES.maintenanceKey,
   AWS_SHARED_CREDENTIALS_FILE: CONFIG_FILES.s3Credentials,
 } as const;
+
+/** The default of `--warn-drill` on a host of `setup`. It is not written to the host, so it applies to older installations too. */
+export const DRILL_REMINDER_MS = 90 * 86_400_000;
 
 export function findConfigFolder(environment: Partial<Variables>): string {
   return environment['ETCD_KLOSET_HOST_CONFIG'] || CONFIG_FOLDER;
@@ -46,8 +50,10 @@ export async function readHostVariables(environment: Partial<Variables>): Promis
     if (stats !== undefined && stats.size > 0)
       defaultFilePathVariables[variableName] = path.join(folder, name);
   }
+  const isSetUp = existsSync(path.join(folder, CONFIG_FILES.settings));
+  const setupDefaults: Variables = isSetUp ? { ETCD_KLOSET_WARN_DRILL: `${DRILL_REMINDER_MS}ms` } : {};
   return Object.fromEntries(
-    Object.entries({ ...defaultFilePathVariables, ...parseEnvironmentFile(text) }).filter(
+    Object.entries({ ...setupDefaults, ...defaultFilePathVariables, ...parseEnvironmentFile(text) }).filter(
       ([name]) => !environment[name],
     ),
   );

@@ -14,6 +14,7 @@ export {
 export {
   CONFIG_FILES,
   CONFIG_FOLDER,
+  DRILL_REMINDER_MS,
   findConfigFolder,
   readHostVariables,
   readOptionalFile,

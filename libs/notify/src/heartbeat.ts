@@ -39,6 +39,12 @@ export function buildHeartbeatPing(
   const successSentences = [
     `Clusters checked: ${coveredClusters.size}.`,
     warnings.length === 0 ? 'None has a problem.' : `Problems that are not critical: ${warnings.length}.`,
+    // A heartbeat may be the only channel, and nothing else would remind the user.
+    ...new Set(
+      warnings
+        .filter(({ code }) => code === 'drill.overdue')
+        .map(({ cause, remedy }) => `${cause} ${remedy}`),
+    ),
     ...(unconfirmedClusters.length === 0
       ? []
       : [`Clusters that are starting: ${unconfirmedClusters.length}.`]),

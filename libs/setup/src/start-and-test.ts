@@ -1,7 +1,7 @@
 /* Starts the installed units, and shows that each part works. The tests run in the units' own sandbox wherever they can. */
 import path from 'node:path';
 import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@etcd-kloset/catalog';
-import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
+import { drillSnapshot, findDrillTools, recordTestRestore } from '@etcd-kloset/drill';
 import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { hasFailed, runOnAll } from '@etcd-kloset/recover';
@@ -144,6 +144,7 @@ async function testRestore({ report, signal }: Session, cluster: Cluster): Promi
   }
   const snapshot = await openSnapshot(cluster.store, cluster.ring, id, name);
   await withPlaintextFolder((folder) => restoreToFile(snapshot, path.join(folder, 'snapshot.db'), observer));
+  await recordTestRestore(cluster, { method: 'file', snapshot: id, passed: true }, report.warn);
   return {
     status: 'passed',
     detail:

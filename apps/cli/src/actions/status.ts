@@ -131,7 +131,8 @@ const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
 
 function formatAdvice(problem: Problem): string {
   const recoveryCommand = formatRecoveryCommand(problem, problem.store);
-  const hint = problem.action && ACTION_HINTS[problem.action];
+  // The remedy of an overdue drill already names the commands.
+  const hint = problem.code === 'drill.overdue' ? undefined : problem.action && ACTION_HINTS[problem.action];
   return [problem.remedy, hint, recoveryCommand && formatRecoveryInstructions(recoveryCommand)]
     .filter((sentence) => sentence !== undefined)
     .join(' ');

@@ -116,6 +116,7 @@ export const healthOptions = {
   maxAge: statusOptions.maxAge,
   warnAge: statusOptions.warnAge,
   maxLag: statusOptions.maxLag,
+  warnDrill: statusOptions.warnDrill,
   requireDrill: statusOptions.requireDrill,
   ignoreNamespace: statusOptions.ignoreNamespace,
 } as const;

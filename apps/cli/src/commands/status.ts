@@ -27,6 +27,11 @@ export const statusOptions = {
     'fail unless the last drill passed within this time, such as 30d',
     duration,
   ),
+  warnDrill: valueOption(
+    'TIME',
+    'warn if no restore was tested within this time (default: 90d on a host of `setup`)',
+    duration,
+  ),
   maxLag: withFormerName(
     'maxBehind',
     valueOption(

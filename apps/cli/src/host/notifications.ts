@@ -15,7 +15,7 @@ import {
   readStoreStatus,
 } from '@etcd-kloset/catalog';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { readOptionalFile } from '@etcd-kloset/hosts';
+import { DRILL_REMINDER_MS, readOptionalFile } from '@etcd-kloset/hosts';
 import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { Notifier, type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
 import { type HostChannel, type HostSettings, toChannelSettings } from '@etcd-kloset/setup';
@@ -31,7 +31,10 @@ export async function runMonitoringRound(
   settings: HostSettings,
 ): Promise<ExitCode> {
   const { options, report, signal } = invocation;
-  const healthPolicy = toStatusPolicy(options, new Date());
+  const healthPolicy = toStatusPolicy(
+    { ...options, warnDrill: options.warnDrill ?? DRILL_REMINDER_MS },
+    new Date(),
+  );
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
     const stateStore = await openSharedNotifierState(invocation, cluster);
     const previousProblems = (await stateStore.load())?.list;

@@ -2,7 +2,12 @@ import { type StatusOptions } from '@etcd-kloset/catalog';
 import { type Invocation } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
 
-type PolicyOption = 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'ignoreNamespace';
+type PolicyOption =
+  'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'ignoreNamespace';
+
+const DRILL_REMEDY =
+  'Only a test restore reveals a lost owner key. With the store and the key of the recovery sheet, run ' +
+  '`etcd-kloset drill` or `etcd-kloset recover --rehearse --ssh SPARE`.';
 
 export function toStatusPolicy(
   options: Pick<Invocation<typeof statusOptions>['options'], PolicyOption>,
@@ -15,6 +20,8 @@ export function toStatusPolicy(
     warnAgeMs: options.warnAge,
     maxLagMs: options.maxLag,
     maxDrillAgeMs: options.requireDrill,
+    warnDrillAgeMs: options.warnDrill,
+    drillRemedy: DRILL_REMEDY,
     ignoreNamespaces: options.ignoreNamespace,
   };
 }

@@ -148,11 +148,18 @@ function isRecent({ time }: { readonly time: string }, maxAgeMs: number, now: Da
 }
 
 export function* findMaintenanceProblems(
-  { drill, damageFoundAt, unreadableRecords: unreadableRecordCount = 0, retentionStop }: MaintenanceEvidence,
+  {
+    drill,
+    firstBackupAt,
+    damageFoundAt,
+    unreadableRecords: unreadableRecordCount = 0,
+    retentionStop,
+  }: MaintenanceEvidence,
   policy: HealthPolicy,
   now: Date,
 ): Generator<Finding> {
   const drillAgeLimitMs = policy.maxDrillAgeMs ?? policy.warnDrillAgeMs;
+  const periodStart = drill?.time ?? (policy.maxDrillAgeMs === undefined ? firstBackupAt : undefined);
   if (drill?.passed === false)
     yield {
       code: 'drill.failed',
@@ -161,7 +168,10 @@ export function* findMaintenanceProblems(
       remedy: 'Fix the cause, and run the drill again.',
       action: 'drill',
     };
-  else if (drillAgeLimitMs !== undefined && (drill === undefined || !isRecent(drill, drillAgeLimitMs, now)))
+  else if (
+    drillAgeLimitMs !== undefined &&
+    (periodStart === undefined || !isRecent({ time: periodStart }, drillAgeLimitMs, now))
+  )
     yield {
       code: 'drill.overdue',
       severity: policy.maxDrillAgeMs === undefined ? 'warning' : 'critical',
@@ -169,7 +179,7 @@ export function* findMaintenanceProblems(
         drill === undefined
           ? 'No drill (test restore) has been run.'
           : `The last drill (test restore) is older than ${formatDuration(drillAgeLimitMs)}.`,
-      remedy: 'Run a drill.',
+      remedy: policy.drillRemedy ?? 'Run a drill.',
       action: 'drill',
     };
   if (damageFoundAt !== undefined || unreadableRecordCount > 0)

@@ -26,6 +26,8 @@ interface PartialEvidence {
 export interface MaintenanceEvidence {
   readonly drill?:
     { readonly time: string; readonly passed: boolean; readonly message?: string | undefined } | undefined;
+  /** The period of `warnDrillAgeMs` begins at this time if no drill has run. Without it, the first drill is due at once. */
+  readonly firstBackupAt?: string | undefined;
   /** The time of the last check, if it found damage. */
   readonly damageFoundAt?: string | undefined;
   /** The number of snapshot records that cannot be read. */
@@ -63,6 +65,8 @@ export interface HealthPolicy {
   readonly maxDrillAgeMs?: number | undefined;
   /** A cluster gets a warning unless a drill has run within this period. */
   readonly warnDrillAgeMs?: number | undefined;
+  /** How the users of this installation run a drill that is overdue. */
+  readonly drillRemedy?: string | undefined;
   /** When the cluster was registered. Its health status is `starting` until its first backup is due. */
   readonly registeredAt?: string | undefined;
   /** The id of the newest snapshot that the name had when this cluster was registered. It may belong to a deleted cluster. */

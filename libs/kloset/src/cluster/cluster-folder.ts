@@ -88,6 +88,8 @@ export interface ClusterListing {
   readonly deletionLists: ReadonlyMap<string, Date>;
   readonly notes: readonly string[];
   readonly configs: readonly string[];
+  /** When the oldest configuration was written, by the store's clock. The first backup writes one, and retention keeps it. */
+  readonly createdAt?: Date | undefined;
   /** Ids of the copies of `kloset.json` and the key files, and when each was written, by the store's clock. */
   readonly roots: ReadonlyMap<string, Date>;
   /** The total size of all objects. */
@@ -118,6 +120,7 @@ export function createListingBuilder(): {
   const snapshotIds: string[] = [];
   const damageNoteIds: string[] = [];
   const configIds: string[] = [];
+  let createdAt: Date | undefined;
   const recordWriteTimes = new Map<string, Date>();
   const deletionListWriteTimes = new Map<string, Date>();
   const rootCopyWriteTimes = new Map<string, Date>();
@@ -134,8 +137,10 @@ export function createListingBuilder(): {
       snapshotIds.push(name.id);
       recordWriteTimes.set(name.id, object.modified);
     } else if (name.kind === 'note') damageNoteIds.push(name.id);
-    else if (name.kind === 'config') configIds.push(name.id);
-    else if (name.kind === 'doomed') deletionListWriteTimes.set(name.id, object.modified);
+    else if (name.kind === 'config') {
+      configIds.push(name.id);
+      if (createdAt === undefined || object.modified < createdAt) createdAt = object.modified;
+    } else if (name.kind === 'doomed') deletionListWriteTimes.set(name.id, object.modified);
     else if (name.kind === 'roots') rootCopyWriteTimes.set(name.id, object.modified);
     else if (name.kind in markerIdsByKind) markerIdsByKind[name.kind as MarkerKind].push(name.id);
   };
@@ -149,6 +154,7 @@ export function createListingBuilder(): {
     deletionLists: deletionListWriteTimes,
     notes: damageNoteIds.sort(),
     configs: configIds.sort(),
+    createdAt,
     roots: rootCopyWriteTimes,
     bytes: totalSizeBytes,
   });

@@ -1,0 +1,107 @@
+import { once } from 'node:events';
+import { globSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { type AddressInfo } from 'node:net';
+import path from 'node:path';
+import { text } from 'node:stream/consumers';
+import { describeWith, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
+import { BackedUpCluster } from './support/backed-up-cluster.ts';
+import { clockAheadEnvironment } from './support/clock-ahead.ts';
+import { runCommand, startCommand } from './support/command.ts';
+
+const DAY_MS = 86_400_000;
+const folder = temporaryFolder();
+const onHost = { ETCD_KLOSET_HOST_CONFIG: folder, STATE_DIRECTORY: folder };
+
+await describeWith(requireEtcd(), 'the reminder to test a restore', (tools) => {
+  let cluster: BackedUpCluster;
+  const requests: string[] = [];
+  const receiver = createServer((request, response) => {
+    void text(request).then((body) => {
+      requests.push(`${request.url!} ${body}`);
+      response.end();
+    });
+  });
+  const listProblems = async (daysAhead = 0): Promise<string[]> => {
+    const { stdout } = await startCommand(['status', '--json'], {
+      ...onHost,
+      ...clockAheadEnvironment(daysAhead * DAY_MS),
+    }).result;
+    return (JSON.parse(stdout) as { problems: { code: string }[] }).problems.map(({ code }) => code);
+  };
+  /** Only a recent snapshot exists, as under a short retention. */
+  const dateFirstBackup = (daysAgo: number): void => {
+    const time = new Date(Date.now() - daysAgo * DAY_MS);
+    for (const file of globSync(`${cluster.store.folder}/clusters/*/config/*`)) utimesSync(file, time, time);
+  };
+
+  beforeAll(async () => {
+    cluster = await BackedUpCluster.start();
+    await cluster.etcd.etcdctl(['put', 'a', 'b']);
+    await cluster.backUp();
+    await once(receiver.listen(0, '127.0.0.1'), 'listening');
+    const channels = ['slack', 'heartbeat'].map((format) => ({
+      name: format,
+      format,
+      allowPrivate: true,
+      timeout: 60_000,
+      source: 'test',
+      secrets: {
+        url: `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/${format}`,
+        signingSecrets: [],
+        headers: {},
+      },
+    }));
+    writeFileSync(
+      path.join(folder, 'setup.json'),
+      JSON.stringify({ role: 'member', name: 'cp1', retention: [], channels }),
+    );
+    writeFileSync(
+      path.join(folder, 'backup.env'),
+      `ETCD_KLOSET_STORE=${cluster.store.folder}\nETCD_KLOSET_CLUSTER=prod\nETCD_KLOSET_WRITER_KEY_FILE=${cluster.store.writerKeyFile}\n`,
+    );
+  });
+  afterAll(async () => {
+    receiver.close();
+    await cluster.stop();
+  });
+
+  it('begins 90 days after the first backup, as a warning that names the commands', async () => {
+    dateFirstBackup(89);
+    expect(await listProblems()).toEqual([]);
+    dateFirstBackup(91);
+    expect(await runCommand(['status', '--quiet'], onHost)).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/No drill.*etcd-kloset drill.*recover --rehearse/) as string,
+    });
+  });
+
+  it('reaches the channels, and leaves the heartbeat up', async () => {
+    const words = [
+      'run-unit',
+      'status',
+      '--store',
+      cluster.store.folder,
+      '--cluster',
+      'prod',
+      '--key-file',
+      cluster.store.writerKeyFile,
+    ];
+    expect(await runCommand(words, onHost)).toMatchObject({ code: 0 });
+    expect(requests.toSorted()).toEqual([
+      expect.stringMatching(/^\/heartbeat .*recover --rehearse/),
+      expect.stringMatching(/^\/slack .*recover --rehearse/),
+    ]);
+  });
+
+  it('is cleared by a drill for another 90 days', async () => {
+    await cluster.json('drill', '--etcd', tools.etcd, '--etcdutl', tools.etcdutl!);
+    expect(await listProblems(89)).toEqual([]);
+    expect(await listProblems(91)).toEqual(['drill.overdue']);
+  });
+
+  it('does not apply to a host that was configured by hand', async () => {
+    rmSync(path.join(folder, 'setup.json'));
+    expect(await listProblems(91)).toEqual([]);
+  });
+});
