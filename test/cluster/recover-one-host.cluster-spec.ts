@@ -9,6 +9,7 @@ import {
   writeMarker,
 } from './support/recovery.ts';
 import { useCluster } from './support/test-cluster.ts';
+import { waitFor } from './support/wait.ts';
 
 describe('recover on one kubeadm host with etcd 3.6, and a worker', () => {
   const getCluster = useCluster({ controlPlanes: 1, workers: 1, etcd: '3.6' });
@@ -36,6 +37,40 @@ describe('recover on one kubeadm host with etcd 3.6, and a worker', () => {
       'node/cp4',
     );
     await expectOneWorkingCluster(cluster, [cp4]);
+  });
+
+  it('rolls the manifests back to a time, although the broken ones were backed up since', async () => {
+    const cluster = getCluster();
+    const cp1 = cluster.controlPlanes[0]!;
+    const backups = await setUpBackups(cluster);
+    await backups.backUp(cp1);
+    await cp1.sh(
+      `echo ETCD_KLOSET_INTERVAL=1s >> /etc/etcd-kloset/backup.env; systemctl start etcd-follow.service`,
+    );
+    const writeAndAwaitChangeLog = async (value: string): Promise<void> => {
+      await writeMarker(cluster, value);
+      await waitFor('the change log', async () =>
+        (await backups.run('get latest /registry/configmaps/default/marker --time now')).stdout.includes(
+          value,
+        ),
+      );
+    };
+    await writeAndAwaitChangeLog('first write');
+    await writeAndAwaitChangeLog('before the mistake');
+    const time = new Date().toISOString();
+    const manifest = '/etc/kubernetes/manifests/kube-scheduler.yaml';
+    await cp1.sh(`sleep 2; sed 's#^    - kube-scheduler$#&\\n    - --no-such-flag#' ${manifest} > new.yaml; mv new.yaml ${manifest}
+      grep -q no-such-flag ${manifest}`);
+    await writeAndAwaitChangeLog('after the mistake');
+    await backups.backUp(cp1);
+
+    const answer = await backups.json<RecoverAnswer>(
+      `recover latest --time ${time} --restore-manifests --ssh cp1 --yes`,
+    );
+    expect(listStatuses(answer)).toEqual(ALL_PASSED);
+    expect((await cp1.trySh(`grep -c no-such-flag ${manifest}`)).stdout).toBe('0\n');
+    expect(await readMarker(cluster)).toBe('before the mistake');
+    await expectOneWorkingCluster(cluster, [cp1]);
   });
 
   it('runs on the host itself, twice, and undoes the second run', async () => {

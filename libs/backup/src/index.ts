@@ -13,3 +13,4 @@ export { type FileOutcome, importFolder } from './import/import-folder.ts';
 export { storeChunksAndDraftRecord } from './stream-to-draft.ts';
 export { type ClusterProbe, probeCluster } from './probe/probe-cluster.ts';
 export { verifyChunkMac, computeChunkMac } from './staging/chunk-mac.ts';
+export { readAttachedFiles } from './attachments/read-attachments.ts';

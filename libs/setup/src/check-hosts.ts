@@ -17,6 +17,7 @@ export type SetupCheck = Check<
   | 'change log'
   | 'store'
   | 'notify'
+  | 'total loss'
   | 'protection'
 >;
 

@@ -136,7 +136,7 @@ function describePlannedHostChanges(host: PlannedHost, { address, cluster }: Pla
     variables['ETCD_KLOSET_CLUSTER'],
   ];
   return [
-    member && `${member.kind} member ${member.name}`,
+    member && (member.isApiServerOnly === true ? 'API server' : `${member.kind} member ${member.name}`),
     { missing: 'install the program', different: 'replace the program', current: undefined }[program.state],
     !hasStoreConfigured(host)
       ? 'install the units'

@@ -12,7 +12,7 @@ import {
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { type HostFiles } from './pending-installation.ts';
 import { type HostSettings } from './host-settings.ts';
-import { type Plan, type PlannedHost } from './plan.ts';
+import { listApiServerNames, type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
 import { type Session } from './session.ts';
 import { formatUnits } from './units.ts';
@@ -32,9 +32,13 @@ export function buildHostFiles(
 ): HostFiles {
   const { role, cluster, protection, retention, channels } = plan;
   const { member, access: storeAccess, program } = host;
+  const apiServers = listApiServerNames(plan.hosts);
+  // The API servers come first, because their snapshots have the cluster's keys.
+  const turnOrder = member === undefined ? [] : [...apiServers, ...member.memberNames];
   const settings: HostSettings = {
     role,
     name: member?.name ?? host.hostname,
+    ...(apiServers.length > 0 && { apiServers }),
     program: program.path,
     retention,
     prunes: mayHostsPrune(protection),
@@ -75,8 +79,8 @@ export function buildHostFiles(
       backupUnit: archive.backupUnit,
       role,
       program: program.path,
-      position: Math.max(0, member?.memberNames.indexOf(member.name) ?? 0),
-      memberCount: member?.memberNames.length ?? 1,
+      position: Math.max(0, turnOrder.indexOf(settings.name)),
+      memberCount: Math.max(1, turnOrder.length),
       storeFolder: detectStorageKind(storeAccess.address) === 'local' ? storeAccess.address : undefined,
     }),
   };

@@ -4,7 +4,7 @@ import { CONFIG_FILES, findConfigFolder, readOptionalFile, type Variables } from
 import { type ChannelSettings } from '@etcd-kloset/notify';
 import { SetupError } from './errors.ts';
 
-/** A `member` host runs etcd and backs it up. A `retention` machine only maintains the store. */
+/** A `member` host runs etcd or its API server, and backs etcd up. A `retention` machine only maintains the store. */
 export type HostRole = 'member' | 'retention';
 
 /** A notification channel, with the content of the files that its configuration names. */
@@ -16,6 +16,8 @@ export interface HostSettings {
   readonly role: HostRole;
   /** The name of the host's etcd member, which is unique in the cluster, or else the host name. */
   readonly name: string;
+  /** The host names of the cluster's control-plane hosts that run no etcd member. */
+  readonly apiServers?: readonly string[] | undefined;
   /** The path of the program that the units run. */
   readonly program: string;
   /** The `--keep-…` arguments of `forget`. */

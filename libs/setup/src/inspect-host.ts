@@ -5,6 +5,7 @@ import { type Probe } from '@etcd-kloset/errors';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import {
   existsOnHost,
+  findApiServer,
   type HostMember,
   listHostFolder,
   listOtherEtcdMembers,
@@ -30,6 +31,8 @@ import { listUnitNames, UNIT_FOLDER } from './units.ts';
 /** The names of the files that the store's address refers to begin with this. */
 export const STORE_FILE_PREFIX = 'store-';
 
+const KUBEADM_CERTIFICATES = '/etc/kubernetes/pki';
+
 export interface Installation {
   readonly hostname: string;
   readonly program: { readonly path: string; readonly state: ProgramState };
@@ -42,6 +45,8 @@ export interface Installation {
 export interface ClusterMember {
   readonly name: string;
   readonly kind: HostMember['kind'];
+  /** Set for a control-plane host whose etcd runs on other hosts. `name` is then its host name. */
+  readonly isApiServerOnly?: boolean;
   readonly clusterId: string;
   /** The names of all members, sorted. */
   readonly memberNames: readonly string[];
@@ -101,6 +106,8 @@ export async function inspectMember(
     member: selector,
     isUndo: false,
   });
+  const apiServer = member === undefined ? await findApiServer(context.files) : undefined;
+  if (apiServer !== undefined) return inspectApiServer(context, apiServer);
   if (member === undefined || !DISTRIBUTIONS[member.kind].supportsSetup) {
     throw new SetupError(
       'setup.unsupported-host',
@@ -147,6 +154,48 @@ export async function inspectMember(
   }
 }
 
+/** Connects to etcd as the host's API server does. The endpoints follow the API server's, which a recovery can change. */
+async function inspectApiServer(
+  context: HostContext,
+  apiServer: NonNullable<Awaited<ReturnType<typeof findApiServer>>>,
+): Promise<ClusterMember> {
+  const { etcdServers, clientTls } = apiServer;
+  if (!(await existsOnHost(context.files, KUBEADM_CERTIFICATES)))
+    throw new SetupError(
+      'setup.unsupported-host',
+      `this host has an API server, but neither etcd nor ${KUBEADM_CERTIFICATES}`,
+      {
+        advice: "Leave it out, and keep your own copy of the API server's keys outside the cluster.",
+      },
+    );
+  const configured = await readConfiguredVariables(context.files);
+  const variables = {
+    ...(await detectValuesForUnsetVariables(
+      context,
+      { kind: 'kubeadm', clientUrls: etcdServers, tls: clientTls[0], apiServer },
+      configured,
+    )),
+    ETCDCTL_ENDPOINTS: etcdServers.join(','),
+  };
+  const client = await connectEtcd({
+    ...(await buildHostConnection(context, { ...configured, ...variables })),
+    signal: context.signal,
+  });
+  try {
+    const memberNames = (await client.members()).flatMap(({ name }) => name || []).sort();
+    return {
+      name: hostname(),
+      kind: 'kubeadm',
+      isApiServerOnly: true,
+      clusterId: client.clusterId,
+      memberNames,
+      variables,
+    };
+  } finally {
+    client.close();
+  }
+}
+
 const SECOND_ETCD_ADVICE =
   'To protect a second etcd, schedule `etcd-kloset backup` with its own --store, --cluster, --key-file and --endpoints';
 
@@ -168,7 +217,7 @@ function requireChosenMember({ unit, configuredIn }: HostMember, isMember: Probe
 /** The administrator's own connection settings and preset stay. */
 async function detectValuesForUnsetVariables(
   { files: hostFileSystem }: HostContext,
-  { kind, clientUrls, tls, apiServer }: HostMember,
+  { kind, clientUrls, tls, apiServer }: Pick<HostMember, 'kind' | 'clientUrls' | 'tls' | 'apiServer'>,
   configured: Variables,
 ): Promise<Variables> {
   const isSet = (option: string): boolean =>
@@ -176,9 +225,13 @@ async function detectValuesForUnsetVariables(
   const [endpoint] = clientUrls;
   const hasKubeadmFiles =
     (kind === 'kubeadm' || apiServer !== undefined) &&
-    (await existsOnHost(hostFileSystem, '/etc/kubernetes/pki'));
+    (await existsOnHost(hostFileSystem, KUBEADM_CERTIFICATES));
   const attachPreset =
-    kind !== 'kubeadm' && isAttachPreset(kind) ? kind : hasKubeadmFiles ? 'kubeadm' : undefined;
+    hasKubeadmFiles && DISTRIBUTIONS[kind].ownRestore === undefined
+      ? 'kubeadm'
+      : kind !== 'kubeadm' && isAttachPreset(kind)
+        ? kind
+        : undefined;
   const needsDetectedTlsFiles = endpoint?.startsWith('https:') === true && !isSet('CACERT') && !isSet('CERT');
   return {
     ...(attachPreset !== undefined && !isSet('ATTACH_PRESET') && { ETCD_KLOSET_ATTACH_PRESET: attachPreset }),

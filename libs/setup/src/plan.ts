@@ -271,3 +271,12 @@ function requireCommonVariableValue(
 export function listMembersNotAmongHosts(members: readonly (ClusterMember | undefined)[]): string[] {
   return members[0]?.memberNames.filter((name) => !members.some((member) => member?.name === name)) ?? [];
 }
+
+/** The control-plane hosts without a member. Only a run that names such hosts and all members replaces the installed list. */
+export function listApiServerNames(hosts: readonly PlannedHost[]): string[] {
+  const members = hosts.map(({ member }) => member);
+  const names = members.flatMap((member) => (member?.isApiServerOnly === true ? member.name : []));
+  const isComplete = names.length > 0 && listMembersNotAmongHosts(members).length === 0;
+  const installedNames = isComplete ? [] : hosts.flatMap(({ settings }) => settings?.apiServers ?? []);
+  return [...new Set([...names, ...installedNames])].sort();
+}

@@ -1,8 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type Store } from '@etcd-kloset/kloset';
+import { findReachableAddress } from '@etcd-kloset/hosts';
+import { type Cluster, findNewestSnapshot } from '@etcd-kloset/kloset';
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
-import { listMembersNotAmongHosts, type Plan } from './plan.ts';
+import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
+import { listApiServerNames, listMembersNotAmongHosts, type Plan } from './plan.ts';
 import { type Session } from './session.ts';
 
 /**
@@ -12,15 +14,37 @@ import { type Session } from './session.ts';
  */
 export async function writeRecoverySheet(
   { options }: Session,
-  { hosts, cluster }: Plan,
-  store: Store,
+  { hosts, cluster, survey, retention, protection }: Plan,
+  clusterInStore: Cluster,
 ): Promise<string> {
-  const members = hosts.map(({ member }) => member);
-  const sshDestinations = options.ssh.length > 0 ? options.ssh : [members[0]!.name];
-  const sheet = formatRecoverySheet(await describeStore(store), cluster!, [
-    ...sshDestinations,
-    ...listMembersNotAmongHosts(members),
-  ]);
+  const members = hosts.map(({ member }) => member!);
+  const latest = await findNewestSnapshot(clusterInStore, () => true);
+  // A member's name need not be a host name: kubespray uses etcd1, and k3s adds a suffix.
+  const findDestination = (memberName: string): string =>
+    hosts.find(({ member }) => member!.name === memberName)?.name ??
+    findReachableAddress(
+      latest?.etcd.members.find(({ name }) => name === memberName) ?? { peerUrls: [] },
+    )?.replaceAll(/[[\]]/g, '') ??
+    memberName;
+  const etcdMembers = members.filter(({ isApiServerOnly }) => isApiServerOnly !== true);
+  const { kind } = etcdMembers[0] ?? members[0]!;
+  const unitDistribution = latest && (isKubernetesSnapshot(latest) ? 'kubeadm' : 'etcd');
+  const { interval } = hosts[0]!;
+  const sheet = formatRecoverySheet(await describeStore(clusterInStore.store), cluster!, {
+    hosts: [...etcdMembers.map(({ name }) => name), ...listMembersNotAmongHosts(members)].map(
+      findDestination,
+    ),
+    apiServers: listApiServerNames(hosts).map(findDestination),
+    distribution: kind === 'systemd' ? unitDistribution : kind,
+    isEtcdUnderSystemd: kind === 'systemd',
+    keyOption: survey.keyOption,
+    hostOptions: { member: options.member, sshProgram: options.sshProgram },
+    setupArguments: [
+      ...retention,
+      ...(interval === undefined ? [] : ['--interval', interval]),
+      ...(protection.isDeleteAllowed ? ['--allow-delete'] : []),
+    ],
+  });
   const name = `recovery-sheet-${cluster!.toLowerCase().replace(/[^a-z0-9._-]+/g, '-')}`;
   const file = path.resolve(`${name.slice(0, 63)}.txt`);
   await writeFile(file, `${sheet}\n`);

@@ -2,6 +2,7 @@ import { type StatusOptions } from '@etcd-kloset/catalog';
 import { type Variables } from '@etcd-kloset/hosts';
 import { type MasterBundle, type Store } from '@etcd-kloset/kloset';
 import { type ConnectionBuilder, WaitNotices } from '@etcd-kloset/recover';
+import { type SheetFacts } from '@etcd-kloset/restore';
 import { type Progress } from '@etcd-kloset/snapshot-io';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
 
@@ -47,6 +48,8 @@ export interface StoreSurvey {
   readonly bundle: MasterBundle | undefined;
   /** The owner keys that are generated together with a new store. */
   readonly newKeyFiles: readonly string[];
+  /** Names the file of the owner key that this run uses. */
+  readonly keyOption?: SheetFacts['keyOption'];
   readonly clusters: readonly string[];
   readonly locks: LockReport | undefined;
   /** The Object Lock mode and period that the store's address requests. */

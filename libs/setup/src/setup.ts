@@ -13,6 +13,7 @@ import { hasStoreConfigured, type Plan, planSetup } from './plan.ts';
 import { describeRiskWithoutObjectLock, describeLock } from './protection.ts';
 import { writeRecoverySheet } from './recovery-sheet.ts';
 import { type Session, type SetupRequest, startSession } from './session.ts';
+import { checkTotalLoss, isMissingForTotalLoss } from './total-loss.ts';
 import { testAccessOnHosts } from './trial.ts';
 
 type ExitCode = 0 | 1;
@@ -55,8 +56,18 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
     const isInstalled = rollback === undefined;
     // After a rollback, the earlier recovery sheet still applies.
     const recoverySheetFile =
-      isInstalled && role === 'member' ? await writeRecoverySheet(session, plan, store) : undefined;
-    const checks = [...hostChecks, ...(isInstalled ? [checkObjectLockProtection(plan)] : [])];
+      isInstalled && clusterInStore !== undefined
+        ? await writeRecoverySheet(session, plan, clusterInStore)
+        : undefined;
+    const totalLossChecks =
+      clusterInStore === undefined || hostChecks.some(hasFailed)
+        ? []
+        : await checkTotalLoss(clusterInStore, hosts[0]!.member!.kind, session.signal);
+    const checks = [
+      ...hostChecks,
+      ...totalLossChecks,
+      ...(isInstalled ? [checkObjectLockProtection(plan)] : []),
+    ];
     const hasPassed = !checks.some(hasFailed);
     report.answer(
       {
@@ -76,7 +87,7 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
         [
           formatChecks(checks),
           ...(isInstalled ? listNextSteps(session, plan, recoverySheetFile) : []),
-          rollback ?? formatVerdict(plan, hasPassed),
+          rollback ?? formatVerdict(plan, checks),
         ].join('\n\n'),
     );
     return hasPassed ? 0 : 1;
@@ -116,8 +127,11 @@ function listNextSteps({ options }: Session, plan: Plan, recoverySheetFile: stri
   ].filter((step) => step !== undefined);
 }
 
-function formatVerdict({ role, cluster }: Plan, ok: boolean): string {
-  if (!ok) return 'The setup is not complete. Correct what has failed, and run the same command again.';
+function formatVerdict({ role, cluster }: Plan, checks: readonly SetupCheck[]): string {
+  if (checks.some(hasFailed))
+    return 'The setup is not complete. Correct what has failed, and run the same command again.';
+  if (checks.some(isMissingForTotalLoss))
+    return `The data of ${cluster!} is backed up, but the backup alone cannot replace lost hosts. See the warnings above.`;
   return role === 'member' ? `The cluster ${cluster!} is backed up.` : 'Retention is installed.';
 }
 

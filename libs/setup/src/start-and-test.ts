@@ -59,7 +59,7 @@ export async function startAndTestUnits(
   const mustStop = (): boolean => stopsAtFailure && checks.some(hasFailed);
   const isBackedUp =
     cluster !== undefined &&
-    (await runTestStep('backup', 'taking a backup', () => testBackup(session, plan, cluster)));
+    (await runTestStep('backup', 'taking a backup', () => testBackup(plan, cluster)));
   if (mustStop()) return checks;
   // The first host starts alone, so that it claims the follower role and the other hosts stand by.
   const unitsToEnable = listTasks(role)
@@ -96,7 +96,7 @@ function findNewestVerifiedSnapshot(cluster: Cluster): Promise<SnapshotSummary |
   return findNewestSnapshot(cluster, ({ proof }) => proof === 'proven');
 }
 
-async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): Promise<Outcome> {
+async function testBackup({ hosts }: Plan, cluster: Cluster): Promise<Outcome> {
   const { name, operations, program } = hosts[0]!;
   const earlierBackup = await findNewestVerifiedSnapshot(cluster);
   await operations.startUnit(serviceName('backup'));
@@ -115,8 +115,8 @@ async function testBackup(session: Session, { hosts }: Plan, cluster: Cluster): 
       advice: `Look for another address in the drop-in files of \`systemctl cat ${serviceName('backup')}\`.`,
     });
   }
-  // The other hosts reach etcd and the store, and find that no backup is due.
-  await runOnAll(session, hosts.slice(1), (host) => host.operations.startUnit(serviceName('backup')));
+  // The other hosts reach etcd and the store, and take a snapshot only if they have files that no backup has yet.
+  for (const host of hosts.slice(1)) await host.operations.startUnit(serviceName('backup'));
   return {
     status: 'passed',
     detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is verified`,

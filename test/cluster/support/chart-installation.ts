@@ -21,7 +21,7 @@ export async function installChart(cluster: TestCluster, node: string): Promise<
   const options = `${FOLLOW_AND_RETENTION} --set 'nodeSelector.kubernetes\\.io/hostname=${node}'`;
   for (const command of [generateKey!, writeValues!, `${install!.trim()} ${options}`])
     await runInRepository(cluster.desk, command);
-  return /^Recovery sheet[^]*--undo$/m.exec(await runHelmTest(cluster))![0];
+  return /^Recovery sheet[^]*--rehearse.*$/m.exec(await runHelmTest(cluster))![0];
 }
 
 /** Runs `helm test`, which fails unless it takes a verified backup with host files, and notifies Slack. */

@@ -23,7 +23,7 @@ export function defineS3Function(user: string): string {
 }
 
 /** Builds the release into /share, and starts the servers. The heartbeat service appends each ping to /root/slack.jsonl. */
-export async function prepareRelease({ hosts, desk }: TestCluster): Promise<void> {
+export async function prepareRelease({ hosts, desk }: Pick<TestCluster, 'hosts' | 'desk'>): Promise<void> {
   await run(process.execPath, ['apps/cli/bundle.ts', '--output', hosts.share, process.arch], {
     cwd: inRepository(),
   });
@@ -52,6 +52,9 @@ export async function runAsOperator(host: Host, script: string): Promise<string>
 }
 
 /** Runs a script on the workstation without a terminal, with the bucket's credentials. */
-export function tryOnWorkstation({ desk }: TestCluster, script: string): ReturnType<Host['trySh']> {
+export function tryOnWorkstation(
+  { desk }: Pick<TestCluster, 'desk'>,
+  script: string,
+): ReturnType<Host['trySh']> {
   return desk.trySh(`${SIGN_IN}\n${script}`);
 }

@@ -81,7 +81,10 @@ export class RecoveryService {
       certain: query.distribution !== undefined || detectedDistribution.isCertain,
       hosts,
       ways: procedures,
-      sheet: formatRecoverySheet(storeDescription, cluster, hosts.map(({ name }) => name).sort()),
+      sheet: formatRecoverySheet(storeDescription, cluster, {
+        hosts: hosts.map(({ name }) => name).sort(),
+        distribution,
+      }),
       remarks: [...listStorePlaceholderHints(storeView), ...notes],
     };
     return recoverySchema.parse(recoveryView);

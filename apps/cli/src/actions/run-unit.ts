@@ -4,7 +4,7 @@
  */
 import { type Evidence } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { findNewestSnapshot, isExtraBaseSnapshot, newTimestampedId } from '@etcd-kloset/kloset';
+import { findNewestSnapshot } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';
 import {
   type HostSettings,
@@ -15,14 +15,13 @@ import {
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action, type CommandOutcome, type ExitCode } from '../commands/command.ts';
 import { type runUnitOptions } from '../commands/setup.ts';
+import { findSufficientSnapshotId } from '../host/due-backup.ts';
 import { runMonitoringRound, notifyChannelsOfUnitOutcome } from '../host/notifications.ts';
 import { followOrStandBy } from '../host/standby.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
 import { toErrorDocument } from '../output/failure.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
-
-const HOUR_MS = 3_600_000;
 
 const TASKS = new Map<string, (invocation: UnitInvocation, settings: HostSettings) => Promise<ExitCode>>([
   ['backup', backUpIfDue],
@@ -41,7 +40,7 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
 
 async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
   const { options, report, signal, runCommand } = invocation;
-  const existingSnapshotId = await findVerifiedSnapshotIdOfThisHour(invocation).catch((error: unknown) => {
+  const existingSnapshotId = await findSufficientSnapshotId(invocation).catch((error: unknown) => {
     // If the lookup fails, run the backup anyway: it retries for longer, and reports the cause.
     if (isKlosetError(error) && !signal.aborted) return undefined;
     throw error;
@@ -69,22 +68,6 @@ async function backUpIfDue(invocation: UnitInvocation, settings: HostSettings): 
       outcome.exitCode === 0 ? undefined : failureEvidence,
     );
   return outcome.exitCode === 0 ? 0 : 1;
-}
-
-/**
- * A recovered cluster has a new id, so the snapshots from before a recovery do not count. Extra base snapshots do not
- * count either, because retention expires them sooner than regular snapshots.
- */
-async function findVerifiedSnapshotIdOfThisHour(invocation: UnitInvocation): Promise<string | undefined> {
-  const clusterId = await readEtcdClusterId(invocation);
-  const hourStartMs = Date.now() - (Date.now() % HOUR_MS);
-  const summary = await withClusterInStore(invocation, (cluster) =>
-    findNewestSnapshot(cluster, (each) => !isExtraBaseSnapshot(each), {
-      after: newTimestampedId(new Date(hourStartMs - 1)),
-      before: newTimestampedId(new Date(hourStartMs + HOUR_MS)),
-    }),
-  );
-  return summary?.proof === 'proven' && summary.etcd.clusterId === clusterId ? summary.id : undefined;
 }
 
 /** A step that fails does not keep the others from running. */

@@ -9,6 +9,7 @@ import {
   ownerKeyOptions,
   storeOption,
 } from '../options/shared-options.ts';
+import { backupOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 import { parseInterval } from './follow.ts';
 import { forgetOptions } from './forget.ts';
@@ -122,6 +123,8 @@ export const healthOptions = {
 } as const;
 
 export const runUnitOptions = {
+  attachPreset: backupOptions.attachPreset,
+  attachRoot: backupOptions.attachRoot,
   ...storeOption,
   ...clusterOption,
   ...healthOptions,

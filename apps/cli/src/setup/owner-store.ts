@@ -43,9 +43,10 @@ export async function surveyStore(
   const describeOwners = (
     bundle: MasterBundle | undefined,
     newOwners: readonly NewOwner[],
-  ): Pick<StoreSurvey, 'bundle' | 'newKeyFiles' | 'withStore'> => ({
+  ): Pick<StoreSurvey, 'bundle' | 'newKeyFiles' | 'keyOption' | 'withStore'> => ({
     bundle,
     newKeyFiles: newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : [])),
+    keyOption: findKeyOption(invocation),
     withStore: (finalAddress, work) => withOwnerStore(invocation, finalAddress, bundle, newOwners, work),
   });
   const inspectStorage = async (storage: Storage): Promise<StoreSurvey> => {
@@ -111,6 +112,18 @@ function withOwnerStore<Result>(
 function listOwnerKeyFiles({ options }: SetupInvocation): GivenOwnerKeys {
   const hasKeyOption = options.identityFile.length + options.passphraseFile.length > 0;
   return { ...options, identityFile: hasKeyOption ? options.identityFile : [DEFAULT_KEY_FILE] };
+}
+
+/** A key command is not repeated, because its text may contain a secret. */
+function findKeyOption(invocation: SetupInvocation): StoreSurvey['keyOption'] {
+  const { identityFile, passphraseFile } = listOwnerKeyFiles(invocation);
+  const findName = (files: readonly string[]): string | undefined =>
+    files
+      .filter((file) => !isKeyCommandPseudoFile(file) && !/^(-$|\/dev\/(fd|stdin)|\/proc\/)/.test(file))
+      .map((file) => path.basename(file))[0];
+  const [keyName, passphraseName] = [findName(identityFile), findName(passphraseFile)];
+  if (keyName !== undefined) return { keyFile: keyName };
+  return passphraseName === undefined ? undefined : { passphraseFile: passphraseName };
 }
 
 function openExpectedStore(

@@ -1,26 +1,50 @@
-import { type CommandOptions, formatFields, suggestCommand } from '@etcd-kloset/errors';
+import { type CommandOptions, formatFields, formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
+import { type DistributionName } from '@etcd-kloset/hosts';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { listStoreAccessSetupCommands, type StoreDescription } from './command-arguments.ts';
+import { getDistribution, type RecoveredDistribution } from './detect-distribution.ts';
 
-/**
- * Formats the page that an operator keeps outside the cluster. It has everything that a recovery needs except the secrets.
- *
- * @param hosts the names of the hosts that run etcd, if they are known
- */
+/** What is known about an installation. The sheet has a placeholder or a general hint for the rest. */
+export interface SheetFacts {
+  /** The ssh destinations of the hosts that run etcd. */
+  readonly hosts?: readonly string[];
+  /** The control-plane hosts that run no member. */
+  readonly apiServers?: readonly string[];
+  readonly distribution?: RecoveredDistribution;
+  readonly isEtcdUnderSystemd?: boolean;
+  /** The name of the owner key's file. */
+  readonly keyOption?: { readonly keyFile: string } | { readonly passphraseFile: string } | undefined;
+  readonly hostOptions?: Pick<CommandOptions['recover'], 'member' | 'sshProgram'>;
+  /** The arguments with which `setup` repeats the installation. Undefined unless `setup` made it. */
+  readonly setupArguments?: readonly string[];
+}
+
+/** Formats the page that an operator keeps outside the cluster. It has everything that a recovery needs except the secrets. */
 export function formatRecoverySheet(
   store: StoreDescription,
   cluster: string,
-  hosts: readonly string[] = [],
+  facts: SheetFacts = {},
 ): string {
-  const { address = 'STORE', id, kind, hasIdentity, ownerKeys = [] } = store;
-  const keyOption = hasIdentity ? { keyFile: 'identity.txt' } : { passphraseFile: 'passphrase' };
+  const { address = 'STORE', id, kind, ownerKeys = [] } = store;
+  const { hosts = [], apiServers = [], distribution, hostOptions, setupArguments } = facts;
+  const keyOption =
+    facts.keyOption ?? (store.hasIdentity ? { keyFile: 'identity.txt' } : { passphraseFile: 'passphrase' });
+  const hasIdentity = 'keyFile' in keyOption;
+  const { title, detection, ownRestore } = getDistribution(distribution ?? 'kubeadm');
   const storeAccessOptions: CommandOptions['snapshots'] & CommandOptions['recover'] = {
     store: address,
     storeId: id,
     cluster,
     ...keyOption,
   };
-  const sshHostList = hosts.join(',') || 'HOST1,HOST2,HOST3';
+  const targetOptions: CommandOptions['recover'] =
+    detection === undefined
+      ? { distribution: distribution as DistributionName }
+      : {
+          ssh: hosts.join(',') || 'HOST1,HOST2,HOST3',
+          apiServers: apiServers.join(',') || undefined,
+          ...hostOptions,
+        };
   const ownerKeyNames = ownerKeys.flatMap(({ name, opensWith }) =>
     (opensWith === 'identity') === hasIdentity ? name : [],
   );
@@ -38,7 +62,7 @@ export function formatRecoverySheet(
         `${hasIdentity ? 'an age identity' : 'a passphrase'}${ownerKeyNames.length === 0 ? '' : `: ${ownerKeyNames.join(' or ')}`}`,
       ],
       ['credentials', STORAGE_BACKENDS[kind].credentials],
-      ['hosts', '`ssh HOST` must work, as root or as a user with passwordless sudo'],
+      ['hosts', detection && '`ssh HOST` must work, as root or as a user with passwordless sudo'],
     ]),
     '',
     `1. On your workstation, put the release archive and the owner key, as ${Object.values(keyOption).join()}, into a folder. Run there:`,
@@ -52,14 +76,67 @@ export function formatRecoverySheet(
           '   - If an intruder has deleted backups from a bucket with versions, run `check --undelete` with the same options.',
         ]
       : []),
-    '2. Recover the hosts that run etcd. The command shows its plan, and asks before it changes anything:',
-    ...indent([suggestCommand('recover', [], { ssh: sshHostList, ...storeAccessOptions })]),
-    '   - With continuous backup, add --time now to include the writes after the newest snapshot.',
-    '   - If the hosts are lost, name new ones that have kubeadm, the kubelet and a container runtime.',
-    '     Point the load balancer at them first.',
-    '   - To return to an earlier state, add --time TIME. To roll back `kubeadm upgrade`, also add --restore-manifests.',
-    '   - On k3s, RKE2 and OpenShift, run it on one control-plane host, without --ssh. It prints the remaining steps.',
-    '3. If the result is wrong, return to the data from before the recovery:',
-    ...indent([suggestCommand('recover', [], { ssh: sshHostList, undo: true })]),
+    ownRestore === undefined
+      ? '2. Recover the cluster. The command says what is wrong, shows its plan, and asks before it changes anything:'
+      : `2. ${title} restores etcd with its own commands. This command prints them, with the settings of your cluster:`,
+    ...indent([suggestCommand('recover', [], { ...targetOptions, ...storeAccessOptions })]),
+    ...listRecoveryHints(facts).map((hint) => `   - ${hint}`),
+    ...(ownRestore === undefined
+      ? [
+          '3. If the result is wrong, return to the data from before the recovery:',
+          ...indent([suggestCommand('recover', [], { ...targetOptions, undo: true })]),
+        ]
+      : ['3. Run the printed commands in their order.']),
+    ...(setupArguments === undefined
+      ? []
+      : [
+          '4. If you have replaced hosts, protect the new ones. Add your --heartbeat, --notify and --host-credentials again:',
+          ...indent([
+            `${suggestCommand('setup', [], { ssh: [...apiServers, ...hosts].join(','), ...hostOptions, ...storeAccessOptions })} ${formatShellCommand(setupArguments)}`,
+          ]),
+        ]),
+    '',
+    `Test this page and the owner key every 90 days. This does not touch the cluster. After step 1, run${ownRestore === undefined ? ' with a spare host' : ''}:`,
+    ...indent([
+      ownRestore === undefined
+        ? suggestCommand('recover', [], {
+            rehearse: true,
+            ssh: 'SPARE',
+            sshProgram: hostOptions?.sshProgram,
+            ...storeAccessOptions,
+          })
+        : suggestCommand('drill', [], { store: address, storeId: id, cluster, ...keyOption }),
+    ]),
   ].join('\n');
+}
+
+function listRecoveryHints({
+  distribution,
+  apiServers = [],
+  isEtcdUnderSystemd = false,
+  setupArguments,
+}: SheetFacts): string[] {
+  const { title, detection, ownRestore } = getDistribution(distribution ?? 'kubeadm');
+  const hints = [
+    `${setupArguments === undefined ? 'With continuous backup, add' : 'Add'} --time now to include the writes after the newest snapshot.`,
+    'To return to an earlier state, add --time TIME.',
+  ];
+  if (detection === undefined) return hints;
+  if (ownRestore !== undefined)
+    return [
+      ...hints,
+      `If the hosts are lost, install ${title} on a new one without starting it. Run the command there, without --ssh.`,
+    ];
+  if (distribution === 'etcd')
+    return [...hints, 'If the hosts are lost, install and configure etcd on new ones, and name those.'];
+  return [
+    ...hints,
+    `If the hosts are lost, name new ones that have kubeadm, the kubelet and a container runtime${isEtcdUnderSystemd ? ", and etcd's programs at their old paths" : ''}. Point the load balancer at them first.`,
+    ...(isEtcdUnderSystemd || apiServers.length > 0
+      ? []
+      : ['To roll back `kubeadm upgrade`, add --time TIME and --restore-manifests.']),
+    ...(distribution === undefined
+      ? ['If the distribution restores etcd with its own commands, as k3s does, the command prints them.']
+      : []),
+  ];
 }
