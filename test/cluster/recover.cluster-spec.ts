@@ -97,16 +97,29 @@ describe('recover --ssh on three kubeadm hosts and a worker', () => {
     await waitFor('the old hosts to form a second cluster', () => cp2.sh('curl -fsS localhost:2381/health'));
     const split = await backups.run('recover --ssh cp1 --check --check-timeout 0s');
     expect(split.stdout).toMatch(
-      /FAILED +etcd +a second etcd cluster runs on cp2 and cp3\n.* --ssh cp1 --rejoin cp2,cp3/,
+      /FAILED +etcd +a second etcd cluster runs on cp2 and cp3\n +It may be in use/,
     );
     const swapped = await backups.run('recover --ssh cp2 --rejoin cp1 --yes');
     expect([swapped.code, swapped.stderr]).toEqual([
       1,
-      expect.stringContaining('You probably mean --ssh cp1 --rejoin cp2'),
+      expect.stringContaining('cp1 serves a cluster that was recovered later'),
+    ]);
+    // The kubelets of the old hosts write to the old cluster.
+    await waitFor('newer writes in the old cluster', async () =>
+      (await backups.run('recover --ssh cp1 --rejoin cp2,cp3 --dry-run')).stderr.includes(
+        'a quorum and newer writes',
+      ),
+    );
+    const unconfirmed = await backups.run('recover --ssh cp1 --rejoin cp2,cp3 --yes');
+    expect([unconfirmed.code, unconfirmed.stderr]).toEqual([
+      1,
+      expect.stringContaining('add --accept-data-loss'),
     ]);
 
     expect(
-      listStatuses(await backups.json<RecoverAnswer>('recover --ssh cp1 --rejoin cp2,cp3 --yes')),
+      listStatuses(
+        await backups.json<RecoverAnswer>('recover --ssh cp1 --rejoin cp2,cp3 --accept-data-loss --yes'),
+      ),
     ).toEqual(ALL_PASSED);
     expect(await readMarker(cluster)).toBe('written after the recovery');
     await expectOneWorkingCluster(cluster, cluster.controlPlanes);

@@ -149,7 +149,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     await expect(host.put('b', 'x')).rejects.toThrow('space exceeded');
     await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', host.endpoint]);
     for (const [words, what] of [
-      [['latest'], 'snapshot'],
+      [['latest', '--accept-data-loss'], 'snapshot'],
       [['--from-member', '--cluster', 'prod'], 'member'],
     ] as const) {
       const { code, stderr } = await recover(...words, ...owner);

@@ -61,6 +61,7 @@ export { type ClusterView, viewCluster } from './keys/view-cluster.ts';
 export { viewDataDir, viewFile } from './keys/view-file.ts';
 export { listChunksForEntries, type SnapshotKeyView, viewSnapshot } from './keys/view-snapshot.ts';
 export { buildInspectCommands } from './inspect-commands.ts';
+export { isWriteAheadLogIntact } from './summary/check-write-ahead-log.ts';
 export { countKeysByPrefix, type KeyCounts } from './summary/key-counts.ts';
 export { narrowToPrefix } from './keys/narrow-to-prefix.ts';
 export {

@@ -194,7 +194,7 @@ function listAlarmWarnings(alarms: readonly StoredAlarm[], subject: string, isVe
   return alarms.map(({ memberId, alarm }) => {
     const alarmMessage = `the ${subject} contains the alarm ${alarm} of member ${memberId}, which is restored with it`;
     if (alarm === 'NOSPACE') {
-      return `${alarmMessage}: etcd accepts no writes until you free space (--quota-backend-bytes, etcdctl defrag) and run \`etcdctl alarm disarm\``;
+      return `${alarmMessage}: etcd accepts no writes until you free space (etcdctl compact and then etcdctl defrag, or a higher --quota-backend-bytes) and run \`etcdctl alarm disarm\``;
     }
     if (alarm === 'CORRUPT' && isVerified) {
       return `${alarmMessage}: etcd rejects almost every request until you run \`etcdctl alarm disarm\`. The members verified this snapshot, so an older one would only lose data`;

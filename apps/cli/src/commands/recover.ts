@@ -88,6 +88,9 @@ export const recoverOptions = {
   otherCluster: confirmationFlag(
     'restore a backup that shares no member, certificate authority or data with the hosts',
   ),
+  acceptDataLoss: confirmationFlag(
+    'recover although the diagnosis advises against it, or --rejoin hosts that may serve newer writes',
+  ),
   dropOtherMembers: withFormerName(
     'alone',
     flagOption('form the cluster from this host, or the reachable --ssh hosts, without the other members', {
@@ -143,7 +146,7 @@ export const recover = defineCommand({
   details: `With --ssh it recovers all control-plane hosts from your workstation, and the key and the store's credentials stay there.
 Without --ssh, run it as root on each host in turn: the first one writes a recovery plan, which the others get with --recovery-plan.
 
-It shows a plan and asks before it changes anything. The old data is moved aside and never deleted, and --undo restores it.
+It shows a diagnosis and a plan, and asks before it changes anything. The old data is moved aside and never deleted, and --undo restores it.
 After an interruption the same command resumes. For k3s, RKE2, OpenShift and Talos it prints their own procedure.`,
   arguments: [
     {

@@ -74,7 +74,12 @@ export async function readMemberData(
   walDir: string | undefined,
 ): Promise<MemberData | string> {
   const walFolder = walDir ?? path.join(dataDir, 'member', 'wal');
-  const walFileNames = await readdir(walFolder).catch(() => []);
+  const walFileNames = await readdir(walFolder).catch((error: unknown) =>
+    (error as NodeJS.ErrnoException).code === 'ENOENT'
+      ? []
+      : `${walFolder} cannot be read: ${describeError(error)}`,
+  );
+  if (typeof walFileNames === 'string') return walFileNames;
   if (!walFileNames.some((name) => name.endsWith('.wal')))
     return `there is no etcd write-ahead log in ${walFolder}`;
   const memberDataOrErrorText = await readDatabase(dataDir, scanMemberDatabase);

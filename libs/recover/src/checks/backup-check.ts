@@ -65,7 +65,7 @@ export async function checkBackups(
   return {
     name,
     status: 'warning',
-    detail: `${detail}, and no backup timer is active on the checked hosts`,
+    detail: `${detail}, and no active backup timer was found on the checked hosts`,
     remedy:
       'If the services, a CronJob or another machine make the backups, start one now. If these hosts had the timer, install it again.',
   };

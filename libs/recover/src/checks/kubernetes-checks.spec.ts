@@ -9,8 +9,10 @@ function createChecks({
   down = [] as string[],
   leftBehind = [] as string[],
   isLoading = false,
+  balancerRevisions = [1000],
 } = {}): KubernetesChecks {
   let time = 0;
+  let connections = 0;
   const leases = (...names: string[]) => ({
     items: names.map((name) => ({
       metadata: { name },
@@ -20,9 +22,12 @@ function createChecks({
   const getFromApiServer = ({ server, path }: { server: string; path: string }): Promise<ApiAnswer> => {
     if (down.includes(server)) return Promise.resolve({ ok: false, text: 'connection refused' });
     if (isLoading && path.includes('/configmaps?')) return Promise.resolve({ ok: false, text: 'HTTP 429' });
+    const revision =
+      server === 'balancer' ? balancerRevisions[connections++ % balancerRevisions.length] : 1000;
     const bodies: Record<string, unknown> = {
       [`${LEASES}/kube-system/leases`]: leases('kube-controller-manager', 'kube-scheduler'),
       [`${LEASES}/kube-node-lease/leases`]: leases('cp1', 'cp2'),
+      '/api/v1/namespaces?limit=1': { metadata: { resourceVersion: String(revision) } },
       '/api/v1/nodes': leases('cp1', 'cp2'),
     };
     const slice = {
@@ -60,6 +65,9 @@ describe('the Kubernetes checks', () => {
     [{ stale: ['cp2'], leftBehind: ['cp2'] }, /^nodes warning: .*cp2 did not take part/],
     [{ down: ['https://10.0.0.2:6443'] }, /^service failed: .* lists 10.0.0.2, where no API server answers/],
     [{ down: ['balancer'] }, /^api-server failed: the control-plane endpoint balancer is not ready/],
+    [{ balancerRevisions: [7] }, /^api-server failed: .* balancer leads to another cluster/],
+    [{ balancerRevisions: [2000] }, /^api-server failed: .* balancer leads to another cluster/],
+    [{ balancerRevisions: [1000, 1000, 7] }, /^api-server failed: .* balancer leads to another cluster/],
     [{ isLoading: true }, /^api-server failed: .* cp1 does not serve ConfigMaps yet/],
   ])('report exactly one problem for %j', async (fault, problem) => {
     const checks = createChecks(fault);

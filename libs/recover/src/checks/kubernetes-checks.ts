@@ -18,6 +18,8 @@ interface EndpointSlice {
   readonly ports?: readonly { readonly port: number }[] | null;
 }
 
+/** A load balancer can choose another backend for each connection. */
+const ENDPOINT_SAMPLES = 6;
 const LEADER_LEASE_NAMES = ['kube-controller-manager', 'kube-scheduler'];
 /**
  * A kubelet sends this request before it starts a pod. An API server reports that it is ready before its watch cache
@@ -94,6 +96,12 @@ export class KubernetesChecks {
     }
     const [{ endpoint, probes }] = this.#hosts;
     const { ok, text } = await probes.getFromApiServer({ server: endpoint, path: '/readyz' });
+    if (ok && !(await this.#isEndpointOfThisCluster())) {
+      return failedOutcome(
+        `the control-plane endpoint ${endpoint} leads to another cluster than the checked hosts`,
+        'That cluster may be in use, and kubectl on these hosts talks to it. Change the load balancer or the DNS name only if these hosts are to replace it.',
+      );
+    }
     if (ok)
       return passedOutcome(
         `ready on ${formatNameList(this.#hosts.map(({ name }) => name))}, and at ${endpoint}`,
@@ -102,6 +110,25 @@ export class KubernetesChecks {
       `the control-plane endpoint ${endpoint} is not ready: ${text}`,
       'Point the load balancer or the DNS name at the recovered hosts, and only at them.',
     );
+  }
+
+  /**
+   * A cluster and its restored copy have the same certificates and objects, but not the same revision. In one cluster,
+   * a revision that is read through the endpoint lies between two that are read from the host before and after it.
+   */
+  async #isEndpointOfThisCluster(): Promise<boolean> {
+    const [{ local, endpoint, probes }] = this.#hosts;
+    let previous = 0;
+    for (const server of [local, ...Array<string>(ENDPOINT_SAMPLES).fill(endpoint), local]) {
+      const { ok, text } = await probes.getFromApiServer({ server, path: '/api/v1/namespaces?limit=1' });
+      if (!ok) throw new UnreadableError(`it is unknown which cluster answers at ${server}: ${text}`);
+      const revision = Number(
+        (JSON.parse(text) as { metadata: { resourceVersion: string } }).metadata.resourceVersion,
+      );
+      if (!(revision >= previous)) return false;
+      previous = revision;
+    }
+    return true;
   }
 
   async #checkServiceEndpoints(): Promise<Result> {
@@ -166,7 +193,7 @@ export class KubernetesChecks {
     return {
       status: 'warning',
       detail: `${detail}; ${formatNameList(nodesNotRenewingLease)} did not take part in the recovery`,
-      remedy: `Rejoin each with \`${PROGRAM} recover --ssh MEMBER --rejoin HOST\`, or run \`kubectl delete node NAME\`.`,
+      remedy: `Unless they serve a cluster that is in use, rejoin each with \`${PROGRAM} recover --ssh MEMBER --rejoin HOST\`, or run \`kubectl delete node NAME\`.`,
     };
   }
 

@@ -10,6 +10,7 @@ async function menu(differences: object | undefined, others: readonly string[] =
   const explanations: string[] = [];
   const asked = chooseRecoverySource({
     requestedSource: undefined,
+    diagnosis: [],
     state: { data, differences, cluster: undefined } as unknown as SourceChoice['state'],
     summary: summary as unknown as SnapshotSummary,
     point: {
@@ -49,6 +50,7 @@ describe('an etcd that serves below the revision of its snapshot', () => {
   const choice = {
     state: { data: { ...data, revision: 364 }, cluster: { quorum: true, members: [] } },
     summary,
+    diagnosis: [],
     commands: { snapshot: 'recover 7f3a9c' },
     explain: (text: string) => explanations.push(text),
   } as unknown as SourceChoice;
@@ -71,6 +73,7 @@ it('a cluster that serves with all its data is rolled back only if the command n
     summary,
     point: { snapshot: { summary }, time: new Date(summary.time), verification: { status: 'verified' } },
     silentMembers: [],
+    diagnosis: [],
     commands: { snapshot: 'recover 7f3a9c' },
     ask: () => Promise.resolve('snapshot'),
     explain: () => undefined,

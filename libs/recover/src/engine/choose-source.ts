@@ -10,43 +10,20 @@ import {
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { listAlarmAndAuthWarnings } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { formatDuration } from '@etcd-kloset/timing';
+import { type Diagnosis, formatSteps } from '../diagnosis/diagnosis.ts';
+import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
 import { type Session } from './session.ts';
-
-/** Returns the highest revision in this member's data or in the answer of any member. */
-export function findHighestMemberRevision({
-  data: memberDataOrProblem,
-  cluster,
-}: Pick<MemberState, 'data' | 'cluster'>): number {
-  const liveRevisions = cluster?.members.map(({ status }) => status?.revision ?? 0) ?? [];
-  return Math.max(
-    typeof memberDataOrProblem === 'string' ? 0 : memberDataOrProblem.revision,
-    ...liveRevisions,
-  );
-}
-
-/**
- * Whether the cluster serves at a lower revision than its own snapshot. This is how lost data looks with kubeadm: the kubelet finds an
- * empty data directory and starts a new, empty etcd on it.
- */
-export function hasLostData(
-  memberState: Pick<MemberState, 'data' | 'cluster'>,
-  summary: SnapshotSummary | undefined,
-): boolean {
-  return (
-    memberState.cluster?.quorum === true &&
-    summary !== undefined &&
-    findHighestMemberRevision(memberState) < summary.revision
-  );
-}
 
 export type RecoverySource = 'snapshot' | 'member';
 
 export interface SourceChoice {
   /** The source that the command line chose, with a restore point or with `--from-member`. */
   readonly requestedSource: RecoverySource | undefined;
+  readonly diagnosis: Diagnosis;
   /** The member with the newest data. */
   readonly state: MemberState;
   /** Undefined with `--from-member`. */
@@ -87,6 +64,19 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       },
     );
   }
+  const [finding] = sourceInputs.diagnosis;
+  if (
+    requestedSource === undefined &&
+    finding !== undefined &&
+    !['member', 'snapshot'].includes(finding.remedy)
+  ) {
+    throw new RecoverError('recover.not-agreed', `no recovery is recommended. ${finding.detail}`, {
+      advice: [
+        ...formatSteps(finding.steps),
+        'To recover nevertheless, name a restore point or give --from-member.',
+      ].join('\n'),
+    });
+  }
   if (hasLostData(memberState, summary)) return chooseSourceAfterDataLoss(sourceInputs, summary!);
   if (requestedSource !== undefined) return requestedSource;
   if (memberState.cluster?.quorum === true) {
@@ -105,7 +95,9 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       'recover.not-agreed',
       'you can recover from a member or from a snapshot, and the command chose neither',
       {
-        advice: `Run: ${commandBySource.member}\nor:  ${commandBySource.snapshot}`,
+        advice: `Run: ${rankSources(sourceInputs.diagnosis)
+          .map((source) => commandBySource[source])
+          .join('\nor:  ')}`,
       },
     );
   }
@@ -127,7 +119,7 @@ function chooseSourceAfterDataLoss(
   { id, time, revision }: SnapshotSummary,
 ): RecoverySource {
   explain(
-    `\nThis etcd has lost data. It serves at revision ${formatCount(findHighestMemberRevision(memberState))}, but snapshot ${id} of ${formatTime(time)} has ` +
+    `\nThis etcd has lost data. It is at revision ${formatCount(findHighestMemberRevision(memberState))}, but snapshot ${id} of ${formatTime(time)} has ` +
       `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
       `${requestedSource === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`,
   );
@@ -138,18 +130,31 @@ function chooseSourceAfterDataLoss(
   });
 }
 
+/** Lists the source that loses least first. */
+function rankSources(diagnosis: Diagnosis): RecoverySource[] {
+  return diagnosis.some(({ remedy }) => remedy === 'snapshot')
+    ? ['snapshot', 'member']
+    : ['member', 'snapshot'];
+}
+
 function formatRecoverySourceChoices({
+  diagnosis,
   state: memberState,
   point,
   silentMembers: unresponsiveMemberNames,
   commands: commandBySource,
 }: SourceChoice): string {
+  const sources = rankSources(diagnosis);
+  const descriptions = {
+    member: `From this member: ${describeRecoveryFromMember(memberState, sources[0] !== 'member')}`,
+    snapshot: `From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(memberState, point!)}`,
+  };
   return [
     '',
-    `1. From this member: ${describeRecoveryFromMember(memberState, false)}`,
-    `    ${commandBySource.member}`,
-    `2. From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(memberState, point!)}`,
-    `    ${commandBySource.snapshot}`,
+    ...sources.flatMap((source, at) => [
+      `${at + 1}. ${descriptions[source]}${at === 0 ? ' (recommended)' : ''}`,
+      `    ${commandBySource[source]}`,
+    ]),
     '',
     ...(unresponsiveMemberNames.length === 0
       ? []
@@ -171,7 +176,7 @@ export function describeRecoveryFromMember(
     `revision ${formatCount(memberDataOrProblem.revision)}, last written ${formatTime(memberDataOrProblem.writtenAt.toISOString())}.`,
     isDataLost
       ? 'The data that it has lost stays lost.'
-      : 'Only writes that it had not yet received when it stopped are lost.',
+      : 'Only writes that it had not yet stored when it stopped are lost.',
     ...(missingKeyCount === 0
       ? []
       : [
@@ -221,13 +226,10 @@ export function listMemberAlarmAndAuthWarnings({
  * @returns whether the operator chose the newest write
  * @throws RecoverError `recover.not-agreed` for any other answer
  */
-export async function askToRestoreNewestWrite({
-  options,
-  ask,
-  requireStore,
-  report,
-  signal,
-}: Session): Promise<boolean> {
+export async function askToRestoreNewestWrite(
+  { options, ask, requireStore, report, signal }: Session,
+  beforeQuestion?: (snapshot: OpenedSnapshot) => Promise<void>,
+): Promise<boolean> {
   const isRestorePointGiven =
     (options.reference ?? options.time ?? options.revision ?? options.recoveryPlan) !== undefined;
   if (ask === undefined || isRestorePointGiven || [options.yes, options.dryRun, options.json].includes(true))
@@ -241,6 +243,7 @@ export async function askToRestoreNewestWrite({
     });
   const newestWrite = snapshot && (await findNewestWriteAfterSnapshot(snapshot, signal));
   if (snapshot === undefined || newestWrite === undefined) return false;
+  await beforeQuestion?.(snapshot);
   const { id, revision, time } = snapshot.summary;
   report.explain(
     [

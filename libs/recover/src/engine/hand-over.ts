@@ -13,10 +13,10 @@ import {
   withOpenFolder,
 } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
+import { findHighestMemberRevision } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { checkEncryption } from './check-encryption.ts';
-import { findHighestMemberRevision } from './choose-source.ts';
 import { type Host } from './hosts.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
 import { type RequestedSource } from './plan-recovery.ts';

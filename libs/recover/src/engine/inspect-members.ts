@@ -10,6 +10,7 @@ import {
 } from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import { hasLostData } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
 import { detectAttachedLayout } from '../host/attached-layout.ts';
 import { MICROK8S } from '../host/find-member.ts';
@@ -23,7 +24,6 @@ import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
 import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles, compareAttachedFilesWithHost } from './attached-files.ts';
-import { hasLostData } from './choose-source.ts';
 import { type Host, inspectRecoveryHost, noMemberError } from './hosts.ts';
 import { confirmPlan, formatPhases } from './phases.ts';
 import { planRestoreToolInstallation } from './provide-tools.ts';

@@ -44,9 +44,11 @@ export class PlanOnly extends Error {
  * @throws PlanOnly with `--dry-run`, and with `--ssh --json` unless `--yes` is given; KlosetError `recover.not-agreed`
  */
 export async function confirmPlan(session: Session, text: string, jsonOutput: object = {}): Promise<void> {
-  const { options, report, isLocal } = session;
-  const isJsonPlanRequest = !isLocal && options.json === true && options.yes !== true;
-  if (options.dryRun !== true && !isJsonPlanRequest) return session.confirm(text);
-  report.explain(text);
+  if (!isPlanOnly(session)) return session.confirm(text);
+  session.report.explain(text);
   throw new PlanOnly({ ...jsonOutput, plan: text });
+}
+
+export function isPlanOnly({ options, isLocal }: Session): boolean {
+  return options.dryRun === true || (!isLocal && options.json === true && options.yes !== true);
 }

@@ -11,6 +11,8 @@ import {
   type RestoreTool,
 } from '@etcd-kloset/restore';
 import { type RevisionBumpChoices, type RestorePlan } from '@etcd-kloset/restore-plan';
+import { type Diagnosis } from '../diagnosis/diagnosis.ts';
+import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { findHighestRevisionInJournal, createSharedJournalFields } from '../host/journal.ts';
 import { formatMemberName } from '../host/members.ts';
 import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
@@ -31,8 +33,6 @@ import {
   chooseRecoverySource,
   describeRecoveryFromMember,
   describeRestorePointAndLoss,
-  findHighestMemberRevision,
-  hasLostData,
   listMemberAlarmAndAuthWarnings,
   type RecoverySource,
 } from './choose-source.ts';
@@ -41,6 +41,7 @@ import {
   suggestRecoveryFromMember,
   suggestRecoverCommandForPoint,
 } from './commands.ts';
+import { findLastBackup, reportDiagnosis, requireConsentToNeedlessRecovery } from './diagnose-hosts.ts';
 import { type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
@@ -70,6 +71,8 @@ export async function planRecovery(
   const { report, isLocal } = session;
   const { snapshot, attachedFiles, givenPlan } = request;
   const { unreachable } = connectedHosts;
+  const backup =
+    givenPlan === undefined ? await findLastBackup(session, snapshot?.summary.cluster) : undefined;
   const hosts = await inspectMembers(session, connectedHosts.hosts, snapshot, attachedFiles);
   const isOtherCluster =
     snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attachedFiles));
@@ -80,9 +83,6 @@ export async function planRecovery(
   listHostRemarks(session, connectedHosts, hostWithNewestData).forEach(report.explain);
   const otherClusterWarnings = isOtherCluster ? [requireConsentToOtherCluster(session, snapshot)] : [];
 
-  const bumpChoices = collectRevisionBumpInputs(session, hosts, givenPlan);
-  const candidateRestorePlan =
-    request.point && (await planRestoreForRecovery(session, request.point, bumpChoices));
   const oldMembersByHost = await Promise.all(
     hosts.map(({ state, journal }) => findOldMembers(state, sameClusterSnapshot, journal)),
   );
@@ -90,13 +90,27 @@ export async function planRecovery(
     ...oldMembersByHost[hosts.indexOf(hostWithNewestData)]!,
     all: listUniqueMembers(oldMembersByHost.flatMap(({ all: allOldMembers }) => allOldMembers)),
   };
+  // With `--recovery-plan`, the first host has made the diagnosis, and the cluster is in the middle of its recovery.
+  const diagnosis =
+    givenPlan === undefined
+      ? await reportDiagnosis(session, hosts, {
+          members: oldMembers.latestMembership,
+          backup: isOtherCluster ? undefined : backup,
+          cluster: snapshot?.summary.cluster ?? session.options.cluster,
+        })
+      : undefined;
+  const bumpChoices = collectRevisionBumpInputs(session, hosts, givenPlan);
+  const candidateRestorePlan =
+    request.point && (await planRestoreForRecovery(session, request.point, bumpChoices));
   const recoverySourceKind = await chooseSource(
     session,
     hostWithNewestData,
     candidateRestorePlan,
     sameClusterSnapshot,
     oldMembers,
+    diagnosis,
   );
+  const diagnosisWarnings = requireConsentToNeedlessRecovery(session, diagnosis ?? [], recoverySourceKind);
   const restorePlan = recoverySourceKind === 'snapshot' ? candidateRestorePlan : undefined;
 
   const recoveryPlanChoices = {
@@ -149,11 +163,13 @@ export async function planRecovery(
     attachedFiles,
     point: restorePlan,
     isResumed: false,
+    diagnosis,
     lastMembers: oldMembers.latestMembership,
     warnings: [
       ...(restorePlan?.warnings ?? listMemberAlarmAndAuthWarnings(hostWithNewestData.state)),
       ...(versionFindings?.warnings ?? []),
       ...otherClusterWarnings,
+      ...diagnosisWarnings,
     ],
     lines: [
       restorePlan === undefined
@@ -206,9 +222,10 @@ function chooseSource(
   point: RestorePlan | undefined,
   snapshot: OpenedSnapshot | undefined,
   { latestMembership }: OldMembers,
+  diagnosis: Diagnosis | undefined,
 ): Promise<RecoverySource> {
   const { options, report, ask, isLocal } = session;
-  if (options.recoveryPlan !== undefined) return Promise.resolve('snapshot');
+  if (diagnosis === undefined) return Promise.resolve('snapshot');
   const isPointNamed = (options.reference ?? options.revision ?? options.time) !== undefined;
   const respondingMemberNames =
     state.cluster?.members.flatMap(({ name, status }) => (status === undefined ? [] : [name])) ?? [];
@@ -217,6 +234,7 @@ function chooseSource(
     .map(({ name }) => name);
   return chooseRecoverySource({
     requestedSource: point === undefined ? 'member' : isPointNamed ? 'snapshot' : undefined,
+    diagnosis,
     state,
     point,
     summary: snapshot?.summary,

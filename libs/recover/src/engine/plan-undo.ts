@@ -6,8 +6,9 @@
  * puts the old data back unchanged and warns.
  */
 import { formatCount, suggestCommand } from '@etcd-kloset/errors';
-import { formatInitialCluster, newClusterToken } from '@etcd-kloset/restore';
+import { formatInitialCluster, type KnownMember, newClusterToken } from '@etcd-kloset/restore';
 import { planUndoBump } from '@etcd-kloset/restore-plan';
+import { findHighestMemberRevision } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
 import { parseMinor } from '../host/choose-tools.ts';
 import { type MemberState } from '../host/inspect-host.ts';
@@ -20,7 +21,6 @@ import {
 import { formatMemberName } from '../host/members.ts';
 import { type OldData } from '../host/pre-recovery-data.ts';
 import { runOnAll } from '../run-on-all.ts';
-import { findHighestMemberRevision } from './choose-source.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
@@ -132,8 +132,12 @@ function countRevisionsSinceRecovery(journal: Journal, liveRevision: number): nu
 
 function requireNoMemberJoinedLater(journal: Journal, states: readonly MemberState[]): void {
   const plannedUrls = [...getNewClusterTitleAndMembers(journal).members.values()].flat();
+  // The data of a member that does not answer lists the members too. With etcd 3.4 it also lists those from before a restore.
+  const listMembers = ({ cluster, data }: MemberState): readonly KnownMember[] =>
+    cluster?.members ??
+    (typeof data === 'string' || parseMinor(journal.host.version) <= parseMinor('3.4.0') ? [] : data.members);
   const joinedMember = states
-    .flatMap(({ cluster }) => cluster?.members ?? [])
+    .flatMap(listMembers)
     .find(({ peerUrls }) => !peerUrls.some((url) => plannedUrls.includes(url)));
   if (joinedMember === undefined) return;
   throw new RecoverError(

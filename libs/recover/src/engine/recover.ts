@@ -18,14 +18,14 @@
 import { suggestCommand } from '@etcd-kloset/errors';
 import { removeAbandonedPlaintextFolders } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
-import { type Journal } from '../host/journal.ts';
 import { rehearseRecovery } from '../rehearsal/rehearse.ts';
 import { registerRecoveryFailureAdvice, registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { runPostRecoveryChecks } from './check-hosts.ts';
 import { askToRestoreNewestWrite } from './choose-source.ts';
+import { reportEarlyDiagnosis } from './diagnose-hosts.ts';
 import { prepareDistributionRestore, hasDistributionRestoreCommand } from './hand-over.ts';
-import { type Hosts, withInspectedHosts } from './hosts.ts';
+import { type Host, type Hosts, withInspectedHosts } from './hosts.ts';
 import { setUpReplacementHost } from './inspect-members.ts';
 import { PlanOnly } from './phases.ts';
 import { planRecovery, type RequestedSource } from './plan-recovery.ts';
@@ -91,7 +91,7 @@ async function runRequestedRecoverAction(session: Session, connected: Hosts): Pr
 
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
   const firstHost = connected.hosts[0]!;
-  const source = await openRecoverySource(session, firstHost.journal);
+  const source = await openRecoverySource(session, connected.hosts);
   const needsReplacementHostSetup = session.isLocal && firstHost.member === undefined;
   const hosts = needsReplacementHostSetup
     ? [await setUpReplacementHost(session, firstHost, source.snapshot, source.attachedFiles)]
@@ -102,7 +102,7 @@ async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1>
   return runRecovery(session, await planRecovery(session, { ...connected, hosts }, source));
 }
 
-async function openRecoverySource(session: Session, previous?: Journal): Promise<RequestedSource> {
+async function openRecoverySource(session: Session, hosts: readonly Host[] = []): Promise<RequestedSource> {
   const { options } = session;
   if (options.fromMember === true) {
     const snapshot = await openLastGoodSnapshot(session);
@@ -113,8 +113,12 @@ async function openRecoverySource(session: Session, previous?: Journal): Promise
       givenPlan: undefined,
     };
   }
-  const givenPlan = await readRecoveryPlanOption(session, previous);
-  const requestedRestoreTime = (await askToRestoreNewestWrite(session)) ? 'now' : options.time;
+  const givenPlan = await readRecoveryPlanOption(session, hosts[0]?.journal);
+  const diagnosedHosts = hosts.filter((host) => !hasDistributionRestoreCommand(host));
+  const wantsNewestWrite = await askToRestoreNewestWrite(session, (snapshot) =>
+    reportEarlyDiagnosis(session, diagnosedHosts, snapshot),
+  );
+  const requestedRestoreTime = wantsNewestWrite ? 'now' : options.time;
   const point = await (givenPlan === undefined
     ? openRestorePoint(session, { ...options, time: requestedRestoreTime })
     : openRestorePointOfPlan(session, givenPlan));

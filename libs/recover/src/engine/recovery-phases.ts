@@ -1,6 +1,7 @@
 /* The steps of a recovery, which all participants take in lockstep. Each can be repeated, and each host records it in its journal. */
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type RestorePlan } from '@etcd-kloset/restore-plan';
+import { type Diagnosis } from '../diagnosis/diagnosis.ts';
 import { hasControlPlanePods } from '../host/host-control.ts';
 import { parseJournalPlan } from '../host/journal.ts';
 import { getRecoveryFolderNames } from '../host/member-folders.ts';
@@ -33,6 +34,8 @@ export interface Recovery {
    */
   readonly point: RestorePlan | undefined;
   readonly isResumed: boolean;
+  /** Undefined if an earlier run or another host has begun the recovery. */
+  readonly diagnosis?: Diagnosis | undefined;
   /** The last known members of the old cluster. */
   readonly lastMembers: readonly KnownMember[];
   readonly warnings: readonly string[];

@@ -8,6 +8,7 @@ import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
 import { type JoinState } from '../host/join-member.ts';
 import { newRecoveryId } from '../host/journal.ts';
+import { CONNECTION_SETTINGS_ADVICE } from '../host/member-connection.ts';
 import { getRecoveryFolderNames, type RecoverableMember } from '../host/member-folders.ts';
 import { isSameMember } from '../host/members.ts';
 import { runOnAll } from '../run-on-all.ts';
@@ -16,6 +17,7 @@ import { suggestRecoverForSameHosts } from './commands.ts';
 import { type Host, type Hosts, noMemberError } from './hosts.ts';
 import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } from './phases.ts';
 import { planEtcdBinaryInstallation } from './provide-tools.ts';
+import { requireConsentToDiscardWrites } from './rejoin-consent.ts';
 import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
@@ -44,6 +46,15 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   const clusterHosts = inspectedHosts.filter(({ name }) => !options.rejoin.includes(name));
   const servingHost = requireHostWithQuorum(clusterHosts);
   const liveClusterStatus = servingHost.state.cluster!;
+  // Otherwise the returning hosts would be emptied, and could then not be added.
+  if (liveClusterStatus.accessError !== undefined) {
+    throw new RecoverError(
+      'recover.host-failed',
+      `the etcd on ${servingHost.name} does not permit this client to change its members`,
+      { advice: `Nothing was changed. ${CONNECTION_SETTINGS_ADVICE}` },
+    );
+  }
+  const warnings: string[] = [];
   const returningHosts: ReturningHost[] = [];
   for (const host of inspectedHosts.filter((host) => !clusterHosts.includes(host))) {
     const existingMember = liveClusterStatus.members.find((member) => isSameMember(member, host.member));
@@ -52,6 +63,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
       continue;
     }
     requireNotRecoveredLater(host, servingHost);
+    warnings.push(...requireConsentToDiscardWrites(session, host, servingHost));
     await host.operations.requireSpace({
       member: host.member,
       bytes: typeof servingHost.state.data === 'string' ? 0 : servingHost.state.data.bytes,
@@ -76,7 +88,8 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
 
   const returningHostNames = returningHosts.map(({ name }) => name);
   const phases = returningHosts.length === 0 ? [] : listRejoinPhases(session, servingHost, returningHosts);
-  const jsonOutput = { clusterId: liveClusterStatus.clusterId, rejoined: returningHostNames };
+  const jsonOutput = { clusterId: liveClusterStatus.clusterId, rejoined: returningHostNames, warnings };
+  warnings.forEach(report.warn);
   const rejoinPlanText = `${formatNameList(returningHostNames)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
   const jsonPlan = { ...jsonOutput, steps: phases.map(({ description }) => description) };
   if (phases.length > 0) await confirmPlan(session, rejoinPlanText, jsonPlan);
@@ -100,6 +113,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
       (oldMember) => !presentMembers.some((presentMember) => isSameMember(presentMember, oldMember)),
     ),
     clusterName: servingHost.journal?.choices.cluster,
+    isEtcdStarting: returningHosts.length > 0,
     startsBackup: options.dryRun !== true,
   });
   const followUpSteps = returningHosts.flatMap(({ name, member, join: joinState }) => [
@@ -167,6 +181,14 @@ function requireHostWithQuorum(members: readonly MemberHost[]): MemberHost {
   const hostNamesText = formatNameList(members.map(({ name }) => name));
   const advice =
     'Nothing was changed. In --ssh name only hosts of the recovered cluster, and in --rejoin the hosts that return.';
+  for (const { name, state } of servingHosts.length === 0 ? members : []) {
+    if (state.hasQuorum.answer !== 'unknown') continue;
+    throw new RecoverError(
+      'recover.not-serving',
+      `it is unknown whether etcd serves on ${name}: ${state.hasQuorum.reason}`,
+      { advice: `Nothing was changed. ${CONNECTION_SETTINGS_ADVICE}` },
+    );
+  }
   if (servingHosts.length === 0)
     throw new RecoverError('recover.not-serving', `etcd is not serving on ${hostNamesText}`, { advice });
   if (new Set(servingHosts.map(({ state }) => state.cluster!.clusterId)).size > 1) {
@@ -191,7 +213,7 @@ function requireNotRecoveredLater(host: MemberHost, servingHost: MemberHost): vo
     'recover.other-plan',
     `${host.name} serves a cluster that was recovered later than that of ${servingHost.name}`,
     {
-      advice: `Nothing was changed. You probably mean --ssh ${host.name} --rejoin ${servingHost.name}. If not, stop etcd on ${host.name} first.`,
+      advice: `Nothing was changed. --ssh names the cluster to keep, and --rejoin the hosts whose data is replaced. To give up the cluster of ${host.name}, stop etcd there first.`,
     },
   );
 }

@@ -172,8 +172,9 @@ async function findHostWithNewestData(
 ): Promise<Participant> {
   if (participants.length === 1) return participants[0]!;
   const revisions = await runOnAll(session, participants, async ({ operations, journal }) => {
-    const { data } = await operations.inspectMember({ member: journal.host });
-    return typeof data === 'string' ? -1 : data.revision;
+    const { data, isLogIntact } = await operations.inspectMember({ member: journal.host });
+    // Of two equal databases, the one with an intact log can have more writes.
+    return typeof data === 'string' ? -1 : data.revision + (isLogIntact.answer === 'yes' ? 0.5 : 0);
   });
   const highestRevision = Math.max(...revisions);
   if (highestRevision < 0) {

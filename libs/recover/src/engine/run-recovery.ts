@@ -1,7 +1,7 @@
 /* Shows the plan of a recovery, runs it after confirmation, and reports the result. */
 import { describeError, formatCount, formatNameList, formatCountWithNoun } from '@etcd-kloset/errors';
 import { type KnownMember } from '@etcd-kloset/restore';
-import { type Check, formatChecks } from '../check-result.ts';
+import { type Check, formatChecks, hasFailed } from '../check-result.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { formatMemberName, computeQuorumSize } from '../host/members.ts';
@@ -94,7 +94,17 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
 
   const { journal } = firstParticipant;
   const { snapshot, token: clusterToken } = parseJournalPlan(journal);
-  const followUpSteps = listNextSteps(session, recovery, excludedMembers, planFile, newHosts);
+  // The excluded members may be a cluster that is in use, so no step may replace or remove them after such a failure.
+  const mayHaveSecondCluster = checks.some(
+    (check) => hasFailed(check) && ['etcd', 'api-server'].includes(check.name),
+  );
+  const followUpSteps = listNextSteps(
+    session,
+    recovery,
+    mayHaveSecondCluster ? [] : excludedMembers,
+    planFile,
+    mayHaveSecondCluster ? [] : newHosts,
+  );
   const localHostJsonFields = {
     member: journal.host.name,
     serving: journal.isServing ?? null,
@@ -139,7 +149,7 @@ function getOldDataFolder({ host, id }: Journal): string {
 }
 
 function buildRecoveryJsonSummary(
-  { participants, unreachable, isResumed, point: restorePlan, warnings }: Recovery,
+  { participants, unreachable, isResumed, point: restorePlan, warnings, diagnosis }: Recovery,
   excluded: readonly KnownMember[],
 ) {
   const { journal } = participants[0]!;
@@ -151,6 +161,7 @@ function buildRecoveryJsonSummary(
     time: restorePlan?.time?.toISOString() ?? null,
     verification: restorePlan?.verification.status ?? null,
     restoredRevision: recoveryPlan === undefined ? null : recoveryPlan.revision + recoveryPlan.bumpRevision,
+    diagnosis: diagnosis ?? null,
     warnings,
     resumed: isResumed,
     hosts: participants.map(({ name, journal: hostJournal }) => ({

@@ -32,6 +32,7 @@ export interface RecoverOptions extends MemberOptions {
   readonly restoreManifests: boolean | undefined;
   readonly otherCluster: boolean | undefined;
   readonly rehearse: boolean | undefined;
+  readonly acceptDataLoss: boolean | undefined;
   readonly undo: boolean | undefined;
   readonly check: boolean | undefined;
   readonly requireChecks: boolean | undefined;

@@ -1,4 +1,4 @@
-import { describeError, formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { describeError, formatNameList, isKlosetError, UsageError } from '@etcd-kloset/errors';
 import { type Cluster, selectClusters } from '@etcd-kloset/kloset';
 import { type Check, hasFailed } from '../check-result.ts';
 import { type CheckRequest, pollChecksUntilPassOrTimeout } from '../checks/run-checks.ts';
@@ -10,7 +10,7 @@ interface VerifyRequest extends Omit<CheckRequest, 'cluster' | 'timeoutMs'> {
   readonly clusterName: string | undefined;
 }
 
-/** Runs the checks. Only the check of backups needs the store, so a store that cannot be opened is a warning. */
+/** Runs the checks. Only the check of backups needs the store, so the others run without it. */
 export async function verifyCluster(
   session: Session,
   { clusterName, ...request }: VerifyRequest,
@@ -38,7 +38,13 @@ export async function verifyCluster(
   } catch (error) {
     if (checksBegunFlag.hasBegun || !isKlosetError(error)) throw error;
     report.warn(`backups are not checked: ${describeError(error)}`);
-    return runClusterChecks(undefined);
+    const checks = await runClusterChecks(undefined);
+    // An undo and a rejoin need no store, and without a key the operator has not asked for this check.
+    if ((options.requireChecks ?? options.check) !== true || error instanceof UsageError) return checks;
+    const detail = `the store cannot be opened: ${error.message}`;
+    return checks.map((check) =>
+      check.name === 'backups' ? { name: 'backups', status: 'failed', detail } : check,
+    );
   }
 }
 

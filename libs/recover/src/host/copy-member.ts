@@ -1,13 +1,14 @@
 import { constants } from 'node:fs';
 import { cp, mkdir, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { suggestCommand } from '@etcd-kloset/errors';
 import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
 import { readKnownMembers } from '@etcd-kloset/inspect';
 import { withOpenFolder, type KnownMember, removeTree } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { type Journal } from './journal.ts';
-import { getRecoveryFolderNames, type RecoverableMember } from './member-folders.ts';
+import { getRecoveryFolderNames, isMemberLogIntact, type RecoverableMember } from './member-folders.ts';
 import { runEtcdUntilReady } from './run-etcd.ts';
 
 /** A copy of a member's database that includes the entries of its raft log. */
@@ -21,7 +22,8 @@ export interface MemberCopy {
 
 /**
  * Copies the data of a stopped member, and starts etcd on the copy with `--force-new-cluster` so that it applies the raft log. The
- * original is only read. The copy stays until {@link removeMemberCopy}.
+ * database alone is used if that fails because the log is corrupt. The original is only read.
+ * The copy stays until {@link removeMemberCopy}.
  *
  * @param source the member of the journal, or its old data: see `withDataInSubfolder`
  */
@@ -49,9 +51,24 @@ export async function copyMemberDataAndApplyWal(
       report.warn(
         "this host has no etcd program to apply the write-ahead log, so the member's last writes may be missing",
       );
-    } else {
-      await applyWriteAheadLog(journal.tools.etcd, openCopyFolder, source.name, signal);
+      return;
     }
+    const failure = await applyWriteAheadLog(journal.tools.etcd, openCopyFolder, source.name, signal);
+    if (failure === undefined) return;
+    if ((await isMemberLogIntact(hostFileSystem, source)).answer !== 'no') {
+      const importCommand = suggestCommand('import', [path.join(source.dataDir, 'member/snap/db')], {
+        skipHashCheck: true,
+        cluster: journal.choices.cluster,
+      });
+      throw new RecoverError('recover.host-failed', `etcd cannot read this member's data: ${failure}`, {
+        advice: `Undo this recovery. Then store the member's database alone, and recover from that snapshot. Add your store and key to: ${importCommand}`,
+      });
+    }
+    report.warn(
+      "the write-ahead log is corrupt, so the member's database is used alone. It may lack the writes of the last moment before etcd stopped",
+    );
+    // The failed start may have changed the copy.
+    await cp(path.join(dataDir, 'member/snap/db'), path.join(memberFolder, 'snap/db'), copyOptions);
   });
   return {
     file: path.join(copyFolder, 'member', 'snap', 'db'),
@@ -74,13 +91,15 @@ function getMemberCopyPath(hostFileSystem: HostFiles, { host, id }: Journal): st
 /**
  * Starts etcd on a copy, with a random peer port that no member knows, and stops it when it has applied its
  * write-ahead log.
+ *
+ * @returns the reason if etcd failed
  */
-async function applyWriteAheadLog(
+function applyWriteAheadLog(
   etcd: string,
   dataDir: string,
   name: string,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<string | undefined> {
   const ephemeralLoopbackUrl = 'http://127.0.0.1:0';
   const flags = [
     `--name=${name}`,
@@ -91,9 +110,5 @@ async function applyWriteAheadLog(
     `--initial-advertise-peer-urls=${ephemeralLoopbackUrl}`,
     `--initial-cluster=${name}=${ephemeralLoopbackUrl}`,
   ];
-  const failureLogLine = await runEtcdUntilReady(etcd, flags, signal);
-  if (failureLogLine === undefined) return;
-  throw new RecoverError('recover.host-failed', `etcd cannot read this member's data: ${failureLogLine}`, {
-    advice: 'Undo this recovery, then recover from a snapshot.',
-  });
+  return runEtcdUntilReady(etcd, flags, signal);
 }

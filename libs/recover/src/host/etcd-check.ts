@@ -4,10 +4,10 @@ import { type KnownMember } from '@etcd-kloset/restore';
 import { type Check } from '../check-result.ts';
 import { type HostContext } from '../host-context.ts';
 import { fetchHashAtRevision } from './check-member.ts';
+import { describeCertificateRenewal, describeExpiredCertificates } from './expired-certificates.ts';
 import {
   CONNECTION_SETTINGS_ADVICE,
   connectToMemberOrReturnError,
-  hasFailureReason,
   isConnectionSettingsError,
 } from './member-connection.ts';
 import { type RecoverableMember } from './member-folders.ts';
@@ -41,12 +41,14 @@ export async function checkEtcd(
     { host },
     { retryTimeoutMs: 0, mayUseOtherMembers: true },
   );
-  if (client instanceof EtcdError) return { check: etcdErrorToCheckResult(client) };
+  if (client instanceof EtcdError)
+    return { check: (await findExpiredCertificate(context, host, client)) ?? etcdErrorToCheckResult(client) };
   try {
     const { clusterId } = client;
     const otherNames = otherCheckedMembers.map(({ name }) => name);
     const check =
       (await findSecondCluster(context, client, host, knownMembers)) ??
+      (await findExpiredCertificate(context, host, undefined)) ??
       (await checkVotersHealthAndHashes(client, host.name, otherNames));
     return { clusterId, check };
   } catch (error) {
@@ -55,6 +57,20 @@ export async function checkEtcd(
   } finally {
     client.close();
   }
+}
+
+async function findExpiredCertificate(
+  { files }: HostContext,
+  host: RecoverableMember,
+  connectionError: EtcdError | undefined,
+): Promise<Check | undefined> {
+  const expired = await describeExpiredCertificates(files, host, connectionError);
+  if (expired.length === 0) return undefined;
+  const { action, command } = describeCertificateRenewal(host);
+  return failedCheck(
+    expired.join('; '),
+    `On ${host.name}, ${action}${command === undefined ? '.' : `: ${command}`}`,
+  );
 }
 
 /** The remedy has no command, because the other cluster may be the one that is in use. */
@@ -106,7 +122,7 @@ export async function checkVotersHealthAndHashes(
   if (alarmTypes.length > 0) {
     return failedCheck(
       `etcd has the alarm ${formatNameList(alarmTypes)}`,
-      'Remove the cause, then run `etcdctl alarm disarm`.',
+      `${alarmTypes.includes('NOSPACE') ? 'Free space with `etcdctl compact` and `etcdctl defrag`' : 'Remove the cause'}, then run \`etcdctl alarm disarm\`.`,
     );
   }
   const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
@@ -131,10 +147,7 @@ export async function checkVotersHealthAndHashes(
 
 function etcdErrorToCheckResult(error: EtcdError): Check {
   if (!isConnectionSettingsError(error)) return failedCheck(error.message, SEE_LOG);
-  const remedy = hasFailureReason(error, 'not-valid-now')
-    ? "Renew etcd's certificate, or correct the host's clock."
-    : CONNECTION_SETTINGS_ADVICE;
-  return failedCheck(`etcd could not be checked: ${error.message}`, remedy);
+  return failedCheck(`etcd could not be checked: ${error.message}`, CONNECTION_SETTINGS_ADVICE);
 }
 
 function failedCheck(detail: string, remedy: string): Check {

@@ -4,7 +4,12 @@ import { lockHost } from './host-lock.ts';
 
 const root = temporaryFolder();
 const report = { note: jest.fn(), warn: jest.fn(), waitingFor: jest.fn() };
-const context: HostContext = { files: { root }, report, signal: new AbortController().signal };
+const context: HostContext = {
+  files: { root },
+  report,
+  buildConnection: jest.fn(),
+  signal: new AbortController().signal,
+};
 
 describe('the lock of a host', () => {
   it('refuses a second operator, and says who has the lock and since when', async () => {

@@ -50,27 +50,15 @@ export function createHostProbes(context: HostContext): HostProbes {
   return {
     checkEtcd: (request) => checkEtcd(context, request),
     async findKubernetes() {
-      const credentials = await readKubeconfig(hostFileSystem, ADMIN_KUBECONFIG).catch((error: unknown) => {
-        context.report.warn(describeError(error));
-        return undefined;
-      });
-      const localServerUrl = credentials && (await findApiServer(hostFileSystem))?.url;
-      return credentials === undefined || localServerUrl === undefined
-        ? undefined
-        : { local: localServerUrl, endpoint: credentials.server };
+      const local = (await findApiServer(hostFileSystem))?.url;
+      if (local === undefined) return undefined;
+      // A kubeconfig that cannot be read must fail the checks instead of skipping them. Each request reports the error.
+      const credentials = await readKubeconfig(hostFileSystem, ADMIN_KUBECONFIG).catch(() => ({
+        server: local,
+      }));
+      return credentials && { local, endpoint: credentials.server };
     },
-    async getFromApiServer({ server, path }) {
-      try {
-        const { ca, cert, key, server: endpoint } = (await readKubeconfig(hostFileSystem, ADMIN_KUBECONFIG))!;
-        // Verify a local API server under the name `kubernetes`. Its certificate always has that name, but lacks the
-        // loopback address.
-        const serverNameOption = server === endpoint ? {} : { servername: 'kubernetes' };
-        return await httpsGet(`${server}${path}`, { ca, cert, key, ...serverNameOption, signal });
-      } catch (error) {
-        signal.throwIfAborted();
-        return { ok: false, text: describeError(error) };
-      }
-    },
+    getFromApiServer: ({ server, path }) => callApiServer(context, server, path),
     listBackupUnits,
     async startBackups() {
       for (const timerUnitName of (await listBackupUnits()).filter((unit) => unit.endsWith('.timer'))) {
@@ -84,20 +72,48 @@ export function createHostProbes(context: HostContext): HostProbes {
   };
 }
 
+/** Sends a GET request, or a merge patch if one is given, with the credentials of the admin kubeconfig. */
+export async function callApiServer(
+  { files, signal }: HostContext,
+  server: string,
+  path: string,
+  patch?: object,
+): Promise<ApiAnswer> {
+  try {
+    const { ca, cert, key, server: endpoint } = (await readKubeconfig(files, ADMIN_KUBECONFIG))!;
+    // Verify a local API server under the name `kubernetes`. Its certificate always has that name, but lacks the
+    // loopback address.
+    const serverNameOption = server === endpoint ? {} : { servername: 'kubernetes' };
+    return await sendRequest(`${server}${path}`, { ca, cert, key, ...serverNameOption, signal }, patch);
+  } catch (error) {
+    signal.throwIfAborted();
+    return { ok: false, text: describeError(error) };
+  }
+}
+
 /** Requests only metadata, because only the names of nodes are needed and a whole Node object is large. */
 const ONLY_METADATA = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1';
 
-function httpsGet(url: string, options: https.RequestOptions): Promise<ApiAnswer> {
-  const headers = { accept: url.endsWith('/nodes') ? ONLY_METADATA : 'application/json' };
+function sendRequest(url: string, options: https.RequestOptions, patch?: object): Promise<ApiAnswer> {
+  const headers = {
+    accept: url.endsWith('/nodes') ? ONLY_METADATA : 'application/json',
+    ...(patch && { 'content-type': 'application/merge-patch+json' }),
+  };
+  const method = patch === undefined ? 'GET' : 'PATCH';
   return new Promise((resolve, reject) => {
-    const request = https.get(url, { ...options, headers, agent: false, timeout: REQUEST_MS }, (response) => {
-      text(response).then((body) => {
-        const isSuccess = response.statusCode === 200;
-        // A failing /readyz lists every check, with [-] before those that fail.
-        const reason = body.match(/^\[-\]\S+/gm)?.join(' ') ?? body.slice(0, 200).trim();
-        resolve({ ok: isSuccess, text: isSuccess ? body : `HTTP ${response.statusCode!} ${reason}` });
-      }, reject);
-    });
+    const request = https.request(
+      url,
+      { ...options, method, headers, agent: false, timeout: REQUEST_MS },
+      (response) => {
+        text(response).then((body) => {
+          const isSuccess = response.statusCode === 200;
+          // A failing /readyz lists every check, with [-] before those that fail.
+          const reason = body.match(/^\[-\]\S+/gm)?.join(' ') ?? body.slice(0, 200).trim();
+          resolve({ ok: isSuccess, text: isSuccess ? body : `HTTP ${response.statusCode!} ${reason}` });
+        }, reject);
+      },
+    );
     request.on('error', reject).on('timeout', () => request.destroy(new Error('the request timed out')));
+    request.end(patch && JSON.stringify(patch));
   });
 }

@@ -10,10 +10,13 @@ import { existsOnHost, findApiServer } from '@etcd-kloset/hosts';
 import { type MemberData } from '@etcd-kloset/inspect';
 import { type KeyDifferences, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type HostContext } from '../host-context.ts';
+import { describeExpiredCertificates } from './expired-certificates.ts';
 import { explainMissingMember, findMember, type MemberOptions } from './find-member.ts';
 import { type JoinState, readJoinState } from './join-member.ts';
 import { type Journal, readJournal } from './journal.ts';
-import { readHostMemberData, type RecoverableMember } from './member-folders.ts';
+import { formatEtcdctlCommand } from './member-connection.ts';
+import { isMemberLogIntact, readHostMemberData, type RecoverableMember } from './member-folders.ts';
+import { findFullDisks } from './preconditions.ts';
 import { type PeerState, probeOwnCluster, probePeers, probeQuorum } from './probe-member.ts';
 import { listOwnAddresses } from './probe-peer-ports.ts';
 import { runsOnHostItself, runOnHost } from './run-on-host.ts';
@@ -42,6 +45,11 @@ export interface MemberState {
   readonly differences: KeyDifferences | undefined;
   readonly peer: PeerState;
   readonly hasQuorum: Probe;
+  readonly isLogIntact: Probe;
+  readonly expiredCertificates: readonly string[];
+  readonly fullDisks: Awaited<ReturnType<typeof findFullDisks>>;
+  /** The command with which an operator runs etcdctl on the host. It contains no password. */
+  readonly etcdctl: string;
 }
 
 /** Returns the same text for two ssh destinations that lead to the same host. */
@@ -92,6 +100,8 @@ async function detectNonMemberHostRole({
     : 'unknown';
 }
 
+const LOG_IN_USE: Probe = { answer: 'unknown', reason: 'etcd is writing to it' };
+
 /** Reads the member's data and probes its cluster. @param snapshot if given, it is compared with the data */
 export async function inspectMember(
   context: HostContext,
@@ -108,6 +118,14 @@ export async function inspectMember(
     peer,
     cluster: cluster instanceof EtcdError ? undefined : cluster,
     hasQuorum: await probeQuorum(context, member, { cluster, peer, knownMembers }),
+    isLogIntact: cluster instanceof EtcdError ? await isMemberLogIntact(hostFileSystem, member) : LOG_IN_USE,
+    expiredCertificates: await describeExpiredCertificates(
+      hostFileSystem,
+      member,
+      cluster instanceof EtcdError ? cluster : undefined,
+    ),
+    fullDisks: await findFullDisks(hostFileSystem, member),
+    etcdctl: await formatEtcdctlCommand(context, member),
   };
   if (typeof memberData === 'string')
     return { ...liveClusterFields, data: memberData, differences: undefined };

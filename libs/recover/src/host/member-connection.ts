@@ -1,6 +1,6 @@
 /* How `setup` and `recover` connect to the etcd member of a host. The host's password never leaves the host. */
 import path from 'node:path';
-import { describeError } from '@etcd-kloset/errors';
+import { describeError, formatShellCommand } from '@etcd-kloset/errors';
 import { connectEtcd, type EtcdClient, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import {
   CONFIG_FILES,
@@ -101,6 +101,28 @@ export async function listMemberConnections(
     warnedHosts.add(files);
     return [detected];
   }
+}
+
+/** Returns etcdctl with the member's connection options. A kubeadm host has etcdctl only in etcd's container. */
+export async function formatEtcdctlCommand(context: HostContext, member: RecoverableMember): Promise<string> {
+  const { endpoints, tls: configuredTls, auth } = (await listMemberConnections(context, member))[0]!;
+  const isInContainer = member.kind === 'kubeadm';
+  const tls = isInContainer ? member.tls : configuredTls;
+  const options = {
+    endpoints: endpoints[0],
+    cacert: tls?.caFile,
+    cert: tls?.certFile,
+    key: tls?.keyFile,
+    user: auth?.user,
+  };
+  const command = formatShellCommand([
+    'etcdctl',
+    ...Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value])),
+  ]);
+  // With a user, etcdctl asks for the password in a terminal.
+  return isInContainer
+    ? `crictl exec ${auth === undefined ? '' : '-it '}$(crictl ps -q --name '^etcd$') ${command}`
+    : command;
 }
 
 /**

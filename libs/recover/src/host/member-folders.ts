@@ -1,7 +1,8 @@
 import { lstat, mkdir, mkdtemp, readdir, rename, rmdir, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { type Probe } from '@etcd-kloset/errors';
 import { type HostFiles, type HostMember, resolveHostPath } from '@etcd-kloset/hosts';
-import { type MemberData, readMemberData } from '@etcd-kloset/inspect';
+import { isWriteAheadLogIntact, type MemberData, readMemberData } from '@etcd-kloset/inspect';
 import { withOpenFolder, OWN_PREFIX, syncFolder } from '@etcd-kloset/restore';
 
 /** A member whose name and data directory are known. */
@@ -30,6 +31,10 @@ export async function readHostMemberData(
     resolveHostPath(hostFileSystem, dataDir).here,
     walDir === undefined ? undefined : resolveHostPath(hostFileSystem, walDir).here,
   );
+}
+
+export function isMemberLogIntact(files: HostFiles, { dataDir, walDir }: RecoverableMember): Promise<Probe> {
+  return isWriteAheadLogIntact(resolveHostPath(files, walDir ?? path.join(dataDir, 'member', 'wal')).here);
 }
 
 /** Returns the member as if its data directory were the subfolder `name`, in which a recovery keeps data. */

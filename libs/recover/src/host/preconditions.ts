@@ -17,7 +17,7 @@ export async function requireNoNestedMounts(
   hostFileSystem: HostFiles,
   member: RecoverableMember,
 ): Promise<void> {
-  const mounts = parseMountPoints(await readFile('/proc/self/mountinfo', 'utf8').catch(() => ''));
+  const mounts = parseMountPoints(await readFile('/proc/self/mountinfo', 'utf8'));
   const nestedMounts = listDataAndWalFolders(hostFileSystem, member).flatMap((folder) =>
     mounts.filter((mount) => mount.startsWith(`${folder}${path.sep}`)),
   );
@@ -57,11 +57,7 @@ export function estimateRestoredDatabaseBytes({ buckets }: Pick<SnapshotSummary,
  */
 export async function requireDiskSpaceForRestore(dataDir: string, databaseBytes: number): Promise<void> {
   const neededBytes = 2 * databaseBytes + PREALLOCATED_WAL_BYTES;
-  let nearestExistingFolder = dataDir;
-  while (!(await isFolder(nearestExistingFolder)))
-    nearestExistingFolder = path.dirname(nearestExistingFolder);
-  const { bavail, bsize } = await statfs(nearestExistingFolder);
-  const freeBytes = bavail * bsize;
+  const freeBytes = await measureFreeBytes(dataDir);
   if (freeBytes >= neededBytes) return;
   throw new RecoverError(
     'recover.host-failed',
@@ -71,4 +67,25 @@ export async function requireDiskSpaceForRestore(dataDir: string, databaseBytes:
         "Nothing was changed. Free some space on that disk, but do not delete etcd's data: --undo needs it.",
     },
   );
+}
+
+/** Lists the member's directories whose disk has no space for the next write-ahead log file. */
+export async function findFullDisks(
+  files: HostFiles,
+  member: RecoverableMember,
+): Promise<{ readonly folder: string; readonly freeBytes: number }[]> {
+  const disks = await Promise.all(
+    listDataAndWalFolders(files, member).map(async (folder) => ({
+      folder,
+      freeBytes: await measureFreeBytes(folder),
+    })),
+  );
+  return disks.filter(({ freeBytes }) => freeBytes < PREALLOCATED_WAL_BYTES / 2);
+}
+
+/** A disk without free inodes has no usable space. */
+async function measureFreeBytes(folder: string): Promise<number> {
+  if (!(await isFolder(folder))) return measureFreeBytes(path.dirname(folder));
+  const { bavail, bsize, files, ffree } = await statfs(folder);
+  return files > 0 && ffree === 0 ? 0 : bavail * bsize;
 }

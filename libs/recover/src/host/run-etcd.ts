@@ -59,7 +59,9 @@ export async function runEtcdUntilReady(
       child.on('close', () => resolve(hasLoggedReadyMessage));
     });
     signal.throwIfAborted();
-    return isReady ? undefined : (etcdStderrTail.trim().split('\n').at(-1) ?? '');
+    return isReady
+      ? undefined
+      : (etcdStderrTail.trim().split('\n').at(-1) ?? '').replace(/,"stacktrace":".*"/, '');
   } finally {
     signal.removeEventListener('abort', terminateChild);
     await removeTree(cwd);

@@ -16,6 +16,7 @@ import { STATE_FOLDER } from '../host-folders.ts';
 import { CONFIGURATION_FILES } from './attached-layout.ts';
 import { ADMIN_KUBECONFIG } from './host-probes.ts';
 import { writeStateFile } from './journal.ts';
+import { markControlPlaneNode } from './mark-control-plane-node.ts';
 import { escapeRegExp } from './restore-attachments.ts';
 import { runOnHost } from './run-on-host.ts';
 
@@ -159,19 +160,23 @@ export async function removeIssuedFiles(
 const REGISTRATION_MS = 300_000;
 
 /** Labels and taints the new node, and turns on certificate rotation. Both need the kubelet to have registered. */
-export async function finalizeNewControlPlaneNode(
-  { files: hostFileSystem, signal, report }: HostContext,
-  setup: NewHostSetup,
-): Promise<void> {
+export async function finalizeNewControlPlaneNode(context: HostContext, setup: NewHostSetup): Promise<void> {
+  const { files: hostFileSystem, signal, report } = context;
   const kubeadmConfigPath = await writeKubeadmConfig(hostFileSystem, setup, signal);
   const deadline = Date.now() + REGISTRATION_MS;
-  report.waitingFor('the kubelet has not registered its node yet');
   for (const kubeadmInitPhase of ['mark-control-plane', 'kubelet-finalize all']) {
     const args = ['init', 'phase', ...kubeadmInitPhase.split(' '), '--config', kubeadmConfigPath];
-    await pollUntil(async () => (await runOnHost('kubeadm', args, signal)).ok, {
-      intervalMs: 2000,
+    const runPhase = async (): Promise<boolean> =>
+      kubeadmInitPhase === 'mark-control-plane'
+        ? markControlPlaneNode(context, setup.name)
+        : (await runOnHost('kubeadm', args, signal)).ok;
+    await pollUntil(runPhase, {
+      intervalMs: 500,
       timeoutMs: deadline - Date.now(),
-      onTimeout: () => report.warn(`when the node has registered, run: kubeadm ${args.join(' ')}`),
+      onTimeout: () =>
+        report.warn(
+          `when the node has registered and the load balancer leads to this cluster, run: kubeadm ${args.join(' ')}`,
+        ),
       signal,
     });
   }
