@@ -19,7 +19,7 @@ export {
 export { isMemberOfCluster } from './host/probe-member.ts';
 export { isSameMember } from './host/members.ts';
 export { type ProgramResult, runOnHost } from './host/run-on-host.ts';
-export { serveSandbox } from './rehearsal/sandbox.ts';
+export { serveSandbox } from './host/rehearsal/sandbox.ts';
 export { runOnAll } from './run-on-all.ts';
 export { unreachableError, withSshHosts } from './ssh/connect-to-hosts.ts';
 export { listOwnProgramFiles } from './ssh/program-archive.ts';

@@ -83,6 +83,7 @@ describe('objects of a cluster', () => {
       },
       deletionLists: new Map(),
       notes: ids.toReversed(),
+      createdAt: expect.any(Date) as Date,
       configs: ['00000002', '00000010'],
       roots: new Map([[ids[0], expect.any(Date) as unknown]]),
       bytes: 5 + 6 + 7 + 2 + 4 + 6 + 4 + 100,

@@ -18,7 +18,7 @@
 import { suggestCommand } from '@etcd-kloset/errors';
 import { removeAbandonedPlaintextFolders } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
-import { rehearseRecovery } from '../rehearsal/rehearse.ts';
+import { rehearseRecovery } from './rehearsal/rehearse.ts';
 import { registerRecoveryFailureAdvice, registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { runPostRecoveryChecks } from './check-hosts.ts';

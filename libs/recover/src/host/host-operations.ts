@@ -18,7 +18,7 @@ import {
   removeTree,
 } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
-import { createSpareOperations } from '../rehearsal/spare-operations.ts';
+import { createSpareOperations } from './rehearsal/spare-operations.ts';
 import { createFileOperations } from '../ssh/transfer.ts';
 import { createApiServerOperations } from './api-server-host.ts';
 import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';

@@ -1,8 +1,8 @@
 /* Runs the programs of the spare host. */
 import { spawn } from 'node:child_process';
 import { pollUntil } from '@etcd-kloset/timing';
-import { RecoverError } from '../errors.ts';
-import { runOnHost } from '../host/run-on-host.ts';
+import { RecoverError } from '../../errors.ts';
+import { runOnHost } from '../run-on-host.ts';
 
 export const CTR_IMAGES = ['--namespace', 'k8s.io', 'images'] as const;
 

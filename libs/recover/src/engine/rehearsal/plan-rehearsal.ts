@@ -5,11 +5,11 @@ import { DISTRIBUTIONS, isPresetLocation } from '@etcd-kloset/hosts';
 import { detectDistribution } from '@etcd-kloset/restore';
 import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
-import { AttachedFiles } from '../engine/attached-files.ts';
-import { type OpenedPoint, planRestoreForRecovery } from '../engine/restore-point.ts';
-import { type Session } from '../engine/session.ts';
-import { RecoverError } from '../errors.ts';
-import { type ApiServerPlan } from './job.ts';
+import { AttachedFiles } from '../attached-files.ts';
+import { type OpenedPoint, planRestoreForRecovery } from '../restore-point.ts';
+import { type Session } from '../session.ts';
+import { RecoverError } from '../../errors.ts';
+import { type ApiServerPlan } from '../../host/rehearsal/job.ts';
 import { isApiServerManifest, planApiServer } from './plan-api-server.ts';
 
 export interface RehearsalPlan {

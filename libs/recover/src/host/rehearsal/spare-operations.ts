@@ -1,8 +1,8 @@
 /* What a rehearsal asks of the spare host, in addition to the operations of a recovery. */
 import { listHostFolder, listProcesses, readInstalledVersion, readProcessName } from '@etcd-kloset/hosts';
-import { type HostContext } from '../host-context.ts';
-import { requireDiskSpaceForRestore } from '../host/preconditions.ts';
-import { runOnHost, runsOnHostItself } from '../host/run-on-host.ts';
+import { type HostContext } from '../../host-context.ts';
+import { requireDiskSpaceForRestore } from '../preconditions.ts';
+import { runOnHost, runsOnHostItself } from '../run-on-host.ts';
 import { type RehearsalCheck, type RehearsalJob } from './job.ts';
 import { CTR_IMAGES, runOrThrow } from './programs.ts';
 import { requireSandboxSupport, runInSandbox } from './sandbox.ts';

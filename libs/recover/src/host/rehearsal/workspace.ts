@@ -5,9 +5,9 @@ import { mkdtemp, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { type HostFiles } from '@etcd-kloset/hosts';
 import { removeTree } from '@etcd-kloset/restore';
-import { RecoverError } from '../errors.ts';
-import { PROGRAM_FOLDERS } from '../host-folders.ts';
-import { makeToolFolder } from '../host/choose-tools.ts';
+import { RecoverError } from '../../errors.ts';
+import { PROGRAM_FOLDERS } from '../../host-folders.ts';
+import { makeToolFolder } from '../choose-tools.ts';
 
 const PREFIX = 'rehearsal-';
 

@@ -1,9 +1,9 @@
 import { recordTestRestore } from '@etcd-kloset/drill';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { formatChecks, hasFailed } from '../check-result.ts';
-import { type Session } from '../engine/session.ts';
-import { type RehearsalCheck } from './job.ts';
+import { formatChecks, hasFailed } from '../../check-result.ts';
+import { type Session } from '../session.ts';
+import { type RehearsalCheck } from '../../host/rehearsal/job.ts';
 import { suggestDrill } from './plan-rehearsal.ts';
 
 export interface RehearsalResult {

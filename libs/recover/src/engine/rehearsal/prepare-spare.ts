@@ -1,14 +1,14 @@
 /* Confirms that a host is a spare, and gives it the programs of a rehearsal. */
 import path from 'node:path';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { type Host } from '../engine/hosts.ts';
-import { createToolVersionCheck } from '../engine/plan-recovery.ts';
-import { planRestoreToolInstallation } from '../engine/provide-tools.ts';
-import { type Session } from '../engine/session.ts';
-import { RecoverError } from '../errors.ts';
-import { parseMinor } from '../host/choose-tools.ts';
-import { type RecoverableMember } from '../host/member-folders.ts';
-import { ETCD_PEER_URL, ETCD_URL, MEMBER_NAME, type RehearsalJob } from './job.ts';
+import { type Host } from '../hosts.ts';
+import { createToolVersionCheck } from '../plan-recovery.ts';
+import { planRestoreToolInstallation } from '../provide-tools.ts';
+import { type Session } from '../session.ts';
+import { RecoverError } from '../../errors.ts';
+import { parseMinor } from '../../host/choose-tools.ts';
+import { type RecoverableMember } from '../../host/member-folders.ts';
+import { ETCD_PEER_URL, ETCD_URL, MEMBER_NAME, type RehearsalJob } from '../../host/rehearsal/job.ts';
 import { type RehearsalPlan } from './plan-rehearsal.ts';
 
 /** @throws RecoverError `recover.not-spare` */

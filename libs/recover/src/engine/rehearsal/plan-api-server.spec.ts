@@ -1,4 +1,4 @@
-import { type ApiServerPlan } from './job.ts';
+import { type ApiServerPlan } from '../../host/rehearsal/job.ts';
 import { planApiServer } from './plan-api-server.ts';
 
 function plan(flags: readonly string[], files: Record<string, string> = {}): ApiServerPlan {

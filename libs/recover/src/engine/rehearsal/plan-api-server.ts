@@ -9,9 +9,9 @@ import {
   resolveCommandLine,
 } from '@etcd-kloset/hosts';
 import { type AttachedFile } from '@etcd-kloset/restore';
-import { RecoverError } from '../errors.ts';
-import { ADMIN_KUBECONFIG } from '../host/host-probes.ts';
-import { API_SERVER_PORT, type ApiServerPlan, ETCD_URL } from './job.ts';
+import { RecoverError } from '../../errors.ts';
+import { ADMIN_KUBECONFIG } from '../../host/host-probes.ts';
+import { API_SERVER_PORT, type ApiServerPlan, ETCD_URL } from '../../host/rehearsal/job.ts';
 
 /** The flags that tie an API server to its host and to production's etcd. */
 const REPLACED_FLAGS =

@@ -1,7 +1,7 @@
 /* What the operator's machine asks of the sandbox, and what it gets back. All of it is plain data. */
 import { type AttachedFile } from '@etcd-kloset/restore';
-import { type Check } from '../check-result.ts';
-import { type Journal } from '../host/journal.ts';
+import { type Check } from '../../check-result.ts';
+import { type Journal } from '../journal.ts';
 
 /** These ports are always free, because the sandbox has its own network. */
 export const ETCD_URL = 'http://127.0.0.1:2379';

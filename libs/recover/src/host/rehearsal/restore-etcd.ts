@@ -5,10 +5,10 @@ import { disableAuthAndReadRows, isDrillFailure } from '@etcd-kloset/drill';
 import { describeError, formatCount, formatNameList } from '@etcd-kloset/errors';
 import { connectEtcd, type EtcdClient } from '@etcd-kloset/etcd';
 import { planFileRestore, restoreFileToDataDir } from '@etcd-kloset/restore';
-import { hasFailed } from '../check-result.ts';
-import { type HostContext } from '../host-context.ts';
-import { fetchHashAtRevision } from '../host/check-member.ts';
-import { disarmRestoredAlarms } from '../host/disarm-restored-alarms.ts';
+import { hasFailed } from '../../check-result.ts';
+import { type HostContext } from '../../host-context.ts';
+import { fetchHashAtRevision } from '../check-member.ts';
+import { disarmRestoredAlarms } from '../disarm-restored-alarms.ts';
 import { ETCD_PEER_URL, ETCD_URL, MEMBER_NAME, type RehearsalCheck, type RehearsalJob } from './job.ts';
 import { startServer } from './programs.ts';
 
@@ -31,7 +31,11 @@ export async function restoreAndCheckEtcd(
     report.note('starting etcd');
     report.waitingFor('etcd does not serve yet');
     const problem = await startServer(job.tools.etcd, flags, {
-      findProblem: () => connect().then((client) => void client.close(), describeError),
+      findProblem: () =>
+        connect().then((client) => {
+          client.close();
+          return undefined;
+        }, describeError),
       timeoutMs: job.timeoutMs,
       signal,
     });
