@@ -295,6 +295,18 @@ describe('the host files of a Kubernetes cluster', () => {
     ['a host with IPv6', ofKubernetes('https://[fd00::1]:2380'), 1],
     ['a host with a preset', { ...ofKubernetes(PEER_URL), attachments }, 0],
     ['a host whose authority is attached by hand', { ...ofKubernetes(PEER_URL), attachments: [caKey] }, 0],
+    [
+      'a host of an external etcd',
+      {
+        ...ofKubernetes('https://etcd1:2380'),
+        attachments: ['pki/etcd/ca.key', 'manifests/etcd.yaml'].map((name) => ({
+          ...caKey,
+          name: `etc/kubernetes/${name}`,
+          wholePath: true,
+        })),
+      },
+      1,
+    ],
     ['a hosted control plane', ofKubernetes('https://etcd-0.etcd.tenant.svc:2380'), 0],
     ['an etcd without Kubernetes', { ...ofKubernetes(PEER_URL), kubernetes: undefined }, 0],
   ])('cause a warning only where they are needed and absent: %s', async (_, summary, warnings) => {

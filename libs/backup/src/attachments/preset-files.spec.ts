@@ -323,3 +323,23 @@ describe('the attachments of a snapshot', () => {
     expect(warnings).toEqual([expect.stringContaining('id.txt holds an age identity')]);
   });
 });
+
+describe('etcd under systemd', () => {
+  it.each(['systemd', 'kubeadm'] as const)(
+    'has its unit, configuration and authority attached by the preset %s',
+    async (preset) => {
+      const authority = ['etc/ssl/etcd/ssl/ca-key.pem', 'etc/ssl/etcd/ssl/ca.pem'];
+      putAll([...authority, 'etc/ssl/etcd/ssl/unused.pem', 'etc/kubernetes/pki/ca.crt']);
+      put(
+        'etc/systemd/system/etcd.service',
+        '[Service]\nEnvironmentFile=/etc/etcd.env\nExecStart=/usr/local/bin/etcd\n',
+      );
+      put('etc/etcd.env', 'ETCD_TRUSTED_CA_FILE=/etc/ssl/etcd/ssl/ca.pem\n');
+      expect((await attachedNames(preset)).filter((name) => name.includes('etcd'))).toEqual([
+        'etc/etcd.env',
+        ...authority,
+        'etc/systemd/system/etcd.service',
+      ]);
+    },
+  );
+});

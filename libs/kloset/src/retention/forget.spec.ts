@@ -99,6 +99,23 @@ describe('planForget', () => {
     expect(await keptIds({ last: 1 })).toEqual([intact, damaged]);
   });
 
+  it("keeps the newest files of the control plane, of an external etcd and of etcd's authority", async () => {
+    const kept = [];
+    for (const [index, name] of ['pki/ca.key', 'pki/etcd/ca.key', 'manifests/etcd.yaml'].entries()) {
+      const file = {
+        name: `etc/kubernetes/${name}`,
+        size: 0,
+        mode: 0o600,
+        sha256: '',
+        chunks: [],
+        wholePath: true,
+      };
+      kept.push((await hourly([2 * index, 2 * index + 1], { attachments: [file] }))[1]);
+    }
+    const { decisions } = await plan({ last: 1 });
+    expect(decisions.flatMap(({ snapshot, keep }) => (keep ? snapshot.id : []))).toEqual(kept);
+  });
+
   it('keeps the newest complete snapshot that has host files', async () => {
     const file = { name: 'etc/kubernetes/pki/ca.key', size: 0, mode: 0o600, sha256: '', chunks: [] };
     const withFiles = await hourly([0, 1, 2], { attachments: [{ ...file, wholePath: true }] });

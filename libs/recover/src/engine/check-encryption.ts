@@ -71,12 +71,12 @@ export async function checkEncryption(
         warnings.push(`it is unknown whether ${subject} can read the backup's Secrets ${means}: ${reason}`);
     }
   }
-  if (failures.length === 0 || options.dryRun === true || options.otherCluster === true)
+  if (failures.length === 0 || options.dryRun === true || options.acceptDataLoss === true)
     return [...failures, ...warnings];
   throw new RecoverError('recover.unreadable-secrets', failures.join('; '), {
     advice:
       "Nothing was changed. Add the keys to the hosts' EncryptionConfiguration, and run this command again. " +
-      '`restore SNAPSHOT --attachments DIR` writes the copy that a backup has. To restore the data although these Secrets are unreadable, add CONSENT.',
+      '`restore SNAPSHOT --attachments DIR` writes the copy that a backup has. To restore the data although these Secrets are unreadable, add --accept-data-loss.',
   });
 }
 

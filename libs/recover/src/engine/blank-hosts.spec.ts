@@ -1,0 +1,70 @@
+import { detectAttachedLayout } from '../host/attached-layout.ts';
+import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
+import { findNewEtcdServers, listReplacementFiles, type Membership, planReplacement } from './blank-hosts.ts';
+import { type Host } from './hosts.ts';
+
+const SSL = 'etc/ssl/etcd/ssl';
+const KUBESPRAY = {
+  'etc/systemd/system/etcd.service':
+    '[Service]\nEnvironmentFile=/etc/etcd.env\nExecStart=/usr/local/bin/etcd\n',
+  'etc/etcd.env': `ETCD_NAME=etcd1\nETCD_DATA_DIR=/var/lib/etcd\nETCD_INITIAL_ADVERTISE_PEER_URLS=https://10.0.0.1:2380
+ETCD_TRUSTED_CA_FILE=/${SSL}/ca.pem\nETCD_CERT_FILE=/${SSL}/member.pem\nETCD_KEY_FILE=/${SSL}/member-key.pem\n`,
+  'etc/kubernetes/kubelet.env': 'KUBELET_ARGS="--node-ip=10.0.0.1 --hostname-override=node1"',
+  'etc/kubernetes/manifests/kube-apiserver.yaml':
+    'spec: {containers: [{name: kube-apiserver, command: [kube-apiserver, "--etcd-servers=https://10.0.0.1:2379,https://10.0.0.2:2379"]}]}',
+  ...Object.fromEntries(['ca', 'ca-key', 'member', 'member-key'].map((name) => [`${SSL}/${name}.pem`, name])),
+};
+
+function describeMembers(...newAddresses: string[]): Membership {
+  return {
+    choices: { cluster: 'prod' } as Membership['choices'],
+    members: newAddresses.map((address, index) => `m${index}=https://${address}:2380`).join(),
+    oldMembers: [1, 2].map((number) => ({
+      id: '',
+      name: `etcd${number}`,
+      learner: false,
+      peerUrls: [`https://10.0.0.${number}:2380`],
+    })),
+  };
+}
+
+async function replaceHost(omittedFile = '', presentFiles = ['/usr/local/bin/etcd']) {
+  const files = Object.entries(KUBESPRAY)
+    .filter(([name]) => name !== omittedFile)
+    .map(([name, text]) => ({ name, mode: 0o600, bytes: Buffer.from(text), wholePath: true }));
+  const lostHost = { files, ...(await detectAttachedLayout(selectAttachmentsForHost(files, undefined))) };
+  const operations = {
+    chooseAddress: () => Promise.resolve('10.0.0.8'),
+    hasFile: (file: string) => Promise.resolve(presentFiles.includes(file)),
+  };
+  const host = { name: 'new', hostname: 'new', operations } as unknown as Host;
+  return { lostHost, ...(await planReplacement(host, lostHost, [])) };
+}
+
+describe('a blank host that replaces a host of kubespray', () => {
+  it("gets the configuration with its own identity, but not the lost member's certificate", async () => {
+    const { lostHost, member, newHost } = await replaceHost();
+    expect(member).toMatchObject({ name: 'new', unit: 'etcd.service', peerUrls: ['https://10.0.0.8:2380'] });
+    const files = listReplacementFiles(lostHost, newHost, describeMembers('10.0.0.8', '10.0.0.9'));
+    const text = files.map(({ bytes }) => Buffer.from(bytes).toString()).join('\n');
+    expect(text).toContain('--node-ip=10.0.0.8 --hostname-override=new"');
+    expect(text).toContain('--etcd-servers=https://10.0.0.8:2379,https://10.0.0.9:2379"');
+    expect(files.map(({ name }) => name).filter((name) => name.startsWith(SSL))).toEqual([
+      `${SSL}/ca.pem`,
+      `${SSL}/ca-key.pem`,
+    ]);
+  });
+
+  it("is refused without etcd's program, or without the key of etcd's authority", async () => {
+    await expect(replaceHost('', [])).rejects.toThrow('it lacks /usr/local/bin/etcd');
+    await expect(replaceHost(`${SSL}/ca-key.pem`)).rejects.toThrow(`no backup has /${SSL}/ca-key.pem`);
+  });
+});
+
+it.each([
+  ['loopback', 'https://127.0.0.1:2379', '10.0.0.8'],
+  ['a load balancer', 'https://etcd.example.net:2379', '10.0.0.8'],
+  ['a member that is left out and can rejoin', 'https://10.0.0.2:2379', '10.0.0.1'],
+])('an API server keeps the address of %s', (_, url, newAddress) => {
+  expect(findNewEtcdServers([url], describeMembers(newAddress))).toBeUndefined();
+});
