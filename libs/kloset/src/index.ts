@@ -311,6 +311,8 @@ export {
   selectClusters,
   type UnreadableSnapshot,
 } from './snapshots/snapshots.ts';
+export { hashForCensus, type KeyCensus } from './format/key-census.ts';
+export { countLossOfMostKeys, findKeyLosses } from './snapshots/key-losses.ts';
 export {
   isMissingOrCorrupt,
   applyReplacementsToMap,

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { KlosetStoreError } from '../errors.ts';
+import { keyCensusSchema } from './key-census.ts';
 import { hasTooManyElements, parseJson } from './parse-json.ts';
 
 /** The clocks of a host and a store can differ by this much without being noticed. */
@@ -97,6 +98,8 @@ export const summarySchema = z.object({
   laterRowsCrc: count.optional(),
   pageSize: bytes,
   rows: z.object({ total: count, new: count }),
+  /** Absent in opaque snapshots, and in those of releases up to 0.3. */
+  keys: keyCensusSchema.optional(),
   /** Rows and bytes of each bucket, in name order. */
   buckets: z.array(
     z.object({ name: z.string(), rows: count, bytes, sequence: z.string().regex(/^[0-9]{1,20}$/) }),

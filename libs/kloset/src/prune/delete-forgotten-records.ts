@@ -18,10 +18,14 @@ export async function deleteForgottenRecords(
   // A forgotten record is deleted even if it cannot be decrypted.
   const forgottenRecordIds = listing.snapshots.filter((id) => forgottenIds.has(id));
   if (forgottenRecordIds.length === 0) return;
-  const anomaly = findAnomaly(presentSnapshots, {
-    accepted: history.lastAccepted?.arrived,
-    every: history.lastAccepted?.every,
-  });
+  const anomaly = findAnomaly(
+    presentSnapshots,
+    {
+      accepted: history.lastAccepted?.arrived,
+      every: history.lastAccepted?.every,
+    },
+    run.options.massDeletion,
+  );
   if (anomaly !== undefined) {
     const advice = 'Review the snapshots. If they are as expected, run `forget` with --accept.';
     run.recordFailure(notDeletedError(`no forgotten snapshot was deleted: ${anomaly.message}`, advice));

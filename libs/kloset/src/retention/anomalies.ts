@@ -1,6 +1,7 @@
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { findKeyLosses, type RoutineKeys } from '../snapshots/key-losses.ts';
 import {
   type Candidate,
   wasStoredSoonAfterTaken,
@@ -22,8 +23,6 @@ export interface SummarizedCandidate extends Candidate {
 
 /** The tolerated skew between a writer's clock and the store's clock. */
 const MAX_SKEW_MS = 10 * 60_000;
-/** A cluster with fewer keys than this is not checked for key loss, because losing half of so few keys is not unusual. */
-const MIN_KEYS = 100;
 /** The tolerated number of manual backups between scheduled ones. */
 const MANUAL_BACKUPS = 5;
 
@@ -36,6 +35,7 @@ const MANUAL_BACKUPS = 5;
 export function findAnomaly(
   oldestFirst: readonly SummarizedCandidate[],
   schedule: BackupSchedule,
+  routineKeys?: RoutineKeys,
 ): RetentionAnomaly | undefined {
   const isNotYetAccepted = ({ arrived }: Candidate): boolean =>
     schedule.accepted === undefined || arrived > schedule.accepted;
@@ -46,69 +46,17 @@ export function findAnomaly(
     const message = `${futureDatedSnapshot.id} is dated in the future: it was stored at ${futureDatedSnapshot.arrived.toISOString()}`;
     return { code: 'retention.wrong-time', message, snapshot: futureDatedSnapshot.id };
   }
-  // Also check without the extra base snapshots that the follower takes. They follow no schedule, and could hide one
-  // large loss of keys by splitting it into small steps.
-  const scheduledSnapshots = oldestFirst.filter(({ summary }) => !isExtraBaseSnapshot(summary));
-  return (
-    findKeyCountDrop(oldestFirst, isNotYetAccepted) ??
-    findKeyCountDrop(scheduledSnapshots, isNotYetAccepted) ??
-    findTooManySnapshotsAnomaly(scheduledSnapshots, schedule)
-  );
-}
-
-function findKeyCountDrop(
-  oldestFirst: readonly SummarizedCandidate[],
-  isNew: (each: Candidate) => boolean,
-): RetentionAnomaly | undefined {
-  const summariesById = new Map(oldestFirst.map((each) => [each.id, each.summary]));
-  let previousSnapshot: SnapshotSummary | undefined;
-  for (const candidate of oldestFirst) {
-    const { summary } = candidate;
-    if (summary.source === 'file' || summary.encoding === 'opaque') continue;
-    const parent =
-      (summary.parent === undefined ? undefined : summariesById.get(summary.parent)) ?? previousSnapshot;
-    previousSnapshot = summary;
-    if (!isNew(candidate) || parent === undefined || parent.encoding === 'opaque') continue;
-    const [parentKeyCount, currentKeyCount] = getComparableKeyOrRowCounts(parent, summary);
-    if (!hasLostOverHalfOfKeys(parentKeyCount, currentKeyCount) || isExplainedByCompaction(parent, summary))
-      continue;
-    const message = `${summary.id} has ${currentKeyCount} keys; ${parent.id}, the one before it, had ${parentKeyCount}`;
-    return { code: 'retention.collapse', message, snapshot: summary.id };
+  const unacceptedIds = new Set(oldestFirst.filter(isNotYetAccepted).map(({ id }) => id));
+  const summaries = oldestFirst.map(({ summary }) => summary);
+  const loss = findKeyLosses(summaries, routineKeys).find(({ after }) => unacceptedIds.has(after.id));
+  if (loss !== undefined) {
+    const { before, after, keysBefore, keysAfter } = loss;
+    const message = `${after.id} has ${keysAfter} keys; ${before.id}, the one before it, had ${keysBefore}`;
+    return { code: 'retention.collapse', message, snapshot: after.id };
   }
-  return undefined;
-}
-
-function hasLostOverHalfOfKeys(previousCount: number, currentKeyCount: number): boolean {
-  return previousCount >= MIN_KEYS && currentKeyCount * 2 < previousCount;
-}
-
-/**
- * Whether a compaction explains a drop in the count of Kubernetes keys. The count includes old versions of keys, which
- * a compaction or a recovery removes. Each revision adds about one row, so the count minus the uncompacted revisions
- * estimates the objects that existed at the last compaction.
- */
-function isExplainedByCompaction(parent: SnapshotSummary, summary: SnapshotSummary): boolean {
-  const [parentKeyCount = 0, currentKeyCount = 0] = [parent.kubernetes?.keys, summary.kubernetes?.keys];
-  if (currentKeyCount < MIN_KEYS || parentKeyCount === 0 || summary.compactRevision <= parent.compactRevision)
-    return false;
-  const compactedRevisionCount = Math.min(parent.revision, summary.compactRevision) - parent.compactRevision;
-  return !hasLostOverHalfOfKeys(
-    parentKeyCount - compactedRevisionCount,
-    currentKeyCount - (summary.revision - summary.compactRevision),
-  );
-}
-
-/**
- * Compares Kubernetes key counts if the parent has one. Otherwise compares row counts, less the rows that a
- * compaction may have removed.
- */
-function getComparableKeyOrRowCounts(
-  parent: SnapshotSummary,
-  summary: SnapshotSummary,
-): [had: number, has: number] {
-  if (parent.kubernetes !== undefined) return [parent.kubernetes.keys, summary.kubernetes?.keys ?? 0];
-  const compactedRevisionCount = Math.max(0, summary.compactRevision - parent.compactRevision);
-  return [parent.rows.total - compactedRevisionCount, summary.rows.total];
+  // The extra base snapshots that the follower takes follow no schedule.
+  const scheduledSnapshots = oldestFirst.filter(({ summary }) => !isExtraBaseSnapshot(summary));
+  return findTooManySnapshotsAnomaly(scheduledSnapshots, schedule);
 }
 
 function findTooManySnapshotsAnomaly(

@@ -4,6 +4,7 @@ import { type Cluster, type ClusterListing, listClusterObjects } from '../cluste
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { selectSnapshotsForHostFiles } from '../snapshots/host-files.ts';
+import { type RoutineKeys } from '../snapshots/key-losses.ts';
 import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
@@ -42,6 +43,8 @@ export interface ForgetOptions {
    * one.
    */
   readonly every?: number | undefined;
+  /** The loss of these keys does not stop retention. */
+  readonly routineKeys?: RoutineKeys | undefined;
   /** Ids of snapshots that still have to be copied to another store. */
   readonly wantedElsewhere?: ReadonlySet<string> | undefined;
   /** Only snapshots with these labels are considered. Default: all. */
@@ -159,7 +162,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     keep: isKept(id),
     reasons: keepReasonsById.get(id)!,
   }));
-  const anomaly = findAnomaly(presentSnapshots, backupSchedule);
+  const anomaly = findAnomaly(presentSnapshots, backupSchedule, options.routineKeys);
   const lastWrittenSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
   const hasBackupIntervalGrown =
     lastAcceptedHistory?.every !== undefined &&

@@ -52,7 +52,13 @@ export async function planRetention(
   if (rules === undefined) return undefined;
   const schedule = definition?.store === store ? definition.schedule : undefined;
   const intervalMs = schedule === undefined ? undefined : computeShortestIntervalMs(schedule);
-  const planIgnoringReplication = await planForget(cluster, { rules, every: intervalMs, signal });
+  const options = {
+    rules,
+    every: intervalMs,
+    routineKeys: context.config.stores[store]?.massDeletion,
+    signal,
+  };
+  const planIgnoringReplication = await planForget(cluster, options);
   const idsAwaitingReplication = await findSnapshotsAwaitingReplication(
     context,
     { store, definition, every: intervalMs },
@@ -62,12 +68,7 @@ export async function planRetention(
   if (idsAwaitingReplication.size === 0) return { rules, plan: planIgnoringReplication };
   return {
     rules,
-    plan: await planForget(cluster, {
-      rules,
-      every: intervalMs,
-      wantedElsewhere: idsAwaitingReplication,
-      signal,
-    }),
+    plan: await planForget(cluster, { ...options, wantedElsewhere: idsAwaitingReplication }),
   };
 }
 

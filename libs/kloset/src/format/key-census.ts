@@ -1,0 +1,29 @@
+import { createHmac } from 'node:crypto';
+import * as z from 'zod';
+
+const count = z.number().int().nonnegative();
+
+/** What a snapshot's summary records about its live keys. No compaction or revision bump changes it. */
+export const keyCensusSchema = z.object({
+  live: count,
+  /** The live keys that have no lease and are not of a routinely deleted kind. In a large database, this and the next two are estimates. */
+  durable: count,
+  /** The durable keys in the largest namespaces. */
+  namespaces: z.array(z.tuple([z.string(), count])),
+  /** The durable keys under the most common prefixes, which are hashed. */
+  prefixes: z.array(z.tuple([z.string(), count])),
+  /** The hashes and creation revisions of some of the oldest keys. */
+  oldest: z.array(z.tuple([z.string(), count])),
+  /** The hashed UID of each `kube-system` namespace. */
+  uids: z.array(z.string()),
+  /** The key of these hashes. */
+  hashKey: z.string(),
+  /** A lower bound on the live keys of the parent snapshot, if that has no census. */
+  parentLive: count.optional(),
+});
+export type KeyCensus = z.infer<typeof keyCensusSchema>;
+
+/** A writer key can read a summary, so the summary holds hashes instead of names. */
+export function hashForCensus(hashKey: string, name: string): string {
+  return createHmac('sha256', hashKey).update(name).digest().toString('base64url', 0, 9);
+}

@@ -1,0 +1,131 @@
+/*
+ * Finds the snapshots that have lost most keys of the snapshot before. It needs only summaries, so it works without a follower.
+ * The list of problems, retention and the warning of a backup all use this rule.
+ */
+import { isIgnoredNamespace } from '../change-log/namespace-deletions.ts';
+import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
+import { hashForCensus, type KeyCensus } from '../format/key-census.ts';
+import { parseIdTime } from '../format/object-names.ts';
+import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+
+/** The keys whose deletion the operator has declared routine. */
+export interface RoutineKeys {
+  readonly ignoreNamespaces?: readonly string[] | undefined;
+  readonly ignorePrefixes?: readonly string[] | undefined;
+}
+
+interface KeyCounts {
+  readonly keysBefore: number;
+  readonly keysAfter: number;
+}
+
+export interface KeyLoss extends KeyCounts {
+  readonly before: SnapshotSummary;
+  readonly after: SnapshotSummary;
+  /** False after a restore, a loss of etcd's data or a change of cluster, and if the counts are estimated from rows. */
+  readonly isDeletion: boolean;
+}
+
+/** Fewer lost keys count only if etcd is left empty. */
+const MIN_LOST_KEYS = 3;
+/** An estimate from rows is too rough for a smaller cluster. */
+const MIN_ESTIMATED_KEYS = 100;
+
+/** @param oldestFirst the snapshots of one cluster */
+export function findKeyLosses(oldestFirst: readonly SnapshotSummary[], routine: RoutineKeys = {}): KeyLoss[] {
+  const backups = oldestFirst.filter(({ source, encoding }) => source === 'cluster' && encoding === 'rows');
+  const summariesById = new Map(oldestFirst.map((each) => [each.id, each]));
+  const losses: KeyLoss[] = [];
+  // Extra base snapshots could split one large loss into small steps, so the last scheduled backup is compared too.
+  let lastScheduled: SnapshotSummary | undefined;
+  for (const [index, after] of backups.entries()) {
+    const previous = choosePredecessor(after, backups[index - 1], summariesById);
+    const loss =
+      findLossBetween(previous, after, routine) ??
+      (previous && isExtraBaseSnapshot(previous)
+        ? findLossBetween(lastScheduled, after, routine)
+        : undefined);
+    if (loss !== undefined) losses.push(loss);
+    if (loss !== undefined || previous === undefined || !isExtraBaseSnapshot(after)) lastScheduled = after;
+  }
+  return losses;
+}
+
+/** Returns undefined if retention has removed several snapshots in between, because a slow decline would then look like one loss. */
+function choosePredecessor(
+  summary: SnapshotSummary,
+  previousBackup: SnapshotSummary | undefined,
+  summariesById: ReadonlyMap<string, SnapshotSummary>,
+): SnapshotSummary | undefined {
+  if (summary.parent === undefined) return previousBackup;
+  const parent = summariesById.get(summary.parent);
+  if (parent?.encoding === 'rows') return parent.source === 'cluster' ? parent : (previousBackup ?? parent);
+  if (parent !== undefined || previousBackup === undefined || summary.keys?.live === 0) return previousBackup;
+  const parentTimeMs = +parseIdTime(summary.parent);
+  const intervalMs = Date.parse(summary.time) - parentTimeMs;
+  return parentTimeMs - Date.parse(previousBackup.time) <= 2 * intervalMs ? previousBackup : undefined;
+}
+
+function findLossBetween(
+  before: SnapshotSummary | undefined,
+  after: SnapshotSummary,
+  routine: RoutineKeys,
+): KeyLoss | undefined {
+  if (before === undefined) return undefined;
+  const counts =
+    after.keys === undefined
+      ? estimateLossFromRows(before, after)
+      : countLossOfMostKeys(before.keys, after.keys, routine);
+  const isSameHistory =
+    after.insteadOf === before.insteadOf &&
+    after.etcd.linkedRevision !== 0 &&
+    (before.etcd.timeline ?? after.etcd.timeline) === after.etcd.timeline;
+  return counts && { ...counts, before, after, isDeletion: isSameHistory && after.keys !== undefined };
+}
+
+/** Returns undefined unless more than half of the keys are gone. */
+export function countLossOfMostKeys(
+  before: KeyCensus | undefined,
+  after: KeyCensus,
+  routine: RoutineKeys = {},
+): KeyCounts | undefined {
+  const [keysBefore, keysAfter] =
+    before === undefined
+      ? [after.parentLive ?? 0, after.live]
+      : [countProtectedKeys(before, routine), countProtectedKeys(after, routine)];
+  const isLoss = 2 * keysAfter < keysBefore && (keysBefore - keysAfter >= MIN_LOST_KEYS || after.live === 0);
+  return isLoss ? { keysBefore, keysAfter } : undefined;
+}
+
+/** Counts the live keys whose deletion is not routine. */
+function countProtectedKeys(
+  { durable, namespaces, prefixes, hashKey }: KeyCensus,
+  { ignoreNamespaces, ignorePrefixes = [] }: RoutineKeys,
+): number {
+  const countsByHash = new Map(prefixes);
+  const countUnder = (prefix: string): number | undefined => countsByHash.get(hashForCensus(hashKey, prefix));
+  const routineCounts = [
+    ...namespaces.map(([name, count]) => (isIgnoredNamespace(name, ignoreNamespaces) ? count : 0)),
+    ...[...new Set(ignorePrefixes)]
+      .filter((prefix) => !ignorePrefixes.some((other) => other !== prefix && prefix.startsWith(other)))
+      .map((prefix) => countUnder(prefix) ?? countUnder(`${prefix}/`) ?? 0),
+  ];
+  return Math.max(
+    0,
+    routineCounts.reduce((rest, count) => rest - count, durable),
+  );
+}
+
+/** Releases up to 0.3 recorded only rows. Each uncompacted revision adds about one row to those of the live keys. */
+function estimateLossFromRows(before: SnapshotSummary, after: SnapshotSummary): KeyCounts | undefined {
+  const countRows = ({ kubernetes, rows }: SnapshotSummary): number =>
+    before.kubernetes === undefined ? rows.total : (kubernetes?.keys ?? 0);
+  const [keysBefore, keysAfter] = [countRows(before), countRows(after)];
+  const hasHalved = (from: number, to: number): boolean => from >= MIN_ESTIMATED_KEYS && 2 * to < from;
+  const compactedRows = Math.min(before.revision, after.compactRevision) - before.compactRevision;
+  const isExplainedByCompaction =
+    compactedRows > 0 &&
+    (before.kubernetes === undefined || keysAfter >= MIN_ESTIMATED_KEYS) &&
+    !hasHalved(keysBefore - compactedRows, keysAfter - (after.revision - after.compactRevision));
+  return hasHalved(keysBefore, keysAfter) && !isExplainedByCompaction ? { keysBefore, keysAfter } : undefined;
+}
