@@ -1,5 +1,14 @@
 import { hash } from 'node:crypto';
-import { appendFileSync, globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  copyFileSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { findCommands } from '@etcd-kloset/cli/testing';
 import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
@@ -15,7 +24,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { clockAheadEnvironment } from '../e2e/support/clock-ahead.ts';
-import { type CommandResult, runCommand, runJson, startCommand } from '../e2e/support/command.ts';
+import { type CommandResult, PROGRAM, runCommand, runJson, startCommand } from '../e2e/support/command.ts';
 import { eventually } from '../e2e/support/eventually.ts';
 import { installFakeSsh } from '../e2e/support/hosts/fake-ssh.ts';
 import { installFakeSystemd } from '../e2e/support/hosts/fake-systemd.ts';
@@ -102,6 +111,22 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       expect.stringMatching(/not immutable[^]*--allow-delete[^]*arn:aws:s3:::plain\/prod/),
     ]);
     expect(globSync(['identity.txt', 'cp*/etc/etcd-kloset'], { cwd: folder })).toEqual([]);
+  });
+
+  it('needs the same consent for credentials that only the hosts can test', async () => {
+    const { AWS_ACCESS_KEY_ID: AccessKeyId, AWS_SECRET_ACCESS_KEY: SecretAccessKey } = minio.credentials;
+    writeFileSync(`${folder}/key.json`, JSON.stringify({ Version: 1, AccessKeyId, SecretAccessKey }));
+    writeFileSync(`${folder}/process`, `[default]\ncredential_process = cat ${folder}/key.json\n`);
+    const { code, stderr } = await setup(
+      '--store',
+      minio.url('plain', 'role'),
+      '--host-credentials',
+      'process',
+      '--yes',
+    );
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/testing the new settings[^]*--allow-delete/)]);
+    expect(globSync('cp*/etc/etcd-kloset', { cwd: folder })).toEqual([]);
+    rmSync(`${folder}/identity.txt`);
   });
 
   it('prints the policy without credentials', async () => {
@@ -197,6 +222,14 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     const ownerKey = /^AGE-SECRET.*/m.exec(readFileSync(path.join(folder, 'identity.txt'), 'utf8'))![0];
     for (const file of globSync(`${folder}/cp*/etc/etcd-kloset/*`))
       expect(readFileSync(file, 'utf8')).not.toContain(ownerKey);
+  });
+
+  it("gives the hosts the pinned Node, and not the workstation's own", async () => {
+    const ownNode = path.join(folder, 'node');
+    copyFileSync(process.execPath, ownNode);
+    appendFileSync(ownNode, 'another build');
+    const { stdout, stderr } = await run(ownNode, [PROGRAM, 'setup', ...ALL, '--check'], { env: ssh });
+    expect(stdout + stderr).not.toContain('another version than this machine');
   });
 
   describe('leaves every host as it was', () => {

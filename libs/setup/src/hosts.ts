@@ -104,7 +104,10 @@ export async function requireSupportedSystemd(session: Session, hosts: readonly 
     const version = await operations.readSystemdVersion();
     if (version !== undefined && version >= MIN_SYSTEMD_VERSION) return;
     const message = `${name} has systemd ${version ?? 'of an unknown version'}, but the units need ${MIN_SYSTEMD_VERSION} or later`;
-    if (settings !== undefined) return session.report.warn(message);
+    if (settings !== undefined) {
+      session.report.warn(message);
+      return;
+    }
     throw new SetupError('setup.unsupported-host', message, {
       advice:
         'Nothing was changed. Upgrade the host, or schedule backups with cron, as docs/backup.md describes.',

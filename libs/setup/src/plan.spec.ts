@@ -1,11 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { UsageError } from '@etcd-kloset/errors';
 import { addEpoch, createMasterBundle } from '@etcd-kloset/kloset';
 import { temporaryFolder } from '@etcd-kloset/testing';
 import { planNotificationChannels } from './channels.ts';
 import { confirmPlan } from './confirm-plan.ts';
 import { buildHostFiles } from './host-files.ts';
-import { type Plan, type PlannedHost } from './plan.ts';
+import { type Plan, type PlannedHost, planSetup } from './plan.ts';
 import { chooseObjectLockTerms, mayHostsPrune, needsConsentToDelete, type Protection } from './protection.ts';
 import { type Session } from './session.ts';
 import { planStoreAccess } from './store-access.ts';
@@ -147,4 +148,17 @@ it('the first run asks for a heartbeat URL until it is valid, and later runs kee
   expect(await planNotificationChannels(createSession({}, 'https://ping.example.net/b'), channels)).toEqual(
     channels,
   );
+});
+
+it('the store is asked for again after a typo', async () => {
+  const host = { ...HOST, operations: { readSystemdVersion: () => Promise.resolve(257) } } as PlannedHost;
+  const session: Session = {
+    ...createSession({ retentionOnly: true, ssh: [] }, '/bakups', '/backups'),
+    findIgnoredSettings: () => [],
+    surveyStore: (address) =>
+      address === '/backups'
+        ? Promise.resolve(PLAN.survey)
+        : Promise.reject(new UsageError('No store is there.')),
+  };
+  expect(await planSetup(session, [host])).toMatchObject({ address: '/backups' });
 });

@@ -105,7 +105,7 @@ export async function planStoreAccess(
       files: { ...addressAndFiles.files, [CONFIG_FILES.s3Credentials]: credentialsFileText },
     });
     if (givenCredentialsFile) {
-      const text = toCredentialsFile(givenCredentialsFile.text, options.hostCredentials!);
+      const text = toCredentialsFile(givenCredentialsFile.text, options.hostCredentials);
       requireLongLivedCredentials(parseCredentialsFile(text)?.sessionToken === undefined);
       // Remove the AWS key variables, because they would take precedence over the credentials file.
       const awsVariablesToUnset = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));

@@ -13,7 +13,7 @@ import { mergePlans, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 import { type Storage } from '@etcd-kloset/storage';
 import { type checkOptions } from '../commands/check.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
-import { testObjectLocks } from '../store/object-locks.ts';
+import { testObjectLocks, warnIfDeletedObjectsAreUnknown } from '../store/object-locks.ts';
 import { toFlagName } from '../options/option.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
@@ -63,6 +63,8 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
           progress: (progress) => report.progress({ stage: 'check', ...progress }),
         },
       );
+      if ((await objectLockTestPromise)?.versioned !== false)
+        await warnIfDeletedObjectsAreUnknown(storage, report);
       return {
         result: checkResult,
         verified: [...changeLogReportsByCluster.values()].flatMap((results) =>

@@ -1,5 +1,5 @@
 import { describeError } from '@etcd-kloset/errors';
-import { requireRequestedLocksEnforced, testLockEnforcement } from '@etcd-kloset/kloset';
+import { KEYS_PREFIX, requireRequestedLocksEnforced, testLockEnforcement } from '@etcd-kloset/kloset';
 import { isStorageError, type LockReport, type LockTerms, type Storage } from '@etcd-kloset/storage';
 import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
@@ -69,6 +69,17 @@ async function inspectObjectLocks(
     const unknown = { answer: 'unknown', reason } as const;
     return { enabled: unknown, byDefault: undefined, versioned: unknown, enforced: undefined, reason };
   }
+}
+
+/** A check sees no deleted objects if it may not list versions, which must not be read as "there are none". */
+export async function warnIfDeletedObjectsAreUnknown(
+  { versions }: Pick<Storage, 'versions'>,
+  report: Pick<Report, 'warn'>,
+): Promise<void> {
+  await versions?.removed?.(KEYS_PREFIX, { failIfDenied: true }).catch((error: unknown) => {
+    if (!isStorageError(error)) throw error;
+    report.warn(`it is unknown whether the storage still has deleted objects: ${error.message}`);
+  });
 }
 
 export function formatLocks(locks: LocksDocument): string {
