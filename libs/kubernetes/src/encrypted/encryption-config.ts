@@ -84,7 +84,7 @@ export function findEncryptionConfigs(text: string): readonly string[] {
 }
 
 function isEncryptionConfig(text: string): boolean {
-  return /^["'{\s]*kind["']?\s*:\s*["']?EncryptionConfig|^\s*(secretbox|aescbc)EncryptionSecret\s*:/m.test(
+  return /(^|^\{.*,)["'{\s]*kind["']?\s*:\s*["']?EncryptionConfig|^\s*(secretbox|aescbc)EncryptionSecret\s*:/m.test(
     text,
   );
 }

@@ -83,6 +83,11 @@ it('the value decryptor decrypts values of a hosted control plane, whose configu
   expect(decodeObject(decrypt(found, SECRET))?.kind).toBe('Secret');
 });
 
+it('an EncryptionConfiguration is found in one line of JSON, in any order of its fields', () => {
+  const text = JSON.stringify({ apiVersion: 'v1', kind: 'EncryptionConfiguration', resources: [] });
+  expect(findEncryptionConfigs(text)).toEqual([text]);
+});
+
 it('the value decryptor returns an unencrypted value unchanged', () => {
   const value = Buffer.from('k8s\0 and more');
   expect(decrypt([], SECRET, value)).toBe(value);
