@@ -4,7 +4,7 @@ import { requireEtcd } from '@etcd-kloset/testing';
 import { readSheetCommands } from './support/chart-installation.ts';
 import { installLikeKubespray, installWithExternalEtcd } from './support/external-etcd.ts';
 import { type Host, Hosts } from './support/hosts.ts';
-import { installRelease, prepareRelease, runAsOperator, tryOnWorkstation } from './support/single-cluster.ts';
+import { prepareRelease, runAsOperator, tryOnWorkstation } from './support/single-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { fillPlaceholders } from './support/workstation.ts';
 
@@ -17,8 +17,8 @@ beforeEach(async () => {
   hosts = await Hosts.create('3.5');
   ({ desk } = hosts);
   await desk.bootBlank();
-  await prepareRelease({ hosts, desk });
-  await installRelease(desk, 'archive');
+  await prepareRelease({ hosts, desk }, '--unpacked');
+  await desk.sh('ln -s /share/etcd-kloset-*-linux-* /opt/etcd-kloset');
 });
 afterEach(() => hosts.remove());
 

@@ -23,10 +23,17 @@ export function defineS3Function(user: string): string {
 }
 
 /** Builds the release into /share, and starts the servers. The heartbeat service appends each ping to /root/slack.jsonl. */
-export async function prepareRelease({ hosts, desk }: Pick<TestCluster, 'hosts' | 'desk'>): Promise<void> {
-  await run(process.execPath, ['apps/cli/bundle.ts', '--output', hosts.share, process.arch], {
-    cwd: inRepository(),
-  });
+export async function prepareRelease(
+  { hosts, desk }: Pick<TestCluster, 'hosts' | 'desk'>,
+  ...bundleOptions: string[]
+): Promise<void> {
+  await run(
+    process.execPath,
+    ['apps/cli/bundle.ts', ...bundleOptions, '--output', hosts.share, process.arch],
+    {
+      cwd: inRepository(),
+    },
+  );
   await run('install', ['-D', process.execPath, path.join(hosts.share, 'bin/node')]);
   await startMinio(hosts, 'unused');
   await startWorkstationServers(hosts);

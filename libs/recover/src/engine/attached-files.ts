@@ -19,8 +19,9 @@ import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
 import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
 import { type HostIdentity, type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
-import { listEtcdCaKeys, listReplacementFiles, type Membership, planReplacement } from './blank-hosts.ts';
-import { type Host } from './hosts.ts';
+import { listEtcdCaKeys } from './blank-host-requirements.ts';
+import { listReplacementFiles, type Membership, planReplacement } from './blank-hosts.ts';
+import { type Host, noMemberError } from './hosts.ts';
 import { type Session } from './session.ts';
 
 /** The files of one host that are attached to a snapshot. */
@@ -122,6 +123,37 @@ export class AttachedFiles {
   }
 
   /**
+   * Returns the member that a host keeps, or undefined for a blank host. A host is also blank if it only has the empty
+   * etcd that a package starts with its default configuration.
+   *
+   * @throws RecoverError `recover.no-member`
+   */
+  async findOwnMember(host: Host): Promise<RecoverableMember | undefined> {
+    const { member, role, operations } = host;
+    const hasDefaults = (each: RecoverableMember): boolean =>
+      each.peerUrls.join() === 'http://localhost:2380';
+    const canSetUpUnit = async (): Promise<boolean> => {
+      if (this.#session.isLocal || this.#session.options.hostRoot !== undefined) return false;
+      const lostHost = await this.readMemberFiles();
+      return (
+        lostHost?.member?.kind === 'systemd' &&
+        lostHost.controlPlane === undefined &&
+        !hasDefaults(lostHost.member)
+      );
+    };
+    if (member === undefined) {
+      if (role === 'blank' || (role === 'unknown' && host.cause === undefined && (await canSetUpUnit())))
+        return undefined;
+      throw noMemberError(host);
+    }
+    if (member.unit !== 'etcd.service' || !hasDefaults(member) || !(await canSetUpUnit())) return member;
+    const { data } = await operations.inspectMember({ member });
+    const isEmpty =
+      typeof data === 'string' ? !(await operations.hasFile(`${member.dataDir}/member`)) : data.revision <= 1;
+    return isEmpty ? undefined : member;
+  }
+
+  /**
    * Plans the etcd member and the node setup for a blank host (one without etcd), from the host files in a snapshot.
    *
    * @param oldAddresses the addresses of old members that no other host has
@@ -160,7 +192,7 @@ export class AttachedFiles {
     if (journal.newHost !== undefined) {
       const { newHost } = journal;
       return compareSet(host, await this.readMemberFiles(), (set) =>
-        listReplacementFiles(set, newHost, journal),
+        listReplacementFiles(set, newHost, journal).filter(({ name }) => !replacedFiles.includes(`/${name}`)),
       );
     }
     if (this.#snapshot === undefined || listHostFileParts(this.#snapshot.summary).length === 0)

@@ -1,3 +1,4 @@
+import { rootCertificates } from 'node:tls';
 import { detectAttachedLayout } from '../host/attached-layout.ts';
 import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
 import { findNewEtcdServers, listReplacementFiles, type Membership, planReplacement } from './blank-hosts.ts';
@@ -12,7 +13,9 @@ ETCD_TRUSTED_CA_FILE=/${SSL}/ca.pem\nETCD_CERT_FILE=/${SSL}/member.pem\nETCD_KEY
   'etc/kubernetes/kubelet.env': 'KUBELET_ARGS="--node-ip=10.0.0.1 --hostname-override=node1"',
   'etc/kubernetes/manifests/kube-apiserver.yaml':
     'spec: {containers: [{name: kube-apiserver, command: [kube-apiserver, "--etcd-servers=https://10.0.0.1:2379,https://10.0.0.2:2379"]}]}',
-  ...Object.fromEntries(['ca', 'ca-key', 'member', 'member-key'].map((name) => [`${SSL}/${name}.pem`, name])),
+  ...Object.fromEntries(
+    ['ca', 'ca-key', 'member', 'member-key'].map((name) => [`${SSL}/${name}.pem`, rootCertificates[0]!]),
+  ),
 };
 
 function describeMembers(...newAddresses: string[]): Membership {
@@ -35,6 +38,7 @@ async function replaceHost(omittedFile = '', presentFiles = ['/usr/local/bin/etc
   const lostHost = { files, ...(await detectAttachedLayout(selectAttachmentsForHost(files, undefined))) };
   const operations = {
     chooseAddress: () => Promise.resolve('10.0.0.8'),
+    readText: () => Promise.resolve(''),
     hasFile: (file: string) => Promise.resolve(presentFiles.includes(file)),
   };
   const host = { name: 'new', hostname: 'new', operations } as unknown as Host;
@@ -57,7 +61,7 @@ describe('a blank host that replaces a host of kubespray', () => {
 
   it("is refused without etcd's program, or without the key of etcd's authority", async () => {
     await expect(replaceHost('', [])).rejects.toThrow('it lacks /usr/local/bin/etcd');
-    await expect(replaceHost(`${SSL}/ca-key.pem`)).rejects.toThrow(`no backup has /${SSL}/ca-key.pem`);
+    await expect(replaceHost(`${SSL}/ca-key.pem`)).rejects.toThrow(`it needs /${SSL}/ca-key.pem`);
   });
 });
 

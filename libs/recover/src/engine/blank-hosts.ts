@@ -1,20 +1,19 @@
 /* Turns the attached files of a lost host into those of a blank host, which has another name and address. */
-import { formatNameList, suggestCommand } from '@etcd-kloset/errors';
-import { getCaKeyFile, isPresetLocation } from '@etcd-kloset/hosts';
+import { suggestCommand } from '@etcd-kloset/errors';
 import { type AttachedFile } from '@etcd-kloset/restore';
-import { RecoverError } from '../errors.ts';
 import { replaceEtcdServers } from '../host/api-server-host.ts';
 import { type AttachedLayout, detectAttachedLayout } from '../host/attached-layout.ts';
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
-import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
+import { PACKAGED_UNIT, selectAttachmentsForHost } from '../host/restore-attachments.ts';
 import {
   adaptFilesToNewHost,
   type HostIdentity,
   KUBESPRAY_CERTIFICATES,
   type NewHostSetup,
 } from '../host/set-up-new-kubeadm-host.ts';
+import { checkBlankHost } from './blank-host-requirements.ts';
 import { type Host } from './hosts.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import { type Session } from './session.ts';
@@ -34,17 +33,22 @@ export async function planReplacement(
   lostHost: LostHost,
   oldAddresses: readonly string[],
 ): Promise<{ member: RecoverableMember | undefined; newHost: NewHostSetup }> {
-  await requirePrerequisites(host, lostHost);
-  const { member, controlPlane, unitCertificates } = lostHost;
+  const { member, controlPlane } = lostHost;
   const address = await host.operations.chooseAddress([...oldAddresses, getIdentity(lostHost).address]);
   const { files, setup } = adapt(lostHost, { name: host.hostname, address });
   const isKubespray = files.some(({ name }) => `/${name}` === `${KUBESPRAY_CERTIFICATES}/ca.crt`);
+  const layout = await detectAttachedLayout(files, {
+    hostname: host.hostname,
+    passwd: (await host.operations.readText('/etc/passwd')) ?? '',
+    group: (await host.operations.readText('/etc/group')) ?? '',
+  });
+  const etcdUnit = await checkBlankHost(host, setup, files, layout);
   return {
-    member: (await detectAttachedLayout(files)).member,
+    member: layout.member,
     newHost: {
       ...setup,
       ...(controlPlane === undefined && { hasControlPlane: false }),
-      ...(member?.kind !== 'kubeadm' && { hasEtcdPod: false, unitCertificates }),
+      ...(member?.kind !== 'kubeadm' && { hasEtcdPod: false, etcdUnit }),
       ...(isKubespray && { certificatesDir: KUBESPRAY_CERTIFICATES }),
     },
   };
@@ -60,7 +64,9 @@ export function listReplacementFiles(
   const isBehindLink = (name: string): boolean =>
     newHost.certificatesDir !== undefined && name.startsWith('etc/kubernetes/pki/');
   const etcdServers = findNewEtcdServers(lostHost.controlPlane?.apiServer.etcdServers ?? [], membership);
-  return adapt(lostHost, newHost)
+  const hasPackage = newHost.etcdUnit?.packageFiles !== undefined;
+  const files = lostHost.files.filter(({ name }) => !(hasPackage && PACKAGED_UNIT.test(name)));
+  return adapt({ ...lostHost, files }, newHost)
     .files.filter(({ name }) => !issuedFiles.includes(`/${name}`) && !isBehindLink(name))
     .map((file) =>
       etcdServers !== undefined && file.name.includes('manifests/')
@@ -84,22 +90,21 @@ export function findNewEtcdServers(urls: readonly string[], membership: Membersh
   return newHosts.map((host) => staleUrl.replace(`//${getHost(staleUrl)}`, `//${host}`));
 }
 
-/** Lists the keys that sign the certificates of the lost host's member, as attachment names. */
-export function listEtcdCaKeys({ member, unitCertificates }: AttachedLayout): string[] {
-  if (member?.kind === 'kubeadm') return ['etc/kubernetes/pki/etcd/ca.key'];
-  return [...new Set(unitCertificates.map(({ caFile }) => getCaKeyFile(caFile).slice(1)))];
-}
-
 export function describeReplacement(
   hostName: string,
-  { name, address, hasControlPlane }: NewHostSetup,
+  { name, address, hasControlPlane, etcdUnit }: NewHostSetup,
   files: string,
 ): string {
   const [role, advice] =
     hasControlPlane === false
       ? ['etcd member', '']
       : ['control-plane node', ' Point the load balancer at that address.'];
-  return `${hostName} is blank and becomes the ${role} ${name} at ${address}, with new certificates and ${files}.${advice}`;
+  const certificates =
+    hasControlPlane === false && etcdUnit?.certificates.length === 0 ? '' : 'new certificates and ';
+  const replacements = (etcdUnit?.packageFiles ?? [])
+    .map((file) => ` The backup's ${file} replaces that of the package.`)
+    .join('');
+  return `${hostName} is blank and becomes the ${role} ${name} at ${address}, with ${certificates}${files}.${replacements}${advice}`;
 }
 
 export function listStepsAfterReplacement(
@@ -131,7 +136,9 @@ export function listStepsAfterReplacement(
       : [
           isStacked
             ? `If the old hosts are gone for good, remove their nodes: kubectl delete node ${lostMembers.join(' ')}`
-            : "Before the next upgrade, put etcd's new endpoints into your inventory, and into kubeadm's configuration: kubectl -n kube-system edit configmap kubeadm-config",
+            : apiServers.length === 0 && newHosts.every(({ hasControlPlane }) => hasControlPlane === false)
+              ? "Give etcd's clients the addresses of the new hosts."
+              : "Before the next upgrade, put etcd's new endpoints into your inventory, and into kubeadm's configuration: kubectl -n kube-system edit configmap kubeadm-config",
         ]),
   ];
 }
@@ -147,45 +154,4 @@ function getIdentity({ member, controlPlane }: AttachedLayout): HostIdentity {
   return member === undefined
     ? { name: '', address: controlPlane!.apiServer.advertiseAddress! }
     : { name: member.name, address: parsePeerAddress(member.peerUrls) };
-}
-
-async function requirePrerequisites({ name, operations }: Host, lostHost: LostHost): Promise<void> {
-  const refuse = (reason: string, advice: string): never => {
-    throw new RecoverError('recover.no-member', `cannot set up the blank host ${name}: ${reason}`, {
-      advice: `Nothing was changed. ${advice}`,
-    });
-  };
-  const files = lostHost.files.filter((file) => isPresetLocation(file.name));
-  const unitText = files
-    .filter((file) => file.name.startsWith('etc/systemd/'))
-    .map(({ bytes }) => Buffer.from(bytes).toString())
-    .join('\n');
-  const installEtcd = 'Install etcd there as on the old hosts, then run this command again.';
-  const user = /^User=(?!root\s*$)(\S+)/m.exec(unitText)?.[1];
-  if (user !== undefined) refuse(`etcd runs as the user ${user}`, installEtcd);
-  const certificateFiles = lostHost.unitCertificates.flatMap(({ caFile, certFile, keyFile }) => [
-    caFile,
-    certFile,
-    keyFile,
-  ]);
-  const namedFiles = lostHost.files.map((file) => `/${file.name}`).filter((file) => unitText.includes(file));
-  const foreignFile = [...namedFiles, ...certificateFiles].find(
-    (file) => !files.some((each) => `/${each.name}` === file),
-  );
-  if (foreignFile !== undefined) refuse(`a recovery does not write ${foreignFile}`, installEtcd);
-  const listAbsent = async (paths: readonly string[]): Promise<string[]> => {
-    const isPresent = await Promise.all(paths.map((file) => operations.hasFile(file)));
-    return [...new Set(paths.filter((_, index) => isPresent[index] !== true))];
-  };
-  const programs = await listAbsent(unitText.match(/(?<=^ExecStart=)\/\S+/gm) ?? []);
-  if (programs.length > 0)
-    refuse(`it lacks ${formatNameList(programs)}`, 'Install the same versions as the old hosts had.');
-  const caKeys = await listAbsent(
-    listEtcdCaKeys(lostHost).flatMap((key) => (files.some((file) => file.name === key) ? [] : `/${key}`)),
-  );
-  if (caKeys.length > 0)
-    refuse(
-      `no backup has ${formatNameList(caKeys)}, which signs etcd's certificates`,
-      `Copy that key to ${name}.`,
-    );
 }

@@ -7,6 +7,7 @@ import { RecoverError } from '../errors.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type PlannedApiServer } from './api-server-hosts.ts';
 import { type Host } from './hosts.ts';
+import { isPlanOnly } from './phases.ts';
 import { type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
 
@@ -32,7 +33,7 @@ export async function checkEncryptionOfRecovery(
   for (const participant of participants) {
     const { journal } = participant;
     const apiServer =
-      journal.replacedFiles === undefined
+      journal.replacedFiles === undefined || journal.newHost !== undefined
         ? journal.host.apiServer
         : (await attachedFiles.readHostFiles('earlier'))?.controlPlane?.apiServer;
     if (apiServer === undefined) continue;
@@ -71,7 +72,7 @@ export async function checkEncryption(
         warnings.push(`it is unknown whether ${subject} can read the backup's Secrets ${means}: ${reason}`);
     }
   }
-  if (failures.length === 0 || options.dryRun === true || options.acceptDataLoss === true)
+  if (failures.length === 0 || isPlanOnly(session) || options.acceptDataLoss === true)
     return [...failures, ...warnings];
   throw new RecoverError('recover.unreadable-secrets', failures.join('; '), {
     advice:

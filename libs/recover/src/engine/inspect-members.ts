@@ -24,7 +24,7 @@ import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
 import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles, compareAttachedFilesWithHost } from './attached-files.ts';
-import { type Host, inspectRecoveryHost, noMemberError } from './hosts.ts';
+import { type Host, inspectRecoveryHost } from './hosts.ts';
 import { confirmPlan, formatPhases } from './phases.ts';
 import { planRestoreToolInstallation } from './provide-tools.ts';
 import { type Session } from './session.ts';
@@ -53,14 +53,20 @@ export function inspectMembers(
     .map(({ peerUrls }) => parsePeerAddress(peerUrls));
   const shouldCompareWithSnapshot = session.isLocal && session.options.recoveryPlan === undefined;
   return runOnAll(session, hosts, async (host): Promise<MemberHost> => {
-    if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
+    const ownMember = await attachedFiles.findOwnMember(host);
     const memberAndNewHostSetup =
-      host.member === undefined
+      ownMember === undefined
         ? await attachedFiles.planBlankHost(host, unclaimedOldPeerAddresses)
-        : { member: host.member };
+        : { member: ownMember };
     const { member } = memberAndNewHostSetup;
+    // The empty etcd of a package is not a part of the old cluster, so it is neither asked nor read.
+    const inspectedMember =
+      ownMember === host.member ? member : { ...member, clientUrls: [], dataDir: '/nonexistent' };
     const [memberState, kubernetesFacts] = await Promise.all([
-      host.operations.inspectMember({ member, snapshot: shouldCompareWithSnapshot ? snapshot : undefined }),
+      host.operations.inspectMember({
+        member: inspectedMember,
+        snapshot: shouldCompareWithSnapshot ? snapshot : undefined,
+      }),
       host.operations.inspectKubernetes(member),
     ]);
     return { ...host, ...memberAndNewHostSetup, state: memberState, kubernetes: kubernetesFacts };
@@ -92,7 +98,8 @@ export async function setUpReplacementHost(
   const hostFileSet = (await host.operations.hasFile(MICROK8S))
     ? undefined
     : await attachedFiles.readMemberFiles();
-  if (hostFileSet === undefined) throw noEtcdError(host);
+  // Only a blank host of --ssh gets a systemd unit.
+  if (hostFileSet === undefined || hostFileSet.member?.kind === 'systemd') throw noEtcdError(host);
   const { id, time } = hostFileSet.summary;
   const { missing: missingFiles, lines: fileComparisonLines } = await compareAttachedFilesWithHost(
     host,

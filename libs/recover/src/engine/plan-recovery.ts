@@ -331,7 +331,7 @@ async function checkHostsAndCreateParticipants(
     const journal = {
       ...sharedFields,
       ...hostJournalFields,
-      ...(newHost && { newHost }),
+      ...(newHost && { newHost, replacedFiles: newHost.etcdUnit?.packageFiles }),
       tools: { restore: '', etcd: undefined },
     };
     return { name, operations, journal, hasJournal: false, installTools: toolInstallersPerHost[at] };

@@ -10,7 +10,7 @@ import { runOnAll } from '../run-on-all.ts';
 import { registerRecoveryFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { chooseNewMembers } from './choose-members.ts';
-import { type Host, type Hosts, noMemberError } from './hosts.ts';
+import { type Host, type Hosts } from './hosts.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import { type Participant } from './participants.ts';
 import { planRestoreToolInstallation } from './provide-tools.ts';
@@ -170,7 +170,7 @@ async function createMissingHostJournal(
   interruptedJournal: Journal,
   attachedFiles: AttachedFiles,
 ): Promise<Journal> {
-  if (host.member === undefined && host.role !== 'blank') throw noMemberError(host);
+  const ownMember = await attachedFiles.findOwnMember(host);
   const {
     format,
     id,
@@ -200,11 +200,11 @@ async function createMissingHostJournal(
     state,
     done: [],
   };
-  if (host.member !== undefined) {
+  if (ownMember !== undefined) {
     const hostFields =
       choices.restoresManifests === true
-        ? await planReplacedFiles(host.member, attachedFiles)
-        : { host: host.member };
+        ? await planReplacedFiles(ownMember, attachedFiles)
+        : { host: ownMember };
     return { ...sharedFields, ...hostFields };
   }
   const peerUrls = getNewClusterTitleAndMembers(interruptedJournal).members.get(host.hostname);
@@ -212,7 +212,12 @@ async function createMissingHostJournal(
     host,
     peerUrls === undefined ? [] : [parsePeerAddress(peerUrls)],
   );
-  return { ...sharedFields, host: member, newHost: newHostSetup };
+  return {
+    ...sharedFields,
+    host: member,
+    newHost: newHostSetup,
+    replacedFiles: newHostSetup.etcdUnit?.packageFiles,
+  };
 }
 
 /** Returns the member lists that the journal of an earlier release lacks. */

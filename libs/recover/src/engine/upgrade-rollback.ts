@@ -17,6 +17,7 @@ import { parsePeerAddress } from '../host/probe-peer-ports.ts';
 import { KUBELET_CONFIG } from '../host/replace-files.ts';
 import { adaptFilesToNewHost } from '../host/set-up-new-kubeadm-host.ts';
 import { type AttachedFiles, type HostFileSet } from './attached-files.ts';
+import { listReplacementFiles } from './blank-hosts.ts';
 import { type MemberHost } from './inspect-members.ts';
 import { type Session } from './session.ts';
 
@@ -147,10 +148,15 @@ export async function planReplacedFiles(
 
 /** Returns the content of a journal's `replacedFiles`, adapted to the name and address of its host. */
 export async function readReplacementFileContents(
-  { host, replacedFiles }: Journal,
+  journal: Journal,
   attachedFiles: AttachedFiles,
 ): Promise<Uint8Array[]> {
+  const { host, newHost, replacedFiles } = journal;
   if (replacedFiles === undefined) return [];
+  if (newHost !== undefined) {
+    const newFiles = listReplacementFiles((await attachedFiles.readMemberFiles())!, newHost, journal);
+    return replacedFiles.map((file) => newFiles.find(({ name }) => `/${name}` === file)!.bytes);
+  }
   const { files, origin: originHostIdentity } = (await attachedFiles.readHostFiles('earlier'))!;
   const targetHostIdentity = { name: host.name, address: parsePeerAddress(host.peerUrls) };
   const adaptedFiles = adaptFilesToNewHost(

@@ -26,10 +26,20 @@ export interface AttachedLayout {
 export const CONFIGURATION_FILES =
   /manifests\/|^var\/lib\/kubelet\/[^/]+$|^etc\/(systemd\/system\/(etcd|kubelet)\.|default\/etcd$|etcd\.env$|etcd\/[^/]+\.(conf|env|ya?ml)$|kubernetes\/kube(let|adm)(\.env|-config\.yaml)$)/;
 
-/** Inspects the files without writing anything to a host. */
-export async function detectAttachedLayout(files: readonly AttachedFile[]): Promise<AttachedLayout> {
+/**
+ * Inspects the files without writing anything to a host.
+ *
+ * @param systemFiles files in the host's /etc that a unit depends on, such as `passwd`
+ */
+export async function detectAttachedLayout(
+  files: readonly AttachedFile[],
+  systemFiles: Readonly<Record<string, string>> = { hostname: 'lost-host' },
+): Promise<AttachedLayout> {
   const host = { root: await mkdtemp(path.join(tmpdir(), 'etcd-kloset-host-')) };
   try {
+    await mkdir(path.join(host.root, 'etc'));
+    for (const [name, text] of Object.entries(systemFiles))
+      await writeFile(path.join(host.root, 'etc', name), text);
     for (const { name, bytes, wholePath } of files) {
       if (wholePath !== true || (name.includes('/systemd/') && !isPresetLocation(name))) continue;
       await mkdir(path.dirname(path.join(host.root, name)), { recursive: true });

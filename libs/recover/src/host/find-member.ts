@@ -61,7 +61,8 @@ export async function findMember(
     kind: requestedDistribution,
     member: options.member,
   });
-  warnings.forEach(report.warn);
+  // Without a member, the only remark names the external etcd of this host's API server.
+  warnings.forEach(member === undefined ? report.note : report.warn);
   if (member === undefined) return { searched: searchedLocations };
   // Command-line options override the detected values.
   const { name, initialAdvertisePeerUrls, dataDir, walDir } = options;

@@ -1,4 +1,5 @@
 import { createSocket } from 'node:dgram';
+import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { readFile, realpath } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
@@ -152,7 +153,11 @@ export async function chooseAddress(oldAddresses: readonly string[]): Promise<st
   if (reusableOldAddress !== undefined) return reusableOldAddress;
   const routeLookupSocket = createSocket(isIPv6(oldAddresses[0]!) ? 'udp6' : 'udp4');
   try {
-    routeLookupSocket.connect(2380, oldAddresses[0]);
+    // The name of a lost host may no longer resolve. An address for documentation selects the default route.
+    const { address } = await lookup(oldAddresses[0]!, isIPv6(oldAddresses[0]!) ? 6 : 4).catch(() => ({
+      address: '192.0.2.1',
+    }));
+    routeLookupSocket.connect(2380, address);
     await once(routeLookupSocket, 'connect');
     return routeLookupSocket.address().address;
   } finally {

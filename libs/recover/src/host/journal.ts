@@ -41,7 +41,7 @@ export interface Journal {
   readonly oldMembers?: readonly KnownMember[];
   /** Set if this blank host is set up from another host's files. */
   readonly newHost?: NewHostSetup;
-  /** With `--restore-manifests`: the host paths of the files that the backup's files replace. */
+  /** With `--restore-manifests`, or on a blank host with etcd's package: the host paths of the files that the backup's files replace. */
   readonly replacedFiles?: readonly string[];
   /** What the plan has told the operator to do afterwards. A resumed recovery repeats it at its end. */
   readonly nextSteps?: readonly string[];

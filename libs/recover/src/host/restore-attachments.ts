@@ -23,6 +23,9 @@ import { isFolder } from './member-folders.ts';
  */
 const MANIFESTS = /^etc\/kubernetes\/manifests\//;
 
+/** A blank host without etcd's package gets this unit among the administrator's. */
+export const PACKAGED_UNIT = /^(usr\/(local\/)?)?lib\/systemd\/system\/etcd\.service$/;
+
 /** A host that has a member keeps the way in which it starts its programs. */
 const UNITS = /\/systemd\/system\/(etcd|kubelet)/;
 
@@ -40,7 +43,9 @@ export function selectAttachmentsForHost(
   if (memberName === undefined) {
     return attachedFiles.map((file) => ({
       ...file,
-      name: file.name.replace(MANIFESTS, `etc/kubernetes/${HELD_MANIFESTS_FOLDER}/`),
+      name: file.name
+        .replace(MANIFESTS, `etc/kubernetes/${HELD_MANIFESTS_FOLDER}/`)
+        .replace(PACKAGED_UNIT, 'etc/systemd/system/etcd.service'),
     }));
   }
   return (

@@ -5,20 +5,20 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { copyFile, mkdir, rm, symlink } from 'node:fs/promises';
-import path from 'node:path';
-import { getCaKeyFile, type HostFiles, type HostTls, readKubeconfig } from '@etcd-kloset/hosts';
-import { type AttachedFile, removeTree } from '@etcd-kloset/restore';
+import { rm, symlink } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { type HostFiles, readKubeconfig } from '@etcd-kloset/hosts';
+import { type AttachedFile } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
-import { STATE_FOLDER } from '../host-folders.ts';
 import { CONFIGURATION_FILES } from './attached-layout.ts';
 import { ADMIN_KUBECONFIG } from './host-probes.ts';
 import { writeStateFile } from './journal.ts';
 import { markControlPlaneNode } from './mark-control-plane-node.ts';
 import { escapeRegExp } from './restore-attachments.ts';
 import { runOnHost } from './run-on-host.ts';
+import { type EtcdUnitSetup, issueMemberCertificate } from './set-up-etcd-unit.ts';
 
 export interface HostIdentity {
   readonly name: string;
@@ -33,8 +33,7 @@ export interface NewHostSetup extends HostIdentity {
   readonly hasControlPlane?: boolean;
   /** False if etcd runs under systemd, or on other hosts. */
   readonly hasEtcdPod?: boolean;
-  /** The certificates to issue for an etcd under systemd. */
-  readonly unitCertificates?: readonly HostTls[];
+  readonly etcdUnit?: EtcdUnitSetup | undefined;
   /** Set if it is not kubeadm's default. */
   readonly certificatesDir?: string;
 }
@@ -46,6 +45,9 @@ const KUBEADM_CERTIFICATES = '/etc/kubernetes/pki';
 /** Files whose keys or certificates belong to one host. */
 const HOST_SPECIFIC_FILES =
   /^etc\/kubernetes\/((pki|ssl)\/(apiserver|etcd\/(server|peer))\.(crt|key)|kubelet\.conf)$|^var\/lib\/kubelet\/pki\//;
+/** etcd listens on an IP address even if it advertises a name. */
+const LISTEN_ADDRESS =
+  /(?<=listen[-_](?:peer|client|metrics)[-_]urls[=: ]+\S*\/\/)(?!127\.|0\.)[\d.]+(?=:)/gi;
 const KUBECONFIG_FILES = /^etc\/kubernetes\/[^/]+\.conf$/;
 
 /** Rewrites the old host's files for a host with another name or address. */
@@ -54,7 +56,11 @@ export function adaptFilesToNewHost(
   oldIdentity: HostIdentity,
   newIdentity: HostIdentity,
 ): { readonly files: AttachedFile[]; readonly setup: NewHostSetup } {
-  const oldAddressPattern = new RegExp(`(?<![\\w.])${escapeRegExp(oldIdentity.address)}(?![\\w.])`, 'g');
+  // The address can be a host name, which may also be a part of a file's path.
+  const oldAddressPattern = new RegExp(
+    `(?<![\\w.-]|[^/]/)${escapeRegExp(oldIdentity.address)}(?![\\w.-])`,
+    'g',
+  );
   const oldNameFlagPattern = new RegExp(
     `((?:--name[= ]|ETCD_NAME=|^name: *)["']?|(?:--initial-cluster[= ]|ETCD_INITIAL_CLUSTER=|^initial-cluster: *)["']?(?:\\S*,)?)${escapeRegExp(oldIdentity.name)}(?![\\w.-])`,
     'gm',
@@ -63,9 +69,12 @@ export function adaptFilesToNewHost(
     Buffer.from(
       Buffer.from(bytes)
         .toString()
-        .replace(oldAddressPattern, () => newIdentity.address)
         .replace(/(?<=--hostname-override=)[\w.-]+/g, () => newIdentity.name)
-        .replace(oldNameFlagPattern, (_, flag: string) => `${flag}${newIdentity.name}`),
+        .replace(oldNameFlagPattern, (_, flag: string) => `${flag}${newIdentity.name}`)
+        .replace(oldAddressPattern, () => newIdentity.address)
+        .replace(LISTEN_ADDRESS, (address) =>
+          isIP(oldIdentity.address) === 0 ? newIdentity.address : address,
+        ),
     );
   const apiServerCertFile = files.find((file) => file.name === 'etc/kubernetes/pki/apiserver.crt');
   const subjectAltNamesText =
@@ -93,41 +102,16 @@ export function adaptFilesToNewHost(
  * any of these files that already exist.
  */
 export async function issueHostCertificates(context: HostContext, setup: NewHostSetup): Promise<void> {
-  const { hasControlPlane = true, hasEtcdPod = true, unitCertificates = [], certificatesDir } = setup;
+  const { hasControlPlane = true, hasEtcdPod = true, etcdUnit, certificatesDir } = setup;
   if (certificatesDir !== undefined && !existsSync(KUBEADM_CERTIFICATES))
     await symlink(certificatesDir, KUBEADM_CERTIFICATES);
-  for (const certificate of unitCertificates) await issueUnitCertificate(context, setup, certificate);
+  for (const certificate of etcdUnit?.certificates ?? []) await issueMemberCertificate(context, certificate);
+  if (!hasControlPlane && !hasEtcdPod) return;
   await runInitPhases(context, setup, [
     ...(hasControlPlane ? ['certs apiserver', 'kubeconfig kubelet'] : []),
     ...(hasEtcdPod ? ['certs etcd-server', 'certs etcd-peer'] : []),
   ]);
-  if (hasControlPlane || hasEtcdPod) await runOnHost('systemctl', ['enable', 'kubelet'], context.signal);
-}
-
-/** kubeadm's peer certificate is valid for servers and clients, so it serves every purpose of a member. */
-async function issueUnitCertificate(
-  context: HostContext,
-  setup: NewHostSetup,
-  { caFile, certFile, keyFile }: HostTls,
-): Promise<void> {
-  const certificatesDir = path.join(STATE_FOLDER, 'certificates');
-  const folder = path.join(certificatesDir, 'etcd');
-  await removeTree(certificatesDir);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  try {
-    await symlink(caFile, path.join(folder, 'ca.crt'));
-    await symlink(getCaKeyFile(caFile), path.join(folder, 'ca.key'));
-    await runInitPhases(context, { ...setup, certificatesDir }, ['certs etcd-peer']);
-    for (const [name, file] of [
-      ['peer.crt', certFile],
-      ['peer.key', keyFile],
-    ] as const) {
-      await mkdir(path.dirname(file), { recursive: true });
-      await copyFile(path.join(folder, name), file);
-    }
-  } finally {
-    await removeTree(certificatesDir);
-  }
+  await runOnHost('systemctl', ['enable', 'kubelet'], context.signal);
 }
 
 async function runInitPhases(
@@ -143,8 +127,11 @@ async function runInitPhases(
 /** Undoes {@link issueHostCertificates}, so that the next recovery finds a blank host. */
 export async function removeIssuedFiles(
   { signal }: HostContext,
-  { unitCertificates = [] }: NewHostSetup,
+  { hasControlPlane = true, hasEtcdPod = true, etcdUnit }: NewHostSetup,
 ): Promise<void> {
+  for (const { certFile, keyFile } of etcdUnit?.certificates ?? [])
+    for (const file of [certFile, keyFile]) await rm(file, { force: true });
+  if (!hasControlPlane && !hasEtcdPod) return;
   await runOnHost('systemctl', ['stop', 'kubelet'], signal);
   const issuedFiles = [
     '/etc/kubernetes/kubelet.conf',
@@ -152,7 +139,6 @@ export async function removeIssuedFiles(
     ...['apiserver', 'etcd/server', 'etcd/peer'].flatMap((name) =>
       ['crt', 'key'].map((suffix) => `${KUBEADM_CERTIFICATES}/${name}.${suffix}`),
     ),
-    ...unitCertificates.flatMap(({ certFile, keyFile }) => [certFile, keyFile]),
   ];
   for (const file of issuedFiles) await rm(file, { force: true });
 }

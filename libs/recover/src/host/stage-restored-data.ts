@@ -78,6 +78,8 @@ function withFolderOwner(plan: FileRestorePlan, { owner }: RecoverableMember): F
 
 export async function ensureFolderWithOwner(folder: string, { owner }: RecoverableMember): Promise<void> {
   if (await isFolder(folder)) return;
+  // etcd's user must be able to pass through the parent folders.
+  await mkdir(path.dirname(folder), { recursive: true, mode: 0o755 });
   await mkdir(folder, { recursive: true, mode: 0o700 });
   if (owner !== undefined) await lchown(folder, owner.uid, owner.gid);
 }

@@ -4,7 +4,6 @@ import { type HostContext } from '../host-context.ts';
 import { checkMemberRecoveredHostByHost, checkMemberStartedWithOthers } from './check-member.ts';
 import {
   hasMemberFolder,
-  runSystemctl,
   startControlPlanePods,
   startEtcd,
   stopEtcdAndControlPlane,
@@ -19,8 +18,9 @@ import {
   getRecoveryFolderNames,
 } from './member-folders.ts';
 import { replaceHostFilesFromBackup, restoreReplacedFiles } from './replace-files.ts';
-import { listRestoredFiles, removeRestoredFiles } from './restore-attachments.ts';
+import { removeRestoredFiles } from './restore-attachments.ts';
 import { runsOnHostItself } from './run-on-host.ts';
+import { enableEtcdUnit } from './set-up-etcd-unit.ts';
 import { removeIssuedFiles } from './set-up-new-kubeadm-host.ts';
 import { waitForApiServer } from './wait-for-api-server.ts';
 
@@ -74,11 +74,9 @@ const RECOVERY_STEPS = {
   start: async (context, { journal }): Promise<undefined> => {
     // The plan file is written first, so that the operator can start on the next host while this one waits.
     await writePlanFile(context.files, journal);
+    if (journal.newHost?.etcdUnit !== undefined)
+      await enableEtcdUnit(context, journal.host, journal.newHost.etcdUnit);
     await startEtcd({ ...context, member: journal.host });
-    // A restored unit is enabled only now, so that no reboot starts it without its data.
-    const { unit, configuredIn } = journal.host;
-    if (unit !== undefined && listRestoredFiles(context.files, journal.id).includes(configuredIn.slice(1)))
-      await runSystemctl(['enable', unit], context.signal);
   },
   check: (context, { journal, isHostByHost }) =>
     (isHostByHost === true ? checkMemberRecoveredHostByHost : checkMemberStartedWithOthers)(context, journal),

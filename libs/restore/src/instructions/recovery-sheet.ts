@@ -128,7 +128,10 @@ function listRecoveryHints({
       `If the hosts are lost, install ${title} on a new one without starting it. Run the command there, without --ssh.`,
     ];
   if (distribution === 'etcd')
-    return [...hints, 'If the hosts are lost, install and configure etcd on new ones, and name those.'];
+    return [
+      ...hints,
+      'If the hosts are lost, name new ones that have the same etcd package, or its programs and its user.',
+    ];
   return [
     ...hints,
     `If the hosts are lost, name new ones that have kubeadm, the kubelet and a container runtime${isEtcdUnderSystemd ? ", and etcd's programs at their old paths" : ''}. Point the load balancer at them first.`,
