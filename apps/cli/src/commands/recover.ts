@@ -89,7 +89,7 @@ export const recoverOptions = {
     'restore a backup that shares no member, certificate authority or data with the hosts',
   ),
   acceptDataLoss: confirmationFlag(
-    'recover although the diagnosis advises against it, or --rejoin hosts that may serve newer writes',
+    'proceed although the plan warns of an avoidable loss, such as a needless rollback or a --rejoin of hosts with newer writes',
   ),
   dropOtherMembers: withFormerName(
     'alone',

@@ -253,8 +253,7 @@ function describeLostQuorum(
       remedy: 'member',
       steps: [
         {
-          action:
-            'Continue from the database, which lacks only the writes of the last moment before etcd stopped',
+          action: 'Continue from the database, which lacks only the last writes before etcd stopped',
           command: fromMemberCommand,
         },
       ],

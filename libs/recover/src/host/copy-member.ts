@@ -65,7 +65,7 @@ export async function copyMemberDataAndApplyWal(
       });
     }
     report.warn(
-      "the write-ahead log is corrupt, so the member's database is used alone. It may lack the writes of the last moment before etcd stopped",
+      "the write-ahead log is corrupt, so the member's database is used alone. It may lack the last writes before etcd stopped",
     );
     // The failed start may have changed the copy.
     await cp(path.join(dataDir, 'member/snap/db'), path.join(memberFolder, 'snap/db'), copyOptions);

@@ -65,7 +65,7 @@ export function describeCertificateRenewal({ kind, unit }: RecoverableMember): {
     return {
       action: 'renew the certificates and restart the control plane',
       command:
-        "kubeadm certs renew all && crictl ps -q --name '^(etcd|kube-(apiserver|controller-manager|scheduler))$' | xargs -r crictl stop",
+        "kubeadm certs renew all && crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name '^(etcd|kube-(apiserver|controller-manager|scheduler))$' | xargs -r crictl stop",
     };
   }
   return {

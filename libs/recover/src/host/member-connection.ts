@@ -121,7 +121,7 @@ export async function formatEtcdctlCommand(context: HostContext, member: Recover
   ]);
   // With a user, etcdctl asks for the password in a terminal.
   return isInContainer
-    ? `crictl exec ${auth === undefined ? '' : '-it '}$(crictl ps -q --name '^etcd$') ${command}`
+    ? `crictl exec ${auth === undefined ? '' : '-it '}$(crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name '^etcd$') ${command}`
     : command;
 }
 
