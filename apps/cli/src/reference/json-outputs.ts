@@ -98,6 +98,8 @@ function findReachableNodes(start: ts.Node, checker: ts.TypeChecker, folders: re
     const nodes = listDescendants(declaration);
     reachableNodes.push(...nodes);
     for (const symbol of findReferencedSymbols(nodes, checker)) {
+      // A command that reads the list of all commands does not print their documents.
+      if (symbol.name === 'allCommands') continue;
       const referencedDeclaration = (
         symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol
       ).valueDeclaration;
