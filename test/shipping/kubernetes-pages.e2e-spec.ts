@@ -94,8 +94,13 @@ describe('the units in the archive', () => {
     const timer = parseUnit(text(units, 'etcd-backup.timer'));
     expect(timer['Timer']?.['OnCalendar']).toEqual(['hourly']);
     expect(timer['Install']?.['WantedBy']).toEqual(['timers.target']);
-    const variables = Object.keys(unitEnvironment(service, '/credentials', '/cache'));
-    for (const variable of variables.filter((name) => !name.startsWith('AWS_')))
+    const { ETCD_KLOSET_UNIT_ENV_FILE: environmentFile, ...options } = unitEnvironment(
+      service,
+      '/credentials',
+      '/cache',
+    );
+    expect([environmentFile]).toEqual(service['Service']?.['EnvironmentFile']);
+    for (const variable of Object.keys(options).filter((name) => !name.startsWith('AWS_')))
       expect(known).toContain(`backup ${variable}=`);
   });
 
