@@ -6,6 +6,7 @@ import {
   listClustersWithChangeLog,
   resolveClusterName,
   type Store,
+  type RoutineDeletions,
 } from '@etcd-kloset/kloset';
 import {
   type ClusterEvidence,
@@ -54,8 +55,7 @@ export interface StatusOptions extends HealthPolicy {
   readonly cluster?: string | undefined;
   /** How far the change log may be behind. If this is set, every cluster must have continuous backup. */
   readonly maxLagMs?: number | undefined;
-  /** The namespaces whose deletion is routine. */
-  readonly ignoreNamespaces?: readonly string[] | undefined;
+  readonly routineDeletions?: RoutineDeletions | undefined;
   readonly now: Date;
   /** The problem list of the previous run, if the caller keeps it. Problems then keep their start times. */
   readonly previous?: ProblemList | undefined;

@@ -17,6 +17,7 @@ import {
   readForgottenIds,
   readMassDeletions,
   readSummary,
+  type RoutineDeletions,
   type SnapshotSummary,
   type UnreadableSnapshot,
   listMissingObjects,
@@ -85,10 +86,7 @@ export interface StoredEvidence {
 export async function readStoredEvidence(
   uncachedCluster: Cluster,
   hasChangeLog: boolean,
-  {
-    now,
-    ignoreNamespaces,
-  }: { readonly now: Date; readonly ignoreNamespaces?: readonly string[] | undefined },
+  { now, routineDeletions }: { readonly now: Date; readonly routineDeletions?: RoutineDeletions | undefined },
 ): Promise<StoredEvidence> {
   const cluster = { ...uncachedCluster, store: withReadMemo(uncachedCluster.store) };
   const {
@@ -134,13 +132,13 @@ export async function readStoredEvidence(
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
     expiringLock: newestSnapshot && (await findExpiringLock(cluster, listing, newestSnapshot.id, now)),
     operations: {
-      retentionStop: await findAnomalyBlockingRetention(cluster),
+      retentionStop: await findAnomalyBlockingRetention(cluster, routineDeletions),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       ...(hasChangeLog && {
         massDeletions: (
           await readMassDeletions(
             cluster,
-            { ...DEFAULT_MASS_DELETION_THRESHOLDS, ignoreNamespaces },
+            { ...DEFAULT_MASS_DELETION_THRESHOLDS, ...routineDeletions },
             new Date(+now - MASS_DELETION_OPEN_MS),
           )
         ).map((deletion) => ({ ...deletion, since: deletion.since.toISOString() })),
@@ -154,8 +152,8 @@ export async function readStoredEvidence(
  * The anomaly that would stop `forget`. Until retention has run, frequent backups do not count as an anomaly, because
  * the usual backup interval is unknown.
  */
-async function findAnomalyBlockingRetention(cluster: Cluster): Promise<Failure | undefined> {
-  const { stopped: anomaly, history: retentionHistory } = await planForget(cluster, { rules: { last: -1 } });
+async function findAnomalyBlockingRetention(cluster: Cluster, routineKeys: RoutineDeletions | undefined): Promise<Failure | undefined> {
+  const { stopped: anomaly, history: retentionHistory } = await planForget(cluster, { rules: { last: -1 }, routineKeys });
   return retentionHistory.accepted !== undefined || anomaly?.code === 'retention.collapse'
     ? anomaly
     : undefined;

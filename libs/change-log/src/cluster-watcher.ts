@@ -7,6 +7,7 @@ import { type FollowOptions, RETRY_MS } from './follow-options.ts';
 import { EndedLeases } from './ended-leases.ts';
 import { HashRecorder } from './hash-recorder.ts';
 import { LeaseRequests } from './lease-ttls.ts';
+import { startLiveKeyCounter } from './live-key-counter.ts';
 import { ContactMonitor } from './watch-delay-detector.ts';
 import { convertWatchEventsToRows } from './watch-events-to-rows.ts';
 
@@ -105,8 +106,9 @@ export class ClusterWatcher {
       lastBacklogRevision = Number(await client.linearizableRevision());
       pendingSegments.recordWatchStart(clock.getStoreTimeMs(), lastBacklogRevision, revisionRequestedAtMs);
     };
-    await recordWatchStart();
     const startRevision = BigInt(receivedRevisions.revision + 1);
+    const countLiveKeys = await startLiveKeyCounter(client, startRevision);
+    await recordWatchStart();
     if (this.#isDisconnected)
       this.#options.note?.(`continuous backup has resumed at revision ${startRevision}`);
     this.#isDisconnected = false;
@@ -152,6 +154,7 @@ export class ClusterWatcher {
         {
           atMs: receivedAtMs,
           isLate: wasReceivedLate,
+          liveKeys: countLiveKeys(revisionWithRows),
           clockErrorMs: clock.getClockSkewMs(),
           notBeforeMs: wasReceivedLate ? this.#upToDateAt : undefined,
         },

@@ -47,6 +47,8 @@ export interface Arrival {
   readonly clockErrorMs?: number | undefined;
   /** For a late revision: the last time at which the follower was up to date, if that is known. */
   readonly notBeforeMs?: number | undefined;
+  /** The number of live keys in the cluster after the revision, if that is known. */
+  readonly liveKeys?: number | undefined;
 }
 
 interface BufferedRevision extends Arrival {
@@ -173,7 +175,8 @@ export class PendingSegment {
   #countActivity(prefixes: string[], leaseEnds: ReadonlySet<number>): SegmentDescription['activity'] {
     const counter = new ActivityCounter();
     const keyValueFields = createEmptyFields();
-    for (const { revision, atMs, bytes, lengths: rowLengths, tombstones: tombstoneFlags } of this.revisions) {
+    for (const { revision, atMs, liveKeys, bytes, lengths: rowLengths, tombstones: tombstoneFlags } of this
+      .revisions) {
       let rowStart = 0;
       for (const [rowIndex, length] of rowLengths.entries()) {
         const isDeletion = tombstoneFlags[rowIndex] === 1;
@@ -181,7 +184,12 @@ export class PendingSegment {
         const valueStart = rowStart + (isDeletion ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
         const rowEnd = (rowStart += length);
         findUserKey(bytes, valueStart, rowEnd, keyBounds);
-        const change = { key: bytes.subarray(keyBounds.keyStart, keyBounds.keyEnd), revision, atMs };
+        const change = {
+          key: bytes.subarray(keyBounds.keyStart, keyBounds.keyEnd),
+          revision,
+          atMs,
+          liveKeys,
+        };
         if (isDeletion) {
           counter.addDeletion(change, prefixes, leaseEnds.has(revision));
           continue;

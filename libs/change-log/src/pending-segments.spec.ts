@@ -75,8 +75,8 @@ describe('pending segments', () => {
     pending.closeOpenSegment();
     expect((await take()!.buildHeader()).activity).toEqual([
       { minute: 1, kind: 'pods', written: 1, deleted: 1, firstDeletion: 12 },
-      { minute: 1, kind: 'example.com/widgets', written: 1, deleted: 0 },
-      { minute: 1, kind: '', written: 1, deleted: 0 },
+      { minute: 1, kind: 'example.com/widgets', written: 1, deleted: 0, groups: [expect.anything()] },
+      { minute: 1, kind: '', written: 1, deleted: 0, groups: [expect.anything()] },
     ]);
   });
 

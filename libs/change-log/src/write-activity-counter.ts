@@ -1,5 +1,14 @@
-import { isRoutinelyDeletedKind, LEASED_KEYS, type SegmentActivity } from '@etcd-kloset/kloset';
+import {
+  encodeKeyGroups,
+  getKeyFolder,
+  hasFolders,
+  type KeyGroup,
+  isRoutinelyDeletedKind,
+  LEASED_KEYS,
+  type SegmentActivity,
+} from '@etcd-kloset/kloset';
 import { parseObjectKey } from '@etcd-kloset/kubernetes/object-key';
+import { crc32c } from '@etcd-kloset/mvcc';
 import { KNOWN_PREFIXES } from '@etcd-kloset/snapshot-io';
 
 /**
@@ -29,9 +38,7 @@ interface KeyPlace {
  * can read.
  */
 function parseKindAndNamespace(key: Uint8Array, prefixes: readonly string[]): KeyPlace {
-  const keyText = Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString(
-    'latin1',
-  );
+  const keyText = toKeyText(key);
   const parsedKey = parseObjectKey(keyText, prefixes);
   if (parsedKey?.name === undefined) return { kind: '' };
   const { prefix, group, resource, name } = parsedKey;
@@ -39,6 +46,10 @@ function parseKindAndNamespace(key: Uint8Array, prefixes: readonly string[]): Ke
   if (!KIND.test(kind)) return { kind: '' };
   const namespace = kind === 'namespaces' ? name : parsedKey.namespace;
   return { kind, namespace: NAMESPACE.test(namespace ?? '') ? namespace : undefined };
+}
+
+function toKeyText(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString('latin1');
 }
 
 /** Returns the Kubernetes resource of a key, or an empty string. @param prefixes the key prefixes of the API servers */
@@ -50,17 +61,21 @@ interface Change {
   readonly key: Uint8Array;
   readonly revision: number;
   readonly atMs: number;
+  /** The number of live keys in the cluster after the revision. */
+  readonly liveKeys?: number | undefined;
 }
 
 /** Counts the writes and deletions of a segment by minute and resource kind. */
 export class ActivityCounter {
   readonly #entries = new Map<string, SegmentActivity>();
+  readonly #groups = new Map<SegmentActivity, Map<string, KeyGroup>>();
 
   /** @param update the new value, if the write changed an existing key */
   addWrite(change: Change, prefixes: readonly string[], update: Buffer | undefined): void {
     const { kind, namespace } = parseKindAndNamespace(change.key, prefixes);
     const activityEntry = this.#getOrCreateEntry(change, kind);
     activityEntry.written++;
+    if (update === undefined) this.#addToGroup(activityEntry, change, namespace, 'created');
     if (update === undefined || !CASCADING_KINDS.has(kind)) return;
     activityEntry.firstUpdate ??= change.revision;
     if (kind !== 'namespaces' || namespace === undefined) return;
@@ -76,6 +91,9 @@ export class ActivityCounter {
     const activityEntry = this.#getOrCreateEntry(change, isLeased ? LEASED_KEYS : kind);
     activityEntry.deleted++;
     activityEntry.firstDeletion ??= change.revision;
+    if (change.liveKeys !== undefined)
+      activityEntry.keysLeft = Math.min(activityEntry.keysLeft ?? Infinity, change.liveKeys);
+    this.#addToGroup(activityEntry, change, namespace, 'deleted');
     if (namespace === undefined || activityEntry.kind !== kind || isRoutinelyDeletedKind(kind)) return;
     const deletionsByNamespace = (activityEntry.namespaces ??= []);
     const namespaceAndCount = deletionsByNamespace.find(([name]) => name === namespace);
@@ -85,7 +103,25 @@ export class ActivityCounter {
   }
 
   get entries(): SegmentActivity[] {
-    return [...this.#entries.values()];
+    return Array.from(this.#entries.values(), (entry) => ({
+      ...entry,
+      groups: encodeKeyGroups([...(this.#groups.get(entry)?.values() ?? [])]),
+    }));
+  }
+
+  #addToGroup(
+    entry: SegmentActivity,
+    { key, revision }: Change,
+    namespace: string | undefined,
+    event: 'created' | 'deleted',
+  ): void {
+    if (!hasFolders(entry) && isRoutinelyDeletedKind(entry.kind)) return;
+    const name = hasFolders(entry) ? getKeyFolder(toKeyText(key)) : (namespace ?? '');
+    const groups = this.#groups.get(entry) ?? new Map<string, KeyGroup>();
+    const group = groups.get(name) ?? { name, changes: [], created: [], deleted: [] };
+    this.#groups.set(entry, groups.set(name, group));
+    group.changes.push([revision, event === 'created' ? 1 : -1]);
+    group[event].push([revision, crc32c(key) | 0]);
   }
 
   #getOrCreateEntry({ atMs }: Change, ownKind: string): SegmentActivity {

@@ -2860,12 +2860,20 @@ export interface components {
         deletedNamespaces?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
         heldUntil: string;
+        /** @description More keys were lost than the cluster had left. */
+        isMostKeys?: boolean;
+        /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
+        isOnlyNamespaces?: boolean;
+        /** @description The deleted keys were created again. */
+        isRestored?: boolean;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
           [key: string]: number;
         };
         /** @description The namespaces that lost objects, the most affected one first. */
         namespaces?: string[];
+        /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
+        prefixes?: string[];
         /** @description The last revision before the deletion. */
         revisionBefore: number;
         /** @description The start of the first minute of the deletion (RFC 3339). */
@@ -2901,12 +2909,20 @@ export interface components {
         deletedNamespaces?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
         heldUntil: string;
+        /** @description More keys were lost than the cluster had left. */
+        isMostKeys?: boolean;
+        /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
+        isOnlyNamespaces?: boolean;
+        /** @description The deleted keys were created again. */
+        isRestored?: boolean;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
           [key: string]: number;
         };
         /** @description The namespaces that lost objects, the most affected one first. */
         namespaces?: string[];
+        /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
+        prefixes?: string[];
         /** @description The last revision before the deletion. */
         revisionBefore: number;
         /** @description The start of the first minute of the deletion (RFC 3339). */
@@ -5200,12 +5216,20 @@ export interface components {
       deletedNamespaces?: string[];
       /** @description Retention keeps that revision at least until this time (RFC 3339). */
       heldUntil: string;
+      /** @description More keys were lost than the cluster had left. */
+      isMostKeys?: boolean;
+      /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
+      isOnlyNamespaces?: boolean;
+      /** @description The deleted keys were created again. */
+      isRestored?: boolean;
       /** @description The number of deleted keys by resource kind. */
       kinds: {
         [key: string]: number;
       };
       /** @description The namespaces that lost objects, the most affected one first. */
       namespaces?: string[];
+      /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
+      prefixes?: string[];
       /** @description The last revision before the deletion. */
       revisionBefore: number;
       /** @description The start of the first minute of the deletion (RFC 3339). */

@@ -28,4 +28,4 @@ export {
 } from './stores/last-runs.ts';
 export { type MaintenanceJob } from './stores/store-jobs.ts';
 export { massDeletionSchema } from './events/event-types.ts';
-export { recordMassDeletion } from './stores/last-runs.ts';
+export { readRecordedMassDeletion, recordMassDeletion } from './stores/last-runs.ts';

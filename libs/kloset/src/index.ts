@@ -420,14 +420,25 @@ export {
 } from './change-log/replay-limit.ts';
 export { type RetentionAnomaly } from './retention/anomalies.ts';
 export {
-  collectActivityCounts,
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findMassDeletions,
-  isRoutinelyDeletedKind,
-  LEASED_KEYS,
+  findMassDeletionsInActivity,
+  MASS_DELETION_HISTORY_MS,
+  OTHER_KEYS,
   MASS_DELETION_LOOKBACK_MS,
   type MassDeletion,
   type MassDeletionPolicy,
   readMassDeletions,
 } from './change-log/mass-deletions.ts';
+export { collectActivityCounts } from './change-log/activity-counts.ts';
+export { areNested } from './change-log/folder-losses.ts';
+export { encodeKeyGroups, getKeyFolder, type KeyGroup } from './change-log/key-groups.ts';
+export {
+  hasFolders,
+  isPrefixPattern,
+  isRoutinelyDeletedKind,
+  LEASED_KEYS,
+  PREFIX_PATTERN_RULE,
+  type RoutineDeletions,
+} from './change-log/routine-deletions.ts';
 export { hasNamespaceDeletion } from './change-log/namespace-deletions.ts';

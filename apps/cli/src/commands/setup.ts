@@ -120,6 +120,7 @@ export const healthOptions = {
   warnDrill: statusOptions.warnDrill,
   requireDrill: statusOptions.requireDrill,
   ignoreNamespace: statusOptions.ignoreNamespace,
+  ignorePrefix: statusOptions.ignorePrefix,
 } as const;
 
 export const runUnitOptions = {

@@ -44,6 +44,7 @@ export const statusOptions = {
     'close the open mass deletions, and the alert for a follower that was stopped on purpose',
   ),
   ignoreNamespace: listOption('PATTERN', 'do not report deletions in these namespaces, such as ci-*'),
+  ignorePrefix: listOption('PATTERN', 'do not report deletions in these folders of keys, such as /ci/run-*/'),
   textfile: valueOption(
     'FILE',
     'also write metrics to this file, for the textfile collector of node_exporter',

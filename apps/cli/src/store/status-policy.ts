@@ -1,9 +1,18 @@
 import { type StatusOptions } from '@etcd-kloset/catalog';
+import { isPrefixPattern, PREFIX_PATTERN_RULE } from '@etcd-kloset/kloset';
 import { type Invocation } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
+import { UsageError } from '../usage-error.ts';
 
 type PolicyOption =
-  'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'ignoreNamespace';
+  | 'cluster'
+  | 'maxAge'
+  | 'warnAge'
+  | 'maxLag'
+  | 'requireDrill'
+  | 'warnDrill'
+  | 'ignoreNamespace'
+  | 'ignorePrefix';
 
 const DRILL_REMEDY =
   'Only a test restore reveals a lost owner key. With the store and the key of the recovery sheet, run ' +
@@ -13,6 +22,9 @@ export function toStatusPolicy(
   options: Pick<Invocation<typeof statusOptions>['options'], PolicyOption>,
   now: Date,
 ): StatusOptions {
+  const invalidPrefix = options.ignorePrefix.find((pattern) => !isPrefixPattern(pattern));
+  if (invalidPrefix !== undefined)
+    throw new UsageError(`--ignore-prefix ${invalidPrefix} ${PREFIX_PATTERN_RULE}.`);
   return {
     cluster: options.cluster,
     now,
@@ -22,6 +34,6 @@ export function toStatusPolicy(
     maxDrillAgeMs: options.requireDrill,
     warnDrillAgeMs: options.warnDrill,
     drillRemedy: DRILL_REMEDY,
-    ignoreNamespaces: options.ignoreNamespace,
+    routineDeletions: { ignoreNamespaces: options.ignoreNamespace, ignorePrefixes: options.ignorePrefix },
   };
 }

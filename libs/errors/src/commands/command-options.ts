@@ -126,7 +126,7 @@ export interface CommandOptions {
   'status':
     & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'warnDrill' | 'maxLag' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'ignoreNamespace' | 'keyFile' | 'passphraseFile'>;
+    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'check':
     & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>

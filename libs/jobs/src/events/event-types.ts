@@ -66,6 +66,19 @@ export const massDeletionSchema = z.object({
     .array(z.string())
     .optional()
     .meta({ description: 'The namespaces that were deleted.' }),
+  prefixes: z
+    .array(z.string())
+    .optional()
+    .meta({
+      description:
+        'Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys.',
+    }),
+  isOnlyNamespaces: z
+    .boolean()
+    .optional()
+    .meta({ description: 'Apart from the deleted namespaces, too few keys were deleted to be reported.' }),
+  isMostKeys: z.boolean().optional().meta({ description: 'More keys were lost than the cluster had left.' }),
+  isRestored: z.boolean().optional().meta({ description: 'The deleted keys were created again.' }),
   revisionBefore: z.number().meta({ description: 'The last revision before the deletion.' }),
   heldUntil: z
     .string()

@@ -4,25 +4,42 @@
  * Invariants:
  * - The follower's alert, the timeline and the prune job's hold all use this one rule on the same stored counts. The hold
  *   therefore does not depend on Redis, or on the alert having been delivered.
- * - A deleted namespace always counts, unless the policy ignores it.
- * - Deletions of routine kinds never count, and neither does the cluster's usual deletion rate.
+ * - The rule counts live keys. Old versions, compaction, transactions and further followers do not affect it.
+ * - A deleted namespace and the loss of most keys always count, unless the policy ignores the namespace or the folders.
+ * - Otherwise, routine kinds, churn in folders and the cluster's usual deletion rate do not count.
  * - `revisionBefore` precedes every counted deletion, and also the update that marked a namespace for deletion. A cluster that was
  *   restored to a later revision would delete the namespace's objects again.
  */
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
-import { findNamespaceDeletions, isIgnoredNamespace } from './namespace-deletions.ts';
+import { collectActivityByTimeline, type CountedSegment } from './activity-counts.ts';
+import {
+  countLosses,
+  findFolderLosses,
+  findLargestFall,
+  type FolderLoss,
+  GROWTH_MINUTES,
+  listFolderGroups,
+  summarizeFolderLosses,
+} from './folder-losses.ts';
+import { decodeKeyGroups, findFewestKeysLeft } from './key-groups.ts';
+import { findNamespaceDeletions } from './namespace-deletions.ts';
+import { isDeletionRestored } from './restored-deletions.ts';
+import {
+  createRoutineFilter,
+  hasFolders,
+  isGarbageCollectedFolder,
+  isRoutinelyDeletedKind,
+  type RoutineDeletions,
+} from './routine-deletions.ts';
 import { readSegmentOutlines } from './segment-header-summaries.ts';
-import { type SegmentActivity, type SegmentDescription } from './segment-schema.ts';
-import { type StoredSegment } from './segment.ts';
+import { type SegmentActivity } from './segment-schema.ts';
 
-export interface MassDeletionPolicy {
+export interface MassDeletionPolicy extends RoutineDeletions {
   /** The minimum number of deleted keys. Both this threshold and the percentage threshold must be reached within five minutes. */
   readonly minKeys: number;
   readonly minPercent: number;
-  /** Namespaces whose deletion, and that of their objects, is routine. `*` matches any characters. */
-  readonly ignoreNamespaces?: readonly string[] | undefined;
   /** How long prune keeps the restore point before a mass deletion, in milliseconds. */
   readonly hold: number;
 }
@@ -43,75 +60,71 @@ export interface MassDeletion {
    */
   readonly namespaces?: string[] | undefined;
   readonly deletedNamespaces?: string[] | undefined;
+  /** A few prefixes that cover the deleted keys outside Kubernetes. The empty prefix stands for all keys. */
+  readonly prefixes?: string[] | undefined;
+  /** Apart from the deleted namespaces, too few keys were deleted to be reported. */
+  readonly isOnlyNamespaces?: boolean | undefined;
+  /** More keys were lost than the cluster had left. */
+  readonly isMostKeys?: boolean | undefined;
+  /** The deleted keys were created again. */
+  readonly isRestored?: boolean | undefined;
   readonly revisionBefore: number;
 }
 
-/** The kind under which the keys of an ended lease are counted. */
-export const LEASED_KEYS = 'leased keys';
-
-/** Kubernetes deletes objects of these kinds all the time, and recreates those that it needs. */
-const ROUTINE_KINDS: ReadonlySet<string> = new Set([
-  ...['events', 'leases', 'leasecandidates', 'masterleases', 'peerserverleases', LEASED_KEYS],
-  ...['pods', 'jobs', 'replicasets', 'controllerrevisions', 'endpoints', 'endpointslices', 'ipaddresses'],
-  ...[
-    'certificatesigningrequests',
-    'volumeattachments',
-    'cilium.io/ciliumendpoints',
-    'cilium.io/ciliumidentities',
-  ],
-]);
-
-export function isRoutinelyDeletedKind(kind: string): boolean {
-  return ROUTINE_KINDS.has(kind);
-}
-
+/** The kind under which a mass deletion reports the keys outside Kubernetes. */
+export const OTHER_KEYS = 'other keys';
 const MAX_NAMESPACES = 100;
 const MINUTE_MS = 60_000;
 const WINDOW_MINUTES = 5;
 /** The usual deletion rate is the median of a window's earlier minutes and this many minutes before it. */
 const BASELINE_MINUTES = 15;
-/** How much of the change log the detection needs before the time of interest. */
+/** For how long earlier deletions affect the detection. */
 export const MASS_DELETION_LOOKBACK_MS = (WINDOW_MINUTES + BASELINE_MINUTES) * MINUTE_MS;
+/** How much of the change log the detection needs before the time of interest. */
+export const MASS_DELETION_HISTORY_MS = MASS_DELETION_LOOKBACK_MS + GROWTH_MINUTES * MINUTE_MS;
 
-type Segment = Pick<SegmentDescription, 'etcdCluster' | 'timeline' | 'after' | 'to' | 'activity'> &
-  Pick<StoredSegment, 'readActivity'>;
-type Snapshot = Pick<SnapshotSummary, 'time' | 'rows'>;
-
-/** Returns the activity counts of segments. Two followers may store the same revisions, and those are counted once. */
-export function collectActivityCounts(segments: readonly Segment[]): SegmentActivity[] {
-  const reachedRevisionByHistory = new Map<string, number>();
-  return segments
-    .toSorted((a, b) => a.after - b.after || b.to - a.to)
-    .flatMap(({ etcdCluster, timeline, after, to, activity, readActivity }) => {
-      const timelineKey = `${etcdCluster} ${timeline}`;
-      const coveredRevision = reachedRevisionByHistory.get(timelineKey) ?? after;
-      // A partial overlap is counted in full, because the counts cannot be split by revision.
-      if (to <= coveredRevision) return [];
-      reachedRevisionByHistory.set(timelineKey, to);
-      return activity ?? readActivity?.() ?? [];
-    });
-}
+type Snapshot = Pick<SnapshotSummary, 'time' | 'rows' | 'keys'>;
 
 /**
- * @param snapshots oldest first. The row count of the last snapshot before a deletion is used as the cluster's size.
- *   Without a snapshot, only `minKeys` applies.
+ * @param snapshots oldest first. They give the cluster's size for segments that do not record it. If neither does, only
+ *   `minKeys` applies.
  * @returns oldest first
  */
 export function findMassDeletions(
-  segments: readonly Segment[],
+  segments: readonly CountedSegment[],
   snapshots: readonly Snapshot[],
-  { minKeys, minPercent, ignoreNamespaces }: Omit<MassDeletionPolicy, 'hold'>,
+  policy: Omit<MassDeletionPolicy, 'hold'>,
 ): MassDeletion[] {
-  const activity = collectActivityCounts(segments).map((entry) =>
-    withoutIgnoredNamespaces(entry, ignoreNamespaces),
+  return collectActivityByTimeline(segments)
+    .flatMap((activity) => findMassDeletionsInActivity(activity, snapshots, policy))
+    .sort((a, b) => +a.since - +b.since);
+}
+
+/** Like `findMassDeletions`, for the entries of one timeline, in which each revision is counted once. */
+export function findMassDeletionsInActivity(
+  activity: readonly SegmentActivity[],
+  snapshots: readonly Snapshot[],
+  { minKeys, minPercent, ...routineDeletions }: Omit<MassDeletionPolicy, 'hold'>,
+): MassDeletion[] {
+  const activityByMinute = Map.groupBy(
+    activity.map(createRoutineFilter(routineDeletions)).sort((a, b) => a.minute - b.minute),
+    ({ minute }) => minute,
   );
-  const activityByMinute = Map.groupBy(activity, ({ minute }) => minute);
+  const lossesByMinute = findFolderLosses(activityByMinute, minKeys);
+  const listEntries = (from: number, to: number): SegmentActivity[] =>
+    inclusiveRange(from, to).flatMap((minute) => activityByMinute.get(minute) ?? []);
+  const listLosses = (from: number, to: number): FolderLoss[] =>
+    inclusiveRange(from, to).flatMap((minute) => lossesByMinute.get(minute) ?? []);
   const namespaceDeletions = findNamespaceDeletions(activityByMinute);
   const listNamespaceDeletions = (from: number, to: number) =>
     namespaceDeletions.filter(({ firstMinute }) => firstMinute >= from && firstMinute <= to);
-  const minutesWithActivity = [...activityByMinute.keys()].sort((a, b) => a - b);
+  const minutesWithActivity = [...activityByMinute.keys()];
   const deletionCountByMinute = new Map(
-    minutesWithActivity.map((minute) => [minute, countNonRoutineDeletions(activityByMinute.get(minute)!)]),
+    minutesWithActivity.map((minute) => [
+      minute,
+      countDeletedObjects(listEntries(minute, minute)) +
+        countLosses(listLosses(minute, minute).filter(({ folder }) => !isGarbageCollectedFolder(folder))),
+    ]),
   );
   const countDeletionsInMinute = (minute: number): number => deletionCountByMinute.get(minute) ?? 0;
   /** The first and last minute of a deletion that reaches the thresholds in this minute. */
@@ -132,7 +145,11 @@ export function findMassDeletions(
     if (totalExcessDeletions < minKeys) return undefined;
     const snapshotBefore =
       snapshots.findLast(({ time }) => Date.parse(time) < (minute + 1) * MINUTE_MS) ?? snapshots[0];
-    if (100 * totalExcessDeletions < minPercent * (snapshotBefore?.rows.total ?? 0)) return undefined;
+    const keysLeft = findFewestKeysLeft(listEntries(minute, minute));
+    // Up to release 0.3, nothing recorded the live keys, and the rows are their upper bound.
+    const keysBefore =
+      keysLeft === undefined ? (snapshotBefore?.keys?.live ?? snapshotBefore?.rows.total ?? 0) : keysLeft + totalExcessDeletions;
+    if (100 * totalExcessDeletions < minPercent * keysBefore) return undefined;
     // An unrelated deletion earlier in the window must not move the restore point back by minutes.
     const hasTenthOfExcessDeletions = (each: number): boolean =>
       10 * countExcessDeletions(each) >= totalExcessDeletions;
@@ -143,12 +160,29 @@ export function findMassDeletions(
     if (countExcessDeletions(lastMinute + 1) > 0) lastMinute++;
     return [firstMinute, lastMinute];
   };
+  /** The first and last minute of a deletion that has removed most keys by this minute. */
+  const findMostKeysPeriod = (minute: number, earliest: number): [number, number] | undefined => {
+    const keysLeft = findFewestKeysLeft(listEntries(minute, minute));
+    if (keysLeft === undefined) return undefined;
+    const window = inclusiveRange(Math.max(minute - WINDOW_MINUTES + 1, earliest), minute);
+    const countLost = (from: number, to: number): number =>
+      countLostKeys(listEntries(from, to), listLosses(from, to), keysLeft === 0 ? 2 : minKeys);
+    // Most minutes are ruled out without decoding their groups.
+    if (listEntries(window[0]!, minute).reduce((sum, { deleted }) => sum + deleted, 0) <= keysLeft)
+      return undefined;
+    const lostCount = countLost(window[0]!, minute);
+    if (lostCount <= keysLeft) return undefined;
+    let lastMinute = minute;
+    while (countDeletionsInMinute(lastMinute + 1) > 0) lastMinute++;
+    return [window.findLast((each) => countLost(each, minute) === lostCount)!, lastMinute];
+  };
   const massDeletions: MassDeletion[] = [];
   let firstUnclaimedMinute = -Infinity;
   for (const minute of minutesWithActivity) {
     if (minute < firstUnclaimedMinute) continue;
     const deletionMinuteRange =
       findDeletionSurgePeriod(minute, firstUnclaimedMinute) ??
+      findMostKeysPeriod(minute, firstUnclaimedMinute) ??
       (listNamespaceDeletions(minute, minute).length > 0 ? ([minute, minute] as const) : undefined);
     if (deletionMinuteRange === undefined) continue;
     const [firstMinute] = deletionMinuteRange;
@@ -157,80 +191,105 @@ export function findMassDeletions(
       ...listNamespaceDeletions(...deletionMinuteRange).map((each) => each.lastMinute),
     );
     const deletedNamespaces = listNamespaceDeletions(firstMinute, lastMinute).map(({ name }) => name);
+    const isMostKeys = inclusiveRange(firstMinute, lastMinute).some(
+      (each) => findMostKeysPeriod(each, firstMinute) !== undefined,
+    );
+    // The deletion may have begun a minute earlier, with an update or with keys that looked like churn.
+    const leadMinute = Math.max(firstMinute - 1, firstUnclaimedMinute);
+    const [entries, entriesWithLead] = [
+      listEntries(firstMinute, lastMinute),
+      listEntries(leadMinute, lastMinute),
+    ];
+    const folderLosses = summarizeFolderLosses(
+      entriesWithLead,
+      listLosses(firstMinute, lastMinute),
+      isMostKeys,
+    );
+    const summary = summarizeMassDeletion(entries, entriesWithLead, folderLosses);
+    const deletedElsewhere =
+      folderLosses.count +
+      countDeletedObjects(entries.map(createRoutineFilter({ ignoreNamespaces: deletedNamespaces })));
+    const isOnlyNamespaces = deletedNamespaces.length > 0 && deletedElsewhere < minKeys;
+    const isRestored = isDeletionRestored(activityByMinute, {
+      firstMinute: leadMinute,
+      lastMinute,
+      revisionBefore: summary.revisionBefore,
+      folders: folderLosses.folders,
+      deletedNamespaces,
+      isOnlyNamespaces,
+    });
     massDeletions.push({
-      ...summarizeMassDeletion(
-        activityByMinute,
-        firstMinute,
-        lastMinute,
-        Math.max(firstMinute - 1, firstUnclaimedMinute),
-      ),
+      since: new Date(firstMinute * MINUTE_MS),
+      until: new Date((lastMinute + 1) * MINUTE_MS),
+      ...summary,
       deletedNamespaces: deletedNamespaces.length === 0 ? undefined : [...new Set(deletedNamespaces)],
+      isOnlyNamespaces: isOnlyNamespaces || undefined,
+      isMostKeys: isMostKeys || undefined,
+      isRestored: isRestored || undefined,
     });
     firstUnclaimedMinute = lastMinute + 1;
   }
   return massDeletions;
 }
 
-function withoutIgnoredNamespaces(
-  entry: SegmentActivity,
-  patterns: readonly string[] | undefined,
-): SegmentActivity {
-  const isNamespaceCounted = (name: string): boolean => !isIgnoredNamespace(name, patterns);
-  const ignoredNamespaceCounts = entry.namespaces?.filter(([name]) => !isNamespaceCounted(name)) ?? [];
-  return {
-    ...entry,
-    deleted: ignoredNamespaceCounts.reduce((rest, [, count]) => rest - count, entry.deleted),
-    namespaces: entry.namespaces?.filter(([name]) => isNamespaceCounted(name)),
-    terminating: entry.terminating?.filter(isNamespaceCounted),
-  };
-}
-
-function countNonRoutineDeletions(entries: readonly SegmentActivity[]): number {
-  return entries.reduce((sum, { kind, deleted }) => sum + (isRoutinelyDeletedKind(kind) ? 0 : deleted), 0);
-}
-
-/** @param earliestUpdateMinute the first minute in which an update may have begun the deletion */
-function summarizeMassDeletion(
-  byMinute: ReadonlyMap<number, readonly SegmentActivity[]>,
-  firstMinute: number,
-  lastMinute: number,
-  earliestUpdateMinute: number,
-): MassDeletion {
-  const listActivitySinceMinute = (from: number) =>
-    inclusiveRange(from, lastMinute).flatMap((minute) => byMinute.get(minute) ?? []);
-  const nonRoutineDeletionEntries = listActivitySinceMinute(firstMinute).filter(
-    ({ kind, deleted }) => deleted > 0 && !isRoutinelyDeletedKind(kind),
+/** Counts the non-routine deletions that are not judged by their folders: those of Kubernetes, and all that release 0.3 stored. */
+function countDeletedObjects(entries: readonly SegmentActivity[]): number {
+  return entries.reduce(
+    (sum, { kind, deleted, groups }) =>
+      sum + (isRoutinelyDeletedKind(kind) || (kind === '' && groups !== undefined) ? 0 : deleted),
+    0,
   );
-  const firstChangeRevisions = [
-    ...nonRoutineDeletionEntries.map(({ firstDeletion: firstDeletionRevision }) => firstDeletionRevision),
-    ...listActivitySinceMinute(earliestUpdateMinute).map(
-      ({ firstUpdate: firstUpdateRevision }) => firstUpdateRevision,
-    ),
-  ].filter((revision) => revision !== undefined);
-  const deletionEntriesByKind = Map.groupBy(nonRoutineDeletionEntries, ({ kind }) => kind || 'other keys');
-  const countsByNamespace = new Map<string, number>();
-  for (const [name, count] of nonRoutineDeletionEntries.flatMap(({ namespaces = [] }) => namespaces))
-    countsByNamespace.set(name, (countsByNamespace.get(name) ?? 0) + count);
-  const namespacesByMostDeletions = [...countsByNamespace]
+}
+
+/**
+ * Counts the keys that are compared with the rest of the cluster. A cluster may consist of recently created keys, so
+ * these count too, but only from `minRecentKeys` on.
+ */
+function countLostKeys(
+  entries: readonly SegmentActivity[],
+  losses: readonly FolderLoss[],
+  minRecentKeys: number,
+): number {
+  const fall = findLargestFall(
+    listFolderGroups(entries).filter(({ name }) => !isGarbageCollectedFolder(name)),
+  ).count;
+  const objectGroups = entries.filter((entry) => !hasFolders(entry)).flatMap(decodeKeyGroups);
+  return (
+    findLargestFall(objectGroups).count + Math.max(countLosses(losses), fall >= minRecentKeys ? fall : 0)
+  );
+}
+
+/** @param entriesWithLead also those of the minute in which an update may have begun the deletion */
+function summarizeMassDeletion(
+  entries: readonly SegmentActivity[],
+  entriesWithLead: readonly SegmentActivity[],
+  folderLosses: ReturnType<typeof summarizeFolderLosses>,
+): Pick<MassDeletion, 'deleted' | 'kinds' | 'namespaces' | 'prefixes' | 'revisionBefore'> {
+  const objectEntries = entries.filter((entry) => countDeletedObjects([entry]) > 0);
+  const firstRevision = [
+    ...objectEntries.map(({ firstDeletion }) => firstDeletion),
+    ...entriesWithLead.map(({ firstUpdate }) => firstUpdate),
+  ].reduce<number>((least, revision = Infinity) => Math.min(least, revision), folderLosses.firstRevision);
+  const namespaces = sumByName(objectEntries.flatMap((entry) => entry.namespaces ?? []))
     .sort(([, a], [, b]) => b - a)
     .map(([name]) => name);
+  const kinds = sumByName([
+    ...objectEntries.map(({ kind, deleted }) => [kind || OTHER_KEYS, deleted] as const),
+    [OTHER_KEYS, folderLosses.count],
+  ]);
   return {
-    since: new Date(firstMinute * MINUTE_MS),
-    until: new Date((lastMinute + 1) * MINUTE_MS),
-    deleted: countNonRoutineDeletions(nonRoutineDeletionEntries),
-    kinds: Object.fromEntries(
-      Array.from(deletionEntriesByKind, ([kind, entries]) => [kind, countNonRoutineDeletions(entries)]),
-    ),
-    namespaces:
-      namespacesByMostDeletions.length === 0 ? undefined : namespacesByMostDeletions.slice(0, MAX_NAMESPACES),
-    revisionBefore: Math.max(
-      1,
-      firstChangeRevisions.reduce(
-        (least, revision) => Math.min(least, revision),
-        firstChangeRevisions[0] ?? 0,
-      ) - 1,
-    ),
+    deleted: countDeletedObjects(objectEntries) + folderLosses.count,
+    kinds: Object.fromEntries(kinds.filter(([, count]) => count > 0)),
+    namespaces: namespaces.length === 0 ? undefined : namespaces.slice(0, MAX_NAMESPACES),
+    prefixes: folderLosses.count === 0 ? undefined : folderLosses.prefixes,
+    revisionBefore: firstRevision === Infinity ? 1 : Math.max(1, firstRevision - 1),
   };
+}
+
+function sumByName(counts: readonly (readonly [name: string, count: number])[]): [string, number][] {
+  const sums = new Map<string, number>();
+  for (const [name, count] of counts) sums.set(name, (sums.get(name) ?? 0) + count);
+  return [...sums];
 }
 
 function inclusiveRange(from: number, to: number): number[] {
@@ -252,8 +311,8 @@ export async function readMassDeletions(
   since: Date,
   signal?: AbortSignal,
 ): Promise<MassDeletion[]> {
-  const segments = await readSegmentOutlines(cluster, new Date(+since - MASS_DELETION_LOOKBACK_MS), signal);
-  // Check without the percentage threshold first. For most clusters this finds nothing, and the snapshots need not be read.
+  const segments = await readSegmentOutlines(cluster, new Date(+since - MASS_DELETION_HISTORY_MS), signal);
+  // Check without the snapshots first. For most clusters this finds nothing, and they need not be read.
   if (findMassDeletions(segments, [], policy).length === 0) return [];
   const { snapshots } = await listSnapshots([cluster]);
   const snapshotSummaries = snapshots.map(({ summary }) => summary);

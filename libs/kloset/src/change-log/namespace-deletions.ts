@@ -1,5 +1,4 @@
 /* Finds deleted namespaces in the activity counts of segments. */
-import { matchesGlob } from 'node:path';
 import { type SegmentActivity } from './segment-schema.ts';
 
 /** The deletion of one namespace, from its first minute to its last one. */
@@ -14,10 +13,6 @@ export interface NamespaceDeletion {
  * extend its period.
  */
 const MAX_PAUSE_MINUTES = 5;
-
-export function isIgnoredNamespace(name: string, patterns: readonly string[] = []): boolean {
-  return patterns.some((pattern) => matchesGlob(name, pattern));
-}
 
 /** Whether an entry shows that a namespace is being deleted, or has been. */
 export function hasNamespaceDeletion({

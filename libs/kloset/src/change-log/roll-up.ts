@@ -1,5 +1,6 @@
 /* Combines consecutive segments of one watch into the segment that a longer interval would have produced. */
 import { type RawRows } from '../format/rows-payload.ts';
+import { decodeKeyGroups, encodeKeyGroups, findFewestKeysLeft } from './key-groups.ts';
 import { type SegmentActivity, type SegmentDescription } from './segment-schema.ts';
 import {
   decodeWriteTimes,
@@ -96,6 +97,8 @@ function sumActivity(entries: readonly SegmentActivity[]): SegmentActivity[] {
       ...group[0]!,
       written: group.reduce((sum, { written }) => sum + written, 0),
       deleted: group.reduce((sum, { deleted }) => sum + deleted, 0),
+      keysLeft: findFewestKeysLeft(group),
+      groups: encodeKeyGroups(group.flatMap(decodeKeyGroups)),
       firstDeletion: group.find(
         ({ firstDeletion: firstDeletionRevision }) => firstDeletionRevision !== undefined,
       )?.firstDeletion,

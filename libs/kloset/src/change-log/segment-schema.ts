@@ -7,6 +7,15 @@ const crc = count;
 /** An answer to HashKV, with the names of the voting members that gave it. */
 const hashSchema = z.object({ revision, compactRevision: revision, hash: crc, members: z.array(z.string()) });
 
+/** How the keys of one namespace or folder came and went. See `encodeKeyGroups`. */
+const keyGroupSchema = z.object({
+  name: z.string(),
+  base: revision,
+  changes: z.base64(),
+  created: z.base64(),
+  deleted: z.base64(),
+});
+
 /** The writes and deletions of one resource kind in one minute. */
 const activitySchema = z.object({
   /** Minutes since 1970. */
@@ -23,6 +32,10 @@ const activitySchema = z.object({
   namespaces: z.array(z.tuple([z.string(), count])).optional(),
   /** For the kind `namespaces`: the namespaces that were written in the phase Terminating. */
   terminating: z.array(z.string()).optional(),
+  /** The fewest live keys that the whole cluster had after one of these deletions. */
+  keysLeft: count.optional(),
+  /** The creations and deletions, except for the routine kinds of Kubernetes. */
+  groups: z.array(keyGroupSchema).optional(),
 });
 
 /** The header fields that the follower provides. The names are part of the store format. */
@@ -102,4 +115,5 @@ export const headerSchema = descriptionSchema.extend({
 
 export type SegmentDescription = z.infer<typeof descriptionSchema>;
 export type RecordedHash = z.infer<typeof hashSchema>;
+export type StoredKeyGroup = z.infer<typeof keyGroupSchema>;
 export type SegmentActivity = z.infer<typeof activitySchema>;

@@ -2,7 +2,7 @@
  * Finds the snapshots that have lost most keys of the snapshot before. It needs only summaries, so it works without a follower.
  * The list of problems, retention and the warning of a backup all use this rule.
  */
-import { isIgnoredNamespace } from '../change-log/namespace-deletions.ts';
+import { isIgnoredNamespace } from '../change-log/routine-deletions.ts';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { hashForCensus, type KeyCensus } from '../format/key-census.ts';
 import { parseIdTime } from '../format/object-names.ts';

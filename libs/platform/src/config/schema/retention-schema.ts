@@ -1,4 +1,4 @@
-import { DEFAULT_MASS_DELETION_THRESHOLDS } from '@etcd-kloset/kloset';
+import { DEFAULT_MASS_DELETION_THRESHOLDS, isPrefixPattern, PREFIX_PATTERN_RULE } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { labelsSchema, timeZoneSchema } from '../definition-schema.ts';
 import { durationSchema, textSchema, booleanSchema, integerSchema } from './scalars.ts';
@@ -86,7 +86,8 @@ export const massDeletionSchema = z
         'The minimum number of keys deleted within five minutes. Routine kinds, such as events, leases and pods, do not count.',
     }),
     minPercent: integerSchema(0, 100).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minPercent).meta({
-      description: 'The minimum number of deleted keys, as a percentage of the rows in the last snapshot.',
+      description:
+        'The minimum number of deleted keys, as a percentage of the live keys. The loss of most keys is reported whatever the thresholds.',
     }),
     ignoreNamespaces: z
       .array(z.string().regex(/^[a-z0-9*-]{1,63}$/, 'must be the name of a namespace, which may contain *'))
@@ -95,6 +96,10 @@ export const massDeletionSchema = z
         description:
           'The namespaces whose deletion is routine, such as `ci-*`. Any other deleted namespace is reported, whatever its size.',
       }),
+    ignorePrefixes: z.array(z.string().refine(isPrefixPattern, PREFIX_PATTERN_RULE)).prefault([]).meta({
+      description:
+        'The folders of keys outside Kubernetes in which deletions are routine, such as `/ci/run-*/`. They have at most three levels.',
+    }),
     hold: durationSchema('0s', '366d').prefault('14d').meta({
       description:
         'How long prune keeps the restore point before a mass deletion, and the change log since then.',

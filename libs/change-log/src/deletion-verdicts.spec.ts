@@ -1,0 +1,219 @@
+import {
+  DEFAULT_MASS_DELETION_THRESHOLDS,
+  findMassDeletions,
+  isPrefixPattern,
+  type MassDeletion,
+  type RoutineDeletions,
+} from '@etcd-kloset/kloset';
+import { ActivityCounter } from './write-activity-counter.ts';
+
+const PREFIXES = ['/registry/'];
+const keysIn = (prefix: string, count: number, suffix = ''): string[] =>
+  Array.from({ length: count }, (_, index) => `${prefix}${index}${suffix}`);
+const OTHERS = keysIn('/app/settings/', 600);
+const ROUTES = keysIn('/apisix/routes/', 50);
+
+type Step = readonly [minute: number, action: 'put' | 'delete' | 'expire', keys: readonly string[]];
+
+/** Returns the segments that followers store. Each cuts the revisions of its share of the history at its own length. */
+function record(
+  initial: readonly string[],
+  steps: readonly Step[],
+  isTransactional: boolean,
+  followers: readonly (readonly [length: number, share: number])[],
+) {
+  const live = new Set(initial);
+  const revisions = steps.flatMap(([minute, action, keys]) =>
+    (isTransactional ? [keys] : keys.map((key) => [key])).map((batch) => {
+      const rows = batch.map((key) => ({ key: Buffer.from(key), isUpdate: live.has(key) }));
+      for (const key of batch) live[action === 'put' ? 'add' : 'delete'](key);
+      return { action, rows, atMs: minute * 60_000, liveKeys: live.size };
+    }),
+  );
+  return followers.flatMap(([length, share]) =>
+    Array.from({ length: Math.ceil((revisions.length * share) / length) }, (_, index) => {
+      const counter = new ActivityCounter();
+      const after = 1000 + index * length;
+      let revision = after;
+      for (const { action, rows, ...facts } of revisions.slice(index * length, (index + 1) * length)) {
+        revision++;
+        for (const { key, isUpdate } of rows)
+          if (action === 'put')
+            counter.addWrite({ key, revision, ...facts }, PREFIXES, isUpdate ? key : undefined);
+          else counter.addDeletion({ key, revision, ...facts }, PREFIXES, action === 'expire');
+      }
+      return { etcdCluster: 'a', timeline: 1, after, to: revision, activity: counter.entries };
+    }),
+  );
+}
+
+describe.each([
+  ['one key in each revision', false, [[100_000, 1]]],
+  ['transactions', true, [[1, 1]]],
+  [
+    'three followers, of which two stop',
+    false,
+    [
+      [11, 0.3],
+      [7, 0.6],
+      [5, 1],
+    ],
+  ],
+] as const)('mass deletions with %s', (_, isTransactional, followers) => {
+  const judge = (
+    initial: readonly string[],
+    steps: readonly Step[],
+    routine: RoutineDeletions = {},
+  ): MassDeletion[] =>
+    findMassDeletions(
+      record(initial, steps, isTransactional, followers),
+      [{ time: new Date(0).toISOString(), rows: { total: 1e6, new: 0 } }],
+      { ...DEFAULT_MASS_DELETION_THRESHOLDS, ...routine },
+    );
+
+  it('compare a deleted folder with the live keys, however many rows the cluster has', () => {
+    expect(judge([...OTHERS, ...ROUTES], [[1, 'delete', ROUTES]])).toMatchObject([
+      { deleted: 50, prefixes: ['/apisix/routes/'], revisionBefore: 1000, isMostKeys: undefined },
+    ]);
+    expect(judge([...keysIn('/app/', 3000), ...ROUTES], [[1, 'delete', ROUTES]])).toEqual([]);
+    expect(judge([...OTHERS, ...ROUTES], [[1, 'delete', ROUTES.slice(0, 19)]])).toEqual([]);
+  });
+
+  it('include the loss of most of six keys, and of keys that were just created', () => {
+    const six = keysIn('/service/pg/', 6);
+    expect(judge(six, [[1, 'delete', six.slice(0, 3)]])).toEqual([]);
+    expect(
+      judge(six, [
+        [1, 'delete', six.slice(0, 2)],
+        [3, 'delete', six.slice(2, 4)],
+      ]),
+    ).toMatchObject([{ deleted: 4, isMostKeys: true, revisionBefore: 1000 }]);
+    expect(
+      judge(
+        [],
+        [
+          [1, 'put', six],
+          [1, 'delete', six],
+        ],
+      ),
+    ).toMatchObject([{ deleted: 6, isRestored: undefined }]);
+    expect(
+      judge(six, [
+        [1, 'put', ROUTES],
+        [2, 'delete', ROUTES],
+      ]),
+    ).toMatchObject([{ deleted: 50 }]);
+  });
+
+  it('exclude tokens that come and go, expired leases and a Patroni failover', () => {
+    for (const tokens of [keysIn('/tokens/', 24), keysIn('/tokens/', 300, '/owner')])
+      expect(
+        judge(OTHERS, [
+          [1, 'put', tokens],
+          [70, 'delete', tokens],
+        ]),
+      ).toEqual([]);
+    const leased = ['leader', 'members/a', 'members/b', 'members/c'].map((name) => `/service/pg/${name}`);
+    const request = ['/service/pg/failover'];
+    expect(
+      judge(
+        [...leased, '/service/pg/config', '/service/pg/initialize'],
+        [
+          [1, 'put', request],
+          [1, 'expire', leased],
+          [1, 'delete', request],
+          [2, 'put', leased],
+        ],
+      ),
+    ).toEqual([]);
+  });
+
+  it.each(['/vault/sys/token/id/', 'by-dev/meta/datacoord-meta/binlog/'])(
+    'exclude garbage collection in %s, unless it removes most keys',
+    (folder) => {
+      const keys = keysIn(folder, 2000);
+      expect(judge([...OTHERS, ...keys], [[1, 'delete', keys.slice(0, 400)]])).toEqual([]);
+      expect(judge([...OTHERS, ...keys], [[1, 'delete', keys]])).toMatchObject([{ deleted: 2000 }]);
+    },
+  );
+
+  it('are not hidden by churn in the same folder or by growth in another', () => {
+    const recent = keysIn('/apisix/routes/new-', 30);
+    expect(
+      judge(
+        [...OTHERS, ...ROUTES],
+        [
+          [1, 'put', [...recent, ...keysIn('/tokens/', 99)]],
+          [9, 'delete', [...recent, ...ROUTES]],
+        ],
+      ),
+    ).toMatchObject([{ deleted: 80, revisionBefore: isTransactional ? 1001 : 1129 }]);
+    expect(
+      judge(OTHERS, [
+        [1, 'put', ROUTES],
+        [130, 'delete', ROUTES],
+      ]),
+    ).toHaveLength(1);
+  });
+
+  it('exclude the folders that the policy names', () => {
+    const run = keysIn('/ci/run-7/a/b/', 900);
+    const count = (pattern: string): number =>
+      judge([...OTHERS, ...run], [[1, 'delete', run]], { ignorePrefixes: [pattern] }).length;
+    expect(['/ci/', '/ci/run-*/', '/*/run-7/', '/ci/run/', '/c./', '/run-7/'].map(count)).toEqual([
+      0, 0, 0, 1, 1, 1,
+    ]);
+  });
+
+  it('are restored only by all the deleted keys, and can then happen again', () => {
+    const after = (...steps: Step[]) =>
+      judge([...OTHERS, ...ROUTES], [[1, 'delete', ROUTES], ...steps]).map(
+        ({ isRestored = false }) => isRestored,
+      );
+    expect(after([9, 'put', ROUTES.slice(1)])).toEqual([false]);
+    expect(after([9, 'put', keysIn('/apisix/routes/new-', 80)])).toEqual([false]);
+    expect(after([1, 'put', ROUTES])).toEqual([true]);
+    expect(after([1, 'put', ROUTES], [1, 'delete', ROUTES])).toEqual([false]);
+    expect(after([9, 'put', ROUTES], [20, 'delete', ROUTES.slice(0, 2)])).toEqual([true]);
+    expect(after([9, 'put', ROUTES], [20, 'delete', ROUTES])).toEqual([true, false]);
+  });
+
+  it('of a namespace are restored with its objects, without its pods and unrelated objects', () => {
+    const objects = ['/registry/secrets/shop/db', '/registry/namespaces/shop'];
+    const all = ['/registry/pods/shop/web-1', '/registry/secrets/blog/old', ...objects];
+    const isRestoredBy = (keys: string[]) =>
+      judge(
+        [...OTHERS, ...all],
+        [
+          [1, 'delete', all],
+          [9, 'put', keys],
+        ],
+      )[0]!.isRestored;
+    expect(isRestoredBy([objects[1]!, '/registry/secrets/shop/other'])).toBeUndefined();
+    expect(isRestoredBy(objects)).toBe(true);
+  });
+});
+
+describe('the folders in a segment header', () => {
+  it('stay small, and never include the last part of a key', () => {
+    const keys = [...keysIn('/jobs/', 20_000, '/state/secret'), '/app/secret', 'secret'];
+    const [{ activity }] = record(
+      [],
+      [
+        [1, 'put', keys],
+        [1, 'delete', keys],
+      ],
+      false,
+      [[100_000, 1]],
+    ) as [ReturnType<typeof record>[number]];
+    expect(activity[0]!.groups!.map(({ name }) => name)).toEqual(['/jobs/', '/app/', '']);
+    expect(JSON.stringify(activity).length).toBeLessThan(8000);
+  });
+
+  it('limit the patterns that a policy accepts', () => {
+    expect(['/a/*/c/', 'a/', '', '/ci', '/a/b/c/d/', '/a b/'].filter(isPrefixPattern)).toEqual([
+      '/a/*/c/',
+      'a/',
+    ]);
+  });
+});
