@@ -152,8 +152,14 @@ export async function readStoredEvidence(
  * The anomaly that would stop `forget`. Until retention has run, frequent backups do not count as an anomaly, because
  * the usual backup interval is unknown.
  */
-async function findAnomalyBlockingRetention(cluster: Cluster, routineKeys: RoutineDeletions | undefined): Promise<Failure | undefined> {
-  const { stopped: anomaly, history: retentionHistory } = await planForget(cluster, { rules: { last: -1 }, routineKeys });
+async function findAnomalyBlockingRetention(
+  cluster: Cluster,
+  routineKeys: RoutineDeletions | undefined,
+): Promise<Failure | undefined> {
+  const { stopped: anomaly, history: retentionHistory } = await planForget(cluster, {
+    rules: { last: -1 },
+    routineKeys,
+  });
   return retentionHistory.accepted !== undefined || anomaly?.code === 'retention.collapse'
     ? anomaly
     : undefined;

@@ -3520,6 +3520,7 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        instructions?: string;
         problem: string;
         remedy: string;
         /** @enum {string} */
@@ -3551,6 +3552,7 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        instructions?: string;
         problem: string;
         remedy: string;
         /** @enum {string} */
@@ -3585,6 +3587,7 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        instructions?: string;
         problem: string;
         remedy: string;
         /** @enum {string} */
@@ -3616,6 +3619,7 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        instructions?: string;
         problem: string;
         remedy: string;
         /** @enum {string} */
@@ -5433,6 +5437,8 @@ export interface components {
       endedAt?: string;
       /** @description The same while the problem is open. With `since`, it identifies one occurrence. */
       id: string;
+      /** @description For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it. */
+      instructions?: string;
       remedy: string;
       /** @description The last state before a loss of data: a revision, or the last write that continues a snapshot. */
       restorePoint?: {

@@ -1,5 +1,6 @@
 /* Decides which incidents and resolutions must be sent to a channel. The functions have no side effects. */
 import {
+  formatDeletionCommands,
   formatRecoveryCommand,
   type Incident,
   listIncidents,
@@ -124,6 +125,7 @@ function buildIncidentNotification(
     cause,
     consequences: [...new Set(consequences.map((each) => PROBLEM_KINDS[each.code].title))],
     remedy,
+    instructions: formatDeletionCommands(problem, store && findStoreAddress(store)),
     command: formatRecoveryCommand(problem, store && findStoreAddress(store)),
   };
   return { data, dedupKey: buildDedupKey(source, `${id} ${since}`) };

@@ -1,28 +1,94 @@
-import { formatTruncatedList, isOngoingCriticalProblem } from '@etcd-kloset/catalog';
+/*
+ * A heartbeat's monitor alerts only when its state changes. A mass deletion stays open for a day, so it fails the
+ * heartbeat only briefly, and a later failure changes the state again.
+ */
+import {
+  formatDeletionCommands,
+  formatTruncatedList,
+  isOngoingCriticalProblem,
+  type Problem,
+} from '@etcd-kloset/catalog';
 import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type ChannelSettings } from './channel-settings.ts';
 import { selectChannelProblems, type Situation } from './compare-incidents.ts';
+import { type HeartbeatState } from './state.ts';
+
+/** For how long a mass deletion fails a heartbeat after its first delivery. */
+const DELETION_FAILURE_MS = 10 * 60_000;
+
+interface Ping {
+  readonly kind: 'success' | 'fail';
+  readonly text: string;
+}
 
 /**
- * Builds the success or failure ping for the clusters that a heartbeat channel covers.
+ * Plans the pings of one round, and the state that applies once they are delivered.
  *
- * @returns undefined while their health is unknown. No ping is sent then, so the external monitor alerts if the health
- *   stays unknown.
+ * @returns undefined while the health of the channel's clusters is unknown. No ping is sent then, so the external
+ *   monitor alerts if the health stays unknown.
  */
-export function buildHeartbeatPing(
+export function planHeartbeat(
   situation: Situation,
   channel: ChannelSettings,
-): { readonly kind: 'success' | 'fail'; readonly text: string } | undefined {
-  const { list: problemList, labels: labelsByCluster } = situation;
+  previous: HeartbeatState,
+): { readonly pings: readonly Ping[]; readonly state: HeartbeatState } | undefined {
+  const { time } = situation.list;
   const problems = selectChannelProblems(situation, channel);
+  const deletions = problems.filter(({ code }) => code === 'etcd.mass-deletion');
+  const deliveredAt = Object.fromEntries(deletions.map(({ id }) => [id, previous.deletions[id] ?? time]));
+  const healthPing = buildHealthPing(
+    situation,
+    channel,
+    problems.filter((problem) => !deletions.includes(problem)),
+    deletions.length > 0,
+  );
+  const hasRecentDeletion = Object.values(deliveredAt).some(
+    (at) => Date.parse(time) - Date.parse(at) < DELETION_FAILURE_MS,
+  );
+  const failure = healthPing?.kind === 'fail' ? 'problem' : hasRecentDeletion ? 'deletion' : undefined;
+  if (failure === undefined && healthPing === undefined) return undefined;
+  const lines = [
+    failure === 'deletion' ? undefined : healthPing?.text,
+    ...deletions.flatMap((deletion) => [
+      `${failure === undefined ? 'Still open in ' : ''}${formatCause(deletion)}`,
+      formatDeletionCommands(
+        deletion,
+        deletion.store && (situation.findStoreAddress ?? String)(deletion.store),
+      ),
+    ]),
+  ];
+  const text = escapeForTerminal(lines.filter((line) => line !== undefined).join('\n'));
+  const wouldGoUnnoticed =
+    (previous.failure === 'deletion' && failure === 'problem') ||
+    (previous.failure !== undefined && deletions.some(({ id }) => previous.deletions[id] === undefined));
+  return {
+    pings: [
+      ...(wouldGoUnnoticed
+        ? [{ kind: 'success', text: 'This ping only resets the monitor. A new failure follows.' } as const]
+        : []),
+      { kind: failure === undefined ? 'success' : 'fail', text },
+    ],
+    state: { deletions: deliveredAt, failure },
+  };
+}
+
+function formatCause({ clusters, cause }: Problem): string {
+  return clusters.length === 0 ? cause : `${formatTruncatedList(clusters)}: ${cause}`;
+}
+
+/** Builds the ping for all problems except mass deletions. */
+function buildHealthPing(
+  { list: problemList, labels: labelsByCluster }: Situation,
+  channel: ChannelSettings,
+  problems: readonly Problem[],
+  hasDeletions: boolean,
+): Ping | undefined {
   const ongoingCriticalProblems = problems.filter(isOngoingCriticalProblem);
   const criticalProblemIds = new Set<string | undefined>(ongoingCriticalProblems.map(({ id }) => id));
   const rootCauseLines = ongoingCriticalProblems
     .filter(({ causedBy }) => !criticalProblemIds.has(causedBy))
-    .map(({ clusters, cause }) =>
-      clusters.length === 0 ? cause : `${formatTruncatedList(clusters)}: ${cause}`,
-    );
-  if (rootCauseLines.length > 0) return { kind: 'fail', text: escapeForTerminal(rootCauseLines.join('\n')) };
+    .map(formatCause);
+  if (rootCauseLines.length > 0) return { kind: 'fail', text: rootCauseLines.join('\n') };
   const coveredClusters = new Set(
     [...labelsByCluster].flatMap(([name, clusterLabels]) =>
       channel.selects?.(clusterLabels) === false ? [] : name,
@@ -38,7 +104,11 @@ export function buildHeartbeatPing(
   const warnings = problems.filter(({ severity, endedAt }) => severity !== 'info' && endedAt === undefined);
   const successSentences = [
     `Clusters checked: ${coveredClusters.size}.`,
-    warnings.length === 0 ? 'None has a problem.' : `Problems that are not critical: ${warnings.length}.`,
+    warnings.length === 0
+      ? hasDeletions
+        ? 'Their backups work.'
+        : 'None has a problem.'
+      : `Problems that are not critical: ${warnings.length}.`,
     // A heartbeat may be the only channel, and nothing else would remind the user.
     ...new Set(
       warnings

@@ -46,7 +46,7 @@ export function describeEvent(event: CloudEvent, publicUrl: string | undefined):
 }
 
 function listIncidentDetails(
-  { clusters, since, cause, consequences, remedy, command }: EventData<'problem.opened'>,
+  { clusters, since, cause, consequences, remedy, instructions, command }: EventData<'problem.opened'>,
   isResolution: boolean,
 ): (string | undefined)[] {
   const clustersLine =
@@ -57,6 +57,7 @@ function listIncidentDetails(
     truncate(cause, MAX_CAUSE),
     consequences.length === 0 ? undefined : `Consequences: ${consequences.join('; ')}.`,
     remedy,
+    instructions,
     command && formatRecoveryInstructions(command),
     clustersLine,
   ];

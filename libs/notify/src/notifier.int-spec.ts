@@ -203,6 +203,38 @@ describe('a heartbeat', () => {
     unconfirmed: [{ cluster: 'b', status, reason: '' }],
   });
 
+  const deletion = problem('etcd.mass-deletion', ['a'], {
+    restorePoint: { revision: 7 },
+    deleted: { namespaces: ['shop'], prefixes: [] },
+    acknowledgement: 'deletion/7',
+  });
+  const tooOld = problem('backup.too-old', ['a']);
+  const [UP, DOWN] = ['/heartbeat', '/heartbeat/fail'];
+  const pingAt = async (second: number, ...problems: Problem[]): Promise<string[]> =>
+    (await notify(second, problems, [BEAT])).map((line) => line.split(' ')[0]!);
+
+  it('fails briefly once a mass deletion is delivered, and again for a later backup failure', async () => {
+    answers.set(DOWN, { status: 503 });
+    expect(await pingAt(0, deletion)).toEqual([]);
+    answers.clear();
+    expect(await pingAt(3600, deletion)).toEqual([DOWN]);
+    expect(received[0]!.body).toMatch(/export latest --namespace shop .*--acknowledge-deletion/s);
+    expect(await pingAt(3900, deletion)).toEqual([DOWN]);
+    expect(await pingAt(4200, deletion)).toEqual([UP]);
+    expect(received[0]!.body).toContain('Still open in a: The cause.');
+    expect(await pingAt(4500, deletion, tooOld)).toEqual([DOWN]);
+  });
+
+  it.each([
+    [deletion, tooOld],
+    [tooOld, deletion],
+  ])('changes its state once more if a deletion and a failure overlap (%#)', async (first, second) => {
+    expect(await pingAt(0, first)).toEqual([DOWN]);
+    expect(await pingAt(60, first, second)).toEqual([UP, DOWN]);
+    expect(await pingAt(120, first, second)).toEqual([DOWN]);
+    expect(await pingAt(3600, first, second)).toEqual([DOWN]);
+  });
+
   it('fails for a critical problem of one of its clusters, and names the cause', async () => {
     const outage = problem('store.full', ['a', 'b']);
     const problems = [outage, problem('backup.too-old', ['a'], { causedBy: outage.id })];

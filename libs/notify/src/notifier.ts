@@ -13,7 +13,7 @@ import { createLimiter } from '@etcd-kloset/timing';
 import { Channel } from './channel.ts';
 import { type ChannelSettings } from './channel-settings.ts';
 import { type Change, listIncidentChangesToSend, type Situation } from './compare-incidents.ts';
-import { buildHeartbeatPing } from './heartbeat.ts';
+import { planHeartbeat } from './heartbeat.ts';
 import { type ChannelState, type NotifierState, type NotifierStateStore } from './state.ts';
 
 export interface Round extends Situation {
@@ -38,7 +38,7 @@ const MAX_SEPARATE_MESSAGES = 3;
 export class Notifier {
   readonly #store: NotifierStateStore;
   readonly #options: NotifierOptions;
-  readonly #lastPings = new Map<string, { readonly kind: string; readonly at: number }>();
+  readonly #lastPings = new Map<string, { readonly subject: string; readonly at: number }>();
 
   constructor(store: NotifierStateStore, options: NotifierOptions = {}) {
     this.#store = store;
@@ -70,17 +70,14 @@ export class Notifier {
       computeProblemListFingerprint(loadedState?.list) !== computeProblemListFingerprint(problemList),
     );
     const isUpToDatePerChannel = await Promise.all(
-      channels.map((settings) =>
-        settings.format === 'heartbeat'
-          ? this.#sendHeartbeatIfDue(round, settings)
-          : this.#deliverChanges(
-              round,
-              settings,
-              findChannelState(state, settings.name),
-              signal,
-              (next, isChanged) => saveState(isChanged, { ...state.channels, [settings.name]: next }),
-            ),
-      ),
+      channels.map((settings) => {
+        const channelState = findChannelState(state, settings.name);
+        const save = (next: ChannelState, isChanged: boolean): Promise<void> =>
+          saveState(isChanged, { ...state.channels, [settings.name]: next });
+        return settings.format === 'heartbeat'
+          ? this.#sendHeartbeatIfDue(round, settings, channelState, save)
+          : this.#deliverChanges(round, settings, channelState, signal, save);
+      }),
     );
     return isUpToDatePerChannel.every((isUpToDate) => isUpToDate);
   }
@@ -132,18 +129,28 @@ export class Notifier {
     return true;
   }
 
-  async #sendHeartbeatIfDue(round: Round, settings: ChannelSettings): Promise<boolean> {
+  async #sendHeartbeatIfDue(
+    round: Round,
+    settings: ChannelSettings,
+    { heartbeat = { deletions: {} } }: ChannelState,
+    save: (state: ChannelState, isChanged: boolean) => Promise<void>,
+  ): Promise<boolean> {
     const { name, every: intervalMs = HEARTBEAT_EVERY_MS } = settings;
-    const ping = buildHeartbeatPing(round, settings);
+    const plan = planHeartbeat(round, settings, heartbeat);
+    if (plan === undefined) return true;
+    const subject = JSON.stringify([plan.state.failure, Object.keys(plan.state.deletions)]);
     const roundTimeMs = Date.parse(round.list.time);
     const lastPing = this.#lastPings.get(name);
-    if (ping === undefined || (lastPing?.kind === ping.kind && roundTimeMs - lastPing.at < intervalMs))
-      return true;
-    this.#lastPings.set(name, { kind: ping.kind, at: roundTimeMs });
-    return (
-      (await this.#awaitAndReportDelivery(settings, new Channel(settings).ping(ping.kind, ping.text))) ===
-      undefined
-    );
+    if (lastPing?.subject === subject && roundTimeMs - lastPing.at < intervalMs) return true;
+    this.#lastPings.set(name, { subject, at: roundTimeMs });
+    for (const { kind, text } of plan.pings)
+      if (
+        (await this.#awaitAndReportDelivery(settings, new Channel(settings).ping(kind, text))) !== undefined
+      )
+        return false;
+    if (JSON.stringify(plan.state) !== JSON.stringify(heartbeat))
+      await save({ told: [], heartbeat: plan.state }, true);
+    return true;
   }
 
   async #awaitAndReportDelivery(

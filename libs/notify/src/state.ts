@@ -21,8 +21,17 @@ export interface NotifierState {
 export interface ChannelState {
   /** The incidents that are open in the channel. */
   readonly told: readonly NotifiedIncident[];
+  readonly heartbeat?: HeartbeatState | undefined;
   /** Set after a failed delivery: how many have failed in a row, and when to try again (RFC 3339). */
   readonly retry?: { readonly failures: number; readonly at: string } | undefined;
+}
+
+/** What a heartbeat's monitor has received. */
+export interface HeartbeatState {
+  /** When each open mass deletion was first delivered (RFC 3339), by the id of its problem. */
+  readonly deletions: Readonly<Record<string, string>>;
+  /** Why the last ping failed: only because of mass deletions, or because of another problem. */
+  readonly failure?: 'deletion' | 'problem' | undefined;
 }
 
 export interface NotifiedIncident {

@@ -1,4 +1,5 @@
 import {
+  formatDeletionCommands,
   formatRecoveryCommand,
   type Problem,
   PROBLEM_KINDS,
@@ -139,6 +140,7 @@ function describeProblem(problem: Problem, storeAddress: string | undefined): ro
     remedy,
     action,
     restorePoint,
+    instructions: formatDeletionCommands(problem, storeAddress),
     command: recoveryCommand,
     causedBy,
     endedAt,

@@ -22,6 +22,7 @@ import { type Action, type ExitCode, type Invocation } from '../commands/command
 import type { forgetOptions } from '../commands/forget.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
+import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
@@ -132,7 +133,13 @@ async function forgetByRules(
   const labels = Object.fromEntries(options.label);
   const plans: ForgetPlan[] = [];
   for (const cluster of await selectClusters(store, ring, options.cluster)) {
-    const forgetOptions = { rules, every: options.backupInterval, labels, signal };
+    const forgetOptions = {
+      rules,
+      every: options.backupInterval,
+      labels,
+      signal,
+      routineKeys: toRoutineDeletions(options),
+    };
     const initialPlan = await planForget(cluster, forgetOptions);
     if (initialPlan.stopped === undefined || options.accept !== true) {
       plans.push(initialPlan);

@@ -1,5 +1,6 @@
 import {
   type ClusterState,
+  formatDeletionCommands,
   formatRecoveryInstructions,
   formatRecoveryCommand,
   isOngoingCriticalProblem,
@@ -15,6 +16,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import {
   storeAcknowledgements,
   clusterByName,
+  findNewestSnapshot,
   type KeyRing,
   type Store,
   buildUnknownClusterAdvice,
@@ -42,6 +44,8 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
       'Lower --warn-age, for example to three quarters of --max-age.',
     );
   }
+  if (options.acknowledgeDeletion !== undefined && cluster === undefined)
+    throw new UsageError('--acknowledge-deletion needs --cluster.');
   const now = new Date();
   const healthPolicy = toStatusPolicy(options, now);
   const writeMetrics = async (storeStatus: StoreStatus, url: string): Promise<void> => {
@@ -73,6 +77,14 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     suggestion: unknownClusterAdvice,
   } = await withStore(invocation, 'read', async (store, ring) => {
     if (options.acknowledge === true) await acknowledgeProblems(store, ring, healthPolicy, report);
+    // The id is stored as it is, because the sender of the message may use other thresholds than this command.
+    if (options.acknowledgeDeletion !== undefined) {
+      const storedCluster = clusterByName(store, ring, cluster!);
+      if ((await findNewestSnapshot(storedCluster, () => true)) !== undefined) {
+        await storeAcknowledgements(storedCluster, [options.acknowledgeDeletion]);
+        report.note(`acknowledged for ${cluster!}: ${options.acknowledgeDeletion}`);
+      }
+    }
     const storeStatus = await readStoreStatus(store, ring, healthPolicy);
     const isUnknownCluster =
       cluster !== undefined && storeStatus.clusters.every(({ newest }) => newest === undefined);
@@ -133,9 +145,14 @@ function formatAdvice(problem: Problem): string {
   const recoveryCommand = formatRecoveryCommand(problem, problem.store);
   // The remedy of an overdue drill already names the commands.
   const hint = problem.code === 'drill.overdue' ? undefined : problem.action && ACTION_HINTS[problem.action];
-  return [problem.remedy, hint, recoveryCommand && formatRecoveryInstructions(recoveryCommand)]
+  const deletionCommands = formatDeletionCommands(problem, problem.store);
+  return [
+    problem.remedy,
+    deletionCommands ?? hint,
+    recoveryCommand && formatRecoveryInstructions(recoveryCommand),
+  ]
     .filter((sentence) => sentence !== undefined)
-    .join(' ');
+    .join(deletionCommands === undefined ? ' ' : '\n');
 }
 
 function toProblemDocument(problem: Problem) {

@@ -3,13 +3,18 @@ import {
   clusterOption,
   keyOptions,
   outputOptions,
+  routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
 import { confirmationFlag, flagOption, listOption, valueOption, withFormerName } from '../options/option.ts';
 import { duration, futureTime, parseKeepCount, parseLabel, parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-const sharedOptions = { ...cacheOptions, ...keyOptions, ...outputOptions } as const;
+const sharedOptions = {
+  ...cacheOptions,
+  ...keyOptions,
+  ...outputOptions,
+} as const;
 
 const defineKeepOption = (periods: string) =>
   valueOption('N', `keep one snapshot for each of the last N ${periods}`, parseKeepCount);
@@ -55,6 +60,7 @@ export const forgetOptions = {
       parseTimeout,
     ),
   ),
+  ...routineDeletionOptions,
   dryRun: flagOption('only show what would be forgotten, and why the other snapshots are kept', {
     letter: 'n',
   }),

@@ -3,10 +3,11 @@ import {
   clusterOption,
   keyOptions,
   outputOptions,
+  routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, listOption, valueOption, withFormerName } from '../options/option.ts';
-import { duration } from '../options/value-parsers.ts';
+import { confirmationFlag, valueOption, withFormerName } from '../options/option.ts';
+import { duration, parseDeletionId } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const statusOptions = {
@@ -43,8 +44,13 @@ export const statusOptions = {
   acknowledge: confirmationFlag(
     'close the open mass deletions, and the alert for a follower that was stopped on purpose',
   ),
-  ignoreNamespace: listOption('PATTERN', 'do not report deletions in these namespaces, such as ci-*'),
-  ignorePrefix: listOption('PATTERN', 'do not report deletions in these folders of keys, such as /ci/run-*/'),
+  acknowledgeDeletion: valueOption(
+    'ID',
+    'close only the mass deletion whose message gives this id',
+    parseDeletionId,
+    { commandLineOnly: true },
+  ),
+  ...routineDeletionOptions,
   textfile: valueOption(
     'FILE',
     'also write metrics to this file, for the textfile collector of node_exporter',

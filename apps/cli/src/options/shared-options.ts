@@ -201,3 +201,11 @@ export const etcdOptions = withHelpGroup('etcd connection', {
   ),
   onlyEndpoints: flagOption('connect only to the given endpoints, not to the URLs that members advertise'),
 });
+
+export const routineDeletionOptions = {
+  ignoreNamespace: listOption('PATTERN', 'treat deletions in these namespaces as routine, such as ci-*'),
+  ignorePrefix: listOption(
+    'PATTERN',
+    'treat deletions in these folders of keys as routine, such as /ci/run-*/',
+  ),
+} as const;

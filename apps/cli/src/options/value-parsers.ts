@@ -84,3 +84,9 @@ export function parseStoreId(text: string): string {
   if (!/^[0-9a-f]{32}$/.test(id)) throw new Error('is not a store id of 32 hex digits');
   return id;
 }
+
+export function parseDeletionId(text: string): string {
+  if (!/^deletion\/[\dT:-]{16}\/\d+\/\d+#\d+$/.test(text))
+    throw new Error('is not the id of a mass deletion, as its message prints it');
+  return text;
+}

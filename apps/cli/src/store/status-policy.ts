@@ -1,8 +1,7 @@
 import { type StatusOptions } from '@etcd-kloset/catalog';
-import { isPrefixPattern, PREFIX_PATTERN_RULE } from '@etcd-kloset/kloset';
 import { type Invocation } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
-import { UsageError } from '../usage-error.ts';
+import { toRoutineDeletions } from './routine-deletions.ts';
 
 type PolicyOption =
   | 'cluster'
@@ -22,9 +21,6 @@ export function toStatusPolicy(
   options: Pick<Invocation<typeof statusOptions>['options'], PolicyOption>,
   now: Date,
 ): StatusOptions {
-  const invalidPrefix = options.ignorePrefix.find((pattern) => !isPrefixPattern(pattern));
-  if (invalidPrefix !== undefined)
-    throw new UsageError(`--ignore-prefix ${invalidPrefix} ${PREFIX_PATTERN_RULE}.`);
   return {
     cluster: options.cluster,
     now,
@@ -34,6 +30,6 @@ export function toStatusPolicy(
     maxDrillAgeMs: options.requireDrill,
     warnDrillAgeMs: options.warnDrill,
     drillRemedy: DRILL_REMEDY,
-    routineDeletions: { ignoreNamespaces: options.ignoreNamespace, ignorePrefixes: options.ignorePrefix },
+    routineDeletions: toRoutineDeletions(options),
   };
 }

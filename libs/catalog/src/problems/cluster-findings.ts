@@ -1,6 +1,6 @@
 /* The rules that detect the problems of one cluster. The rules for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
-import { DEFAULT_MASS_DELETION_THRESHOLDS, SKEW_MS } from '@etcd-kloset/kloset';
+import { DEFAULT_MASS_DELETION_THRESHOLDS, OTHER_KEYS, SKEW_MS } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import {
@@ -47,6 +47,9 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     kinds: deletedCountByKind,
     namespaces = [],
     deletedNamespaces = [],
+    prefixes = [],
+    isMostKeys = false,
+    isOnlyNamespaces = false,
     revisionBefore,
   } = deletion;
   const kindCountTexts = Object.entries(deletedCountByKind)
@@ -56,11 +59,18 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
   const formatNamespaces = (names: readonly string[]): string =>
     `namespace${names.length === 1 ? '' : 's'} ${formatTruncatedList(names)}`;
   const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were');
+  const hasObjects =
+    deletedNamespaces.length > 0 || Object.keys(deletedCountByKind).some((kind) => kind !== OTHER_KEYS);
+  const noun = hasObjects ? 'object' : 'key';
+  const kindsText = hasObjects ? ` (${formatTruncatedList(kindCountTexts, 4)})` : '';
+  const prefixesText =
+    hasObjects || prefixes.join('') === '' ? '' : ` under ${formatTruncatedList(prefixes)}`;
   const sentences = [
+    isMostKeys && 'The cluster has lost most of its keys.',
     deletedNamespaces.length > 0 &&
       `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted.`,
     deletedCount > 0 &&
-      `${deletedCount} object${deletedCount === 1 ? '' : 's'} ${wasOrWere(deletedCount)} deleted after revision ${revisionBefore} (${formatTruncatedList(kindCountTexts, 4)}).`,
+      `${deletedCount} ${noun}${deletedCount === 1 ? '' : 's'}${prefixesText} ${wasOrWere(deletedCount)} deleted after revision ${revisionBefore}${kindsText}.`,
     survivingNamespaces.length > 0 && `The ${formatNamespaces(survivingNamespaces)} lost objects.`,
   ];
   return {
@@ -68,8 +78,14 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     subject: String(revisionBefore),
     since,
     cause: sentences.filter((sentence) => sentence !== false).join(' '),
-    remedy:
-      'If that was a mistake, restore the deleted objects or the whole cluster. Then acknowledge the deletion.',
+    remedy: `If that was a mistake, restore the deleted ${noun}s. Otherwise, acknowledge the deletion.`,
+    deleted: isOnlyNamespaces
+      ? { namespaces: deletedNamespaces, prefixes: [] }
+      : {
+          namespaces: [...deletedNamespaces, ...survivingNamespaces],
+          // The root would include the objects of Kubernetes, which `write-back` refuses.
+          prefixes: prefixes.filter((prefix) => !hasObjects || prefix.length > 1),
+        },
     restorePoint: { revision: revisionBefore },
     action: 'acknowledge',
     acknowledgement: buildMassDeletionAckToken(deletion),

@@ -116,6 +116,11 @@ export interface MassDeletionEvidence {
   /** The namespaces that lost objects, and those of them that were deleted. */
   readonly namespaces?: readonly string[] | undefined;
   readonly deletedNamespaces?: readonly string[] | undefined;
+  /** See `MassDeletion` for these four fields. */
+  readonly prefixes?: readonly string[] | undefined;
+  readonly isOnlyNamespaces?: boolean | undefined;
+  readonly isMostKeys?: boolean | undefined;
+  readonly isRestored?: boolean | undefined;
   readonly revisionBefore: number;
 }
 

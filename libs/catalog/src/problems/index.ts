@@ -37,3 +37,4 @@ export {
   type ProblemAction,
   type ProblemList,
 } from './problem.ts';
+export { formatDeletionCommands } from './deletion-commands.ts';

@@ -119,9 +119,7 @@ export function listProblems(
   }
 
   const unacknowledgedCandidates = [...candidatesById.values()]
-    .filter(
-      ({ problem }) => !isAcknowledgedOrExpired(problem, clustersByName.get(problem.clusters[0] ?? ''), now),
-    )
+    .filter(({ problem }) => !isClosed(problem, clustersByName.get(problem.clusters[0] ?? ''), now))
     .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
   const linkedProblems = linkProblemsToCauses(unacknowledgedCandidates, {
     now,
@@ -220,9 +218,15 @@ function lacksEvidenceToClose(
   return code === 'backup.failed' && (cluster.backups.latest?.time ?? '') < since;
 }
 
-function isAcknowledgedOrExpired(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
+/** Whether a problem was acknowledged, or is a mass deletion that was undone or has expired. */
+function isClosed(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
   const { code, since, acknowledgement: acknowledgementToken } = problem;
   if (acknowledgementToken !== undefined && isAcknowledged(acknowledgementToken, cluster?.acknowledged))
     return true;
-  return code === 'etcd.mass-deletion' && +now - Date.parse(since) > MASS_DELETION_OPEN_MS;
+  if (code !== 'etcd.mass-deletion') return false;
+  const place = { store: cluster?.store, cluster: cluster?.name };
+  const deletion = cluster?.massDeletions?.findLast(
+    ({ revisionBefore }) => buildProblemId(code, place, String(revisionBefore)) === problem.id,
+  );
+  return deletion?.isRestored === true || +now - Date.parse(since) > MASS_DELETION_OPEN_MS;
 }

@@ -31,6 +31,9 @@ export interface Problem {
   readonly action?: ProblemAction | undefined;
   /** The last state before a loss of data: a revision, or the last write in the change log after a snapshot. */
   readonly restorePoint?: { readonly revision: number } | { readonly snapshot: string } | undefined;
+  /** Where a mass deletion removed keys, as far as that is known. */
+  readonly deleted?:
+    { readonly namespaces: readonly string[]; readonly prefixes: readonly string[] } | undefined;
   /** The token that closes the problem when it is stored as acknowledged. */
   readonly acknowledgement?: string | undefined;
   /** The id of the problem that explains this one. Notifications report only that problem. */
@@ -69,6 +72,7 @@ export interface Finding extends Pick<
   | 'remedy'
   | 'action'
   | 'restorePoint'
+  | 'deleted'
   | 'acknowledgement'
   | 'endedAt'
   | 'hasUnknownClusters'
@@ -101,7 +105,7 @@ export function formatRecoveryCommand(
  * nor the etcd hosts.
  */
 export function formatRecoveryInstructions(command: string): string {
-  return `To restore the cluster, add the owner key (--key-file) and the etcd hosts (--ssh) to: ${command}`;
+  return `To restore the whole cluster, add the owner key (--key-file) and the etcd hosts (--ssh) to: ${command}`;
 }
 
 /** The first few items, and the number of the others. */

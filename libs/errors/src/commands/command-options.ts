@@ -125,7 +125,7 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'status':
     & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'warnDrill' | 'maxLag' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'warnDrill' | 'maxLag' | 'acknowledgeDeletion' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'check':
     & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
@@ -142,15 +142,15 @@ export interface CommandOptions {
   'forget':
     & Flags<'dryRun' | 'prune' | 'undo' | 'accept' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'label' | 'keyFile' | 'passphraseFile'>;
+    & Lists<'label' | 'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'prune':
     & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
+    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'pin':
     & Flags<'undo' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
+    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'keys generate':
     & Flags<'json' | 'quiet'>
     & Values<'output'>;

@@ -45,6 +45,8 @@ const incident = z.object({
   /** The titles of the problems that this one has caused. */
   consequences: z.array(z.string()),
   remedy: z.string(),
+  /** For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it. */
+  instructions: z.string().optional(),
   /** The command that restores the state before a loss of data. */
   command: z.string().optional(),
 });
@@ -66,13 +68,9 @@ export const massDeletionSchema = z.object({
     .array(z.string())
     .optional()
     .meta({ description: 'The namespaces that were deleted.' }),
-  prefixes: z
-    .array(z.string())
-    .optional()
-    .meta({
-      description:
-        'Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys.',
-    }),
+  prefixes: z.array(z.string()).optional().meta({
+    description: 'Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys.',
+  }),
   isOnlyNamespaces: z
     .boolean()
     .optional()

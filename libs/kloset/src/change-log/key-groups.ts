@@ -30,26 +30,29 @@ export function getKeyFolder(key: string): string {
   return FOLDER.exec(key)![0];
 }
 
-/** Replaces the most numerous sibling folders with their parent until few enough are left. @returns the replacement of each name */
-export function mergeFolders(names: Iterable<string>, limit: number): Map<string, string> {
-  const replacements = new Map(Array.from(names, (name) => [name, name]));
-  const getParent = (name: string): string => name.slice(0, name.slice(0, -1).lastIndexOf('/') + 1);
-  for (;;) {
-    const folders = new Set(replacements.values());
-    if (folders.size <= limit) return replacements;
-    const families = [
-      ...Map.groupBy(
-        [...folders].filter((name) => name !== ''),
-        getParent,
-      ),
-    ];
-    families.sort(([a, aFolders], [b, bFolders]) => bFolders.length - aFolders.length || b.length - a.length);
-    const mergedParents = new Set(
-      families.slice(0, Math.max(1, families.length - limit)).map(([parent]) => parent),
+/**
+ * Replaces folders with an ancestor until few enough are left. The ancestors with the most subfolders are used first.
+ *
+ * @returns the replacement of each name
+ */
+export function mergeFolders(names: readonly string[], limit: number): Map<string, string> {
+  const paths = names.map((name) => [
+    '',
+    ...Array.from(name.matchAll(/\//g), ({ index }) => name.slice(0, index + 1)),
+  ]);
+  const subfolders = new Map<string, Set<string>>();
+  for (const path of paths)
+    for (const [depth, folder] of path.slice(0, -1).entries())
+      subfolders.set(folder, (subfolders.get(folder) ?? new Set<string>()).add(path[depth + 1]!));
+  const sizes = [...new Set(Array.from(subfolders.values(), ({ size }) => size))].sort((a, b) => b - a);
+  let replacements = names;
+  for (const size of sizes) {
+    if (new Set(replacements).size <= limit) break;
+    replacements = paths.map(
+      (path) => path.find((folder) => (subfolders.get(folder)?.size ?? 0) >= size) ?? path.at(-1)!,
     );
-    for (const [name, folder] of replacements)
-      if (mergedParents.has(getParent(folder))) replacements.set(name, getParent(folder));
   }
+  return new Map(names.map((name, index) => [name, replacements[index]!]));
 }
 
 /** Combines the groups of one activity entry by name, and reduces them to the size that a header allows. */

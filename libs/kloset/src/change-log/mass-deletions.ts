@@ -148,7 +148,9 @@ export function findMassDeletionsInActivity(
     const keysLeft = findFewestKeysLeft(listEntries(minute, minute));
     // Up to release 0.3, nothing recorded the live keys, and the rows are their upper bound.
     const keysBefore =
-      keysLeft === undefined ? (snapshotBefore?.keys?.live ?? snapshotBefore?.rows.total ?? 0) : keysLeft + totalExcessDeletions;
+      keysLeft === undefined
+        ? (snapshotBefore?.keys?.live ?? snapshotBefore?.rows.total ?? 0)
+        : keysLeft + totalExcessDeletions;
     if (100 * totalExcessDeletions < minPercent * keysBefore) return undefined;
     // An unrelated deletion earlier in the window must not move the restore point back by minutes.
     const hasTenthOfExcessDeletions = (each: number): boolean =>

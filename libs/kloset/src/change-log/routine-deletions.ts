@@ -56,7 +56,9 @@ export function isIgnoredNamespace(name: string, patterns: readonly string[] = [
 }
 
 function isIgnoredFolder(folder: string, patterns: readonly string[] = []): boolean {
-  return patterns.some((pattern) => new RegExp(`^${pattern.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '[^/]*')}`).test(folder));
+  return patterns.some((pattern) =>
+    new RegExp(`^${pattern.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '[^/]*')}`).test(folder),
+  );
 }
 
 /** Returns a function that removes the namespaces and folders of a policy from an entry. */
@@ -64,8 +66,7 @@ export function createRoutineFilter({
   ignoreNamespaces = [],
   ignorePrefixes = [],
 }: RoutineDeletions): (entry: SegmentActivity) => SegmentActivity {
-  const isCounted = (name: string): boolean =>
-    !isIgnoredNamespace(name, ignoreNamespaces);
+  const isCounted = (name: string): boolean => !isIgnoredNamespace(name, ignoreNamespaces);
   return (entry) =>
     hasFolders(entry)
       ? {

@@ -63,6 +63,10 @@ async function backUpWithCertificate(site: Installation, days: number): Promise<
   await site.backUp('--cacert', ca, '--cert', cert, '--key', key);
 }
 
+async function putSettings({ client }: Installation): Promise<void> {
+  for (let index = 0; index < 6; index++) await client.put(`/settings/${index}`, 'x');
+}
+
 export const ETCD_FAILURES: readonly FailureRow[] = [
   {
     title: 'etcd starts without its data',
@@ -110,8 +114,20 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await client.put('/tenant-a/namespaces/shop', `${namespace}\n\vTerminating`);
       await client.txn(keys.map((key) => ({ delete: `/tenant-a/${key}` })));
     },
-    says: /The namespace shop was deleted\. 2 objects were deleted after revision \d+ \(namespaces: 1, services: 1\)/,
+    says: /The namespace shop was deleted\. 2 objects were deleted after revision \d+ \(namespaces: 1, services: 1\).*export latest --namespace shop .*--acknowledge-deletion .*recover latest/s,
     remedy: (site) => site.call('POST', '/v1/clusters/prod/acknowledgements'),
+  },
+  {
+    title: 'most keys of a small cluster are deleted, and then restored',
+    code: 'etcd.mass-deletion',
+    ...FOLLOWING,
+    async prepare(site) {
+      await putSettings(site);
+      await site.backUp();
+    },
+    cause: ({ etcd }) => etcd.etcdctl(['del', '--prefix', '/settings/']),
+    says: /6 keys under \/settings\/ were deleted.*write-back latest \/settings\/ --revision/s,
+    remedy: putSettings,
   },
   {
     title: 'a member is corrupt',

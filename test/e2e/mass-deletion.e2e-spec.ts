@@ -1,0 +1,116 @@
+import { execFileSync } from 'node:child_process';
+import { readdir } from 'node:fs/promises';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
+import { type CommandResult, runCommand, type RunningCommand, startCommand } from './support/command.ts';
+import { makeTestStore, type TestStore } from './support/test-store.ts';
+
+interface Status {
+  readonly problems: readonly { code: string; cause: string; remedy: string }[];
+  readonly clusters: readonly { followed: { revision: number } | null }[];
+}
+
+const keysIn = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
+
+await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
+  let at: TestStore;
+  let etcd: EtcdCluster;
+  let client: Awaited<ReturnType<EtcdCluster['createClient']>>;
+  let follower: RunningCommand | undefined;
+  let environment: NodeJS.ProcessEnv;
+  let location: string[];
+
+  beforeEach(async () => {
+    [at, etcd] = await Promise.all([makeTestStore(), EtcdCluster.start()]);
+    client = await etcd.createClient();
+    const [key, store] = [path.join(at.folder, 'owner.key'), path.join(at.folder, 'my backups')];
+    expect(await runCommand(['init', '--store', store, '--generate-identity', key])).toMatchObject({ code: 0 });
+    environment = { ETCD_KLOSET_KEY_FILE: key, ETCD_KLOSET_ENDPOINTS: etcd.endpoints.join(',') };
+    location = ['--store', store, '--cluster', 'prod'];
+  });
+  afterEach(async () => {
+    follower?.process.kill('SIGKILL');
+    await follower?.result;
+    await Promise.all([etcd.stop(), at.remove()]);
+  });
+
+  const run = (...words: string[]): Promise<CommandResult> => runCommand([...words, ...location], environment);
+  const put = (keys: readonly string[]) => client.txn(keys.map((key) => ({ key, value: key })));
+  const dump = () => etcd.etcdctl(['get', '--prefix', '']);
+
+  async function follow(): Promise<void> {
+    expect(await run('backup')).toMatchObject({ code: 0 });
+    follower = startCommand(['follow', '--interval', '1s', ...location], environment);
+  }
+
+  /** Waits until every write is stored. */
+  async function listDeletions(...options: string[]): Promise<Status['problems']> {
+    const revision = Number((await client.hashKV()).revision);
+    for (;;) {
+      const { problems, clusters } = JSON.parse((await run('status', '--json', ...options)).stdout) as Status;
+      if (clusters[0]!.followed?.revision === revision) return problems.filter(({ code }) => code === 'etcd.mass-deletion');
+      await sleep(300);
+    }
+  }
+
+  /** Runs a command of a message with the words that a shell makes of it. */
+  async function runPrinted(remedy: string, index: number, ...more: string[]): Promise<CommandResult> {
+    const line = [...remedy.matchAll(/^ {2}etcd-kloset (.*?)(?: && .*)?$/gm)][index]![1]!;
+    const words = execFileSync('sh', ['-c', `printf '%s\\n' ${line}`], { encoding: 'utf8' }).split('\n');
+    return runCommand([...words.slice(0, -1), ...more], environment, at.folder);
+  }
+
+  it('restores only a deleted prefix, which closes the problem', async () => {
+    await put([...keysIn('/apisix/routes/', 40), ...keysIn('/app/', 80)]);
+    await follow();
+    await put(keysIn('/tokens/', 24));
+    await etcd.etcdctl(['del', '--prefix', '/tokens/']);
+    expect(await listDeletions()).toEqual([]);
+
+    await etcd.etcdctl(['del', '--prefix', '/apisix/']);
+    await client.put('/app/0', 'written later');
+    const { cause, remedy } = (await listDeletions())[0]!;
+    expect(cause).toBe('40 keys under /apisix/routes/ were deleted after revision 4.');
+    expect(remedy).not.toMatch(/kubectl|namespace|object/);
+    expect(await listDeletions('--ignore-prefix', '/api*/')).toEqual([]);
+    expect(await run('status', '--ignore-prefix', '/apisix')).toMatchObject({ code: 2 });
+
+    expect(await runPrinted(remedy, 0, '--yes')).toMatchObject({ code: 0 });
+    expect((await client.range('/', { rangeEnd: '0' })).count).toBe(120);
+    expect(JSON.stringify(await dump())).toContain('written later');
+    expect(await listDeletions()).toEqual([]);
+  });
+
+  it('restores all six keys of an etcd that was never compacted, also after a backup of the empty etcd', async () => {
+    const keys = [...keysIn('/service/pg/', 5), 'flag'];
+    for (let round = 0; round < 100; round++) await put(keys);
+    const before = await dump();
+    await follow();
+    await etcd.etcdctl(['del', '--prefix', '']);
+    const { cause, remedy } = (await listDeletions())[0]!;
+    expect(cause).toContain('lost most of its keys. 6 keys were deleted');
+    await run('backup');
+    expect(await runPrinted(remedy, 0, '--yes')).toMatchObject({ code: 0 });
+    expect(await dump()).toEqual(before);
+    expect(await listDeletions()).toEqual([]);
+  });
+
+  it('exports only a deleted namespace, and acknowledges the deletion', async () => {
+    await put(keysIn('/app/', 10));
+    for (const name of ['shop', 'blog']) {
+      await client.put(`/registry/namespaces/${name}`, JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }));
+      await client.put(`/registry/configmaps/${name}/web`, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'web', namespace: name } }));
+    }
+    await follow();
+    await client.txn([{ delete: '/registry/configmaps/shop/web' }, { delete: '/registry/namespaces/shop' }]);
+    const { remedy } = (await listDeletions())[0]!;
+    expect((await run('status')).stderr).toContain(remedy);
+    expect(await runPrinted(remedy, 0)).toMatchObject({ code: 0 });
+    const folder = path.join(at.folder, /&& kubectl apply -R -f (\S+)/.exec(remedy)![1]!);
+    const manifests = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith('.yaml'));
+    expect(manifests).toEqual([expect.stringContaining('shop'), expect.stringContaining('shop')]);
+    expect(await runPrinted(remedy, 1)).toMatchObject({ code: 0 });
+    expect(await listDeletions()).toEqual([]);
+  });
+});
