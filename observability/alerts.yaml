@@ -21,7 +21,7 @@ groups:
         expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.mass-deletion"})
         labels: *severity
         annotations:
-          summary: 'A namespace or many objects were deleted in {{ $labels.cluster }}'
+          summary: 'Mass deletion in {{ $labels.cluster }}'
           description: *details
           runbook: docs/runbook.md#klosetmassdeletion
 

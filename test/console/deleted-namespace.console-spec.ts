@@ -182,6 +182,10 @@ await describeWith(
         spec: { selector: { app: 'web' } },
       });
       await waitUntil(async () => (await kube.client.list(`${SHOP}/pods`)).items.length === 2);
+
+      // The problem closes without an acknowledgement.
+      const api = clientOf({ apiUrl: install.services.address, apiKey: install.services.adminKey });
+      await waitUntil(async () => !JSON.stringify(await bodyOf(api.GET('/v1/problems'))).includes('etcd.mass-deletion'));
     });
   },
 );

@@ -11,7 +11,8 @@ interface Status {
   readonly clusters: readonly { followed: { revision: number } | null }[];
 }
 
-const keysIn = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, index) => `${prefix}${index}`);
+const keysIn = (prefix: string, count: number): string[] =>
+  Array.from({ length: count }, (_, index) => `${prefix}${index}`);
 
 await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
   let at: TestStore;
@@ -25,7 +26,9 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     [at, etcd] = await Promise.all([makeTestStore(), EtcdCluster.start()]);
     client = await etcd.createClient();
     const [key, store] = [path.join(at.folder, 'owner.key'), path.join(at.folder, 'my backups')];
-    expect(await runCommand(['init', '--store', store, '--generate-identity', key])).toMatchObject({ code: 0 });
+    expect(await runCommand(['init', '--store', store, '--generate-identity', key])).toMatchObject({
+      code: 0,
+    });
     environment = { ETCD_KLOSET_KEY_FILE: key, ETCD_KLOSET_ENDPOINTS: etcd.endpoints.join(',') };
     location = ['--store', store, '--cluster', 'prod'];
   });
@@ -35,7 +38,8 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     await Promise.all([etcd.stop(), at.remove()]);
   });
 
-  const run = (...words: string[]): Promise<CommandResult> => runCommand([...words, ...location], environment);
+  const run = (...words: string[]): Promise<CommandResult> =>
+    runCommand([...words, ...location], environment);
   const put = (keys: readonly string[]) => client.txn(keys.map((key) => ({ key, value: key })));
   const dump = () => etcd.etcdctl(['get', '--prefix', '']);
 
@@ -49,7 +53,8 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     const revision = Number((await client.hashKV()).revision);
     for (;;) {
       const { problems, clusters } = JSON.parse((await run('status', '--json', ...options)).stdout) as Status;
-      if (clusters[0]!.followed?.revision === revision) return problems.filter(({ code }) => code === 'etcd.mass-deletion');
+      if (clusters[0]!.followed?.revision === revision)
+        return problems.filter(({ code }) => code === 'etcd.mass-deletion');
       await sleep(300);
     }
   }
@@ -99,13 +104,19 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
   it('exports only a deleted namespace, and acknowledges the deletion', async () => {
     await put(keysIn('/app/', 10));
     for (const name of ['shop', 'blog']) {
-      await client.put(`/registry/namespaces/${name}`, JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }));
-      await client.put(`/registry/configmaps/${name}/web`, JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'web', namespace: name } }));
+      await client.put(
+        `/registry/namespaces/${name}`,
+        JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
+      );
+      await client.put(
+        `/registry/configmaps/${name}/web`,
+        JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'web', namespace: name } }),
+      );
     }
     await follow();
     await client.txn([{ delete: '/registry/configmaps/shop/web' }, { delete: '/registry/namespaces/shop' }]);
     const { remedy } = (await listDeletions())[0]!;
-    expect((await run('status')).stderr).toContain(remedy);
+    expect((await run('status')).stderr).toContain(remedy.replace(/\n */g, '\n  '));
     expect(await runPrinted(remedy, 0)).toMatchObject({ code: 0 });
     const folder = path.join(at.folder, /&& kubectl apply -R -f (\S+)/.exec(remedy)![1]!);
     const manifests = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith('.yaml'));

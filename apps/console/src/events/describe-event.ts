@@ -79,9 +79,9 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     undefined,
     'error',
     'Mass deletion',
-    ({ deleted: deletedKeyCount, kinds: deletedCountByKind, deletedNamespaces }) =>
+    ({ deleted: deletedKeyCount, kinds: deletedCountByKind, deletedNamespaces, prefixes = [] }) =>
       deletedNamespaces === undefined
-        ? `${formatCountWithNoun(deletedKeyCount, 'key')} (${formatDeletedKinds(deletedCountByKind)})`
+        ? `${formatCountWithNoun(deletedKeyCount, 'key')} (${prefixes.join('') === '' || Object.keys(deletedCountByKind).length > 1 ? formatDeletedKinds(deletedCountByKind) : formatTruncatedNameList(prefixes)})`
         : `${formatCountWithNoun(deletedNamespaces.length, 'namespace')}: ${formatTruncatedNameList(deletedNamespaces)}`,
   ],
   'schedule.missed': ['backups', 'warning', 'Scheduled backup missed', ({ reason }) => reason],

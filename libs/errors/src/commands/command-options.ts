@@ -146,11 +146,11 @@ export interface CommandOptions {
   'prune':
     & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
+    & Lists<'keyFile' | 'passphraseFile'>;
   'pin':
     & Flags<'undo' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
+    & Lists<'keyFile' | 'passphraseFile'>;
   'keys generate':
     & Flags<'json' | 'quiet'>
     & Values<'output'>;

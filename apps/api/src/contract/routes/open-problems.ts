@@ -39,13 +39,10 @@ const openProblemSchema = z
         description:
           'The last state before a loss of data: a revision, or the last write that continues a snapshot.',
       }),
-    instructions: z
-      .string()
-      .optional()
-      .meta({
-        description:
-          'For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it.',
-      }),
+    instructions: z.string().optional().meta({
+      description:
+        'For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it.',
+    }),
     command: z
       .string()
       .optional()
