@@ -185,7 +185,9 @@ await describeWith(
 
       // The problem closes without an acknowledgement.
       const api = clientOf({ apiUrl: install.services.address, apiKey: install.services.adminKey });
-      await waitUntil(async () => !JSON.stringify(await bodyOf(api.GET('/v1/problems'))).includes('etcd.mass-deletion'));
+      await waitUntil(
+        async () => !JSON.stringify(await bodyOf(api.GET('/v1/problems'))).includes('etcd.mass-deletion'),
+      );
     });
   },
 );
