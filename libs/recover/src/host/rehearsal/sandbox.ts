@@ -2,7 +2,7 @@
  * The sandbox is a second process of this program, in new network, process and mount namespaces. Its network has only
  * loopback. It is the first process of its namespace, so when it ends, the kernel kills everything that it has started.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { UsageError } from '@etcd-kloset/errors';
@@ -14,6 +14,7 @@ import { checkKubernetes } from './check-kubernetes.ts';
 import { type RehearsalCheck, type RehearsalJob } from './job.ts';
 import { runOrThrow } from './programs.ts';
 import { restoreAndCheckEtcd } from './restore-etcd.ts';
+import { type Workspace } from './workspace.ts';
 
 const UNSHARE_FLAGS = ['--net', '--ipc', '--pid', '--mount-proc', '--fork', '--kill-child'];
 const LOOPBACK_UP = ['link', 'set', 'lo', 'up'];
@@ -27,6 +28,7 @@ export async function requireSandboxSupport(signal: AbortSignal): Promise<void> 
 export async function runInSandbox(
   { report, signal }: HostContext,
   job: RehearsalJob,
+  { inUsePipe }: Workspace,
 ): Promise<RehearsalCheck[]> {
   signal.throwIfAborted();
   const sandbox = spawn(
@@ -36,8 +38,9 @@ export async function runInSandbox(
       // The environment can contain the store's credentials and a proxy.
       env: { PATH: process.env['PATH'], TMPDIR: job.folder },
       detached: true,
+      stdio: ['pipe', 'pipe', 'pipe', inUsePipe],
     },
-  );
+  ) as ChildProcessWithoutNullStreams;
   const hasEnded = new Promise((resolve) => sandbox.on('close', resolve).on('error', resolve));
   const stderr = text(sandbox.stderr);
   const stop = (): void => void sandbox.stdin.destroy();

@@ -56,7 +56,7 @@ export function createSpareOperations(context: HostContext): SpareOperations {
       return ok ? undefined : stderr.split('\n').at(-1)!;
     },
     readEtcdVersion: (program) => readInstalledVersion({ root: '/' }, program),
-    runRehearsal: (job) => runInSandbox(context, job),
+    runRehearsal: (job) => runInSandbox(context, job, workspace!),
     async endRehearsal() {
       await workspace?.remove();
     },

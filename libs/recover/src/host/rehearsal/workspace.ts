@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readdir } from 'node:fs/promises';
 import path from 'node:path';
+import { type Writable } from 'node:stream';
 import { type HostFiles } from '@etcd-kloset/hosts';
 import { removeTree } from '@etcd-kloset/restore';
 import { RecoverError } from '../../errors.ts';
@@ -36,6 +37,8 @@ rmdir -- "$@"
 
 export interface Workspace {
   readonly folder: string;
+  /** The removal waits for every process that inherits this pipe, so that none can create files afterwards. */
+  readonly inUsePipe: Writable;
   /** @throws RecoverError `recover.host-failed` */
   remove(): Promise<void>;
 }
@@ -60,6 +63,7 @@ export async function createWorkspace(files: HostFiles): Promise<Workspace> {
   await once(cleanup, 'spawn');
   return {
     folder,
+    inUsePipe: cleanup.stdin,
     async remove() {
       cleanup.stdin.destroy();
       if ((await exitCode) === 0) return;
