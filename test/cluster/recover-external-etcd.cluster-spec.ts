@@ -55,13 +55,13 @@ it('protects a cluster with an external etcd, and reads its encrypted Secrets af
   expect(complete).toContain('The cluster prod is backed up.');
 
   // A rollback and its undo stop and start the API server.
-  await desk.sh('kubectl create secret generic later --from-literal=value=later');
-  const { stdout: snapshots } = await tryOnWorkstation(
+  const { stdout } = await tryOnWorkstation(
     hosts,
-    `etcd-kloset snapshots --json ${STORE} --key-file identity.txt`,
+    `etcd-kloset show latest --json ${STORE} --key-file identity.txt`,
   );
-  const [{ id }] = JSON.parse(snapshots) as [{ id: string }];
-  expect(await runAsOperator(desk, `${await readFromSheet(2)} ${id}`)).toMatch(/ok +api-server/);
+  const { snapshot } = JSON.parse(stdout) as { snapshot: string };
+  await desk.sh('kubectl create secret generic later --from-literal=value=later');
+  expect(await runAsOperator(desk, `${await readFromSheet(2)} ${snapshot}`)).toMatch(/ok +api-server/);
   expect(await readSecret('later')).toBe('');
   expect(await cp7.sh('find /etc/kubernetes -name ca.key -o -name sa.key')).toBe('');
   expect((await tryOnWorkstation(hosts, await readFromSheet(3, '--ssh cp6,cp7'))).stderr).toContain(

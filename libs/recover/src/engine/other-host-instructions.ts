@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
+import { findReachableAddress } from '@etcd-kloset/hosts';
 import { type KnownMember, parseInitialCluster } from '@etcd-kloset/restore';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
@@ -125,9 +126,13 @@ export function listRejoinInstructions(
   const [firstMember, ...otherMembers] = namedMembers;
   if (firstMember === undefined) return [];
   const names = namedMembers.map(formatMemberName);
+  // Only kubeadm names each member after its host.
+  const destination =
+    (kind === 'kubeadm' ? undefined : findReachableAddress(firstMember)?.replaceAll(/[[\]]/g, '')) ??
+    firstMember.name;
   const sshRejoinSteps = [
     `Before ${names.join(' or ')} is powered on, take it out of the load balancer and of clients' endpoints. It starts etcd on its old data.`,
-    `Power on ${firstMember.name} only, and run: ${suggestCommand('recover', [], { ssh: recoveredHost, rejoin: firstMember.name })}${
+    `Power on ${firstMember.name} only, and run: ${suggestCommand('recover', [], { ssh: recoveredHost, rejoin: destination })}${
       otherMembers.length === 0
         ? ''
         : `\n     When that has finished, do the same for ${otherMembers.map(formatMemberName).join(', then ')}.`
