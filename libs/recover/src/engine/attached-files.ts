@@ -203,7 +203,9 @@ export class AttachedFiles {
     const runsOnlyEtcd =
       controlPlaneFiles === undefined ||
       (member.apiServer === undefined &&
-        controlPlaneFiles.controlPlane !== undefined &&
+        ![undefined, parsePeerAddress(member.peerUrls)].includes(
+          controlPlaneFiles.controlPlane?.apiServer.advertiseAddress,
+        ) &&
         controlPlaneFiles.origin === undefined);
     if (!runsOnlyEtcd) return compareSet(host, controlPlaneFiles, selectFiles);
     // Such a host must get neither the keys of Kubernetes, nor an authority's key that it was never given.
