@@ -21,11 +21,15 @@ export async function findControlPlanePods(
   heldFolderName: string,
 ): Promise<ControlPlanePods | undefined> {
   const manifestFolder = await findStaticPodFolder(files);
-  const held = await readManifestFolder(files, path.posix.join(manifestFolder, '..', heldFolderName), []);
+  const stoppedManifests = await readManifestFolder(
+    files,
+    path.posix.join(manifestFolder, '..', heldFolderName),
+    [],
+  );
   const manifests = [
     ...(await readManifestFolder(files, manifestFolder, [])),
     // A held manifest with another suffix is a superseded copy.
-    ...held.filter(({ file }) => /\.(ya?ml|json)$/.test(file)),
+    ...stoppedManifests.filter(({ file }) => /\.(ya?ml|json)$/.test(file)),
   ];
   const apiServer = await findApiServerPod(files, manifests, []);
   return apiServer && { apiServer, manifests: listControlPlaneManifestPaths(manifests), manifestFolder };
