@@ -93,9 +93,14 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
 
 /** Writes what a new control plane writes first. These keys are never changed. */
 export function bootstrapCluster(world: World, etcd: EtcdModel): void {
-  for (const key of ['default', 'kube-system', 'shop'].map((name) => `/registry/namespaces/${name}`))
+  for (const key of ['kube-system', 'default', 'shop'].map((name) => `/registry/namespaces/${name}`))
     if (!etcd.disk.state.keys.has(key))
-      etcd.apply({ type: 'transaction', changes: [[key, `uid ${++world.writes}`]] });
+      etcd.apply({ type: 'transaction', changes: [[key, createNamespaceValue(world)]] });
+}
+
+function createNamespaceValue(world: World): string {
+  const serial = String(++world.writes);
+  return world.hasUids ? `{"uid":"${serial.padStart(8, '0')}-0000-4000-8000-000000000000"}` : `uid ${serial}`;
 }
 
 async function write(world: World, { count, everySeconds, seed }: EventOf<'write'>): Promise<void> {

@@ -145,7 +145,7 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
   }
 }
 
-function backUp(world: World, options: Partial<BackupOptions>): Promise<SnapshotSummary> {
+export function backUp(world: World, options: Partial<BackupOptions>): Promise<SnapshotSummary> {
   const { store, keys } = world.stores.primary;
   const warn = (line: string): void => world.note(`  backup: ${line}`);
   return backupCluster({

@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { CommandFailedError, run } from '@etcd-kloset/testing';
 
-/** Runs simulate.ts in a process of its own, because it replaces Node's clocks. Returns its output, also if a history has failed. */
-export async function runSimulation(options: readonly string[]): Promise<string> {
+/** Runs a simulation in a process of its own, because it replaces Node's clocks. Returns its output, also if a history has failed. */
+export async function runSimulation(options: readonly string[], script = 'simulate.ts'): Promise<string> {
   try {
-    return (await run(process.execPath, [fileURLToPath(new URL('simulate.ts', import.meta.url)), ...options]))
+    return (await run(process.execPath, [fileURLToPath(new URL(script, import.meta.url)), ...options]))
       .stdout;
   } catch (error) {
     if (!(error instanceof CommandFailedError)) throw error;

@@ -74,6 +74,8 @@ export class World {
   readonly random: Random;
   /** In an extended history, about eight revisions exceed the replay limit. */
   readonly minReplayLimitBytes: number | undefined;
+  /** Without UIDs in its namespaces, a cluster is recognised only by its keys. */
+  readonly hasUids: boolean;
   readonly etcd = new EtcdModel(0xa1);
   readonly otherEtcd = new EtcdModel(0xb1);
   readonly stores: Readonly<Record<StoreName, SimulatedStore>>;
@@ -95,6 +97,7 @@ export class World {
 
   constructor(seed: number) {
     this.random = new Random(`world ${seed}`);
+    this.hasUids = seed % 2 === 0;
     this.minReplayLimitBytes = seed >= FIRST_EXTENDED_SEED ? 4000 : undefined;
     const keys = new Keys(createMasterBundle());
     this.stores = {

@@ -328,12 +328,12 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
       etcd: await withCertificateExpiry(await describeSourceCluster(client, source, rankedMembers), options),
       revisionAtLeast: Number(quorumRevision ?? 0n),
     },
-    verifyRows: async (rows, { revision, compactRevision }) => {
+    verifyRows: async (rows, { revision, compactRevision }, newest) => {
       const memberHashAnswers = (await memberHashRequests?.waitForAnswers(compactRevision)) ?? [];
       const voterCount = rankedMembers.filter(({ member }) => !member.isLearner).length;
       const verdict = await compareHashes(
         memberHashAnswers,
-        { rows, revision, compactRevision, voters: voterCount, scope: proofScope },
+        { rows, newest, revision, compactRevision, voters: voterCount, scope: proofScope },
         options.signal,
       );
       warnAboutUnansweredVoters(verdict, rankedMembers, recordOptions.warn);

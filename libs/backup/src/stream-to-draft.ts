@@ -7,8 +7,8 @@ import {
   type PlainBucket,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
-import { type DecodedFile, timeStage } from '@etcd-kloset/snapshot-io';
+import { findNewestLiveRows, type PositionSet, RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
+import { type DecodedFile, runWithYields, timeStage } from '@etcd-kloset/snapshot-io';
 import { estimateLargestPrefixes } from './1-take/largest-prefixes.ts';
 import { type Intake } from './1-take/stream-intake.ts';
 import { type Verdict } from './3-prove/compare-hashes.ts';
@@ -28,6 +28,7 @@ import {
 } from './4-store/parent-snapshot.ts';
 import { type MadeDraft } from './4-store/snapshot-draft.ts';
 import { convertBlocksToRows } from './4-store/blocks-as-rows.ts';
+import { examineLiveKeys } from './4-store/examine-live-keys.ts';
 import { storeDecodedRows } from './4-store/store-decoded-rows.ts';
 import { storeRows } from './4-store/store-rows.ts';
 import { storeBuckets } from './4-store/store-buckets-and-attachments.ts';
@@ -38,7 +39,7 @@ export interface MakeDraftOptions extends RecordOptions {
   readonly intake: Intake;
   readonly sink: ChunkSink;
   /** Verifies the rows against the members' hashes. It runs while the rows are being stored. */
-  readonly verifyRows: (rows: RowSequence, file: DecodedFile) => Promise<Verdict>;
+  readonly verifyRows: (rows: RowSequence, file: DecodedFile, newest: PositionSet) => Promise<Verdict>;
   /** Builds the verdict for an opaque snapshot. `hashes` are the members' answers, if any were compared. */
   readonly buildOpaqueVerdict: (reason: string, hashes: readonly HashAnswer[]) => Verdict;
   /** The previous snapshot, if the caller has already started to read it. */
@@ -55,7 +56,12 @@ export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Prom
   if (!databaseScanResult.decoded) return storeAndDraftOpaqueSnapshot(options, databaseScanResult.reason);
 
   const rows = RowRuns.fromShared(RowLog.fromShared(databaseScanResult.log), databaseScanResult.runs);
-  const pendingVerdict = timeStage(options, 'prove', options.verifyRows(rows, databaseScanResult));
+  const pendingNewest = runWithYields(findNewestLiveRows(rows, databaseScanResult.revision), signal);
+  const pendingVerdict = timeStage(
+    options,
+    'prove',
+    pendingNewest.then((newest) => options.verifyRows(rows, databaseScanResult, newest)),
+  );
   // The verdict is awaited below. If storing fails first, a failure of the verification is irrelevant.
   pendingVerdict.catch(() => undefined);
   const parent = await timeStage(options, 'parent', chooseParent(options, 'rows'));
@@ -73,6 +79,14 @@ export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Prom
       verdict,
     );
   }
+  const keys = await examineLiveKeys({
+    file: databaseScanResult,
+    rows,
+    newest: await pendingNewest,
+    spool: scannedSpool.spool,
+    hashKey: cluster.id,
+    signal,
+  });
   const draft = await buildSnapshotDraft(
     withLargestPrefixes(options, rows, databaseScanResult),
     parent,
@@ -83,6 +97,7 @@ export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Prom
       compactRevision: databaseScanResult.compactRevision,
       pageSize: databaseScanResult.pageSize,
       total: rows.count,
+      keys,
       buckets: databaseScanResult.buckets.map(({ sequence, ...bucket }) => ({
         ...bucket,
         sequence: String(sequence),

@@ -43,6 +43,8 @@ export interface RowOverlap {
   readonly olderRows: number;
   /** Whether the new and the stored snapshot have different rows at a revision that neither has compacted. */
   readonly hasDiverged: boolean;
+  /** The first such revision. */
+  readonly divergedRevision?: number | undefined;
 }
 
 /** What a backup has read from etcd. */
@@ -159,7 +161,7 @@ function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: Observ
 }
 
 /** A restore with a revision bump leaves a row without a value. */
-function hasRevisionBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
+export function hasRevisionBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
   for (const { f64, u32, count: rowCount } of rows?.batches() ?? [])
     for (let rowIndex = 0; rowIndex < rowCount; rowIndex++)
       if (

@@ -1,9 +1,10 @@
-export { getResourceKind } from './write-activity-counter.ts';
+export { classifyKey, getResourceKind } from './write-activity-counter.ts';
 export { describeMemberHashMismatch } from './collect-member-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
 export { type DataLoss, findDataLoss, sharesClusterIdOrPeerUrl } from './data-loss.ts';
 export {
   detectTimeline,
+  hasRevisionBumpAfter,
   findCheckpoints,
   type ObservedState,
   type RowOverlap,

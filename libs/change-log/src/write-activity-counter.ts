@@ -2,6 +2,7 @@ import {
   encodeKeyGroups,
   getKeyFolder,
   hasFolders,
+  isGarbageCollectedFolder,
   type KeyGroup,
   isRoutinelyDeletedKind,
   LEASED_KEYS,
@@ -50,6 +51,17 @@ function parseKindAndNamespace(key: Uint8Array, prefixes: readonly string[]): Ke
 
 function toKeyText(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, Math.min(key.length, MAX_KEY_BYTES)).toString('latin1');
+}
+
+/** Returns the namespace of a Kubernetes key or the folder of any other, and whether such keys are deleted all the time. */
+export function classifyKey(
+  key: Uint8Array,
+  prefixes: readonly string[],
+): { readonly namespace?: string | undefined; readonly folder?: string; readonly isRoutine: boolean } {
+  const { kind, namespace } = parseKindAndNamespace(key, prefixes);
+  if (kind !== '') return { namespace, isRoutine: isRoutinelyDeletedKind(kind) };
+  const folder = getKeyFolder(toKeyText(key));
+  return { folder, isRoutine: isGarbageCollectedFolder(folder) };
 }
 
 /** Returns the Kubernetes resource of a key, or an empty string. @param prefixes the key prefixes of the API servers */

@@ -312,7 +312,12 @@ export {
   type UnreadableSnapshot,
 } from './snapshots/snapshots.ts';
 export { hashForCensus, type KeyCensus } from './format/key-census.ts';
-export { countLossOfMostKeys, findKeyLosses } from './snapshots/key-losses.ts';
+export {
+  countLossOfMostKeys,
+  type CountedSnapshot,
+  findKeyLosses,
+  type KeyLoss,
+} from './snapshots/key-losses.ts';
 export {
   isMissingOrCorrupt,
   applyReplacementsToMap,
@@ -432,10 +437,11 @@ export {
 } from './change-log/mass-deletions.ts';
 export { collectActivityCounts } from './change-log/activity-counts.ts';
 export { areNested } from './change-log/folder-losses.ts';
-export { encodeKeyGroups, getKeyFolder, type KeyGroup } from './change-log/key-groups.ts';
+export { encodeKeyGroups, getKeyFolder, mergeFolders, type KeyGroup } from './change-log/key-groups.ts';
 export {
   hasFolders,
   isPrefixPattern,
+  isGarbageCollectedFolder,
   isRoutinelyDeletedKind,
   LEASED_KEYS,
   PREFIX_PATTERN_RULE,

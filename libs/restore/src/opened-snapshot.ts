@@ -73,7 +73,11 @@ export async function requireUnambiguousLatest({
   const otherSummary = await ignoreObjectError(readSummary(cluster, otherSnapshotId));
   const otherSnapshotDescription =
     otherSummary === undefined ? otherSnapshotId : describeSnapshotOrigin(otherSummary);
-  if (summary.source === 'file' && summary.encoding === 'rows' && summary.rows.total === 0) {
+  if (
+    summary.source === 'file' &&
+    summary.encoding === 'rows' &&
+    (summary.keys?.live ?? summary.rows.total) === 0
+  ) {
     throw new KlosetStoreError(
       'snapshot.ambiguous',
       `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${otherSnapshotDescription}`,
@@ -83,9 +87,12 @@ export async function requireUnambiguousLatest({
       },
     );
   }
-  // If the latest snapshot has less than a tenth of the other's rows, the advice lists the other snapshot first.
+  // If the latest snapshot has lost most of the other's keys, the advice lists the other snapshot first.
   const suggestedSnapshotIds =
-    10 * summary.rows.total < (otherSummary?.rows.total ?? 0) ? [otherSnapshotId, id] : [id, otherSnapshotId];
+    2 * (summary.keys?.live ?? summary.rows.total) <
+    (otherSummary?.keys?.live ?? otherSummary?.rows.total ?? 0)
+      ? [otherSnapshotId, id]
+      : [id, otherSnapshotId];
   // If the other snapshot is imported or unreadable, its source etcd is unknown, so the message also names data loss as
   // a possible cause.
   const message =

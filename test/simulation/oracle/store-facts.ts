@@ -1,10 +1,6 @@
 import { isAncestorOrSelf, type Period, type State, stateAt, statesAfter } from '../model/etcd-model.ts';
-import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
 import { findRestorableStates, type StoredPiece, type Piece } from './inventory.ts';
-
-/** A cluster that was not backed up for this long loses its claim to the name. */
-const CLAIM_MS = 7 * 86_400_000;
 
 /** What is true of one store at one time, according to the model. */
 export class StoreFacts {
@@ -60,7 +56,7 @@ export class StoreFacts {
   /** Whether the other cluster had the name first, as far as the store knew. */
   get hasForeignOwner(): boolean {
     const isFirstForeign = ({ isForeign, isFirst }: Piece): boolean => isForeign && isFirst === true;
-    if (this.pieces.some(isFirstForeign) || this.#hasLostClaim) return true;
+    if (this.pieces.some(isFirstForeign)) return true;
     // After its first snapshot was forgotten, that cluster keeps the name if the last backup of our cluster has warned about that.
     const all = [...this.world.inventory.pieces.values()];
     const first = all.findIndex(isFirstForeign);
@@ -70,31 +66,12 @@ export class StoreFacts {
     return first !== -1 && ownBackups.at(-1)?.hasWarned !== false;
   }
 
-  /**
-   * Whether the other cluster has been backed up for a week in which our cluster stored nothing. A backup that was still running
-   * at the end of that week does not count, because the other cluster's backup could not see it.
-   */
-  get #hasLostClaim(): boolean {
-    const all = [...this.world.inventory.pieces.values()].filter(({ kind }) => kind !== 'import');
-    const foreign = all.filter(({ isForeign }) => isForeign);
-    return foreign.some(({ observedAt: end, startedAt }) => {
-      const start = end - CLAIM_MS;
-      return (
-        foreign[0]!.observedAt <= start &&
-        !all.some(
-          ({ isForeign, observedAt, storedAt = observedAt }) =>
-            !isForeign && start < observedAt && storedAt < startedAt!,
-        )
-      );
-    });
-  }
-
   isOwnerOfName(state: State): boolean {
     return this.hasForeignOwner && this.world.otherEtcd.periods.some(({ disk }) => disk.state === state);
   }
 
   /**
-   * Whether our cluster was backed up in the last week, and no operator has declared a rebuild. A backup that overlapped the other
+   * Whether our cluster has a snapshot that is not forgotten, and no operator has declared a rebuild. A backup that overlapped the other
    * cluster's next one does not count, because that one could not record it.
    */
   get isNameContested(): boolean {
@@ -105,14 +82,7 @@ export class StoreFacts {
           isForeign && own.observedAt <= observedAt && startedAt! <= own.storedAt!,
       );
     const own = this.livePieces.findLast(({ kind }) => kind === 'snapshot');
-    return (
-      this.world.acceptedEras.size === 0 &&
-      own?.isIntact === true &&
-      (own.hasWarned === true ||
-        all.some(({ isForeign, observedAt }) => isForeign && scheduler.now - observedAt < CLAIM_MS)) &&
-      scheduler.now - own.observedAt < CLAIM_MS &&
-      !overlaps(own)
-    );
+    return this.world.acceptedEras.size === 0 && own?.isIntact === true && !overlaps(own);
   }
 
   get hasRollback(): boolean {
@@ -144,7 +114,10 @@ export class StoreFacts {
     const isNameUndecidable =
       this.hasForeignBackup && this.hasRollback && this.damagedObjects(/\/tables\//).length > 0;
     return (
-      this.hasDataLoss || isNameUndecidable || this.#hasUnreadableRollback || this.#hasAlternatingClusterIds
+      this.hasDataLoss ||
+      isNameUndecidable ||
+      this.#hasUnrecognisableRollback ||
+      this.#hasAlternatingClusterIds
     );
   }
 
@@ -161,14 +134,21 @@ export class StoreFacts {
     );
   }
 
-  /** Whether a rollback left under a tenth of the rows while tables were damaged. */
-  get #hasUnreadableRollback(): boolean {
-    const snapshots = [...this.world.inventory.pieces.values()].filter(({ kind }) => kind === 'snapshot');
-    const countRows = ({ states }: Piece): number => states.flatMap(({ rows }) => rows).length;
+  /** Whether a cluster without a UID was rolled back to before at least half of its keys were created. A new installation looks the same. */
+  get #hasUnrecognisableRollback(): boolean {
+    const snapshots = [...this.world.inventory.pieces.values()].filter(
+      ({ kind, isForeign }) => kind !== 'segment' && !isForeign,
+    );
+    const lacksMostKeys = (earlier: State, later: State): boolean =>
+      2 *
+        [...earlier.keys.values()].filter(
+          (row) => row.userKey !== '' && isAncestorOrSelf(stateAt(earlier, row.createRevision), later),
+        ).length <=
+      earlier.keys.size;
     return (
-      this.damagedObjects(/\/tables\//).length > 0 &&
+      !this.world.hasUids &&
       snapshots.some((later) =>
-        snapshots.some((earlier) => earlier.era < later.era && 10 * countRows(later) < countRows(earlier)),
+        snapshots.some((earlier) => earlier.era !== later.era && lacksMostKeys(earlier.state, later.state)),
       )
     );
   }
@@ -197,7 +177,6 @@ export class StoreFacts {
       this.world.acceptedEras.size > 0
     )
       return undefined;
-    const isRecent = scheduler.now - before.observedAt < CLAIM_MS;
     const isFirstLoss = !hasLostData(first.state, before.state);
     // The cluster may have been restored from a file or a damaged snapshot that was stored before all of these.
     const original = [...this.world.inventory.pieces.values()].find(
@@ -206,8 +185,7 @@ export class StoreFacts {
     // If a slow backup stores the first data only after the loss, one later backup may have overtaken it. See limits.md.
     const decidingBackup = snapshots.filter(({ era }) => era === latest.era)[1] ?? latest;
     const couldBeDetected = first.storedAt! < decidingBackup.listedAt!;
-    return isRecent &&
-      isFirstLoss &&
+    return isFirstLoss &&
       couldBeDetected &&
       hasLostData(original.state, latest.state) &&
       latest.era === this.newest!.era &&

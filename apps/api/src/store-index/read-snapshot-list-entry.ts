@@ -14,6 +14,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
+import { indexKeyCounts } from './indexed-key-losses.ts';
 
 /** For each view, the fields that order snapshots and that the API does not return. */
 const orderingFieldsByView = new WeakMap<SnapshotView, DatedSnapshot>();
@@ -80,6 +81,7 @@ export async function readSnapshotView(
     if (fitsSizeLimit([fullView, orderingFields, snapshotEvidence])) {
       evidence.set(fullView, snapshotEvidence);
       orderingFieldsByView.set(fullView, orderingFields);
+      if (!usedRotatedKey) indexKeyCounts(fullView, summary);
       return fullView;
     }
     const truncatedView = { ...fullView, proofReason: undefined, labels: {}, warnings: [TOO_LONG] };

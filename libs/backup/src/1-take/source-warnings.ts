@@ -1,28 +1,20 @@
 import { type EtcdClient, type RankedMember, type V2Data } from '@etcd-kloset/etcd';
-import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { countLossOfMostKeys, type KeyCensus, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type Observer } from '@etcd-kloset/snapshot-io';
 
-/** The properties of a new snapshot that are compared with the previous one. */
-interface Compared {
-  readonly encoding: SnapshotSummary['encoding'];
-  readonly revision: number;
-  /** The number of rows. */
-  readonly total: number;
-}
-
 /**
- * Warns if the database has lost at least half of its rows. A compaction at the wrong revision can leave an
+ * Warns if the database has lost most of its keys. A compaction at the wrong revision can leave an
  * apparently healthy etcd with almost no keys (etcd issue 22376). The backup still succeeds.
  */
-export function warnIfRowCountHalved(
+export function warnIfMostKeysAreGone(
   { warn }: Observer,
   parent: SnapshotSummary | undefined,
-  { encoding, total: rowCount }: Compared,
+  keys: KeyCensus | undefined,
 ): void {
-  if (parent?.encoding !== 'rows' || encoding !== 'rows') return;
-  if (parent.rows.total < 100 || rowCount * 2 > parent.rows.total) return;
+  const loss = keys && countLossOfMostKeys(parent?.keys, keys);
+  if (loss === undefined) return;
   warn?.(
-    `the database holds ${rowCount} rows; the previous snapshot had ${parent.rows.total}. Unless they were deleted on purpose, keep the older snapshots`,
+    `the database holds ${loss.keysAfter} keys; the previous snapshot had ${loss.keysBefore}. Unless they were deleted on purpose, keep the older snapshots`,
   );
 }
 
@@ -34,7 +26,7 @@ export function warnIfOtherCluster(
   { warn }: Observer,
   facts: { readonly clusterName: string } & Pick<SnapshotSummary, 'source' | 'etcd'>,
   parent: SnapshotSummary | undefined,
-  { revision }: Compared,
+  { revision }: Pick<SnapshotSummary, 'revision'>,
 ): void {
   const previousClusterId = parent?.etcd.clusterId;
   const currentClusterId = facts.etcd.clusterId;

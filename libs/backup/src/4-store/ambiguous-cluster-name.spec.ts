@@ -4,6 +4,7 @@ import {
   storeAcknowledgements,
   buildNewClusterConfirmationToken,
   createOwnerRing,
+  findKeyLosses,
   planRepair,
   repair,
   type SnapshotSummary,
@@ -62,6 +63,8 @@ function buildFile(writes: readonly Write[]): Buffer {
 interface Backup {
   readonly isNewCluster?: boolean;
   readonly minutesLater?: number;
+  /** Omits the count of keys, as releases up to 0.3 did. */
+  readonly isOldRelease?: boolean;
   /** Makes it a backup of a live cluster, which detects rollbacks. */
   readonly readClusterRevision?: () => Promise<number>;
   readonly members?: SnapshotSummary['etcd']['members'];
@@ -75,7 +78,7 @@ const ON_PROD_HOST: Backup = {
 async function backUp(
   clusterId: string,
   writes: readonly Write[],
-  { isNewCluster, minutesLater = 10, members = [], readClusterRevision }: Backup = {},
+  { isNewCluster, isOldRelease, minutesLater = 10, members = [], readClusterRevision }: Backup = {},
 ): Promise<SnapshotSummary> {
   minute += minutesLater;
   const time = new Date(STARTED_AT.getTime() + minute * 60_000);
@@ -92,7 +95,11 @@ async function backUp(
     warn: (each) => warnings.push(each),
     facts: { ...FACTS, time, etcd: { ...FACTS.etcd, clusterId, members } },
   });
-  return commitDraft(cluster, draft, (sequence) => sink.findStoredChunk(sequence), { now, loadTable });
+  const summary = isOldRelease === true ? { ...draft.summary, keys: undefined } : draft.summary;
+  return commitDraft(cluster, { ...draft, summary }, (sequence) => sink.findStoredChunk(sequence), {
+    now,
+    loadTable,
+  });
 }
 
 const objectPath = (name: string): string => path.join(test.folder, 'clusters', test.cluster.id, name);
@@ -131,12 +138,14 @@ describe('a name that is used for another cluster', () => {
     expect((await latest()).summary.id).toBe(back.id);
   });
 
-  it('is recorded as contested for a week after that, or until --new-cluster', async () => {
+  it('is recorded as contested after that, until the other snapshot is gone or until --new-cluster', async () => {
     await backUp('a', rows('prod', 10, 200));
     const other = await backUp('b', rows('staging', 10, 150));
     const contest = async (backup?: Backup) => (await backUp('a', rows('prod', 10, 210), backup)).contestedBy;
     expect([await contest(), await contest()]).toEqual([other.id, other.id]);
-    expect(await contest({ minutesLater: 7 * 24 * 60 })).toBeUndefined();
+    expect(await contest({ minutesLater: 8 * 24 * 60 })).toBe(other.id);
+    await rm(objectPath(`snapshots/${other.id}`));
+    expect(await contest()).toBeUndefined();
     const again = await backUp('b', rows('staging', 10, 150));
     expect([await contest(), await contest({ isNewCluster: true })]).toEqual([again.id, undefined]);
   });
@@ -150,7 +159,7 @@ describe('a name that is used for another cluster', () => {
     expect((await backUp('c', rows('again', 10, 100))).insteadOf).toBe(confirmed.id);
   });
 
-  it('refers to the new cluster after --new-cluster, or after the old one was not backed up for a week', async () => {
+  it('refers to the new cluster after --new-cluster, but not after any length of time', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('rebuilt', 10, 150));
     const said = await backUp('b', rows('rebuilt', 10, 160), { isNewCluster: true });
@@ -159,9 +168,10 @@ describe('a name that is used for another cluster', () => {
 
     const third = await backUp('c', rows('again', 10, 100));
     expect(third.insteadOf).not.toBe(prod.id);
-    const aWeek = 7 * 24 * 60;
-    expect((await backUp('c', rows('again', 10, 110), { minutesLater: aWeek - 20 })).insteadOf).toBeDefined();
-    expect((await backUp('c', rows('again', 10, 120), { minutesLater: 20 })).insteadOf).toBeUndefined();
+    for (const end of [110, 120])
+      expect((await backUp('c', rows('again', 10, end), { minutesLater: 30 * 24 * 60 })).insteadOf).toBe(
+        third.insteadOf,
+      );
   });
 
   it('becomes ambiguous if the old cluster is backed up again after --new-cluster', async () => {
@@ -309,4 +319,81 @@ describe('a name stays unambiguous', () => {
     await backUp('a', rows('prod', 2, 4));
     expect((await backUp('a', rows('prod', 10, 20))).insteadOf).toBeUndefined();
   });
+});
+
+describe.each([false, true])(
+  'the identity of a cluster (last backed up by release 0.3: %s)',
+  (isOldRelease) => {
+    const systemNamespace = (main: number, digit: number): Write => ({
+      main,
+      key: '/registry/namespaces/kube-system',
+      value: `k8s\0\n\vkube-system*$${String(digit).repeat(8)}-0000-4000-8000-000000000000`,
+    });
+    const versions = (from: number, to: number): Write[] =>
+      rows('', from, to).map((each) => ({ ...each, key: '/counter' }));
+
+    it('changes with the UID of kube-system, even if all other keys and the cluster id are equal', async () => {
+      const prod = await backUp('a', [...rows('same', 10, 200), systemNamespace(200, 1)], { isOldRelease });
+      expect((await backUp('a', [...rows('same', 10, 200), systemNamespace(200, 2)])).insteadOf).toBe(
+        prod.id,
+      );
+    });
+
+    it('survives a restore onto other hosts that keeps only kube-system', async () => {
+      await backUp('a', [systemNamespace(9, 1), ...rows('prod', 10, 900)], { isOldRelease });
+      expect((await backUp('b', [systemNamespace(9, 1), ...rows('new', 10, 50)])).insteadOf).toBeUndefined();
+    });
+
+    it.each(['a', 'b'])(
+      'survives a revision bump that removes nearly all rows, under the cluster id %s',
+      async (id) => {
+        const before = await backUp('a', [...rows('prod', 10, 15), ...versions(15, 999)], { isOldRelease });
+        const after = await backUp(id, [...rows('prod', 10, 15), BUMP, ...versions(1001, 1002)]);
+        expect([after.insteadOf, after.keys?.live, findKeyLosses([before, after])]).toEqual([
+          undefined,
+          6,
+          [],
+        ]);
+      },
+    );
+
+    it.each([
+      ['an empty etcd', 'a', []],
+      ['a new installation with the same first writes', 'a', rows('init', 10, 20)],
+      [
+        'another cluster with the same first writes',
+        'b',
+        [...rows('init', 10, 20), ...rows('other', 20, 70)],
+      ],
+    ])('is not that of %s', async (_, id, writes) => {
+      const prod = await backUp('a', [...rows('init', 10, 20), ...rows('prod', 20, 70)], { isOldRelease });
+      expect((await backUp(id, writes)).insteadOf).toBe(prod.id);
+    });
+
+    it.each([3, 4, 6])(
+      'stays after %i of six keys were deleted, and the loss of most is found',
+      async (count) => {
+        const writes = [...rows('prod', 10, 15), ...versions(15, 900)];
+        const deletions = writes
+          .slice(0, count)
+          .map(({ key }, sub): Write => ({ main: 900, sub, key, value: undefined }));
+        const readClusterRevision = () => Promise.resolve(900);
+        const before = await backUp('a', writes, { isOldRelease, readClusterRevision });
+        const after = await backUp('a', [...writes, ...deletions], { readClusterRevision });
+        expect(after.insteadOf).toBeUndefined();
+        expect(findKeyLosses([before, after])).toMatchObject(
+          count > 3 ? [{ keysBefore: 6, keysAfter: 6 - count, isDeletion: true }] : [],
+        );
+      },
+    );
+  },
+);
+
+it('a large database has an exact count of live keys, and an estimate of those without a lease', async () => {
+  const { keys } = await backUp(
+    'a',
+    rows('prod', 10, 20_010).map((each) => ({ ...each, lease: BigInt(each.main % 2) })),
+  );
+  expect(keys?.live).toBe(20_000);
+  expect(keys!.durable / 20_000).toBeCloseTo(0.5, 1);
 });

@@ -1,48 +1,37 @@
 import {
   findDataLoss,
-  findFirstMatchingSummary,
   findLastBackupBeforeLoss,
   findLastNonImportedSnapshot,
   findLastUnambiguousBackup,
   sharesClusterIdOrPeerUrl,
-  type RowOverlap,
 } from '@etcd-kloset/change-log';
 import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
   ignoreObjectError,
   buildNewClusterConfirmationToken,
-  getObservationTimeMs,
   readAcknowledgements,
-  readSegmentsAfterSnapshot,
   readSummary,
   type SnapshotSummary,
-  parseIdTime,
 } from '@etcd-kloset/kloset';
 import { type Observer } from '@etcd-kloset/snapshot-io';
 import { readFirstReadableParent, type ReadParent } from './parent-snapshot.ts';
-import { type CompareRows } from './row-overlap.ts';
+import {
+  isRestoredFrom,
+  mayDescendFrom,
+  mayDescendFromUnreadable,
+  type Newcomer,
+} from './cluster-identity.ts';
 
 /*
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the
  * original's backup timer, or the cluster was rebuilt from scratch. These cases cannot be told apart, so no backup is
  * refused. Instead, the snapshot records the last unambiguous snapshot in `insteadOf`. That continues until a user
- * resolves it with --new-cluster, or only the new cluster has been backed up for a week.
+ * resolves it with --new-cluster, or the first cluster's data is backed up again.
  */
 
 /** How many earlier snapshots are searched for one whose rows can be read. */
 const MAX_SNAPSHOTS_SEARCHED = 16;
-/** A cluster that has not been backed up for this long loses its claim to the name. */
-const CLAIM_EXPIRY_MS = 7 * 24 * 60 * 60 * 1000;
-/** The share of rows that unrelated clusters may have in common by chance, such as example data. */
-const CHANCE_OVERLAP = 0.1;
-/**
- * A cluster that went back to less than this share of its rows has lost its data. A few shared rows prove nothing,
- * because a new control plane makes the same first writes.
- */
-const MIN_SURVIVING_SHARE = 0.01;
-/** If the rows cannot be compared, a rollback to less than this share of their number counts as a data loss. */
-const MIN_SHARE_AFTER_ROLLBACK = 0.1;
 
 /** The parent of a backup, chosen with knowledge of the etcd cluster id. */
 export interface OwnParent extends ReadParent {
@@ -104,17 +93,6 @@ async function readUnambiguousOrEarlier(
   );
 }
 
-/** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
-interface Newcomer {
-  readonly etcd: SnapshotSummary['etcd'];
-  readonly isRolledBack: boolean;
-  readonly time: Date;
-  readonly revision: number;
-  readonly compactRevision: number;
-  readonly rows: number;
-  readonly compareRows: CompareRows;
-}
-
 /**
  * @param previous the snapshot that the new one should descend from
  * @returns the snapshot id for `insteadOf`, or undefined if the name appears to refer to this cluster
@@ -143,8 +121,8 @@ export async function findLastUnambiguousSnapshotId(
         (candidateId !== id && (earlierSummary.insteadOf !== undefined || earlierSummary.source === 'file'))
       )
         continue;
-      const rowOverlap = await newSnapshot.compareRows(earlierSummary);
-      if (rowOverlap !== undefined) return mayDescendFrom(newSnapshot, earlierSummary, rowOverlap);
+      const verdict = await mayDescendFrom(cluster, newSnapshot, earlierSummary);
+      if (verdict !== undefined) return verdict;
     }
     return undefined;
   };
@@ -172,28 +150,15 @@ export async function findLastUnambiguousSnapshotId(
   }
   if (lastUnambiguousId === undefined) return isDescendant ? undefined : previous.id;
   const unambiguousSnapshot = await readUnambiguousOrEarlier(cluster, lastUnambiguousId, listing);
-  if (
-    isDescendant &&
-    (await hasOldClusterNameClaimExpired(
-      cluster,
-      lastUnambiguousId,
-      unambiguousSnapshot,
-      newSnapshot,
-      listing.snapshots,
-    ))
-  )
-    return undefined;
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
-  const overlap = unambiguousSnapshot && (await newSnapshot.compareRows(unambiguousSnapshot));
+  const isRestored = unambiguousSnapshot && (await isRestoredFrom(cluster, newSnapshot, unambiguousSnapshot));
   // If the last unambiguous snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only
   // if the two share rows.
-  const mustCompareWithImportedFile = overlap === undefined && previous.source === 'file';
+  const mustCompareWithImportedFile = isRestored === undefined && previous.source === 'file';
   if (mustCompareWithImportedFile && (await newSnapshot.compareRows(previous))?.sharedRows === 0)
     return undefined;
-  return overlap !== undefined && isRestoredFrom(newSnapshot, unambiguousSnapshot!, overlap)
-    ? undefined
-    : lastUnambiguousId;
+  return isRestored === true ? undefined : lastUnambiguousId;
 }
 
 /**
@@ -247,99 +212,33 @@ async function areClustersAlternating(
 }
 
 /**
- * A cluster keeps its claim to the name while its follower runs, even without a new snapshot. The claim expires only if
- * the new cluster's backups have also warned about the ambiguous name for the whole expiry period. Otherwise a data
- * loss after a week without backups would be accepted by the second backup.
- */
-async function hasOldClusterNameClaimExpired(
-  cluster: Cluster,
-  id: string,
-  summary: SnapshotSummary | undefined,
-  newSnapshot: Newcomer,
-  snapshotIds: readonly string[],
-): Promise<boolean> {
-  const expiredBeforeMs = newSnapshot.time.getTime() - CLAIM_EXPIRY_MS;
-  const weekOldAmbiguousSnapshot = await findFirstMatchingSummary(
-    cluster,
-    snapshotIds.filter((each) => each > id && parseIdTime(each).getTime() <= expiredBeforeMs).reverse(),
-    (each) =>
-      each.insteadOf === id &&
-      (each.etcd.clusterId === newSnapshot.etcd.clusterId || sharesClusterIdOrPeerUrl(each, newSnapshot)),
-    undefined,
-  );
-  if (weekOldAmbiguousSnapshot === undefined) return false;
-  const segments = summary === undefined ? [] : await readSegmentsAfterSnapshot(cluster, summary);
-  return segments.every((each) => getObservationTimeMs(each) < expiredBeforeMs);
-}
-
-/**
  * Returns the snapshot id for `contestedBy`. The cluster that had the name first gets it back with its next backup, although that
  * cluster may be the one that was backed up by mistake.
  *
- * @param previous the last backup, whose `contestedBy` is inherited until it expires
+ * @param previous the last backup, whose `contestedBy` is inherited until that snapshot is forgotten
  */
 export function findContestingSnapshotId(
-  { etcd, time }: Pick<Newcomer, 'etcd' | 'time'>,
+  { etcd }: Pick<Newcomer, 'etcd'>,
   previous: SnapshotSummary | undefined,
-  { ambiguousSnapshot, snapshot: parent }: Pick<OwnParent, 'ambiguousSnapshot' | 'snapshot'>,
+  {
+    ambiguousSnapshot,
+    snapshot: parent,
+    listing,
+  }: Pick<OwnParent, 'ambiguousSnapshot' | 'snapshot' | 'listing'>,
 ): string | undefined {
   const isNameClaimedByOtherEtcd =
     ambiguousSnapshot !== undefined &&
     parent !== undefined &&
     ![{ etcd }, parent.summary].some((each) => sharesClusterIdOrPeerUrl(ambiguousSnapshot, each));
   const id = isNameClaimedByOtherEtcd ? ambiguousSnapshot.id : previous?.contestedBy;
-  return id !== undefined && +time - +parseIdTime(id) < CLAIM_EXPIRY_MS ? id : undefined;
+  return id !== undefined && listing.snapshots.includes(id) && !listing.markers.forgotten.includes(id)
+    ? id
+    : undefined;
 }
 
 /** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */
 export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
   return (await readAcknowledgements(cluster)).includes(buildNewClusterConfirmationToken(snapshot));
-}
-
-function isRestoredFrom(
-  newSnapshot: Newcomer,
-  earlier: SnapshotSummary,
-  { sharedRows: sharedRowCount, storedRows: earlierRowCount }: RowOverlap,
-): boolean {
-  const maxRowsSharedByChance = isKnownToBeOtherEtcd(newSnapshot, earlier)
-    ? Math.min(newSnapshot.rows, earlierRowCount) * CHANCE_OVERLAP
-    : 0;
-  return sharedRowCount > Math.max(maxRowsSharedByChance, earlierRowCount * MIN_SURVIVING_SHARE);
-}
-
-/** An imported file does not say which etcd wrote it. */
-function isKnownToBeOtherEtcd(newSnapshot: Newcomer, earlier: SnapshotSummary): boolean {
-  return (
-    newSnapshot.etcd.clusterId !== undefined &&
-    earlier.etcd.clusterId !== undefined &&
-    !sharesClusterIdOrPeerUrl(earlier, newSnapshot)
-  );
-}
-
-/** Whether the new snapshot may be from the cluster of an earlier one, or from a cluster that was restored from it. */
-function mayDescendFrom(newSnapshot: Newcomer, earlier: SnapshotSummary, rowOverlap: RowOverlap): boolean {
-  const { isRolledBack, revision, compactRevision } = newSnapshot;
-  const {
-    storedRows: earlierRowCount,
-    storedRevision,
-    sharedRows: sharedRowCount,
-    olderRows: rowCountUpToStoredRevision,
-    hasDiverged,
-  } = rowOverlap;
-  if (earlierRowCount === 0) return !isKnownToBeOtherEtcd(newSnapshot, earlier);
-  if (isKnownToBeOtherEtcd(newSnapshot, earlier) || isRolledBack || hasDiverged || revision < storedRevision)
-    return isRestoredFrom(newSnapshot, earlier, rowOverlap);
-  // A compaction may have removed all rows of the earlier snapshot. Otherwise at least its last row must still exist.
-  return sharedRowCount > 0 || (rowCountUpToStoredRevision === 0 && compactRevision >= storedRevision);
-}
-
-/** Like {@link mayDescendFrom}, but from the summary alone, for a snapshot whose rows cannot be compared. */
-function mayDescendFromUnreadable(newSnapshot: Newcomer, earlier: SnapshotSummary): boolean {
-  const { isRolledBack, rows: rowCount } = newSnapshot;
-  // A row count of 0 means that the database was not decoded, because an empty one can always be compared.
-  const hasLostMostRows =
-    isRolledBack && rowCount > 0 && rowCount < earlier.rows.total * MIN_SHARE_AFTER_ROLLBACK;
-  return !hasLostMostRows && !isKnownToBeOtherEtcd(newSnapshot, earlier);
 }
 
 /** @param unambiguousId the snapshot that `insteadOf` names */

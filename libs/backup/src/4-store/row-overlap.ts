@@ -83,7 +83,7 @@ export function createRowComparison(
 }
 
 /** A restore with a revision bump leaves a row without a value, even in an empty database. That row is not data. */
-function hasNoUserData({ rows, buckets }: SnapshotSummary): boolean {
+export function hasNoUserData({ rows, buckets }: SnapshotSummary): boolean {
   return (
     rows.total === 0 || buckets.find(({ name }) => name === 'key')?.bytes === rows.total * REVISION_KEY_SIZE
   );
@@ -123,7 +123,9 @@ async function measureOverlapWithSnapshot(
   rows: RowSequence,
   { listing: { markers } }: Parent,
   signal: AbortSignal | undefined,
-): Promise<Pick<RowOverlap, 'sharedRows' | 'sharedRevision' | 'olderRows' | 'hasDiverged'>> {
+): Promise<
+  Pick<RowOverlap, 'sharedRows' | 'sharedRevision' | 'olderRows' | 'hasDiverged' | 'divergedRevision'>
+> {
   // The tables of an incomplete snapshot still describe its lost chunks.
   const { map: snapshotMap } = await readSnapshotWithRepairs({
     cluster,
@@ -135,7 +137,13 @@ async function measureOverlapWithSnapshot(
     createTableLoader(cluster, snapshotMap.tables),
   );
   const yieldIfDue = createEventLoopYielder(signal);
-  const overlap = { sharedRows: 0, sharedRevision: 0, olderRows: 0, hasDiverged: false };
+  const overlap = {
+    sharedRows: 0,
+    sharedRevision: 0,
+    olderRows: 0,
+    hasDiverged: false,
+    divergedRevision: Infinity,
+  };
   const readNextStoredRowBatch = async () => {
     const iteratorResult = await storedRowBatchIterator.next();
     return iteratorResult.done === true ? undefined : iteratorResult.value;
@@ -168,6 +176,7 @@ async function measureOverlapWithSnapshot(
         if (isRevisionBumpRow(rowFieldsU32, rowIndex)) overlap.olderRows--;
         else overlap.sharedRows++;
       }
+      if (overlap.hasDiverged) overlap.divergedRevision = Math.min(overlap.divergedRevision, mainRevision);
     }
   }
   return overlap;
@@ -228,6 +237,7 @@ async function compareWithChangeLog(
     sharedRevision: sharedCheckpoints.at(-1)?.[0] ?? 0,
     olderRows: comparableCheckpoints.length,
     hasDiverged: sharedCheckpoints.length < comparableCheckpoints.length,
+    divergedRevision: comparableCheckpoints.find((each, index) => each !== sharedCheckpoints[index])?.[0],
   };
 }
 

@@ -1,10 +1,11 @@
-import { type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
+import { hasRevisionBumpAfter, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
 import {
   findAmbiguityWithConcurrentBackup,
   findConcurrentFirstBackup,
   findLastUnambiguousSnapshotId,
   isNewClusterConfirmed,
 } from '../4-store/ambiguous-cluster-name.ts';
+import { hasSameKubernetesUid } from '../4-store/cluster-identity.ts';
 import { type CompareRows, compareWithSnapshotAndChangeLog } from '../4-store/row-overlap.ts';
 import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 
@@ -20,7 +21,7 @@ export async function findLastUnambiguousIdIfAmbiguous(
     link: timelineLink,
     compareRows,
   }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
-  { revision, compactRevision, total: rowCount, sequence: rowSequence }: ScannedContent,
+  { revision, compactRevision, keys, sequence: rowSequence }: ScannedContent,
 ): Promise<string | undefined> {
   // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
   // the name refers to.
@@ -37,7 +38,9 @@ export async function findLastUnambiguousIdIfAmbiguous(
   const continuesPreviousTimeline =
     timelineLink !== undefined &&
     timelineLink.linkedRevision > (parent.read.ambiguousSnapshot === undefined ? 0 : 1) &&
-    timelineLink.timeline === previousSnapshot.etcd.timeline;
+    timelineLink.timeline === previousSnapshot.etcd.timeline &&
+    (timelineLink.linkedRevision >= previousSnapshot.revision ||
+      hasSameKubernetesUid(keys, previousSnapshot) !== false);
   const concurrentBackup = await findConcurrentFirstBackup(
     cluster,
     previousSnapshot,
@@ -68,7 +71,8 @@ export async function findLastUnambiguousIdIfAmbiguous(
     time: snapshotMetadata.time,
     revision,
     compactRevision,
-    rows: rowCount,
+    keys,
+    wasBumpedAfter: (earlierRevision: number) => hasRevisionBumpAfter(rowSequence, earlierRevision),
     compareRows: compareRowsIncludingChangeLog,
   };
   const unambiguousId =

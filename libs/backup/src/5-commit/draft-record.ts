@@ -13,7 +13,8 @@ import { findContestingSnapshotId, warnAboutAmbiguousName } from '../4-store/amb
 import { type Parent } from '../4-store/parent-snapshot.ts';
 import { type CompareRows, createRowComparison } from '../4-store/row-overlap.ts';
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
-import { warnIfRowCountHalved, warnIfOtherCluster } from '../1-take/source-warnings.ts';
+import { warnIfMostKeysAreGone, warnIfOtherCluster } from '../1-take/source-warnings.ts';
+import { completeCensus } from './complete-census.ts';
 import { findLastUnambiguousIdIfAmbiguous } from './detect-ambiguous-name.ts';
 import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 import { newSnapshotId, chooseIdTimeAfterCorruptRecord, chooseIdTimeAfterParent } from './snapshot-id.ts';
@@ -57,8 +58,9 @@ export async function buildSnapshotDraft(
   );
   if (options.verifyChangeLog === true)
     await verifyChangeLogAndRetractWrong(options, etcdInfoWithTimeline, scannedContent);
+  const keys = await completeCensus(options, parent, scannedContent, etcdInfoWithTimeline.linkedRevision);
   if (options.isAlreadyCompared !== true) {
-    warnIfRowCountHalved(options, parent.summary, scannedContent);
+    warnIfMostKeysAreGone(options, parent.summary, keys);
     // A concurrent backup may have stored a higher revision of the same history.
     const continuesVerifiedHistory =
       (timelineLink?.linkedRevision ?? 0) > 0 &&
@@ -104,6 +106,7 @@ export async function buildSnapshotDraft(
     summary: {
       ...buildSummary(id, options, parent, stored, scannedContent, storedAttachments),
       etcd: etcdInfoWithTimeline,
+      keys,
       lastRowCrc: lastRevisionChecksums?.firstRow,
       laterRowsCrc: lastRevisionChecksums?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,

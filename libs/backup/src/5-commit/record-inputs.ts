@@ -6,6 +6,7 @@ import { type Intake } from '../1-take/stream-intake.ts';
 import { type Verdict } from '../3-prove/compare-hashes.ts';
 import { type OwnParent } from '../4-store/ambiguous-cluster-name.ts';
 import { type StoredChunk } from '../4-store/chunk-sink.ts';
+import { type ExaminedKeys } from '../4-store/key-sample.ts';
 import { type Parent } from '../4-store/parent-snapshot.ts';
 
 /** The metadata of a snapshot that does not come from its rows. */
@@ -51,6 +52,8 @@ export interface ScannedContent {
   readonly compactRevision: number;
   readonly pageSize: number;
   readonly total: number;
+  /** An opaque snapshot has none. */
+  readonly keys?: ExaminedKeys | undefined;
   readonly buckets: SnapshotSummary['buckets'];
   readonly statusHash: number;
   readonly kubernetes: DecodedFile['kubernetes'];

@@ -2,6 +2,7 @@ import { type EtcdClient, type KeyPage, type StoredKey } from '@etcd-kloset/etcd
 import { type LoadTable, type RowChunk } from '@etcd-kloset/kloset';
 import { HASH, LENGTH, type PositionSet, ROW_U32, RowRuns, SUB } from '@etcd-kloset/mvcc';
 import { startsWith } from '@etcd-kloset/snapshot-io';
+import { Sample, type SampledKey, toSampledKey } from '../4-store/key-sample.ts';
 import { getKeyAtIndex, listLiveKeys, encodeKeyAsRow } from './live-keys.ts';
 import { UnknownOrder } from './fallback-errors.ts';
 import { type SubRevisionLookup } from './sub-revisions.ts';
@@ -24,6 +25,7 @@ export interface AssembledRows {
   readonly rows: RowRuns;
   /** The rows that are the current version of a live key. */
   readonly newest: PositionSet;
+  readonly keySample: Sample<SampledKey>;
   /** The rows that are newer than the parent snapshot. They come last in `rows`. */
   readonly added: RowRuns;
   readonly revision: number;
@@ -100,6 +102,7 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
     liveKeys: liveParentKeyRevisions,
     listedRows: changedRowsFromKeyListing,
     keptKubernetesRowCount,
+    keySample,
   } = await watchWritesAndListKeys(options, watchAfterRevision, listingRevision);
   spooledRows.flush();
   // A member serves no listings while it computes a hash, so request the hash for the start of the history now, while
@@ -131,7 +134,9 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   const addRow = (rowIndex: number, isNewest: boolean): void => {
     if (isNewest) liveKeyRowPositions.addRow(rows.count);
     rows.add(rowIndex, 1);
-    if (rowIndex < spooledRowCount) addedRows.add(rowIndex, 1);
+    if (rowIndex >= spooledRowCount) return;
+    addedRows.add(rowIndex, 1);
+    if (isNewest) keySample.offer(() => toSampledKey(spooledRows.readValue(rowIndex)));
   };
   matchedParentRows.states.forEach((state, row) => {
     if (state !== GONE) addRow(spooledRowCount + row, state === NEWEST);
@@ -142,6 +147,7 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   return {
     rows,
     newest: liveKeyRowPositions,
+    keySample,
     added: addedRows,
     keepsParentRows,
     keptKubernetesRowCount,
@@ -157,6 +163,8 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
 interface Listed {
   /** The live keys whose rows are in the parent snapshot. */
   readonly liveKeys: LiveKeyRevisions;
+  /** A sample of those that have not been written again. */
+  readonly keySample: Sample<SampledKey>;
   readonly keptKubernetesRowCount: number;
   /** The rows written after the parent and before the start of the watch, in revision order. */
   readonly listedRows: readonly ListedRow[];
@@ -220,13 +228,17 @@ async function listKeysAndSpoolChangedRows(
   const liveParentKeyRevisions = new LiveKeyRevisions();
   const kubernetesKeyPrefixes = parent.prefixes.map((prefix) => Buffer.from(prefix));
   let keptKubernetesRowCount = 0;
+  const keySample = new Sample<SampledKey>();
   const pendingPages: KeyPage[] = [];
   const recordLiveParentKeysOfPages = ({ keys: rowIndexByWatchedKey }: Written): void => {
-    for (const { bytes, count, places: offsets, revisions } of pendingPages.splice(0)) {
+    for (const { bytes, count, places: offsets, revisions, entries } of pendingPages.splice(0)) {
       for (let i = 0; i < count; i++) {
         if (revisions[i]! > parent.revision) continue;
         const [keyStart, keyEnd] = [offsets[i * 2]!, offsets[i * 2 + 1]!];
-        liveParentKeyRevisions.add(revisions[i]!, rowIndexByWatchedKey.has(bytes, keyStart, keyEnd));
+        const isWrittenAgain = rowIndexByWatchedKey.has(bytes, keyStart, keyEnd);
+        liveParentKeyRevisions.add(revisions[i]!, isWrittenAgain);
+        if (!isWrittenAgain)
+          keySample.offer(() => toSampledKey(bytes.subarray(entries[i * 2], entries[i * 2 + 1])));
         if (kubernetesKeyPrefixes.some((prefix) => startsWith(bytes, keyStart, keyEnd, prefix)))
           keptKubernetesRowCount++;
       }
@@ -265,7 +277,12 @@ async function listKeysAndSpoolChangedRows(
     throw new UnknownOrder(
       'several keys were written in one transaction, and their order was lost in a compaction',
     );
-  return { liveKeys: liveParentKeyRevisions, keptKubernetesRowCount, listedRows: changedRowsFromKeyListing };
+  return {
+    liveKeys: liveParentKeyRevisions,
+    keySample,
+    keptKubernetesRowCount,
+    listedRows: changedRowsFromKeyListing,
+  };
 }
 
 class Positions implements PositionSet {

@@ -1,8 +1,9 @@
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { LENGTH, ROW_U32, type RowSequence, StatusHash } from '@etcd-kloset/mvcc';
-import { type KubernetesFindings, timeStage } from '@etcd-kloset/snapshot-io';
+import { type KubernetesFindings, listKubernetesKeyPrefixes, timeStage } from '@etcd-kloset/snapshot-io';
 import { rebuildLeaseAndMetaBuckets, summarizeBuckets } from '../4-store/rebuild-incremental-buckets.ts';
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
+import { examineKeySample } from '../4-store/key-sample.ts';
 import { selectReusableParentChunks, type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
 import { storeIncrementalRows } from '../4-store/store-decoded-rows.ts';
@@ -65,6 +66,11 @@ export async function storeChangesAndDraftRecord(
       compactRevision,
       pageSize: parentSummary.pageSize,
       total: rows.count,
+      keys: examineKeySample(
+        changes.sampledKeys,
+        { ...parent.keys, live: changes.keySample.offeredCount },
+        listKubernetesKeyPrefixes(parentSummary),
+      ),
       buckets,
       statusHash,
       kubernetes: mergeKubernetesFindings(

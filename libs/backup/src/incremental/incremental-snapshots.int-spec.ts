@@ -90,6 +90,12 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     const same = await backUp();
     expect(same).toMatchObject({ rows: { total: later.rows.total, new: 0 }, statusHash: later.statusHash });
     expect(said).toEqual([]);
+    expect([full, incremental, later].map(({ keys }) => [keys?.live, keys?.durable])).toEqual([
+      [200, 200],
+      [199, 199],
+      [201, 200],
+    ]);
+    expect(same.keys).toEqual(later.keys);
 
     await client.compact(after, true);
     const live = await client.hashKV();

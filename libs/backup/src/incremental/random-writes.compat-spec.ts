@@ -51,6 +51,14 @@ for (const version of ETCD_VERSIONS) {
         warn: (sentence) => warnings.push(sentence),
       });
 
+    it('count the same keys as a full snapshot, and tell those with a lease apart', async () => {
+      await client.put('/app/config', 'value');
+      await client.put('/app/leader', 'value', await client.grantLease(600));
+      const [full, incremental] = [await backUp([]), await backUp([])];
+      expect(full.keys).toMatchObject({ live: 2, durable: 1 });
+      expect([incremental.basis?.full, incremental.keys]).toEqual([full.id, full.keys]);
+    });
+
     it.each([
       { transactions: 0, light: ROUNDS - 1 },
       { transactions: 0.3, light: 2 },

@@ -23,6 +23,7 @@ import { findV2DataWarning } from '../1-take/source-warnings.ts';
 import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/spool-snapshot-stream.ts';
 import { PendingHashes } from '../3-prove/member-hashes.ts';
 import { compareHashes, type Verdict } from '../3-prove/compare-hashes.ts';
+import { type SampledKey } from '../4-store/key-sample.ts';
 import { type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type SnapshotFacts } from '../5-commit/record-inputs.ts';
 import { type AssembledRows, assembleRows, type AssembleRowsOptions } from './assemble-rows.ts';
@@ -37,6 +38,7 @@ import {
   requireIncrementalParent,
   requireUnchangedClusterState,
 } from './require-usable-parent.ts';
+import { listsKeysWithLeases, readSampledLeases } from './sampled-leases.ts';
 import { SpooledRows } from './spooled-rows.ts';
 
 interface ReadChangesOptions extends Observer {
@@ -57,6 +59,7 @@ export interface ReadChanges extends AssembledRows {
   readonly facts: Pick<SnapshotFacts, 'time' | 'etcd'>;
   /** The granted TTL of each lease, in seconds. */
   readonly leases: ReadonlyMap<bigint, number>;
+  readonly sampledKeys: readonly SampledKey[];
   readonly verdict: Verdict;
   readonly ranked: readonly RankedMember[];
   readonly databaseBytes: number;
@@ -179,6 +182,15 @@ async function attemptReadChanges(
       loadTable: createTableLoader(cluster, parentSnapshotMap.tables),
     });
     const assembledRows = await timeStage(options, 'stream', assembledRowsPromise);
+    const sampledKeys =
+      leaseIds.length === 0 || rankedMembers.every(({ status }) => listsKeysWithLeases(status?.version))
+        ? assembledRows.keySample.items
+        : await readSampledLeases(
+            client,
+            assembledRows.keySample.items,
+            clusterRevision,
+            listKubernetesKeyPrefixes(parentSummary),
+          );
     const receivedBytes = client.receivedBytes - initialReceivedBytes;
     const [verdict, leaseTtls, v2DataWarning] = await Promise.all([
       timeStage(
@@ -199,6 +211,7 @@ async function attemptReadChanges(
     warnAboutSourceMember(options, source, v2DataWarning);
     return {
       ...assembledRows,
+      sampledKeys,
       parent,
       verdict,
       ranked: rankedMembers,

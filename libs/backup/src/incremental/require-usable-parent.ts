@@ -1,5 +1,11 @@
 import { type RankedMember } from '@etcd-kloset/etcd';
-import { type RowChunk, type SnapshotMap, type SnapshotSummary, parseIdTime } from '@etcd-kloset/kloset';
+import {
+  type KeyCensus,
+  type RowChunk,
+  type SnapshotMap,
+  type SnapshotSummary,
+  parseIdTime,
+} from '@etcd-kloset/kloset';
 import { type Basis } from '../4-store/rebuild-incremental-buckets.ts';
 import { type ReadParent } from '../4-store/parent-snapshot.ts';
 import { NoUsableParent } from './fallback-errors.ts';
@@ -8,6 +14,7 @@ import { NoUsableParent } from './fallback-errors.ts';
 export interface BasisSnapshot {
   readonly summary: SnapshotSummary;
   readonly basis: Basis;
+  readonly keys: KeyCensus;
   readonly map: SnapshotMap;
   readonly chunks: readonly RowChunk[];
 }
@@ -48,7 +55,8 @@ export function requireIncrementalParent(
     ) && bucketChunks.every(({ digest }) => intactChunkSizeByDigest.has(digest));
   if (!isIntact) throw new NoUsableParent(`parts of snapshot ${id} are missing or corrupt`);
   if (rowCounts.total > MAX_ROWS) throw new NoUsableParent('the database has too many rows');
-  return { summary, basis, map: snapshotMap, chunks };
+  if (summary.keys === undefined) throw new NoUsableParent(`snapshot ${id} was taken by an earlier release`);
+  return { summary, basis, keys: summary.keys, map: snapshotMap, chunks };
 }
 
 /**

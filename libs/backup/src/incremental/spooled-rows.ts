@@ -14,7 +14,9 @@ import {
   MAIN,
   openAnonymousTempFile,
   parseCanonicalKeyValue,
+  readFully,
   readMainRevision,
+  REVISION_KEY_SIZE,
   readSubRevision,
   ROW_F64,
   ROW_U32,
@@ -25,7 +27,8 @@ import {
   writeFully,
 } from '@etcd-kloset/mvcc';
 import { type KubernetesFindings, summarizeKubernetesData, RowDigester } from '@etcd-kloset/snapshot-io';
-import { FullSnapshotNeeded } from './fallback-errors.ts';
+import { SYSTEM_NAMESPACE_KEY } from '../4-store/examine-live-keys.ts';
+import { FullSnapshotNeeded, NoUsableParent } from './fallback-errors.ts';
 
 const BUFFER_BYTES = 1024 * 1024;
 const ROW_HASH_BYTES = 16;
@@ -63,6 +66,10 @@ export class SpooledRows {
     const isTombstone = key.length === TOMBSTONE_KEY_SIZE;
     if (!parseCanonicalKeyValue(value, 0, value.length, this.#fields))
       throw new FullSnapshotNeeded('etcd encodes its rows in an unknown format');
+    const keyEnd = key.length + this.#fields.keyEnd;
+    // An incremental snapshot inherits the cluster's identity from its parent.
+    if (row.toString('latin1', keyEnd - SYSTEM_NAMESPACE_KEY.length, keyEnd) === SYSTEM_NAMESPACE_KEY)
+      throw new NoUsableParent('the namespace kube-system has changed');
     if (this.#fields.lease !== 0n) this.leases.add(this.#fields.lease);
     const { batch, index: indexInBatch } = this.log.appendEmptyRow();
     const u32Offset = indexInBatch * ROW_U32;
@@ -89,6 +96,14 @@ export class SpooledRows {
   flush(): void {
     writeFully(this.spool, this.#buffer.subarray(0, this.#buffered), this.bytes - this.#buffered);
     this.#buffered = 0;
+  }
+
+  /** Reads the value of a flushed row that is not a deletion. */
+  readValue(rowIndex: number): Buffer {
+    const { f64, u32 } = this.log.read(rowIndex, 1);
+    const value = Buffer.allocUnsafe(u32[LENGTH]! - REVISION_KEY_SIZE);
+    readFully(this.spool, value, f64[LOCATION]! + REVISION_KEY_SIZE);
+    return value;
   }
 
   /** Summarises the Kubernetes objects in the given rows. */

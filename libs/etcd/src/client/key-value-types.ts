@@ -38,6 +38,8 @@ export interface KeyPage {
   readonly places: Uint32Array;
   /** The modification revision of each key. */
   readonly revisions: Float64Array;
+  /** The start and end offset of each key's whole KeyValue message. */
+  readonly entries: Uint32Array;
   /** Whether more keys match than the limit allowed. */
   readonly more: boolean;
 }

@@ -55,7 +55,7 @@ export function isIgnoredNamespace(name: string, patterns: readonly string[] = [
   return patterns.some((pattern) => matchesGlob(name, pattern));
 }
 
-function isIgnoredFolder(folder: string, patterns: readonly string[] = []): boolean {
+export function isIgnoredFolder(folder: string, patterns: readonly string[] = []): boolean {
   return patterns.some((pattern) =>
     new RegExp(`^${pattern.replace(/[^\w*]/g, '\\$&').replace(/\*+/g, '[^/]*')}`).test(folder),
   );

@@ -6,12 +6,14 @@ const count = z.number().int().nonnegative();
 /** What a snapshot's summary records about its live keys. No compaction or revision bump changes it. */
 export const keyCensusSchema = z.object({
   live: count,
-  /** The live keys that have no lease and are not of a routinely deleted kind. In a large database, this and the next two are estimates. */
+  /** Set if the following counts are estimated from a sample. */
+  keysPerSample: z.number().positive().optional(),
+  /** The live keys that have no lease and are not of a routinely deleted kind. */
   durable: count,
-  /** The durable keys in the largest namespaces. */
+  /** The durable keys of Kubernetes in the largest namespaces. The empty name stands for all others. */
   namespaces: z.array(z.tuple([z.string(), count])),
-  /** The durable keys under the most common prefixes, which are hashed. */
-  prefixes: z.array(z.tuple([z.string(), count])),
+  /** The other durable keys, by folder. */
+  folders: z.array(z.tuple([z.string(), count])),
   /** The hashes and creation revisions of some of the oldest keys. */
   oldest: z.array(z.tuple([z.string(), count])),
   /** The hashed UID of each `kube-system` namespace. */
@@ -23,7 +25,7 @@ export const keyCensusSchema = z.object({
 });
 export type KeyCensus = z.infer<typeof keyCensusSchema>;
 
-/** A writer key can read a summary, so the summary holds hashes instead of names. */
+/** A writer key can read a summary, so the summary holds hashes instead of UIDs and whole key names. */
 export function hashForCensus(hashKey: string, name: string): string {
   return createHmac('sha256', hashKey).update(name).digest().toString('base64url', 0, 9);
 }

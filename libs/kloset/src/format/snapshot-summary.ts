@@ -123,7 +123,7 @@ export const summarySchema = z.object({
    */
   insteadOf: z.string().optional(),
   /**
-   * The last snapshot that another cluster stored under this name in the week before this snapshot. Nothing shows which
+   * The last snapshot that another cluster stored under this name, unless it has been forgotten. Nothing shows which
    * cluster was the right one.
    */
   contestedBy: z.string().optional(),

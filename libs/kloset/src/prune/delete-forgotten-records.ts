@@ -24,7 +24,7 @@ export async function deleteForgottenRecords(
       accepted: history.lastAccepted?.arrived,
       every: history.lastAccepted?.every,
     },
-    run.options.massDeletion,
+    run.options.routineKeys,
   );
   if (anomaly !== undefined) {
     const advice = 'Review the snapshots. If they are as expected, run `forget` with --accept.';

@@ -9,6 +9,7 @@ import { type KeepReason } from '../retention/choose-snapshots-to-keep.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
 import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-deleter.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
+import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 
 export interface PrunedCluster {
   /** The cluster's folder id. */
@@ -34,6 +35,8 @@ export interface PruneClusterOptions {
   readonly hasChangeLog: boolean;
   readonly keepChangeLogMs: number | undefined;
   readonly massDeletion?: MassDeletionPolicy | undefined;
+  /** The loss of these keys does not stop the deletion of forgotten snapshots. */
+  readonly routineKeys?: RoutineDeletions | undefined;
   readonly signal: AbortSignal | undefined;
   readonly now: () => Date;
 }

@@ -7,6 +7,7 @@ import { pruneCluster } from './prune-cluster.ts';
 import { type PrunedCluster } from './prune-run.ts';
 import { type Store } from '../store/store.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
+import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 
 export interface PruneOptions {
   /** The name of the only cluster to prune. Default: all clusters. */
@@ -20,6 +21,8 @@ export interface PruneOptions {
    * hold. Default: no hold.
    */
   readonly massDeletion?: MassDeletionPolicy | undefined;
+  /** The loss of these keys does not stop the deletion of forgotten snapshots. */
+  readonly routineKeys?: RoutineDeletions | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly now?: (() => Date) | undefined;
 }
@@ -42,6 +45,7 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
     dryRun = false,
     keepChangeLogMs,
     massDeletion: massDeletionPolicy,
+    routineKeys = massDeletionPolicy,
     signal,
     now = () => new Date(),
   } = options;
@@ -60,6 +64,7 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
         hasChangeLog,
         keepChangeLogMs,
         massDeletion: massDeletionPolicy,
+        routineKeys,
         signal,
         now,
       });

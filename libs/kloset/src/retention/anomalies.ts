@@ -1,7 +1,8 @@
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
+import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { findKeyLosses, type RoutineKeys } from '../snapshots/key-losses.ts';
+import { findKeyLosses } from '../snapshots/key-losses.ts';
 import {
   type Candidate,
   wasStoredSoonAfterTaken,
@@ -35,7 +36,7 @@ const MANUAL_BACKUPS = 5;
 export function findAnomaly(
   oldestFirst: readonly SummarizedCandidate[],
   schedule: BackupSchedule,
-  routineKeys?: RoutineKeys,
+  routineKeys?: RoutineDeletions,
 ): RetentionAnomaly | undefined {
   const isNotYetAccepted = ({ arrived }: Candidate): boolean =>
     schedule.accepted === undefined || arrived > schedule.accepted;
@@ -93,6 +94,25 @@ function findTooManySnapshotsAnomaly(
 /** The backup interval is estimated from this many recent backups. */
 const MAX_SAMPLES = 15;
 const MIN_SAMPLES = 4;
+
+/**
+ * Returns the interval by which the snapshots since the last acceptance are judged. If backups have become less frequent, the earlier
+ * interval applies until retention has recorded the new one. Otherwise the older snapshots would look like a flood.
+ */
+export function chooseBackupInterval(
+  oldestFirst: readonly SummarizedCandidate[],
+  scheduledMs: number | undefined,
+  accepted: Pick<BackupSchedule, 'every'> | undefined,
+): number | undefined {
+  const known = [scheduledMs, accepted?.every].filter((each) => each !== undefined);
+  const intervalsMs =
+    known.length > 0
+      ? known
+      : [oldestFirst.slice(0, MAX_SAMPLES), oldestFirst].flatMap(
+          (each) => estimateBackupInterval(each) ?? [],
+        );
+  return intervalsMs.length === 0 ? undefined : Math.min(...intervalsMs);
+}
 
 /**
  * Returns the median interval of recent backups in milliseconds. It uses the timestamp in each snapshot's

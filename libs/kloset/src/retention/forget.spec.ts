@@ -238,6 +238,42 @@ describe('forgetting', () => {
     });
   });
 
+  it.each([
+    ['is learned', 2, undefined],
+    ['is configured', 10, 336 * HOUR],
+  ])('continues if backups become less frequent, and the interval %s', async (_, firstCount, every) => {
+    await hourly(range(0, firstCount));
+    await applyForgetPlan(await plan({ last: -1 }));
+    await hourly([...range(firstCount, 50), ...range(1, 10).map((each) => each * 336)]);
+    for (let run = 0; run < 2; run++) {
+      const found = await plan({ last: -1 }, { every });
+      expect(found.stopped).toBeUndefined();
+      await applyForgetPlan(found);
+    }
+  });
+
+  it('does not take a slow decline for a loss after the snapshots in between are forgotten', async () => {
+    let parent: string | undefined;
+    for (const hour of range(0, 10)) {
+      const live = 100 - 8 * hour;
+      [parent] = await hourly([hour], {
+        parent,
+        keys: {
+          live,
+          durable: live,
+          folders: [['/', live]],
+          namespaces: [],
+          oldest: [],
+          uids: [],
+          hashKey: '',
+        },
+      });
+    }
+    const found = await plan({ yearly: 2 });
+    expect(await applyForgetPlan({ ...found, shouldAcceptCurrent: false })).toHaveLength(8);
+    expect((await plan({ yearly: 2 })).stopped).toBeUndefined();
+  });
+
   it('is not stopped by imported snapshots with old timestamps', async () => {
     const files = await hourly(range(0, 5), { source: 'file', proof: 'unproven' }, 99);
     const live = await hourly([200, 201]);

@@ -2,16 +2,21 @@ import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
+import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { selectSnapshotsForHostFiles } from '../snapshots/host-files.ts';
-import { type RoutineKeys } from '../snapshots/key-losses.ts';
 import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
 import { validateRetentionRules, type RetentionRules } from './rules.ts';
-import { type SummarizedCandidate, findAnomaly, type RetentionAnomaly } from './anomalies.ts';
+import {
+  type SummarizedCandidate,
+  chooseBackupInterval,
+  findAnomaly,
+  type RetentionAnomaly,
+} from './anomalies.ts';
 import {
   type AcceptedHistory,
   compareByTime,
@@ -44,7 +49,7 @@ export interface ForgetOptions {
    */
   readonly every?: number | undefined;
   /** The loss of these keys does not stop retention. */
-  readonly routineKeys?: RoutineKeys | undefined;
+  readonly routineKeys?: RoutineDeletions | undefined;
   /** Ids of snapshots that still have to be copied to another store. */
   readonly wantedElsewhere?: ReadonlySet<string> | undefined;
   /** Only snapshots with these labels are considered. Default: all. */
@@ -112,7 +117,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const lastAcceptedHistory = options.assumeAccepted ?? storedAcceptedHistory;
   const backupSchedule = {
     accepted: lastAcceptedHistory?.arrived,
-    every: options.every ?? lastAcceptedHistory?.every ?? observedIntervalMs,
+    every: chooseBackupInterval(presentSnapshots, options.every, lastAcceptedHistory),
   };
 
   const matchesLabelFilter = ({ summary }: SummarizedCandidate): boolean =>
@@ -165,9 +170,8 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const anomaly = findAnomaly(presentSnapshots, backupSchedule, options.routineKeys);
   const lastWrittenSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
   const hasBackupIntervalGrown =
-    lastAcceptedHistory?.every !== undefined &&
     observedIntervalMs !== undefined &&
-    observedIntervalMs > lastAcceptedHistory.every * NEW_SCHEDULE_FACTOR;
+    observedIntervalMs > (lastAcceptedHistory?.every ?? 0) * NEW_SCHEDULE_FACTOR;
   return {
     cluster,
     decisions,

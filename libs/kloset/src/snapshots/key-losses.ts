@@ -2,16 +2,32 @@
  * Finds the snapshots that have lost most keys of the snapshot before. It needs only summaries, so it works without a follower.
  * The list of problems, retention and the warning of a backup all use this rule.
  */
-import { isIgnoredNamespace } from '../change-log/routine-deletions.ts';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
-import { hashForCensus, type KeyCensus } from '../format/key-census.ts';
+import {
+  isIgnoredFolder,
+  isIgnoredNamespace,
+  type RoutineDeletions,
+} from '../change-log/routine-deletions.ts';
+import { type KeyCensus } from '../format/key-census.ts';
 import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 
-/** The keys whose deletion the operator has declared routine. */
-export interface RoutineKeys {
-  readonly ignoreNamespaces?: readonly string[] | undefined;
-  readonly ignorePrefixes?: readonly string[] | undefined;
+export interface CountedSnapshot extends Pick<
+  SnapshotSummary,
+  | 'id'
+  | 'time'
+  | 'source'
+  | 'encoding'
+  | 'parent'
+  | 'insteadOf'
+  | 'labels'
+  | 'revision'
+  | 'compactRevision'
+  | 'rows'
+  | 'keys'
+  | 'kubernetes'
+> {
+  readonly etcd: Pick<SnapshotSummary['etcd'], 'timeline' | 'linkedRevision'>;
 }
 
 interface KeyCounts {
@@ -20,24 +36,31 @@ interface KeyCounts {
 }
 
 export interface KeyLoss extends KeyCounts {
-  readonly before: SnapshotSummary;
-  readonly after: SnapshotSummary;
+  readonly before: CountedSnapshot;
+  readonly after: CountedSnapshot;
   /** False after a restore, a loss of etcd's data or a change of cluster, and if the counts are estimated from rows. */
   readonly isDeletion: boolean;
+  /** A later snapshot has as many keys as before. */
+  readonly isRestored?: boolean;
 }
 
 /** Fewer lost keys count only if etcd is left empty. */
 const MIN_LOST_KEYS = 3;
+/** A smaller difference between two samples may be chance. */
+const MIN_LOST_SAMPLES = 40;
 /** An estimate from rows is too rough for a smaller cluster. */
 const MIN_ESTIMATED_KEYS = 100;
 
 /** @param oldestFirst the snapshots of one cluster */
-export function findKeyLosses(oldestFirst: readonly SnapshotSummary[], routine: RoutineKeys = {}): KeyLoss[] {
+export function findKeyLosses(
+  oldestFirst: readonly CountedSnapshot[],
+  routine: RoutineDeletions = {},
+): KeyLoss[] {
   const backups = oldestFirst.filter(({ source, encoding }) => source === 'cluster' && encoding === 'rows');
   const summariesById = new Map(oldestFirst.map((each) => [each.id, each]));
   const losses: KeyLoss[] = [];
   // Extra base snapshots could split one large loss into small steps, so the last scheduled backup is compared too.
-  let lastScheduled: SnapshotSummary | undefined;
+  let lastScheduled: CountedSnapshot | undefined;
   for (const [index, after] of backups.entries()) {
     const previous = choosePredecessor(after, backups[index - 1], summariesById);
     const loss =
@@ -48,15 +71,25 @@ export function findKeyLosses(oldestFirst: readonly SnapshotSummary[], routine: 
     if (loss !== undefined) losses.push(loss);
     if (loss !== undefined || previous === undefined || !isExtraBaseSnapshot(after)) lastScheduled = after;
   }
-  return losses;
+  return losses.map((loss) => ({
+    ...loss,
+    isRestored: backups
+      .slice(backups.indexOf(loss.after) + 1)
+      .some(
+        ({ keys, insteadOf }) =>
+          keys !== undefined &&
+          insteadOf === undefined &&
+          countProtectedKeys(keys, routine) >= loss.keysBefore,
+      ),
+  }));
 }
 
 /** Returns undefined if retention has removed several snapshots in between, because a slow decline would then look like one loss. */
 function choosePredecessor(
-  summary: SnapshotSummary,
-  previousBackup: SnapshotSummary | undefined,
-  summariesById: ReadonlyMap<string, SnapshotSummary>,
-): SnapshotSummary | undefined {
+  summary: CountedSnapshot,
+  previousBackup: CountedSnapshot | undefined,
+  summariesById: ReadonlyMap<string, CountedSnapshot>,
+): CountedSnapshot | undefined {
   if (summary.parent === undefined) return previousBackup;
   const parent = summariesById.get(summary.parent);
   if (parent?.encoding === 'rows') return parent.source === 'cluster' ? parent : (previousBackup ?? parent);
@@ -67,9 +100,9 @@ function choosePredecessor(
 }
 
 function findLossBetween(
-  before: SnapshotSummary | undefined,
-  after: SnapshotSummary,
-  routine: RoutineKeys,
+  before: CountedSnapshot | undefined,
+  after: CountedSnapshot,
+  routine: RoutineDeletions,
 ): KeyLoss | undefined {
   if (before === undefined) return undefined;
   const counts =
@@ -87,38 +120,32 @@ function findLossBetween(
 export function countLossOfMostKeys(
   before: KeyCensus | undefined,
   after: KeyCensus,
-  routine: RoutineKeys = {},
+  routine: RoutineDeletions = {},
 ): KeyCounts | undefined {
   const [keysBefore, keysAfter] =
     before === undefined
       ? [after.parentLive ?? 0, after.live]
       : [countProtectedKeys(before, routine), countProtectedKeys(after, routine)];
-  const isLoss = 2 * keysAfter < keysBefore && (keysBefore - keysAfter >= MIN_LOST_KEYS || after.live === 0);
+  const keysPerSample = Math.max(before?.keysPerSample ?? 1, after.keysPerSample ?? 1);
+  const minLostKeys = keysPerSample > 1 ? MIN_LOST_SAMPLES * keysPerSample : MIN_LOST_KEYS;
+  const isLoss = 2 * keysAfter < keysBefore && (keysBefore - keysAfter >= minLostKeys || after.live === 0);
   return isLoss ? { keysBefore, keysAfter } : undefined;
 }
 
 /** Counts the live keys whose deletion is not routine. */
 function countProtectedKeys(
-  { durable, namespaces, prefixes, hashKey }: KeyCensus,
-  { ignoreNamespaces, ignorePrefixes = [] }: RoutineKeys,
+  { namespaces, folders }: KeyCensus,
+  { ignoreNamespaces, ignorePrefixes }: RoutineDeletions,
 ): number {
-  const countsByHash = new Map(prefixes);
-  const countUnder = (prefix: string): number | undefined => countsByHash.get(hashForCensus(hashKey, prefix));
-  const routineCounts = [
-    ...namespaces.map(([name, count]) => (isIgnoredNamespace(name, ignoreNamespaces) ? count : 0)),
-    ...[...new Set(ignorePrefixes)]
-      .filter((prefix) => !ignorePrefixes.some((other) => other !== prefix && prefix.startsWith(other)))
-      .map((prefix) => countUnder(prefix) ?? countUnder(`${prefix}/`) ?? 0),
-  ];
-  return Math.max(
-    0,
-    routineCounts.reduce((rest, count) => rest - count, durable),
-  );
+  return [
+    ...namespaces.filter(([name]) => name === '' || !isIgnoredNamespace(name, ignoreNamespaces)),
+    ...folders.filter(([name]) => !isIgnoredFolder(name, ignorePrefixes)),
+  ].reduce((sum, [, count]) => sum + count, 0);
 }
 
 /** Releases up to 0.3 recorded only rows. Each uncompacted revision adds about one row to those of the live keys. */
-function estimateLossFromRows(before: SnapshotSummary, after: SnapshotSummary): KeyCounts | undefined {
-  const countRows = ({ kubernetes, rows }: SnapshotSummary): number =>
+function estimateLossFromRows(before: CountedSnapshot, after: CountedSnapshot): KeyCounts | undefined {
+  const countRows = ({ kubernetes, rows }: CountedSnapshot): number =>
     before.kubernetes === undefined ? rows.total : (kubernetes?.keys ?? 0);
   const [keysBefore, keysAfter] = [countRows(before), countRows(after)];
   const hasHalved = (from: number, to: number): boolean => from >= MIN_ESTIMATED_KEYS && 2 * to < from;

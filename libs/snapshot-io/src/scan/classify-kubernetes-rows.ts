@@ -19,7 +19,9 @@ export function isKubernetesSnapshot({ kubernetes }: Pick<SnapshotSummary, 'kube
 /** The prefixes of the Kubernetes keys in a snapshot, each with a slash at both ends. */
 export function listKubernetesKeyPrefixes({
   kubernetes,
-}: Pick<SnapshotSummary, 'kubernetes'>): readonly string[] {
+}: {
+  readonly kubernetes?: { readonly prefixes?: readonly string[] | undefined } | undefined;
+}): readonly string[] {
   return kubernetes?.prefixes?.map((prefix) => (prefix === '/' ? '/' : `${prefix}/`)) ?? KNOWN_PREFIXES;
 }
 

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import {
   type ByteSource,
   LeafPage,
@@ -191,7 +192,8 @@ type HashRow = (bytes: Uint8Array, start: number, end: number, output: Buffer, o
 /** Turns the rows of a leaf of the `key` bucket into entries of a row log. */
 export class RowDigester {
   readonly #hashRow: HashRow;
-  readonly #keyHasher = createKeyHasher();
+  readonly keyHashSeed: Uint8Array = randomBytes(16);
+  readonly #keyHasher = createKeyHasher(this.keyHashSeed);
   readonly #keyBounds = { keyStart: 0, keyEnd: 0 };
   /** Classifies the rows. Each row's class number is stored in the upper bits of its flags. */
   readonly kubernetesClassifier = new KubernetesRows();

@@ -39,6 +39,8 @@ export interface DecodedFile {
   readonly others: readonly OtherBucket[];
   readonly log: SharedRowLog;
   readonly runs: SharedRowRuns;
+  /** The seed of the key hashes in the log. */
+  readonly keyHashSeed: Uint8Array;
   readonly kubernetes: KubernetesFindings | undefined;
   /** The version that etcd wrote into the meta bucket (3.6 and later), such as `3.6.0`. */
   readonly storageVersion: string | undefined;

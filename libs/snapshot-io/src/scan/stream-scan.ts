@@ -218,6 +218,7 @@ function decodeBuckets(
     others: otherBuckets,
     log: log.toShared(),
     runs: rowRuns.toShared(),
+    keyHashSeed: digester.keyHashSeed,
     kubernetes: summarizeKubernetesData(keyBucketTotals.classes, rowRuns, digester, source),
     storageVersion: readMetaText(metaBucket, 'storageVersion'),
   };

@@ -29,6 +29,7 @@ class PageReader {
   read(): KeyPage {
     const message = this.#message;
     let keyStartAndEndOffsets = new Uint32Array(2048);
+    let entries = new Uint32Array(2048);
     let modRevisions = new Float64Array(1024);
     let keyCount = 0;
     let hasMore = false;
@@ -42,9 +43,12 @@ class PageReader {
             keyStartAndEndOffsets,
             new Uint32Array(keyStartAndEndOffsets.length * 2),
           );
+          entries = copyIntoLargerArray(entries, new Uint32Array(entries.length * 2));
           modRevisions = copyIntoLargerArray(modRevisions, new Float64Array(modRevisions.length * 2));
         }
         const keyValueEnd = this.#readFieldEnd();
+        entries[keyCount * 2] = this.#at;
+        entries[keyCount * 2 + 1] = keyValueEnd;
         while (this.#at < keyValueEnd) {
           const keyValueFieldTag = this.#readVarint();
           if (keyValueFieldTag === KEY) {
@@ -63,6 +67,7 @@ class PageReader {
       count: keyCount,
       places: keyStartAndEndOffsets,
       revisions: modRevisions,
+      entries,
       more: hasMore,
     };
   }

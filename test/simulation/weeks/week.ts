@@ -1,0 +1,142 @@
+/* A week of routine work under the product's real backups, followers, retention and list of problems, followed by five losses. */
+import { deepStrictEqual, ok } from 'node:assert';
+import { readStoreStatus } from '@etcd-kloset/catalog';
+import { applyForgetPlan, planForget, storeAcknowledgements } from '@etcd-kloset/kloset';
+import { applyEvent } from '../apply-event.ts';
+import { backUp, runCommand, startFollower } from '../commands.ts';
+import { scheduler } from '../runtime/scheduler.ts';
+import { type World } from '../world.ts';
+import { Client, ROUTINE_DELETIONS, type Workload } from './workloads.ts';
+
+const HOUR_MS = 3_600_000;
+/** The hours between two rounds. The schedule changes after four days. */
+const ROUND_HOURS = [...Array<number>(16).fill(6), ...Array<number>(6).fill(12)];
+/** The rounds that begin with a correct restore. */
+const RESTORES = new Map([
+  [6, { clusterId: 0xa1, bump: 1e9 }],
+  [13, { clusterId: 0xc1, bump: 0 }],
+]);
+
+export class Week {
+  readonly #world: World;
+  readonly #workload: Workload;
+  readonly #compacts: boolean;
+  readonly #client: Client;
+
+  constructor(world: World, workload: Workload, compacts: boolean) {
+    this.#world = world;
+    this.#workload = workload;
+    this.#compacts = compacts;
+    this.#client = new Client(world.etcd);
+  }
+
+  /** @throws AssertionError at the first wrong verdict */
+  async run(): Promise<void> {
+    await this.#world.createStores();
+    this.#workload.install(this.#client);
+    this.#workload.fill(this.#client);
+    await this.#backUp();
+    await this.#runRoutine();
+    await this.#injectLosses();
+    deepStrictEqual(this.#world.violations, []);
+  }
+
+  async #runRoutine(): Promise<void> {
+    const { etcd, stores } = this.#world;
+    let forgottenCount = 0;
+    for (const [round, hours] of ROUND_HOURS.entries()) {
+      await scheduler.sleep(hours * HOUR_MS);
+      const restore = RESTORES.get(round);
+      const work = (): void => this.#workload.work(this.#client, round);
+      if (restore !== undefined)
+        etcd.apply({ type: 'restore snapshot', period: etcd.periods.length - 8, ...restore });
+      await this.#follow(restore === undefined ? 1 + Number(round % 4 === 0) : 0, work);
+      await this.#backUp();
+      // A mass deletion stays open for a day, so none is missed.
+      if (round % 2 === 0 && restore === undefined) continue;
+      await this.#expectAlarms(`round ${round}`, []);
+      await this.#world.instantly(async () => {
+        const plan = await planForget(stores.primary.cluster(), {
+          rules: { last: 4, daily: 3 },
+          routineKeys: ROUTINE_DELETIONS,
+        });
+        deepStrictEqual(plan.stopped, undefined);
+        forgottenCount += (await applyForgetPlan(plan)).length;
+      });
+    }
+    ok(forgottenCount > 0, 'Retention has removed nothing.');
+  }
+
+  async #injectLosses(): Promise<void> {
+    const { etcd, otherEtcd } = this.#world;
+    const period = etcd.periods.length - 1;
+    const deleteAll = (): void => this.#client.delete('');
+    const reinstall = (): void => {
+      etcd.apply({ type: 'wipe' });
+      this.#workload.install(this.#client);
+    };
+    const losses = [
+      ['a mistaken deletion', 'etcd.mass-deletion', 1, () => this.#client.delete(this.#workload.mistake)],
+      ['the deletion of all keys with two followers', 'etcd.mass-deletion', 2, deleteAll],
+      ['the deletion of all keys without a follower', 'etcd.mass-deletion', 0, deleteAll],
+      ['a new installation on an empty disk', 'etcd.data-lost', 0, reinstall],
+    ] as const;
+    for (const [index, [name, code, followerCount, lose]] of losses.entries()) {
+      await scheduler.sleep(12 * HOUR_MS);
+      await this.#follow(followerCount, lose);
+      await this.#backUp();
+      await this.#expectAlarms(name, [code]);
+      await scheduler.sleep(12 * HOUR_MS);
+      etcd.apply({ type: 'restore snapshot', period, clusterId: 0xa1, bump: (index + 1) * 1e9 });
+      await this.#backUp();
+      await this.#expectAlarms(`the recovery from ${name}`, []);
+    }
+    this.#workload.install(new Client(otherEtcd));
+    this.#workload.fill(new Client(otherEtcd));
+    for (const days of [1, 8]) {
+      await scheduler.sleep(days * 24 * HOUR_MS);
+      await runCommand(this.#world, { type: 'backup of another cluster' });
+      await this.#expectAlarms('a backup of another cluster', ['name.ambiguous']);
+    }
+  }
+
+  /** Followers run only while the application writes, because their timers would take most of the test's time. */
+  async #follow(followerCount: number, write: () => void): Promise<void> {
+    for (let follower = 0; follower < followerCount; follower++)
+      startFollower(this.#world, follower, 10 + follower);
+    await scheduler.sleep(5000);
+    write();
+    await scheduler.sleep(12_000);
+    for (let follower = 0; follower < followerCount; follower++)
+      await applyEvent(this.#world, { type: 'stop follower', follower });
+    await scheduler.sleep(5000);
+  }
+
+  async #backUp(): Promise<void> {
+    const { etcd } = this.#world;
+    const { state, compactRevision } = etcd.disk;
+    if (this.#compacts && state.revision - 1 > compactRevision)
+      etcd.apply({ type: 'compact', revision: state.revision - 1 });
+    const { keys } = await this.#world.instantly(() => backUp(this.#world, { fullEveryMs: 24 * HOUR_MS }));
+    deepStrictEqual(keys?.live, state.keys.size - Number(state.keys.has('')));
+  }
+
+  /** Expects exactly these problems about etcd's data, all critical, and acknowledges them. */
+  #expectAlarms(event: string, codes: readonly string[]): Promise<void> {
+    const { primary } = this.#world.stores;
+    return this.#world.instantly(async () => {
+      const { list } = await readStoreStatus(primary.store, primary.keys.writer, {
+        now: new Date(),
+        routineDeletions: ROUTINE_DELETIONS,
+      });
+      const alarms = list.problems.filter(({ code }) => /^(?:etcd|name)\./.test(code));
+      deepStrictEqual(
+        alarms.map(({ code, severity }) => [code, severity]),
+        codes.map((code) => [code, 'critical']),
+        `After ${event}, the alarms are ${JSON.stringify(alarms.map(({ cause }) => cause))}.`,
+      );
+      const tokens = alarms.flatMap(({ acknowledgement }) => acknowledgement ?? []);
+      if (tokens.length > 0) await storeAcknowledgements(primary.cluster(), tokens);
+    });
+  }
+}
