@@ -5,6 +5,7 @@ import {
   type Cluster,
   type ClusterListing,
   DEFAULT_MASS_DELETION_THRESHOLDS,
+  findKeyLosses,
   findLatestEligibleSnapshot,
   hasHostFiles,
   isExtraBaseSnapshot,
@@ -33,9 +34,11 @@ import {
   type DataLossEvidence,
   type ExpiringLock,
   type Failure,
+  type MassDeletionEvidence,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
 import { findHostFilesProblem } from './problems/host-files.ts';
+import { listUnloggedDeletions } from './problems/key-loss-evidence.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
 /** A verified snapshot that cannot be restored, because objects are missing, truncated or known to be corrupt. */
@@ -113,6 +116,13 @@ export async function readStoredEvidence(
     ['drill', 'check'],
   );
   const newestSnapshot = intactSnapshots.at(-1);
+  const massDeletions = await readOpenMassDeletions(
+    cluster,
+    intactSnapshots,
+    hasChangeLog,
+    now,
+    routineDeletions,
+  );
   return {
     ...restorableEvidence,
     restorable: scheduledBackupEvidence.restorable ?? restorableEvidence.restorable,
@@ -134,18 +144,32 @@ export async function readStoredEvidence(
     operations: {
       retentionStop: await findAnomalyBlockingRetention(cluster, routineDeletions),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
-      ...(hasChangeLog && {
-        massDeletions: (
-          await readMassDeletions(
-            cluster,
-            { ...DEFAULT_MASS_DELETION_THRESHOLDS, ...routineDeletions },
-            new Date(+now - MASS_DELETION_OPEN_MS),
-          )
-        ).map((deletion) => ({ ...deletion, since: deletion.since.toISOString() })),
-        acknowledged: await readAcknowledgements(cluster),
-      }),
+      massDeletions,
+      acknowledged:
+        hasChangeLog || massDeletions.length > 0 ? await readAcknowledgements(cluster) : undefined,
     },
   };
+}
+
+async function readOpenMassDeletions(
+  cluster: Cluster,
+  snapshots: readonly SnapshotSummary[],
+  hasChangeLog: boolean,
+  now: Date,
+  routineDeletions: RoutineDeletions | undefined,
+): Promise<MassDeletionEvidence[]> {
+  const openSinceMs = +now - MASS_DELETION_OPEN_MS;
+  const losses = findKeyLosses(snapshots, routineDeletions).filter(
+    ({ after }) => Date.parse(after.time) > openSinceMs,
+  );
+  // A logged deletion that has expired still explains the loss in the next snapshot.
+  const since = new Date(Math.min(openSinceMs, ...losses.map(({ before }) => Date.parse(before.time))));
+  const policy = { ...DEFAULT_MASS_DELETION_THRESHOLDS, ...routineDeletions };
+  const logged = (hasChangeLog ? await readMassDeletions(cluster, policy, since) : []).map((deletion) => ({
+    ...deletion,
+    since: deletion.since.toISOString(),
+  }));
+  return [...logged.filter(({ until }) => +until > openSinceMs), ...listUnloggedDeletions(losses, logged)];
 }
 
 /**

@@ -84,7 +84,9 @@ export class RetentionService {
     const cluster = clusterByName(openedStore.store, openedStore.ring, definition.name);
     const { config, stores } = this.boot;
     const configuredRulesAndPlan = await planRetention({ config, stores }, store, cluster, definition);
-    const forgetPlan = configuredRulesAndPlan?.plan ?? (await planForget(cluster, { rules: { last: -1 } }));
+    const forgetPlan =
+      configuredRulesAndPlan?.plan ??
+      (await planForget(cluster, { rules: { last: -1 }, routineKeys: config.stores[store]?.massDeletion }));
     const decisionsNewestFirst = forgetPlan.decisions
       .map(({ snapshot: { id, time, revision, proof }, keep, reasons }) => ({
         id,

@@ -3,6 +3,7 @@ import {
   buildStoppedFollowerAckToken,
   type MaintenanceEvidence,
   isAcknowledged,
+  listUnloggedDeletions,
   buildMassDeletionAckToken,
   type ProblemCode,
   type ProblemList,
@@ -31,6 +32,7 @@ import { listStoresExpectingDrills } from '../maintenance/drilled-stores.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
 import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
+import { findIndexedKeyLosses } from '../store-index/indexed-key-losses.ts';
 import { getSnapshotEvidence } from '../store-index/read-snapshot-list-entry.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
@@ -99,8 +101,17 @@ export class ClusterEvidenceService {
     const maintenanceEvidence = toMaintenanceEvidence(lastRuns, name);
     const { drill } = maintenanceEvidence;
     const lastMassDeletion = lastRuns?.massDeletions.get(name);
-    const massDeletions =
+    const loggedDeletions =
       lastMassDeletion === undefined ? [] : [...(lastMassDeletion.earlier ?? []), lastMassDeletion];
+    const keyLosses = findIndexedKeyLosses(
+      [...(indexedCluster?.newest.values() ?? [])],
+      this.boot.config.stores[store]?.massDeletion,
+    );
+    // Without Redis, it is unknown whether the follower has already reported a loss.
+    const massDeletions = [
+      ...loggedDeletions,
+      ...(lastRuns ? listUnloggedDeletions(keyLosses, loggedDeletions) : []),
+    ];
     const acknowledgeableTokens = [
       ...massDeletions.map(buildMassDeletionAckToken),
       ...(silentFollower ? [buildStoppedFollowerAckToken(silentFollower)] : []),

@@ -38,3 +38,4 @@ export {
   type ProblemList,
 } from './problem.ts';
 export { formatDeletionCommands } from './deletion-commands.ts';
+export { listUnloggedDeletions } from './key-loss-evidence.ts';

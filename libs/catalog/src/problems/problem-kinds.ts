@@ -77,7 +77,9 @@ export const PROBLEM_KINDS = {
       explains: [...INTERRUPTED_CHANGE_LOG, 'retention.stopped'],
     },
   ),
-  'etcd.mass-deletion': defineProblemKind('critical', 'Mass deletion', ['cluster.mass-deletion']),
+  'etcd.mass-deletion': defineProblemKind('critical', 'Mass deletion', ['cluster.mass-deletion'], {
+    explains: ['retention.stopped'],
+  }),
   'name.ambiguous': defineProblemKind('critical', 'Ambiguous cluster name', OVERDUE, {
     explains: ['change-log.gap', 'retention.stopped'],
   }),
