@@ -4,6 +4,8 @@ import { readStoreStatus } from '@etcd-kloset/catalog';
 import { applyForgetPlan, planForget, storeAcknowledgements } from '@etcd-kloset/kloset';
 import { applyEvent } from '../apply-event.ts';
 import { backUp, runCommand, startFollower } from '../commands.ts';
+import { type State } from '../model/etcd-model.ts';
+import { describeAnswer, restore } from '../oracle/ask-product.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type World } from '../world.ts';
 import { Client, ROUTINE_DELETIONS, type Workload } from './workloads.ts';
@@ -46,14 +48,14 @@ export class Week {
     let forgottenCount = 0;
     for (const [round, hours] of ROUND_HOURS.entries()) {
       await scheduler.sleep(hours * HOUR_MS);
-      const restore = RESTORES.get(round);
+      const rollback = RESTORES.get(round);
       const work = (): void => this.#workload.work(this.#client, round);
-      if (restore !== undefined)
-        etcd.apply({ type: 'restore snapshot', period: etcd.periods.length - 8, ...restore });
-      await this.#follow(restore === undefined ? 1 + Number(round % 4 === 0) : 0, work);
+      if (rollback !== undefined)
+        etcd.apply({ type: 'restore snapshot', period: etcd.periods.length - 8, ...rollback });
+      await this.#follow(rollback === undefined ? 1 + Number(round % 4 === 0) : 0, work);
       await this.#backUp();
       // A mass deletion stays open for a day, so none is missed.
-      if (round % 2 === 0 && restore === undefined) continue;
+      if (round % 2 === 0 && rollback === undefined) continue;
       await this.#expectAlarms(`round ${round}`, []);
       await this.#world.instantly(async () => {
         const plan = await planForget(stores.primary.cluster(), {
@@ -83,9 +85,10 @@ export class Week {
     ] as const;
     for (const [index, [name, code, followerCount, lose]] of losses.entries()) {
       await scheduler.sleep(12 * HOUR_MS);
+      const { state } = etcd.disk;
       await this.#follow(followerCount, lose);
       await this.#backUp();
-      await this.#expectAlarms(name, [code]);
+      await this.#expectAlarms(name, [code], state);
       await scheduler.sleep(12 * HOUR_MS);
       etcd.apply({ type: 'restore snapshot', period, clusterId: 0xa1, bump: (index + 1) * 1e9 });
       await this.#backUp();
@@ -121,8 +124,8 @@ export class Week {
     deepStrictEqual(keys?.live, state.keys.size - Number(state.keys.has('')));
   }
 
-  /** Expects exactly these problems about etcd's data, all critical, and acknowledges them. */
-  #expectAlarms(event: string, codes: readonly string[]): Promise<void> {
+  /** Expects exactly these problems about etcd's data, all critical and with the right restore point, and acknowledges them. */
+  #expectAlarms(event: string, codes: readonly string[], stateBeforeLoss?: State): Promise<void> {
     const { primary } = this.#world.stores;
     return this.#world.instantly(async () => {
       const { list } = await readStoreStatus(primary.store, primary.keys.writer, {
@@ -135,6 +138,11 @@ export class Week {
         codes.map((code) => [code, 'critical']),
         `After ${event}, the alarms are ${JSON.stringify(alarms.map(({ cause }) => cause))}.`,
       );
+      for (const { restorePoint } of alarms) {
+        if (restorePoint === undefined) continue;
+        const answer = await restore(this.#world, primary, 'snapshot' in restorePoint ? { ...restorePoint, time: 'now' } : restorePoint);
+        ok('states' in answer && answer.states.includes(stateBeforeLoss!), `After ${event}, the remedy gives ${describeAnswer(answer)}.`);
+      }
       const tokens = alarms.flatMap(({ acknowledgement }) => acknowledgement ?? []);
       if (tokens.length > 0) await storeAcknowledgements(primary.cluster(), tokens);
     });

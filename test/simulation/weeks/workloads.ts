@@ -32,7 +32,7 @@ export class Client {
   }
 
   expire(lease: number): void {
-    this.#etcd.apply({ type: 'revoke', lease });
+    if (this.#etcd.disk.leases.includes(lease)) this.#etcd.apply({ type: 'revoke', lease });
   }
 }
 

@@ -1,5 +1,7 @@
-import { type KeyLoss, MASS_DELETION_LOOKBACK_MS } from '@etcd-kloset/kloset';
+import { type KeyLoss, MASS_DELETION_LOOKBACK_MS, mergeFolders, OTHER_KEYS } from '@etcd-kloset/kloset';
 import { type MassDeletionEvidence } from './evidence.ts';
+
+const MAX_PREFIXES = 3;
 
 /** Reports the loss of most keys between two snapshots as a mass deletion, unless the change log already explains most of it. */
 export function listUnloggedDeletions(
@@ -15,14 +17,21 @@ export function listUnloggedDeletions(
       .filter((each) => each.isRestored !== true || each.revisionBefore >= before.revision)
       .reduce((sum, each) => sum + each.deleted, 0);
     if (!isDeletion || 2 * loggedCount >= deleted) return [];
+    const isKubernetes = (before.keys?.namespaces.length ?? 0) > 0;
     return {
       since: after.time,
       deleted,
-      kinds: {},
+      kinds: { [isKubernetes ? 'all kinds' : OTHER_KEYS]: deleted },
+      namespaces: listShrunk(before.keys?.namespaces, after.keys?.namespaces).filter((name) => name !== ''),
+      prefixes: [...new Set(mergeFolders(listShrunk(before.keys?.folders, after.keys?.folders), MAX_PREFIXES).values())],
       isMostKeys: true,
       isRestored,
       revisionBefore: before.revision,
-      snapshotBefore: before.id,
     };
   });
+}
+
+function listShrunk(before: readonly [string, number][] = [], after: readonly [string, number][] = []): string[] {
+  const countsAfter = new Map(after);
+  return before.flatMap(([name, count]) => ((countsAfter.get(name) ?? 0) < count ? name : []));
 }
