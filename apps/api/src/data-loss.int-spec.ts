@@ -71,19 +71,23 @@ await describeWith(
   },
 );
 
-await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'without a follower, the API', ([program]) => {
-  const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
-    for (const name of 'abcdef') await etcd.etcdctl(['put', `/app/${name}`, 'value']);
-    await store.backUp('shop', etcd.endpoints);
-    await etcd.etcdctl(['del', '/app/a', '/app/e']);
-    await store.backUp('shop', etcd.endpoints);
-    return {};
-  });
+await describeWith(
+  Promise.all([requireRedis(), requireEtcd()]),
+  'without a follower, the API',
+  ([program]) => {
+    const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
+      for (const name of 'abcdef') await etcd.etcdctl(['put', `/app/${name}`, 'value']);
+      await store.backUp('shop', etcd.endpoints);
+      await etcd.etcdctl(['del', '/app/a', '/app/e']);
+      await store.backUp('shop', etcd.endpoints);
+      return {};
+    });
 
-  it('reports the loss of four of six keys', async () => {
-    const { body } = await call(system.api, 'listProblems', 200);
-    expect(body.items.filter(({ code }) => code.startsWith('etcd.'))).toMatchObject([
-      { code: 'etcd.mass-deletion', severity: 'critical', restorePoint: { revision: 7 } },
-    ]);
-  });
-});
+    it('reports the loss of four of six keys', async () => {
+      const { body } = await call(system.api, 'listOpenProblems', 200);
+      expect(body.items.filter(({ code }) => code.startsWith('etcd.'))).toMatchObject([
+        { code: 'etcd.mass-deletion', severity: 'critical', restorePoint: { revision: 7 } },
+      ]);
+    });
+  },
+);

@@ -140,8 +140,15 @@ export class Week {
       );
       for (const { restorePoint } of alarms) {
         if (restorePoint === undefined) continue;
-        const answer = await restore(this.#world, primary, 'snapshot' in restorePoint ? { ...restorePoint, time: 'now' } : restorePoint);
-        ok('states' in answer && answer.states.includes(stateBeforeLoss!), `After ${event}, the remedy gives ${describeAnswer(answer)}.`);
+        const answer = await restore(
+          this.#world,
+          primary,
+          'snapshot' in restorePoint ? { ...restorePoint, time: 'now' } : restorePoint,
+        );
+        ok(
+          'states' in answer && answer.states.includes(stateBeforeLoss!),
+          `After ${event}, the remedy gives ${describeAnswer(answer)}.`,
+        );
       }
       const tokens = alarms.flatMap(({ acknowledgement }) => acknowledgement ?? []);
       if (tokens.length > 0) await storeAcknowledgements(primary.cluster(), tokens);

@@ -99,18 +99,37 @@ export async function isRestoredFrom(
     return wasBumped && hasNothingToCompare && overlap.olderRows === 0;
   }
   // A few common keys prove little, because a new installation of an application makes the same first writes.
-  const keepsMostKeysOf = (summary: SnapshotSummary): boolean => {
-    const creations = compareCreations(keys, summary, overlap);
+  const keepsMostKeysOf = (summary: SnapshotSummary, history: SharedHistory): boolean => {
+    const creations = compareCreations(keys, summary, history);
     return 2 * creations.kept > creations.compared && !hasLostMostKeys(newcomer, keys, summary);
   };
   if (wasBumped || isInSharedHistory(earlier.revision, overlap)) return true;
-  if (isSameEtcd ? kept >= recreated && !hasLostMostKeys(newcomer, keys, earlier) : keepsMostKeysOf(earlier))
+  if (
+    isSameEtcd
+      ? kept >= recreated && !hasLostMostKeys(newcomer, keys, earlier)
+      : keepsMostKeysOf(earlier, toProvenHistory(overlap))
+  )
     return true;
   // The cluster may have been restored from a time when it had fewer keys.
   const { snapshots } = await listSnapshots([cluster]);
-  return snapshots.some(
-    ({ summary }) => summary.id < earlier.id && summary.insteadOf === undefined && keepsMostKeysOf(summary),
-  );
+  const base = snapshots.find(
+    ({ summary }) =>
+      summary.id < earlier.id && summary.insteadOf === undefined && keepsMostKeysOf(summary, overlap),
+  )?.summary;
+  if (base === undefined || isSameEtcd) return base !== undefined;
+  const baseOverlap = await newcomer.compareRows(base);
+  return baseOverlap !== undefined && keepsMostKeysOf(base, toProvenHistory(baseOverlap));
+}
+
+/**
+ * One script can fill two clusters with keys of the same creation revisions. If another etcd has old rows that the store does not
+ * know, only the keys up to the last shared row count.
+ */
+function toProvenHistory(overlap: RowOverlap): SharedHistory {
+  const { olderRows, sharedRows, sharedRevision, divergedRevision = Infinity } = overlap;
+  return olderRows <= sharedRows
+    ? overlap
+    : { sharedRevision, divergedRevision: Math.min(divergedRevision, sharedRevision + 1) };
 }
 
 type SharedHistory = Pick<RowOverlap, 'sharedRevision' | 'divergedRevision'>;

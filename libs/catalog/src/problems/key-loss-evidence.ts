@@ -23,7 +23,11 @@ export function listUnloggedDeletions(
       deleted,
       kinds: { [isKubernetes ? 'all kinds' : OTHER_KEYS]: deleted },
       namespaces: listShrunk(before.keys?.namespaces, after.keys?.namespaces).filter((name) => name !== ''),
-      prefixes: [...new Set(mergeFolders(listShrunk(before.keys?.folders, after.keys?.folders), MAX_PREFIXES).values())],
+      prefixes: [
+        ...new Set(
+          mergeFolders(listShrunk(before.keys?.folders, after.keys?.folders), MAX_PREFIXES).values(),
+        ),
+      ],
       isMostKeys: true,
       isRestored,
       revisionBefore: before.revision,
@@ -31,7 +35,10 @@ export function listUnloggedDeletions(
   });
 }
 
-function listShrunk(before: readonly [string, number][] = [], after: readonly [string, number][] = []): string[] {
+function listShrunk(
+  before: readonly [string, number][] = [],
+  after: readonly [string, number][] = [],
+): string[] {
   const countsAfter = new Map(after);
   return before.flatMap(([name, count]) => ((countsAfter.get(name) ?? 0) < count ? name : []));
 }
