@@ -11,6 +11,7 @@ import type { Action, ExitCode } from '../commands/command.ts';
 import type { pruneOptions } from '../commands/forget.ts';
 import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
+import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
 import { type OptionValues } from '../options/option.ts';
 
@@ -34,7 +35,11 @@ export async function runPrune(
     cluster,
     dryRun,
     keepChangeLog: keepChangeLogMs,
-  }: Pick<OptionValues<typeof pruneOptions>, 'cluster' | 'dryRun' | 'keepChangeLog'>,
+    ...routineOptions
+  }: Pick<
+    OptionValues<typeof pruneOptions>,
+    'cluster' | 'dryRun' | 'keepChangeLog' | 'ignoreNamespace' | 'ignorePrefix'
+  >,
   report: Report,
   signal?: AbortSignal,
 ) {
@@ -42,6 +47,7 @@ export async function runPrune(
     cluster,
     dryRun,
     keepChangeLogMs,
+    routineKeys: toRoutineDeletions(routineOptions),
     signal,
   });
   const namedClusters = await listClusters(store, ring);

@@ -107,6 +107,7 @@ export const pruneOptions = {
   ...storeOption,
   ...clusterOption,
   ...keepChangeLogOption,
+  ...routineDeletionOptions,
   dryRun: flagOption('only show what would be deleted', { letter: 'n' }),
   ...sharedOptions,
 } as const;

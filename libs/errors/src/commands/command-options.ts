@@ -146,7 +146,7 @@ export interface CommandOptions {
   'prune':
     & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
+    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'pin':
     & Flags<'undo' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'keyCommand' | 'storeId'>
