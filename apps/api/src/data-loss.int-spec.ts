@@ -80,7 +80,7 @@ await describeWith(
       await store.backUp('shop', etcd.endpoints);
       await etcd.etcdctl(['del', '/app/a', '/app/e']);
       await store.backUp('shop', etcd.endpoints);
-      return {};
+      return { clusters: { shop: { store: 'main', endpoints: [...etcd.endpoints] } } };
     });
 
     it('reports the loss of four of six keys', async () => {

@@ -87,9 +87,9 @@ export async function requireUnambiguousLatest({
       },
     );
   }
-  // If the latest snapshot has lost most of the other's keys, the advice lists the other snapshot first.
+  // If the latest snapshot has less than a tenth of the other's keys, the advice lists the other snapshot first.
   const suggestedSnapshotIds =
-    2 * (summary.keys?.live ?? summary.rows.total) <
+    10 * (summary.keys?.live ?? summary.rows.total) <
     (otherSummary?.keys?.live ?? otherSummary?.rows.total ?? 0)
       ? [otherSnapshotId, id]
       : [id, otherSnapshotId];
