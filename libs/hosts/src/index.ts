@@ -3,7 +3,7 @@
  * here changes a host.
  */
 
-export { findApiServerPod, parseApiServerSettings } from './kube-apiserver-settings.ts';
+export { parseApiServerSettings } from './kube-apiserver-settings.ts';
 export {
   listUnreadableLines,
   parseEnvironmentFile,
@@ -41,14 +41,13 @@ export {
   DISTRIBUTIONS,
   type HostKind,
   isAttachPreset,
-  isHostKind,
   isPresetLocation,
 } from './distributions/table.ts';
 export { type Distribution, type OwnRestore } from './distributions/descriptor.ts';
 export { findReachableAddress, type Handover, type HandoverStep } from './distributions/handover.ts';
 export { type PresetPaths } from './distributions/preset-paths.ts';
 export { hasUnresolvedExpansion } from './shell-commands.ts';
-export { findStaticPodFolder, parsePods, readManifestFolder, resolveCommandLine } from './static-pods.ts';
+export { parsePods, resolveCommandLine } from './static-pods.ts';
 export { parseYaml } from './yaml.ts';
 export { type ControlPlanePods, findControlPlanePods } from './control-plane-pods.ts';
 export { getCaKeyFile } from './distributions/etcd-unit.ts';

@@ -14,7 +14,7 @@ import { computeQuorumSize, formatMemberName, isSameMember } from '../host/membe
 import { type Diagnosis, type Finding, type RemedyStep } from './diagnosis.ts';
 import { findHighestMemberRevision, hasLostData, isEmpty } from './member-revisions.ts';
 
-export interface DiagnosedHost {
+interface DiagnosedHost {
   /** The ssh destination, or else the member's name. */
   readonly name: string;
   readonly member: RecoverableMember;
