@@ -137,6 +137,19 @@ describe.each([
     },
   );
 
+  it('exclude a varying number of sessions, but not the loss of all sessions or of another folder', () => {
+    const sessions = keysIn('/sessions/', 2500, '/state');
+    const steps = Array.from({ length: 30 }, (_, minute): Step[] => [
+      [minute, 'put', sessions.slice(1500 + 30 * minute, 1530 + 30 * minute)],
+      [minute, 'delete', sessions.slice(30 * minute, 30 * minute + 30)],
+    ]).flat();
+    const countAfter = (keys: string[]): number =>
+      judge([...ROUTES, ...sessions.slice(0, 1500)], [...steps, [30, 'delete', keys]]).filter(
+        ({ until }) => +until > 30 * 60_000,
+      ).length;
+    expect([sessions.slice(900, 985), sessions.slice(900, 2400), ROUTES].map(countAfter)).toEqual([0, 1, 1]);
+  });
+
   it('are not hidden by churn in the same folder or by growth in another', () => {
     const recent = keysIn('/apisix/routes/new-', 30);
     expect(

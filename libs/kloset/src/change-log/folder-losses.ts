@@ -2,9 +2,16 @@
  * Separates lost keys from churn outside Kubernetes, where keys have no kinds. A deletion that only undoes the recent
  * growth of its folder is churn, like that of tokens, locks and queues.
  */
-import { type CountChange, decodeKeyGroups, type KeyGroup, mergeFolders } from './key-groups.ts';
+import {
+  type CountChange,
+  decodeKeyGroups,
+  type KeyGroup,
+  listFolderPath,
+  mergeFolders,
+} from './key-groups.ts';
 import { hasFolders, isGarbageCollectedFolder } from './routine-deletions.ts';
 import { type SegmentActivity } from './segment-schema.ts';
+import { SteadyTurnover } from './steady-turnover.ts';
 
 /** For how long a folder's growth is recent. It covers a cleanup that runs every hour. */
 export const GROWTH_MINUTES = 120;
@@ -20,8 +27,12 @@ export interface FolderLoss {
 /** The keys that folders have recently gained and not yet lost again. */
 class RecentGrowth {
   readonly #gainsByFolder = new Map<string, { readonly minute: number; count: number }[]>();
+  readonly #descendants = new Map<string, Set<string>>();
 
   add(folder: string, minute: number, count: number): void {
+    if (!this.#gainsByFolder.has(folder))
+      for (const ancestor of listAncestors(folder))
+        this.#descendants.set(ancestor, (this.#descendants.get(ancestor) ?? new Set<string>()).add(folder));
     const gains = this.#gainsByFolder.get(folder) ?? [];
     if (gains.at(-1)?.minute === minute) gains.at(-1)!.count += count;
     else gains.push({ minute, count });
@@ -31,17 +42,19 @@ class RecentGrowth {
   /** @returns how many of the deletions the growth does not explain */
   subtract(folder: string, count: number): number {
     let rest = this.#subtractInFolder(folder, count);
-    // A busy segment records a parent instead of its many folders. The root is the parent of unrelated folders too.
-    for (const other of this.#gainsByFolder.keys()) {
+    if (rest === 0) return 0;
+    // A busy segment records a parent instead of its many folders.
+    for (const ancestor of listAncestors(folder)) rest = this.#subtractInFolder(ancestor, rest);
+    for (const descendant of this.#descendants.get(folder) ?? []) {
       if (rest === 0) break;
-      if (Math.min(folder.length, other.length) > 1 && areNested(folder, other))
-        rest = this.#subtractInFolder(other, rest);
+      rest = this.#subtractInFolder(descendant, rest);
     }
     return rest;
   }
 
   forget(folder: string): void {
     this.#gainsByFolder.delete(folder);
+    for (const ancestor of listAncestors(folder)) this.#descendants.get(ancestor)?.delete(folder);
   }
 
   forgetBefore(minute: number): void {
@@ -61,6 +74,11 @@ class RecentGrowth {
   }
 }
 
+/** The root is left out, because its folders are unrelated. */
+function listAncestors(folder: string): string[] {
+  return listFolderPath(folder).filter((each) => each.length > 1 && each !== folder);
+}
+
 export function areNested(a: string, b: string): boolean {
   return a.startsWith(b) || b.startsWith(a);
 }
@@ -78,6 +96,7 @@ export function findFolderLosses(
   minKeys: number,
 ): Map<number, FolderLoss[]> {
   const growth = new RecentGrowth();
+  const turnover = new SteadyTurnover();
   const lostAtByChecksum = new Map<number, number>();
   const lossesByMinute = new Map<number, FolderLoss[]>();
   for (const [minute, entries] of byMinute) {
@@ -99,6 +118,8 @@ export function findFolderLosses(
       loss.count += count;
       losses.set(group.name, loss);
     }
+    turnover.record(minute, groups);
+    for (const folder of losses.keys()) if (turnover.explainsDeletions(minute, folder)) losses.delete(folder);
     lossesByMinute.set(minute, [...losses.values()]);
     const isLargeLoss = countLosses([...losses.values()]) >= minKeys;
     for (const { name, created, deleted } of groups) {

@@ -12,6 +12,8 @@ export interface KeyGroup {
   /** A namespace, or a folder for keys outside Kubernetes. It is empty if the keys have neither. */
   readonly name: string;
   readonly changes: CountChange[];
+  /** How many creations, and as many deletions, cancelled each other when changes were added up. */
+  readonly cancelled?: number | undefined;
   /** The keys with the lowest checksums. Every follower picks the same ones, for a deletion and for its restore. */
   readonly created: SampledKey[];
   readonly deleted: SampledKey[];
@@ -30,16 +32,18 @@ export function getKeyFolder(key: string): string {
   return FOLDER.exec(key)![0];
 }
 
+/** The ancestors of a folder from the empty prefix on, and the folder itself. */
+export function listFolderPath(folder: string): string[] {
+  return ['', ...Array.from(folder.matchAll(/\//g), ({ index }) => folder.slice(0, index + 1))];
+}
+
 /**
  * Replaces folders with an ancestor until few enough are left. The ancestors with the most subfolders are used first.
  *
  * @returns the replacement of each name
  */
 export function mergeFolders(names: readonly string[], limit: number): Map<string, string> {
-  const paths = names.map((name) => [
-    '',
-    ...Array.from(name.matchAll(/\//g), ({ index }) => name.slice(0, index + 1)),
-  ]);
+  const paths = names.map(listFolderPath);
   const subfolders = new Map<string, Set<string>>();
   for (const path of paths)
     for (const [depth, folder] of path.slice(0, -1).entries())
@@ -70,10 +74,16 @@ export function encodeKeyGroups(groups: readonly KeyGroup[]): StoredKeyGroup[] |
     const created = sampleKeys(parts.flatMap((part) => part.created));
     const deleted = sampleKeys(parts.flatMap((part) => part.deleted));
     const base = changes[0]![0];
+    const sums = sumChanges(changes, MAX_CHANGES / groupsByName.size);
+    const cancelled = parts.reduce(
+      (sum, part) => sum + (part.cancelled ?? 0),
+      countCreations(changes) - countCreations(sums),
+    );
     return {
       name,
       base,
-      changes: encodePairs(sumChanges(changes, MAX_CHANGES / groupsByName.size), base),
+      changes: encodePairs(sums, base),
+      cancelled: cancelled || undefined,
       created: encodePairs(created, base),
       deleted: encodePairs(deleted, base),
     };
@@ -81,12 +91,17 @@ export function encodeKeyGroups(groups: readonly KeyGroup[]): StoredKeyGroup[] |
 }
 
 export function decodeKeyGroups({ groups = [] }: Pick<SegmentActivity, 'groups'>): KeyGroup[] {
-  return groups.map(({ name, base, changes, created, deleted }) => ({
+  return groups.map(({ name, base, changes, cancelled, created, deleted }) => ({
     name,
+    cancelled,
     changes: decodePairs(changes, base),
     created: decodePairs(created, base),
     deleted: decodePairs(deleted, base),
   }));
+}
+
+function countCreations(changes: readonly CountChange[]): number {
+  return changes.reduce((sum, [, change]) => sum + Math.max(0, change), 0);
 }
 
 /** Adds up the changes of each revision. If too many remain, it adds up runs of one direction, and then neighbours. */

@@ -12,6 +12,7 @@ const keyGroupSchema = z.object({
   name: z.string(),
   base: revision,
   changes: z.base64(),
+  cancelled: count.optional(),
   created: z.base64(),
   deleted: z.base64(),
 });
