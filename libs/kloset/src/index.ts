@@ -317,7 +317,7 @@ export {
   type CountedSnapshot,
   findKeyLosses,
   type KeyLoss,
-} from './snapshots/key-losses.ts';
+} from './retention/key-losses.ts';
 export {
   isMissingOrCorrupt,
   applyReplacementsToMap,

@@ -88,7 +88,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     work(client, round) {
       client.putEach([...repeated('/service/pg/status', 30), '/service/pg/config']);
       client.delete('/failover');
-      if (!isPeak(round)) return this.fill(client);
+      this.fill(client);
+      if (!isPeak(round)) return;
       client.put(['/service/pg/failover']);
       client.expire(1);
     },

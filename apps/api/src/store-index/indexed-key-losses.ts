@@ -33,7 +33,16 @@ export function indexKeyCounts(view: SnapshotView, summary: SnapshotSummary): vo
     keys,
   } = summary;
   const counts = JSON.stringify({
-    ...{ id, time, source, encoding, parent, insteadOf, labels, revision, compactRevision, rows },
+    id,
+    time,
+    source,
+    encoding,
+    parent,
+    insteadOf,
+    labels,
+    revision,
+    compactRevision,
+    rows,
     etcd: { timeline: etcd.timeline, linkedRevision: etcd.linkedRevision },
     keys: keys && { ...keys, oldest: [], uids: [] },
   } satisfies CountedSnapshot);

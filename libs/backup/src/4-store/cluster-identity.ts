@@ -107,7 +107,7 @@ export async function isRestoredFrom(
   if (
     isSameEtcd
       ? kept >= recreated && !hasLostMostKeys(newcomer, keys, earlier)
-      : keepsMostKeysOf(earlier, toProvenHistory(overlap))
+      : keepsMostKeysOf(earlier, toCertainHistory(overlap))
   )
     return true;
   // The cluster may have been restored from a time when it had fewer keys.
@@ -118,14 +118,14 @@ export async function isRestoredFrom(
   )?.summary;
   if (base === undefined || isSameEtcd) return base !== undefined;
   const baseOverlap = await newcomer.compareRows(base);
-  return baseOverlap !== undefined && keepsMostKeysOf(base, toProvenHistory(baseOverlap));
+  return baseOverlap !== undefined && keepsMostKeysOf(base, toCertainHistory(baseOverlap));
 }
 
 /**
  * One script can fill two clusters with keys of the same creation revisions. If another etcd has old rows that the store does not
  * know, only the keys up to the last shared row count.
  */
-function toProvenHistory(overlap: RowOverlap): SharedHistory {
+function toCertainHistory(overlap: RowOverlap): SharedHistory {
   const { olderRows, sharedRows, sharedRevision, divergedRevision = Infinity } = overlap;
   return olderRows <= sharedRows
     ? overlap

@@ -2,7 +2,7 @@ import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { findKeyLosses } from '../snapshots/key-losses.ts';
+import { findKeyLosses } from './key-losses.ts';
 import {
   type Candidate,
   wasStoredSoonAfterTaken,
