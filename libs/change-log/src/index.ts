@@ -11,7 +11,6 @@ export {
   type TimelineLink,
 } from './detect-timeline.ts';
 export {
-  findFirstMatchingSummary,
   findLastNonImportedSnapshot,
   findLastBackupBeforeLoss,
   findLastUnambiguousBackup,
