@@ -114,6 +114,17 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
     writeFileSync(file, bytes);
   }
 
+  async function corruptValue(): Promise<void> {
+    await stop(first);
+    writeFileSync(
+      at(DATABASE),
+      readFileSync(at(DATABASE), 'latin1').replaceAll(NEW, NEW.toUpperCase()),
+      'latin1',
+    );
+    first.switchOn();
+    expect(await first.get('a')).toBe(NEW.toUpperCase());
+  }
+
   async function exceedQuota(): Promise<void> {
     const fill = async (): Promise<void> => {
       for (let n = 0; n < 100; n++) await first.put('large', 'x'.repeat(200_000));
@@ -166,6 +177,15 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
       NEW,
       () => Promise.all(hosts.slice(1).map(truncateDatabase)),
     ],
+    ['one altered database of three', 'broken-member', 'rejoin', 3, NEW, corruptValue],
+    [
+      'three stopped members, of which one is altered',
+      'lost-quorum',
+      'member',
+      3,
+      NEW,
+      () => corruptValue().then(() => Promise.all(hosts.map(stop))),
+    ],
     ['a stopped member with intact data', 'lost-quorum', 'member', 1, NEW, () => stop(first)],
     ['a corrupt write-ahead log', 'corrupt-log', 'member', 1, NEW, corruptLog],
     ['a truncated database', 'lost-data', 'snapshot', 1, OLD, () => truncateDatabase(first)],
@@ -208,6 +228,24 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
       await recover('--yes'),
       1,
       /Diagnosis:[^]*\n1\. From snapshot .*\(recommended\)\n.*\n2\. From this member/,
+    );
+    expectResult(
+      await recover('--from-member', '--yes'),
+      1,
+      /from a member is not the remedy[^]*--accept-data-loss/,
+    );
+  });
+
+  it('is printed although the store is unavailable', async () => {
+    await startCluster(1);
+    await stop(first);
+    const command = words('latest', '--dry-run').map((word) =>
+      word === owner[1] ? `${word}-unmounted` : word,
+    );
+    expectResult(
+      await runCommand(command, first.environment),
+      1,
+      /the store cannot be read[^]*etcd has no quorum/,
     );
   });
 
@@ -287,6 +325,9 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
       0,
       /ok +etcd/,
     );
+    expect((await diagnose())[0]!.steps.flatMap(({ command }) => command ?? [])).toEqual([
+      expect.stringContaining('--rejoin cp2,cp3'),
+    ]);
     for (const host of old) host.switchOn();
     await Promise.all(old.map((host) => host.put('a', 'in use')));
 

@@ -41,6 +41,7 @@ export {
   DISTRIBUTIONS,
   type HostKind,
   isAttachPreset,
+  isHostKind,
   isPresetLocation,
 } from './distributions/table.ts';
 export { type Distribution, type OwnRestore } from './distributions/descriptor.ts';

@@ -66,6 +66,7 @@ export { countKeysByPrefix, type KeyCounts } from './summary/key-counts.ts';
 export { narrowToPrefix } from './keys/narrow-to-prefix.ts';
 export {
   containsAnyRowFingerprint,
+  hashMemberRows,
   type MemberData,
   readKnownMembers,
   readMemberData,

@@ -1,7 +1,8 @@
-import { type CommandOptions } from '@etcd-kloset/errors';
+import { type CommandOptions, isKlosetError } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OwnerStore, recover as runRecoverEngine } from '@etcd-kloset/recover';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
+import { StorageError } from '@etcd-kloset/storage';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { type Source } from '../options/resolve-options.ts';
@@ -28,6 +29,7 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
     repeatedOptions: pickOptionsForSuggestedCommands(invocation),
     storeOptions: buildSuggestedStoreAndKeyOptions(options),
     withStore: (work) => withOwnerStore(invocation, work),
+    requireWritableStore: () => requireWritableStore(options.store!, signal),
     confirm: (plan) => requireUserConfirmation(invocation, plan, 'recover.not-agreed'),
     ask,
     buildConnection,
@@ -35,6 +37,21 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
     signal,
   });
 };
+
+async function requireWritableStore(address: string, signal: AbortSignal): Promise<void> {
+  const { probeStorePermissions } = await import('@etcd-kloset/setup');
+  await probeStorePermissions(address, { extendsLocks: false, signal }).catch((cause: unknown) => {
+    if (!isKlosetError(cause) || cause.code !== 'setup.no-credentials') throw cause;
+    throw new StorageError(
+      'storage.denied',
+      "these credentials cannot store the member's data as a snapshot",
+      {
+        advice: 'Use credentials that can write, or create a local store with `init` and name it in --store.',
+        cause,
+      },
+    );
+  });
+}
 
 function findRawTimeOption(commandLineWords: readonly string[]): string | undefined {
   const flagIndex = commandLineWords.findLastIndex((word) => /^--time(=|$)/.test(word));

@@ -131,7 +131,7 @@ export const DISTRIBUTION_NAMES = Object.keys(DISTRIBUTIONS) as readonly Distrib
 export const HOST_KINDS: readonly HostKind[] = DISTRIBUTION_NAMES.filter(isHostKind);
 export const ATTACH_PRESETS: readonly AttachPreset[] = DISTRIBUTION_NAMES.filter(isAttachPreset);
 
-function isHostKind(name: DistributionName | undefined): name is HostKind {
+export function isHostKind(name: DistributionName | undefined): name is HostKind {
   return name !== undefined && DISTRIBUTIONS[name].detection !== undefined;
 }
 

@@ -105,6 +105,34 @@ export async function readKnownMembers(
     : correctMembersFromRaft(membersOrErrorText, dataDir, walDir);
 }
 
+/**
+ * Hashes the rows of a stopped member up to a revision. Tombstones are left out, because etcd's versions differ in which
+ * of them a compaction keeps.
+ *
+ * @returns undefined if the data cannot be read, or if a compaction is unfinished
+ */
+export async function hashMemberRows(
+  dataDir: string,
+  revision: number,
+): Promise<{ readonly hash: number; readonly compactRevision: number } | undefined> {
+  const result = await readDatabase(dataDir, (buckets) => {
+    const listRows = (name: string) =>
+      buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows() ?? [];
+    const compactions = new Map<string, number>();
+    for (const { key, value } of listRows('meta'))
+      if (decodeUtf8(key).endsWith('CompactRev'))
+        compactions.set(decodeUtf8(key), readMainRevision(value, 0));
+    const compactRevision = compactions.get('finishedCompactRev') ?? 0;
+    if ((compactions.get('scheduledCompactRev') ?? 0) !== compactRevision) return undefined;
+    let hash = 0;
+    for (const { key, value } of listRows('key'))
+      if (key.length !== TOMBSTONE_KEY_SIZE && readMainRevision(key, 0) <= revision)
+        hash = crc32c(value, crc32c(key, hash));
+    return { hash, compactRevision };
+  });
+  return typeof result === 'string' ? undefined : result;
+}
+
 async function readDatabase<T>(
   dataDir: string,
   readBuckets: (buckets: readonly BoltBucket[], file: { readonly size: number; readonly mtime: Date }) => T,

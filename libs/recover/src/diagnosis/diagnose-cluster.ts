@@ -36,6 +36,8 @@ export interface ClusterFacts {
         readonly command: string;
       }
     | undefined;
+  /** The running voters with equal data, with the largest group first, or why that is unknown. */
+  readonly equalMembers?: readonly (readonly string[])[] | string | undefined;
   readonly fromMemberCommand: string;
   readonly suggestRejoin: (servingHost: string, returningHosts: readonly string[]) => string;
 }
@@ -116,7 +118,7 @@ function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Fi
       (listed) => !answering.includes(listed) && !hosts.some(({ member }) => isSameMember(listed, member)),
     )
     .map(formatMemberName);
-  const findings = listAlarmFindings(serving);
+  const findings = [...listDivergedMembers(facts, serving), ...listAlarmFindings(serving)];
   if (broken.length > 0)
     findings.push(
       describeBrokenMembers(
@@ -140,6 +142,72 @@ function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Fi
     });
   }
   return findings;
+}
+
+function listDivergedMembers(
+  { hosts, equalMembers = [], backup, suggestRejoin }: ClusterFacts,
+  serving: DiagnosedHost,
+): Finding[] {
+  if (typeof equalMembers === 'string')
+    return [
+      describeUnknown(
+        `etcd serves, but it is unknown whether its members have the same data: ${equalMembers}`,
+      ),
+    ];
+  const [majority = [], ...otherGroups] = equalMembers.map((group) =>
+    group.map((name) => hosts.find(({ member }) => member.name === name)?.name ?? name),
+  );
+  const diverged = otherGroups.flat();
+  if (diverged.length === 0) return [];
+  const detail = `The data on ${formatNameList(diverged)} differs from that on ${formatNameList(majority)}.`;
+  const voters = serving.state.cluster!.members.filter(({ learner }) => !learner);
+  if (majority.length < computeQuorumSize(voters.length))
+    return [
+      {
+        problem: 'lost-data',
+        detail: `${detail} No majority shows which is intact.`,
+        remedy: 'snapshot',
+        steps: [
+          { action: 'Check the disks, and recover from a verified snapshot', command: backup?.command },
+        ],
+      },
+    ];
+  return [
+    {
+      problem: 'broken-member',
+      detail: `${detail} The majority agrees, so no restore is needed.`,
+      remedy: 'rejoin',
+      steps: [
+        {
+          action: `Check the disk of ${formatNameList(diverged)}, and replace that data from the cluster`,
+          command: suggestRejoin(majority[0]!, diverged),
+        },
+      ],
+    },
+  ];
+}
+
+/** The hosts that the member with the newest data does not list. Started on their old data, they could form a second cluster. */
+function listLeftOutHosts(hosts: readonly DiagnosedHost[]): DiagnosedHost[] {
+  const { data } = hosts.reduce((a, b) =>
+    findHighestMemberRevision(b.state) > findHighestMemberRevision(a.state) ? b : a,
+  ).state;
+  const members =
+    hosts.find(({ state }) => state.hasQuorum.answer === 'yes' && !isEmpty(state))?.state.cluster!.members ??
+    (typeof data === 'string' ? [] : data.members);
+  return members.length === 0
+    ? []
+    : hosts.filter(({ member }) => !members.some((listed) => isSameMember(listed, member)));
+}
+
+function warnOfStarting(leftOut: readonly DiagnosedHost[]): RemedyStep[] {
+  return leftOut.length === 0
+    ? []
+    : [
+        {
+          action: `Do not start etcd on ${formatNames(leftOut)}. That data belongs to an earlier cluster, which could accept writes again`,
+        },
+      ];
 }
 
 function listAlarmFindings({ name, state }: DiagnosedHost): Finding[] {
@@ -259,14 +327,16 @@ function describeLostQuorum(
       ],
     };
   }
-  const stopped = hosts.filter(
-    ({ state }) => state.peer.isRunning.answer === 'no' && describeDamage(state) === undefined,
-  );
+  const leftOut = listLeftOutHosts(hosts);
+  const stopped = hosts
+    .filter((host) => !leftOut.includes(host))
+    .filter(({ state }) => state.peer.isRunning.answer === 'no' && describeDamage(state) === undefined);
   return {
     problem: 'lost-quorum',
     detail: `etcd has no quorum, but the data on ${formatNames(startable)} is intact. Nothing is lost if a majority of the members starts again.`,
     remedy: 'member',
     steps: [
+      ...warnOfStarting(leftOut),
       ...stopped.map(suggestRestart),
       {
         action: "If the quorum does not return, continue from the newest member's data",
@@ -299,7 +369,7 @@ function describeLostData({ hosts, backup }: ClusterFacts): Finding {
 }
 
 function describeBrokenMembers(
-  { suggestRejoin }: ClusterFacts,
+  { hosts, suggestRejoin }: ClusterFacts,
   broken: readonly DiagnosedHost[],
   servingHost: string,
   clusterDetail: string,
@@ -307,14 +377,16 @@ function describeBrokenMembers(
   const causes = broken.map(
     ({ name, state }) => `On ${name}, ${describeDamage(state) ?? 'etcd does not take part in the cluster'}.`,
   );
-  const undamaged = broken.filter(
-    ({ state }) => describeDamage(state) === undefined && state.hasQuorum.answer !== 'yes',
-  );
+  const leftOut = listLeftOutHosts(hosts);
+  const undamaged = broken
+    .filter((host) => !leftOut.includes(host))
+    .filter(({ state }) => describeDamage(state) === undefined && state.hasQuorum.answer !== 'yes');
   return {
     problem: 'broken-member',
     detail: [...causes, clusterDetail].join(' '),
     remedy: 'rejoin',
     steps: [
+      ...warnOfStarting(leftOut),
       ...undamaged.map(suggestRestart),
       {
         action: `${undamaged.length === 0 ? 'Replace' : 'If that does not help, replace'} the data on ${formatNames(broken)} from the cluster`,

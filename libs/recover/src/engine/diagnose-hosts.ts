@@ -65,7 +65,15 @@ export async function reportDiagnosis(
     (voter) => !voter.learner && !hosts.some(({ member }) => isSameMember(member, voter)),
   );
   const peers = await allHosts[0]!.operations.probePeers({ member: allHosts[0]!.member, others });
+  const serving = hosts.find(({ state }) => state.hasQuorum.answer === 'yes');
+  const names = (serving?.state.cluster?.members ?? []).flatMap(({ name, learner, status }) =>
+    learner || status === undefined ? [] : name,
+  );
   const diagnosis = diagnoseCluster({
+    equalMembers:
+      names.length > 1
+        ? await serving!.operations.groupMembersByHash({ member: serving!.member, names })
+        : undefined,
     hosts: hosts.map(({ name, member, state }) => ({
       name: session.isLocal ? member.name : name,
       member,
@@ -92,21 +100,24 @@ export async function reportDiagnosis(
 export async function reportEarlyDiagnosis(
   session: Session,
   hosts: readonly Host[],
-  { summary }: OpenedSnapshot,
+  { summary }: Partial<OpenedSnapshot>,
 ): Promise<void> {
   const memberHosts = hosts.flatMap(({ member, ...host }) =>
     member === undefined ? [] : [{ ...host, member }],
   );
   if (memberHosts.length === 0) return;
-  const backup = await findLastBackup(session, summary.cluster);
+  const backup = await findLastBackup(session, summary?.cluster);
   const inspected = await runOnAll(session, memberHosts, async (host) => ({
     ...host,
     state: await host.operations.inspectMember({ member: host.member }),
   }));
   await reportDiagnosis(session, inspected, {
-    members: summary.etcd.members,
+    members:
+      summary?.etcd.members ??
+      inspected.flatMap(({ state: { data } }) => (typeof data === 'string' ? [] : [data.members]))[0] ??
+      [],
     backup,
-    cluster: summary.cluster,
+    cluster: summary?.cluster ?? session.options.cluster,
   });
 }
 
@@ -126,11 +137,11 @@ export function requireConsentToNeedlessRecovery(
   const problems = [
     'expired-certificate',
     'full-disk',
-    ...(source === 'snapshot' ? ['no-space', 'broken-member'] : []),
+    ...(source === 'snapshot' ? ['no-space', 'broken-member'] : ['lost-data']),
   ];
   const finding = diagnosis.find(({ problem }) => problems.includes(problem));
   if (finding === undefined) return [];
-  const message = `a recovery is not the remedy for this fault. ${finding.detail}`;
+  const message = `a recovery ${finding.problem === 'lost-data' ? 'from a member ' : ''}is not the remedy for this fault. ${finding.detail}`;
   if (options.acceptDataLoss === true) return [message];
   if (options.yes !== true || isPlanOnly(session))
     return [`${message} With --yes, it also needs --accept-data-loss`];

@@ -170,6 +170,7 @@ export async function planRecovery(
       ...(versionFindings?.warnings ?? []),
       ...otherClusterWarnings,
       ...diagnosisWarnings,
+      ...listLostAuthenticationWarnings(hosts, restorePlan),
     ],
     lines: [
       restorePlan === undefined
@@ -178,6 +179,21 @@ export async function planRecovery(
       ...(versionFindings?.lines ?? []),
     ],
   };
+}
+
+function listLostAuthenticationWarnings(
+  hosts: readonly MemberHost[],
+  point: RestorePlan | undefined,
+): string[] {
+  const usesAuthentication = hosts.some(
+    ({ state: { data, etcdctl } }) =>
+      etcdctl.includes(' --user ') || (typeof data !== 'string' && data.state.authEnabled),
+  );
+  return usesAuthentication && point?.baseState.authEnabled === false
+    ? [
+        "the hosts use etcd's authentication, but the snapshot has it disabled. Any client can read all keys until you create the users and run `etcdctl auth enable` again",
+      ]
+    : [];
 }
 
 function listHostRemarks(

@@ -15,7 +15,8 @@
  * 9. Only one `recover` changes a host at a time.
  * 10. With `--ssh`, the owner key and the store's credentials never leave the operator's machine.
  */
-import { suggestCommand } from '@etcd-kloset/errors';
+import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
+import { isHostKind } from '@etcd-kloset/hosts';
 import { removeAbandonedPlaintextFolders } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { rehearseRecovery } from './rehearsal/rehearse.ts';
@@ -44,8 +45,13 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
   try {
     await removeAbandonedPlaintextFolders(report);
     if (options.rehearse === true) return await withOpenStore(session, rehearseRecovery);
-    // Talos has no SSH and no shell, so there is no host to inspect.
-    if (options.distribution === 'talos' && options.undo !== true && options.check !== true)
+    // Without SSH and a shell, as on Talos, there is no host to inspect.
+    if (
+      options.distribution !== undefined &&
+      !isHostKind(options.distribution) &&
+      options.undo !== true &&
+      options.check !== true
+    )
       return await withOpenStore(session, async (sessionWithStore) =>
         prepareDistributionRestore(sessionWithStore, undefined, await openRecoverySource(sessionWithStore)),
       );
@@ -79,14 +85,33 @@ async function runRequestedRecoverAction(session: Session, connected: Hosts): Pr
     throw new RecoverError('recover.under-way', `an undo was interrupted on ${undoingHost.name}`);
   }
   const interruptedJournal = hosts.find(({ journal }) => journal?.state === 'under way')?.journal;
-  if (interruptedJournal === undefined)
-    return withOpenStore(session, (sessionWithStore) => beginRecovery(sessionWithStore, connected));
+  if (interruptedJournal === undefined) return openStoreAndBeginRecovery(session, connected);
   registerRecoveryFailureAdvice(session, listHostsWithJournal(hosts, interruptedJournal));
   const resumeInterruptedRecovery = async (current: Session): Promise<0 | 1> =>
     runRecovery(current, await rebuildInterruptedRecovery(current, connected, interruptedJournal));
   return needsStoreToResume(session, hosts, interruptedJournal)
     ? withOpenStore(session, resumeInterruptedRecovery)
     : resumeInterruptedRecovery(session);
+}
+
+/** Many faults need no backup, so the hosts are diagnosed even if the store is unavailable. */
+async function openStoreAndBeginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
+  const store = { isOpen: false };
+  try {
+    return await withOpenStore(session, (sessionWithStore) => {
+      store.isOpen = true;
+      return beginRecovery(sessionWithStore, connected);
+    });
+  } catch (error) {
+    if (store.isOpen || !isKlosetError(error) || !error.code.startsWith('storage.')) throw error;
+    session.report.warn('the store cannot be read, so it is unknown whether the members have lost data');
+    await reportEarlyDiagnosis(
+      session,
+      connected.hosts.filter((host) => !hasDistributionRestoreCommand(host)),
+      {},
+    );
+    throw error;
+  }
 }
 
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {

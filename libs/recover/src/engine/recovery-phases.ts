@@ -66,6 +66,7 @@ export function listRecoveryPhases(
     {
       description: stopDescription,
       execute: async () => {
+        if (!firstParticipant.hasJournal) await session.requireWritableStore();
         await installTools(session, participants);
         await updateJournals(session, participants);
         await runStepOnAllHosts('stop for saving');

@@ -10,7 +10,7 @@ import { type JoinState } from '../host/join-member.ts';
 import { newRecoveryId } from '../host/journal.ts';
 import { CONNECTION_SETTINGS_ADVICE } from '../host/member-connection.ts';
 import { getRecoveryFolderNames, type RecoverableMember } from '../host/member-folders.ts';
-import { isSameMember } from '../host/members.ts';
+import { computeQuorumSize, isSameMember } from '../host/members.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { unreachableError } from '../ssh/connect-to-hosts.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
@@ -30,6 +30,22 @@ interface ReturningHost extends MemberHost {
   join: JoinState;
   /** Installs the etcd binary that the join needs. Undefined if it is already on the host. */
   readonly installEtcd: (() => Promise<string>) | undefined;
+}
+
+/** A running member is replaced only if a majority, which includes the serving host, agrees on other data. */
+async function differsFromMajority(
+  host: MemberHost,
+  { operations, member, state }: MemberHost,
+): Promise<boolean> {
+  const voters = state.cluster!.members.filter(({ learner }) => !learner);
+  const names = voters.flatMap(({ name, status }) => (status === undefined ? [] : name));
+  const groups = await operations.groupMembersByHash({ member, names });
+  const [majority = []] = typeof groups === 'string' ? [] : groups;
+  return (
+    majority.length >= computeQuorumSize(voters.length) &&
+    majority.includes(member.name) &&
+    !majority.includes(host.member.name)
+  );
 }
 
 export async function rejoinHosts(session: Session, { hosts, unreachable }: Hosts): Promise<0 | 1> {
@@ -58,7 +74,12 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   const returningHosts: ReturningHost[] = [];
   for (const host of inspectedHosts.filter((host) => !clusterHosts.includes(host))) {
     const existingMember = liveClusterStatus.members.find((member) => isSameMember(member, host.member));
-    if (host.joinState === undefined && existingMember?.status !== undefined && !existingMember.learner) {
+    if (
+      host.joinState === undefined &&
+      existingMember?.status !== undefined &&
+      !existingMember.learner &&
+      !(await differsFromMajority(host, servingHost))
+    ) {
       report.explain(`${host.name} is already a member of this cluster.`);
       continue;
     }

@@ -3,7 +3,6 @@ import { createWriteStream } from 'node:fs';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { importFile } from '@etcd-kloset/backup';
-import { formatNameList } from '@etcd-kloset/errors';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   computeExpectedHashKV,
@@ -15,12 +14,12 @@ import {
   withPlaintextFolder,
 } from '@etcd-kloset/restore';
 import { planRevisionBump } from '@etcd-kloset/restore-plan';
-import { RecoverError } from '../errors.ts';
 import { type MemberCopy } from '../host/copy-member.ts';
 import { type Journal, type NewClusterOptions, parseJournalPlan } from '../host/journal.ts';
 import { createRecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type Destination, receiveFile, sendFile } from '../ssh/transfer.ts';
+import { chooseSourceMember } from './choose-source-member.ts';
 import { type Participant, updateJournals } from './participants.ts';
 import { openRestorePointOfPlan } from './restore-point.ts';
 import { type Session } from './session.ts';
@@ -138,7 +137,7 @@ export async function saveNewestMemberDataAsSnapshot(
 ): Promise<void> {
   let recoveryPlanText = participants.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
   if (recoveryPlanText === undefined) {
-    const { operations, journal } = await findHostWithNewestData(session, participants);
+    const { operations, journal } = await chooseSourceMember(session, participants);
     try {
       const memberDataCopy = await operations.copyMember({ journal, data: 'current' });
       // The store's key stays on this machine, so the database of another host comes here to be stored.
@@ -164,31 +163,6 @@ export async function saveNewestMemberDataAsSnapshot(
     plan: recoveryPlanText,
     done: [...completedSteps, 'save'],
   }));
-}
-
-async function findHostWithNewestData(
-  session: Session,
-  participants: readonly Participant[],
-): Promise<Participant> {
-  if (participants.length === 1) return participants[0]!;
-  const revisions = await runOnAll(session, participants, async ({ operations, journal }) => {
-    const { data, isLogIntact } = await operations.inspectMember({ member: journal.host });
-    // Of two equal databases, the one with an intact log can have more writes.
-    return typeof data === 'string' ? -1 : data.revision + (isLogIntact.answer === 'yes' ? 0.5 : 0);
-  });
-  const highestRevision = Math.max(...revisions);
-  if (highestRevision < 0) {
-    throw new RecoverError(
-      'recover.no-member',
-      `the data on ${formatNameList(participants.map(({ name }) => name))} cannot be read`,
-      {
-        advice: 'Undo this recovery, then recover from a snapshot.',
-      },
-    );
-  }
-  const newestParticipant = participants[revisions.indexOf(highestRevision)]!;
-  session.report.note(`${newestParticipant.name} has the newest data`);
-  return newestParticipant;
 }
 
 /** Imports the copy as a snapshot. @returns the text of the recovery plan that restores it */

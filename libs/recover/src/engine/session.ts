@@ -78,6 +78,8 @@ export interface RecoverRequest {
   };
   /** Opens the store for the duration of `work`. */
   readonly withStore: <Result>(work: (store: OwnerStore) => Promise<Result>) => Promise<Result>;
+  /** Rejects if the store's credentials are found to be unable to write. */
+  readonly requireWritableStore: () => Promise<void>;
   /** Shows the plan, and rejects unless the operator confirms it. */
   readonly confirm: (plan: string) => Promise<void>;
   /** Prompts the operator and returns the answer. Undefined without a terminal. */

@@ -1,7 +1,14 @@
 /* The operations on a control-plane host whose etcd runs on other hosts. Each can be repeated. */
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type ControlPlanePods, findControlPlanePods, readOptionalFile } from '@etcd-kloset/hosts';
+import {
+  CONFIG_FILES,
+  CONFIG_FOLDER,
+  type ControlPlanePods,
+  findControlPlanePods,
+  readOptionalFile,
+  updateEnvironmentFile,
+} from '@etcd-kloset/hosts';
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
 import { STATE_FOLDER } from '../host-folders.ts';
@@ -15,7 +22,7 @@ import {
 import { createHostProbes } from './host-probes.ts';
 import { writeStateFile } from './journal.ts';
 import { removeRestoredFiles, restoreAttachedFiles } from './restore-attachments.ts';
-import { runsOnHostItself } from './run-on-host.ts';
+import { runOnHost, runsOnHostItself } from './run-on-host.ts';
 import {
   finalizeNewControlPlaneNode,
   issueHostCertificates,
@@ -45,7 +52,10 @@ export function createApiServerOperations(context: HostContext) {
     wait?: () => Promise<void>,
   ): Promise<void> => {
     const pods = (await findPods())!;
-    if (etcdServers !== undefined) await rewriteHeldManifests(context, pods, etcdServers);
+    if (etcdServers !== undefined) {
+      await rewriteHeldManifests(context, pods, etcdServers);
+      await redirectBackups(context, etcdServers);
+    }
     await restartKubelet(files, signal);
     await startControlPlanePods({ files, member: pods }, wait);
   };
@@ -89,12 +99,26 @@ async function rewriteHeldManifests(
 ): Promise<void> {
   for (const manifest of pods.manifests.filter((each) => each.includes(HELD_MANIFESTS_FOLDER))) {
     const file = getDisabledManifestPath(files, pods, manifest);
-    await writeFile(`${file}.new`, replaceEtcdServers(await readFile(file), etcdServers), {
-      mode: 0o600,
-      flush: true,
-    });
-    await rename(`${file}.new`, file);
+    await replaceFile(file, replaceEtcdServers(await readFile(file), etcdServers));
   }
+}
+
+/** The backups of this host use the same endpoints as its API server. */
+async function redirectBackups(
+  { files, signal }: HostContext,
+  etcdServers: readonly string[],
+): Promise<void> {
+  const file = path.join(files.root, CONFIG_FOLDER, CONFIG_FILES.variables);
+  const text = await readOptionalFile(file);
+  if (text === undefined) return;
+  await replaceFile(file, updateEnvironmentFile(text, { ETCDCTL_ENDPOINTS: etcdServers.join(',') }));
+  if (runsOnHostItself(files))
+    await runOnHost('systemctl', ['try-restart', '--no-block', 'etcd-follow.service'], signal);
+}
+
+async function replaceFile(file: string, content: string | Uint8Array): Promise<void> {
+  await writeFile(`${file}.new`, content, { mode: (await stat(file)).mode, flush: true });
+  await rename(`${file}.new`, file);
 }
 
 export function replaceEtcdServers(manifest: Uint8Array, etcdServers: readonly string[]): Buffer {

@@ -3,7 +3,7 @@ import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type Check } from '../check-result.ts';
 import { type HostContext } from '../host-context.ts';
-import { fetchHashAtRevision } from './check-member.ts';
+import { compareHashes } from './compare-members.ts';
 import { describeCertificateRenewal, describeExpiredCertificates } from './expired-certificates.ts';
 import {
   CONNECTION_SETTINGS_ADVICE,
@@ -11,7 +11,7 @@ import {
   isConnectionSettingsError,
 } from './member-connection.ts';
 import { type RecoverableMember } from './member-folders.ts';
-import { formatMemberName } from './members.ts';
+import { computeQuorumSize, formatMemberName } from './members.ts';
 import { probePeers } from './probe-member.ts';
 
 export interface EtcdCheck {
@@ -125,22 +125,24 @@ export async function checkVotersHealthAndHashes(
       `${alarmTypes.includes('NOSPACE') ? 'Free space with `etcdctl compact` and `etcdctl defrag`' : 'Remove the cause'}, then run \`etcdctl alarm disarm\`.`,
     );
   }
-  const { hash, revision, compactRevision } = await client.hashKV(ownMember, 0n);
-  const hashAndCompactRevisions = {
-    revision: Number(revision),
-    compactRevision: Math.max(0, Number(compactRevision)),
-  };
-  for (const member of voters.filter((voter) => voter !== ownMember)) {
-    const memberHash = await fetchHashAtRevision(client, member, hashAndCompactRevisions);
-    if (memberHash === undefined)
-      return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
-    if (memberHash.hash !== hash) {
-      return failedCheck(
-        `${member.name} and ${ownMember.name} have different hashes at revision ${revision}`,
-        'Check the disks of both hosts, then recover the cluster again.',
-      );
-    }
-  }
+  const comparison = await compareHashes(client, [
+    ownMember,
+    ...voters.filter((voter) => voter !== ownMember),
+  ]);
+  if (comparison === undefined)
+    return failedCheck('a compaction interrupted the comparison of hashes', 'Check again.');
+  const {
+    hash,
+    revision,
+    groups: [largestGroup = [], ...otherGroups],
+  } = comparison;
+  if (otherGroups.length > 0)
+    return failedCheck(
+      `${formatNameList([...otherGroups.flat(), largestGroup[0]!])} have different hashes at revision ${revision}`,
+      largestGroup.length >= computeQuorumSize(voters.length)
+        ? `The majority agrees. Check the disk of ${formatNameList(otherGroups.flat())}, and replace only that data from the cluster.`
+        : 'Check the disks of these hosts, then recover the cluster again.',
+    );
   const detail = `${formatCountWithNoun(voters.length, 'member')} in cluster ${client.clusterId}, with HashKV ${hash} at revision ${revision}`;
   return { name: 'etcd', status: 'passed', detail };
 }

@@ -1,11 +1,17 @@
-import { detectEtcdMember, type HostFiles, type HostKind, existsOnHost } from '@etcd-kloset/hosts';
+import {
+  detectEtcdMember,
+  type HostFiles,
+  type DistributionName,
+  isHostKind,
+  existsOnHost,
+} from '@etcd-kloset/hosts';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { type RecoverableMember } from './member-folders.ts';
 
 /** The options that select a member, or override what was detected from the host's files. */
 export interface MemberOptions {
-  readonly distribution?: HostKind | 'talos' | undefined;
+  readonly distribution?: DistributionName | undefined;
   readonly member?: string | undefined;
   readonly name?: string | undefined;
   readonly initialAdvertisePeerUrls?: string | undefined;
@@ -51,7 +57,7 @@ export async function findMember(
   { files: hostFileSystem, report, ask }: HostContext,
   options: MemberOptions,
 ): Promise<RecoverableMember | { readonly searched: readonly string[] }> {
-  const requestedDistribution = options.distribution === 'talos' ? undefined : options.distribution;
+  const requestedDistribution = isHostKind(options.distribution) ? options.distribution : undefined;
   const {
     member,
     looked: searchedLocations,

@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { existsOnHost, readHostText, resolveHostPath } from '@etcd-kloset/hosts';
-import { readKnownMembers } from '@etcd-kloset/inspect';
+import { hashMemberRows, readKnownMembers } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   type AttachedFile,
@@ -22,6 +22,7 @@ import { createSpareOperations } from './rehearsal/spare-operations.ts';
 import { createFileOperations } from '../ssh/transfer.ts';
 import { createApiServerOperations } from './api-server-host.ts';
 import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';
+import { groupMembersByHash } from './compare-members.ts';
 import { copyMemberDataAndApplyWal, removeMemberCopy } from './copy-member.ts';
 import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
 import { startControlPlanePods, startEtcd } from './host-control.ts';
@@ -87,6 +88,10 @@ function createInspectOperations(context: HostContext) {
       member: RecoverableMember;
       snapshot?: OpenedSnapshot | undefined;
     }) => inspectMember(context, member, snapshot),
+    groupMembersByHash: ({ member, names }: { member: RecoverableMember; names: readonly string[] }) =>
+      groupMembersByHash(context, member, names),
+    hashMemberRows: ({ member, revision }: { member: RecoverableMember; revision: number }) =>
+      hashMemberRows(resolveHostPath(hostFileSystem, member.dataDir).here, revision),
     inspectKubernetes: (member: RecoverableMember) => inspectKubernetes(context, member),
     chooseAddress,
     hasFile: (file: string) => existsOnHost(hostFileSystem, file),

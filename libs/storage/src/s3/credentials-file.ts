@@ -72,9 +72,15 @@ function splitLines(text: string): string[] {
     .flatMap((line) => line.trim() || []);
 }
 
+const MINIO_NAMES = new Map([
+  ['accesskey', 'accesskeyid'],
+  ['secretkey', 'secretaccesskey'],
+]);
+
 /** `AWS_ACCESS_KEY_ID`, `AccessKeyId` and `Access key ID` all become `accesskeyid`. */
 function normalizeName(name: string): string {
-  return name.toLowerCase().replace(/^aws|[^a-z]/g, '');
+  const letters = name.toLowerCase().replace(/^aws|[^a-z]/g, '');
+  return MINIO_NAMES.get(letters) ?? letters;
 }
 
 function unquote(value: string): string {
@@ -85,7 +91,9 @@ function unquote(value: string): string {
 function parseProfiles(lines: readonly string[]): Map<string, Profile> {
   const profiles = new Map<string, Profile>();
   let profileName = 'default';
-  for (const line of lines) {
+  const splitAssignments = (line: string): string[] =>
+    /^(export\s+)?AWS_/.test(line) ? line.replace(/\s#.*/, '').split(/;?\s+(?=export\s|AWS_\w+=)/) : [line];
+  for (const line of lines.flatMap(splitAssignments)) {
     profileName = /^\[\s*(?:profile\s+)?(.*?)\s*\]/.exec(line)?.[1] ?? profileName;
     const [, name, value] = /^(?:export\s+|set\s+|\$env:)?(\w+)\s*=(.*?)(?:\s[#;].*)?$/i.exec(line) ?? [];
     if (name !== undefined)

@@ -27,6 +27,8 @@ describe('a credentials file', () => {
     ["the console's CSV", '\ufeffAccess key ID,Secret access key\r\nid,a/b+c=\r\n'],
     ["a spreadsheet's CSV", 'User name;Password;Access key ID;Secret access key\nhosts;;"id";"a/b+c="'],
     ['variables', `export AWS_ACCESS_KEY_ID="id"\r\nexport AWS_SECRET_ACCESS_KEY='a/b+c='`],
+    ['variables in one line', 'export AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=a/b+c='],
+    ["MinIO's JSON", '{"url":"x","accessKey":"id","secretKey":"a/b+c="}'],
     ["the AWS CLI's JSON", '{\n"AccessKey": {\n"AccessKeyId": "id",\n"SecretAccessKey": "a/b+c="}}'],
   ])('is made from %s, with only one key', (_, text) => {
     expect(toCredentialsFile(text, 'aws')).toBe(formatCredentialsFile(credentials));

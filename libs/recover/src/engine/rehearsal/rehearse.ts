@@ -87,7 +87,15 @@ async function rehearse(session: Session, host: Host, plan: RehearsalPlan): Prom
     timeoutMs: session.options.checkTimeout ?? START_MS,
     apiServer: plan.apiServer,
   });
-  return { checks, durationMs: Math.round(performance.now() - startedAt) };
+  const mismatch = {
+    name: 'restore',
+    status: 'failed',
+    detail: "the backup failed its verification against the cluster's members",
+  } as const;
+  return {
+    checks: plan.point.verification.status === 'mismatch' ? [mismatch, ...checks] : checks,
+    durationMs: Math.round(performance.now() - startedAt),
+  };
 }
 
 function formatPlan({ name }: Host, { point, apiServer, filesSnapshot, warnings }: RehearsalPlan): string {
