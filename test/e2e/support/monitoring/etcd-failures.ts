@@ -123,7 +123,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     ...FOLLOWING,
     async prepare(site) {
       await putSettings(site);
-      await site.backUp();
+      FOLLOWING.prepare(site);
     },
     cause: ({ etcd }) => etcd.etcdctl(['del', '--prefix', '/settings/']),
     says: /6 keys under \/settings\/ were deleted.*write-back latest \/settings\/ --revision/s,
