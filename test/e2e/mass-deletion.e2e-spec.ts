@@ -51,12 +51,10 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
   /** Waits until every write is stored. */
   async function listDeletions(...options: string[]): Promise<Status['problems']> {
     const revision = Number((await client.hashKV()).revision);
-    for (;;) {
-      const { problems, clusters } = JSON.parse((await run('status', '--json', ...options)).stdout) as Status;
-      if (clusters[0]!.followed?.revision === revision)
-        return problems.filter(({ code }) => code === 'etcd.mass-deletion');
-      await sleep(300);
-    }
+    const readStatus = async () => JSON.parse((await run('status', '--json', ...options)).stdout) as Status;
+    while ((await readStatus()).clusters[0]!.followed?.revision !== revision) await sleep(300);
+    // The last run may have searched for deletions just before the segment arrived.
+    return (await readStatus()).problems.filter(({ code }) => code === 'etcd.mass-deletion');
   }
 
   /** Runs a command of a message with the words that a shell makes of it. */

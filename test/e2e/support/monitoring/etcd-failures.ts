@@ -64,7 +64,7 @@ async function backUpWithCertificate(site: Installation, days: number): Promise<
 }
 
 async function putSettings({ client }: Installation): Promise<void> {
-  for (let index = 0; index < 6; index++) await client.put(`/settings/${index}`, 'x');
+  for (let index = 0; index < 40; index++) await client.put(`/settings/${index}`, 'x');
 }
 
 export const ETCD_FAILURES: readonly FailureRow[] = [
@@ -126,7 +126,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       FOLLOWING.prepare(site);
     },
     cause: ({ etcd }) => etcd.etcdctl(['del', '--prefix', '/settings/']),
-    says: /6 keys under \/settings\/ were deleted.*write-back latest \/settings\/ --revision/s,
+    says: /most of its keys\. 40 keys under \/settings\/ were deleted.*write-back latest \/settings\/ --revision/s,
     remedy: putSettings,
   },
   {
