@@ -87,7 +87,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     }
     const { code, stderr } = await recover('latest', ...owner);
     expect(code).toBe(0);
-    expect(stderr).toMatch(/warning: the revision is not bumped, so clients that watch .* --bump-revision/);
+    expect(stderr).toMatch(/The revision is bumped by \d+,000,000,000/);
     expect(await host.get('a')).toBe('of the backup');
   });
 
@@ -266,7 +266,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     expect(await runCommand(forget)).toMatchObject({ code: 0 });
   });
 
-  it('restores a cluster with authentication enabled, and warns that it could not be compared', async () => {
+  it('restores a cluster with authentication enabled, and compares its database file for lack of a password', async () => {
     const root = { name: 'root', password: 'secret' };
     await host.put('a', 'of the backup');
     await etcdctl('user', 'add', 'root:secret');
@@ -284,7 +284,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     ]);
     await host.put('a', 'written since', root);
     const { code, stderr } = await recover('latest', ...owner);
-    expect(stderr).toMatch(/authentication is enabled in this snapshot[\s\S]*could not be compared/);
+    expect(stderr).toMatch(/authentication is enabled in this snapshot[\s\S]*matches the snapshot[\s\S]*these checks failed: etcd/);
     expect(code).toBe(0);
     expect(await host.get('a', root)).toBe('of the backup');
 

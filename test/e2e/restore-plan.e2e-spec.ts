@@ -19,6 +19,7 @@ import {
   arrangeScenarios,
   BUMP,
   type ExpectedPlan,
+  GUESSED_TTL,
   KEYS_ONLY,
   LATER_USER_SCENARIO,
   NOT_BUMPED,
@@ -55,6 +56,14 @@ const refuseMismatch = (expected: ExpectedPlan): Expected =>
   expected.verification === 'mismatch'
     ? { code: 'restore.not-equal', message: expected.warnings[0]! }
     : expected;
+
+/** `recover` always bumps the revision, and ends a lease whose TTL is unknown. */
+const adjustForRecovery = ({ bumpRevision, warnings, notes, ...expected }: ExpectedPlan): Expected => ({
+  ...expected,
+  bumpRevision: bumpRevision || BUMP,
+  warnings: warnings.filter((each) => each !== NOT_BUMPED && each !== GUESSED_TTL),
+  notes: [...notes, ...(warnings.includes(GUESSED_TTL) ? ['which removes 1 key ("/lock")'] : [])],
+});
 
 /** The warnings of a RestoreRun about its destination, which has no clients and is not registered. */
 const ABOUT_DESTINATION = /^(no client is stopped|the live cluster cannot be asked for its users)/;
@@ -140,10 +149,12 @@ await describeWith(
           ),
       },
       recover: {
+        adjust: adjustForRecovery,
         plan: (request) =>
           planWithCommand(['recover', '--dry-run', '--host-root', host.root], request, host.environment),
       },
       'recover --ssh': {
+        adjust: adjustForRecovery,
         plan: (request) =>
           planWithCommand(
             ['recover', '--dry-run', '--ssh', 'host', '--host-root', '.'],

@@ -57,6 +57,14 @@ spec:
             description: *details
             runbook: docs/runbook.md#klosetnearquota
 
+        - alert: KlosetV2Keys
+          expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.v2-keys"})
+          labels: *severity
+          annotations:
+            summary: '{{ $labels.cluster }} has keys of the v2 API, which are not backed up'
+            description: *details
+            runbook: docs/runbook.md#klosetv2keys
+
         - alert: KlosetBackupOverdue
           expr: max by (code, severity, store, cluster) (kloset_problem{code=~"backup.too-old|backup.in-the-future"})
           labels: *severity

@@ -325,7 +325,10 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     facts: {
       ...buildLiveBackupMetadata(options),
       time: spooledStream.time,
-      etcd: await withCertificateExpiry(await describeSourceCluster(client, source, rankedMembers), options),
+      etcd: await withCertificateExpiry(
+        { ...(await describeSourceCluster(client, source, rankedMembers)), v2Data: spooledStream.v2Data },
+        options,
+      ),
       revisionAtLeast: Number(quorumRevision ?? 0n),
     },
     verifyRows: async (rows, { revision, compactRevision }, newest) => {

@@ -1,4 +1,5 @@
-type RecoveryCheckName = 'hosts' | 'etcd' | 'api-server' | 'service' | 'leaders' | 'nodes' | 'backups';
+type RecoveryCheckName =
+  'hosts' | 'etcd' | 'api-server' | 'service' | 'leaders' | 'nodes' | 'backups' | 'units';
 
 /**
  * The result of one check of a recovered cluster. Only the status `failed` makes `recover` wait and repeat the checks,
@@ -19,8 +20,14 @@ export function hasFailed({ status }: Check<string>): boolean {
 const INDENT = ' '.repeat(23);
 const LABELS = { passed: 'ok', warning: 'warning', failed: 'FAILED', skipped: 'skipped' } as const;
 
-export function formatChecks(checks: readonly Check<string>[]): string {
-  const lines = checks.flatMap(({ name, status, detail, remedy }) => [
+export function formatChecks(
+  checks: readonly Check<string>[],
+  { isKubernetes = true }: { readonly isKubernetes?: boolean | undefined } = {},
+): string {
+  const relevantChecks = checks.filter(
+    ({ name, status }) => isKubernetes || name !== 'api-server' || status !== 'skipped',
+  );
+  const lines = relevantChecks.flatMap(({ name, status, detail, remedy }) => [
     `  ${LABELS[status].padEnd(7)}  ${name.padEnd(10)}  ${detail.replaceAll('\n', `\n${INDENT}`)}`,
     ...(remedy === undefined ? [] : [`${INDENT}${remedy}`]),
   ]);

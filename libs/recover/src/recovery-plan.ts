@@ -21,6 +21,8 @@ export interface RecoveryPlan {
   /** Whether `revision` was chosen with `--revision` or `--time`, instead of being the snapshot's own. */
   readonly isEarlier: boolean;
   readonly bumpRevision: number;
+  /** The leases whose TTL is at most this number of seconds are ended. Undefined if no lease is ended. */
+  readonly leaseAgeSeconds?: number | undefined;
   /** The new cluster's token, which also identifies the recovery. */
   readonly token: string;
   readonly members: InitialCluster;
@@ -48,6 +50,14 @@ export interface PlanChoices {
   readonly storeAddressSha256?: string | undefined;
   /** Whether the backup appears to be that of another cluster, which the operator has confirmed. */
   readonly isOtherCluster?: boolean | undefined;
+  /** The value of `--keep-leases`. */
+  readonly keepsLeases?: boolean | undefined;
+  /** With `--from-member`: the age of the member's data when the recovery was planned. Undefined if all leases are kept. */
+  readonly leaseAgeSeconds?: number | undefined;
+  /** Whether the old data may have keys of the v2 API. */
+  readonly dropsV2Keys?: boolean | undefined;
+  /** Whether the hosts or the backup belong to Kubernetes. Journals of earlier releases lack it. */
+  readonly isKubernetes?: boolean | undefined;
   /** The value of `--restore-manifests`. */
   readonly restoresManifests?: boolean | undefined;
   /** The value of `--api-servers`. */
@@ -66,7 +76,11 @@ interface RequestedPoint {
 
 /** @param madeOn the name of the member whose host creates the plan */
 export function createRecoveryPlan(
-  { summary, bumpRevision }: { readonly summary: SnapshotSummary; readonly bumpRevision: number },
+  {
+    summary,
+    bumpRevision,
+    leaseAgeSeconds,
+  }: { readonly summary: SnapshotSummary } & Pick<RecoveryPlan, 'bumpRevision' | 'leaseAgeSeconds'>,
   madeOn: string,
   choices: PlanChoices,
   members: InitialCluster,
@@ -78,6 +92,7 @@ export function createRecoveryPlan(
     revision: summary.revision,
     isEarlier: choices.revision !== undefined,
     bumpRevision,
+    leaseAgeSeconds,
     token: newClusterToken(summary.id),
     members,
     madeAt: new Date().toISOString(),
@@ -91,11 +106,14 @@ const FORMAT = '1';
  * know only format 1 would restore the snapshot's last revision instead.
  */
 const CHOSEN_REVISION_FORMAT = '2';
+/** The format of a plan that ends leases. An earlier release must refuse it, because its member would get other data. */
+const ENDED_LEASES_FORMAT = '3';
 
 /** Formats the plan as a text file with a checksum, because operators copy, mail or retype it. */
 export function serializePlan(plan: RecoveryPlan): string {
+  const endsLeases = plan.leaseAgeSeconds !== undefined;
   const fields = {
-    format: plan.isEarlier ? CHOSEN_REVISION_FORMAT : FORMAT,
+    format: endsLeases ? ENDED_LEASES_FORMAT : plan.isEarlier ? CHOSEN_REVISION_FORMAT : FORMAT,
     'made-at': plan.madeAt,
     'made-on': plan.madeOn,
     store: plan.store,
@@ -103,6 +121,10 @@ export function serializePlan(plan: RecoveryPlan): string {
     snapshot: plan.snapshot,
     revision: String(plan.revision),
     'bump-revision': String(plan.bumpRevision),
+    ...(endsLeases && {
+      'chosen-revision': String(plan.isEarlier),
+      'lease-age': String(plan.leaseAgeSeconds),
+    }),
     token: plan.token,
     members: formatInitialCluster(plan.members),
   };
@@ -153,7 +175,7 @@ export function parsePlan(text: string, file: string): RecoveryPlan {
     return value;
   };
   const format = requireField('format');
-  if (format !== FORMAT && format !== CHOSEN_REVISION_FORMAT) {
+  if (![FORMAT, CHOSEN_REVISION_FORMAT, ENDED_LEASES_FORMAT].includes(format)) {
     throw badPlanError(file, `it has the format ${format}, which this version of ${PROGRAM} does not know`);
   }
   const checksummedLines = lines
@@ -167,7 +189,8 @@ export function parsePlan(text: string, file: string): RecoveryPlan {
     cluster: requireField('cluster'),
     snapshot: requireField('snapshot'),
     revision: Number(requireField('revision')),
-    isEarlier: format === CHOSEN_REVISION_FORMAT,
+    isEarlier: format === CHOSEN_REVISION_FORMAT || fields.get('chosen-revision') === 'true',
+    ...(format === ENDED_LEASES_FORMAT && { leaseAgeSeconds: Number(requireField('lease-age')) }),
     bumpRevision: Number(requireField('bump-revision')),
     token: requireField('token'),
     members: parseInitialCluster(requireField('members')),

@@ -21,6 +21,7 @@ import {
   listRestoreWarnings,
   type StoredState,
 } from '@etcd-kloset/restore';
+import { type LeaseChoices, type LeasePlan, planLeases } from './plan-leases.ts';
 import { planRevisionBump, type RevisionBump, type RevisionBumpChoices } from './plan-revision-bump.ts';
 import { type SelectedPoint } from './select-restore-point.ts';
 import {
@@ -30,7 +31,7 @@ import {
 } from './snapshot-damage.ts';
 import { listUserSourceWarnings, withEarlierUsers } from './state-before-point.ts';
 
-export interface RestoreChoices extends RevisionBumpChoices {
+export interface RestoreChoices extends RevisionBumpChoices, LeaseChoices {
   /** Restores only the keys with this prefix. */
   readonly prefix?: Uint8Array | undefined;
   /** Set if the result is downloaded. A download cannot carry a warning, so data that contradicts etcd's hashes is refused. */
@@ -44,7 +45,7 @@ export interface RestoreChoices extends RevisionBumpChoices {
   readonly authentication?: AuthenticationRequest | undefined;
 }
 
-export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionBump {
+export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionBump, LeasePlan {
   /** The state to write. Writing it does not verify it again, and does not repeat the plan's warnings. */
   readonly snapshot: OpenedSnapshot;
   /** The verification status of the restore point itself, as opposed to that of its base snapshot. */
@@ -80,13 +81,16 @@ export async function planRestore(
     throw isDownload && isObjectError(error) ? incompleteSnapshotError(summary.id, error) : error;
   });
   const revisionBumpPlan = await planRevisionBump(snapshotToRestore, choices, signal);
-  const { snapshot, guessedLeases, verification } = await verifyAndPrepareRowsAndLeases(
-    snapshotToRestore,
-    signal,
-  );
+  const {
+    snapshot,
+    guessedLeases: recreatedLeases,
+    verification,
+  } = await verifyAndPrepareRowsAndLeases(snapshotToRestore, signal);
   // `listRestoreWarnings` covers the verification of a snapshot that is restored without the change log.
   const isChangeLogReplayed = snapshotToRestore.verify !== undefined;
   if (isDownload && isChangeLogReplayed) requireNoHashMismatch(verification, summary.revision);
+  const leasePlan = await planLeases(snapshot, point.time, choices, signal);
+  const guessedLeases = leasePlan.leaseAgeSeconds === undefined ? recreatedLeases : [];
   const alarmsAndAuthState = await readAlarmsAndAuthState(snapshotToRestore);
   // A tenant's restore writes only keys into a running etcd, so the snapshot's alarms do not apply.
   const alarms = hasOwnUsers && prefix !== undefined ? [] : alarmsAndAuthState.alarms;
@@ -100,7 +104,8 @@ export async function planRestore(
   return {
     ...point,
     ...revisionBumpPlan,
-    snapshot: { ...snapshot, verify: undefined },
+    ...leasePlan,
+    snapshot: { ...leasePlan.snapshot, verify: undefined },
     verification,
     baseState: alarmsAndAuthState,
     authentication,
@@ -117,6 +122,7 @@ export async function planRestore(
       }),
       ...(restoresUsers ? await listUserSourceWarnings(point.base, snapshot, point.requestedTime) : []),
       ...(guessedLeases.length === 0 ? [] : [formatLeaseWarning(guessedLeases)]),
+      ...leasePlan.warnings,
       ...revisionBumpPlan.warnings,
     ],
     notes: [

@@ -1,6 +1,6 @@
 import { type PlainBucketRow, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { REVISION_KEY_SIZE, writeRevisionKey } from '@etcd-kloset/mvcc';
-import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { SnapshotOperationError, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 
 /*
  * Reproduces what `etcdutl snapshot restore --bump-revision N --mark-compacted` does to a database (etcd
@@ -8,7 +8,7 @@ import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
  * schedules a compaction at that revision, which etcd performs when it starts.
  */
 const META_BUCKET = Buffer.from('meta');
-const SCHEDULED_COMPACTION_KEY = Buffer.from('scheduledCompactRev');
+export const SCHEDULED_COMPACTION_KEY = Buffer.from('scheduledCompactRev');
 
 /**
  * Returns the revision of the added row. Like etcdutl, it counts from the last row, even if a compaction has
@@ -30,6 +30,16 @@ export function computeBumpedRevision(lastMainRevision: number, bumpRevision: nu
       advice: 'Specify a positive whole number. The etcd documentation recommends 1000000000.',
     },
   );
+}
+
+/** A restore that leaves keys out keeps the snapshot's revision, because clients have seen it even if its row is left out. */
+export function findRevisionBeforeBump(
+  { summary, keySubset, hasEndedLeases }: OpenedSnapshot,
+  lastRowRevision: number,
+): number {
+  return keySubset !== undefined || hasEndedLeases === true
+    ? Math.max(lastRowRevision, summary.revision)
+    : lastRowRevision;
 }
 
 /** The row that a bump adds: a revision with an empty value. */

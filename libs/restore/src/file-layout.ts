@@ -16,6 +16,7 @@ import {
   isMetaBucket,
   missingMetaError,
   withScheduledCompaction,
+  findRevisionBeforeBump,
 } from './bump-revision.ts';
 import { isAlarmRestored, parseAlarm } from './data-dir/read-members-and-alarms.ts';
 import { isLeaseBucket } from './lease-rows.ts';
@@ -82,10 +83,7 @@ export async function planFileLayout(
       originalStatusHasher.addRowByCrc(originalKeyRowTotals.crc, originalKeyRowTotals.bytes);
       restoredStatusHasher.addRowByCrc(restoredKeyRowTotals.crc, restoredKeyRowTotals.bytes);
       lastRevision = restoredKeyRowTotals.lastMain;
-      // When restoring one prefix, start from at least the snapshot's revision. The last write may be outside the
-      // prefix, but clients have seen its revision.
-      const revisionBeforeBump =
-        keySubset === undefined ? lastRevision : Math.max(lastRevision, summary.revision);
+      const revisionBeforeBump = findRevisionBeforeBump(snapshot, lastRevision);
       if (bumpRevision !== 0) revisionAfterBump = computeBumpedRevision(revisionBeforeBump, bumpRevision);
       if (revisionAfterBump !== undefined || revisionBeforeBump > lastRevision)
         rows = [buildBumpedRow(revisionAfterBump ?? revisionBeforeBump)];

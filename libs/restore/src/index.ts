@@ -154,3 +154,12 @@ export {
   removeAbandonedPlaintextFolders,
   withPlaintextFolder,
 } from './temporary-plaintext.ts';
+export { hashBumpedDatabase } from './data-dir/hash-bumped-database.ts';
+export { endLeasesInDatabase, readDatabaseLeases } from './leases/database-leases.ts';
+export {
+  computeAgeSeconds,
+  formatLeasedKeys,
+  type LeaseReport,
+  listRevivedLeaseWarnings,
+} from './leases/lease-expiry.ts';
+export { findExpiredLeases } from './leases/snapshot-leases.ts';

@@ -96,13 +96,27 @@ function encodeLeaseKey(leaseId: bigint): Buffer {
   return key;
 }
 
-function decodeLeaseId(key: Uint8Array): bigint {
+export function decodeLeaseId(key: Uint8Array): bigint {
   return BigInt(`0x0${Buffer.from(key).toString('hex')}`);
 }
 
 /** Encodes the protobuf message leasepb.Lease. Field 1 is the ID and field 2 is the TTL, both as varints. */
 function encodeLeaseValue(leaseId: bigint, seconds: number): Buffer {
   return Buffer.from([0x08, ...encodeVarint(leaseId), 0x10, ...encodeVarint(BigInt(seconds))]);
+}
+
+/** Reads the granted TTL in seconds from a leasepb.Lease, all of whose fields are varints. */
+export function decodeLeaseTtl(value: Uint8Array): number {
+  for (let offset = 0; offset < value.length;) {
+    const tag = value[offset++];
+    let field = 0;
+    for (let factor = 1, byte = 0x80; byte >= 0x80; factor *= 128) {
+      byte = value[offset++] ?? 0;
+      field += (byte & 0x7f) * factor;
+    }
+    if (tag === 0x10) return field;
+  }
+  return 0;
 }
 
 function encodeVarint(value: bigint): number[] {

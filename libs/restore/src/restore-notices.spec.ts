@@ -6,6 +6,7 @@ const plain = {
   source: 'cluster',
   encoding: 'rows',
   attachments: [],
+  etcd: {},
 } as unknown as SnapshotSummary;
 
 const of = (fields: Partial<SnapshotSummary>) => ({ summary: { ...plain, ...fields } });
@@ -15,6 +16,12 @@ const nothing = { alarms: [], authEnabled: false };
 describe('listRestoreWarnings', () => {
   it('has no warning for a verified snapshot', () => {
     expect(listRestoreWarnings(of({}), nothing)).toEqual([]);
+  });
+
+  it('warns that keys of the v2 API are not restored', () => {
+    expect(listRestoreWarnings(of({ etcd: { ...plain.etcd, v2Data: 'keys' } }), nothing)).toEqual([
+      expect.stringContaining('v2 API'),
+    ]);
   });
 
   it('names the alarms that are restored, and how to disarm them', () => {

@@ -27,6 +27,9 @@ export function listRestoreWarnings(
               : ': keys may have an older value or be missing, and deleted keys may reappear'),
         ]),
     ...listProofWarnings(summary),
+    ...(summary.etcd.v2Data === undefined
+      ? []
+      : ["the cluster used etcd's v2 API, whose keys are not in the snapshot and are not restored"]),
     ...listAlarmAndAuthWarnings(state, 'snapshot', summary.proof === 'proven'),
     ...(summary.encoding === 'opaque'
       ? [

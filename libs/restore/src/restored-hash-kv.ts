@@ -27,7 +27,7 @@ import {
   WorkerThreads,
   RowChunks,
 } from '@etcd-kloset/snapshot-io';
-import { computeBumpedRevision, buildBumpedRow } from './bump-revision.ts';
+import { computeBumpedRevision, buildBumpedRow, findRevisionBeforeBump } from './bump-revision.ts';
 
 interface RestoredHashKV {
   readonly hash: number;
@@ -65,8 +65,7 @@ export async function computeExpectedHashKV(
       rowMetadataLog,
       signal,
     );
-    const revisionBeforeBump =
-      snapshot.keySubset === undefined ? lastRowRevision : Math.max(lastRowRevision, summary.revision);
+    const revisionBeforeBump = findRevisionBeforeBump(snapshot, lastRowRevision);
     const revisionAfterBump =
       bumpRevision === 0 ? 0 : computeBumpedRevision(revisionBeforeBump, bumpRevision);
     if (revisionAfterBump !== 0 || revisionBeforeBump > lastRowRevision)

@@ -50,8 +50,7 @@ export async function verifyAndPrepareRowsAndLeases(
   if (originalSnapshot === undefined)
     return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
   const abortableSnapshot = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
-  const snapshotLeaseRows =
-    (await readNonKeyBuckets(abortableSnapshot)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
+  const snapshotLeaseRows = await readLeaseRows(abortableSnapshot);
   const { visit: visitKeyRow, finish: buildSelectedRowsAndLeases } = createRowSelector(
     snapshot,
     snapshotLeaseRows,
@@ -81,6 +80,27 @@ export async function verifyAndPrepareRowsAndLeases(
 /** Whether {@link verifyAndPrepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
 export function hasPreparedRowsAndLeases({ map: chunkAndTableMap }: OpenedSnapshot): boolean {
   return preparedStates.has(chunkAndTableMap);
+}
+
+/** Returns what a restore writes for a result of {@link verifyAndPrepareRowsAndLeases}. */
+export async function readPreparedRowsAndLeases(snapshot: OpenedSnapshot): Promise<DerivedState> {
+  return (
+    preparedStates.get(snapshot.map) ?? {
+      rowChunks: snapshot.map.rowChunks,
+      leases: { rows: await readLeaseRows(snapshot), made: 0, guessed: [] },
+    }
+  );
+}
+
+/** Returns a snapshot whose restore writes exactly these rows and leases. */
+export function withRowsAndLeases(snapshot: OpenedSnapshot, state: DerivedState): OpenedSnapshot {
+  const map = { ...snapshot.map, rowChunks: state.rowChunks };
+  preparedStates.set(map, state);
+  return { ...snapshot, map, original: snapshot.original ?? snapshot };
+}
+
+async function readLeaseRows(snapshot: OpenedSnapshot): Promise<readonly PlainBucketRow[]> {
+  return (await readNonKeyBuckets(snapshot)).find(({ name }) => isLeaseBucket(name))?.rows ?? [];
 }
 
 /** Returns the compaction revision of a derived state, if it is later than that of the original snapshot. */

@@ -84,3 +84,4 @@ export { CHART, helmTemplate, HELM_METADATA, replaceHelmReleaseNames } from './k
 export { KubeApiserver, type KubeApiserverOptions } from './kube/kube-apiserver.ts';
 export { type ApiObject, KubeClient } from './kube/kube-client.ts';
 export { type CommandResult, tryRunCliInProcess } from './run-in-process.ts';
+export { unpackDebianPackages } from './tools/debian-packages.ts';

@@ -40,15 +40,16 @@ const CONFLICTS: readonly (readonly [mode: Name, others: readonly Name[], reason
   ],
   [
     'check',
-    [...RESTORE_POINT_OPTIONS, 'undo', 'rejoin', 'dryRun', 'bumpRevision', 'restoreManifests'],
+    [...RESTORE_POINT_OPTIONS, 'undo', 'rejoin', 'dryRun', 'bumpRevision', 'keepLeases', 'restoreManifests'],
     '--check only runs the checks.',
   ],
   [
     'rejoin',
-    [...RESTORE_POINT_OPTIONS, 'undo', 'bumpRevision', 'restoreManifests'],
+    [...RESTORE_POINT_OPTIONS, 'undo', 'bumpRevision', 'keepLeases', 'restoreManifests'],
     'A returning host gets its data from the running cluster.',
   ],
   ['recoveryPlan', ['revision', 'time', 'fromMember'], 'The recovery plan already names the restore point.'],
+  ['recoveryPlan', ['keepLeases'], 'The recovery plan decides which leases all members end.'],
   ['fromMember', ['revision', 'time', 'restoreManifests'], "--from-member uses the member's current data."],
 ];
 

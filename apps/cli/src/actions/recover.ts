@@ -78,6 +78,7 @@ const REPEATED_OPTIONS = [
   'walDir',
   'etcdutl',
   'bumpRevision',
+  'keepLeases',
   'dropOtherMembers',
   'restoreManifests',
   'otherCluster',

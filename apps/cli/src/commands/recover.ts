@@ -116,8 +116,12 @@ export const recoverOptions = {
   }),
   bumpRevision: valueOption(
     'N',
-    'amount to add to the revision (default: for Kubernetes, enough billions to exceed every known revision; otherwise 0)',
+    'amount to add to the revision (default: enough billions to exceed every known revision)',
     parseWholeNumber,
+  ),
+  keepLeases: flagOption(
+    'also restore the leases that would have expired since the restore point, and their keys',
+    { commandLineOnly: true },
   ),
   etcdutl: valueOption(
     'PATH',
@@ -142,7 +146,7 @@ export const recoverOptions = {
 
 export const recover = defineCommand({
   name: 'recover',
-  about: 'recover a control plane from a backup, and check that Kubernetes works',
+  about: 'recover an etcd cluster or a control plane from a backup, and check that it works',
   details: `With --ssh it recovers all control-plane hosts from your workstation, and the key and the store's credentials stay there.
 Without --ssh, run it as root on each host in turn: the first one writes a recovery plan, which the others get with --recovery-plan.
 

@@ -46,17 +46,19 @@ export function warnIfOtherCluster(
   }
 }
 
+export type FoundV2Data = Exclude<V2Data, 'none'>;
+
 const V2_ADVICE =
   'A snapshot contains only the keys of the v3 API. Back up the v2 data with "etcdutl backup" (3.5) or "ETCDCTL_API=2 etcdctl backup" (3.4), or migrate it to v3';
 
 /**
- * Returns a warning if the cluster has data in etcd's old v2 API, which a snapshot does not contain. It
+ * Finds out whether the cluster has data in etcd's old v2 API, which a snapshot does not contain. It
  * never throws, because a failed check must not prevent a backup.
  */
-export async function findV2DataWarning(
+export async function findV2Data(
   client: Pick<EtcdClient, 'checkV2Data'>,
   { member, status }: RankedMember,
-): Promise<string | undefined> {
+): Promise<FoundV2Data | undefined> {
   // etcd 3.6 has removed the v2 API.
   if (!/^3\.[0-5]\./.test(status?.version ?? '')) return undefined;
   let v2DataKind: V2Data = 'none';
@@ -65,7 +67,10 @@ export async function findV2DataWarning(
   } catch {
     // Ignore the error. If the member has a real problem, reading its snapshot stream will report it.
   }
-  if (v2DataKind === 'none') return undefined;
+  return v2DataKind === 'none' ? undefined : v2DataKind;
+}
+
+export function formatV2DataWarning(v2DataKind: FoundV2Data): string {
   const description =
     v2DataKind === 'keys'
       ? "the cluster has keys of etcd's v2 API, which are not in this snapshot"

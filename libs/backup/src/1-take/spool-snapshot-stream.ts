@@ -17,7 +17,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { waitForMemberToCatchUp } from './require-member-caught-up.ts';
 import { type Intake, type IntakeOptions, StreamIntake } from './stream-intake.ts';
-import { findV2DataWarning } from './source-warnings.ts';
+import { findV2Data, formatV2DataWarning, type FoundV2Data } from './source-warnings.ts';
 
 /**
  * A member's snapshot stream that has been received and verified, with the state of the cluster at the time.
@@ -32,6 +32,7 @@ export interface TakenStream {
   readonly quorumRevision: bigint | undefined;
   /** When the stream was requested. The snapshot is at least this recent. */
   readonly time: Date;
+  readonly v2Data: FoundV2Data | undefined;
 }
 
 interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' | 'onRevision'>, Observer {
@@ -73,15 +74,17 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
       note?.(`reading member ${getMemberLabel(source.member)} at ${source.status!.endpoint}`);
       const streamRequestedAt = options.now();
       // The check for v2 data runs in parallel with the snapshot stream, and finishes long before the stream does.
-      const v2WarningPromise = findV2DataWarning(client, source);
+      const v2DataPromise = findV2Data(client, source);
       const { intake: spooledStream, threads } = await spoolFromMember(
         options,
         source,
         rankedMembers,
         minimumRevision,
       );
-      warnAboutSourceMember(options, source, await v2WarningPromise);
+      const v2Data = await v2DataPromise;
+      warnAboutSourceMember(options, source, v2Data);
       return {
+        v2Data,
         intake: spooledStream,
         threads,
         source,
@@ -109,13 +112,12 @@ export function warnAboutSkippedMembers({ warn }: Observer, ranked: readonly Ran
       warn?.(`member ${getMemberLabel(member)} is skipped: ${exclusionReason}`);
 }
 
-/** @param v2DataWarning the result of `findV2DataWarning` */
 export function warnAboutSourceMember(
   { warn }: Observer,
   { member, warnings }: RankedMember,
-  v2DataWarning: string | undefined,
+  v2Data: FoundV2Data | undefined,
 ): void {
-  if (v2DataWarning !== undefined) warn?.(v2DataWarning);
+  if (v2Data !== undefined) warn?.(formatV2DataWarning(v2Data));
   for (const warning of warnings) warn?.(`member ${getMemberLabel(member)}: ${warning}`);
 }
 

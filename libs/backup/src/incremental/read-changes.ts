@@ -19,7 +19,7 @@ import {
 import { LEASE_SECONDS } from '@etcd-kloset/restore';
 import { describeSourceCluster } from '../1-take/describe-source.ts';
 import { chooseSpoolFolder } from '../1-take/spool-file.ts';
-import { findV2DataWarning } from '../1-take/source-warnings.ts';
+import { findV2Data } from '../1-take/source-warnings.ts';
 import { warnAboutSkippedMembers, warnAboutSourceMember } from '../1-take/spool-snapshot-stream.ts';
 import { PendingHashes } from '../3-prove/member-hashes.ts';
 import { compareHashes, type Verdict } from '../3-prove/compare-hashes.ts';
@@ -192,7 +192,7 @@ async function attemptReadChanges(
             listKubernetesKeyPrefixes(parentSummary),
           );
     const receivedBytes = client.receivedBytes - initialReceivedBytes;
-    const [verdict, leaseTtls, v2DataWarning] = await Promise.all([
+    const [verdict, leaseTtls, v2Data] = await Promise.all([
       timeStage(
         options,
         'prove',
@@ -205,10 +205,10 @@ async function attemptReadChanges(
         ),
       ),
       readLeaseTtls(client, new Set([...leaseIds, ...spooled.leases])),
-      findV2DataWarning(client, source),
+      findV2Data(client, source),
     ]);
     warnAboutSkippedMembers(options, rankedMembers);
-    warnAboutSourceMember(options, source, v2DataWarning);
+    warnAboutSourceMember(options, source, v2Data);
     return {
       ...assembledRows,
       sampledKeys,
@@ -218,7 +218,7 @@ async function attemptReadChanges(
       spooledRows: spooled,
       threads,
       receivedBytes,
-      facts: { time: snapshotTime, etcd: sourceEtcdInfo },
+      facts: { time: snapshotTime, etcd: { ...sourceEtcdInfo, v2Data } },
       leases: leaseTtls,
       databaseBytes: source.status.dbSize,
       async close() {

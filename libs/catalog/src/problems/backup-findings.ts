@@ -140,6 +140,15 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
       action: 'back-up',
     };
+  if (latest.v2Data !== undefined)
+    yield {
+      code: 'etcd.v2-keys',
+      since: snapshotTime,
+      cause: `etcd has ${latest.v2Data === 'keys' ? 'keys' : 'users, and possibly keys,'} of the v2 API. No backup contains them, and a recovery drops them.`,
+      remedy:
+        'Move the application to the v3 API. Then delete the v2 keys or turn off --enable-v2, and take a new backup.',
+      action: 'back-up',
+    };
   if (isNearQuota(databaseUsage)) yield { ...buildNearQuotaFinding(databaseUsage), since: snapshotTime };
 }
 

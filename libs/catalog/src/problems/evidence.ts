@@ -130,6 +130,7 @@ export interface SnapshotEvidence extends Pick<SnapshotSummary, 'id' | 'time' | 
   readonly alarms: readonly string[];
   readonly needsHostFiles?: boolean | undefined;
   readonly certificateExpiresAt?: string | undefined;
+  readonly v2Data?: SnapshotSummary['etcd']['v2Data'];
   readonly database?: DatabaseUsage | undefined;
 }
 
@@ -144,6 +145,7 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     needsHostFiles: lacksRequiredHostFiles(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
     certificateExpiresAt: etcd.certificateExpiresAt,
+    v2Data: etcd.v2Data,
     database: etcd.database,
   };
 }

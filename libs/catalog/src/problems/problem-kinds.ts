@@ -126,6 +126,7 @@ export const PROBLEM_KINDS = {
   'restore.refused': defineProblemKind('warning', 'Restore refused', []),
   'backup.unverified': defineProblemKind('warning', 'Backup unverified', ['backup.unproven']),
   'etcd.near-quota': defineProblemKind('warning', 'Database near its quota', []),
+  'etcd.v2-keys': defineProblemKind('warning', 'Keys of the v2 API are not backed up', []),
   'certificate.expiring': defineProblemKind('warning', 'Client certificate expires', []),
   'lock.expiring': defineProblemKind('warning', 'Object locks expire', ['store.endangered']),
   'host-files.missing': defineProblemKind('warning', 'Host files are not backed up', []),

@@ -76,7 +76,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'recover':
-    & Flags<'rehearse' | 'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'restoreManifests' | 'undo' | 'yes' | 'otherCluster' | 'acceptDataLoss' | 'dropOtherMembers' | 'cache' | 'json' | 'quiet'>
+    & Flags<'rehearse' | 'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'restoreManifests' | 'undo' | 'yes' | 'otherCluster' | 'acceptDataLoss' | 'dropOtherMembers' | 'keepLeases' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
   'write-back':

@@ -83,6 +83,8 @@ export const summarySchema = z.object({
     database: databaseUsageSchema.optional(),
     /** When the client certificate of the backup expires. */
     certificateExpiresAt: z.iso.datetime().optional(),
+    /** Set if the v2 API had keys, or hid them behind its authentication. The snapshot does not contain them. */
+    v2Data: z.enum(['keys', 'locked']).optional(),
   }),
   encoding: z.enum(['rows', 'opaque']),
   /** Why the file was stored as plain bytes instead of rows. */

@@ -40,7 +40,7 @@ function describeRecoveryState(participants: readonly Participant[]): string {
   if (journals[0]!.way === 'snapshot' && !haveAllCompletedStep('files'))
     return `Nothing was stopped on ${hostNamesText}, and etcd still has its old data.`;
   if (!haveAllCompletedStep('start'))
-    return `THE CLUSTER IS DOWN: etcd and the control plane are stopped or stopping on ${hostNamesText}, and a reboot does not start them. The old data is kept.`;
+    return `THE CLUSTER IS DOWN: ${describeStoppedPrograms(journals)} stopped or stopping on ${hostNamesText}, and a reboot does not start them. The old data is kept.`;
   if (journals.some(isControlPlaneStopped))
     return `THE CLUSTER IS DOWN: etcd was started with the restored data on ${hostNamesText}, but the control plane has not finished starting.`;
   return `The cluster was started with the restored data on ${hostNamesText}, but the checks have not confirmed that it works.`;
@@ -61,6 +61,12 @@ function describeUndoState(participants: readonly Participant[]): string {
   if (
     journals.some(({ state, done: completedSteps }) => state === 'undoing' && completedSteps.includes('stop'))
   )
-    return `THE CLUSTER IS DOWN: the undo is unfinished on ${hostNamesText}, where etcd and the control plane are stopped or stopping.`;
+    return `THE CLUSTER IS DOWN: the undo is unfinished on ${hostNamesText}, where ${describeStoppedPrograms(journals)} stopped or stopping.`;
   return describeRecoveryState(participants);
+}
+
+function describeStoppedPrograms(journals: readonly Journal[]): string {
+  return journals.some(({ host }) => hasControlPlanePods(host))
+    ? 'etcd and the control plane are'
+    : 'etcd and the units that need it are';
 }

@@ -16,7 +16,7 @@ export async function runPostRecoveryChecks(session: Session, { hosts, unreachab
       'recover.no-member',
       `found neither etcd nor an API server on ${formatNameList(hosts.map(({ name }) => name))}`,
       {
-        advice: 'Run this on a control-plane host, or name such hosts with --ssh.',
+        advice: 'Run this on a host of the cluster, or name such hosts with --ssh.',
       },
     );
   }
@@ -42,6 +42,6 @@ export async function runPostRecoveryChecks(session: Session, { hosts, unreachab
     ...clusterChecks,
   ];
   // --json: with --check
-  report.answer({ checks }, () => formatChecks(checks));
+  report.answer({ checks }, () => formatChecks(checks, journal?.choices));
   return reportFailedChecksAndGetExitCode(session, checks);
 }

@@ -245,8 +245,10 @@ export async function requireExcludedMembersStopped(
   const splitBrainMessage = `etcd is running on ${formatNameList(runningMembers.map(formatMemberName))}, which will not be in the new cluster, so two clusters would accept writes`;
   const howToStop =
     'If that cluster is in use, leave it running, and do not recover a second copy of it. Only if you mean to replace it: ' +
-    'stop etcd and the API server there, and keep them stopped across a reboot: move their manifests out of /etc/kubernetes/manifests, ' +
-    'or run `systemctl disable --now etcd`. Then run this command again.';
+    (journal.choices.isKubernetes === false
+      ? ''
+      : 'stop etcd and the API server there, and keep them stopped across a reboot: move their manifests out of /etc/kubernetes/manifests, or ') +
+    'run `systemctl disable --now etcd` there. Then run this command again.';
   if (unreachable.length === 0)
     throw new RecoverError('recover.still-runs', splitBrainMessage, {
       advice: `Nothing was changed. ${howToStop}`,

@@ -34,6 +34,8 @@ export interface SourceChoice {
   readonly silentMembers: readonly string[];
   /** For each source, the command that selects it. */
   readonly commands: Readonly<Record<RecoverySource, string>>;
+  /** The command that restores the newest stored write, if that is newer than `point`. */
+  readonly newestWriteCommand?: string | undefined;
   /** Undefined if the recovery is not interactive. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
   readonly explain: (text: string) => void;
@@ -96,7 +98,11 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       'you can recover from a member or from a snapshot, and the command chose neither',
       {
         advice: `Run: ${rankSources(sourceInputs.diagnosis)
-          .map((source) => commandBySource[source])
+          .flatMap((source) =>
+            source === 'snapshot'
+              ? [sourceInputs.newestWriteCommand ?? [], commandBySource.snapshot].flat()
+              : commandBySource.member,
+          )
           .join('\nor:  ')}`,
       },
     );
@@ -115,7 +121,14 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
  * with `--yes` must still name the snapshot.
  */
 function chooseSourceAfterDataLoss(
-  { requestedSource, state: memberState, commands: commandBySource, ask, explain }: SourceChoice,
+  {
+    requestedSource,
+    state: memberState,
+    commands: commandBySource,
+    newestWriteCommand,
+    ask,
+    explain,
+  }: SourceChoice,
   { id, time, revision }: SnapshotSummary,
 ): RecoverySource {
   explain(
@@ -126,7 +139,10 @@ function chooseSourceAfterDataLoss(
   if (requestedSource !== undefined) return requestedSource;
   if (ask !== undefined) return 'snapshot';
   throw new RecoverError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
-    advice: `Recover from the snapshot: ${commandBySource.snapshot}`,
+    advice:
+      newestWriteCommand === undefined
+        ? `Recover from the snapshot: ${commandBySource.snapshot}`
+        : `Recover the newest stored write: ${newestWriteCommand}\nOr only the snapshot: ${commandBySource.snapshot}`,
   });
 }
 
@@ -143,17 +159,29 @@ function formatRecoverySourceChoices({
   point,
   silentMembers: unresponsiveMemberNames,
   commands: commandBySource,
+  newestWriteCommand,
 }: SourceChoice): string {
   const sources = rankSources(diagnosis);
   const descriptions = {
     member: `From this member: ${describeRecoveryFromMember(memberState, sources[0] !== 'member')}`,
     snapshot: `From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(memberState, point!)}`,
   };
+  const choices = sources.flatMap((source) => [
+    ...(source === 'snapshot' && newestWriteCommand !== undefined
+      ? [
+          {
+            description: `From the newest stored write: revision ${formatCount(point!.newerWrite!.revision)} of ${formatTime(point!.newerWrite!.time.toISOString())}.`,
+            command: newestWriteCommand,
+          },
+        ]
+      : []),
+    { description: descriptions[source], command: commandBySource[source] },
+  ]);
   return [
     '',
-    ...sources.flatMap((source, at) => [
-      `${at + 1}. ${descriptions[source]}${at === 0 ? ' (recommended)' : ''}`,
-      `    ${commandBySource[source]}`,
+    ...choices.flatMap(({ description, command }, at) => [
+      `${at + 1}. ${description}${at === 0 ? ' (recommended)' : ''}`,
+      `    ${command}`,
     ]),
     '',
     ...(unresponsiveMemberNames.length === 0

@@ -18,6 +18,7 @@ import { RecoverError } from '../errors.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { checkEncryption } from './check-encryption.ts';
 import { type Host } from './hosts.ts';
+import { describeEndedLeases } from './leases.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
 import { type RequestedSource } from './plan-recovery.ts';
 import { planRestoreForRecovery } from './restore-point.ts';
@@ -62,6 +63,8 @@ export async function prepareDistributionRestore(
   const restorePlan = await planRestoreForRecovery(session, request.point, {
     seenRevision: highestMemberRevision,
     bumpRevision: options.bumpRevision,
+    // With SSH, the operator writes the file with `restore`, which keeps all leases.
+    ...(host !== undefined && !session.isLocal && { endsLeases: false }),
   });
   const { summary } = restorePlan.snapshot;
   // The revision bump is written into the snapshot file, because only OpenShift 4.18 and later adds one itself. A
@@ -153,9 +156,13 @@ export async function prepareDistributionRestore(
   ];
   await confirmPlan(
     session,
-    [...recoverFromMemberLines, restorePointLine, ...fileComparisonLines, formatPhases(session, phases)].join(
-      '\n',
-    ),
+    [
+      ...recoverFromMemberLines,
+      restorePointLine,
+      ...describeEndedLeases(restorePlan.leases),
+      ...fileComparisonLines,
+      formatPhases(session, phases),
+    ].join('\n'),
   );
   await runPhases(session, phases);
   // --json: without --ssh, for a distribution with its own restore procedure

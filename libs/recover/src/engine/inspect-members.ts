@@ -92,7 +92,7 @@ export async function setUpReplacementHost(
       {
         advice:
           cause ??
-          'Run this on a control-plane host, name the hosts with --ssh, or create a data directory with `restore --data-dir`.',
+          'Run this on a host of the cluster, name the hosts with --ssh, or create a data directory with `restore --data-dir`.',
       },
     );
   const hostFileSet = (await host.operations.hasFile(MICROK8S))

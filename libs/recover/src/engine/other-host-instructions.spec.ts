@@ -34,7 +34,9 @@ describe('the notes about other hosts in the plan', () => {
   it('require API servers that recover cannot control to be stopped first', () => {
     const elsewhere = { name: 'a', apiServer: undefined, manifests: [] };
     const three = cluster('a', 'b', 'c');
-    expect(listOtherHostNotes(elsewhere, three, old, [], true).at(-1)).toMatch(/on other hosts. Stop them/);
+    expect(listOtherHostNotes(elsewhere, three, old, [], true).at(-1)).toMatch(
+      /Stop the clients of this etcd first/,
+    );
     const service = { ...elsewhere, apiServer: API_SERVER };
     expect(listOtherHostNotes(service, three, old, [], true).at(-1)).toMatch(/is a service. Stop it/);
   });

@@ -42,11 +42,12 @@ export function listOtherHostNotes(
   excluded: readonly KnownMember[],
   isFirstHost: boolean,
 ): string[] {
+  const programs = apiServer === undefined ? 'etcd' : 'etcd and the API server';
   const lines: string[] = [];
   if (excluded.length > 0) {
     const excludedNamesText = excluded.map(formatMemberName).join(' and ');
     lines.push(
-      `${excludedNamesText} will not be in the new cluster. Stop etcd and the API server there first, and keep them stopped across a reboot.`,
+      `${excludedNamesText} will not be in the new cluster. Stop ${programs} there first, and keep them stopped across a reboot.`,
       'With their old data they would form a second cluster that accepts writes. This also applies to a host that is powered off now.',
       `They can join later as new members, without their old data.${
         isFirstHost ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
@@ -63,7 +64,7 @@ export function listOtherHostNotes(
     );
     if (canOldClusterKeepQuorum(oldMembers, members)) {
       lines.push(
-        `Stop etcd and the API server on ${otherNames.join(' and ')} first: the new cluster has additional members, so both clusters could have a quorum.`,
+        `Stop ${programs} on ${otherNames.join(' and ')} first: the new cluster has additional members, so both clusters could have a quorum.`,
       );
     } else {
       lines.push(
@@ -81,12 +82,12 @@ export function describeUnmanagedClients({
 }: Pick<RecoverableMember, 'apiServer' | 'manifests'>): string[] {
   if (apiServer === undefined) {
     return [
-      'The clients of this etcd, such as API servers, run on other hosts. Stop them first, and start them when this command reports that etcd is serving.',
+      'Stop the clients of this etcd first, except for units that this plan starts again. Start them when all members are recovered.',
     ];
   }
   if (manifests.length > 0) return [];
   return [
-    'The API server of this host is a service. Stop it first, and start it when this command reports that etcd is serving.',
+    'The API server of this host is a service. Stop it first, and start it when all members are recovered.',
   ];
 }
 

@@ -1,3 +1,4 @@
+import { hasControlPlanePods } from '../host/host-control.ts';
 import { type HostOperations } from '../host/host-operations.ts';
 import { type ChosenTools, type Journal } from '../host/journal.ts';
 import { runOnAll } from '../run-on-all.ts';
@@ -76,4 +77,9 @@ export function updateJournals(
 export function formatAllHostsSuffix({ isLocal, apiServerHosts }: Session): string {
   if (isLocal) return '';
   return apiServerHosts.length === 0 ? ' on all hosts' : ' on all etcd hosts';
+}
+
+/** Names the programs that a recovery stops and starts on these hosts. */
+export function formatManagedPrograms(members: readonly Journal['host'][]): string {
+  return members.some(hasControlPlanePods) ? 'etcd and the control plane' : 'etcd';
 }

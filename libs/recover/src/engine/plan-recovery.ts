@@ -1,7 +1,7 @@
 /* Inspects the hosts, compares them with the store, and decides everything about a new recovery. No host's etcd is touched. */
 import { hash } from 'node:crypto';
-import { UsageError } from '@etcd-kloset/errors';
-import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import { UsageError, suggestCommand } from '@etcd-kloset/errors';
+import { type OpenedSnapshot, isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 import {
   formatInitialCluster,
   type InitialCluster,
@@ -10,7 +10,7 @@ import {
   requireCompatibleTool,
   type RestoreTool,
 } from '@etcd-kloset/restore';
-import { type RevisionBumpChoices, type RestorePlan } from '@etcd-kloset/restore-plan';
+import { type RevisionBumpChoices, type RestorePlan, type LeaseChoices } from '@etcd-kloset/restore-plan';
 import { type Diagnosis } from '../diagnosis/diagnosis.ts';
 import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { findHighestRevisionInJournal, createSharedJournalFields } from '../host/journal.ts';
@@ -44,13 +44,15 @@ import {
 import { findLastBackup, reportDiagnosis, requireConsentToNeedlessRecovery } from './diagnose-hosts.ts';
 import { type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
+import { planMemberLeases } from './leases.ts';
 import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
 import { type Participant } from './participants.ts';
 import { planRestoreToolInstallation } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
-import { planRestoreForRecovery, type OpenedPoint } from './restore-point.ts';
+import { planRestoreForRecovery, type OpenedPoint, getFixedChoices } from './restore-point.ts';
 import { type Session } from './session.ts';
 import { compareKubernetesVersions, planReplacedFiles } from './upgrade-rollback.ts';
+import { requireConsentToDropV2Keys } from './v2-consent.ts';
 
 /** What the operator has asked a new recovery to restore. */
 export interface RequestedSource {
@@ -99,9 +101,9 @@ export async function planRecovery(
           cluster: snapshot?.summary.cluster ?? session.options.cluster,
         })
       : undefined;
-  const bumpChoices = collectRevisionBumpInputs(session, hosts, givenPlan);
+  const restoreChoices = collectRestoreChoices(session, hosts, givenPlan);
   const candidateRestorePlan =
-    request.point && (await planRestoreForRecovery(session, request.point, bumpChoices));
+    request.point && (await planRestoreForRecovery(session, request.point, restoreChoices));
   const recoverySourceKind = await chooseSource(
     session,
     hostWithNewestData,
@@ -112,11 +114,20 @@ export async function planRecovery(
   );
   const diagnosisWarnings = requireConsentToNeedlessRecovery(session, diagnosis ?? [], recoverySourceKind);
   const restorePlan = recoverySourceKind === 'snapshot' ? candidateRestorePlan : undefined;
+  const v2Warnings = givenPlan === undefined ? await requireConsentToDropV2Keys(session, hosts) : [];
+  const isKubernetes =
+    hosts.some(({ member }) => member.kind !== 'systemd' || member.apiServer !== undefined) ||
+    (snapshot !== undefined && isKubernetesSnapshot(snapshot.summary));
+  const memberLeases =
+    restorePlan === undefined ? await planMemberLeases(session, hostWithNewestData, isKubernetes) : undefined;
 
   const recoveryPlanChoices = {
     ...collectPlanChoices(session, snapshot, restorePlan),
-    highestRevision: candidateRestorePlan?.highestRevision ?? bumpChoices.seenRevision ?? 0,
+    highestRevision: candidateRestorePlan?.highestRevision ?? restoreChoices.seenRevision ?? 0,
     isOtherCluster,
+    isKubernetes,
+    dropsV2Keys: v2Warnings.length > 0,
+    leaseAgeSeconds: memberLeases?.leaseAgeSeconds,
   };
   const members =
     givenPlan?.members ?? chooseMembers(session, hosts, recoverySourceKind, oldMembers, recoveryPlanChoices);
@@ -125,7 +136,7 @@ export async function planRecovery(
     givenPlan ??
     (restorePlan &&
       createRecoveryPlan(
-        { summary: restorePlan.snapshot.summary, bumpRevision: restorePlan.bumpRevision },
+        { ...restorePlan, summary: restorePlan.snapshot.summary },
         hostWithNewestData.member.name,
         recoveryPlanChoices,
         members,
@@ -171,11 +182,14 @@ export async function planRecovery(
       ...otherClusterWarnings,
       ...diagnosisWarnings,
       ...listLostAuthenticationWarnings(hosts, restorePlan),
+      ...v2Warnings,
+      ...(memberLeases?.warnings ?? []),
     ],
     lines: [
       restorePlan === undefined
         ? `The data of ${hostWithNewestData.member.name}: ${describeRecoveryFromMember(hostWithNewestData.state, isDataLost)}`
         : `Restore point: ${describeRestorePointAndLoss(hostWithNewestData.state, restorePlan)}`,
+      ...(memberLeases?.lines ?? []),
       ...(versionFindings?.lines ?? []),
     ],
   };
@@ -214,11 +228,11 @@ function listHostRemarks(
   ];
 }
 
-function collectRevisionBumpInputs(
+function collectRestoreChoices(
   { options }: Session,
   hosts: readonly MemberHost[],
   givenPlan: RecoveryPlan | undefined,
-): RevisionBumpChoices {
+): RevisionBumpChoices & LeaseChoices {
   const revisions = hosts.flatMap(({ state: { data, cluster }, journal }) => [
     // With `--recovery-plan`, members that are already recovered report the plan's new revision, so only this host's
     // own history counts.
@@ -227,8 +241,8 @@ function collectRevisionBumpInputs(
   ]);
   return {
     seenRevision: Math.max(...revisions),
-    bumpRevision: givenPlan?.bumpRevision ?? options.bumpRevision,
-    isBumpFixed: givenPlan !== undefined,
+    bumpRevision: options.bumpRevision,
+    ...(givenPlan && getFixedChoices(givenPlan)),
   };
 }
 
@@ -259,6 +273,9 @@ function chooseSource(
       member: suggestRecoveryFromMember(session, point?.snapshot.summary.cluster),
       snapshot: point === undefined ? '' : suggestRecoverCommandForPoint(session, point),
     },
+    newestWriteCommand:
+      point?.newerWrite &&
+      suggestCommand('recover', [point.snapshot.summary.id], { time: 'now', ...session.repeatedOptions }),
     ask: options.yes === true ? undefined : ask,
     explain: report.explain,
   });
@@ -279,6 +296,7 @@ function collectPlanChoices(
     cluster,
     initialCluster: options.initialCluster,
     alone: options.dropOtherMembers === true,
+    keepsLeases: options.keepLeases === true,
     restoresManifests: point !== undefined && options.restoreManifests === true,
     apiServers: options.apiServers,
     revision: point?.revision,

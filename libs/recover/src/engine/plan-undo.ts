@@ -6,7 +6,12 @@
  * puts the old data back unchanged and warns.
  */
 import { formatCount, suggestCommand } from '@etcd-kloset/errors';
-import { formatInitialCluster, type KnownMember, newClusterToken } from '@etcd-kloset/restore';
+import {
+  formatInitialCluster,
+  type KnownMember,
+  newClusterToken,
+  computeAgeSeconds,
+} from '@etcd-kloset/restore';
 import { planUndoBump } from '@etcd-kloset/restore-plan';
 import { findHighestMemberRevision } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
@@ -18,9 +23,11 @@ import {
   parseJournalPlan,
   type UndoPlan,
 } from '../host/journal.ts';
+import { getRecoveryFolderNames, withDataInSubfolder } from '../host/member-folders.ts';
 import { formatMemberName } from '../host/members.ts';
 import { type OldData } from '../host/pre-recovery-data.ts';
 import { runOnAll } from '../run-on-all.ts';
+import { describeMemberLeases, type LeaseNotices } from './leases.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
@@ -41,6 +48,8 @@ export interface Undo {
   readonly laterMembers: readonly string[];
   /** The highest revision of the hosts' old data. Undefined if none of it can be read. */
   readonly oldRevision: number | undefined;
+  /** The host with the newest readable old data, and the time since that was last written. */
+  readonly newestOldData: { readonly host: Participant; readonly ageSeconds: number } | undefined;
 }
 
 /** @throws RecoverError `recover.nothing-there`, `recover.still-runs` */
@@ -51,6 +60,11 @@ export async function planUndo(session: Session, participants: readonly Particip
   const oldDataHostIndex = findNewestCopyableOldDataIndex(participants, oldDataPerHost);
   const oldRevisions = oldDataPerHost.flatMap((data) => data?.revision ?? []);
   const maxOldDataRevision = oldRevisions.length === 0 ? undefined : Math.max(...oldRevisions);
+  const writtenAt = oldDataPerHost[oldDataHostIndex]?.writtenAt;
+  const newestOldData = writtenAt && {
+    host: participants[oldDataHostIndex]!,
+    ageSeconds: computeAgeSeconds(writtenAt),
+  };
   const interruptedJournal = participants.find(({ journal }) =>
     ['undoing', 'undone'].includes(journal.state),
   )?.journal;
@@ -66,6 +80,7 @@ export async function planUndo(session: Session, participants: readonly Particip
       servedRevision,
       source: oldDataHost,
       oldRevision: maxOldDataRevision,
+      newestOldData,
       discardedRevisions: undefined,
       laterMembers: [],
     };
@@ -97,6 +112,7 @@ export async function planUndo(session: Session, participants: readonly Particip
     servedRevision,
     source: undoPlan && participants[oldDataHostIndex],
     oldRevision: maxOldDataRevision,
+    newestOldData,
     discardedRevisions:
       hostsWithRecoveredData.length === 0
         ? 0
@@ -174,6 +190,8 @@ function planOldDataRestoreWithBump(
   requestedBump: number | undefined,
 ): UndoPlan | undefined {
   if (oldData === undefined || !mayHaveServedRecoveredData(journal)) return undefined;
+  // A copy of the database would lack the keys of the v2 API.
+  if (journal.choices.dropsV2Keys === true) return undefined;
   const bumpRevision = planUndoBump({
     oldRevision: oldData.revision,
     servedRevision: findHighestRevisionInJournal(journal),
@@ -209,7 +227,7 @@ export function listUndoWarnings(
     ];
   }
   if (undoPlan !== undefined || journal.hadData === false) return [];
-  if (bumpRevision === 0) {
+  if (bumpRevision === 0 || journal.choices.isKubernetes === false) {
     return [
       'the revision can go backwards, so restart the clients that watch this etcd, or they may miss changes',
     ];
@@ -218,6 +236,27 @@ export function listUndoWarnings(
     'the revision goes backwards, so kubelets will miss changes although their nodes report Ready. When etcd serves again, restart the ' +
       `kubelet, kube-proxy and all controllers on every node, or raise the revision with \`${suggestCommand('recover', [], { ssh: 'HOSTS', fromMember: true })}\``,
   ];
+}
+
+/** Locks may have moved in the recovered cluster. Leases can be ended only in a copy of the old data, and otherwise get a warning. */
+export async function describeUndoLeases(
+  { options }: Session,
+  participants: readonly Participant[],
+  { newestOldData, undoPlan }: Undo,
+): Promise<LeaseNotices> {
+  if (newestOldData === undefined || !mayHaveServedRecoveredData(chooseRepresentativeJournal(participants)))
+    return { lines: [], warnings: [] };
+  const { host, id, choices } = newestOldData.host.journal;
+  const request = {
+    member: withDataInSubfolder(host, getRecoveryFolderNames(id).before),
+    ageSeconds: newestOldData.ageSeconds,
+    isKubernetes: choices.isKubernetes === true,
+  };
+  return describeMemberLeases(
+    newestOldData.host,
+    request,
+    undoPlan !== undefined && options.keepLeases !== true,
+  );
 }
 
 function mayHaveServedRecoveredData({ done: completedSteps }: Journal): boolean {

@@ -9,7 +9,7 @@
  *    starts etcd on an empty data directory, because etcd would create a new cluster there.
  * 5. Every step can be repeated, and is recorded in the host's journal only after it has finished. An interrupted recovery can
  *    therefore be resumed or undone. The journal's fields and step names are a stored format.
- * 6. All members are restored from one plan: the same snapshot, revision, bump, member list and new cluster token.
+ * 6. All members are restored from one plan: the same snapshot, revision, bump, leases, member list and new cluster token.
  * 7. A recovery is refused while an old member that it excludes is seen to run, because two clusters would accept writes.
  * 8. If etcd reports a hash that differs from the snapshot's, the API server is not started.
  * 9. Only one `recover` changes a host at a time.

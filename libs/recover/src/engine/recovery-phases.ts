@@ -17,6 +17,7 @@ import {
   runStepOnAll,
   startMembersSequentially,
   updateJournals,
+  formatManagedPrograms,
 } from './participants.ts';
 import { type Phase } from './phases.ts';
 import { restoreSnapshotOnHosts, saveNewestMemberDataAsSnapshot } from './restore-on-hosts.ts';
@@ -60,7 +61,7 @@ export function listRecoveryPhases(
       operations.runRecoveryStep({ journal, step, isHostByHost: session.isLocal });
   const runStepOnAllHosts = (step: RecoveryStep): Promise<unknown> =>
     runStepOnAll(session, participants, createStepRunner(step));
-  const stopDescription = `stop etcd${controlPlaneHosts.length > 0 ? ' and the control plane' : ''}${hostsSuffix}`;
+  const stopDescription = `stop ${formatManagedPrograms(participants.map(({ journal }) => journal.host))}${hostsSuffix}`;
 
   const saveMemberDataPhases: Phase[] = [
     {

@@ -5,6 +5,7 @@
 import { formatNameList } from '@etcd-kloset/errors';
 import { formatChecks } from '../check-result.ts';
 import { RecoverError } from '../errors.ts';
+import { hasControlPlanePods } from '../host/host-control.ts';
 import { type MemberState } from '../host/inspect-host.ts';
 import { type JoinState } from '../host/join-member.ts';
 import { newRecoveryId } from '../host/journal.ts';
@@ -14,7 +15,9 @@ import { computeQuorumSize, isSameMember } from '../host/members.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { unreachableError } from '../ssh/connect-to-hosts.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
+import { planDependentUnits } from './dependent-units.ts';
 import { type Host, type Hosts, noMemberError } from './hosts.ts';
+import { formatManagedPrograms } from './participants.ts';
 import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } from './phases.ts';
 import { planEtcdBinaryInstallation } from './provide-tools.ts';
 import { requireConsentToDiscardWrites } from './rejoin-consent.ts';
@@ -108,10 +111,14 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
   }
 
   const returningHostNames = returningHosts.map(({ name }) => name);
-  const phases = returningHosts.length === 0 ? [] : listRejoinPhases(session, servingHost, returningHosts);
+  const units = await planDependentUnits(session, returningHosts, () => true);
+  const phases =
+    returningHosts.length === 0
+      ? []
+      : [...listRejoinPhases(session, servingHost, returningHosts), ...units.phases];
   const jsonOutput = { clusterId: liveClusterStatus.clusterId, rejoined: returningHostNames, warnings };
   warnings.forEach(report.warn);
-  const rejoinPlanText = `${formatNameList(returningHostNames)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${formatPhases(session, phases)}`;
+  const rejoinPlanText = `${formatNameList(returningHostNames)} will join the cluster of ${servingHost.name}. Their own etcd data will be moved aside.\n${[...units.lines, formatPhases(session, phases)].join('\n')}`;
   const jsonPlan = { ...jsonOutput, steps: phases.map(({ description }) => description) };
   if (phases.length > 0) await confirmPlan(session, rejoinPlanText, jsonPlan);
   report.adviseOnFailure(
@@ -120,6 +127,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
       `To resume: ${suggestRecoverForSameHosts(session, { rejoin: options.rejoin.join(',') })}`,
   );
   await runPhases(session, phases);
+  const startedUnits = await units.finish();
 
   const presentMembers = [...liveClusterStatus.members, ...inspectedHosts.map(({ member }) => member)];
   const checks = await verifyCluster(session, {
@@ -141,13 +149,15 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
     ...(member.apiServer === undefined ? [] : [`Add ${name} to the load balancer again.`]),
     `When you no longer need it, delete the old data on ${name}: ${member.dataDir}/${getRecoveryFolderNames(joinState.id).before}`,
   ]);
+  checks.push(...startedUnits.checks);
+  followUpSteps.unshift(...startedUnits.next);
   // --json: with --rejoin
   report.answer({ ...jsonOutput, checks, next: followUpSteps }, () =>
     [
       ...(returningHostNames.length === 0
         ? []
         : [`${formatNameList(returningHostNames)} joined the cluster`, '']),
-      formatChecks(checks),
+      formatChecks(checks, servingHost.journal?.choices),
       ...(followUpSteps.length === 0 ? [] : ['', formatNumberedList('Next:', followUpSteps)]),
     ].join('\n'),
   );
@@ -164,7 +174,7 @@ function listRejoinPhases(
   returning: readonly ReturningHost[],
 ): Phase[] {
   const stopOldMembersPhase: Phase = {
-    description: `stop etcd and the control plane on ${formatNameList(returning.map(({ name }) => name))}, and move the old data aside`,
+    description: `stop ${formatManagedPrograms(returning.map(({ member }) => member))} on ${formatNameList(returning.map(({ name }) => name))}, and move the old data aside`,
     execute: () =>
       runOnAll(session, returning, async (host) => {
         const etcdPath = (await host.installEtcd?.()) ?? host.join.etcd;
@@ -185,7 +195,7 @@ function listRejoinPhases(
         },
       },
       {
-        description: `start etcd on ${host.name}, promote it to a voter, and start its control plane`,
+        description: `start etcd on ${host.name}, ${hasControlPlanePods(host.member) ? 'promote it to a voter, and start its control plane' : 'and promote it to a voter'}`,
         execute: async () => {
           await host.operations.startJoinedEtcd(host.join);
           await servingHost.operations.promoteLearner(membershipChange);

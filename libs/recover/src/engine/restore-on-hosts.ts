@@ -13,15 +13,15 @@ import {
   streamOpenedSnapshot,
   withPlaintextFolder,
 } from '@etcd-kloset/restore';
-import { planRevisionBump } from '@etcd-kloset/restore-plan';
+import { planRevisionBump, planLeases } from '@etcd-kloset/restore-plan';
 import { type MemberCopy } from '../host/copy-member.ts';
 import { type Journal, type NewClusterOptions, parseJournalPlan } from '../host/journal.ts';
-import { createRecoveryPlan, serializePlan } from '../recovery-plan.ts';
+import { createRecoveryPlan, serializePlan, type RecoveryPlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type Destination, receiveFile, sendFile } from '../ssh/transfer.ts';
 import { chooseSourceMember } from './choose-source-member.ts';
 import { type Participant, updateJournals } from './participants.ts';
-import { openRestorePointOfPlan } from './restore-point.ts';
+import { openRestorePointOfPlan, getFixedChoices, withDefaultBump } from './restore-point.ts';
 import { type Session } from './session.ts';
 
 /**
@@ -38,7 +38,7 @@ export async function restoreSnapshotOnHosts(
   const pendingParticipants = participants.filter(({ journal }) => !journal.done.includes('restore'));
   if (pendingParticipants.length === 0) return;
   const recoveryPlan = parseJournalPlan(pendingParticipants[0]!.journal);
-  const snapshot = openedSnapshot ?? (await openRestorePointOfPlan(session, recoveryPlan)).snapshot;
+  const snapshot = openedSnapshot ?? (await openSavedMemberData(session, recoveryPlan));
   const newClusterOptions = {
     token: recoveryPlan.token,
     members: formatInitialCluster(recoveryPlan.members),
@@ -62,6 +62,14 @@ export async function restoreSnapshotOnHosts(
     ...expectedHashAndAlarms,
     done: [...completedSteps, 'restore'],
   }));
+}
+
+async function openSavedMemberData(session: Session, plan: RecoveryPlan): Promise<OpenedSnapshot> {
+  const { snapshot, time } = await openRestorePointOfPlan(session, plan);
+  if (plan.leaseAgeSeconds === undefined) return snapshot;
+  const leasePlan = await planLeases(snapshot, time, getFixedChoices(plan), session.signal);
+  leasePlan.warnings.forEach(session.report.warn);
+  return leasePlan.snapshot;
 }
 
 /**
@@ -192,13 +200,13 @@ async function importMemberCopyAndBuildPlan(
   const snapshot = await openSnapshot(id, cluster, report.warn);
   const { bumpRevision, warnings } = await planRevisionBump(
     snapshot,
-    { seenRevision: highestRevision, bumpRevision: choices.bumpRevision },
+    withDefaultBump({ seenRevision: highestRevision, bumpRevision: choices.bumpRevision }),
     signal,
   );
   warnings.forEach(report.warn);
   return serializePlan(
     createRecoveryPlan(
-      { summary: snapshot.summary, bumpRevision },
+      { summary: snapshot.summary, bumpRevision, leaseAgeSeconds: choices.leaseAgeSeconds },
       host.name,
       choices,
       parseInitialCluster(initialClusterText!),

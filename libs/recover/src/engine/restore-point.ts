@@ -11,6 +11,7 @@ import {
   type RevisionBumpChoices,
   type SelectedPoint,
   selectRestorePoint,
+  type LeaseChoices,
 } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type RecoveryPlan } from '../recovery-plan.ts';
@@ -88,11 +89,24 @@ export async function openLastGoodSnapshot({
   }
 }
 
+/** A recovery bumps the revision of every cluster, unless `--bump-revision` sets another amount. */
+export function withDefaultBump<Choices extends RevisionBumpChoices>(choices: Choices): Choices {
+  return choices.bumpRevision === undefined ? { ...choices, markCompacted: true } : choices;
+}
+
+/** Returns the choices that give a host the same data as the other hosts of a recovery. */
+export function getFixedChoices({
+  bumpRevision,
+  leaseAgeSeconds,
+}: RecoveryPlan): RevisionBumpChoices & LeaseChoices {
+  return { bumpRevision, isBumpFixed: true, endsLeases: leaseAgeSeconds !== undefined, leaseAgeSeconds };
+}
+
 /** @throws RecoverError `recover.frozen`; what `planRestore` throws */
 export async function planRestoreForRecovery(
   session: Session,
   point: OpenedPoint,
-  choices: RevisionBumpChoices,
+  choices: RevisionBumpChoices & LeaseChoices,
 ): Promise<RestorePlan> {
   const { signal } = session;
   const { snapshot } = point;
@@ -103,7 +117,7 @@ export async function planRestoreForRecovery(
   );
   const restorePlan = await planRestore(
     { ...point, warnings: [...point.warnings, ...coldStorageWarnings] },
-    choices,
+    { endsLeases: session.options.keepLeases !== true, ...withDefaultBump(choices) },
     signal,
   );
   if (restorePlan.bumpRevision > 0 || choices.isBumpFixed === true) return restorePlan;

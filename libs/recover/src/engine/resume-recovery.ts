@@ -15,7 +15,12 @@ import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import { type Participant } from './participants.ts';
 import { planRestoreToolInstallation } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
-import { planRestoreForRecovery, openRestorePointOfPlan, openRestorePoint } from './restore-point.ts';
+import {
+  planRestoreForRecovery,
+  openRestorePointOfPlan,
+  openRestorePoint,
+  getFixedChoices,
+} from './restore-point.ts';
 import { type Session } from './session.ts';
 import { planReplacedFiles } from './upgrade-rollback.ts';
 
@@ -96,11 +101,11 @@ export async function rebuildInterruptedRecovery(
       : undefined;
   const restorePlan =
     recoveryPlan &&
-    (await planRestoreForRecovery(session, await openRestorePointOfPlan(session, recoveryPlan), {
-      seenRevision: 0,
-      bumpRevision: recoveryPlan.bumpRevision,
-      isBumpFixed: true,
-    }));
+    (await planRestoreForRecovery(
+      session,
+      await openRestorePointOfPlan(session, recoveryPlan),
+      getFixedChoices(recoveryPlan),
+    ));
   const attachedFiles = new AttachedFiles(session, restorePlan?.snapshot);
   const { members } = getNewClusterTitleAndMembers(interruptedJournal);
   const participants = await runOnAll(session, hosts, async (host): Promise<Participant> => {
@@ -260,6 +265,7 @@ async function findOptionConflictWithJournal(
   const givenAndRecordedFlagValues = [
     ['--initial-cluster', options.initialCluster, choices.initialCluster],
     ['--bump-revision', options.bumpRevision, choices.bumpRevision],
+    ['--keep-leases', options.keepLeases, choices.keepsLeases ?? true],
     ['--drop-other-members', options.dropOtherMembers, choices.alone],
     ['--restore-manifests', options.restoreManifests, choices.restoresManifests ?? false],
   ] as const;

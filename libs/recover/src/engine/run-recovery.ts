@@ -12,6 +12,8 @@ import { describeReplacement, listStepsAfterReplacement } from './blank-hosts.ts
 import { checkEncryptionOfRecovery } from './check-encryption.ts';
 import { listExcludedMembers, requireExcludedMembersStopped } from './choose-members.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
+import { planDependentUnits } from './dependent-units.ts';
+import { describeEndedLeases } from './leases.ts';
 import {
   getNewClusterTitleAndMembers,
   describeUnmanagedClients,
@@ -28,9 +30,19 @@ import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluste
 export async function runRecovery(session: Session, planned: Recovery): Promise<0 | 1> {
   const { report, isLocal } = session;
   const apiServers = await planApiServers(session, planned.participants[0]!.journal, planned.attachedFiles);
+  const units = await planDependentUnits(
+    session,
+    planned.participants.map((each) => ({ ...each, member: each.journal.host })),
+    () => planned.participants[0]!.journal.isServing !== false,
+  );
   const recovery = {
     ...planned,
-    lines: [...planned.lines, ...apiServers.flatMap(({ lines }) => lines)],
+    lines: [
+      ...planned.lines,
+      ...describeEndedLeases(planned.point?.leases),
+      ...units.lines,
+      ...apiServers.flatMap(({ lines }) => lines),
+    ],
     warnings: [...planned.warnings, ...(await checkEncryptionOfRecovery(session, planned, apiServers))],
   };
   const { participants, unreachable } = recovery;
@@ -64,7 +76,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
       });
     },
   };
-  const phases = [...listRecoveryPhases(session, recovery, apiServers), verifyPhase];
+  const phases = [...listRecoveryPhases(session, recovery, apiServers), ...units.phases, verifyPhase];
   recovery.point?.notes.forEach(report.note);
   recovery.warnings.forEach(report.warn);
   const confirmationText = [
@@ -80,6 +92,8 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     await requireExcludedMembersStopped(firstParticipant, excludedMembers, unreachable);
   registerRecoveryFailureAdvice(session, participants);
   await runPhases(session, phases);
+  const startedUnits = await units.finish();
+  checks.push(...startedUnits.checks);
   const planFile = isLocal
     ? await firstParticipant.operations.writePlanFile(firstParticipant.journal)
     : undefined;
@@ -98,12 +112,14 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
   const mayHaveSecondCluster = checks.some(
     (check) => hasFailed(check) && ['etcd', 'api-server'].includes(check.name),
   );
-  const followUpSteps = listNextSteps(
-    session,
-    recovery,
-    mayHaveSecondCluster ? [] : excludedMembers,
-    planFile,
-    mayHaveSecondCluster ? [] : newHosts,
+  const followUpSteps = startedUnits.next.concat(
+    listNextSteps(
+      session,
+      recovery,
+      mayHaveSecondCluster ? [] : excludedMembers,
+      planFile,
+      mayHaveSecondCluster ? [] : newHosts,
+    ),
   );
   const localHostJsonFields = {
     member: journal.host.name,
@@ -127,7 +143,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
         isLocal
           ? `recovered ${journal.host.name} from snapshot ${snapshot}${formatServingStatus(journal, members.size)}`
           : `recovered ${formatNameList(participants.map(({ name }) => name))} from snapshot ${snapshot}`,
-        ...(checks.length === 0 ? [] : [formatChecks(checks)]),
+        ...(checks.length === 0 ? [] : [formatChecks(checks, journal.choices)]),
         formatNumberedList('Next:', followUpSteps),
       ].join('\n\n'),
   );

@@ -27,6 +27,7 @@ export interface RecoverOptions extends MemberOptions {
   readonly bumpRevision: number | undefined;
   readonly etcdutl: string | undefined;
   readonly checkTimeout: number | undefined;
+  readonly keepLeases: boolean | undefined;
   readonly fromMember: boolean | undefined;
   readonly dropOtherMembers: boolean | undefined;
   readonly restoreManifests: boolean | undefined;

@@ -18,6 +18,7 @@ import { type UndoStep } from '../host/steps.ts';
 import { receiveFile, sendFile } from '../ssh/transfer.ts';
 import { registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { listApiServerUndoPhases } from './api-server-hosts.ts';
+import { planDependentUnits } from './dependent-units.ts';
 import { type Host, type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
 import {
@@ -27,9 +28,10 @@ import {
   runStepOnAll,
   startMembersSequentially,
   updateJournals,
+  formatManagedPrograms,
 } from './participants.ts';
-import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
-import { planUndo, listUndoWarnings, type Undo } from './plan-undo.ts';
+import { confirmPlan, formatPhases, type Phase, runPhases, formatNumberedList } from './phases.ts';
+import { planUndo, listUndoWarnings, type Undo, describeUndoLeases } from './plan-undo.ts';
 import { restoreDatabaseFileOnHosts } from './restore-on-hosts.ts';
 import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
@@ -53,7 +55,14 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   const participantHostNames = participants.map(({ name }) => name);
   // Without SSH, the other hosts are undone by their own commands.
   const memberNamesLeftOut = isLocal ? [] : listMembersLeftOutOfUndo(hosts, participants, lastJournal);
-  const phases = await listUndoPhases(session, participants, plannedUndo);
+  const units = await planDependentUnits(
+    session,
+    participants.map((each) => ({ ...each, member: each.journal.host })),
+    () => plannedUndo.undoPlan !== undefined,
+  );
+  const leases = await describeUndoLeases(session, participants, plannedUndo);
+  leases.warnings.forEach(report.warn);
+  const phases = [...(await listUndoPhases(session, participants, plannedUndo)), ...units.phases];
   const confirmationLines = [
     `This undoes the recovery of ${lastJournal.startedAt} on ${formatNameList(participantHostNames)}: ${describeDiscardedWrites(plannedUndo.discardedRevisions)}.`,
     ...(plannedUndo.laterMembers.length === 0
@@ -67,6 +76,8 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
       : [
           `${formatNameList(memberNamesLeftOut)} keep the recovered data. Keep them off, or they can form a second cluster.`,
         ]),
+    ...leases.lines,
+    ...units.lines,
     formatPhases(session, phases),
   ];
   requireConsentToExcludeHosts(session, memberNamesLeftOut);
@@ -77,6 +88,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   });
   registerUndoFailureAdvice(session, participants);
   await runPhases(session, phases);
+  const startedUnits = await units.finish();
 
   // Without a revision bump, the hosts return to their old state, which is probably broken, so the checks run only on request.
   const isBumped = plannedUndo.undoPlan !== undefined;
@@ -94,8 +106,9 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
         isEtcdStarting: isBumped,
       })
     : [];
+  checks.push(...startedUnits.checks);
   await updateJournals(session, participants, () => ({ state: 'undone' }));
-  const warnings = listUndoWarnings(participants, plannedUndo);
+  const warnings = [...listUndoWarnings(participants, plannedUndo), ...leases.warnings];
   const restoredDataFolder = await findRestoredDataFolder(participants[0]!);
   const { name: member, dataDir } = participants[0]!.journal.host;
   const localHostJsonFields = { member, dataDir, restoredData: restoredDataFolder ?? null };
@@ -120,7 +133,8 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
                 ['restored data', `${restoredDataFolder} (delete it when you no longer need it)`],
               ]),
             ]),
-        ...(shouldRunChecks ? ['', formatChecks(checks)] : []),
+        ...(checks.length > 0 ? ['', formatChecks(checks, lastJournal.choices)] : []),
+        ...(startedUnits.next.length > 0 ? ['', formatNumberedList('Next:', startedUnits.next)] : []),
         ...warnings.map((warning) => `\nImportant: ${warning}.`),
       ].join('\n'),
   );
@@ -135,6 +149,7 @@ async function listUndoPhases(
   const firstParticipant = participants[0]!;
   const { host, id, choices } = firstParticipant.journal;
   const apiServerPhases = await listApiServerUndoPhases(session, firstParticipant.journal);
+  const programs = formatManagedPrograms(participants.map(({ journal }) => journal.host));
   const hostsSuffix = formatAllHostsSuffix(session);
   const createStepRunner =
     (step: UndoStep): RunStep =>
@@ -151,7 +166,7 @@ async function listUndoPhases(
     execute: () => tryRestoreOldDataWithBump(session, participants, undo),
   };
   const stopPhase: Phase = {
-    description: `stop etcd and the control plane${hostsSuffix}`,
+    description: `stop ${programs}${hostsSuffix}`,
     execute: async () => {
       const { undoPlan, servedRevision } = undo;
       const pendingParticipants = participants.filter(
@@ -182,7 +197,7 @@ async function listUndoPhases(
       ? [{ description: REMOVE_FILES, execute: () => runUndoStepOnAllHosts('files') }]
       : []),
     {
-      description: `start etcd and the control plane${hostsSuffix}`,
+      description: `start ${programs}${hostsSuffix}`,
       execute: async () => {
         await startMembersSequentially(session, participants, createStepRunner('start'));
         if (undo.undoPlan !== undefined)
@@ -205,6 +220,8 @@ async function tryRestoreOldDataWithBump(
   const { operations, journal } = undo.source!;
   try {
     const { file: oldDatabaseCopyPath } = await operations.copyMember({ journal, data: 'old' });
+    if (session.options.keepLeases !== true)
+      await operations.endLeases({ file: oldDatabaseCopyPath, ageSeconds: undo.newestOldData!.ageSeconds });
     await restoreDatabaseFileOnHosts(
       session,
       participants,
@@ -219,7 +236,7 @@ async function tryRestoreOldDataWithBump(
     session.signal.throwIfAborted();
     if (isKlosetError(error) && error.code === 'recover.connection-lost') throw error;
     session.report.warn(
-      `the old data is restored without a revision bump, because it could not be copied: ${describeError(error)}`,
+      `the old data is restored without a revision bump, and with all its leases, because it could not be copied: ${describeError(error)}`,
     );
     undo.undoPlan = undefined;
   } finally {

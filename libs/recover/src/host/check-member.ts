@@ -1,4 +1,6 @@
 import { type EtcdClient, EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
+import { resolveHostPath } from '@etcd-kloset/hosts';
+import { hashBumpedDatabase } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
@@ -16,6 +18,7 @@ const START_MS = 300_000;
 /** How long to wait for the members to find each other and elect a leader, which normally takes seconds. */
 const ELECTION_MS = 60_000;
 const POLL_MS = 250;
+const DATABASE_READ_ATTEMPTS = 3;
 
 type Expected = NonNullable<Journal['expected']>;
 
@@ -105,7 +108,7 @@ export async function checkMemberStartedWithOthers(
     const listedMembers = await clientOrError.members();
     const ownMember = listedMembers.find((member) => isSameMember(member, host))!;
     if (expectedHashKv !== undefined)
-      await verifyHashMatchesSnapshot(clientOrError, ownMember, expectedHashKv, context);
+      await verifyHashMatchesSnapshot(clientOrError, ownMember, host.dataDir, expectedHashKv, context);
     return {
       before: precedingNames,
       isServing: true,
@@ -151,7 +154,7 @@ async function verifyHashesAndDisarmAlarms(
     const listedMembers = await client.members();
     const ownMember = listedMembers.find((member) => isSameMember(member, host))!;
     if (expectedHashKv !== undefined)
-      await verifyHashMatchesSnapshot(client, ownMember, expectedHashKv, context);
+      await verifyHashMatchesSnapshot(client, ownMember, host.dataDir, expectedHashKv, context);
     // A member has client URLs only once it has started.
     const startedMembers = listedMembers.filter(
       ({ name, clientUrls }) => name !== host.name && clientUrls.length > 0,
@@ -174,31 +177,46 @@ function notServingError(message: string): RecoverError {
 async function verifyHashMatchesSnapshot(
   client: EtcdClient,
   member: Member,
+  dataDir: string,
   expectedHashKv: Expected,
-  { report }: HostContext,
+  { files, report }: HostContext,
 ): Promise<void> {
   const memberHash = await fetchHashAtRevision(client, member, expectedHashKv).catch((error: unknown) => {
     if (error instanceof EtcdError) return error;
     throw error;
   });
-  if (memberHash === undefined || memberHash instanceof EtcdError) {
-    const reason = memberHash?.message ?? 'clients have already written to it';
+  const hash =
+    memberHash === undefined || memberHash instanceof EtcdError
+      ? await readHashFromDatabase(resolveHostPath(files, `${dataDir}/member/snap/db`).here, expectedHashKv)
+      : memberHash.hash;
+  if (hash === undefined) {
+    const reason =
+      memberHash instanceof EtcdError ? memberHash.message : 'clients have already written to it';
     report.warn(`the data in etcd could not be compared with the snapshot: ${reason}`);
     return;
   }
-  if (memberHash.hash !== expectedHashKv.hash) {
+  if (hash !== expectedHashKv.hash) {
     throw new RecoverError(
       'recover.not-equal',
-      `the data in etcd differs from the snapshot: its HashKV is ${memberHash.hash} instead of ${expectedHashKv.hash}`,
+      `the data in etcd differs from the snapshot: its HashKV is ${hash} instead of ${expectedHashKv.hash}`,
       {
         advice:
-          'The API server stays stopped. Check the disk of this host, run `recover --undo`, and try another snapshot.',
+          'The clients that the recovery has stopped stay stopped. Check the disk of this host, run `recover --undo`, and try another snapshot.',
       },
     );
   }
-  report.note(
-    `the data in etcd matches the snapshot: HashKV ${memberHash.hash} at revision ${expectedHashKv.revision}`,
-  );
+  report.note(`the data in etcd matches the snapshot: HashKV ${hash} at revision ${expectedHashKv.revision}`);
+}
+
+/** etcd can overwrite a page while it is read. A read is therefore repeated until it gives the expected hash, or one hash twice. */
+async function readHashFromDatabase(file: string, expected: Expected): Promise<number | undefined> {
+  let previousHash: number | undefined;
+  for (let attempt = 0; attempt < DATABASE_READ_ATTEMPTS; attempt++) {
+    const hash = await hashBumpedDatabase(file, expected.revision).catch(() => undefined);
+    if (hash !== undefined && (hash === expected.hash || hash === previousHash)) return hash;
+    previousHash = hash;
+  }
+  return undefined;
 }
 
 /**

@@ -11,6 +11,7 @@ import { OWN_PREFIX } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostReport } from '../host-context.ts';
+import { recordDependentUnits } from './dependent-units.ts';
 import { isFolder, type RecoverableMember } from './member-folders.ts';
 import { runsOnHostItself, runOnHost } from './run-on-host.ts';
 
@@ -304,10 +305,13 @@ async function stopUnitAndBlockRestart(
   unit: string,
   signal: AbortSignal,
 ): Promise<void> {
+  const dependentUnits = await recordDependentUnits({ files: hostFileSystem, signal }, unit);
   const dropInPath = getSystemdDropInPath(hostFileSystem, unit);
   await mkdir(path.dirname(dropInPath), { recursive: true });
   await writeFile(dropInPath, HOLD_DROP_IN);
   await runSystemctl(['daemon-reload'], signal);
+  // systemctl waits only for the units that it is given. One that has vanished since it was recorded is no failure.
+  if (dependentUnits.length > 0) await runOnHost('systemctl', ['stop', ...dependentUnits], signal);
   await runSystemctl(['stop', unit], signal);
 }
 

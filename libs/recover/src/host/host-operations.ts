@@ -16,8 +16,11 @@ import {
   type KnownMember,
   OWN_PREFIX,
   removeTree,
+  endLeasesInDatabase,
 } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
+import { findDependentUnits, startDependentUnits } from './dependent-units.ts';
+import { type MemberLeaseRequest, readMemberLeases } from './member-leases.ts';
 import { createSpareOperations } from './rehearsal/spare-operations.ts';
 import { createFileOperations } from '../ssh/transfer.ts';
 import { createApiServerOperations } from './api-server-host.ts';
@@ -25,7 +28,7 @@ import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-t
 import { groupMembersByHash } from './compare-members.ts';
 import { copyMemberDataAndApplyWal, removeMemberCopy } from './copy-member.ts';
 import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
-import { startControlPlanePods, startEtcd } from './host-control.ts';
+import { startControlPlanePods, startEtcd, hasMemberFolder } from './host-control.ts';
 import { lockHost } from './host-lock.ts';
 import { createHostProbes } from './host-probes.ts';
 import { chooseAddress, identifyHost, inspectHost, inspectMember } from './inspect-host.ts';
@@ -53,6 +56,7 @@ import { listRestoredFiles, removeRestoredFiles, restoreAttachedFiles } from './
 import { finalizeNewControlPlaneNode, issueHostCertificates } from './set-up-new-kubeadm-host.ts';
 import { ensureFolderWithOwner, restoreFileIntoSubfolder } from './stage-restored-data.ts';
 import { type RecoveryStep, runRecoveryStep, runUndoStep, type StepRequest, type UndoStep } from './steps.ts';
+import { hasV2Keys } from './v2-keys.ts';
 
 export type HostOperations = ReturnType<typeof createHostOperations>;
 
@@ -93,6 +97,9 @@ function createInspectOperations(context: HostContext) {
     hashMemberRows: ({ member, revision }: { member: RecoverableMember; revision: number }) =>
       hashMemberRows(resolveHostPath(hostFileSystem, member.dataDir).here, revision),
     inspectKubernetes: (member: RecoverableMember) => inspectKubernetes(context, member),
+    findDependentUnits: (unit: string) => findDependentUnits(context, unit),
+    hasV2Keys: (request: Parameters<typeof hasV2Keys>[1]) => hasV2Keys(context, request),
+    readMemberLeases: (request: MemberLeaseRequest) => readMemberLeases(hostFileSystem, request),
     chooseAddress,
     hasFile: (file: string) => existsOnHost(hostFileSystem, file),
     readText: (file: string) => readHostText(hostFileSystem, file),
@@ -235,6 +242,11 @@ function createRecoveryOperations(context: HostContext) {
         currentOrOldData === 'old' ? withDataInSubfolder(host, getRecoveryFolderNames(id).before) : host,
       );
     },
+    endLeases: ({ file, ageSeconds }: { file: string; ageSeconds: number }) =>
+      endLeasesInDatabase(file, ageSeconds),
+    /** If an undo leaves etcd stopped for lack of data, its units stay stopped until the next recovery. */
+    startDependentUnits: async ({ member, waits }: { member: RecoverableMember; waits: boolean }) =>
+      (await hasMemberFolder(hostFileSystem, member)) ? startDependentUnits(context, waits) : [],
     removeMemberCopy: (journal: Journal) => removeMemberCopy(context, journal),
     readOldData: (journal: Journal) => readPreRecoveryData(hostFileSystem, journal),
   };

@@ -11,7 +11,7 @@ import {
   withDataInSubfolder,
 } from './member-folders.ts';
 
-export type OldData = Pick<MemberData, 'revision' | 'members'>;
+export type OldData = Pick<MemberData, 'revision' | 'members' | 'writtenAt'>;
 
 /** Reads the data that the recovery moved aside. Undefined if there is none or it is corrupt. */
 export async function readPreRecoveryData(
@@ -24,7 +24,9 @@ export async function readPreRecoveryData(
     hostFileSystem,
     withDataInSubfolder(host, getRecoveryFolderNames(id).before),
   );
-  return typeof data === 'string' ? undefined : { revision: data.revision, members: data.members };
+  return typeof data === 'string'
+    ? undefined
+    : { revision: data.revision, members: data.members, writtenAt: data.writtenAt };
 }
 
 /**

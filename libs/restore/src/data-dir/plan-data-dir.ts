@@ -105,8 +105,6 @@ export async function planFileRestore(
 ): Promise<FileRestorePlan> {
   const { initialClusterToken, bumpRevision } = options;
   const foldersAndTool = await findFoldersAndTool(options);
-  if (bumpRevision > 0 && !foldersAndTool.tool.canBumpRevision)
-    throw cannotBumpError(foldersAndTool.tool, false);
   return { ...foldersAndTool, ...resolveMemberAndInitialCluster(options), initialClusterToken, bumpRevision };
 }
 

@@ -2,6 +2,7 @@ import path from 'node:path';
 import { type Observer, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { withOpenFolder, removeTree } from '../symlink-safe-folders.ts';
 import { type RestoredTo, restoreToFile } from '../restore-to-file.ts';
+import { bumpRevisionInDatabase, requireValidChecksum } from './rewrite-database.ts';
 import {
   moveStagedIntoTarget,
   removeLeftoverFolders,
@@ -59,13 +60,21 @@ export interface DatabaseFile {
   readonly hasChecksum: boolean;
 }
 
-/** Runs `etcdutl` on a file. As with {@link restoreToDataDir}, the data directory appears complete or not at all. */
+/**
+ * Runs `etcdutl` on a temporary file, which is changed if that program cannot bump the revision itself. As with
+ * {@link restoreToDataDir}, the data directory appears complete or not at all.
+ */
 export async function restoreFileToDataDir(
   { file, hasChecksum }: DatabaseFile,
   plan: FileRestorePlan,
   observer: Observer & { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
   const { dataDir, walDir, tool } = plan;
+  if (plan.bumpRevision > 0 && !tool.canBumpRevision) {
+    if (hasChecksum) await requireValidChecksum(file);
+    await bumpRevisionInDatabase(file, plan.bumpRevision);
+    return restoreFileToDataDir({ file, hasChecksum: false }, { ...plan, bumpRevision: 0 }, observer);
+  }
   const temporaryFolders: string[] = [];
   const trackForCleanup = async (folder: Promise<string>): Promise<string> => {
     temporaryFolders.push(await folder);

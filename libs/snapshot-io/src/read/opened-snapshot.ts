@@ -39,6 +39,8 @@ export interface OpenedSnapshot {
   readonly decodedChunks?: ReadonlyMap<string, DecodedRows> | undefined;
   /** Set if `narrowToPrefix` limited this snapshot to some of its keys. */
   readonly keySubset?: KeySubset | undefined;
+  /** Set if `findExpiredLeases` has left out leases and their keys. */
+  readonly hasEndedLeases?: boolean | undefined;
   /** Set by `withAuthFromSnapshot`: the rows that replace those of the authentication buckets, by bucket name. */
   readonly authRows?: ReadonlyMap<string, readonly PlainBucketRow[]> | undefined;
   /** The granted TTLs in seconds, by lease id, that the change log has recorded. */

@@ -149,6 +149,21 @@ export class SimulatedHost {
     this.#isOff = false;
   }
 
+  async stopUnit(): Promise<void> {
+    execFileSync(this.#hostPath('bin/systemctl'), ['stop', 'etcd.service']);
+    await this.#end('SIGTERM');
+  }
+
+  /** Gives the host the unit app.service, which requires etcd. */
+  setDependentUnit(state: string, stateAfterStart = 'active'): void {
+    writeFileSync(this.#hostPath('run/app.state'), state);
+    writeFileSync(this.#hostPath('run/app.state.started'), stateAfterStart);
+  }
+
+  get dependentUnitState(): string {
+    return readFileSync(this.#hostPath('run/app.state'), 'utf8').trim();
+  }
+
   /** Kills the process that makes the `count`-th call of `systemctl stop` from now on. */
   killAfterStops(count: number): void {
     writeFileSync(this.#hostPath('run/stops-left'), `${count}\n`);
@@ -260,6 +275,7 @@ export class SimulatedHost {
     const active = this.#hostPath('run/etcd.active');
     writeFileSync(active, '');
     const left = this.#hostPath('run/stops-left');
+    const app = this.#hostPath('run/app.state');
     const dropIns = this.#hostPath('etc/systemd/system/etcd.service.d');
     writeFileSync(
       this.#hostPath('bin/systemctl'),
@@ -271,6 +287,10 @@ export class SimulatedHost {
         `"stop etcd.service") rm -f '${active}'`,
         `  if test -f '${left}'; then echo $(($(cat '${left}') - 1)) > '${left}'; fi`,
         `  if grep -qsx 0 '${left}'; then rm '${left}'; kill -KILL $PPID; fi ;;`,
+        `"show "*" etcd.service") test ! -f '${app}' || echo RequiredBy=app.service ;;`,
+        `"show "*" app.service") echo "ActiveState=$(cat '${app}')" ;;`,
+        `"stop app.service") echo inactive > '${app}' ;;`,
+        `"start --no-block app.service") cp '${app}.started' '${app}' ;;`,
         'daemon-reload) ;;',
         '*) echo "no $*" >&2; exit 1 ;;',
         'esac',

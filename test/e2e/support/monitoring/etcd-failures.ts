@@ -180,6 +180,19 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     remedy: freeSpace,
   },
   {
+    title: 'an application writes keys of the v2 API',
+    code: 'etcd.v2-keys',
+    options: () => ({ etcd: { version: '3.5', flags: ['--enable-v2'] } }),
+    async cause(site) {
+      await fetch(`${site.etcd.endpoints[0]!}/v2/keys/config?value=1`, { method: 'PUT' });
+      await site.backUp();
+    },
+    async remedy(site) {
+      await fetch(`${site.etcd.endpoints[0]!}/v2/keys/config`, { method: 'DELETE' });
+      await site.backUp();
+    },
+  },
+  {
     title: 'the client certificate expires tomorrow',
     code: 'certificate.expiring',
     options: () => ({ etcd: { tls: 'mutual' } }),

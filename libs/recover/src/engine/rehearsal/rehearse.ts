@@ -5,6 +5,7 @@ import { describeError } from '@etcd-kloset/errors';
 import { formatRestorePoint, openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { askToRestoreNewestWrite } from '../choose-source.ts';
 import { type Host, withInspectedHosts } from '../hosts.ts';
+import { describeEndedLeases } from '../leases.ts';
 import { confirmPlan, formatNumberedList } from '../phases.ts';
 import { predictHashAndAlarms, writeSnapshotFileToHosts } from '../restore-on-hosts.ts';
 import { openRestorePoint } from '../restore-point.ts';
@@ -101,6 +102,7 @@ async function rehearse(session: Session, host: Host, plan: RehearsalPlan): Prom
 function formatPlan({ name }: Host, { point, apiServer, filesSnapshot, warnings }: RehearsalPlan): string {
   return [
     `Restore point: ${formatRestorePoint(point)}`,
+    ...describeEndedLeases(point.leases),
     ...warnings.map((warning) => `Warning: ${warning}`),
     formatNumberedList(`What will be rehearsed on ${name}, in a sandbox without a network:`, [
       'restore the data into a temporary folder',

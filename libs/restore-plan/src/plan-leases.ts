@@ -1,0 +1,55 @@
+import {
+  computeAgeSeconds,
+  findExpiredLeases,
+  type LeaseReport,
+  listRevivedLeaseWarnings,
+} from '@etcd-kloset/restore';
+import { isKubernetesSnapshot, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+
+export interface LeaseChoices {
+  /** Leaves out the leases that would have expired since the restore point, and their keys. By default they get a warning. */
+  readonly endsLeases?: boolean | undefined;
+  /** The age of the restore point, if a recovery has already fixed it for all members. */
+  readonly leaseAgeSeconds?: number | undefined;
+}
+
+export interface LeasePlan {
+  readonly snapshot: OpenedSnapshot;
+  /** The leases whose TTL is at most this number of seconds are ended. Undefined if no lease is ended. */
+  readonly leaseAgeSeconds: number | undefined;
+  /** Set only with `endsLeases`. */
+  readonly leases: LeaseReport | undefined;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * @param snapshot a snapshot as it was backed up, or the result of `verifyAndPrepareRowsAndLeases`
+ * @param time the time of the restore point. Default: that of the snapshot
+ * @throws KlosetStoreError; the signal's reason
+ */
+export async function planLeases(
+  snapshot: OpenedSnapshot,
+  time: Date | undefined,
+  { endsLeases = false, leaseAgeSeconds }: LeaseChoices,
+  signal?: AbortSignal,
+): Promise<LeasePlan> {
+  const unchanged = { snapshot, leaseAgeSeconds: undefined, leases: undefined, warnings: [] };
+  // The locks of Kubernetes do not use etcd's leases, so a warning would only name events.
+  if (!endsLeases && isKubernetesSnapshot(snapshot.summary)) return unchanged;
+  const ageSeconds = leaseAgeSeconds ?? computeAgeSeconds(time ?? new Date(snapshot.summary.time));
+  const { report, withoutExpired } = await findExpiredLeases(snapshot, { ageSeconds, endsLeases }, signal);
+  if (!endsLeases) return { ...unchanged, warnings: listRevivedLeaseWarnings(report) };
+  if (report === undefined)
+    return {
+      ...unchanged,
+      warnings: [
+        'expired leases cannot be ended, because the keys cannot be decoded. Keep the clients stopped until their old locks have expired',
+      ],
+    };
+  return {
+    snapshot: withoutExpired ?? snapshot,
+    leaseAgeSeconds: withoutExpired && ageSeconds,
+    leases: report,
+    warnings: [],
+  };
+}
