@@ -284,7 +284,9 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     ]);
     await host.put('a', 'written since', root);
     const { code, stderr } = await recover('latest', ...owner);
-    expect(stderr).toMatch(/authentication is enabled in this snapshot[\s\S]*matches the snapshot[\s\S]*these checks failed: etcd/);
+    expect(stderr).toMatch(
+      /authentication is enabled in this snapshot[\s\S]*matches the snapshot[\s\S]*these checks failed: etcd/,
+    );
     expect(code).toBe(0);
     expect(await host.get('a', root)).toBe('of the backup');
 

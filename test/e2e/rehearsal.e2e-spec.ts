@@ -101,7 +101,7 @@ await describeWith(
       it('restores an earlier revision, records it, and removes what a power cut has left', async () => {
         mkdirSync(path.join(spare, 'var/lib/etcd-kloset/rehearsal-abcdef/etcd'), { recursive: true });
         const { stdout } = await start('latest', '--revision', '2', '--json').result;
-        expect(JSON.parse(stdout)).toMatchObject({ rehearsal: 'passed', restoredRevision: 1_000_000_002 });
+        expect(JSON.parse(stdout)).toMatchObject({ rehearsal: 'passed', restoredRevision: 2 });
         expect(await readLastDrill()).toMatchObject({ passed: true });
         expect(listTraces()).toEqual([]);
       });
@@ -145,15 +145,18 @@ await describeWith(
         }
       });
 
-it('ends expired leases as a recovery does', async () => {
-const client = new EtcdClient(new URL(cluster.etcd.endpoints[0]!).host);
-await client.put('lock', 'held', await client.grantLease(100));
-client.close();
-await cluster.backUp();
-const result = await startCommand([...REHEARSE, ...listOwnerOptions()], clockAheadEnvironment(100_000)).result;
-expect(result).toMatchObject(endsWith(0, 'which removes 1 key ("lock")'));
-expect(result.stdout).toContain('the data matches the backup');
-});
+      it('ends expired leases as a recovery does', async () => {
+        const client = new EtcdClient(new URL(cluster.etcd.endpoints[0]!).host);
+        await client.put('lock', 'held', await client.grantLease(100));
+        client.close();
+        await cluster.backUp();
+        const result = await startCommand(
+          [...REHEARSE, ...listOwnerOptions()],
+          clockAheadEnvironment(100_000),
+        ).result;
+        expect(result).toMatchObject(endsWith(0, 'which removes 1 key ("lock")'));
+        expect(result.stdout).toContain('the data matches the backup');
+      });
     });
 
     it("refuses a backup of Kubernetes without the control plane's files", async () => {

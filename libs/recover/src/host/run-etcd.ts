@@ -5,8 +5,8 @@ import path from 'node:path';
 import { getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
 import { removeTree } from '@etcd-kloset/restore';
 
-/** etcd logs this when it has applied its whole log. */
-const READY_MESSAGE = /ready to serve client requests/;
+/** etcd logs this when it has applied its whole log. etcd 3.4 logs only the second message. */
+const READY_MESSAGE = /ready to serve client requests|serving client traffic/;
 
 export const COMMON_FLAGS = [
   '--logger=zap',
