@@ -97,6 +97,7 @@ const layers = [
       'layer:storage',
       'layer:etcd',
       'layer:kloset',
+      'layer:kubernetes',
       ...featureTags,
       'layer:notify',
       'layer:platform',

@@ -324,7 +324,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(readdirSync(path.join(root))).not.toContain('etc');
 
     expect(await recovered(fresh, 'latest', '--drop-other-members')).not.toContain(
-      'such as API servers, run on other hosts',
+      'Stop the clients of this etcd first',
     );
     expect(readFileSync(path.join(root, 'etc/kubernetes/pki/ca.key'), 'utf8')).toBe(
       'ca.key of the cluster\n',

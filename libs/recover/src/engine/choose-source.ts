@@ -229,7 +229,9 @@ function describeLostWrites(
   if (typeof memberDataOrProblem === 'string' || keyDiffAgainstBackup === undefined)
     return 'Later writes are lost.';
   const lostKeyCount = keyDiffAgainstBackup.onlyHere + keyDiffAgainstBackup.changed;
-  if (lostKeyCount === 0) return "It contains all of this member's data.";
+  const { onlyThere } = keyDiffAgainstBackup;
+  if (lostKeyCount === 0)
+    return `It contains all of this member's data${onlyThere === 0 ? '' : `, and ${formatCountWithNoun(onlyThere, 'key')} that the member has deleted or never had`}.`;
   const lostPeriodMs = time === undefined ? -1 : memberDataOrProblem.writtenAt.getTime() - time.getTime();
   return `Later writes are lost: ${formatCountWithNoun(lostKeyCount, 'key')} changed${lostPeriodMs < 0 ? '' : ` in ${formatDuration(lostPeriodMs)}`}.`;
 }

@@ -1,5 +1,4 @@
 import { type CommandOptions, formatFields, formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
-import { type DistributionName } from '@etcd-kloset/hosts';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { listStoreAccessSetupCommands, type StoreDescription } from './command-arguments.ts';
 import { getDistribution, type RecoveredDistribution } from './detect-distribution.ts';
@@ -39,7 +38,7 @@ export function formatRecoverySheet(
   };
   const targetOptions: CommandOptions['recover'] =
     detection === undefined
-      ? { distribution: distribution as DistributionName }
+      ? { distribution }
       : {
           ssh: hosts.join(',') || 'HOST1,HOST2,HOST3',
           apiServers: apiServers.join(',') || undefined,
