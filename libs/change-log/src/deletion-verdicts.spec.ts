@@ -40,7 +40,12 @@ function record(
         for (const { key, isUpdate } of rows)
           if (action === 'put')
             counter.addWrite({ key, revision, ...facts }, PREFIXES, isUpdate ? key : undefined);
-          else counter.addDeletion({ key, revision, ...facts }, PREFIXES, action === 'expire');
+          else
+            counter.addDeletion(
+              { key, revision, ...facts, hadLease: key.includes('leased') },
+              PREFIXES,
+              action === 'expire',
+            );
       }
       return { etcdCluster: 'a', timeline: 1, after, to: revision, activity: counter.entries };
     }),
@@ -191,6 +196,31 @@ describe.each([
     expect(after([9, 'put', ROUTES], [20, 'delete', ROUTES])).toEqual([true, false]);
   });
 
+  it('count keys that are deleted again, which an earlier acknowledgement does not cover', () => {
+    for (const keys of [ROUTES, keysIn('/new/', 50)])
+      expect(
+        judge(ROUTES, [
+          [1, 'delete', ROUTES],
+          [1, 'put', keys],
+          [1, 'delete', keys],
+        ]),
+      ).toMatchObject([{ deleted: 50, deletedAgain: 50, lastRevision: isTransactional ? 1003 : 1150 }]);
+  });
+
+  it('are restored without their leased keys, but not without any other', () => {
+    const [leased, lock] = ['/apisix/routes/leased', '/apisix/routes/lock'];
+    const isRestoredBy = (keys: string[]) =>
+      judge(
+        [...ROUTES, leased, lock],
+        [
+          [1, 'delete', [...ROUTES, leased]],
+          [2, 'expire', [lock]],
+          [9, 'put', keys],
+        ],
+      )[0]!.isRestored;
+    expect([ROUTES, ROUTES.slice(1)].map(isRestoredBy)).toEqual([true, undefined]);
+  });
+
   it('of a namespace are restored with its objects, without its pods and unrelated objects', () => {
     const objects = ['/registry/secrets/shop/db', '/registry/namespaces/shop'];
     const all = ['/registry/pods/shop/web-1', '/registry/secrets/blog/old', ...objects];
@@ -205,6 +235,53 @@ describe.each([
     expect(isRestoredBy([objects[1]!, '/registry/secrets/shop/other'])).toBeUndefined();
     expect(isRestoredBy(objects)).toBe(true);
   });
+});
+
+describe.each([1, 100])(
+  'a deleted prefix after an earlier deletion, with %i revisions in a segment',
+  (length) => {
+    const added = keysIn('/apisix/routes/new-', 2);
+    const judge = (early: string[], late: string[], restored: string[]): MassDeletion[] => {
+      const steps: Step[] = [
+        [1, 'delete', early],
+        [1, 'put', added],
+        [1, 'delete', [...late, ...added]],
+        [9, 'put', restored],
+      ];
+      return findMassDeletions(
+        record([...early, ...late], steps, true, [[length, 1]]),
+        [],
+        DEFAULT_MASS_DELETION_THRESHOLDS,
+      );
+    };
+
+    it('is restored from after a single deletion in the same folder', () => {
+      expect(judge(ROUTES.slice(0, 1), ROUTES.slice(1), ROUTES)).toMatchObject([
+        { revisionBefore: 1002, deleted: 51, isRestored: undefined },
+      ]);
+      expect(judge(['/other/key'], ROUTES, [])).toMatchObject([{ revisionBefore: 1000 }]);
+    });
+
+    it('stays open while the keys that were created in between are missing', () => {
+      const [early, late] = [ROUTES.slice(0, 3), ROUTES.slice(3, 6)];
+      expect(judge(early, late, [...early, ...late])).toMatchObject([
+        { revisionBefore: 1000, isRestored: undefined },
+      ]);
+      expect(judge(early, late, [...early, ...late, ...added])).toMatchObject([{ isRestored: true }]);
+    });
+  },
+);
+
+it('a long run of single deletions begins with the first, even if other writes follow it', () => {
+  const keys = keysIn('/app/', 5000);
+  const steps: Step[] = [
+    [1, 'delete', keys.slice(0, 1)],
+    [1, 'put', ['/app/new']],
+    [1, 'delete', keys.slice(1)],
+  ];
+  expect(
+    findMassDeletions(record(keys, steps, false, [[100_000, 1]]), [], DEFAULT_MASS_DELETION_THRESHOLDS),
+  ).toMatchObject([{ revisionBefore: 1000 }]);
 });
 
 describe('the folders in a segment header', () => {

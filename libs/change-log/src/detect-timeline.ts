@@ -162,14 +162,16 @@ function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: Observ
 
 /** A restore with a revision bump leaves a row without a value. */
 export function hasRevisionBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
+  return findLastRevisionBump(rows) > revision;
+}
+
+/** The revision at which the last restore with a revision bump started the cluster, or 0. */
+export function findLastRevisionBump(rows: RowSequence | undefined): number {
+  let revision = 0;
   for (const { f64, u32, count: rowCount } of rows?.batches() ?? [])
     for (let rowIndex = 0; rowIndex < rowCount; rowIndex++)
-      if (
-        u32[rowIndex * ROW_U32 + LENGTH] === REVISION_KEY_SIZE &&
-        f64[rowIndex * ROW_F64 + MAIN]! > revision
-      )
-        return true;
-  return false;
+      if (u32[rowIndex * ROW_U32 + LENGTH] === REVISION_KEY_SIZE) revision = f64[rowIndex * ROW_F64 + MAIN]!;
+  return revision;
 }
 
 /** Returns the checkpoints of the revisions that still have their first row, with the keyed hash of that row. */

@@ -1,5 +1,5 @@
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
-import { findUserKey, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
+import { findUserKey, KeyMap, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { createLimiter } from '@etcd-kloset/timing';
 import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
 import { getResourceKind } from './write-activity-counter.ts';
@@ -10,16 +10,26 @@ import { getResourceKind } from './write-activity-counter.ts';
  */
 const MAX_WAITING = 10_000;
 const REQUESTS_AT_ONCE = 4;
+/** Only this many keys wait to be read with their values, so that a large deletion does not delay its segment. */
+const MAX_WAITING_KEYS = 2000;
+
+/** The leases of the keys that one revision deleted. */
+export interface DeletedLeases {
+  readonly isLeaseEnd: boolean;
+  /** The leased keys, if the revision also deleted keys without a lease. */
+  readonly leasedKeys?: KeyMap<true>;
+}
 
 /** Recognises the deletions that the end of a lease causes. A watch reports them like any other, so etcd is asked for the deleted key. */
 export class EndedLeases {
-  readonly #client: Pick<EtcdClient, 'readKeys'>;
+  readonly #client: Pick<EtcdClient, 'readKeys' | 'readIndividualKeys'>;
   readonly #limitConcurrency = createLimiter(REQUESTS_AT_ONCE);
   #pendingLookupCount = 0;
+  #pendingKeyCount = 0;
   /** Counts failed lease lookups, so that the requests that were already waiting can be dropped after a failure. */
   #failedLookupCount = 0;
 
-  constructor(client: Pick<EtcdClient, 'readKeys'>) {
+  constructor(client: Pick<EtcdClient, 'readKeys' | 'readIndividualKeys'>) {
     this.#client = client;
   }
 
@@ -27,31 +37,51 @@ export class EndedLeases {
    * Whether a revision only deleted keys of one lease. Kubernetes attaches leases only to kinds whose deletion is
    * routine anyway, so etcd is not asked about Kubernetes keys.
    */
-  detectLeaseEndDeletion({ revision, rows }: WatchedRows): Promise<boolean> | undefined {
+  detectLeaseEndDeletion({ revision, rows }: WatchedRows): Promise<DeletedLeases> | undefined {
     if (this.#pendingLookupCount >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
       return undefined;
     const firstAndLastKeys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
     if (firstAndLastKeys.some((key) => key.length === 0 || getResourceKind(key) !== '')) return undefined;
     const failureCountAtEnqueue = this.#failedLookupCount;
+    const allKeys =
+      rows.length > 1 && this.#pendingKeyCount + rows.length <= MAX_WAITING_KEYS ? rows.map(copyUserKey) : [];
     this.#pendingLookupCount++;
-    return this.#limitConcurrency(
-      async () =>
-        failureCountAtEnqueue === this.#failedLookupCount &&
-        this.#keysHaveSameLease(firstAndLastKeys, revision - 1n),
-    ).finally(() => this.#pendingLookupCount--);
+    this.#pendingKeyCount += allKeys.length;
+    return this.#limitConcurrency(async () =>
+      failureCountAtEnqueue === this.#failedLookupCount
+        ? this.#readLeases(firstAndLastKeys, allKeys, revision - 1n)
+        : { isLeaseEnd: false },
+    ).finally(() => {
+      this.#pendingLookupCount--;
+      this.#pendingKeyCount -= allKeys.length;
+    });
   }
 
-  async #keysHaveSameLease(keys: readonly Uint8Array[], revision: bigint): Promise<boolean> {
+  /** @param allKeys empty if only the first and the last key are to be read */
+  async #readLeases(
+    firstAndLastKeys: readonly Uint8Array[],
+    allKeys: readonly Uint8Array[],
+    revision: bigint,
+  ): Promise<DeletedLeases> {
     const leaseIds = new Set<bigint>();
+    const leasedKeys = new KeyMap<true>();
     try {
-      for (const key of keys)
-        leaseIds.add((await this.#client.readKeys({ key, revision })).keys[0]?.lease ?? 0n);
+      if (allKeys.length === 0)
+        for (const key of firstAndLastKeys)
+          leaseIds.add((await this.#client.readKeys({ key, revision })).keys[0]?.lease ?? 0n);
+      else
+        for await (const batch of this.#client.readIndividualKeys(allKeys, revision))
+          for (const { key, lease } of batch) {
+            leaseIds.add(lease);
+            if (lease !== 0n) leasedKeys.set(key, true);
+          }
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.code !== 'etcd.compacted') this.#failedLookupCount++;
-      return false;
+      return { isLeaseEnd: false };
     }
-    return leaseIds.size === 1 && !leaseIds.has(0n);
+    if (leaseIds.size > 1 && leaseIds.has(0n)) return { isLeaseEnd: false, leasedKeys };
+    return { isLeaseEnd: leaseIds.size === 1 && !leaseIds.has(0n) };
   }
 }
 

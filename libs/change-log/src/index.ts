@@ -4,6 +4,7 @@ export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts'
 export { type DataLoss, findDataLoss, sharesClusterIdOrPeerUrl } from './data-loss.ts';
 export {
   detectTimeline,
+  findLastRevisionBump,
   hasRevisionBumpAfter,
   findCheckpoints,
   type ObservedState,

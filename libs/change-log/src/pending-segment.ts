@@ -18,6 +18,7 @@ import {
 } from '@etcd-kloset/mvcc';
 import { inferApiServerPrefix, KNOWN_PREFIXES } from '@etcd-kloset/snapshot-io';
 import { ActivityCounter } from './write-activity-counter.ts';
+import { type DeletedLeases } from './ended-leases.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
 import { type WatchedRows } from './watch-events-to-rows.ts';
 
@@ -56,7 +57,7 @@ interface BufferedRevision extends Arrival {
   readonly bytes: Buffer;
   readonly lengths: readonly number[];
   readonly tombstones: readonly number[];
-  readonly isLeaseEnd: Promise<boolean> | undefined;
+  readonly deletedLeases: Promise<DeletedLeases> | undefined;
 }
 
 /** When the follower was in contact with etcd, and when it will store its next segment. */
@@ -91,7 +92,11 @@ export class PendingSegment {
     this.chain = chain;
   }
 
-  addRevision({ revision, rows }: WatchedRows, arrival: Arrival, isLeaseEnd?: Promise<boolean>): void {
+  addRevision(
+    { revision, rows }: WatchedRows,
+    arrival: Arrival,
+    deletedLeases?: Promise<DeletedLeases>,
+  ): void {
     const bytes = concatUnpooled(rows.flatMap(({ key, value }) => [key, value]));
     this.revisions.push({
       ...arrival,
@@ -102,7 +107,7 @@ export class PendingSegment {
       bytes,
       lengths: rows.map(({ key, value }) => key.length + value.length),
       tombstones: rows.map(({ key }) => (key.length === TOMBSTONE_KEY_SIZE ? 1 : 0)),
-      isLeaseEnd,
+      deletedLeases,
     });
     this.bytes += bytes.length + REVISION_OVERHEAD_BYTES;
   }
@@ -145,9 +150,9 @@ export class PendingSegment {
       (maxErrorMs, { clockErrorMs = 0 }) => Math.max(maxErrorMs, clockErrorMs),
       0,
     );
-    const leaseEndRevisions = new Set<number>();
-    for (const { revision, isLeaseEnd } of this.revisions)
-      if (isLeaseEnd !== undefined && (await isLeaseEnd)) leaseEndRevisions.add(revision);
+    const leasesByRevision = new Map<number, DeletedLeases>();
+    for (const { revision, deletedLeases } of this.revisions)
+      if (deletedLeases !== undefined) leasesByRevision.set(revision, await deletedLeases);
     const leaseTtls = (await Promise.all(this.leases)).filter((answer) => answer !== undefined);
     return {
       etcdCluster: this.from.etcdCluster,
@@ -168,11 +173,14 @@ export class PendingSegment {
       compacted: this.compacted,
       hashes: this.hashes.length === 0 ? undefined : this.hashes,
       leases: leaseTtls.length === 0 ? undefined : Object.fromEntries(leaseTtls),
-      activity: this.#countActivity(prefixes, leaseEndRevisions),
+      activity: this.#countActivity(prefixes, leasesByRevision),
     };
   }
 
-  #countActivity(prefixes: string[], leaseEnds: ReadonlySet<number>): SegmentDescription['activity'] {
+  #countActivity(
+    prefixes: string[],
+    leasesByRevision: ReadonlyMap<number, DeletedLeases>,
+  ): SegmentDescription['activity'] {
     const counter = new ActivityCounter();
     const keyValueFields = createEmptyFields();
     for (const { revision, atMs, liveKeys, bytes, lengths: rowLengths, tombstones: tombstoneFlags } of this
@@ -191,7 +199,8 @@ export class PendingSegment {
           liveKeys,
         };
         if (isDeletion) {
-          counter.addDeletion(change, prefixes, leaseEnds.has(revision));
+          const { isLeaseEnd = false, leasedKeys } = leasesByRevision.get(revision) ?? {};
+          counter.addDeletion({ ...change, hadLease: leasedKeys?.has(change.key) }, prefixes, isLeaseEnd);
           continue;
         }
         const isParsed = parseCanonicalKeyValue(bytes, valueStart, rowEnd, keyValueFields);

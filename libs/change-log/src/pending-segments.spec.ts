@@ -91,7 +91,7 @@ describe('pending segments', () => {
     for (const [index, key] of keys.entries()) {
       const [rowKey, value] = encodeRow({ main: 11 + index, key, value: undefined });
       const rows = { revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined };
-      pending.addRevision(rows, at(61), [], Promise.resolve(key === '/locks/1'));
+      pending.addRevision(rows, at(61), [], Promise.resolve({ isLeaseEnd: key === '/locks/1' }));
     }
     pending.closeOpenSegment();
     const { activity } = await take()!.buildHeader(['/tenant-a/']);

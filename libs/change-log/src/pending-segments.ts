@@ -3,6 +3,7 @@ import { type Checkpoint, type RecordedHash, type SegmentDescription } from '@et
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { FollowerClock } from './follower-clock.ts';
 import { HeartbeatSchedule } from './heartbeat-schedule.ts';
+import { type DeletedLeases } from './ended-leases.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
 import { type SharedMemoryBudget } from './memory-budget.ts';
 import {
@@ -149,12 +150,12 @@ export class PendingSegments {
     revision: WatchedRows,
     arrival: Arrival,
     leases: readonly LeaseAnswer[] = [],
-    isLeaseEnd?: Promise<boolean>,
+    deletedLeases?: Promise<DeletedLeases>,
   ): void {
     // Late revisions get segments of their own. Readers recognise them by the missing write times.
     if (this.#openSegment!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
     const openSegment = this.#openSegment!;
-    openSegment.addRevision(revision, arrival, isLeaseEnd);
+    openSegment.addRevision(revision, arrival, deletedLeases);
     openSegment.leases.push(...leases);
     openSegment.liveness.upToDateAt =
       this.#newestClusterRevision?.revision === openSegment.endPosition.revision

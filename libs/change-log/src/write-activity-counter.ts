@@ -75,6 +75,8 @@ interface Change {
   readonly atMs: number;
   /** The number of live keys in the cluster after the revision. */
   readonly liveKeys?: number | undefined;
+  /** The key had a lease, and was deleted together with keys that had none. */
+  readonly hadLease?: boolean | undefined;
 }
 
 /** Counts the writes and deletions of a segment by minute and resource kind. */
@@ -123,17 +125,18 @@ export class ActivityCounter {
 
   #addToGroup(
     entry: SegmentActivity,
-    { key, revision }: Change,
+    { key, revision, hadLease = false }: Change,
     namespace: string | undefined,
     event: 'created' | 'deleted',
   ): void {
     if (!hasFolders(entry) && isRoutinelyDeletedKind(entry.kind)) return;
     const name = hasFolders(entry) ? getKeyFolder(toKeyText(key)) : (namespace ?? '');
     const groups = this.#groups.get(entry) ?? new Map<string, KeyGroup>();
-    const group = groups.get(name) ?? { name, changes: [], created: [], deleted: [] };
+    const group = groups.get(name) ?? { name, changes: [], leased: [], created: [], deleted: [] };
     this.#groups.set(entry, groups.set(name, group));
     group.changes.push([revision, event === 'created' ? 1 : -1]);
-    group[event].push([revision, crc32c(key) | 0]);
+    if (hadLease) group.leased.push([revision, -1]);
+    else group[event].push([revision, crc32c(key) | 0]);
   }
 
   #getOrCreateEntry({ atMs }: Change, ownKind: string): SegmentActivity {

@@ -2858,6 +2858,8 @@ export interface components {
         command: string;
         /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
         deleted: number;
+        /** @description Further deletions of keys that were created or restored during the period. */
+        deletedAgain?: number;
         /** @description The namespaces that were deleted. */
         deletedNamespaces?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
@@ -2872,6 +2874,8 @@ export interface components {
         kinds: {
           [key: string]: number;
         };
+        /** @description The last revision of the period that is known to have deleted a key. */
+        lastRevision?: number;
         /** @description The namespaces that lost objects, the most affected one first. */
         namespaces?: string[];
         /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
@@ -2907,6 +2911,8 @@ export interface components {
         command: string;
         /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
         deleted: number;
+        /** @description Further deletions of keys that were created or restored during the period. */
+        deletedAgain?: number;
         /** @description The namespaces that were deleted. */
         deletedNamespaces?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
@@ -2921,6 +2927,8 @@ export interface components {
         kinds: {
           [key: string]: number;
         };
+        /** @description The last revision of the period that is known to have deleted a key. */
+        lastRevision?: number;
         /** @description The namespaces that lost objects, the most affected one first. */
         namespaces?: string[];
         /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
@@ -5218,6 +5226,8 @@ export interface components {
       command: string;
       /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
       deleted: number;
+      /** @description Further deletions of keys that were created or restored during the period. */
+      deletedAgain?: number;
       /** @description The namespaces that were deleted. */
       deletedNamespaces?: string[];
       /** @description Retention keeps that revision at least until this time (RFC 3339). */
@@ -5232,6 +5242,8 @@ export interface components {
       kinds: {
         [key: string]: number;
       };
+      /** @description The last revision of the period that is known to have deleted a key. */
+      lastRevision?: number;
       /** @description The namespaces that lost objects, the most affected one first. */
       namespaces?: string[];
       /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */

@@ -86,7 +86,7 @@ export function parseStoreId(text: string): string {
 }
 
 export function parseDeletionId(text: string): string {
-  if (!/^deletion\/[\dT:-]{16}\/\d+\/\d+#\d+$/.test(text))
+  if (!/^deletion\/[\dT:-]{16}\/\d+\/\d+#\d+(?:#most)?$/.test(text))
     throw new Error('is not the id of a mass deletion, as its message prints it');
   return text;
 }

@@ -370,6 +370,27 @@ describe.each([false, true])(
       expect((await backUp(id, writes)).insteadOf).toBe(prod.id);
     });
 
+    it.each([0, 6])(
+      'stays after a restore to six keys, and only the %i keys deleted since count as a deletion',
+      async (count) => {
+        const restored = rows('prod', 10, 16);
+        const deletions = restored
+          .slice(0, count)
+          .map(({ key }, sub): Write => ({ main: 1002, sub, key, value: undefined }));
+        const before = await backUp('a', rows('prod', 10, 99), {
+          isOldRelease,
+          readClusterRevision: () => Promise.resolve(98),
+        });
+        const after = await backUp('a', [...restored, BUMP, ...versions(1001, 1002), ...deletions], {
+          readClusterRevision: () => Promise.resolve(1002),
+        });
+        expect(after.insteadOf).toBeUndefined();
+        expect(findKeyLosses([before, after]).filter(({ isDeletion }) => isDeletion)).toMatchObject(
+          count > 0 ? [{ keysBefore: 6, keysAfter: 1, before: { revision: 1000 } }] : [],
+        );
+      },
+    );
+
     it.each([3, 4, 6])(
       'stays after %i of six keys were deleted, and the loss of most is found',
       async (count) => {

@@ -61,7 +61,7 @@ export async function examineLiveKeys(options: ExamineOptions): Promise<Examined
       systemNamespaces[0] && toSampledKey(readValue(systemNamespaces[0])).createRevision,
     async countLiveKeysAt(revision) {
       const newest = await runWithYields(findNewestLiveRows(rows, revision), signal);
-      return (await locateLiveRows({ ...options, newest })).sample.offeredCount;
+      return (await examineLiveKeys({ ...options, newest })).census;
     },
   };
 }

@@ -17,7 +17,7 @@ export interface ExaminedKeys {
   /** The creation revision of the first `kube-system` namespace. Only a full snapshot knows it. */
   readonly systemNamespaceRevision?: number | undefined;
   /** Counts the live keys at an earlier revision that is not compacted. Only a full snapshot can do that. */
-  readonly countLiveKeysAt?: ((revision: number) => Promise<number>) | undefined;
+  readonly countLiveKeysAt?: ((revision: number) => Promise<KeyCensus>) | undefined;
 }
 
 const MAX_SAMPLE_SIZE = 4096;

@@ -97,21 +97,25 @@ export function buildMassDeletionAckToken({
   since,
   revisionBefore,
   deleted: deletedCount,
+  deletedAgain = 0,
   deletedNamespaces = [],
+  isMostKeys = false,
 }: MassDeletionEvidence): string {
-  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deletedCount}`;
+  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deletedCount + deletedAgain}${isMostKeys ? '#most' : ''}`;
 }
 
 /**
  * Whether an operator has closed the problem with this token. An acknowledgement stays valid if a few more keys are
- * deleted than the operator saw. An acknowledged token without a key count is valid for any number of keys.
+ * deleted than the operator saw, unless the cluster has lost most of its keys: those few may be all that it had left.
+ * An acknowledged token without a key count is valid for any number of keys.
  */
 export function isAcknowledged(token: string, acknowledgedTokens: readonly string[] = []): boolean {
-  const [subject, keyCount = 0] = token.split('#');
+  const [subject, keyCount = 0, extent] = token.split('#');
+  const minFurtherKeys = extent === 'most' ? 1 : DEFAULT_MASS_DELETION_THRESHOLDS.minKeys;
   return acknowledgedTokens.some((each) => {
     const [acknowledgedSubject, acknowledgedCount = Infinity] = each.split('#');
     const keysDeletedSinceAck = Number(keyCount) - Number(acknowledgedCount);
-    return acknowledgedSubject === subject && keysDeletedSinceAck < DEFAULT_MASS_DELETION_THRESHOLDS.minKeys;
+    return acknowledgedSubject === subject && keysDeletedSinceAck < minFurtherKeys;
   });
 }
 

@@ -116,12 +116,14 @@ export interface MassDeletionEvidence {
   /** The namespaces that lost objects, and those of them that were deleted. */
   readonly namespaces?: readonly string[] | undefined;
   readonly deletedNamespaces?: readonly string[] | undefined;
-  /** See `MassDeletion` for these four fields. */
+  /** See `MassDeletion` for the remaining fields. */
   readonly prefixes?: readonly string[] | undefined;
   readonly isOnlyNamespaces?: boolean | undefined;
   readonly isMostKeys?: boolean | undefined;
   readonly isRestored?: boolean | undefined;
+  readonly deletedAgain?: number | undefined;
   readonly revisionBefore: number;
+  readonly lastRevision?: number | undefined;
 }
 
 /** The facts in a snapshot's summary that problems are derived from. */

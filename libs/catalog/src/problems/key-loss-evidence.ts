@@ -13,7 +13,8 @@ export function listUnloggedDeletions(
     const earliestMs = Date.parse(before.time) - MASS_DELETION_LOOKBACK_MS;
     const loggedCount = logged
       .filter((each) => each.revisionBefore < after.revision && Date.parse(each.since) >= earliestMs)
-      // An earlier deletion may have continued past the snapshot, but not if it has been undone.
+      // An earlier deletion may have continued past the snapshot, but not if it has ended or been undone.
+      .filter(({ lastRevision = Infinity }) => lastRevision > before.revision)
       .filter((each) => each.isRestored !== true || each.revisionBefore >= before.revision)
       .reduce((sum, each) => sum + each.deleted, 0);
     if (!isDeletion || 2 * loggedCount >= deleted) return [];

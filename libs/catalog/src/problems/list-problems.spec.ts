@@ -1,5 +1,7 @@
+import { type KeyLoss } from '@etcd-kloset/kloset';
 import { type ClusterEvidence, type Evidence, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
 import { assessHealth, getRpoState, listProblemMetricSamples } from './health.ts';
+import { listUnloggedDeletions } from './key-loss-evidence.ts';
 import { listIncidents } from './link-causes.ts';
 import { listProblems } from './list-problems.ts';
 import { type Problem, type ProblemList } from './problem.ts';
@@ -261,6 +263,27 @@ describe('a mass deletion', () => {
       derive(2, [cluster('a', 1, { massDeletions: [{ ...deletion, deleted }], acknowledged })]);
     expect(deriveWith(deletion.deleted + 19)).toEqual([]);
     expect(deriveWith(deletion.deleted + 20)).toEqual(['etcd.mass-deletion a']);
+  });
+
+  it.each([
+    [true, { deleted: deletion.deleted + 1 }],
+    [true, { deletedAgain: 1 }],
+    [false, { deletedAgain: 20 }],
+    [false, { deleted: deletion.deleted + 6, isMostKeys: true }],
+  ])('opens again after its acknowledgement (most keys: %s) with %j', (isMostKeys, change) => {
+    const first = { ...deletion, isMostKeys };
+    derive(1, [cluster('a', 1, { massDeletions: [first] })]);
+    const acknowledged = [list!.problems[0]!.acknowledgement!];
+    expect(derive(2, [cluster('a', 1, { massDeletions: [first], acknowledged })])).toEqual([]);
+    const massDeletions = [{ ...first, ...change }];
+    expect(derive(3, [cluster('a', 1, { massDeletions, acknowledged })])).toEqual(['etcd.mass-deletion a']);
+  });
+
+  it('does not explain a loss between two snapshots that were taken after it', () => {
+    const [before, after] = [42, 43].map((revision) => ({ time: deletion.since, revision }));
+    const loss = { before, after, keysBefore: 6, keysAfter: 0, isDeletion: true } as KeyLoss;
+    expect(listUnloggedDeletions([loss], [{ ...deletion, lastRevision: 42 }])).toHaveLength(1);
+    expect(listUnloggedDeletions([loss], [{ ...deletion, lastRevision: 43 }])).toEqual([]);
   });
 
   it('stays closed with a stored acknowledgement that has no count of keys', () => {

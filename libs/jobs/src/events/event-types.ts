@@ -77,7 +77,15 @@ export const massDeletionSchema = z.object({
     .meta({ description: 'Apart from the deleted namespaces, too few keys were deleted to be reported.' }),
   isMostKeys: z.boolean().optional().meta({ description: 'More keys were lost than the cluster had left.' }),
   isRestored: z.boolean().optional().meta({ description: 'The deleted keys were created again.' }),
+  deletedAgain: z
+    .number()
+    .optional()
+    .meta({ description: 'Further deletions of keys that were created or restored during the period.' }),
   revisionBefore: z.number().meta({ description: 'The last revision before the deletion.' }),
+  lastRevision: z
+    .number()
+    .optional()
+    .meta({ description: 'The last revision of the period that is known to have deleted a key.' }),
   heldUntil: z
     .string()
     .meta({ description: 'Retention keeps that revision at least until this time (RFC 3339).' }),

@@ -51,9 +51,10 @@ function withoutCountedRevisions(
   );
   if (entry.groups === undefined) return { ...entry, terminating };
   const groups = decodeKeyGroups(entry)
-    .map(({ name, changes, created, deleted }) => ({
+    .map(({ name, changes, leased, created, deleted }) => ({
       name,
       changes: changes.filter(isNew),
+      leased: leased.filter(isNew),
       created: created.filter(isNew),
       deleted: deleted.filter(isNew),
     }))

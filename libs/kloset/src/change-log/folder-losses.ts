@@ -16,6 +16,8 @@ import { SteadyTurnover } from './steady-turnover.ts';
 /** For how long a folder's growth is recent. It covers a cleanup that runs every hour. */
 export const GROWTH_MINUTES = 120;
 const MAX_PREFIXES = 5;
+/** A request that deletes this many times more keys than those before it is a separate event. */
+const BULK_FACTOR = 10;
 
 /** The deletions in one folder and minute that went beyond its recent growth. */
 export interface FolderLoss {
@@ -157,12 +159,48 @@ export function findLargestFall(groups: readonly KeyGroup[]): { count: number; f
   return largest;
 }
 
+function countDeletions(changes: readonly CountChange[]): number {
+  return changes.reduce((sum, [, change]) => sum - Math.min(0, change), 0);
+}
+
+/**
+ * Returns the revision with which a mass deletion began. If one request removed nearly all keys, a few earlier deletions
+ * in the same folders are not part of it, because a restore from before them would lose the writes in between.
+ */
+function skipEarlierDeletions(groups: readonly KeyGroup[], firstRevision: number, minKeys: number): number {
+  const deletions = listChanges(groups).filter(
+    ([revision, change]) => revision >= firstRevision && change < 0,
+  );
+  const listFolders = (from: number, to: number): string[] =>
+    groups
+      .filter(({ changes }) =>
+        changes.some(([revision, change]) => change < 0 && revision >= from && revision <= to),
+      )
+      .map(({ name }) => name);
+  const lostKeys = findLargestFall(groups).count;
+  let [earlierKeys, earlierRevisions] = [0, 0];
+  for (const [revision, changes] of Map.groupBy(deletions, ([each]) => each)) {
+    const count = countDeletions(changes);
+    const followsOtherWrites = revision - firstRevision > earlierRevisions;
+    // A smaller part of the loss may be the sum of many single deletions, which a busy segment has added up.
+    if (followsOtherWrites && 2 * count > lostKeys && count >= BULK_FACTOR * earlierKeys) {
+      const folders = new Set(listFolders(revision, revision));
+      if (listFolders(firstRevision, revision).every((name) => folders.has(name))) return revision;
+    }
+    earlierKeys += count;
+    earlierRevisions++;
+    if (earlierKeys >= minKeys) break;
+  }
+  return firstRevision;
+}
+
 /** What a mass deletion removed outside Kubernetes. Once it is detected, the recently created keys belong to it too. */
 export function summarizeFolderLosses(
   entries: readonly SegmentActivity[],
   allLosses: readonly FolderLoss[],
   isMostKeys: boolean,
-): { count: number; firstRevision: number; folders: string[]; prefixes: string[] } {
+  minKeys: number,
+): { count: number; deletedAgain: number; firstRevision: number; folders: string[]; prefixes: string[] } {
   const losses = allLosses.filter(({ folder }) => isMostKeys || !isGarbageCollectedFolder(folder));
   const lossFolders = new Set(losses.map(({ folder }) => folder));
   const lossRevisions = new Set(losses.map(({ firstRevision }) => firstRevision));
@@ -172,10 +210,12 @@ export function summarizeFolderLosses(
       lossFolders.has(folder) ||
       listChanges(groups).some(([revision]) => lossRevisions.has(revision)),
   );
-  const firstRevision = losses.reduce(
+  const affectedGroups = affected.flatMap(([, groups]) => groups);
+  const firstLoss = losses.reduce(
     (first, loss) => Math.min(first, loss.firstRevision),
-    findLargestFall(affected.flatMap(([, groups]) => groups)).firstRevision,
+    findLargestFall(affectedGroups).firstRevision,
   );
+  const firstRevision = skipEarlierDeletions(affectedGroups, firstLoss, minKeys);
   const shrunk = affected
     .map(([folder, groups]) => {
       let [missing, count] = [0, 0];
@@ -190,5 +230,8 @@ export function summarizeFolderLosses(
   const prefixes = merged.filter(
     (prefix) => !merged.some((other) => other !== prefix && prefix.startsWith(other)),
   );
-  return { count: countLosses(shrunk), firstRevision, folders, prefixes };
+  const count = countLosses(shrunk);
+  const deletedAgain =
+    countDeletions(listChanges(affectedGroups).filter(([revision]) => revision >= firstRevision)) - count;
+  return { count, deletedAgain, firstRevision, folders, prefixes };
 }

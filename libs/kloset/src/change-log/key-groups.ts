@@ -14,6 +14,8 @@ export interface KeyGroup {
   readonly changes: CountChange[];
   /** How many creations, and as many deletions, cancelled each other when changes were added up. */
   readonly cancelled?: number | undefined;
+  /** The part of `changes` that deleted leased keys together with others. `deleted` omits these keys. */
+  readonly leased: CountChange[];
   /** The keys with the lowest checksums. Every follower picks the same ones, for a deletion and for its restore. */
   readonly created: SampledKey[];
   readonly deleted: SampledKey[];
@@ -73,6 +75,7 @@ export function encodeKeyGroups(groups: readonly KeyGroup[]): StoredKeyGroup[] |
     const changes = parts.flatMap((part) => part.changes).sort(([a], [b]) => a - b);
     const created = sampleKeys(parts.flatMap((part) => part.created));
     const deleted = sampleKeys(parts.flatMap((part) => part.deleted));
+    const leased = parts.flatMap((part) => part.leased).sort(([a], [b]) => a - b);
     const base = changes[0]![0];
     const sums = sumChanges(changes, MAX_CHANGES / groupsByName.size);
     const cancelled = parts.reduce(
@@ -84,6 +87,7 @@ export function encodeKeyGroups(groups: readonly KeyGroup[]): StoredKeyGroup[] |
       base,
       changes: encodePairs(sums, base),
       cancelled: cancelled || undefined,
+      leased: encodePairs(sumChanges(leased, MAX_CHANGES / groupsByName.size), base) || undefined,
       created: encodePairs(created, base),
       deleted: encodePairs(deleted, base),
     };
@@ -91,10 +95,11 @@ export function encodeKeyGroups(groups: readonly KeyGroup[]): StoredKeyGroup[] |
 }
 
 export function decodeKeyGroups({ groups = [] }: Pick<SegmentActivity, 'groups'>): KeyGroup[] {
-  return groups.map(({ name, base, changes, cancelled, created, deleted }) => ({
+  return groups.map(({ name, base, changes, cancelled, leased = '', created, deleted }) => ({
     name,
     cancelled,
     changes: decodePairs(changes, base),
+    leased: decodePairs(leased, base),
     created: decodePairs(created, base),
     deleted: decodePairs(deleted, base),
   }));
@@ -144,6 +149,16 @@ function decodePairs(text: string, base: number): [number, number][] {
     base + bytes.readInt32LE(index * PAIR_BYTES),
     bytes.readInt32LE(index * PAIR_BYTES + 4),
   ]);
+}
+
+/** The last recorded revision that deleted a key. Releases up to 0.3 did not record it. */
+export function findLastDeletion(entries: readonly SegmentActivity[]): number | undefined {
+  if (entries.some(({ deleted, groups }) => deleted > 0 && groups === undefined)) return undefined;
+  const last = entries
+    .flatMap(decodeKeyGroups)
+    .flatMap(({ changes, deleted }) => [...changes.filter(([, change]) => change < 0), ...deleted])
+    .reduce((latest, [revision]) => Math.max(latest, revision), 0);
+  return last || undefined;
 }
 
 /** The fewest live keys that any deletion left in the cluster. Releases up to 0.3 did not record it. */

@@ -23,7 +23,7 @@ import {
   listFolderGroups,
   summarizeFolderLosses,
 } from './folder-losses.ts';
-import { decodeKeyGroups, findFewestKeysLeft } from './key-groups.ts';
+import { decodeKeyGroups, findFewestKeysLeft, findLastDeletion } from './key-groups.ts';
 import { findNamespaceDeletions } from './namespace-deletions.ts';
 import { isDeletionRestored } from './restored-deletions.ts';
 import {
@@ -68,7 +68,11 @@ export interface MassDeletion {
   readonly isMostKeys?: boolean | undefined;
   /** The deleted keys were created again. */
   readonly isRestored?: boolean | undefined;
+  /** Further deletions that `deleted` omits, because their keys were created or restored during the period. */
+  readonly deletedAgain?: number | undefined;
   readonly revisionBefore: number;
+  /** The last revision of the period that is known to have deleted a key. Releases up to 0.3 did not record it. */
+  readonly lastRevision?: number | undefined;
 }
 
 /** The kind under which a mass deletion reports the keys outside Kubernetes. */
@@ -206,6 +210,7 @@ export function findMassDeletionsInActivity(
       entriesWithLead,
       listLosses(firstMinute, lastMinute),
       isMostKeys,
+      minKeys,
     );
     const summary = summarizeMassDeletion(entries, entriesWithLead, folderLosses);
     const deletedElsewhere =
@@ -228,6 +233,8 @@ export function findMassDeletionsInActivity(
       isOnlyNamespaces: isOnlyNamespaces || undefined,
       isMostKeys: isMostKeys || undefined,
       isRestored: isRestored || undefined,
+      deletedAgain: folderLosses.deletedAgain || undefined,
+      lastRevision: findLastDeletion(entries.filter(({ kind }) => !isRoutinelyDeletedKind(kind))),
     });
     firstUnclaimedMinute = lastMinute + 1;
   }

@@ -13,6 +13,7 @@ const keyGroupSchema = z.object({
   base: revision,
   changes: z.base64(),
   cancelled: count.optional(),
+  leased: z.base64().optional(),
   created: z.base64(),
   deleted: z.base64(),
 });

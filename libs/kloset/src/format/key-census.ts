@@ -3,8 +3,7 @@ import * as z from 'zod';
 
 const count = z.number().int().nonnegative();
 
-/** What a snapshot's summary records about its live keys. No compaction or revision bump changes it. */
-export const keyCensusSchema = z.object({
+const keyCountsSchema = z.object({
   live: count,
   /** Set if the following counts are estimated from a sample. */
   keysPerSample: z.number().positive().optional(),
@@ -14,6 +13,10 @@ export const keyCensusSchema = z.object({
   namespaces: z.array(z.tuple([z.string(), count])),
   /** The other durable keys, by folder. */
   folders: z.array(z.tuple([z.string(), count])),
+});
+
+/** What a snapshot's summary records about its live keys. No compaction or revision bump changes it. */
+export const keyCensusSchema = keyCountsSchema.extend({
   /** The hashes and creation revisions of some of the oldest keys. */
   oldest: z.array(z.tuple([z.string(), count])),
   /** The hashed UID of each `kube-system` namespace. */
@@ -22,6 +25,8 @@ export const keyCensusSchema = z.object({
   hashKey: z.string(),
   /** A lower bound on the live keys of the parent snapshot, if that has no census. */
   parentLive: count.optional(),
+  /** In the first snapshot after a restore: the keys at the earliest revision that the restored cluster still had. */
+  restored: keyCountsSchema.extend({ revision: count }).optional(),
 });
 export type KeyCensus = z.infer<typeof keyCensusSchema>;
 

@@ -52,7 +52,8 @@ export function findAnomaly(
   const loss = findKeyLosses(summaries, routineKeys).find(({ after }) => unacceptedIds.has(after.id));
   if (loss !== undefined) {
     const { before, after, keysBefore, keysAfter } = loss;
-    const message = `${after.id} has ${keysAfter} keys; ${before.id}, the one before it, had ${keysBefore}`;
+    const earlier = before.id === after.id ? 'the restored cluster' : `${before.id}, the one before it,`;
+    const message = `${after.id} has ${keysAfter} keys; ${earlier} had ${keysBefore}`;
     return { code: 'retention.collapse', message, snapshot: after.id };
   }
   // The extra base snapshots that the follower takes follow no schedule.

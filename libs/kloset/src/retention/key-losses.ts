@@ -36,9 +36,10 @@ interface KeyCounts {
 }
 
 export interface KeyLoss extends KeyCounts {
+  /** For a deletion between a restore and the next snapshot, this is an earlier revision of `after`. */
   readonly before: CountedSnapshot;
   readonly after: CountedSnapshot;
-  /** False after a restore, a loss of etcd's data or a change of cluster, and if the counts are estimated from rows. */
+  /** False if the cause is a restore, a loss of etcd's data or a change of cluster, and if the counts are estimated from rows. */
   readonly isDeletion: boolean;
   /** A later snapshot has as many keys as before. */
   readonly isRestored?: boolean;
@@ -64,6 +65,7 @@ export function findKeyLosses(
   for (const [index, after] of backups.entries()) {
     const previous = choosePredecessor(after, backups[index - 1], summariesById);
     const loss =
+      findLossSinceRestore(after, previous, routine) ??
       findLossBetween(previous, after, routine) ??
       (previous && isExtraBaseSnapshot(previous)
         ? findLossBetween(lastScheduled, after, routine)
@@ -97,6 +99,19 @@ function choosePredecessor(
   const parentTimeMs = +parseIdTime(summary.parent);
   const intervalMs = Date.parse(summary.time) - parentTimeMs;
   return parentTimeMs - Date.parse(previousBackup.time) <= 2 * intervalMs ? previousBackup : undefined;
+}
+
+function findLossSinceRestore(
+  after: CountedSnapshot,
+  previous: CountedSnapshot | undefined,
+  routine: RoutineDeletions,
+): KeyLoss | undefined {
+  if (after.keys?.restored === undefined || after.insteadOf !== undefined) return undefined;
+  const { revision, keysPerSample, ...restoredCounts } = after.keys.restored;
+  const keys = { ...after.keys, ...restoredCounts, keysPerSample };
+  const counts = countLossOfMostKeys(keys, after.keys, routine);
+  const before = { ...after, time: (previous ?? after).time, revision, keys };
+  return counts && { ...counts, before, after, isDeletion: true };
 }
 
 function findLossBetween(
