@@ -107,7 +107,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
     const earlier = await program.run(restore('earlier.db', ...words, '--json'));
     const restored = JSON.parse(earlier.stdout) as Restored;
     expect(restored).toMatchObject({ revision: revision - 1, restoredRevision: revision - 1, leasesMade: 0 });
-    expect(earlier.stderr).toMatch(/users, roles, alarms and attached files are those of the snapshot/);
+    expect(earlier.stderr).toMatch(/users, roles and alarms are those of the earlier snapshot/);
     const { stdout } = await run(tools.etcdutl!, ['snapshot', 'status', at('earlier.db'), '-w', 'json']);
     expect(JSON.parse(stdout)).toMatchObject({ hash: restored.statusHash, revision: revision - 1 });
 

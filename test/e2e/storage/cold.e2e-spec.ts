@@ -345,8 +345,8 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     const { map, cluster } = await newestSnapshot();
     const { classes: stored } = await listClusterObjects(cluster);
     const kept = new Set(map.rowChunks.map(({ digest }) => digest));
-    // Keep one of the 40 rows of each chunk.
-    for (let i = writes.length - 1; i >= 0; i--) if (i % 40 !== 0) writes.splice(i, 1);
+    // Keep the last of the 40 rows of each chunk, so that the revision does not go backwards.
+    for (let i = writes.length - 1; i >= 0; i--) if (i % 40 !== 39) writes.splice(i, 1);
     await importAll('GLACIER');
     const after = await newestSnapshot();
     const still = after.map.rowChunks.map(({ digest }) => digest).filter((digest) => kept.has(digest));
