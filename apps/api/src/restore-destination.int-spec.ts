@@ -138,7 +138,10 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'a plan for a l
       enabled: true,
       live: 'unknown',
       usersFrom: { snapshot: third },
-      warnings: [expect.stringContaining(`after the snapshot ${third} may be lost`)],
+      warnings: [
+        expect.stringContaining(`come from the later snapshot ${third}`),
+        expect.stringContaining(`after the snapshot ${third} may be lost`),
+      ],
     });
     expect((await planUsers(first, 'snapshot')).refusal).toContain('would turn it off');
     const { changes, warnings } = await plan(first, { prefix: '/a/' });
@@ -151,6 +154,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'a plan for a l
     await etcd.etcdctl(['put', '/new', 'x']);
     await backUp();
     expect(await download(first, 'current')).toEqual([true, 'beta', 'root']);
-    expect((await planUsers(first, 'current')).warnings).toEqual([expect.stringContaining('turns it on')]);
+    expect((await planUsers(first, 'current')).warnings).toEqual([
+      expect.stringContaining(`come from the later snapshot ${third}`),
+      expect.stringContaining('turns it on'),
+    ]);
   });
 });

@@ -161,6 +161,8 @@ describe('a spool file that differs from the stream', () => {
   });
 
   function jsonReplacer(name: string, value: unknown): unknown {
-    return name === 'log' ? undefined : typeof value === 'bigint' ? String(value) : value;
+    // Each scan has its own row log and its own random seed.
+    if (name === 'log' || name === 'keyHashSeed') return undefined;
+    return typeof value === 'bigint' ? String(value) : value;
   }
 });
