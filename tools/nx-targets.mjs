@@ -23,6 +23,7 @@ const EXTRA_TEST_INPUTS = {
   'apps/controller': ['documents'],
   'libs/jobs': ['documents'],
   'libs/platform': ['documents'],
+  'libs/storage': ['documents'],
 };
 
 function defineTargets(root, workspaceRoot) {

@@ -116,8 +116,8 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
     expect(ahead.stderr).toMatch(
       /holds (?:the )?revisions (?:from )?\d+ to \d+\. `etcd-kloset restore-points --revision/,
     );
-    const nowhere = [...restore('x').slice(0, -2), '--attachments', at('files'), ...words];
-    expect(await program.run(nowhere)).toMatchObject({ code: 2 });
+    const onlyFiles = [...restore('x').slice(0, -2), '--attachments', at('files'), ...words];
+    expect(await program.run(onlyFiles)).toMatchObject({ code: 0 });
     expect(readdirSync(folder)).not.toContain('ahead.db');
   });
 
