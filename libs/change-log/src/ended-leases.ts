@@ -57,7 +57,7 @@ export class EndedLeases {
     });
   }
 
-  /** @param allKeys empty if only the first and the last key are to be read */
+  /** @param allKeys the deleted keys. If this list is empty, only `firstAndLastKeys` are read. */
   async #readLeases(
     firstAndLastKeys: readonly Uint8Array[],
     allKeys: readonly Uint8Array[],

@@ -30,7 +30,7 @@ export async function loadHostVariables(
 ): Promise<Variables> {
   const variables = unitFile === undefined ? await readHostVariables(environment) : undefined;
   const file = unitFile ?? path.join(findConfigFolder(environment), CONFIG_FILES.variables);
-  // A drop-in file may have taken the permission to read the file from the unit, which must still back up.
+  // An unreadable file is only a warning, so that a unit whose permissions were restricted still takes backups.
   const text = (await readOptionalFile(file).catch((error: unknown) => warn(describeError(error)))) ?? '';
   for (const mistake of findIgnoredSettings(text)) warn(`${file}: ${mistake}`);
   return variables ?? parseExportedVariables(text);

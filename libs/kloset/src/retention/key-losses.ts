@@ -36,7 +36,7 @@ interface KeyCounts {
 }
 
 export interface KeyLoss extends KeyCounts {
-  /** For a deletion between a restore and the next snapshot, this is an earlier revision of `after`. */
+  /** The state before the loss. If no snapshot was taken between a restore and the loss, it is the restored state. */
   readonly before: CountedSnapshot;
   readonly after: CountedSnapshot;
   /** False if the cause is a restore, a loss of etcd's data or a change of cluster, and if the counts are estimated from rows. */

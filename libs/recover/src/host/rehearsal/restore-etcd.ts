@@ -64,7 +64,7 @@ async function createDataDirectory({ report, signal }: HostContext, job: Rehears
   });
   await restoreFileToDataDir({ file: job.snapshotFile, hasChecksum: true }, plan, { signal });
   await rm(job.snapshotFile);
-  // The recovery sheet has no etcd password, and only the sandbox can reach this etcd.
+  // A rehearsal has no etcd password, so it disables authentication. Only the sandbox can reach this etcd.
   if (job.hasAuthentication)
     (await disableAuthAndReadRows(path.join(dataDir, 'member/snap/db'), job.folder, signal))?.close();
   return dataDir;
