@@ -43,7 +43,7 @@ const features = [
   'recover',
 ];
 const featureTags = features.map((name) => `layer:${name}`);
-const engine = `libs/{bbolt,mvcc,etcd,hosts,http,kloset,notify,setup,storage,kubernetes,${features.join(',')}}`;
+const engine = `libs/*/{bbolt,mvcc,etcd,hosts,http,kloset,notify,setup,storage,kubernetes,${features.join(',')}}`;
 
 /** Dependencies point one way: apps → feature libraries, jobs, platform → kloset, etcd → storage, bbolt, mvcc, kubernetes, hosts → errors, timing. */
 const layers = [
@@ -258,7 +258,7 @@ export default tseslint.config(
     rules: { 'no-restricted-imports': ['error', { patterns: [serviceLibraries, testLibrary] }] },
   },
   {
-    files: ['apps/*/src/**/*.ts', 'libs/{errors,jobs,platform,client}/src/**/*.ts'],
+    files: ['apps/*/src/**/*.ts', 'libs/*/{errors,jobs,platform,client}/src/**/*.ts'],
     ignores: testFiles,
     rules: { 'no-restricted-imports': ['error', { patterns: [testLibrary] }] },
   },
@@ -273,7 +273,7 @@ export default tseslint.config(
   },
   {
     // Examples are written like a user's program: they import the published packages and print their results.
-    files: ['libs/*/examples/**/*.ts'],
+    files: ['libs/*/*/examples/**/*.ts'],
     rules: { 'no-console': 'off', '@nx/enforce-module-boundaries': 'off' },
   },
   prettier,

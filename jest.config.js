@@ -9,7 +9,7 @@ const common = {
 };
 
 /** The test files with property tests, and those that run more cases when `randomTimes` is set. */
-const RANDOM = globSync('{{apps,libs}/*/src/**/*.spec.ts,test/e2e/*.e2e-spec.ts}', {
+const RANDOM = globSync('{{apps,libs/*}/*/src/**/*.spec.ts,test/e2e/*.e2e-spec.ts}', {
   cwd: import.meta.dirname,
 }).filter((file) =>
   /from 'fast-check'|\brandomTimes\b/.test(readFileSync(`${import.meta.dirname}/${file}`, 'utf8')),
@@ -38,7 +38,7 @@ export default {
       testMatch: [
         '<rootDir>/{apps,libs,test}/**/*.compat-spec.ts',
         // `npm test` runs these files against etcd 3.5 only (see `testedEtcdVersions`).
-        '<rootDir>/libs/{backup,drill,inspect,snapshot-io}/src/**/{v2-data,early-warnings,drill,any-revision,probe-cluster,view-cluster,write-back,bumped-file,stored-state,opened-snapshot,real-etcd}.int-spec.ts',
+        '<rootDir>/libs/*/{backup,drill,inspect,snapshot-io}/src/**/{v2-data,early-warnings,drill,any-revision,probe-cluster,view-cluster,write-back,bumped-file,stored-state,opened-snapshot,real-etcd}.int-spec.ts',
       ],
       globals: { isCompat: true, mostMinutes: 60, printsEachTest: true },
     },

@@ -58,7 +58,7 @@ describe('the bundle of a service', () => {
   it('includes a thread script with minimal dependencies and bounded memory', async () => {
     const { dist, outputs } = await bundle(
       'threads',
-      path.join(root, 'libs/backup/src/spec-support/make-many-chunks.ts'),
+      path.join(root, 'libs/engine/backup/src/spec-support/make-many-chunks.ts'),
     );
     expect(listExternalPackages([outputs['worker-thread.js']!])).toEqual(new Set(['@node-rs/crc32']));
     // The thread's heap limit forces garbage collection between chunks. Without the limit, memory grows to 1

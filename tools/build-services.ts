@@ -16,8 +16,8 @@ import { buildConsole } from '../apps/console/build.ts';
 
 const root = path.resolve(import.meta.dirname, '..');
 /** A service that contains this module starts worker threads, and so needs the thread script. */
-const THREAD_LAUNCHER = 'libs/snapshot-io/src/worker-url.ts';
-const WORKER_THREAD = 'libs/snapshot-io/src/worker-thread.ts';
+const THREAD_LAUNCHER = 'libs/engine/snapshot-io/src/worker-url.ts';
+const WORKER_THREAD = 'libs/engine/snapshot-io/src/worker-thread.ts';
 /** The template for `main.js`. */
 const ENTRY_TEMPLATE = path.join(import.meta.dirname, 'service-entry.mjs');
 

@@ -8,7 +8,7 @@ import path from 'node:path';
 export const name = 'etcd-kloset-targets';
 
 export const createNodes = [
-  '{apps/*,libs/*,test}/package.json',
+  '{apps/*,libs/*/*,test}/package.json',
   (manifests, _options, { workspaceRoot }) =>
     manifests.map((manifest) => {
       const root = path.posix.dirname(manifest);
@@ -18,12 +18,12 @@ export const createNodes = [
 
 /** What the tests of a project read outside its dependencies. nx-targets.spec.ts checks the `documents` entries. */
 const EXTRA_TEST_INPUTS = {
-  'apps/api': ['documents', '{workspaceRoot}/libs/client/src/api-types.ts'],
+  'apps/api': ['documents', '{workspaceRoot}/libs/services/client/src/api-types.ts'],
   'apps/cli': ['documents'],
   'apps/controller': ['documents'],
-  'libs/jobs': ['documents'],
-  'libs/platform': ['documents'],
-  'libs/storage': ['documents'],
+  'libs/services/jobs': ['documents'],
+  'libs/services/platform': ['documents'],
+  'libs/store/storage': ['documents'],
 };
 
 function defineTargets(root, workspaceRoot) {

@@ -47,7 +47,7 @@ describe('the Nx project graph', () => {
   });
 
   it('gives every workspace package the four targets', () => {
-    const roots = globSync('{apps/*,libs/*,test}/package.json', { cwd: ROOT }).map((file) =>
+    const roots = globSync('{apps/*,libs/*/*,test}/package.json', { cwd: ROOT }).map((file) =>
       path.dirname(file),
     );
     expect(projects.map(({ project }) => project.data.root).sort()).toEqual(roots.sort());

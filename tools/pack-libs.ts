@@ -25,8 +25,15 @@ interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>;
 }
 
+/** Returns a library's folder below `libs`. */
+function findFolder(lib: string): string {
+  return globSync(`*/${lib}`, { cwd: path.join(root, 'libs') })[0]!;
+}
+
 function readManifest(lib: string): Manifest {
-  return JSON.parse(readFileSync(path.join(root, 'libs', lib, 'package.json'), 'utf8')) as Manifest;
+  return JSON.parse(
+    readFileSync(path.join(root, 'libs', findFolder(lib), 'package.json'), 'utf8'),
+  ) as Manifest;
 }
 
 /** Lists the workspace libraries that a library depends on. */
@@ -37,7 +44,7 @@ function listWorkspaceDependencies(lib: string): string[] {
     .map((name) => name.slice(WORKSPACE_SCOPE.length));
 }
 
-/** Compiles the libraries and their workspace imports to `folder/<lib>/src`. */
+/** Compiles the libraries and their workspace imports to `folder/<group>/<lib>/src`. */
 function compile(libs: readonly string[], folder: string): void {
   const { config } = ts.readConfigFile(path.join(root, 'tsconfig.base.json'), (file) =>
     ts.sys.readFile(file),
@@ -52,7 +59,7 @@ function compile(libs: readonly string[], folder: string): void {
     outDir: folder,
   });
   const program = ts.createProgram(
-    libs.map((lib) => path.join(root, 'libs', lib, 'src/index.ts')),
+    libs.map((lib) => path.join(root, 'libs', findFolder(lib), 'src/index.ts')),
     options,
   );
   const { diagnostics } = program.emit();
@@ -74,7 +81,7 @@ const host: ts.FormatDiagnosticsHost = {
 /** Creates the package folder, with its workspace dependencies in `node_modules`. */
 function assemblePackage(lib: string, compiled: string, folder: string): void {
   const { name, version, description, license, dependencies = {} } = readManifest(lib);
-  cpSync(path.join(compiled, lib, 'src'), path.join(folder, 'dist'), { recursive: true });
+  cpSync(path.join(compiled, findFolder(lib), 'src'), path.join(folder, 'dist'), { recursive: true });
   cpSync(path.join(root, 'LICENSE'), path.join(folder, 'LICENSE'));
   const bundled = listWorkspaceDependencies(lib);
   for (const each of bundled)
@@ -109,7 +116,7 @@ try {
   for (const lib of PACKED) {
     const folder = path.join(work, lib);
     assemblePackage(lib, compiled, folder);
-    const readme = path.join(root, 'libs', lib, 'README.md');
+    const readme = path.join(root, 'libs', findFolder(lib), 'README.md');
     cpSync(readme, path.join(folder, 'README.md'));
     const args = ['pack', '--ignore-scripts', '--silent', '--pack-destination', into];
     const tarball = execFileSync('npm', args, { cwd: folder, encoding: 'utf8' }).trim();

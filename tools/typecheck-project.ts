@@ -1,7 +1,7 @@
 /**
  * Type-checks one workspace package and the sources that it imports. This is the Nx target `typecheck`.
  *
- *   npx node tools/typecheck-project.ts libs/errors [more folders]
+ *   npx node tools/typecheck-project.ts libs/base/errors [more folders]
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import path from 'node:path';
 const ROOT = path.resolve(import.meta.dirname, '..');
 const folders = process.argv.slice(2).map((name) => path.resolve(ROOT, name));
 const [project] = folders;
-if (project === undefined) throw new Error('Name a project folder, for example libs/errors.');
+if (project === undefined) throw new Error('Name a project folder, for example libs/base/errors.');
 
 // The console has its own configuration, with the types of the browser.
 let config = path.join(project, 'tsconfig.json');

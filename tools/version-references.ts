@@ -5,14 +5,14 @@ const VERSION = String.raw`\d+\.\d+\.\d+(?:-rc\.\d+)?`;
 
 /** Where the product's version is repeated: in which files, and after which text. */
 const REFERENCES: readonly (readonly [files: string, before: string])[] = [
-  ['{apps/*,libs/*,test}/package.json', '^ {2}"version": "'],
+  ['{apps/*,libs/*/*,test}/package.json', '^ {2}"version": "'],
   ['package-lock.json', String.raw`"name": "@?etcd-kloset[^"]*",\s+"version": "`],
-  ['{apps,libs}/*/src/**/version.ts', "^export const version = '"],
+  ['{apps,libs/*}/*/src/**/version.ts', "^export const version = '"],
   ['Dockerfile', String.raw`org\.opencontainers\.image\.version="`],
   ['charts/etcd-kloset/Chart.yaml', '^(?:version|appVersion): '],
   ['k8s/**/kustomization.yaml', String.raw`etcd-kloset(?:/[a-z-]+)?,?\s+newTag: `],
   [
-    '{*.md,docker-compose.yml,docker/compose/*.yml,{docs,k8s,charts}/**/*.{md,yaml},{apps,libs}/*/README.md}',
+    '{*.md,docker-compose.yml,docker/compose/*.yml,{docs,k8s,charts}/**/*.{md,yaml},{apps,libs/*}/*/README.md}',
     // Image tags, and the file names of packages and archives.
     String.raw`etcd-kloset(?:(?:/[$a-z-]+)?:|_|-(?:client-|jobs-)?)`,
   ],

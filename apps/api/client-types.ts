@@ -10,7 +10,7 @@ import prettier from 'prettier';
 import { openApiDocument } from './src/contract/openapi.ts';
 
 /** Committed: whoever builds the client needs no service for it. */
-export const CLIENT_TYPES = path.resolve(import.meta.dirname, '../../libs/client/src/api-types.ts');
+export const CLIENT_TYPES = path.resolve(import.meta.dirname, '../../libs/services/client/src/api-types.ts');
 
 export async function generateClientTypes(): Promise<string> {
   // Through JSON, as it travels: `undefined` is no part of a document.

@@ -67,10 +67,10 @@ export async function bundleProgram(
     { 'etcd-kloset': 'apps/cli/src/main.ts', ...extraEntryPoints },
     folder,
   );
-  // `worker-url.ts` in libs/snapshot-io finds the thread script by this name. As a separate bundle, it starts
+  // `worker-url.ts` in libs/engine/snapshot-io finds the thread script by this name. As a separate bundle, it starts
   // three times faster.
   const workerMetafile = await runEsbuild(
-    { 'worker-thread': 'libs/snapshot-io/src/worker-thread.ts' },
+    { 'worker-thread': 'libs/engine/snapshot-io/src/worker-thread.ts' },
     folder,
   );
   const packageFolders = findBundledPackages([programMetafile, workerMetafile], root);

@@ -1,8 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { type Plugin } from 'esbuild';
-
-const libraries = path.resolve(import.meta.dirname, '../../libs');
 
 /** Matches `import { a, type B } from '@etcd-kloset/kloset';` as Prettier formats it. */
 const LIBRARY_IMPORT = /^(import|export) \{([^}]*)\} from '@etcd-kloset\/([\w-]+)';/gm;
@@ -18,7 +17,7 @@ export const importByFile: Plugin = {
   setup(bundle) {
     const exportsByLibrary = new Map<string, Promise<ReadonlyMap<string, Declaration>>>();
     bundle.onLoad(
-      { filter: /[\\/](apps[\\/]\w+|libs[\\/][\w-]+)[\\/]src[\\/].*\.ts$/ },
+      { filter: /[\\/](apps[\\/]\w+|libs[\\/][\w-]+[\\/][\w-]+)[\\/]src[\\/].*\.ts$/ },
       async ({ path: file }) => {
         let text = await readFile(file, 'utf8');
         for (const [statement, importOrExportKeyword, specifierListText, library] of text.matchAll(
@@ -51,7 +50,7 @@ interface Declaration {
 }
 
 async function readLibraryExports(library: string): Promise<ReadonlyMap<string, Declaration>> {
-  const folder = path.join(libraries, library, 'src');
+  const folder = path.dirname(fileURLToPath(import.meta.resolve(`@etcd-kloset/${library}`)));
   const indexSource = await readFile(path.join(folder, 'index.ts'), 'utf8');
   return new Map(
     [...indexSource.matchAll(INDEX_EXPORT)].flatMap(([, specifierListText, file]) =>

@@ -2,7 +2,7 @@ import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
 import { inRepository, text } from './support/repository.ts';
 
-const documents = globSync(['*.md', 'docs/**/*.md', '{apps,libs}/*/**/*.md'], {
+const documents = globSync(['*.md', 'docs/**/*.md', '{apps,libs/*}/*/**/*.md'], {
   cwd: inRepository(),
   exclude: (name) => name.includes('node_modules') || name.includes('dist'),
 });
@@ -21,7 +21,7 @@ function listAnchors(markdown: string): string[] {
 describe('a document', () => {
   it('is covered by these tests', () => {
     expect(documents).toEqual(
-      expect.arrayContaining(['README.md', 'docs/reference/api.md', 'libs/jobs/README.md']),
+      expect.arrayContaining(['README.md', 'docs/reference/api.md', 'libs/services/jobs/README.md']),
     );
   });
 

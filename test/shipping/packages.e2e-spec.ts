@@ -19,7 +19,7 @@ beforeAll(async () => {
   for (const name of ['jobs', 'client']) {
     const into = path.join(modules, '@etcd-kloset', name);
     mkdirSync(into, { recursive: true });
-    const { version } = JSON.parse(text(`libs/${name}/package.json`)) as { version: string };
+    const { version } = JSON.parse(text(`libs/services/${name}/package.json`)) as { version: string };
     const tarball = path.join(folder, `etcd-kloset-${name}-${version}.tgz`);
     await run('tar', ['-xzf', tarball, '-C', into, '--strip-components=1']);
   }
@@ -32,7 +32,8 @@ beforeAll(async () => {
     symlinkSync(inRepository('node_modules', name), path.join(modules, name));
   }
   writeFileSync(path.join(folder, 'package.json'), '{ "type": "module" }');
-  for (const name of EXAMPLES) cpSync(inRepository('libs/jobs/examples', name), path.join(folder, name));
+  for (const name of EXAMPLES)
+    cpSync(inRepository('libs/services/jobs/examples', name), path.join(folder, name));
 });
 
 describe('the published libraries', () => {
@@ -90,11 +91,11 @@ export { id };
   });
 });
 
-describe('libs/jobs/README.md', () => {
+describe('libs/services/jobs/README.md', () => {
   it.each(['jobs', 'client'])('explains how to build and install %s', (name) => {
     const scripts = (JSON.parse(text('package.json')) as { scripts: Record<string, string> }).scripts;
     expect(scripts['pack:libs']).toContain('tools/pack-libs.ts');
-    const readme = text(`libs/${name}/README.md`);
+    const readme = text(`libs/services/${name}/README.md`);
     expect(readme).toContain('npm run pack:libs');
     expect(readme).toContain(`npm install ./etcd-kloset-${name}-${PRODUCT_VERSION}.tgz`);
   });

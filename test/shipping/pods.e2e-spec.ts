@@ -5,7 +5,7 @@ import { buildKustomizations } from './support/kustomize.ts';
 import { type Pod, listPods } from './support/pods.ts';
 
 /**
- * A service exits by force this long after its drain timeout: see libs/platform/src/service/run-service.ts.
+ * A service exits by force this long after its drain timeout: see libs/services/platform/src/service/run-service.ts.
  */
 const BEYOND_DRAIN_MS = 15_000;
 /**

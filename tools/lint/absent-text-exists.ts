@@ -8,7 +8,7 @@ import path from 'node:path';
 import type { Rule } from 'eslint';
 import type { CallExpression, Literal, Node } from 'estree';
 
-const PRODUCT_FILES = ['{apps,libs}/*/src/**/*.{ts,tsx}', 'charts/*/{templates,files}/**/*.*'];
+const PRODUCT_FILES = ['{apps,libs/*}/*/src/**/*.{ts,tsx}', 'charts/*/{templates,files}/**/*.*'];
 /** Tests and their support, and the generated client types, which only repeat the API's descriptions. */
 const OTHER_FILES = /[.-]spec\.tsx?$|\/(testing|spec-support|conformance)\/|\/api-types\.ts$/;
 const COMMENT_LINES = /^\s*(\/\/|\/?\*).*$/gm;

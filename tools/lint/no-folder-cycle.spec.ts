@@ -13,7 +13,7 @@ describe('the rule against folder import cycles', () => {
 
   function problems(files: Readonly<Record<string, string>>): string[] {
     for (const [name, text] of Object.entries(files)) {
-      const file = path.join(root, 'libs/x/src', name);
+      const file = path.join(root, 'libs/group/x/src', name);
       mkdirSync(path.dirname(file), { recursive: true });
       writeFileSync(file, text);
     }
@@ -29,7 +29,7 @@ describe('the rule against folder import cycles', () => {
               rules: { 'house/ring': 'error' },
             },
           ],
-          path.join(root, 'libs/x/src', name),
+          path.join(root, 'libs/group/x/src', name),
         )
         .map(({ message }) => `${name}: ${message}`),
     );

@@ -73,7 +73,8 @@ export const noFolderCycle: Rule.RuleModule = {
     messages: { ring: 'Import cycle between folders: {{way}}. Move the shared code to break it.' },
   },
   create(context) {
-    const [source] = /^.*[/\\](?:apps|libs)[/\\][^/\\]+[/\\]src(?=[/\\])/.exec(context.filename) ?? [];
+    const [source] =
+      /^.*[/\\](?:apps|libs[/\\][^/\\]+)[/\\][^/\\]+[/\\]src(?=[/\\])/.exec(context.filename) ?? [];
     if (source === undefined || TEST.test(context.filename)) return {};
     const checkImport = (node: Rule.Node): void => {
       const { source: specifier } = node as unknown as {

@@ -9,7 +9,7 @@ import type { V8CoverageResult } from '@jest/test-result';
 import { compiledBySwc } from './hooks.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
-const PRODUCT_CODE = /^(apps|libs)\/[^/]+\/src\/.*\.tsx?$/;
+const PRODUCT_CODE = /^(apps|libs\/[^/]+)\/[^/]+\/src\/.*\.tsx?$/;
 const TEST_CODE = /[.-]spec\.tsx?$|\/(testing|spec-support|conformance)\//;
 
 let session: Session | undefined;

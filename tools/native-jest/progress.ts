@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { AggregatedResult } from '@jest/test-result';
-import { SKIP_MARKER } from '../../libs/testing/src/tools/needs.ts';
+import { SKIP_MARKER } from '../../libs/base/testing/src/tools/needs.ts';
 
 const INTERVAL_MS = 30_000;
 

@@ -1,5 +1,5 @@
 /**
- * Replaces `libs/snapshot-io/src/worker-url.ts` in tests (see native-jest/hooks.ts). Worker threads then run
+ * Replaces `libs/engine/snapshot-io/src/worker-url.ts` in tests (see native-jest/hooks.ts). Worker threads then run
  * from a bundle, which starts three times faster than the sources. `runJest` builds that bundle.
  */
 import path from 'node:path';

@@ -22,7 +22,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
     memory: /\/(hostile-store|memory)\.chaos/,
   },
   fuzz: {
-    'store-properties': /^libs\/kloset\//,
+    'store-properties': /^libs\/store\/kloset\//,
     properties: /\.spec\.ts$/,
   },
   image: { image: /\/(image|install)\.image/ },

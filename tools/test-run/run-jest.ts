@@ -14,7 +14,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { bundleProgram, removePreviousBuild } from '../../apps/cli/build.ts';
-import { listTestPrograms } from '../../libs/testing/src/test-programs.ts';
+import { listTestPrograms } from '../../libs/base/testing/src/test-programs.ts';
 import { bundleThreads } from '../build-services.ts';
 import { BUNDLED_THREADS } from '../spec-support/bundled-threads.ts';
 
@@ -57,7 +57,7 @@ export async function runJest(args: readonly string[]): Promise<number> {
       AWS_EC2_METADATA_DISABLED: 'true',
       // Tests reuse store URLs, so the state that the CLI keeps per store must not outlive the run.
       XDG_STATE_HOME: path.join(temp, 'state'),
-      // See `ensureSharedFixtureFolder` in libs/testing.
+      // See `ensureSharedFixtureFolder` in libs/base/testing.
       ETCD_KLOSET_TEST_RUN: path.join(temp, 'run'),
       ...(needsProgram && { ETCD_KLOSET_PROGRAM_UNDER_TEST: program }),
     });

@@ -10,7 +10,7 @@ import { findRetiredTerms } from './find-retired-terms.ts';
 
 const USER_FACING = [
   /\.md$/,
-  /^(apps|libs)\/[^/]+\/src\/.*\.tsx?$/,
+  /^(apps|libs\/[^/]+)\/[^/]+\/src\/.*\.tsx?$/,
   /^(charts|observability|docs)\/.*\.(yaml|json|txt)$/,
 ];
 /** Tests and their support, and generated files, whose text is checked at its source. */

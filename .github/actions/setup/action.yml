@@ -17,7 +17,7 @@ runs:
     - uses: actions/cache@v4
       with:
         path: ~/.cache/etcd-kloset-dev
-        key: servers-${{ inputs.cache }}-${{ hashFiles('tools/pinned/**', 'libs/testing/src/tools/tool-table.ts') }}
+        key: servers-${{ inputs.cache }}-${{ hashFiles('tools/pinned/**', 'libs/base/testing/src/tools/tool-table.ts') }}
         restore-keys: servers-${{ inputs.cache }}-
     - shell: bash
       run: |

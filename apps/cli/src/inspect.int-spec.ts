@@ -16,7 +16,10 @@ function object(kind: string, name: string, more: object = {}, apiVersion = 'v1'
 /** Values that a real kube-apiserver encrypted, and its EncryptionConfiguration. */
 const ENCRYPTED = JSON.parse(
   readFileSync(
-    path.join(import.meta.dirname, '../../../libs/kubernetes/src/spec-support/encrypted-by-apiserver.json'),
+    path.join(
+      import.meta.dirname,
+      '../../../libs/database/kubernetes/src/spec-support/encrypted-by-apiserver.json',
+    ),
     'utf8',
   ),
 ) as { readonly config: object; readonly values: Readonly<Record<string, string>> };

@@ -45,7 +45,7 @@ async function expectValidCommands(files: readonly { file: string; texts: string
 
 describe('the command line accepts every command', () => {
   it('in the messages of the libraries, the services and the console', async () => {
-    const sources = readFiles('{apps,libs}/*/src/**/*.{ts,tsx}');
+    const sources = readFiles('{apps,libs/*}/*/src/**/*.{ts,tsx}');
     await expectValidCommands(
       sources.map(({ file, text }) => ({ file, texts: listTexts(file, text) })),
       100,

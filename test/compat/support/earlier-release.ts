@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
 
@@ -39,11 +39,11 @@ function linkPackages(folder: string): void {
   link(path.join(ROOT, 'node_modules'), path.join(folder, 'node_modules'));
   const own = path.join(folder, 'node_modules/@etcd-kloset');
   mkdirSync(own);
-  for (const kind of ['apps', 'libs']) {
-    for (const name of readdirSync(path.join(folder, kind))) {
-      symlinkSync(path.join('../..', kind, name), path.join(own, name));
-      const nested = path.join(ROOT, kind, name, 'node_modules');
-      if (existsSync(nested)) link(nested, path.join(folder, kind, name, 'node_modules'));
-    }
+  for (const manifest of globSync('{apps,libs,libs/*}/*/package.json', { cwd: folder })) {
+    const project = path.dirname(manifest);
+    const name = path.basename(project);
+    symlinkSync(path.join('../..', project), path.join(own, name));
+    const nested = path.join(ROOT, 'node_modules/@etcd-kloset', name, 'node_modules');
+    if (existsSync(nested)) link(nested, path.join(folder, project, 'node_modules'));
   }
 }

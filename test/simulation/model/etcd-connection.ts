@@ -1,11 +1,14 @@
 /* Connects the product's real etcd client, with its watch and retry logic, to the model instead of to a socket. */
 /* eslint-disable @nx/enforce-module-boundaries -- The simulation replaces an internal module of the client. */
-import { EtcdClient } from '../../../libs/etcd/src/client/client.ts';
-import { cancelledError, type EtcdConnection } from '../../../libs/etcd/src/client/connection-settings.ts';
-import { EtcdError } from '../../../libs/etcd/src/client/etcd-error.ts';
-import { type KeyQuery, type StoredKey } from '../../../libs/etcd/src/client/key-value-types.ts';
-import { readFields } from '../../../libs/etcd/src/client/wire/protobuf.ts';
-import { KEY_PAGE } from '../../../libs/etcd/src/client/wire/key-page.ts';
+import { EtcdClient } from '../../../libs/database/etcd/src/client/client.ts';
+import {
+  cancelledError,
+  type EtcdConnection,
+} from '../../../libs/database/etcd/src/client/connection-settings.ts';
+import { EtcdError } from '../../../libs/database/etcd/src/client/etcd-error.ts';
+import { type KeyQuery, type StoredKey } from '../../../libs/database/etcd/src/client/key-value-types.ts';
+import { readFields } from '../../../libs/database/etcd/src/client/wire/protobuf.ts';
+import { KEY_PAGE } from '../../../libs/database/etcd/src/client/wire/key-page.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { encodeProtobuf } from './encoding.ts';
 import { LEASE_TTL, type Row, snapshotFile, type State, stateAt, statesAfter } from './etcd-model.ts';

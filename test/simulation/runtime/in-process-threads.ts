@@ -6,7 +6,7 @@ type Port = typeof ThreadPort.parentPort;
 
 /** A module cannot be loaded on demand without real I/O, so all copies are loaded first. */
 const COPIES = 32;
-const THREAD_MODULE = new URL('../../../libs/snapshot-io/src/worker-thread.ts', import.meta.url).href;
+const THREAD_MODULE = new URL('../../../libs/engine/snapshot-io/src/worker-thread.ts', import.meta.url).href;
 
 const idlePorts: Port[] = [];
 

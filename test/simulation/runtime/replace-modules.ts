@@ -3,8 +3,14 @@ import { registerHooks } from 'node:module';
 import { speedUpModule } from './speed-ups.ts';
 
 const REPLACEMENTS = new Map([
-  ['/libs/etcd/src/client/connect-etcd.ts', new URL('../model/etcd-connection.ts', import.meta.url).href],
-  ['/libs/snapshot-io/src/threads/idle-threads.ts', new URL('in-process-threads.ts', import.meta.url).href],
+  [
+    '/libs/database/etcd/src/client/connect-etcd.ts',
+    new URL('../model/etcd-connection.ts', import.meta.url).href,
+  ],
+  [
+    '/libs/engine/snapshot-io/src/threads/idle-threads.ts',
+    new URL('in-process-threads.ts', import.meta.url).href,
+  ],
 ]);
 
 export function replaceModules(): void {

@@ -2,21 +2,21 @@
 
 /** The oracle reads the same objects hundreds of times. A corrupt object has other bytes, and errors are not cached. */
 const PURE_FUNCTIONS = new Map([
-  ['/libs/kloset/src/change-log/segment.ts', ['decryptSegmentHeader']],
-  ['/libs/kloset/src/objects/snapshot-record.ts', ['decryptSummary', 'decryptSnapshotMap']],
-  ['/libs/kloset/src/objects/chunk-object.ts', ['createSectionDecrypter']],
-  ['/libs/kloset/src/crypto/signature.ts', ['verifySignature', 'signInContext']],
-  ['/libs/kloset/src/crypto/encrypt-metadata.ts', ['decryptMetadata']],
-  ['/libs/kloset/src/keys/derivations.ts', ['deriveClusterId']],
-  ['/libs/kloset/src/format/object-names.ts', ['parseObjectName']],
+  ['/libs/store/kloset/src/change-log/segment.ts', ['decryptSegmentHeader']],
+  ['/libs/store/kloset/src/objects/snapshot-record.ts', ['decryptSummary', 'decryptSnapshotMap']],
+  ['/libs/store/kloset/src/objects/chunk-object.ts', ['createSectionDecrypter']],
+  ['/libs/store/kloset/src/crypto/signature.ts', ['verifySignature', 'signInContext']],
+  ['/libs/store/kloset/src/crypto/encrypt-metadata.ts', ['decryptMetadata']],
+  ['/libs/store/kloset/src/keys/derivations.ts', ['deriveClusterId']],
+  ['/libs/store/kloset/src/format/object-names.ts', ['parseObjectName']],
 ]);
 
 /** Buffers for millions of rows keep the garbage collector busy. */
 const SMALLER_BUFFERS = new Map<string, readonly [string, string]>([
-  ['/libs/kloset/src/rows/live-rows.ts', ['BLOCK_ROWS = 16_384', 'BLOCK_ROWS = 64']],
-  ['/libs/mvcc/src/row-metadata.ts', ['BLOCK_ROWS = 16_384', 'BLOCK_ROWS = 64']],
-  ['/libs/bbolt/src/write/tree-packer.ts', ['BATCH_BYTES = 1024 * 1024', 'BATCH_BYTES = 32 * 1024']],
-  ['/libs/bbolt/src/read/file-source.ts', ['1024 * 1024', '16 * 1024']],
+  ['/libs/store/kloset/src/rows/live-rows.ts', ['BLOCK_ROWS = 16_384', 'BLOCK_ROWS = 64']],
+  ['/libs/database/mvcc/src/row-metadata.ts', ['BLOCK_ROWS = 16_384', 'BLOCK_ROWS = 64']],
+  ['/libs/database/bbolt/src/write/tree-packer.ts', ['BATCH_BYTES = 1024 * 1024', 'BATCH_BYTES = 32 * 1024']],
+  ['/libs/database/bbolt/src/read/file-source.ts', ['1024 * 1024', '16 * 1024']],
 ]);
 
 /** @param path the module's path in the repository */

@@ -16,7 +16,7 @@ import { requireCompatibleOptions } from './recover-option-conflicts.ts';
 
 type RecoverInvocation = Invocation<typeof recoverOptions>;
 
-/** Hands the command line, the store and the terminal to the engine of `libs/recover`. */
+/** Hands the command line, the store and the terminal to the engine of `libs/control-plane/recover`. */
 export const recover: Action<typeof recoverOptions> = (invocation) => {
   const { options, report, ask, signal, words: commandLineWords } = invocation;
   requireCompatibleOptions(invocation);

@@ -9,7 +9,7 @@ import { buildConnection, parseStatusPolicy } from '../setup/host-options.ts';
 import { surveyStore } from '../setup/owner-store.ts';
 import { UsageError } from '../usage-error.ts';
 
-/** Hands the command line, the owner key and the terminal to `libs/setup`. */
+/** Hands the command line, the owner key and the terminal to `libs/control-plane/setup`. */
 export const setup: Action<typeof setupOptions> = (invocation) => {
   requireCompatibleSetupOptions(invocation);
   const { options, environment, report, ask, signal } = invocation;

@@ -1,7 +1,7 @@
 /**
  * Finds the `--json` output of every command by asking the TypeScript compiler, so that nobody maintains a list of fields.
  *
- * Starting at a command's `load`, it follows the references between top-level declarations in `apps/cli/src`, `libs/setup/src` and `libs/recover/src`, and takes the
+ * Starting at a command's `load`, it follows the references between top-level declarations in `apps/cli/src`, `libs/control-plane/setup/src` and `libs/control-plane/recover/src`, and takes the
  * type of each of these:
  * - the first argument of `report.answer` and `report.done`. A comment `// --json: TEXT` above the statement says when it applies.
  * - the `document` option of `report.printList`.
@@ -37,8 +37,8 @@ export function findJsonOutputs(root: string): ReadonlyMap<string, readonly Json
         collectJsonOutputs(
           findReachableNodes(loadInitializer, checker, [
             sourceFolder,
-            path.join(root, 'libs/recover/src'),
-            path.join(root, 'libs/setup/src'),
+            path.join(root, 'libs/control-plane/recover/src'),
+            path.join(root, 'libs/control-plane/setup/src'),
           ]),
           checker,
         ),

@@ -12,7 +12,7 @@ import { findJsonOutputs, type JsonOutput } from './json-outputs.ts';
 
 export const ROOT = path.resolve(import.meta.dirname, '../../../..');
 export const PAGE = path.join(ROOT, 'docs/reference/cli.md');
-export const COMMAND_TYPES = path.join(ROOT, 'libs/errors/src/commands/command-options.ts');
+export const COMMAND_TYPES = path.join(ROOT, 'libs/base/errors/src/commands/command-options.ts');
 
 export async function generateCliReferencePage(
   outputs: ReadonlyMap<string, readonly JsonOutput[]>,

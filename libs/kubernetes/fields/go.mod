@@ -1,4 +1,0 @@
-// Reads the sources of Kubernetes' types; needs nothing but Go itself.
-module etcd-kloset.example/libs/kubernetes/fields
-
-go 1.26.0

@@ -1,0 +1,272 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import { type AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { type Problem, type ProblemCode, PROBLEM_KINDS, type ProblemList } from '@etcd-kloset/catalog';
+import { type ChannelSettings } from './channel-settings.ts';
+import { Notifier } from './notifier.ts';
+import { type NotifierState } from './state.ts';
+
+const START = Date.parse('2026-05-01T00:00:00Z');
+const at = (second: number): string => new Date(START + second * 1000).toISOString();
+
+let server: Server;
+let origin: string;
+let received: { path: string; body: string }[];
+let answers: Map<string, { status: number; headers?: Record<string, string> }>;
+let saved: string | undefined;
+beforeAll(async () => {
+  server = createServer((request, response) => {
+    void text(request).then((body) => {
+      const { status, headers } = answers.get(request.url!) ?? { status: 200 };
+      if (status === 200) received.push({ path: request.url!, body });
+      response.writeHead(status, headers).end();
+    });
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+});
+beforeEach(() => {
+  received = [];
+  answers = new Map();
+  saved = undefined;
+});
+afterAll(() => void server.close());
+
+const channel = (
+  format: ChannelSettings['format'],
+  more: Partial<ChannelSettings> = {},
+): ChannelSettings => ({
+  name: format,
+  format,
+  allowPrivate: true,
+  timeout: 10_000,
+  source: '/test',
+  readSecrets: () => ({ url: `${origin}/${more.name ?? format}`, signingSecrets: ['s'], headers: {} }),
+  ...more,
+});
+const [SLACK, PAGER, BEAT] = [channel('slack'), channel('pagerduty'), channel('heartbeat')];
+const RED = channel('slack', { name: 'red', selects: ({ team }) => team === 'red' });
+const LABELS = new Map([
+  ['a', { team: 'red' }],
+  ['b', { team: 'blue' }],
+]);
+
+const problem = (code: ProblemCode, clusters: string[], more: Partial<Problem> = {}): Problem => ({
+  id: `${PROBLEM_KINDS[code].family ?? code}/${clusters.join()}`,
+  code,
+  severity: PROBLEM_KINDS[code].severity,
+  store: 'main',
+  clusters,
+  since: at(0),
+  cause: 'The cause.',
+  remedy: 'The remedy.',
+  ...more,
+});
+
+/** Runs a round in a new notifier, as a timer does. @returns what was delivered, by channel */
+async function notify(
+  second: number,
+  problems: readonly Problem[],
+  channels: readonly ChannelSettings[],
+  { labels = LABELS, ...more }: Partial<ProblemList> & { labels?: typeof LABELS } = {},
+): Promise<string[]> {
+  received = [];
+  const stateStore = {
+    load: () => Promise.resolve(saved === undefined ? undefined : (JSON.parse(saved) as NotifierState)),
+    save: (state: NotifierState) => Promise.resolve(void (saved = JSON.stringify(state))),
+  };
+  const list = { time: at(second), problems, pending: [], unconfirmed: [], ...more };
+  await new Notifier(stateStore, { pauseMs: 0 }).runDeliveryRound({ list, labels, channels });
+  return received
+    .toSorted((a, b) => a.path.localeCompare(b.path))
+    .map(({ path, body }) => {
+      if (path.startsWith('/heartbeat')) return `${path} ${body}`;
+      const fields = JSON.parse(body) as { text?: string; event_action?: string; type?: string };
+      return `${path} ${fields.text ?? fields.event_action ?? fields.type!}`;
+    });
+}
+const dedupKeys = (): string[] =>
+  received.map(({ body }) => (JSON.parse(body) as { dedup_key: string }).dedup_key);
+
+describe('the notifier', () => {
+  const drill = problem('drill.failed', ['a']);
+
+  it('sends an incident and its resolution once, and a pager no warnings', async () => {
+    const problems = [drill, problem('certificate.expiring', ['b']), problem('schedule.paused', ['b'])];
+    expect(await notify(0, problems, [SLACK, PAGER])).toEqual([
+      '/pagerduty trigger',
+      '/slack [CRITICAL] Drill failed (cluster "a").',
+      '/slack [WARNING] Client certificate expires (cluster "b").',
+    ]);
+    expect(await notify(10, problems, [SLACK, PAGER])).toEqual([]);
+    expect(await notify(20, problems.slice(1), [SLACK, PAGER])).toEqual([
+      '/pagerduty resolve',
+      '/slack [RESOLVED] Drill failed (cluster "a").',
+    ]);
+    expect(await notify(30, problems.slice(1), [SLACK, PAGER])).toEqual([]);
+  });
+
+  it('treats a new occurrence as a new incident', async () => {
+    await notify(0, [drill], [PAGER]);
+    const [first] = dedupKeys();
+    expect(await notify(10, [{ ...drill, since: at(5) }], [PAGER])).toEqual([
+      '/pagerduty resolve',
+      '/pagerduty trigger',
+    ]);
+    expect(dedupKeys().map((key) => key === first)).toEqual([true, false]);
+  });
+
+  it('raises the severity of an incident whose consequence is worse, under the same key', async () => {
+    const failed = problem('backup.failed', ['a']);
+    await notify(0, [failed], [PAGER]);
+    const keys = dedupKeys();
+    await notify(10, [problem('backup.too-old', ['a'], { causedBy: failed.id }), failed], [PAGER]);
+    expect(dedupKeys()).toEqual(keys);
+    expect(JSON.parse(received[0]!.body)).toMatchObject({
+      payload: {
+        severity: 'critical',
+        custom_details: { details: 'The cause.\nConsequences: RPO missed.\nThe remedy.' },
+      },
+    });
+  });
+
+  it("tells a team's channel of an outage that affects its clusters, and names no others", async () => {
+    const outage = problem('store.unavailable', ['a', 'b']);
+    const late = problem('backup.too-old', ['a'], { causedBy: outage.id });
+    expect(await notify(0, [outage, late, problem('drill.failed', ['b'])], [RED])).toEqual([
+      '/red [CRITICAL] Store unavailable (cluster "a").',
+    ]);
+    expect(await notify(10, [{ ...outage, clusters: ['b'], endedAt: at(5) }], [RED])).toEqual([
+      '/red [RESOLVED] Store unavailable (cluster "a").',
+    ]);
+  });
+
+  it('keeps an incident open, and reports an outage to all, while the clusters cannot be read', async () => {
+    await notify(0, [drill], [RED]);
+    const outage = problem('redis.unavailable', [], { store: undefined, hasUnknownClusters: true });
+    expect(await notify(10, [outage, drill], [RED], { labels: new Map() })).toEqual([
+      '/red [CRITICAL] Redis is unavailable.',
+    ]);
+  });
+
+  it('selects problems, and their causes, by the event types that a channel lists', async () => {
+    const channels = [
+      channel('slack', { events: ['cluster.overdue'] }),
+      channel('cloudevents'),
+      channel('cloudevents', { name: 'program', events: ['problem.opened'] }),
+    ];
+    const outage = problem('store.full', ['a', 'b']);
+    expect(await notify(0, [outage], channels)).toEqual(['/program problem.opened']);
+    expect(
+      await notify(10, [outage, problem('backup.too-old', ['a'], { causedBy: outage.id })], channels),
+    ).toEqual(['/slack [CRITICAL] Store full (store main, 2 clusters).']);
+  });
+
+  it('combines many incidents of one kind into one message for people', async () => {
+    const problems = Array.from({ length: 300 }, (_, number) => problem('backup.too-old', [`c${number}`]));
+    expect(await notify(0, problems, [SLACK])).toEqual([
+      '/slack [CRITICAL] RPO missed (store main, 300 clusters).',
+    ]);
+    expect(await notify(10, problems.slice(1), [SLACK])).toEqual([
+      '/slack [RESOLVED] RPO missed (cluster "c0").',
+    ]);
+  });
+
+  it('retries after the time that the receiver asks for, without delaying other channels', async () => {
+    answers.set('/slack', { status: 429, headers: { 'retry-after': '60' } });
+    expect(await notify(0, [drill], [SLACK, PAGER])).toEqual(['/pagerduty trigger']);
+    answers.clear();
+    expect(await notify(59, [drill], [SLACK, PAGER])).toEqual([]);
+    expect(await notify(60, [drill], [SLACK, PAGER])).toEqual([
+      '/slack [CRITICAL] Drill failed (cluster "a").',
+    ]);
+  });
+
+  it('drops an incident that ended before it was delivered, but resolves it in PagerDuty, which may have got it', async () => {
+    for (const path of ['/slack', '/pagerduty']) answers.set(path, { status: 503 });
+    await notify(0, [drill], [SLACK, PAGER]);
+    answers.clear();
+    expect(await notify(60, [], [SLACK, PAGER])).toEqual(['/pagerduty resolve']);
+  });
+
+  it('includes the command that restores lost data', async () => {
+    await notify(0, [problem('etcd.mass-deletion', ['a'], { restorePoint: { revision: 41 } })], [SLACK]);
+    expect(received[0]!.body).toContain('etcd-kloset recover latest --store main --cluster a --revision 41');
+  });
+});
+
+describe('a heartbeat', () => {
+  const unconfirmed = (status: 'unknown' | 'starting') => ({
+    unconfirmed: [{ cluster: 'b', status, reason: '' }],
+  });
+
+  const deletion = problem('etcd.mass-deletion', ['a'], {
+    restorePoint: { revision: 7 },
+    deleted: { namespaces: ['shop'], prefixes: [] },
+    acknowledgement: 'deletion/7',
+  });
+  const tooOld = problem('backup.too-old', ['a']);
+  const [UP, DOWN] = ['/heartbeat', '/heartbeat/fail'];
+  const pingAt = async (second: number, ...problems: Problem[]): Promise<string[]> =>
+    (await notify(second, problems, [BEAT])).map((line) => line.split(' ')[0]!);
+
+  it('fails briefly once a mass deletion is delivered, and again for a later backup failure', async () => {
+    answers.set(DOWN, { status: 503 });
+    expect(await pingAt(0, deletion)).toEqual([]);
+    answers.clear();
+    expect(await pingAt(3600, deletion)).toEqual([DOWN]);
+    expect(received[0]!.body).toMatch(/export latest --namespace shop .*--acknowledge-deletion/s);
+    expect(await pingAt(3900, deletion)).toEqual([DOWN]);
+    expect(await pingAt(4200, deletion)).toEqual([UP]);
+    expect(received[0]!.body).toContain('Still open in a: The cause.');
+    expect(await pingAt(4500, deletion, tooOld)).toEqual([DOWN]);
+  });
+
+  it.each([
+    [deletion, tooOld],
+    [tooOld, deletion],
+  ])('changes its state once more if a deletion and a failure overlap (%#)', async (first, second) => {
+    expect(await pingAt(0, first)).toEqual([DOWN]);
+    expect(await pingAt(60, first, second)).toEqual([UP, DOWN]);
+    expect(await pingAt(120, first, second)).toEqual([DOWN]);
+    expect(await pingAt(3600, first, second)).toEqual([DOWN]);
+  });
+
+  it('fails for a critical problem of one of its clusters, and names the cause', async () => {
+    const outage = problem('store.full', ['a', 'b']);
+    const problems = [outage, problem('backup.too-old', ['a'], { causedBy: outage.id })];
+    expect(await notify(0, problems, [BEAT])).toEqual(['/heartbeat/fail a, b: The cause.']);
+    expect(await notify(0, [problem('drill.failed', ['b'])], [{ ...BEAT, selects: RED.selects }])).toEqual([
+      '/heartbeat Clusters checked: 1. None has a problem.',
+    ]);
+  });
+
+  it('does not claim that there is no problem if there is a warning', async () => {
+    expect(await notify(0, [problem('backup.due', ['a'])], [BEAT], unconfirmed('starting'))).toEqual([
+      '/heartbeat Clusters checked: 2. Problems that are not critical: 1. Clusters that are starting: 1.',
+    ]);
+  });
+
+  it('is not sent while the health of a cluster, or the list of clusters, is unknown', async () => {
+    expect(await notify(0, [], [BEAT], unconfirmed('unknown'))).toEqual([]);
+    expect(await notify(0, [], [BEAT], { labels: new Map(), hasUnknownClusters: true })).toEqual([]);
+    expect(await notify(0, [], [BEAT], { labels: new Map() })).toEqual([
+      '/heartbeat/fail No cluster matches this heartbeat.',
+    ]);
+  });
+});
+
+it('the notification library loads neither the Redis client, nor BullMQ, nor NestJS', async () => {
+  const script = `
+    import { registerHooks } from 'node:module';
+    registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
+    await import(${JSON.stringify(new URL('index.ts', import.meta.url).href)});`;
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script]);
+  expect(stdout).toContain('/libs/protection/notify/src/notifier.ts');
+  const packages = new Set(stdout.match(/(?<=node_modules\/)[^/]+/g));
+  expect(packages).toContain('zod');
+  expect(['ioredis', 'bullmq', '@nestjs'].filter((name) => packages.has(name))).toEqual([]);
+});
