@@ -78,11 +78,11 @@ export async function generateHours(
     ...target,
     store: { ...target.store, storage: withVirtualClock(target.store.storage, folder, clock) },
   };
-  const [revisions, { intact: snapshots }] = await Promise.all([
+  const [revisions, { intactSnapshots }] = await Promise.all([
     readRevisions(recorded),
     readSnapshotCatalog(recorded),
   ]);
-  const template = snapshots.findLast((each) => !isExtraBaseSnapshot(each))!;
+  const template = intactSnapshots.findLast((each) => !isExtraBaseSnapshot(each))!;
   const { clusterId, timeline } = template.etcd;
   const writer = new SegmentWriter({ rollsUp: everyMs < 10_000, warn: console.warn });
   let { before, parent } = progress;
@@ -94,7 +94,9 @@ export async function generateHours(
     const hourMs = startMs + hour * HOUR_MS;
     const timeOf = (revision: number): number =>
       timeOfRevision(week, revision) + (hour - recordedFrom - source) * HOUR_MS;
-    const due = isRecorded ? snapshots.filter(({ revision }) => first <= revision && revision < last) : [];
+    const due = isRecorded
+      ? intactSnapshots.filter(({ revision }) => first <= revision && revision < last)
+      : [];
     const putSnapshot = async (summary: SnapshotSummary, atMs: number, changes = {}): Promise<void> => {
       clock.nowMs = atMs;
       parent = await copySnapshot(recorded, cluster, summary, { ...changes, parent }, new Date(atMs));
@@ -223,9 +225,11 @@ async function copySnapshot(
   const added: NeededObject[] = [];
   if (changes.revision !== undefined) {
     const inherited = new Set(
-      (await readRecordWithoutDecrypting(recorded, summary.parent!)).needs.map(({ digest }) => digest),
+      (await readRecordWithoutDecrypting(recorded, summary.parent!)).neededObjects.map(
+        ({ digest }) => digest,
+      ),
     );
-    for (const { kind, size } of record.needs.filter(({ digest }) => !inherited.has(digest))) {
+    for (const { kind, size } of record.neededObjects.filter(({ digest }) => !inherited.has(digest))) {
       const digest = randomBytes(32).toString('hex');
       await store.storage.put(
         (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest),
@@ -239,7 +243,7 @@ async function copySnapshot(
   const map = decryptRecordMap(recorded, summary.id, record);
   await store.storage.put(
     snapshotRecordName(cluster.id, id),
-    encryptRecord(ring, cluster.id, copy, map, [...record.needs, ...added]),
+    encryptRecord(ring, cluster.id, copy, map, [...record.neededObjects, ...added]),
   );
   return id;
 }

@@ -79,13 +79,13 @@ async function measureRemoteRequests(): Promise<void> {
   const far = { ...opened, cache };
   const secrets = await readOwnerSecrets({ identityFiles: [identity], passphraseFiles: [] }, () => undefined);
   const ring = createOwnerRing(await decryptMasterKeysAsOwner(far, secrets));
-  const { summary, map, cluster } = await openSnapshot(far, ring, 'latest', 'prod');
+  const { summary, snapshotMap, cluster } = await openSnapshot(far, ring, 'latest', 'prod');
   console.log(
-    `a snapshot of ${formatMegabytes(summary.stream.bytes)} in ${map.rowChunks.length} chunks, in a simulated remote store`,
+    `a snapshot of ${formatMegabytes(summary.stream.bytes)} in ${snapshotMap.rowChunks.length} chunks, in a simulated remote store`,
   );
   for (const time of ['first', 'second']) {
     const before = { ...storage.counts };
-    const view = await viewSnapshot({ summary, map, cluster });
+    const view = await viewSnapshot({ summary, snapshotMap, cluster });
     const inKeys = { ...storage.counts };
     let some: KeyEntry | undefined;
     for await (const [first] of view.entries({ prefix: Buffer.from('/registry/deployments/') }))

@@ -86,7 +86,7 @@ async function measure(stores: Stores): Promise<void> {
 
 /** The longest replay ends just before the history that the follower's extra snapshot holds. A typical one is half an hour long. */
 async function choosePoints({ weeks, hourStarts }: Stores): Promise<RestorePoint[]> {
-  const extra = (await readSnapshotCatalog(await openCluster(inFolder('recorded')))).intact.find(
+  const extra = (await readSnapshotCatalog(await openCluster(inFolder('recorded')))).intactSnapshots.find(
     isExtraBaseSnapshot,
   );
   const newest = hourStarts.at(-1)!;
@@ -117,7 +117,9 @@ async function compareStoreSizes(): Promise<void> {
     const records = await Promise.all(
       kept.map(({ snapshot }) => readRecordWithoutDecrypting(cluster, snapshot.id)),
     );
-    const objects = new Map(records.flatMap(({ needs }) => needs.map(({ digest, size }) => [digest, size])));
+    const objects = new Map(
+      records.flatMap(({ neededObjects }) => neededObjects.map(({ digest, size }) => [digest, size])),
+    );
     const snapshotBytes = [...objects.values()].reduce((sum, size) => sum + size, 0);
     const logBytes = listFiles(inFolder(`${store}/followed`))
       .filter((name) => minReplayLimitBytes === undefined || !name.includes('index'))

@@ -136,8 +136,8 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
         const cluster = { store, id };
         const listing = await listClusterObjects(cluster);
         for (const snapshot of listing.snapshots.filter((each) => acknowledged[at as 0 | 1].has(each))) {
-          const { needs } = await readRecordWithoutDecrypting(cluster, snapshot);
-          const missing = needs.filter(
+          const { neededObjects } = await readRecordWithoutDecrypting(cluster, snapshot);
+          const missing = neededObjects.filter(
             ({ kind, digest, size }) => listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size,
           );
           expect({ address, snapshot, missing }).toEqual({ address, snapshot, missing: [] });

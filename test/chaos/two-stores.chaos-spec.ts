@@ -91,11 +91,11 @@ class Life {
       const replacements = await readUnverifiedReplacements(cluster);
       const needed = new Set<string>();
       for (const id of snapshots) {
-        const { needs, replaced } = applyReplacementsToNeededObjects(
+        const { neededObjects, replaced } = applyReplacementsToNeededObjects(
           await this.#two.readNeededObjects(at, id),
           replacements,
         );
-        for (const { digest } of [...needs, ...replaced]) needed.add(digest);
+        for (const { digest } of [...neededObjects, ...replaced]) needed.add(digest);
       }
       const idle = [...chunks.keys(), ...tables.keys()].filter((digest) => !needed.has(digest));
       assertInvariant(

@@ -125,13 +125,13 @@ describe('a damaged store', () => {
       [beta(), b1.id],
     ] as const) {
       all.get(snapshotRecordName(id, snapshot))!.push(snapshot);
-      const { needs } = await readRecordWithoutDecrypting({ store: at.store, id }, snapshot);
-      for (const { kind, digest } of needs)
+      const { neededObjects } = await readRecordWithoutDecrypting({ store: at.store, id }, snapshot);
+      for (const { kind, digest } of neededObjects)
         all.get(kind === 'chunk' ? chunkName(id, digest) : tableName(id, digest))!.push(snapshot);
     }
-    const { map: first } = await open(a1.id);
-    const { map: second, summary } = await open(a2.id);
-    const { map: opaque } = await open(b1.id);
+    const { snapshotMap: first } = await open(a1.id);
+    const { snapshotMap: second, summary } = await open(a2.id);
+    const { snapshotMap: opaque } = await open(b1.id);
     const shared = first.rowChunks[0]!.digest;
     return {
       objects: all,
@@ -259,8 +259,8 @@ describe('a damaged store', () => {
         file: file('second.db'),
         attach: [file('encryption.yaml')],
       });
-      const { needs } = await readRecordWithoutDecrypting({ store: at.store, id: alpha() }, again.id);
-      for (const digest of digests) expect(needs.map((need) => need.digest)).not.toContain(digest);
+      const { neededObjects } = await readRecordWithoutDecrypting({ store: at.store, id: alpha() }, again.id);
+      for (const digest of digests) expect(neededObjects.map((need) => need.digest)).not.toContain(digest);
       const { problems } = await checkStore(at.store, { ring: at.owner, readData: true });
       expect(problems.map(({ object }) => object)).toEqual(uses.map((use) => samples[use]).toSorted());
       for (const { neededBy } of problems) expect(neededBy).not.toContain(again.id);

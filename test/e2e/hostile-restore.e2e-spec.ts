@@ -38,9 +38,9 @@ describe('a restore of a maliciously crafted snapshot', () => {
       await importFile({ store: at.store, ring: at.owner, cluster: 'prod', file });
     }
     intactSnapshot = await openSnapshot(at.store, at.owner, 'latest');
-    expect(intactSnapshot.map.rowChunks).toHaveLength(2);
+    expect(intactSnapshot.snapshotMap.rowChunks).toHaveLength(2);
     tables = new Map();
-    for (const { digest } of intactSnapshot.map.tables)
+    for (const { digest } of intactSnapshot.snapshotMap.tables)
       tables.set(digest, await readTable(intactSnapshot.cluster, digest));
   });
   afterAll(() => at.remove());
@@ -81,20 +81,23 @@ describe('a restore of a maliciously crafted snapshot', () => {
   it('succeeds or fails cleanly when the map has arbitrary chunk fields', () =>
     fc.assert(
       fc.asyncProperty(fc.nat(1), chunkChange, async (i, change) => {
-        const rowChunks = intactSnapshot.map.rowChunks.map((chunk, at): RowChunk => {
+        const rowChunks = intactSnapshot.snapshotMap.rowChunks.map((chunk, at): RowChunk => {
           if (at !== i) return chunk;
           if (!('field' in change)) return { ...chunk, ...change };
-          return { ...chunk, [change.field]: intactSnapshot.map.rowChunks[1 - i]![change.field] };
+          return { ...chunk, [change.field]: intactSnapshot.snapshotMap.rowChunks[1 - i]![change.field] };
         });
-        await expectSuccessOrCleanFailure({ ...intactSnapshot, map: { ...intactSnapshot.map, rowChunks } });
+        await expectSuccessOrCleanFailure({
+          ...intactSnapshot,
+          snapshotMap: { ...intactSnapshot.snapshotMap, rowChunks },
+        });
       }),
       { numRuns: 12 },
     ));
 
   it('rejects a map with extra, missing or misplaced chunks', async () => {
-    const { map } = intactSnapshot;
-    const [first, second] = map.rowChunks;
-    const buckets = map.bucketChunks[0]!;
+    const { snapshotMap } = intactSnapshot;
+    const [first, second] = snapshotMap.rowChunks;
+    const buckets = snapshotMap.bucketChunks[0]!;
     const asRows = { ...first!, digest: buckets.digest };
     const changes: Partial<SnapshotMap>[] = [
       { rowChunks: [] },
@@ -107,7 +110,7 @@ describe('a restore of a maliciously crafted snapshot', () => {
     ];
     for (const change of changes) {
       const restoring = restoreToFile(
-        { ...intactSnapshot, map: { ...map, ...change } },
+        { ...intactSnapshot, snapshotMap: { ...snapshotMap, ...change } },
         path.join(at.folder, 'never.db'),
       );
       await expectRefused(restoring);
@@ -139,7 +142,7 @@ describe('a restore of a maliciously crafted snapshot', () => {
         fc.double({ min: 0, max: 0.99, noNaN: true }),
         fc.nat(255),
         async (i, where, value) => {
-          const { table, section } = intactSnapshot.map.rowChunks[i]!;
+          const { table, section } = intactSnapshot.snapshotMap.rowChunks[i]!;
           const sections = tables.get(table)!.map((each, at) => {
             if (at !== section) return each;
             const columns = Uint8Array.from(each.columns);
@@ -148,10 +151,13 @@ describe('a restore of a maliciously crafted snapshot', () => {
           });
           const forged = encryptTable(intactSnapshot.cluster, sections);
           await at.storage.put(tableName(intactSnapshot.cluster.id, forged.digest), forged.parts);
-          const rowChunks = intactSnapshot.map.rowChunks.map((chunk) =>
+          const rowChunks = intactSnapshot.snapshotMap.rowChunks.map((chunk) =>
             chunk.table === table ? { ...chunk, table: forged.digest } : chunk,
           );
-          await expectSuccessOrCleanFailure({ ...intactSnapshot, map: { ...intactSnapshot.map, rowChunks } });
+          await expectSuccessOrCleanFailure({
+            ...intactSnapshot,
+            snapshotMap: { ...intactSnapshot.snapshotMap, rowChunks },
+          });
         },
       ),
       { numRuns: 12 },

@@ -215,8 +215,8 @@ await describeWith(requireStoreFormatPython(), 'the reference reader docs/store-
       const backUp = (name: string) => importFile({ store, ring, cluster: 'mended', file: file(name) });
       const { id, statusHash } = await backUp('all.db');
       await backUp('rest.db');
-      const { cluster, map } = await openSnapshot(store, ring, id);
-      const [{ digest, table }] = map.rowChunks as [RowChunk];
+      const { cluster, snapshotMap } = await openSnapshot(store, ring, id);
+      const [{ digest, table }] = snapshotMap.rowChunks as [RowChunk];
       await store.storage.delete(tableName(cluster.id, table));
       await repair(await planRepair(store, ring));
       expect(await reported(...owner(), id)).toMatchObject([{ rows: 4, statusHash }]);

@@ -115,7 +115,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   expressApp.use(((error: unknown, request, response, _next) => {
     sendProblem(error, request, response, boot.log, secretPathRedactor);
   }) satisfies ErrorRequestHandler);
-  applyConnectionLimits(app.getHttpServer(), boot.stop);
+  applyConnectionLimits(app.getHttpServer(), boot.shutdownController);
   return app;
 }
 
@@ -133,9 +133,9 @@ function createExpressApp({ config }: Pick<Boot, 'config'>): Express {
 }
 
 /** Rejects requests that arrive on keep-alive connections during shutdown. */
-function refuseWhenStopping({ stop }: Pick<Boot, 'stop'>): RequestHandler {
+function refuseWhenStopping({ shutdownController }: Pick<Boot, 'shutdownController'>): RequestHandler {
   return (request, response, next) => {
-    if (!stop.asked.aborted || request.path === '/healthz') {
+    if (!shutdownController.asked.aborted || request.path === '/healthz') {
       next();
       return;
     }

@@ -25,7 +25,7 @@ export abstract class BackgroundService implements OnApplicationBootstrap, Befor
   protected abstract start(): readonly BackgroundTask[];
 
   onApplicationBootstrap(): void {
-    const { asked: stopSignal } = this.boot.stop;
+    const { asked: stopSignal } = this.boot.shutdownController;
     if (stopSignal.aborted) return;
     this.#tasks = this.start();
     // Nest shuts modules down one after the other. The signal lets all of them drain at the same time.

@@ -34,8 +34,8 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the restore pl
 
   it('refuses a restore point that needs a lost chunk, and plans an earlier one that does not', async () => {
     const { store, ring } = await system.api.boot.stores.open('main', 'read');
-    const { cluster, map } = await openSnapshot(store, ring, snapshot, 'prod');
-    await rm(path.join(system.store.url, chunkName(cluster.id, map.rowChunks.at(-1)!.digest)));
+    const { cluster, snapshotMap } = await openSnapshot(store, ring, snapshot, 'prod');
+    await rm(path.join(system.store.url, chunkName(cluster.id, snapshotMap.rowChunks.at(-1)!.digest)));
     const at = (revision: number) => ({ params: { snapshot }, query: { cluster: 'prod', revision } });
 
     expect((await call(system.api, 'readRestorePlan', 200, at(2))).body.warnings).toEqual([]);

@@ -64,7 +64,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     const view = await viewFile(file, { warn: (warning) => expect(warning).toBeUndefined() });
     try {
       const found: string[] = [];
-      for await (const block of view.entries()) found.push(...block.map(({ latin1 }) => latin1));
+      for await (const block of view.entries()) found.push(...block.map(({ latin1Key }) => latin1Key));
       return found;
     } finally {
       await view.close();

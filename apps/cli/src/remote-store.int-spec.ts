@@ -278,14 +278,14 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     );
     const ring = createOwnerRing(await decryptMasterKeysAsOwner(store, secrets));
     const own = clusterByName(store, ring, 'prod');
-    const { summary, map, record } = await readSnapshot(own, first);
+    const { summary, snapshotMap, record } = await readSnapshot(own, first);
     for (let i = count; i > 0; i--) {
       const time = new Date(Date.parse(summary.time) - i * 3_600_000);
       const older = { ...summary, id: newTimestampedId(time), time: time.toISOString() };
       await putObject(
         store,
         snapshotRecordName(own.id, older.id),
-        encryptRecord(ring, own.id, older, map, record.needs),
+        encryptRecord(ring, own.id, older, snapshotMap, record.neededObjects),
       );
     }
     await storage.close();

@@ -40,7 +40,7 @@ export async function run(argv: readonly string[], env: NodeJS.ProcessEnv): Prom
   const log = createLogger({ service: SERVICE, level: config.log.level });
   const telemetry = await startTelemetry(SERVICE, env, log);
   const shutdownController = createShutdownController(config.limits.drain);
-  installSignalAndCrashHandlers({ log, stop: shutdownController, config });
+  installSignalAndCrashHandlers({ log, shutdownController, config });
   const health = createHealthRegistry();
   const opsServer = await startOpsServer({ service: SERVICE, health, telemetry, log, listen: config.ops });
   const controller = openController({ config, log, health });

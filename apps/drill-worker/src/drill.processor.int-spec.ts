@@ -69,7 +69,7 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     drilling.onApplicationBootstrap();
   });
   afterAll(async () => {
-    boot.stop.requestShutdown();
+    boot.shutdownController.requestShutdown();
     await Promise.all(drilling.workers.map((worker) => worker.close()));
     await drilling.beforeApplicationShutdown();
     await boot.close();

@@ -46,7 +46,7 @@ export class DrillProcessor extends QueueProcessor {
   }
 
   protected startWorkers(): Worker[] {
-    const { config, log, stop: shutdownController, stores } = this.boot;
+    const { config, log, shutdownController, stores } = this.boot;
     const storeNames = (config.workers.drill.stores ?? stores.names).filter((name) => {
       const { identityFile, passphraseFile } = stores.config(name);
       return (identityFile ?? passphraseFile) !== undefined;

@@ -78,7 +78,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
   }
 
   onApplicationBootstrap(): void {
-    const { log, stop: shutdownController } = this.#boot;
+    const { log, shutdownController } = this.#boot;
     if (shutdownController.asked.aborted) return;
     this.#rebalanceLoop = startBackgroundLoop(
       { name: 'followed clusters', log, everyMs: this.#intervalMs },

@@ -59,9 +59,7 @@ export async function runScheduledCheck(
     const cluster = clusterNamesById.get(clusterId) ?? clusterId;
     for (const warningText of result.warnings)
       log.warn('A check reported a warning.', { store, cluster, reason: warningText });
-    const affectedSnapshotCount = new Set(
-      result.problems.flatMap(({ neededBy: affectedSnapshotIds }) => affectedSnapshotIds),
-    ).size;
+    const affectedSnapshotCount = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
     const clusterResult = { cluster, problems: result.problems.length, snapshots: affectedSnapshotCount };
     clusterCheckResults.push({ ...clusterResult, at: new Date().toISOString() });
     if (result.sound) continue;
@@ -111,16 +109,13 @@ async function hasCheckReportSince(
 const MAX_LOGGED_PROBLEMS = 20;
 
 function logProblems(log: Context['log'], store: string, cluster: string, { problems }: CheckResult): void {
-  for (const { object, problem, message, neededBy: affectedSnapshotIds } of problems.slice(
-    0,
-    MAX_LOGGED_PROBLEMS,
-  )) {
+  for (const { object, problem, message, neededBy } of problems.slice(0, MAX_LOGGED_PROBLEMS)) {
     log.error('An object in a store is corrupt or missing.', {
       store,
       cluster,
       object,
       problem,
-      snapshots: affectedSnapshotIds.length,
+      snapshots: neededBy.length,
       reason: message,
       advice: 'Run `etcd-kloset repair` to see the options. The next backup stores the affected data again.',
     });

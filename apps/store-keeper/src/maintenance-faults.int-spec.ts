@@ -171,7 +171,7 @@ await describeWith(
       try {
         return await use(worker, boot);
       } finally {
-        boot.stop.requestShutdown();
+        boot.shutdownController.requestShutdown();
         await Promise.all(worker.workers.map((each) => each.close()));
         await worker.beforeApplicationShutdown();
         await boot.redis.client.flushdb();

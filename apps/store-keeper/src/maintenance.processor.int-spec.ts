@@ -67,7 +67,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     await server.stop();
   });
   const afterRun = async (): Promise<void> => {
-    boot.stop.requestShutdown();
+    boot.shutdownController.requestShutdown();
     await Promise.all(processor.workers.map((worker) => worker.close()));
     await processor.beforeApplicationShutdown();
     await boot.redis.client.flushdb();

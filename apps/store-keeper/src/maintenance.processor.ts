@@ -71,7 +71,7 @@ export class MaintenanceProcessor extends QueueProcessor {
   }
 
   protected startWorkers(): Worker[] {
-    const { config, log, stop: shutdownController, stores } = this.boot;
+    const { config, log, shutdownController, stores } = this.boot;
     const storesToServe = (config.workers.maintenance.stores ?? stores.names)
       .map((name) => stores.config(name))
       .filter(

@@ -167,8 +167,8 @@ async function applyRetention(
     });
     return { name, snapshots: [], stopped: undefined };
   }
-  if (confirmedForgetPlan.stopped !== undefined)
-    return { name, snapshots: [], stopped: describeRetentionStop(name, confirmedForgetPlan.stopped) };
+  if (confirmedForgetPlan.anomaly !== undefined)
+    return { name, snapshots: [], stopped: describeRetentionStop(name, confirmedForgetPlan.anomaly) };
   const forgottenSnapshotIds = await applyForgetPlan(confirmedForgetPlan, new Date(), signal);
   await recordForgottenSnapshots(redis, store, cluster.id, forgottenSnapshotIds);
   return { name, snapshots: forgottenSnapshotIds, stopped: undefined };

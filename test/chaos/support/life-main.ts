@@ -90,8 +90,8 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
     for (const store of stores) {
       const cluster = clusterByName(store, ring, 'prod');
       const plan = await planForget(cluster, { rules: { last: 4 } });
-      if (plan.stopped !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, new Date());
-      await applyForgetPlan({ ...plan, stopped: undefined });
+      if (plan.anomaly !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, new Date());
+      await applyForgetPlan({ ...plan, anomaly: undefined });
       for (const { stopped, freed } of (await prune(store, ring)).clusters) {
         if (freed.objects > 0) console.log(`freed ${freed.objects}`);
         if (stopped !== undefined) throw stopped;

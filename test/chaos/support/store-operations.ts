@@ -109,8 +109,8 @@ export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules):
     run: async (stores, isAlone) => {
       const cluster = two.cluster(stores[at]);
       const plan = await planForget(cluster, { rules });
-      if (plan.stopped !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, two.clock.now);
-      for (const id of await applyForgetPlan({ ...plan, stopped: undefined }, two.clock.now)) {
+      if (plan.anomaly !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, two.clock.now);
+      for (const id of await applyForgetPlan({ ...plan, anomaly: undefined }, two.clock.now)) {
         const known = two.sides[at].snapshots.get(id)!;
         assertInvariant(!isAlone || !known.isPinned, `${id} was forgotten although it is pinned`);
         known.isForgotten = true;
@@ -260,12 +260,12 @@ export async function damageRandomObject(
 ): Promise<Operation> {
   const side = two.sides[at];
   const cluster = two.cluster(side.store);
-  const { map } = await readSnapshot(cluster, id);
+  const { snapshotMap } = await readSnapshot(cluster, id);
   // Pick by position, which the seed reproduces. The digests differ in every run.
   const { kind, of, digest } = chance.pick([
-    ...map.tables.map((table) => ({ ...table, kind: 'table' as const, of: 'a table' })),
-    ...map.rowChunks.map((chunk) => ({ ...chunk, kind: 'chunk' as const, of: 'rows' })),
-    ...map.bucketChunks.map((chunk) => ({ ...chunk, kind: 'chunk' as const, of: 'buckets' })),
+    ...snapshotMap.tables.map((table) => ({ ...table, kind: 'table' as const, of: 'a table' })),
+    ...snapshotMap.rowChunks.map((chunk) => ({ ...chunk, kind: 'chunk' as const, of: 'rows' })),
+    ...snapshotMap.bucketChunks.map((chunk) => ({ ...chunk, kind: 'chunk' as const, of: 'buckets' })),
   ]);
   const name = neededObjectName(cluster.id, { kind, digest });
   const how = chance.pick(['delete', 'delete', 'spoil', 'cut off'] as const);

@@ -153,7 +153,7 @@ export class TwoStores {
   async readNeededObjects(at: Place, id: string): Promise<readonly NeededObject[]> {
     const known =
       this.#needs.get(id) ??
-      (await readRecordWithoutDecrypting(this.cluster(this.sides[at].store), id)).needs;
+      (await readRecordWithoutDecrypting(this.cluster(this.sides[at].store), id)).neededObjects;
     this.#needs.set(id, known);
     return known;
   }

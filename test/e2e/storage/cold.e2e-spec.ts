@@ -215,7 +215,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
   });
 
   it('plans a retrieval with correct totals and costs for chunks in every state', async () => {
-    const { cluster, map } = await newestSnapshot();
+    const { cluster, snapshotMap } = await newestSnapshot();
     const { cold } = storage;
     const byClass = Map.groupBy(
       (await listed()).filter(({ name }) => parseObjectName(name).kind === 'chunk'),
@@ -223,7 +223,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     );
     const needed = listChunksNeededByRecord(await readRecordWithoutDecrypting(cluster, newest));
     expect([...needed.keys()].sort()).toEqual(
-      [...map.rowChunks, ...map.bucketChunks].map(({ digest }) => digest).sort(),
+      [...snapshotMap.rowChunks, ...snapshotMap.bucketChunks].map(({ digest }) => digest).sort(),
     );
     const isNeeded = ({ name }: ObjectInfo): boolean => needed.has(parseObjectName(name).id);
     const glacier = byClass.get('GLACIER')!.filter(isNeeded);
@@ -342,14 +342,16 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
   });
 
   it('does not rewrite a recent cold chunk, even if almost all its rows are obsolete', async () => {
-    const { map, cluster } = await newestSnapshot();
+    const { snapshotMap, cluster } = await newestSnapshot();
     const { classes: stored } = await listClusterObjects(cluster);
-    const kept = new Set(map.rowChunks.map(({ digest }) => digest));
+    const kept = new Set(snapshotMap.rowChunks.map(({ digest }) => digest));
     // Keep the last of the 40 rows of each chunk, so that the revision does not go backwards.
     for (let i = writes.length - 1; i >= 0; i--) if (i % 40 !== 39) writes.splice(i, 1);
     await importAll('GLACIER');
     const after = await newestSnapshot();
-    const still = after.map.rowChunks.map(({ digest }) => digest).filter((digest) => kept.has(digest));
+    const still = after.snapshotMap.rowChunks
+      .map(({ digest }) => digest)
+      .filter((digest) => kept.has(digest));
     const young = [...kept].filter((digest) => stored.has(digest));
     expect(young).toHaveLength(5);
     expect(still.sort()).toEqual(young.sort());
@@ -365,10 +367,10 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
 
   it('with a missing chunk retrieves nothing for a restore, but still copies the other snapshots', async () => {
     await importMore(40, 'GLACIER');
-    const before = new Set((await newestSnapshot()).map.rowChunks.map(({ digest }) => digest));
+    const before = new Set((await newestSnapshot()).snapshotMap.rowChunks.map(({ digest }) => digest));
     await importMore(40);
-    const { cluster, map, summary } = await newestSnapshot();
-    const added = map.rowChunks.find(({ digest }) => !before.has(digest))!;
+    const { cluster, snapshotMap, summary } = await newestSnapshot();
+    const added = snapshotMap.rowChunks.find(({ digest }) => !before.has(digest))!;
     await storage.delete(chunkName(cluster.id, added.digest));
     const { frozen: left } = await planThaw(cluster, 'all');
     expect(left.objects).toBeGreaterThan(0);

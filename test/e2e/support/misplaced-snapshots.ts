@@ -70,10 +70,13 @@ async function storeAgain(
       await openCredentialFile(store, keyFile, 'writer', () => undefined),
       name,
     );
-    const { record, summary, map } = await readSnapshot(cluster, id);
+    const { record, summary, snapshotMap } = await readSnapshot(cluster, id);
     const copy = { ...summary, id: newTimestampedId(time), time: time.toISOString(), parent: id };
     const object = snapshotRecordName(cluster.id, copy.id);
-    await storage.put(object, encryptRecord(cluster.ring, cluster.id, copy, map, record.needs));
+    await storage.put(
+      object,
+      encryptRecord(cluster.ring, cluster.id, copy, snapshotMap, record.neededObjects),
+    );
     await utimes(path.join(folder, object), time, time);
     return copy.id;
   } finally {

@@ -185,7 +185,7 @@ const SCENARIOS = {
   },
   'a snapshot from after etcd lost its data': async ({ cluster, backUp }) => {
     const { id, etcd } = await backUp();
-    await storeChangedCopy(cluster, id, { insteadOf: id, etcd: { ...etcd, clusterId: 'abc' } });
+    await storeChangedCopy(cluster, id, { lastUnambiguousId: id, etcd: { ...etcd, clusterId: 'abc' } });
     return { expected: { code: 'snapshot.ambiguous', message: 'etcd lost its data' } };
   },
   'a revision that the store does not have': async ({ backUp }) => {
@@ -266,11 +266,11 @@ async function storeChangedCopy(
   id: string,
   changes: Partial<SnapshotSummary>,
 ): Promise<void> {
-  const { record, summary, map } = await readSnapshot(cluster, id);
+  const { record, summary, snapshotMap } = await readSnapshot(cluster, id);
   const time = new Date();
   const copy = { ...summary, id: newTimestampedId(time), time: time.toISOString(), parent: id, ...changes };
   await cluster.store.storage.put(
     snapshotRecordName(cluster.id, copy.id),
-    encryptRecord(cluster.ring, cluster.id, copy, map, record.needs),
+    encryptRecord(cluster.ring, cluster.id, copy, snapshotMap, record.neededObjects),
   );
 }

@@ -73,7 +73,7 @@ export class Inventory {
     if (name.includes('/snapshots/')) {
       const record = parseSnapshotRecord(bytes, name);
       const folder = name.slice(0, name.indexOf('/snapshots/'));
-      const needs = record.needs.map(({ kind, digest }) => `${folder}/${kind}s/${digest}`);
+      const needs = record.neededObjects.map(({ kind, digest }) => `${folder}/${kind}s/${digest}`);
       this.#placements.set(object, [{ id, epoch: record.epoch, arrivedAt, needs }]);
       if (this.pieces.has(id)) return;
       const summary = decryptRecordSummary(store.cluster(), id, record);
@@ -81,7 +81,7 @@ export class Inventory {
       this.#add(world, describeSnapshot(world, object, summary), {
         timeline,
         linkedRevision,
-        insteadOf: summary.insteadOf,
+        lastUnambiguousId: summary.lastUnambiguousId,
       });
     } else if (name.endsWith('-joined')) {
       this.#placements.set(object, readJoinedDirectory(bytes));
@@ -156,7 +156,7 @@ export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era'
 function describeSnapshot(
   world: World,
   { writer, modified }: StoredObject,
-  { id, revision, insteadOf }: SnapshotSummary,
+  { id, revision, lastUnambiguousId }: SnapshotSummary,
 ): Piece {
   const candidates = writer.observations.filter(({ state }) => state.revision === Math.max(1, revision));
   const { state, era, at, disk } =
@@ -178,7 +178,7 @@ function describeSnapshot(
         ({ kind, isIntact, observedAt }) =>
           kind === 'snapshot' && isIntact && (file !== undefined || observedAt < at),
       ),
-    hasWarned: insteadOf !== undefined,
+    hasWarned: lastUnambiguousId !== undefined,
     startedAt: writer.startedAt,
     listedAt: world.commands.has(writer) ? writer.startedAt : at - FOLLOWER_LISTING_LEAD_MS,
     storedAt: modified.getTime(),

@@ -62,7 +62,7 @@ export class Week {
           rules: { last: 4, daily: 3 },
           routineKeys: ROUTINE_DELETIONS,
         });
-        deepStrictEqual(plan.stopped, undefined);
+        deepStrictEqual(plan.anomaly, undefined);
         forgottenCount += (await applyForgetPlan(plan)).length;
       });
     }
@@ -128,11 +128,11 @@ export class Week {
   #expectAlarms(event: string, codes: readonly string[], stateBeforeLoss?: State): Promise<void> {
     const { primary } = this.#world.stores;
     return this.#world.instantly(async () => {
-      const { list } = await readStoreStatus(primary.store, primary.keys.writer, {
+      const { problemList } = await readStoreStatus(primary.store, primary.keys.writer, {
         now: new Date(),
         routineDeletions: ROUTINE_DELETIONS,
       });
-      const alarms = list.problems.filter(({ code }) => /^(?:etcd|name)\./.test(code));
+      const alarms = problemList.problems.filter(({ code }) => /^(?:etcd|name)\./.test(code));
       deepStrictEqual(
         alarms.map(({ code, severity }) => [code, severity]),
         codes.map((code) => [code, 'critical']),

@@ -34,18 +34,13 @@ const UNFINISHED_STATES: readonly JobState[] = [
 /** A page of the backup jobs of all stores. Jobs are loaded lazily, only as far as the page needs. */
 export async function listJobs(
   redis: RedisHandle,
-  { backups: backupQueues }: Queues,
+  { backups }: Queues,
   filter: JobFilter,
   { limit, cursor }: PageRequest,
 ): Promise<Page<JobView>> {
   const cursorPosition = decodeCursor(cursor, position);
   const items: JobView[] = [];
-  for await (const [foundJob, view] of iterateAllJobs(
-    redis,
-    [...backupQueues.values()],
-    filter,
-    cursorPosition,
-  )) {
+  for await (const [foundJob, view] of iterateAllJobs(redis, [...backups.values()], filter, cursorPosition)) {
     items.push(view);
     // A full page always gets a cursor, to save a look-ahead. The last page may therefore be empty.
     if (items.length === limit) return { items, next: encodeCursor(toListPosition(foundJob)) };

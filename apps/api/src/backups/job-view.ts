@@ -144,16 +144,12 @@ export interface FoundJob {
 }
 
 /** Finds a job by the id of the backup or of a request that joined it. @throws ApiError `job.not-found` */
-export async function findJob(
-  redis: RedisHandle,
-  { backups: backupQueues }: Queues,
-  id: string,
-): Promise<FoundJob> {
+export async function findJob(redis: RedisHandle, { backups }: Queues, id: string): Promise<FoundJob> {
   const requestState = await readRequestState(redis, id);
   const acceptedState = requestState?.state === 'accepted' ? requestState : undefined;
-  const acceptingQueue = acceptedState === undefined ? undefined : backupQueues.get(acceptedState.store);
+  const acceptingQueue = acceptedState === undefined ? undefined : backups.get(acceptedState.store);
   // Every queue is searched if the request's state is missing, because request states expire before jobs do.
-  for (const queue of acceptingQueue === undefined ? backupQueues.values() : [acceptingQueue]) {
+  for (const queue of acceptingQueue === undefined ? backups.values() : [acceptingQueue]) {
     const job = await queue.getJob(acceptedState?.backup ?? id);
     if (job !== undefined) return { job, queue };
   }
@@ -219,7 +215,7 @@ function findContradictingProof(
   const storeState = storeIndex.get(store);
   if (result?.proof !== 'proven' || storeState?.scannedAt === undefined || storeState.error !== undefined)
     return undefined;
-  const indexedCluster = findIndexedCluster(storeState.contents, cluster);
+  const indexedCluster = findIndexedCluster(storeState.clustersByFolder, cluster);
   if (indexedCluster === undefined || !includesSorted(indexedCluster.ids, result.snapshot)) return 'missing';
   // For older snapshots the index holds only the id.
   const { proof, proofReason } = indexedCluster.newest.get(result.snapshot) ?? result;

@@ -41,11 +41,11 @@ async function readAttemptStoreName(
 }
 
 async function isUnfinishedInAnyQueue(
-  { backups: backupQueues }: Pick<Queues, 'backups'>,
+  { backups }: Pick<Queues, 'backups'>,
   backupId: string,
 ): Promise<boolean> {
   const unfinishedFlags = await Promise.all(
-    Array.from(backupQueues.values(), async (queue) => isUnfinished(await queue.getJob(backupId))),
+    Array.from(backups.values(), async (queue) => isUnfinished(await queue.getJob(backupId))),
   );
   return unfinishedFlags.includes(true);
 }

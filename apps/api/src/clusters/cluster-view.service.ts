@@ -67,7 +67,7 @@ export class ClusterViewService {
 
   async #readStatus(registered: RegisteredCluster, now: Date): Promise<ClusterView['status']> {
     const cluster = { ...registered, objectiveSeconds: getEffectiveRpoSeconds(registered) };
-    const { list: problemList, clusters: evidencePerCluster } = await this.problems.assessOpenProblems(
+    const { problemList, clusters: evidencePerCluster } = await this.problems.assessOpenProblems(
       [registered],
       now,
     );
@@ -100,7 +100,11 @@ export class ClusterViewService {
       massDeletion: await this.#readRecentMassDeletion(cluster, now),
       recentHours:
         storeState?.scannedAt &&
-        summarizeRecentHours(findIndexedCluster(storeState.contents, cluster.name), lastFailure?.at, now),
+        summarizeRecentHours(
+          findIndexedCluster(storeState.clustersByFolder, cluster.name),
+          lastFailure?.at,
+          now,
+        ),
       snapshots: snapshotCount,
       running: await this.#readUnfinishedJob(cluster),
       nextRun: nextRun?.toISOString(),
@@ -207,16 +211,15 @@ function getAgeSeconds(time: string, now: Date): number {
 
 function describeRpo(
   problemList: ProblemList,
-  { name, backups: backupEvidence, policy: { rpoMs } }: ClusterEvidence,
+  { name, backups, policy: { rpoMs } }: ClusterEvidence,
 ): Pick<ClusterView['status'], 'objective' | 'missedAt' | 'atRisk'> {
   if (rpoMs === undefined) return { objective: 'none' };
-  if (backupEvidence === undefined || isAwaitingFirstBackup(problemList, name))
-    return { objective: 'unknown' };
+  if (backups === undefined || isAwaitingFirstBackup(problemList, name)) return { objective: 'unknown' };
   const rpoState = getRpoState(problemList, name);
   if (rpoState === 'missing') return { objective: 'missed' };
   return {
     objective: rpoState === 'ok' ? 'met' : 'missed',
-    missedAt: new Date(Date.parse(backupEvidence.restorable!.time) + rpoMs).toISOString(),
+    missedAt: new Date(Date.parse(backups.restorable!.time) + rpoMs).toISOString(),
     atRisk: hasProblem(problemList, name, 'backup.due'),
   };
 }

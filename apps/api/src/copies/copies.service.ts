@@ -96,7 +96,7 @@ export class CopiesService {
     if (clusterFolder === undefined || queue === undefined) return { state: 'waiting' };
     const snapshotLocation = { folder: clusterFolder, snapshot: view.id };
     if (isInStore(targetStoreState, snapshotLocation)) {
-      const arrivedAt = targetStoreState?.contents.get(clusterFolder)?.arrived.get(view.id);
+      const arrivedAt = targetStoreState?.clustersByFolder.get(clusterFolder)?.arrived.get(view.id);
       return { state: 'copied', at: arrivedAt?.toISOString() };
     }
     if (!this.isWorthCopying({ from: view.store, to: targetStore }, snapshotLocation))
@@ -118,7 +118,7 @@ export class CopiesService {
 
   /** The folder of a snapshot's cluster. It is the same in all stores that share the keys. */
   #findFolderHoldingSnapshot({ id, store, cluster }: FoundSnapshot): string | undefined {
-    for (const [clusterFolder, indexedCluster] of this.#storeIndex.get(store)?.contents ?? []) {
+    for (const [clusterFolder, indexedCluster] of this.#storeIndex.get(store)?.clustersByFolder ?? []) {
       if (indexedCluster.cluster === cluster && hasSnapshot(indexedCluster, id)) return clusterFolder;
     }
     return undefined;

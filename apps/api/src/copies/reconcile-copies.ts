@@ -174,7 +174,7 @@ async function compareStoresAndQueueCopies(
   const countsByCopyState = Object.fromEntries(
     COPY_STATES.map((state) => [state, copiesWithKnownState.filter((each) => each.state === state).length]),
   ) as Record<CopyState['state'], number>;
-  countsByCopyState.copied += countSnapshots(sourceStoreState.contents) - missingCopies.length;
+  countsByCopyState.copied += countSnapshots(sourceStoreState.clustersByFolder) - missingCopies.length;
   countsByCopyState.skipped += missingCopies.length - copiesToMake.length;
   const missingSnapshots = copiesWithKnownState.flatMap(({ snapshot, state }) =>
     state === 'copied' ? [] : [snapshot],

@@ -71,7 +71,7 @@ export function isInStore(
   state: StoreState | undefined,
   { folder, snapshot }: Pick<SourceSnapshot, 'folder' | 'snapshot'>,
 ): boolean {
-  const indexedCluster = state?.contents.get(folder);
+  const indexedCluster = state?.clustersByFolder.get(folder);
   return indexedCluster !== undefined && hasSnapshot(indexedCluster, snapshot);
 }
 
@@ -80,8 +80,8 @@ export function listMissingCopies(
   storeIndex: Pick<StoreIndexService, 'get'>,
   { from, to }: Replication,
 ): SourceSnapshot[] {
-  const targetContents = storeIndex.get(to)?.contents;
-  return [...(storeIndex.get(from)?.contents ?? [])]
+  const targetContents = storeIndex.get(to)?.clustersByFolder;
+  return [...(storeIndex.get(from)?.clustersByFolder ?? [])]
     .flatMap(([folder, indexedCluster]) => {
       const copiedOrUnreadableIds = new Set([
         ...(targetContents?.get(folder)?.ids ?? []),

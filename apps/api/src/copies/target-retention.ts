@@ -32,7 +32,7 @@ export function createTargetRetentionCheck(
   // The array of ids keeps its identity until a snapshot is added or removed, so it works as a cache key.
   const retentionCacheBySourceIds = new WeakMap<readonly string[], Map<string, RetainedIds>>();
   return ({ from, to }, { folder, snapshot }) => {
-    const indexedCluster = storeIndex.get(from)?.contents.get(folder);
+    const indexedCluster = storeIndex.get(from)?.clustersByFolder.get(folder);
     if (indexedCluster === undefined) return true;
     const rules = selectRetentionRules(
       config,
@@ -40,7 +40,7 @@ export function createTargetRetentionCheck(
       clusterAccess.listLastKnown().find(({ name }) => name === indexedCluster.cluster),
     );
     if (rules === undefined) return true;
-    const targetSnapshots = storeIndex.get(to)?.contents.get(folder);
+    const targetSnapshots = storeIndex.get(to)?.clustersByFolder.get(folder);
     const cacheEntry = retentionCacheBySourceIds.get(indexedCluster.ids)?.get(to);
     if (
       cacheEntry !== undefined &&
@@ -70,13 +70,12 @@ function chooseRetainedIds(
   const candidates = idsInEitherStore.map((id): Candidate => {
     const time = parseIdTime(id);
     // The index has no proof for older snapshots, so they are assumed to be verified.
-    const { proof = 'proven', insteadOf: replacedSnapshotId } =
-      source.newest.get(id) ?? target?.newest.get(id) ?? {};
+    const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
     return {
       id,
       time,
       arrived: time,
-      retentionRank: rankCompleteSnapshot({ proof, insteadOf: replacedSnapshotId }),
+      retentionRank: rankCompleteSnapshot({ proof, lastUnambiguousId: insteadOf }),
     };
   });
   const alwaysKeptIds = [idsInEitherStore.at(-1), source.latest?.id, source.lastVerified?.id].filter(

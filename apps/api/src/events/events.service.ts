@@ -44,7 +44,7 @@ export class EventsService {
       () => this.auth.identifyCaller(request),
       disconnectSignal,
     );
-    const signal = AbortSignal.any([disconnectSignal, this.boot.stop.asked, revocationSignal]);
+    const signal = AbortSignal.any([disconnectSignal, this.boot.shutdownController.asked, revocationSignal]);
     try {
       response.status(200).set({
         'Content-Type': 'text/event-stream; charset=utf-8',

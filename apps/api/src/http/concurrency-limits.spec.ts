@@ -29,13 +29,13 @@ describe('a slot pool', () => {
     });
     const third = places.take(full).then(() => order.push('third'));
     expect(first.releaseRequest.aborted).toBe(true);
-    first.free();
-    first.free();
+    first.releaseSlot();
+    first.releaseSlot();
     const place = await second;
     // Another request is already waiting.
     expect(place.releaseRequest.aborted).toBe(true);
     expect(order).toEqual(['second']);
-    place.free();
+    place.releaseSlot();
     await third;
   });
 
@@ -43,8 +43,8 @@ describe('a slot pool', () => {
     const places = createSlotPool(1, 20);
     const held = await places.take(full);
     await expect(places.take(full)).rejects.toThrow('Full.');
-    held.free();
-    (await places.take(full)).free();
+    held.releaseSlot();
+    (await places.take(full)).releaseSlot();
   });
 
   it('gives no slot to a cancelled request', async () => {
@@ -53,7 +53,7 @@ describe('a slot pool', () => {
     const gone = new AbortController();
     const waiting = places.take(full, gone.signal);
     gone.abort(new Error('gone'));
-    held.free();
+    held.releaseSlot();
     await expect(waiting).rejects.toThrow('gone');
     await expect(places.take(full, gone.signal)).rejects.toThrow('gone');
     const next = await places.take(full);

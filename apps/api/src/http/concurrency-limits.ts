@@ -25,7 +25,7 @@ export interface Slot {
   /** Aborted when another request waits for a slot. The holder should then release it early if it can. */
   readonly releaseRequest: AbortSignal;
   /** Releases the slot. It is safe to call twice. */
-  readonly free: () => void;
+  readonly releaseSlot: () => void;
 }
 
 export interface SlotPool {
@@ -73,7 +73,7 @@ export function createSlotPool(maxSlots: number, timeoutMs = TIMEOUT_MS): SlotPo
       if (semaphore.waitingCount > 0) earlyReleaseController.abort();
       return {
         releaseRequest: earlyReleaseController.signal,
-        free: () => {
+        releaseSlot: () => {
           earlyReleaseControllers.delete(earlyReleaseController);
           release();
         },

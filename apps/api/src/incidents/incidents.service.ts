@@ -119,9 +119,9 @@ export class IncidentsService {
             resource,
             namespace,
             name: objectName,
-          } = parseObjectKey(entry.latin1, kubernetesPrefixes) ?? {};
+          } = parseObjectKey(entry.latin1Key, kubernetesPrefixes) ?? {};
           return {
-            ...toTextOrBase64Field('key', entry.latin1),
+            ...toTextOrBase64Field('key', entry.latin1Key),
             group,
             resource,
             namespace,

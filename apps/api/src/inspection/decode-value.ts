@@ -17,7 +17,7 @@ import {
 } from '@etcd-kloset/kubernetes';
 import { ApiError } from '../api-error.ts';
 
-type Place = Pick<KeyEntry, 'key' | 'latin1'>;
+type Place = Pick<KeyEntry, 'key' | 'latin1Key'>;
 
 /** A value, decrypted and decoded as far as possible. */
 export interface DecodedValue {
@@ -51,7 +51,7 @@ export function decodeValue(
   const decodeFailureReason = hasKubernetesType
     ? `It is a ${kubernetesType.kind} of ${kubernetesType.apiVersion}, which cannot be decoded.`
     : 'The key is under the Kubernetes prefix, but its value is not a Kubernetes object.';
-  const isKubernetesObjectKey = parseObjectKey(entry.latin1, kubernetesPrefixes) !== undefined;
+  const isKubernetesObjectKey = parseObjectKey(entry.latin1Key, kubernetesPrefixes) !== undefined;
   return {
     ...bytesAndSecretFlag,
     object,
@@ -77,7 +77,7 @@ export function withoutSecrets(
           const plaintextOrError = tryDecrypt(decryptor, entries[at]!, value);
           const mayHoldSecret =
             plaintextOrError instanceof KubernetesError ||
-            mayBeSecret(entries[at]!, plaintextOrError, view.kubernetes);
+            mayBeSecret(entries[at]!, plaintextOrError, view.kubernetesPrefixes);
           if (mayHoldSecret) onLeftOut(entries[at]!);
           else return take(at, value);
         },
@@ -101,7 +101,7 @@ function tryDecrypt(
 
 /** An unrecognized value under a Kubernetes prefix is treated as a secret. */
 function mayBeSecret(
-  { latin1: latin1Key }: Place,
+  { latin1Key }: Place,
   bytes: Uint8Array,
   kubernetesPrefixes: readonly string[],
 ): boolean {
@@ -146,7 +146,7 @@ export function toValueFields(
  * @throws ApiError `look.no-object`, `look.masked`
  */
 export function renderManifest(
-  { latin1: latin1Key }: KeyEntry,
+  { latin1Key }: KeyEntry,
   { object, isSecret: hasSecrets, remark: decodeFailureReason }: DecodedValue,
   showSecrets: boolean,
   types: KnownTypes,

@@ -110,9 +110,10 @@ export class DiffService {
     const streamDiff = async (oldView: OpenedView, newView: OpenedView): Promise<void> => {
       const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
       try {
-        for (const { found: foundSnapshot } of [oldView, newView])
-          await requireThawed(this.boot, foundSnapshot);
-        const kubernetesPrefixes = [...new Set([...oldView.view.kubernetes, ...newView.view.kubernetes])];
+        for (const { foundSnapshot } of [oldView, newView]) await requireThawed(this.boot, foundSnapshot);
+        const kubernetesPrefixes = [
+          ...new Set([...oldView.view.kubernetesPrefixes, ...newView.view.kubernetesPrefixes]),
+        ];
         const decryptor = combineDecryptors(
           await oldView.cachedView.loadDecryptor(),
           await newView.cachedView.loadDecryptor(),
@@ -129,7 +130,7 @@ export class DiffService {
           const { group = null, resource = null, name = null } = parsedObjectKey ?? {};
           const toValueDocument = (value: ChangedValue | undefined): Json => {
             if (value === undefined) return null;
-            const entry = { latin1: key, key: Buffer.from(key, 'latin1') };
+            const entry = { latin1Key: key, key: Buffer.from(key, 'latin1') };
             const decodedValue = decodeValue(entry, value.bytes, decryptor, kubernetesPrefixes);
             return toValueFields(
               includeNoise || outputFormat === 'object' ? decodedValue : withoutNoisyFields(decodedValue),
@@ -157,8 +158,8 @@ export class DiffService {
         let pendingChanges: Change[] = [];
         let differenceCount = 0;
         const auditAndFlushChanges = async (write: (part: Uint8Array) => Promise<void>): Promise<void> => {
-          const keysToAudit = keysOnly ? [] : pendingChanges.map(({ key }) => ({ latin1: key }));
-          for (const { found: foundSnapshot } of oldView.found.id === newView.found.id
+          const keysToAudit = keysOnly ? [] : pendingChanges.map(({ key }) => ({ latin1Key: key }));
+          for (const { foundSnapshot } of oldView.foundSnapshot.id === newView.foundSnapshot.id
             ? [newView]
             : [oldView, newView])
             await this.reader.auditRead(caller, foundSnapshot, keysToAudit, !showSecrets);
@@ -188,7 +189,7 @@ export class DiffService {
           await auditAndFlushChanges(write);
         });
       } finally {
-        exportSlot.free();
+        exportSlot.releaseSlot();
       }
     };
 
@@ -197,7 +198,7 @@ export class DiffService {
         const { from: firstRevision } = getRevisionRange(newView.cachedView.snapshot.summary);
         const oldViewQuery = oldRestorePoint ?? {
           ...newViewQuery,
-          snapshot: newView.found.id,
+          snapshot: newView.foundSnapshot.id,
           revision: firstRevision,
         };
         return this.reader.withSnapshot(caller, oldViewQuery, (oldView) => streamDiff(oldView, newView));

@@ -54,7 +54,7 @@ export class ExportService {
     requireSecretAccess(caller, showSecrets);
     const signal = createCloseSignal(response);
     await this.reader
-      .withSnapshot(caller, viewQuery, async ({ view, cachedView, found: foundSnapshot }) => {
+      .withSnapshot(caller, viewQuery, async ({ view, cachedView, foundSnapshot }) => {
         const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
         try {
           await requireThawed(this.boot, foundSnapshot);
@@ -66,7 +66,9 @@ export class ExportService {
           const tarFileAttributes = { mode: 0o600, mtime: new Date(cachedView.snapshot.summary.time) };
           const keyPrefix = decodeQueryBytes(prefix, base64);
           const namespaceFilter =
-            namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, view.kubernetes);
+            namespace === undefined
+              ? undefined
+              : createNamespaceKeyFilter(namespace, view.kubernetesPrefixes);
           const isSelected = (key: string): boolean =>
             isInKeyRange({ prefix: keyPrefix, isWanted: namespaceFilter }, key);
           await requireOneKubernetesCluster(view, { prefix: keyPrefix, isWanted: namespaceFilter });
@@ -118,7 +120,7 @@ export class ExportService {
             writeTar(write, addFiles),
           );
         } finally {
-          exportSlot.free();
+          exportSlot.releaseSlot();
         }
       })
       .catch((error: unknown) => {
@@ -134,7 +136,7 @@ async function* batchEntries(
 ): AsyncGenerator<readonly KeyEntry[]> {
   let batch: KeyEntry[] = [];
   for await (const entryBlock of view.entries(range)) {
-    for (const entry of entryBlock) if (isWanted?.(entry.latin1) !== false) batch.push(entry);
+    for (const entry of entryBlock) if (isWanted?.(entry.latin1Key) !== false) batch.push(entry);
     if (batch.length < KEYS_AT_ONCE) continue;
     yield batch;
     batch = [];

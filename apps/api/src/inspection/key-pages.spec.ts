@@ -8,17 +8,17 @@ const SNAPSHOT = '20261124t193145123z-9f86d081';
 function sampleView(keys: readonly string[]): KeyView {
   const entries = keys.toSorted().map((latin1): KeyEntry => {
     const written = { createRevision: 1, modRevision: 1, version: 1, lease: 0n, valueSize: 1 };
-    return { latin1, key: Buffer.from(latin1, 'latin1'), ...written };
+    return { latin1Key: latin1, key: Buffer.from(latin1, 'latin1'), ...written };
   });
   return {
     title: 'keys',
     revision: 1,
     compactRevision: 1,
-    kubernetes: [],
+    kubernetesPrefixes: [],
     // eslint-disable-next-line @typescript-eslint/require-await -- as the interface has it
     async *entries(range = {}) {
       const { from = '', to = '\uffff' } = toKeyBounds(range);
-      for (const entry of entries) if (entry.latin1 >= from && entry.latin1 < to) yield [entry];
+      for (const entry of entries) if (entry.latin1Key >= from && entry.latin1Key < to) yield [entry];
     },
     readValues: () => Promise.reject(new Error('no value is read')),
     listKeyVersions: () =>
@@ -30,7 +30,7 @@ function sampleView(keys: readonly string[]): KeyView {
 async function listKeys(view: KeyView, prefix = '', after?: string): Promise<string[]> {
   const keys: string[] = [];
   const range = { prefix: Buffer.from(prefix), ...(after !== undefined && { after: Buffer.from(after) }) };
-  for await (const block of view.entries(range)) keys.push(...block.map(({ latin1 }) => latin1));
+  for await (const block of view.entries(range)) keys.push(...block.map(({ latin1Key }) => latin1Key));
   return keys;
 }
 
@@ -74,7 +74,7 @@ it('keys that are too long for a cursor are still paginated', async () => {
         startListing: (range) => view.entries(range),
       },
     );
-    found.push(...items.map(({ latin1 }) => latin1));
+    found.push(...items.map(({ latin1Key }) => latin1Key));
     expect((next ?? '').length).toBeLessThan(200);
     cursor = next;
   }

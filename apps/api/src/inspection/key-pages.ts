@@ -7,7 +7,7 @@ import { type TargetTime } from '@etcd-kloset/catalog';
 
 /** A key, or a directory-like level of keys. */
 interface KeyItem {
-  readonly latin1: string;
+  readonly latin1Key: string;
 }
 
 /** An iterator that is kept between pages, so that the next page continues without rereading the list. */
@@ -139,9 +139,13 @@ export async function readKeyPage<Item extends KeyItem>(
   while (item !== undefined && items.length < limit && pageKeyByteCount < MOST_BYTES) {
     resumableListing.advance();
     items.push(item);
-    pageKeyByteCount += item.latin1.length;
-    if (JSON.stringify(item.latin1).length <= LONGEST_IN_CURSOR)
-      [cursorKey, longKeysAfterCursorCount, parentPathLength] = [item.latin1, 0, getParentPathLength(item)];
+    pageKeyByteCount += item.latin1Key.length;
+    if (JSON.stringify(item.latin1Key).length <= LONGEST_IN_CURSOR)
+      [cursorKey, longKeysAfterCursorCount, parentPathLength] = [
+        item.latin1Key,
+        0,
+        getParentPathLength(item),
+      ];
     else longKeysAfterCursorCount++;
     item = (await resumableListing.peek()) as Item | undefined;
   }

@@ -82,13 +82,13 @@ export class KeyViewCache {
   async #openView({ store: name, id, cluster }: FoundSnapshot, revision?: number): Promise<CachedView> {
     const { store, ring } = await this.#stores.open(name, 'decrypt');
     const snapshot = await openSnapshot(store, ring, id, cluster);
-    const { free: releaseSlot } = await this.#lookupSlots.take(tooManyReadsError);
+    const { releaseSlot } = await this.#lookupSlots.take(tooManyReadsError);
     const view = await viewSnapshot(snapshot, { revision }).finally(releaseSlot);
     let decryptorPromise: Promise<ValueDecryptor> | undefined;
     let customResourcesPromise: Promise<readonly Resource[]> | undefined;
     const loadCustomResources = async (): Promise<readonly Resource[]> => {
       const lookupSlot = await this.#lookupSlots.take(tooManyReadsError);
-      return readCustomResourceTypes(view).finally(lookupSlot.free);
+      return readCustomResourceTypes(view).finally(lookupSlot.releaseSlot);
     };
     return {
       snapshot,
@@ -136,7 +136,7 @@ export function restrictView(caller: Principal, view: KeyView): KeyView {
     title: view.title,
     revision: view.revision,
     compactRevision: view.compactRevision,
-    kubernetes: view.kubernetes,
+    kubernetesPrefixes: view.kubernetesPrefixes,
     async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
       for (const prefix of intersectPrefixes(range, allowedPrefixes)) {
         for await (const entryBlock of view.entries({ ...range, prefix })) {

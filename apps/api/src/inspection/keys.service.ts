@@ -66,7 +66,7 @@ export class KeysService {
     const pinnedQuery = pinToCursor({ ...query, snapshot: reference }, cursorPosition);
     const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(caller, pinnedQuery, response);
     return this.reader.withSnapshot(caller, resolvedQuery, async (openedView) => {
-      const { cachedView, found: foundSnapshot } = openedView;
+      const { cachedView, foundSnapshot } = openedView;
       const view = keySubstring === undefined ? openedView.view : filterByText(openedView.view, keySubstring);
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       const listCacheScope = JSON.stringify([caller.name, recursive, keySubstring]);
@@ -122,7 +122,7 @@ export class KeysService {
       return {
         ...toSnapshotLocationFields(openedView),
         items: versions.slice(startIndex, endIndex).map(toKeyDocument),
-        ...(endIndex < versions.length && { next: encodeCursor([openedView.found.id, endIndex]) }),
+        ...(endIndex < versions.length && { next: encodeCursor([openedView.foundSnapshot.id, endIndex]) }),
       };
     });
   }
@@ -159,7 +159,7 @@ export class KeysService {
     const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'decrypt');
     const cluster = clusterByName(store, ring, foundSnapshot.cluster);
     const keyBytes = decodeQueryBytes(key, base64)!;
-    const { free: releaseSlot } = await this.readLimits.exports.take(tooManyReadsError, signal);
+    const { releaseSlot } = await this.readLimits.exports.take(tooManyReadsError, signal);
     try {
       const { snapshots } = await listSnapshots([cluster]);
       const summaries = snapshots.map(({ summary }) => summary);
@@ -191,7 +191,7 @@ function filterByText(view: KeyView, text: string): KeyView {
     ...view,
     async *entries(range) {
       for await (const entryBlock of view.entries(range))
-        yield entryBlock.filter((entry) => lowercaseAscii(entry.latin1).includes(searchText));
+        yield entryBlock.filter((entry) => lowercaseAscii(entry.latin1Key).includes(searchText));
     },
   };
 }
@@ -201,7 +201,7 @@ function lowercaseAscii(latin1: string): string {
   return latin1.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-function toSnapshotLocationFields({ found: { id, cluster, store } }: OpenedView): object {
+function toSnapshotLocationFields({ foundSnapshot: { id, cluster, store } }: OpenedView): object {
   return { snapshot: id, cluster, store };
 }
 
@@ -210,8 +210,8 @@ function mapPage<Item>({ items, ...rest }: Page<Item>, documentOf: (item: Item) 
 }
 
 /** The length of the parent path of a key or level. A leading slash does not count as a level. */
-function getParentPathLength({ latin1, entry }: ListingItem): number {
-  const slashIndex = latin1.lastIndexOf('/', latin1.length - (entry === undefined ? 2 : 1));
+function getParentPathLength({ latin1Key, entry }: ListingItem): number {
+  const slashIndex = latin1Key.lastIndexOf('/', latin1Key.length - (entry === undefined ? 2 : 1));
   return slashIndex <= 0 ? 0 : slashIndex + 1;
 }
 

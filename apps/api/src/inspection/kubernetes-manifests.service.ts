@@ -110,64 +110,56 @@ export class ManifestsService {
     let highestRevision = 0;
     let cluster = '';
     for (const { keys, deleted: readsDeletedKeys = false, ...viewQuery } of sources) {
-      await this.reader.withSnapshot(
-        caller,
-        viewQuery,
-        async ({ view, cachedView, found: foundSnapshot }) => {
-          const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
-          try {
-            await requireThawed(this.boot, foundSnapshot);
-            const decryptor = await cachedView.loadDecryptor();
-            const entries = await (readsDeletedKeys ? findDeletedEntries : findEntries)(
-              view,
-              keys,
-              byteBudget,
-            );
-            const exportOutcomeByEntry = new Map<KeyEntry, 'included' | 'secret' | 'not-an-object'>();
-            const secretFilteredView = showSecrets
-              ? view
-              : withoutSecrets(view, decryptor, (entry) => exportOutcomeByEntry.set(entry, 'secret'));
-            const options = {
-              opener: decryptor,
-              all: includesOwnedObjects,
-              recreate: resourcesToReallocate,
-              types: await readApiServicesAndCrds(cachedView.view, entries),
-              signal,
-            };
-            const { madeAgain: omittedCountsByKind } = await exportObjects(
-              secretFilteredView,
-              entries,
-              options,
-              (file) => {
-                const isManifest = file.path.endsWith('.yaml');
-                exportOutcomeByEntry.set(file.key, isManifest ? 'included' : 'not-an-object');
-                if (isManifest) manifestFiles.push(file);
-                return Promise.resolve();
-              },
-            );
-            for (const [kind, count] of omittedCountsByKind)
-              ownedObjectCounts.set(kind, (ownedObjectCounts.get(kind) ?? 0) + count);
-            for (const entry of entries) {
-              const { group, resource, namespace, name } =
-                parseObjectKey(entry.latin1, view.kubernetes) ?? {};
-              const objectIdentity = { key: formatKey(entry.latin1), group, resource, namespace, name };
-              const exportOutcome = exportOutcomeByEntry.get(entry) ?? 'owned';
-              if (exportOutcome === 'included') includedObjects.push(objectIdentity);
-              else omittedObjects.push({ ...objectIdentity, reason: exportOutcome });
-            }
-            await this.reader.auditRead(
-              caller,
-              foundSnapshot,
-              entries.filter((entry) => exportOutcomeByEntry.get(entry) === 'included'),
-              !showSecrets,
-            );
-            highestRevision = Math.max(highestRevision, view.revision);
-            cluster = foundSnapshot.cluster;
-          } finally {
-            exportSlot.free();
+      await this.reader.withSnapshot(caller, viewQuery, async ({ view, cachedView, foundSnapshot }) => {
+        const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
+        try {
+          await requireThawed(this.boot, foundSnapshot);
+          const decryptor = await cachedView.loadDecryptor();
+          const entries = await (readsDeletedKeys ? findDeletedEntries : findEntries)(view, keys, byteBudget);
+          const exportOutcomeByEntry = new Map<KeyEntry, 'included' | 'secret' | 'not-an-object'>();
+          const secretFilteredView = showSecrets
+            ? view
+            : withoutSecrets(view, decryptor, (entry) => exportOutcomeByEntry.set(entry, 'secret'));
+          const options = {
+            opener: decryptor,
+            all: includesOwnedObjects,
+            recreate: resourcesToReallocate,
+            types: await readApiServicesAndCrds(cachedView.view, entries),
+            signal,
+          };
+          const { madeAgain: omittedCountsByKind } = await exportObjects(
+            secretFilteredView,
+            entries,
+            options,
+            (file) => {
+              const isManifest = file.path.endsWith('.yaml');
+              exportOutcomeByEntry.set(file.key, isManifest ? 'included' : 'not-an-object');
+              if (isManifest) manifestFiles.push(file);
+              return Promise.resolve();
+            },
+          );
+          for (const [kind, count] of omittedCountsByKind)
+            ownedObjectCounts.set(kind, (ownedObjectCounts.get(kind) ?? 0) + count);
+          for (const entry of entries) {
+            const { group, resource, namespace, name } =
+              parseObjectKey(entry.latin1Key, view.kubernetesPrefixes) ?? {};
+            const objectIdentity = { key: formatKey(entry.latin1Key), group, resource, namespace, name };
+            const exportOutcome = exportOutcomeByEntry.get(entry) ?? 'owned';
+            if (exportOutcome === 'included') includedObjects.push(objectIdentity);
+            else omittedObjects.push({ ...objectIdentity, reason: exportOutcome });
           }
-        },
-      );
+          await this.reader.auditRead(
+            caller,
+            foundSnapshot,
+            entries.filter((entry) => exportOutcomeByEntry.get(entry) === 'included'),
+            !showSecrets,
+          );
+          highestRevision = Math.max(highestRevision, view.revision);
+          cluster = foundSnapshot.cluster;
+        } finally {
+          exportSlot.releaseSlot();
+        }
+      });
     }
     const omissionMessages = describeOmissions(omittedObjects, ownedObjectCounts);
     // The paths of an export sort in the order in which the objects can be applied.
@@ -199,7 +191,7 @@ function describeHowToApply(
   const remarks = manifests.flatMap(({ key, remarks: remarkTexts }) =>
     remarkTexts.map((text) => ({
       text,
-      key: formatKey(key.latin1),
+      key: formatKey(key.latin1Key),
       command: extractReleaseVolumeCommand(text),
     })),
   );
@@ -249,8 +241,8 @@ async function findEntries(
       // If a key exists, it is the first entry that has it as a prefix.
       const matchingEntries = isFolder
         ? entryBlock
-        : entryBlock.slice(0, 1).filter((entry) => entry.latin1 === decodeLatin1(prefix));
-      for (const entry of matchingEntries) entriesByKey.set(entry.latin1, entry);
+        : entryBlock.slice(0, 1).filter((entry) => entry.latin1Key === decodeLatin1(prefix));
+      for (const entry of matchingEntries) entriesByKey.set(entry.latin1Key, entry);
       chargeByteBudget(budget, matchingEntries);
       keyExists ||= matchingEntries.length > 0;
       if (!isFolder) break;
@@ -270,7 +262,7 @@ async function findDeletedEntries(
   const entries = ((await view.listDeletedKeys?.((key) => requestedKeys.has(key), true)) ?? []).map(
     ({ entry }) => entry,
   );
-  for (const entry of entries) requestedKeys.delete(entry.latin1);
+  for (const entry of entries) requestedKeys.delete(entry.latin1Key);
   const [missingKey] = requestedKeys;
   if (missingKey !== undefined) throw noSuchKeyError(`deleted key ${formatKey(missingKey)}`, view.title);
   chargeByteBudget(budget, entries);

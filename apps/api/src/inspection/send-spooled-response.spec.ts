@@ -28,7 +28,7 @@ describe('a response of unknown size', () => {
   it('releases its slot while the client does not read, and arrives complete', async () => {
     const { places, downloadSpool, response, sent } = await begin(10 * 2 ** 20);
     const other = await places.take(full);
-    other.free();
+    other.releaseSlot();
     expect(await buffer(response)).toEqual(Buffer.concat(PARTS));
     await sent;
     expect(downloadSpool.reserve(10 * 2 ** 20)).toBeDefined();
@@ -42,8 +42,8 @@ describe('a response of unknown size', () => {
       expect(await buffer(response)).toEqual(Buffer.concat(PARTS));
       await sent;
       expect(downloadSpool.reserve(spoolBytes)).toBeDefined();
-      place.free();
-      (await places.take(full)).free();
+      place.releaseSlot();
+      (await places.take(full)).releaseSlot();
     },
   );
 

@@ -35,7 +35,7 @@ export interface ViewQuery extends SnapshotScope {
 
 /** A snapshot that was opened for a caller. */
 export interface OpenedView {
-  readonly found: FoundSnapshot;
+  readonly foundSnapshot: FoundSnapshot;
   readonly cachedView: CachedView;
   /** Restricted to the keys that the caller may see. */
   readonly view: KeyView;
@@ -69,7 +69,7 @@ export class SnapshotReaderService {
       const cachedView = await this.keyViews.open(foundSnapshot, revision);
       if (snapshot === LATEST) await requireUnambiguousLatest(cachedView.snapshot);
       return await work({
-        found: foundSnapshot,
+        foundSnapshot,
         cachedView,
         view: restrictView(caller, cachedView.view),
       });
@@ -93,7 +93,7 @@ export class SnapshotReaderService {
   ): Promise<Result> {
     requireSecretAccess(caller, showSecrets);
     const readAuditAndBuildResponse = async (openedView: OpenedView): Promise<Result> => {
-      const { view, cachedView, found: foundSnapshot } = openedView;
+      const { view, cachedView, foundSnapshot } = openedView;
       const versions = await findKeyVersions(view, snapshotAndKeyQuery, cachedView.listCustomResources);
       const entry = findVersionAtRevision(
         versions,
@@ -102,11 +102,11 @@ export class SnapshotReaderService {
         view.revision,
       );
       const decryptor = await cachedView.loadDecryptor();
-      const { free: releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
+      const { releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
       let value: DecodedValue | undefined;
       try {
         await view.readValues([entry], (_, bytes) => {
-          value = decodeValue(entry, bytes, decryptor, view.kubernetes);
+          value = decodeValue(entry, bytes, decryptor, view.kubernetesPrefixes);
         });
       } finally {
         releaseSlot();
@@ -132,7 +132,7 @@ export class SnapshotReaderService {
   async auditRead(
     { name: requestedBy }: Principal,
     { cluster, store, id: snapshot }: FoundSnapshot,
-    entries: readonly Pick<KeyEntry, 'latin1'>[],
+    entries: readonly Pick<KeyEntry, 'latin1Key'>[],
     masked: boolean,
   ): Promise<void> {
     for (const keys of batchKeyNames(entries)) {
@@ -176,7 +176,7 @@ export async function findKeyVersions(
     ? []
     : await listCandidateKeysForName(key, {
         namespace,
-        prefixes: view.kubernetes,
+        prefixes: view.kubernetesPrefixes,
         loadCustomResources: listCustomResources,
       });
   // A trailing slash names a whole resource kind, not one key.
@@ -185,7 +185,7 @@ export async function findKeyVersions(
     const versions = await view.listKeyVersions(Buffer.from(candidateKey));
     if (versions.length > 0) return versions;
   }
-  const namespaceMessageSuffix = formatNamespaceSuffix(singleObjectKeys, view.kubernetes);
+  const namespaceMessageSuffix = formatNamespaceSuffix(singleObjectKeys, view.kubernetesPrefixes);
   throw noSuchKeyError(`${formatKey(decodeLatin1(givenKey))}${namespaceMessageSuffix}`, view.title);
 }
 
@@ -201,7 +201,7 @@ function findVersionAtRevision(
   if (version?.modRevision !== revision && revision !== viewRevision)
     requireRevisionInSnapshot(snapshot, revision);
   if (version !== undefined && !version.isDeleted) return version;
-  const name = formatKey(versions[0]!.latin1);
+  const name = formatKey(versions[0]!.latin1Key);
   const absenceReason =
     version === undefined ? 'was not there yet' : `was deleted at revision ${version.modRevision}`;
   throw noSuchKeyError(name, `snapshot ${snapshot.id} at revision ${revision}: it ${absenceReason}`);
@@ -218,11 +218,11 @@ export function noSuchKeyError(keyDescription: string, where: string): ApiError 
 const MOST_CHARACTERS = 14_000;
 const LONGEST_KEY = 1000;
 
-function* batchKeyNames(entries: readonly Pick<KeyEntry, 'latin1'>[]): Generator<string[]> {
+function* batchKeyNames(entries: readonly Pick<KeyEntry, 'latin1Key'>[]): Generator<string[]> {
   let batch: string[] = [];
   let characterCount = 0;
-  for (const { latin1 } of entries) {
-    const key = truncateKey(formatKey(latin1));
+  for (const { latin1Key } of entries) {
+    const key = truncateKey(formatKey(latin1Key));
     if (characterCount + key.length > MOST_CHARACTERS) {
       yield batch;
       batch = [];

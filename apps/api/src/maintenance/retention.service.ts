@@ -100,7 +100,7 @@ export class RetentionService {
       }))
       .sort((a, b) => (a.id < b.id ? 1 : -1));
     const forgetCount = forgetPlan.decisions.filter(({ keep }) => !keep).length;
-    const { stopped: anomaly, current: currentHistory } = forgetPlan;
+    const { anomaly, current: currentHistory } = forgetPlan;
     return {
       ...paginate(decisionsNewestFirst, ({ id }) => id, query, { descending: true }),
       cluster: definition.name,

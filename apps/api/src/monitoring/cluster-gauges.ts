@@ -17,7 +17,7 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
   const readAssessment = (): Promise<Assessment> =>
     (runningAssessment ??= assess().finally(() => (runningAssessment = undefined)));
   const createClusterSampler = (readValue: ReadValue) => async () => {
-    const { clusters, list: problemList } = await readAssessment();
+    const { clusters, problemList } = await readAssessment();
     return clusters.flatMap((cluster) => {
       const value = readValue(cluster, problemList);
       return value === undefined
@@ -29,51 +29,40 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
   const secondsSince = (time: string): number => (Date.now() - Date.parse(time)) / 1000;
   const unregisterCallbacks = [
     metrics.problem.observe(async () =>
-      listProblemMetricSamples((await readAssessment()).list).map((labels) => ({ value: 1, labels })),
+      listProblemMetricSamples((await readAssessment()).problemList).map((labels) => ({ value: 1, labels })),
     ),
     metrics.backupAge.observe(
-      createClusterSampler(
-        ({ backups: backupEvidence }) =>
-          backupEvidence?.restorable && secondsSince(backupEvidence.restorable.time),
-      ),
+      createClusterSampler(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
     ),
     // Until the store has been scanned, a missing snapshot must not look like a missed RPO.
     metrics.backupRpo.observe(
-      createClusterSampler(
-        ({ backups: backupEvidence, policy }) => backupEvidence && toSeconds(policy.rpoMs),
-      ),
+      createClusterSampler(({ backups, policy }) => backups && toSeconds(policy.rpoMs)),
     ),
     metrics.objectiveMet.observe(
       createClusterSampler(
-        ({ name, backups: backupEvidence, policy: { rpoMs } }, problemList) =>
-          backupEvidence && rpoMs && getRpoState(problemList, name) === 'ok',
+        ({ name, backups, policy: { rpoMs } }, problemList) =>
+          backups && rpoMs && getRpoState(problemList, name) === 'ok',
       ),
     ),
     metrics.backupWarning.observe(createClusterSampler(({ policy }) => toSeconds(policy.warnAgeMs))),
     metrics.clusterRestorable.observe(
       createClusterSampler(
-        ({ name, backups: backupEvidence }, problemList) =>
-          backupEvidence?.latest && hasNoRestoreBlockingProblem(problemList, name),
+        ({ name, backups }, problemList) => backups?.latest && hasNoRestoreBlockingProblem(problemList, name),
       ),
     ),
     metrics.changeLogLag.observe(
-      createClusterSampler(({ follower: followerEvidence }) => {
-        const lagStartTime = [followerEvidence?.storedUntil, followerEvidence?.enabledAt]
+      createClusterSampler(({ follower }) => {
+        const lagStartTime = [follower?.storedUntil, follower?.enabledAt]
           .filter((time) => time !== undefined)
           .sort()
           .at(-1);
         return lagStartTime === undefined ? undefined : Math.max(0, secondsSince(lagStartTime));
       }),
     ),
-    metrics.changeLogLagLimit.observe(
-      createClusterSampler(({ follower: followerEvidence }) => toSeconds(followerEvidence?.maxLagMs)),
-    ),
+    metrics.changeLogLagLimit.observe(createClusterSampler(({ follower }) => toSeconds(follower?.maxLagMs))),
     metrics.snapshotMismatch.observe(async () =>
       (
-        await createClusterSampler(
-          ({ backups: backupEvidence }) =>
-            backupEvidence?.latest && backupEvidence.latest.proof === 'mismatch',
-        )()
+        await createClusterSampler(({ backups }) => backups?.latest && backups.latest.proof === 'mismatch')()
       ).map(({ value, labels }) => ({
         value,
         labels: { cluster: labels.cluster },

@@ -97,11 +97,9 @@ export function registerStoreAndQueueGauges(
         ),
     ),
     metrics.snapshotsEndedKeys.observe(() =>
-      storeIndex.listStoreStates().flatMap(({ name: store, contents: indexedClustersByFolder }) =>
-        Array.from(indexedClustersByFolder.values(), ({ cluster, newest: recentSnapshotsById }) => ({
-          value: [...recentSnapshotsById.values()].filter(
-            ({ endedKeys: usesRetiredKeys }) => usesRetiredKeys === true,
-          ).length,
+      storeIndex.listStoreStates().flatMap(({ name: store, clustersByFolder }) =>
+        Array.from(clustersByFolder.values(), ({ cluster, newest: recentSnapshotsById }) => ({
+          value: [...recentSnapshotsById.values()].filter(({ endedKeys }) => endedKeys === true).length,
           labels: { cluster, store },
         })),
       ),

@@ -169,20 +169,14 @@ async function measureStoreAndLogIncomplete(
 }
 
 /** True if the last measurement is old, or if the snapshots changed and the store is small. */
-function isMeasurementDue({
-  measures: lastMeasurement,
-  contents: indexedClustersByFolder,
-  error,
-  scannedAt,
-}: StoreState): boolean {
+function isMeasurementDue({ measures, clustersByFolder, error, scannedAt }: StoreState): boolean {
   if (error !== undefined || scannedAt === undefined) return false;
-  if (lastMeasurement === undefined) return true;
-  const objectCount = [...lastMeasurement.folders.values()].reduce((sum, folder) => sum + folder.objects, 0);
+  if (measures === undefined) return true;
+  const objectCount = [...measures.folders.values()].reduce((sum, folder) => sum + folder.objects, 0);
   const measurementIntervalMs = Math.min(DAY_MS, HOUR_MS * Math.max(1, objectCount / HOURLY_OBJECTS));
-  if (Date.now() - lastMeasurement.at.getTime() > measurementIntervalMs) return true;
+  if (Date.now() - measures.at.getTime() > measurementIntervalMs) return true;
   return (
-    objectCount <= CHEAP_OBJECTS &&
-    countSnapshots(lastMeasurement.contents) !== countSnapshots(indexedClustersByFolder)
+    objectCount <= CHEAP_OBJECTS && countSnapshots(measures.contents) !== countSnapshots(clustersByFolder)
   );
 }
 
@@ -213,7 +207,7 @@ export async function detectAndEmitExternalSnapshots(
   // A Map, because a cluster may be named `constructor`.
   const seenIdsByCluster = new Map(Object.entries(await orRedisError(redis.client.hgetall(seenIdsKey))));
   const isFirstScan = !seenIdsByCluster.has(FIRST_SCAN);
-  for (const [folder, indexedCluster] of storeState.contents) {
+  for (const [folder, indexedCluster] of storeState.clustersByFolder) {
     const { cluster } = indexedCluster;
     const newSnapshots = findNewSnapshots(
       [...indexedCluster.newest.values()],
@@ -282,14 +276,14 @@ async function emitFoundUnlessFromWorker(
     queue,
     Date.parse(newSnapshots[0]!.time),
   );
-  for (const { id, cluster, proof, time, endedKeys: usesRetiredKeys } of newSnapshots) {
+  for (const { id, cluster, proof, time, endedKeys } of newSnapshots) {
     const eventData = {
       cluster,
       store,
       snapshot: id,
       proof,
       time,
-      ...(usesRetiredKeys && { endedKeys: usesRetiredKeys }),
+      ...(endedKeys && { endedKeys }),
     };
     if (!workerSnapshotIds.has(id)) await emitOnce(redis, 'snapshot.found', eventData);
   }

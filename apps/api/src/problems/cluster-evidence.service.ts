@@ -88,14 +88,14 @@ export class ClusterEvidenceService {
     const storeState = this.storeIndex.get(store);
     const {
       newest: newestSnapshot,
-      restorable: restorableSnapshot,
+      restorable,
       snapshots: snapshotCount,
-      incomplete: incompleteSnapshotIds = [],
+      incomplete = [],
       revoked: revokedKeySnapshotIds = [],
       findings: measurementFindings,
       silentFollower,
     } = findNewestClusterSnapshots(storeState, name);
-    const indexedCluster = storeState && findIndexedCluster(storeState.contents, name);
+    const indexedCluster = storeState && findIndexedCluster(storeState.clustersByFolder, name);
     const rpoSeconds = getEffectiveRpoSeconds(cluster);
     const backupFailure = lastRuns?.failedBackups.get(name);
     const maintenanceEvidence = toMaintenanceEvidence(lastRuns, name);
@@ -123,7 +123,7 @@ export class ClusterEvidenceService {
       newestSnapshotEvidence?.needsHostFiles === true
         ? this.#hostFilesSearches.getCachedOrSearch(searchCacheKey, newestSnapshotEvidence.id, openCluster)
         : { problem: undefined },
-      newestSnapshotEvidence?.insteadOf === undefined
+      newestSnapshotEvidence?.lastUnambiguousId === undefined
         ? { dataLoss: undefined }
         : this.#dataLossSearches.getCachedOrSearch(searchCacheKey, newestSnapshotEvidence.id, openCluster),
     ]);
@@ -132,15 +132,15 @@ export class ClusterEvidenceService {
       (followSeconds === undefined &&
         (storeState?.measures === undefined || acknowledgedTokens === undefined) &&
         previous?.problems.some(
-          ({ acknowledgement: ackToken, code, clusters }) =>
-            ackToken !== undefined && code === 'change-log.lagging' && clusters[0] === name,
+          ({ acknowledgement, code, clusters }) =>
+            acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
         ) === true);
     // Also recognize a previous BackupTarget's snapshot by its labels. `inheritedSnapshot` can miss it: the backup can
     // finish after the new target was registered, and Redis can lose the record.
-    const previousBackupTargetSnapshot = [newestSnapshot, restorableSnapshot].find(
+    const previousBackupTargetSnapshot = [newestSnapshot, restorable].find(
       (view) => view && haveDifferentBackupTargets(view.labels, cluster.labels),
     );
-    const restorableSnapshotTimeMs = restorableSnapshot && Date.parse(restorableSnapshot.time);
+    const restorableSnapshotTimeMs = restorable && Date.parse(restorable.time);
     return {
       name,
       store,
@@ -167,8 +167,8 @@ export class ClusterEvidenceService {
           ? undefined
           : {
               latest: newestSnapshotEvidence,
-              restorable: restorableSnapshot && getSnapshotEvidence(restorableSnapshot),
-              incomplete: incompleteSnapshotIds,
+              restorable: restorable && getSnapshotEvidence(restorable),
+              incomplete,
               revoked: revokedKeySnapshotIds,
               dataLoss: dataLossResult.dataLoss,
             },
@@ -232,11 +232,11 @@ export class ClusterEvidenceService {
     const { name, store } = cluster;
     const cachedAcknowledgements = this.#ackTokensByCluster.get(name);
     const acknowledgeableProblems = previous?.problems.filter(
-      ({ acknowledgement: ackToken, clusters }) => ackToken && clusters[0] === name,
+      ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
     );
     const openProblemAckTokens = [
       ...newTokens,
-      ...(acknowledgeableProblems?.map(({ acknowledgement: ackToken }) => ackToken) ?? []),
+      ...(acknowledgeableProblems?.map(({ acknowledgement }) => acknowledgement) ?? []),
     ];
     const hasUnacknowledgedProblem = openProblemAckTokens.some(
       (token) => token !== undefined && !isAcknowledged(token, cachedAcknowledgements?.tokens),

@@ -85,8 +85,8 @@ export class InstallationEvidenceService {
     const {
       error,
       endangeredBy: harmfulLifecycleRules,
-      measures: lastMeasurement,
-      contents: indexedClustersByFolder,
+      measures,
+      clustersByFolder,
       scannedAt,
     } = this.storeIndex.get(name)!;
     const canAssessOtherClusters =
@@ -102,8 +102,8 @@ export class InstallationEvidenceService {
       full: queueEvidence?.full,
       unservedQueues: queueEvidence?.unservedQueues,
       harmfulRules: harmfulLifecycleRules?.map(({ message }) => message),
-      locks: Object.entries(lastMeasurement?.findings ?? {}).flatMap(([folder, { expiringLock }]) => {
-        const cluster = indexedClustersByFolder.get(folder)?.cluster;
+      locks: Object.entries(measures?.findings ?? {}).flatMap(([folder, { expiringLock }]) => {
+        const cluster = clustersByFolder.get(folder)?.cluster;
         return expiringLock === undefined || cluster === undefined
           ? []
           : [{ cluster, until: expiringLock.until }];
@@ -121,7 +121,7 @@ export class InstallationEvidenceService {
         ),
       otherClusters:
         storeByRegisteredCluster &&
-        [...indexedClustersByFolder.values()]
+        [...clustersByFolder.values()]
           .filter(({ cluster }) => storeByRegisteredCluster.get(cluster) !== name)
           .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(lastRuns, cluster) })),
       failedTasks: [
@@ -143,7 +143,7 @@ export class InstallationEvidenceService {
         ...(!canAssessOtherClusters || lastRuns.prune === undefined ? (['retention.stopped'] as const) : []),
         ...(!canAssessOtherClusters || lastRuns.drills.size === 0 ? (['drill.failed'] as const) : []),
         ...(harmfulLifecycleRules === undefined ? (['store.endangered'] as const) : []),
-        ...(lastMeasurement === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
+        ...(measures === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
         ...(replicationComparisons.length < incomingReplications.length
           ? (['copy.lagging', 'copy.failed'] as const)
           : []),

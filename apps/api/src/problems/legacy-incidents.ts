@@ -18,7 +18,7 @@ export async function tryImportLegacyAlerts(
   state: SharedState,
   round: Round,
 ): Promise<boolean> {
-  const { list: problemList, channels } = round;
+  const { problemList, channels } = round;
   for (const channel of channels) {
     const legacyAlertsRedisKey = keys.webhookState(prefix, channel.name, 'problems');
     const legacyAlertIds = await orRedisError(client.hkeys(legacyAlertsRedisKey));

@@ -48,14 +48,14 @@ export async function emitRpoAndLagEvents(
 /** @returns the RPO state (`due` or `overdue`) to remember as reported, or undefined if there is none */
 async function emitRpoEvent(
   redis: RedisHandle,
-  { name, store, policy: { rpoMs }, backups: backupEvidence }: ClusterEvidence,
+  { name, store, policy: { rpoMs }, backups }: ClusterEvidence,
   problems: readonly Problem[],
   reportedState: string | undefined,
   now: string,
 ): Promise<string | undefined> {
   if (rpoMs === undefined) return undefined;
-  if (backupEvidence === undefined) return reportedState;
-  const restorableSnapshotTimeMs = backupEvidence.restorable && Date.parse(backupEvidence.restorable.time);
+  if (backups === undefined) return reportedState;
+  const restorableSnapshotTimeMs = backups.restorable && Date.parse(backups.restorable.time);
   const eventData = {
     cluster: name,
     store,
@@ -92,14 +92,14 @@ async function emitRpoEvent(
 /** @returns the start time of the lag to remember as reported, or undefined if there is none */
 async function emitLagEvent(
   redis: RedisHandle,
-  { name, store, follower: followerEvidence, undecided: undecidedProblemCodes }: ClusterEvidence,
+  { name, store, follower, undecided: undecidedProblemCodes }: ClusterEvidence,
   problems: readonly Problem[],
   reportedState: string | undefined,
   now: string,
 ): Promise<string | undefined> {
-  if (followerEvidence === undefined)
+  if (follower === undefined)
     return undecidedProblemCodes?.includes('change-log.lagging') === true ? reportedState : undefined;
-  const { storedUntil, enabledAt = now } = followerEvidence;
+  const { storedUntil, enabledAt = now } = follower;
   if (problems.some(({ code }) => code === 'change-log.lagging')) {
     if (reportedState !== undefined) return reportedState;
     const lagStartMs = Math.max(Date.parse(storedUntil ?? enabledAt), Date.parse(enabledAt));

@@ -21,9 +21,9 @@ export interface MonitorSource {
   deriveProblemList(
     redisEvidence: RedisEvidence,
     previous: ProblemList | undefined,
-  ): Promise<Pick<Round, 'list' | 'labels'>>;
+  ): Promise<Pick<Round, 'problemList' | 'labels'>>;
   /** Runs on the notifying replica after each round in which Redis works. */
-  afterRound?(list: ProblemList): Promise<void>;
+  afterRound?(problemList: ProblemList): Promise<void>;
 }
 
 const MAX_ROUND_INTERVAL_MS = 10_000;
@@ -77,10 +77,10 @@ export class ProblemMonitor {
       source.deriveProblemList(redisEvidence, this.state.current?.list),
       signal,
     );
-    const storeAddresses = await getRecoveryStoreAddresses(stores, problemListAndLabels.list.problems);
+    const storeAddresses = await getRecoveryStoreAddresses(stores, problemListAndLabels.problemList.problems);
     const notificationRound: Round = {
       labels: problemListAndLabels.labels,
-      list: createSecretPathRedactor(config).redact(problemListAndLabels.list),
+      problemList: createSecretPathRedactor(config).redact(problemListAndLabels.problemList),
       channels: listChannelSettings(config),
       findStoreAddress: (store) => storeAddresses.get(store),
     };
@@ -89,11 +89,11 @@ export class ProblemMonitor {
       !this.#election.isLeader ||
       (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, notificationRound)))
     ) {
-      this.state.setProblemListInMemory(problemListAndLabels.list);
+      this.state.setProblemListInMemory(problemListAndLabels.problemList);
       return;
     }
     await this.#notifier.runDeliveryRound(notificationRound, signal);
-    if (isRedisUsable) await source.afterRound?.(problemListAndLabels.list);
+    if (isRedisUsable) await source.afterRound?.(problemListAndLabels.problemList);
   }
 }
 
@@ -115,7 +115,7 @@ export function startRedisOutageMonitor(boot: Boot): Background {
         previous,
         settleMs: computeOutageGraceMs(boot.config),
       });
-      return Promise.resolve({ list: problemList, labels: new Map() });
+      return Promise.resolve({ problemList, labels: new Map() });
     },
   });
 }

@@ -42,7 +42,7 @@ export class ProblemsController {
         ? await this.clusterAccess.listVisible(caller)
         : [await this.clusterAccess.requireClusterOrLastKnown(caller, query.cluster)];
     await this.indexRefresh.indexReportedSnapshots({ cluster: query.cluster });
-    const { list: problemList } = await this.problems.assessOpenProblems(clusters);
+    const { problemList } = await this.problems.assessOpenProblems(clusters);
     const selectedClusterNames = new Set(clusters.map(({ name }) => name));
     const isFilteredByCluster = caller.clusters !== undefined || query.cluster !== undefined;
     const problems = isFilteredByCluster
@@ -68,12 +68,11 @@ export class ProblemsController {
     @Caller() caller: Principal,
   ): Promise<Answer<undefined>> {
     const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, params.cluster);
-    const { list: problemList } = await this.problems.assessOpenProblems([cluster]);
-    const acknowledgementTokens = problemList.problems.flatMap(
-      ({ id, clusters, acknowledgement: ackToken }) =>
-        ackToken !== undefined && clusters[0] === cluster.name && id === (body?.problem ?? id)
-          ? ackToken
-          : [],
+    const { problemList } = await this.problems.assessOpenProblems([cluster]);
+    const acknowledgementTokens = problemList.problems.flatMap(({ id, clusters, acknowledgement }) =>
+      acknowledgement !== undefined && clusters[0] === cluster.name && id === (body?.problem ?? id)
+        ? acknowledgement
+        : [],
     );
     if (acknowledgementTokens.length === 0)
       throw new ApiError('problem.not-found', 'The cluster has no such problem that can be acknowledged.', {

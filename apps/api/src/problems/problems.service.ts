@@ -24,7 +24,7 @@ import { emitRpoAndLagEvents } from './problem-events.ts';
 import { ProblemMonitor } from './problem-monitor.ts';
 
 export interface Assessment {
-  readonly list: ProblemList;
+  readonly problemList: ProblemList;
   readonly clusters: readonly ClusterEvidence[];
 }
 
@@ -126,7 +126,7 @@ export class ProblemsService extends BackgroundService {
       previous,
       new Date(),
     );
-    if (await this.#rescanForNewRpoProblems(assessment.list, previous, storeAndServiceEvidence))
+    if (await this.#rescanForNewRpoProblems(assessment.problemList, previous, storeAndServiceEvidence))
       assessment = await this.#assessClusters(
         registeredClusters,
         storeAndServiceEvidence,
@@ -135,7 +135,7 @@ export class ProblemsService extends BackgroundService {
       );
     this.#lastClusterEvidence = assessment.clusters;
     return {
-      list: assessment.list,
+      problemList: assessment.problemList,
       labels: new Map(registeredClusters.map(({ name, labels }) => [name, labels])),
     };
   }
@@ -152,7 +152,7 @@ export class ProblemsService extends BackgroundService {
     const outageGraceMs = computeOutageGraceMs(this.boot.config);
     return {
       clusters: evidencePerCluster,
-      list: listProblems(
+      problemList: listProblems(
         { ...storeAndServiceEvidence, clusters: evidencePerCluster },
         { now, previous, settleMs: outageGraceMs },
       ),

@@ -75,7 +75,7 @@ export class DownloadService {
         response,
       );
     } finally {
-      downloadSlot.free();
+      downloadSlot.releaseSlot();
     }
   }
 
@@ -88,7 +88,7 @@ export class DownloadService {
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
     const { id, cluster, store } = foundSnapshot;
     const keyCountsByPrefix = await this.#keyCounts.getOrCompute(`${store}/${id}`, async (count) => {
-      const { free: releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError);
+      const { releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError);
       try {
         await requireThawed(this.boot, foundSnapshot);
         const openedStore = await this.boot.stores.open(store, 'decrypt');
@@ -153,7 +153,8 @@ export class DownloadService {
           folder: config.limits.spoolFolder,
           releaseRequest: downloadSlot.releaseRequest,
           reserveDiskSpace: (bytes) => this.readLimits.spool.reserve(bytes),
-          onSpooled: () => void snapshotStream.close().then(downloadSlot.free, downloadSlot.free),
+          onSpooled: () =>
+            void snapshotStream.close().then(downloadSlot.releaseSlot, downloadSlot.releaseSlot),
         });
         await streamBodyAndEnd(response, spooledBodyChunks);
       }

@@ -110,7 +110,7 @@ export class RestorePointsService {
       revision,
       time,
     };
-    const { free: releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
+    const { releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
       return { ...(await resolve(openedStore, request)), store: foundSnapshot.store };
     } catch (error) {
@@ -128,7 +128,7 @@ export class RestorePointsService {
     readonly store: string;
   }): Promise<RestorePointCatalog> {
     const { store, ring } = await this.boot.stores.open(scope.store, 'read');
-    const { free: releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
+    const { releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
       return await readRestorePoints(clusterByName(store, ring, scope.cluster));
     } finally {

@@ -107,7 +107,7 @@ function findInIndex(
     ...storeStates.filter(({ error }) => error === undefined),
     ...storeStates.filter(({ error }) => error !== undefined),
   ]) {
-    for (const indexedCluster of storeState.contents.values()) {
+    for (const indexedCluster of storeState.clustersByFolder.values()) {
       if (cluster !== undefined && indexedCluster.cluster !== cluster) continue;
       if (hasSnapshot(indexedCluster, id))
         return { id, cluster: indexedCluster.cluster, store: storeState.name };

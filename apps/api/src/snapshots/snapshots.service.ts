@@ -78,7 +78,13 @@ export class SnapshotsService {
     const { store, ring } = await this.boot.stores.open(view.store, 'read');
     const summary = await readSummaryFlaggingRotatedKey(clusterByName(store, ring, view.cluster), view.id);
     // Parsing removes internal fields, and fields that newer versions have added.
-    return snapshotDetailSchema.parse(await this.copies.addCopyStates({ ...summary, store: view.store }));
+    return snapshotDetailSchema.parse(
+      await this.copies.addCopyStates({
+        ...summary,
+        insteadOf: summary.lastUnambiguousId,
+        store: view.store,
+      }),
+    );
   }
 
   /** The cluster folders that match the query and that the caller may see. */
@@ -102,10 +108,10 @@ export class SnapshotsService {
             home: homeStoreByCluster.get(indexedCluster.cluster),
           }),
         )
-        .flatMap(({ contents: indexedClustersByFolder }) => indexedClustersByFolder.get(clusterFolder) ?? []);
+        .flatMap(({ clustersByFolder }) => clustersByFolder.get(clusterFolder) ?? []);
     return storeStates
-      .flatMap(({ name, contents: indexedClustersByFolder }) =>
-        Array.from(indexedClustersByFolder, ([clusterFolder, indexedCluster]) => ({
+      .flatMap(({ name, clustersByFolder }) =>
+        Array.from(clustersByFolder, ([clusterFolder, indexedCluster]) => ({
           store: name,
           folder: clusterFolder,
           snapshots: indexedCluster,

@@ -107,7 +107,7 @@ export async function startTestApi(options: TestApiOptions): Promise<TestApi> {
     tokens,
     lines,
     async close() {
-      boot.stop.requestShutdown();
+      boot.shutdownController.requestShutdown();
       await api.close();
       await boot.close();
     },

@@ -103,11 +103,8 @@ export class IndexRefreshService {
     );
   }
 
-  async #rescanIfStale(
-    { name, contents: indexedClustersByFolder }: StoreState,
-    cluster: string,
-  ): Promise<void> {
-    const indexedCluster = findIndexedCluster(indexedClustersByFolder, cluster);
+  async #rescanIfStale({ name, clustersByFolder }: StoreState, cluster: string): Promise<void> {
+    const indexedCluster = findIndexedCluster(clustersByFolder, cluster);
     const rescanThrottleKey = `${name} ${cluster}`;
     if (
       indexedCluster === undefined ||
@@ -120,11 +117,8 @@ export class IndexRefreshService {
   }
 }
 
-function isIndexed(
-  { contents: indexedClustersByFolder }: StoreState,
-  { cluster, snapshot }: RecentArrival,
-): boolean {
-  return [...indexedClustersByFolder.values()].some(
+function isIndexed({ clustersByFolder }: StoreState, { cluster, snapshot }: RecentArrival): boolean {
+  return [...clustersByFolder.values()].some(
     (indexedCluster) => indexedCluster.cluster === cluster && includesSorted(indexedCluster.ids, snapshot),
   );
 }

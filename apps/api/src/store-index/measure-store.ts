@@ -81,9 +81,7 @@ export async function measureStore(
     snapshotIdHasherByFolder.set(clusterFolder, idsHasher.update(id));
   }
   await excludeRepairedObjects(store, unseenNeededObjects);
-  const incompleteSnapshots = [
-    ...new Set([...unseenNeededObjects.values()].map(({ neededBy: dependentSnapshot }) => dependentSnapshot)),
-  ];
+  const incompleteSnapshots = [...new Set([...unseenNeededObjects.values()].map(({ neededBy }) => neededBy))];
   const catalogFindingEntries = await mapConcurrently(
     foldersNeedingCatalog,
     READS_AT_ONCE,
@@ -112,9 +110,7 @@ async function excludeRepairedObjects(
   store: OpenedStore['store'],
   missingObjects: Map<string, NeededObject>,
 ): Promise<void> {
-  for (const folder of new Set(
-    [...missingObjects.values()].map(({ neededBy: dependentSnapshot }) => dependentSnapshot.folder),
-  )) {
+  for (const folder of new Set([...missingObjects.values()].map(({ neededBy }) => neededBy.folder))) {
     const missingObjectDigests = [...missingObjects.keys()].map((name) => ({
       digest: parseObjectName(name).id,
     }));
@@ -153,7 +149,7 @@ async function listNeededObjects(
   await mapConcurrently(snapshots, READS_AT_ONCE, async (location) => {
     signal.throwIfAborted();
     try {
-      const { needs: referencedObjects } = await readRecordWithoutDecrypting(
+      const { neededObjects: referencedObjects } = await readRecordWithoutDecrypting(
         clusterById(store, ring, location.folder),
         location.id,
       );

@@ -30,9 +30,9 @@ const evidence = new WeakMap<SnapshotView, SnapshotEvidence>();
  * the view itself are returned.
  */
 export function getSnapshotEvidence(view: SnapshotView): SnapshotEvidence {
-  const { id, time, proof, insteadOf: replacedSnapshotId, alarms = [], endedKeys: usesRetiredKeys } = view;
-  const snapshotEvidence = usesRetiredKeys === true ? undefined : evidence.get(view);
-  return snapshotEvidence ?? { id, time, proof, insteadOf: replacedSnapshotId, alarms, isImport: false };
+  const { id, time, proof, insteadOf, alarms = [], endedKeys } = view;
+  const snapshotEvidence = endedKeys === true ? undefined : evidence.get(view);
+  return snapshotEvidence ?? { id, time, proof, lastUnambiguousId: insteadOf, alarms, isImport: false };
 }
 
 const ROTATED_KEY_VERDICT = {
@@ -64,7 +64,7 @@ export async function readSnapshotView(
       copiedFrom,
       etcd: etcdInfo,
       opaqueReason,
-      insteadOf,
+      lastUnambiguousId,
       durationMs,
     } = summary;
     const orderingFields = {
@@ -74,7 +74,7 @@ export async function readSnapshotView(
       copiedFrom,
       etcd: etcdInfo,
       opaqueReason,
-      insteadOf,
+      lastUnambiguousId,
       durationMs,
     };
     const snapshotEvidence = toSnapshotEvidence(summary);
@@ -120,7 +120,7 @@ function toSnapshotView(summary: SnapshotSummary, store: string): SnapshotView {
     warnings,
     encoding,
     ...(alarms.length > 0 && { alarms }),
-    ...(summary.insteadOf !== undefined && { insteadOf: summary.insteadOf }),
+    ...(summary.lastUnambiguousId !== undefined && { insteadOf: summary.lastUnambiguousId }),
   };
 }
 

@@ -83,10 +83,10 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
     async publishReport(
       {
         name,
-        contents: indexedClustersByFolder,
+        clustersByFolder,
         checkedAt = new Date(),
         error,
-        measures: lastMeasurement,
+        measures,
         endangeredBy: harmfulLifecycleRules,
       },
       forMs,
@@ -96,19 +96,19 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
         error,
         endangeredBy: harmfulLifecycleRules,
         ids: Object.fromEntries(
-          Array.from(indexedClustersByFolder, ([folder, { ids }]) => [folder, digestOfIds(ids)]),
+          Array.from(clustersByFolder, ([folder, { ids }]) => [folder, digestOfIds(ids)]),
         ),
-        measures: lastMeasurement && {
-          at: lastMeasurement.at,
+        measures: measures && {
+          at: measures.at,
           folders: Object.fromEntries(
-            Array.from(lastMeasurement.folders, ([folder, { objects: objectCount, kept: storedBytes }]) => [
+            Array.from(measures.folders, ([folder, { objects: objectCount, kept: storedBytes }]) => [
               folder,
               [objectCount, storedBytes],
             ]),
           ),
-          configurations: lastMeasurement.configurations,
-          incomplete: [...lastMeasurement.incomplete],
-          findings: lastMeasurement.findings,
+          configurations: measures.configurations,
+          incomplete: [...measures.incomplete],
+          findings: measures.findings,
         },
       };
       await orRedisError(client.set(buildReportKey(name), JSON.stringify(report), 'PX', forMs));

@@ -153,7 +153,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     };
     const { storeIndex } = start();
     const unreadable = (): string[] =>
-      [...storeIndex.get('main')!.contents.values()].flatMap(listUnreadableIds);
+      [...storeIndex.get('main')!.clustersByFolder.values()].flatMap(listUnreadableIds);
     await put(whole.map((bytes) => bytes.subarray(1)));
     await storeIndex.measureAndCheckStore('main', NEVER);
     expect(unreadable()).toEqual(damaged);
@@ -173,7 +173,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     await storeIndex.scan('main', NEVER);
     expect(known(storeIndex, 'a')).toEqual({ newest: undefined, newestProven: undefined, snapshots: 0 });
 
-    const [[folder, held]] = [...storeIndex.get('main')!.contents] as [[string, ClusterSnapshots]];
+    const [[folder, held]] = [...storeIndex.get('main')!.clustersByFolder] as [[string, ClusterSnapshots]];
     const counts = [...before, ...forged];
     const counted = {
       last: counts.at(-1),
@@ -188,7 +188,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       newestProven: { id: before.at(-1), cluster: 'mine' },
       snapshots: before.length + NEWEST_INDEXED,
     });
-    expect([...storeIndex.get('main')!.contents.values()].flatMap(listUnreadableIds)).toEqual(forged);
+    expect([...storeIndex.get('main')!.clustersByFolder.values()].flatMap(listUnreadableIds)).toEqual(forged);
   });
 
   it('keeps the results of concurrent scans of two clusters', async () => {

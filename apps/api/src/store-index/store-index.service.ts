@@ -60,12 +60,10 @@ export class StoreIndexService {
 
   /** Scans the new clusters and the `maxFolders` clusters that are most overdue for a scan. */
   async scanDueClusters(name: string, maxFolders: number, signal: AbortSignal): Promise<StoreState> {
-    const { contents: indexedClustersByFolder } = this.#states.get(name)!;
+    const { clustersByFolder } = this.#states.get(name)!;
     const findLastScan = (folder: string) => {
       const scanStartedAt = this.#emptyFolderScanTimes.get(name)?.get(folder);
-      return (
-        indexedClustersByFolder.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt })
-      );
+      return clustersByFolder.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt });
     };
     return this.#scanFolders(
       name,
@@ -83,13 +81,13 @@ export class StoreIndexService {
     const scan = await scanFolder(
       openedStore,
       folder,
-      this.#states.get(name)!.contents.get(folder),
+      this.#states.get(name)!.clustersByFolder.get(folder),
       [],
       NEVER,
     );
     if (scan.ids.length === 0) return;
     this.#update(name, {
-      contents: applyFolderScans(this.#states.get(name)!.contents, new Map([[folder, scan]])),
+      clustersByFolder: applyFolderScans(this.#states.get(name)!.clustersByFolder, new Map([[folder, scan]])),
     });
   }
 
@@ -97,7 +95,7 @@ export class StoreIndexService {
   async addSnapshot(name: string, arrival: RecentArrival): Promise<void> {
     const openedStore = await this.#boot.stores.open(name, 'read');
     const folder = openedStore.ring.getClusterId(arrival.cluster);
-    const getIndexedCluster = () => this.#states.get(name)!.contents.get(folder);
+    const getIndexedCluster = () => this.#states.get(name)!.clustersByFolder.get(folder);
     const isAdded = await tryIndexReportedSnapshot(
       openedStore,
       folder,
@@ -106,7 +104,7 @@ export class StoreIndexService {
       (newScan) => {
         const folderScan = { ...newScan, older: getIndexedCluster()?.older };
         this.#update(name, {
-          contents: new Map([...this.#states.get(name)!.contents, [folder, folderScan]]),
+          clustersByFolder: new Map([...this.#states.get(name)!.clustersByFolder, [folder, folderScan]]),
         });
       },
     );
@@ -138,8 +136,8 @@ export class StoreIndexService {
     cluster,
     snapshots,
   }: Pick<EventData<'snapshots.forgotten'>, 'store' | 'cluster' | 'snapshots'>): void {
-    const { contents: indexedClustersByFolder } = this.#states.get(name) ?? createEmptyStoreState(name);
-    const folderAndCluster = [...indexedClustersByFolder].find(
+    const { clustersByFolder } = this.#states.get(name) ?? createEmptyStoreState(name);
+    const folderAndCluster = [...clustersByFolder].find(
       ([, indexedCluster]) => indexedCluster.cluster === cluster,
     );
     if (folderAndCluster === undefined) return;
@@ -150,8 +148,8 @@ export class StoreIndexService {
     // Retention never removes the newest snapshot, so an event that would remove all of them is ignored.
     if (newestViews.size > 0)
       this.#update(name, {
-        contents: new Map([
-          ...indexedClustersByFolder,
+        clustersByFolder: new Map([
+          ...clustersByFolder,
           [folder, { ...indexedCluster, ids, newest: newestViews }],
         ]),
       });
@@ -166,12 +164,7 @@ export class StoreIndexService {
     const changedFolders = this.#findChangedFolders(name, new Map(Object.entries(report.ids))).filter(
       (folder) => previousReport === undefined || report.ids[folder] !== previousReport.ids[folder],
     );
-    const {
-      at: reportCheckedAt,
-      error,
-      measures: storeMeasurement,
-      endangeredBy: harmfulLifecycleRules,
-    } = report;
+    const { at: reportCheckedAt, error, measures, endangeredBy: harmfulLifecycleRules } = report;
     if (error === undefined) await this.#rescanFolders(name, changedFolders, signal);
     this.#update(name, {
       checkedAt: reportCheckedAt,
@@ -179,22 +172,19 @@ export class StoreIndexService {
       endangeredBy: harmfulLifecycleRules,
       ...(error === undefined ? { scannedAt: reportCheckedAt } : {}),
     });
-    if (
-      storeMeasurement !== undefined &&
-      storeMeasurement.at.getTime() !== previousReport?.measures?.at.getTime()
-    ) {
+    if (measures !== undefined && measures.at.getTime() !== previousReport?.measures?.at.getTime()) {
       const indexedClustersByFolder = await this.#refreshOlderSnapshotSummaries(name, signal);
-      const folderSizeEntries = Object.entries(storeMeasurement.folders).map(
+      const folderSizeEntries = Object.entries(measures.folders).map(
         ([folder, [objectCount, storedBytes]]) =>
           [folder, { objects: objectCount, kept: storedBytes }] as const,
       );
       this.#update(name, {
         measures: {
-          ...storeMeasurement,
+          ...measures,
           folders: new Map(folderSizeEntries),
           contents: indexedClustersByFolder,
         },
-        incomplete: groupIdsByFolder(storeMeasurement.incomplete),
+        incomplete: groupIdsByFolder(measures.incomplete),
       });
     }
     // Keep the old digests during an outage, so that the differences are scanned when the store is back.
@@ -220,7 +210,7 @@ export class StoreIndexService {
       snapshotsToCheck,
       signal,
     );
-    const clustersWithUnreadableRecords = [...this.#states.get(name)!.contents].filter(
+    const clustersWithUnreadableRecords = [...this.#states.get(name)!.clustersByFolder].filter(
       ([, indexedCluster]) => listUnreadableIds(indexedCluster).length > 0,
     );
     const foldersToScan = [
@@ -230,7 +220,7 @@ export class StoreIndexService {
     await this.#rescanFolders(name, [...new Set(foldersToScan)], signal);
     const indexedClustersByFolder =
       foldersToScan.length === 0
-        ? this.#states.get(name)!.contents
+        ? this.#states.get(name)!.clustersByFolder
         : await this.#refreshOlderSnapshotSummaries(name, signal);
     const previousIncompleteIdsByFolder = this.#states.get(name)!.incomplete;
     this.#update(name, {
@@ -260,7 +250,7 @@ export class StoreIndexService {
       const startedAt = performance.now();
       const { folderScans, emptyFolders } = await scanStore(
         openedStore,
-        this.#states.get(name)!.contents,
+        this.#states.get(name)!.clustersByFolder,
         choose,
         signal,
       );
@@ -275,7 +265,7 @@ export class StoreIndexService {
         ),
       );
       const indexedClustersByFolder = applyFolderScans(
-        this.#states.get(name)!.contents,
+        this.#states.get(name)!.clustersByFolder,
         folderScans,
         startedAt,
       );
@@ -284,7 +274,7 @@ export class StoreIndexService {
       return this.#update(name, {
         id,
         lock: storage.lock?.requestedTerms,
-        contents: indexedClustersByFolder,
+        clustersByFolder: indexedClustersByFolder,
         scannedAt: scanTime,
         checkedAt: scanTime,
         error: undefined,
@@ -300,17 +290,19 @@ export class StoreIndexService {
     if (folders.length === 0) return;
     const openedStore = await this.#boot.stores.open(name, 'read');
     const scans = await mapConcurrently(folders, FOLDERS_AT_ONCE, (folder) =>
-      scanFolder(openedStore, folder, this.#states.get(name)!.contents.get(folder), [], signal),
+      scanFolder(openedStore, folder, this.#states.get(name)!.clustersByFolder.get(folder), [], signal),
     );
     const newScansByFolder = new Map(scans.map((newScan, at) => [folders[at]!, newScan]));
-    const updatedContents = applyFolderScans(this.#states.get(name)!.contents, newScansByFolder);
-    this.#update(name, { contents: new Map([...updatedContents].filter(([, { ids }]) => ids.length > 0)) });
+    const updatedContents = applyFolderScans(this.#states.get(name)!.clustersByFolder, newScansByFolder);
+    this.#update(name, {
+      clustersByFolder: new Map([...updatedContents].filter(([, { ids }]) => ids.length > 0)),
+    });
   }
 
   #findChangedFolders(name: string, digests: ReadonlyMap<string, string>): string[] {
-    const { contents: indexedClustersByFolder } = this.#states.get(name)!;
-    return [...new Set([...digests.keys(), ...indexedClustersByFolder.keys()])].filter((folder) => {
-      const indexedCluster = indexedClustersByFolder.get(folder);
+    const { clustersByFolder } = this.#states.get(name)!;
+    return [...new Set([...digests.keys(), ...clustersByFolder.keys()])].filter((folder) => {
+      const indexedCluster = clustersByFolder.get(folder);
       return digests.get(folder) !== (indexedCluster && digestOfIds(indexedCluster.ids));
     });
   }
@@ -320,12 +312,15 @@ export class StoreIndexService {
     const olderSnapshotStats = await summarizeOlderSnapshots(
       openedStore,
       this.#boot.redis,
-      this.#states.get(name)!.contents,
+      this.#states.get(name)!.clustersByFolder,
       signal,
     );
     return this.#update(name, {
-      contents: withOlderSnapshotSummaries(this.#states.get(name)!.contents, olderSnapshotStats),
-    }).contents;
+      clustersByFolder: withOlderSnapshotSummaries(
+        this.#states.get(name)!.clustersByFolder,
+        olderSnapshotStats,
+      ),
+    }).clustersByFolder;
   }
 }
 
@@ -338,7 +333,7 @@ function createEmptyStoreState(name: string): StoreState {
   return {
     name,
     id: undefined,
-    contents: new Map(),
+    clustersByFolder: new Map(),
     scannedAt: undefined,
     checkedAt: undefined,
     error: undefined,
@@ -359,14 +354,11 @@ function toPublicError(error: unknown): { code: string; message: string; advice?
 }
 
 /** The newest verified or imported snapshot of each cluster. */
-function listNewestVerifiedOrImported({
-  contents: indexedClustersByFolder,
-  incomplete: incompleteIdsByFolder,
-}: StoreState): SnapshotLocation[] {
-  return [...indexedClustersByFolder].flatMap(([folder, indexedCluster]) => {
-    const newestVerified = findNewestVerified(indexedCluster, incompleteIdsByFolder.get(folder));
+function listNewestVerifiedOrImported({ clustersByFolder, incomplete }: StoreState): SnapshotLocation[] {
+  return [...clustersByFolder].flatMap(([folder, indexedCluster]) => {
+    const newestVerified = findNewestVerified(indexedCluster, incomplete.get(folder));
     const newestSnapshot =
-      findNewestImport(indexedCluster, incompleteIdsByFolder.get(folder), newestVerified) ?? newestVerified;
+      findNewestImport(indexedCluster, incomplete.get(folder), newestVerified) ?? newestVerified;
     return newestSnapshot === undefined ? [] : [{ folder, id: newestSnapshot.id }];
   });
 }

@@ -106,7 +106,7 @@ export type StoreContents = ReadonlyMap<string, ClusterSnapshots>;
 export interface StoreState {
   readonly name: string;
   readonly id: string | undefined;
-  readonly contents: StoreContents;
+  readonly clustersByFolder: StoreContents;
   /** The time of the last successful scan. */
   readonly scannedAt: Date | undefined;
   readonly checkedAt: Date | undefined;
@@ -220,9 +220,9 @@ const UNKNOWN: Newest = { newest: undefined, newestProven: undefined, snapshots:
  */
 export function findNewestClusterSnapshots(state: StoreState | undefined, cluster: string): Newest {
   if (state?.scannedAt === undefined) return UNKNOWN;
-  const folder = findFolder(state.contents, cluster);
+  const folder = findFolder(state.clustersByFolder, cluster);
   if (folder === undefined) return { ...UNKNOWN, snapshots: 0 };
-  const indexedCluster = state.contents.get(folder)!;
+  const indexedCluster = state.clustersByFolder.get(folder)!;
   const incompleteSnapshotIds = [...(state.incomplete.get(folder) ?? [])];
   const catalogFindings = state.measures?.findings[folder];
   const incompleteOrForgottenIds = new Set([...incompleteSnapshotIds, ...(catalogFindings?.forgotten ?? [])]);
@@ -248,9 +248,7 @@ export function findNewestClusterSnapshots(state: StoreState | undefined, cluste
       (id) => id > (restorableSnapshot?.id ?? '') && catalogFindings?.forgotten.includes(id) !== true,
     ),
     revoked: [...indexedCluster.newest.values()]
-      .filter(
-        ({ id, endedKeys: usesRetiredKeys }) => usesRetiredKeys === true && !incompleteOrForgottenIds.has(id),
-      )
+      .filter(({ id, endedKeys }) => endedKeys === true && !incompleteOrForgottenIds.has(id))
       .map(({ id }) => id),
     findings: catalogFindings?.latest === newestSnapshot?.id ? catalogFindings : undefined,
     silentFollower: catalogFindings?.silentFollower,
@@ -302,21 +300,21 @@ export function findNewestVerified(
  * counted
  */
 export function sumMeasuredStoreSizes(
-  { measures: lastMeasurement }: Pick<StoreState, 'measures'>,
+  { measures }: Pick<StoreState, 'measures'>,
   onlyFolders?: ReadonlySet<string>,
 ): StoreView['sizes'] {
-  if (lastMeasurement === undefined) return undefined;
+  if (measures === undefined) return undefined;
   const isCounted = (folder: string): boolean => onlyFolders === undefined || onlyFolders.has(folder);
   const storeTotals = { snapshots: 0, streamed: 0, kept: 0, objects: 0 };
-  for (const [folder, { objects: objectCount, kept: storedBytes }] of lastMeasurement.folders) {
+  for (const [folder, { objects: objectCount, kept: storedBytes }] of measures.folders) {
     if (!isCounted(folder)) continue;
     storeTotals.objects += objectCount;
     storeTotals.kept += storedBytes;
   }
-  for (const [folder, indexedCluster] of lastMeasurement.contents) {
+  for (const [folder, indexedCluster] of measures.contents) {
     if (!isCounted(folder)) continue;
     storeTotals.snapshots += countReadableSnapshots(indexedCluster);
     storeTotals.streamed += sumStreamedBytes(indexedCluster);
   }
-  return { ...storeTotals, asOf: lastMeasurement.at.toISOString() };
+  return { ...storeTotals, asOf: measures.at.toISOString() };
 }

@@ -69,8 +69,8 @@ export class StoresService {
 
   /** Describes a store, counting only the clusters that the caller may see. */
   #describeFromIndex(principal: Principal, state: StoreState): StoreView {
-    const { name, id, contents: indexedClustersByFolder, checkedAt, error, scannedAt } = state;
-    const visibleClusters = [...indexedClustersByFolder].filter(([, { cluster }]) =>
+    const { name, id, clustersByFolder, checkedAt, error, scannedAt } = state;
+    const visibleClusters = [...clustersByFolder].filter(([, { cluster }]) =>
       this.clusterAccess.maySee(principal, cluster),
     );
     const seesAllClusters = principal.clusters === undefined;

@@ -44,7 +44,7 @@ export class RestorePlanService {
     // This fails if the API has no owner key.
     await this.boot.stores.open(store, 'decrypt');
     const destinationCluster = await this.destinations.find(caller, query.into);
-    const { free: releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
+    const { releaseSlot } = await this.readLimits.downloads.take(tooManyDownloadsError, signal);
     try {
       const coldStorageWarnings = await requireThawed(this.boot, foundSnapshot);
       const { prefix, into: destinationClusterName, users: usersSourceChoice = 'snapshot' } = query;

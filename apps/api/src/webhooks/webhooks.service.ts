@@ -68,7 +68,7 @@ export class WebhooksService {
       this.clusterAccess.listLastKnown().map((cluster) => [cluster.name, cluster.labels]),
     );
     return countUndelivered(
-      { list: notifierState.list, labels: labelsByCluster },
+      { problemList: notifierState.list, labels: labelsByCluster },
       requireChannelSettings(this.boot.config, name),
       notifierState,
     );

@@ -31,7 +31,7 @@ async function serveOperations(
   if (process.stdin.isTTY)
     throw new UsageError(`\`${command} --ssh\` starts this command on each host.`, `Run \`${command}\`.`);
   await serveAgent(createOperations, {
-    files: { root: path.resolve(options.hostRoot ?? '/') },
+    hostFileSystem: { root: path.resolve(options.hostRoot ?? '/') },
     input: process.stdin,
     output: process.stdout,
     describeFailure: toErrorDocument,
@@ -46,7 +46,7 @@ async function serveOperations(
 
 export async function runRehearsalSandbox({ signal }: { readonly signal: AbortSignal }): Promise<never> {
   await serveSandbox({
-    files: { root: '/' },
+    hostFileSystem: { root: '/' },
     input: process.stdin,
     output: process.stdout,
     describeFailure: toErrorDocument,

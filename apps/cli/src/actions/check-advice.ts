@@ -50,9 +50,7 @@ export function listRepairSteps(
   }
   const changeLogSteps = listChangeLogSteps(problemsNeedingAdvice, store);
   if (snapshotProblems.length === 0) return [...steps, ...changeLogSteps];
-  const damagedSnapshotIds = new Set(
-    snapshotProblems.flatMap(({ neededBy: dependentSnapshotIds }) => dependentSnapshotIds),
-  );
+  const damagedSnapshotIds = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
   if (snapshotProblems.some(({ kind: objectKind }) => STORED_AGAIN.has(objectKind))) {
     // Backups reuse any object of the right size unless it has been recorded as corrupt.
     const hasUnrecordedCorruption =

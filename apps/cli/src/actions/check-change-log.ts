@@ -35,14 +35,10 @@ export async function verifyChangeLogs(
   return reportsByClusterId;
 }
 
-export function describeChangeLogResult({
-  snapshot,
-  status,
-  verifiedUpTo: verifiedUpToRevision,
-}: ChangeLogReport): string {
+export function describeChangeLogResult({ snapshot, status, verifiedUpTo }: ChangeLogReport): string {
   const verificationText =
-    verifiedUpToRevision === undefined
+    verifiedUpTo === undefined
       ? 'is not verified'
-      : `is verified up to revision ${formatCount(verifiedUpToRevision)}`;
+      : `is verified up to revision ${formatCount(verifiedUpTo)}`;
   return `The change log after snapshot ${snapshot} ${verificationText}${status === 'mismatch' ? ", and then differs from etcd's hash" : ''}.`;
 }

@@ -34,12 +34,7 @@ export function toCheckDocument(result: CheckResult, names: ClusterNames) {
     noted: recordedCorruptDigests,
     putBack: undeletedObjects,
   } = result;
-  const {
-    listed: listedOnlyTotals,
-    incomplete: incompleteSnapshots,
-    gaps,
-    rulesKnown: areLifecycleRulesKnown,
-  } = result;
+  const { listed: listedOnlyTotals, incomplete, gaps, rulesKnown: areLifecycleRulesKnown } = result;
   return {
     sound: isIntact,
     problems: problems.map(({ cluster, ...problem }) => ({
@@ -55,7 +50,7 @@ export function toCheckDocument(result: CheckResult, names: ClusterNames) {
     orphans: orphanObjectTotals,
     frozen: frozenObjectTotals,
     listed: listedOnlyTotals,
-    incomplete: incompleteSnapshots.map(({ cluster, snapshot }) => ({
+    incomplete: incomplete.map(({ cluster, snapshot }) => ({
       snapshot,
       cluster,
       clusterName: names.get(cluster) ?? null,
@@ -96,7 +91,7 @@ export function formatCheckResult(
     noted: recordedCorruptDigests,
     putBack: undeletedObjects,
   } = result;
-  const { listed: listedOnlyTotals, incomplete: incompleteSnapshots, gaps } = result;
+  const { listed: listedOnlyTotals, incomplete, gaps } = result;
   const checkedObjectsPhrase =
     listedOnlyTotals.objects === 0 ? 'every object' : 'the objects scheduled for this run';
   const checkScopePhrase = readData
@@ -107,25 +102,21 @@ export function formatCheckResult(
       ? `${checkedObjectsPhrase} (with a key)`
       : `${checkedObjectsPhrase} (without a key)`;
   return [
-    ...problems.flatMap(
-      ({ object: objectName, problem: problemType, message, neededBy: dependentSnapshotIds, cluster }) => [
-        `${formatProblemLabel(problemType)}: ${objectName}${formatClusterSuffix(cluster, names)}`,
-        `  ${stripObjectName(message, objectName)}`,
-        ...(problemType === 'endangered'
-          ? []
-          : [`  ${describeWhatNeedsObject(objectName, dependentSnapshotIds)}`]),
-      ],
-    ),
+    ...problems.flatMap(({ object: objectName, problem: problemType, message, neededBy, cluster }) => [
+      `${formatProblemLabel(problemType)}: ${objectName}${formatClusterSuffix(cluster, names)}`,
+      `  ${stripObjectName(message, objectName)}`,
+      ...(problemType === 'endangered' ? [] : [`  ${describeWhatNeedsObject(objectName, neededBy)}`]),
+    ]),
     `checked ${checkScopePhrase}: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
     ...(listedOnlyTotals.objects === 0
       ? []
       : [
           `${formatCountWithNoun(listedOnlyTotals.objects, 'object')} (${formatBytes(listedOnlyTotals.bytes)}) present with the right size, but not read in this run`,
         ]),
-    ...(incompleteSnapshots.length === 0
+    ...(incomplete.length === 0
       ? []
       : [
-          `permanently incomplete, as recorded by \`repair\`: ${incompleteSnapshots.map(({ snapshot }) => snapshot).join(', ')}`,
+          `permanently incomplete, as recorded by \`repair\`: ${incomplete.map(({ snapshot }) => snapshot).join(', ')}`,
         ]),
     ...(orphanObjectTotals.count === 0
       ? []
@@ -152,9 +143,9 @@ export function formatCheckResult(
     isIntact
       ? 'the store is intact' +
         (frozenObjectTotals.objects + listedOnlyTotals.objects === 0 ? '' : ', as far as it was read') +
-        (incompleteSnapshots.length === 0
+        (incomplete.length === 0
           ? ''
-          : `, except for ${formatCountWithNoun(incompleteSnapshots.length, 'incomplete snapshot')}`)
+          : `, except for ${formatCountWithNoun(incomplete.length, 'incomplete snapshot')}`)
       : `the store ${undeletedObjects.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${formatCountWithNoun(problems.length, 'problem')}`,
     ...(repairSteps.length === 0
       ? []

@@ -97,13 +97,11 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
   for (const { snapshot, reason } of changeLogMismatches)
     report.warn(`after snapshot ${snapshot}, ${reason!}. Take a full backup`);
   const isIntact = result.sound && changeLogMismatches.length === 0;
-  const changeLogVerifications = changeLogReports.map(
-    ({ snapshot, status, verifiedUpTo: verifiedUpToRevision = null }) => ({
-      snapshot,
-      verification: status,
-      verifiedUpTo: verifiedUpToRevision,
-    }),
-  );
+  const changeLogVerifications = changeLogReports.map(({ snapshot, status, verifiedUpTo = null }) => ({
+    snapshot,
+    verification: status,
+    verifiedUpTo,
+  }));
   report.answer(
     {
       readData,

@@ -52,7 +52,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     if (stateBeforeDeletion !== undefined)
       report.warn(formatDeletionWarning(namespace!, view, stateBeforeDeletion));
     const entriesUnderPrefix = await listEntriesWithPrefix(view, keyRange.prefix, signal);
-    const entries = entriesUnderPrefix.filter(({ latin1: latin1Key }) => isInKeyRange(keyRange, latin1Key));
+    const entries = entriesUnderPrefix.filter(({ latin1Key }) => isInKeyRange(keyRange, latin1Key));
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
     const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const filesByRemark = new Map<string, string[]>();

@@ -31,7 +31,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
       signal,
     })) {
       for (const entry of entries) {
-        if (containsSearchText(entry.latin1)) hitsByEntry.set(entry, { entry, where: 'key' });
+        if (containsSearchText(entry.latin1Key)) hitsByEntry.set(entry, { entry, where: 'key' });
         else if (options.values === true) entriesForValueSearch.push(entry);
       }
     }
@@ -63,10 +63,12 @@ export const find: Action<typeof findOptions> = async (invocation) => {
         `${formatCountWithNoun(undecryptedCount, 'value')} that Kubernetes encrypted could not be searched: give the EncryptionConfiguration with --encryption-config`,
       );
     }
-    const sortedHits = [...hitsByEntry.values()].sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1));
+    const sortedHits = [...hitsByEntry.values()].sort((a, b) =>
+      a.entry.latin1Key < b.entry.latin1Key ? -1 : 1,
+    );
     report.answer(
       sortedHits.map(({ entry, where: matchedPart }) => ({ ...toKeyDocument(entry), foundIn: matchedPart })),
-      () => sortedHits.map(({ entry }) => formatKey(entry.latin1)).join('\n'),
+      () => sortedHits.map(({ entry }) => formatKey(entry.latin1Key)).join('\n'),
     );
     if (sortedHits.length === 0) {
       const noMatchPhrase = options.values === true ? 'no key or value' : 'no key';

@@ -141,7 +141,7 @@ async function forgetByRules(
       routineKeys: toRoutineDeletions(options),
     };
     const initialPlan = await planForget(cluster, forgetOptions);
-    if (initialPlan.stopped === undefined || options.accept !== true) {
+    if (initialPlan.anomaly === undefined || options.accept !== true) {
       plans.push(initialPlan);
       continue;
     }
@@ -150,8 +150,7 @@ async function forgetByRules(
     plans.push(await planForget(cluster, { ...forgetOptions, assumeAccepted: history }));
   }
   const areAllPlansUnobstructed = plans.every(
-    ({ stopped: blockingAnomaly, unreadable: unreadableSnapshotIds }) =>
-      blockingAnomaly === undefined && unreadableSnapshotIds.length === 0,
+    ({ anomaly, unreadable }) => anomaly === undefined && unreadable.length === 0,
   );
   if (
     options.label.length > 0 &&
@@ -204,8 +203,8 @@ function getClusterName({ decisions, cluster }: ForgetPlan): string {
 }
 
 function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): void {
-  const { stopped: anomaly, unreadable: unreadableSnapshotIds } = plan;
-  for (const id of unreadableSnapshotIds)
+  const { anomaly, unreadable } = plan;
+  for (const id of unreadable)
     report.warn(`snapshot ${id} cannot be read, so it is kept. See \`etcd-kloset check\``);
   if (anomaly === undefined) return;
   report.warn(
@@ -214,12 +213,12 @@ function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): vo
 }
 
 function toForgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
-  const { stopped: anomaly, unreadable: unreadableSnapshotIds, decisions } = plan;
+  const { anomaly, unreadable, decisions } = plan;
   return {
     cluster: getClusterName(plan),
     stopped: anomaly ?? null,
     forgotten,
-    unreadable: unreadableSnapshotIds,
+    unreadable,
     snapshots: decisions.map(({ snapshot, keep, reasons }) => ({
       snapshot: snapshot.id,
       time: snapshot.time,
@@ -250,16 +249,16 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
 };
 
 function formatDecisions(plans: readonly ForgetPlan[]): string {
-  const rows = plans.flatMap(({ decisions, stopped: blockingAnomaly }) =>
+  const rows = plans.flatMap(({ decisions, anomaly }) =>
     decisions.map(({ snapshot: { id, cluster, time, proof }, keep, reasons }) => [
       id,
       cluster,
       formatTime(time),
       PROOF_LABELS[proof],
-      keep || blockingAnomaly !== undefined ? 'keep' : 'forget',
+      keep || anomaly !== undefined ? 'keep' : 'forget',
       keep
         ? reasons.map((reason) => REASONS[reason]).join(', ')
-        : blockingAnomaly === undefined
+        : anomaly === undefined
           ? 'no rule keeps it'
           : 'stopped by a safety check',
     ]),
@@ -272,8 +271,8 @@ function formatDecisions(plans: readonly ForgetPlan[]): string {
 }
 
 function formatSummary(plans: readonly ForgetPlan[], dryRun: boolean): string {
-  const isKeptFlags = plans.flatMap(({ decisions, stopped: blockingAnomaly }) =>
-    decisions.map(({ keep }) => keep || blockingAnomaly !== undefined),
+  const isKeptFlags = plans.flatMap(({ decisions, anomaly }) =>
+    decisions.map(({ keep }) => keep || anomaly !== undefined),
   );
   const forgottenCount = isKeptFlags.filter((keep) => !keep).length;
   const keptText = formatCountWithNoun(isKeptFlags.length - forgottenCount, 'snapshot');

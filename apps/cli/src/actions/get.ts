@@ -64,7 +64,7 @@ export const get: Action<typeof getOptions> = async (invocation) => {
       const kubernetesType = readObjectType(value);
       const undecodedValue = { entry, value, object: undefined };
       if (kubernetesType === undefined && isDecodingRequested && !isDeleted(entry))
-        report.warn(`${formatKey(entry.latin1)} is not a Kubernetes object, so its raw value is shown`);
+        report.warn(`${formatKey(entry.latin1Key)} is not a Kubernetes object, so its raw value is shown`);
       if (decryptor === undefined || kubernetesType === undefined) return undecodedValue;
       // Unless a format was requested, an encrypted value is shown raw instead of causing an error.
       if (!isDecodingRequested && kubernetesType === 'encrypted') return undecodedValue;
@@ -93,7 +93,7 @@ export const get: Action<typeof getOptions> = async (invocation) => {
 };
 
 function decodeForDisplay(
-  { latin1: latin1Key }: KeyEntry,
+  { latin1Key }: KeyEntry,
   value: Uint8Array,
   apiServicesAndCrds: KnownTypes | undefined,
   { options, report }: GetInvocation,

@@ -50,7 +50,7 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
     withStore(invocation, 'decrypt', async (store, ring) => {
       await requireKnownClusterName(store, ring, options.cluster);
       const cluster = requireSingleCluster(await selectClusters(store, ring, options.cluster));
-      const { snapshots: listedSnapshots, unreadable: unreadableSnapshots } = await listSnapshots([cluster]);
+      const { snapshots: listedSnapshots, unreadable } = await listSnapshots([cluster]);
       const summaries = listedSnapshots.map(({ summary }) => summary);
       const newestSnapshot = summaries.at(-1);
       const ambiguousLatestWarning =
@@ -66,7 +66,7 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
         () => listChunksForHistory(snapshots),
         () => printHistory(invocation, snapshots, keyOrObjectName),
       );
-      return Math.max(exitCode, warnOfUnreadableSnapshots(unreadableSnapshots, report)) as ExitCode;
+      return Math.max(exitCode, warnOfUnreadableSnapshots(unreadable, report)) as ExitCode;
     }),
   );
 };

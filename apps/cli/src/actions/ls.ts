@@ -27,14 +27,16 @@ export const ls: Action<typeof lsOptions> = async (invocation) => {
             toDocument: toKeyDocument,
             formatLine: isLongFormat
               ? (entry) => `${formatSizeColumn(entry.valueSize)}${formatLongColumns(entry)}`
-              : ({ latin1: latin1Key }) => formatKey(latin1Key),
+              : ({ latin1Key }) => formatKey(latin1Key),
             ...(isLongFormat && { head: `    SIZE${LONG_TITLES}` }),
           })
         : await report.printList(listFolder(view, keyRange), {
             toDocument: toListingItemDocument,
             formatLine: (level) =>
               `${formatCount(level.keys).padStart(9)}  ${formatSizeColumn(level.bytes)}` +
-              (isLongFormat ? formatLongColumns(level.entry, level.latin1) : `  ${formatKey(level.latin1)}`),
+              (isLongFormat
+                ? formatLongColumns(level.entry, level.latin1Key)
+                : `  ${formatKey(level.latin1Key)}`),
             head: `     KEYS      SIZE${isLongFormat ? LONG_TITLES : '  KEY'}`,
           });
     if (printedItemCount === 0)
@@ -66,7 +68,7 @@ export async function resolvePrefix(
 const LONG_TITLES = '     REVISION  VERSION  LEASE             KEY';
 
 /** @param latin1 the key to display, which for a folder is its prefix */
-function formatLongColumns(entry: KeyEntry | undefined, latin1 = entry?.latin1 ?? ''): string {
+function formatLongColumns(entry: KeyEntry | undefined, latin1 = entry?.latin1Key ?? ''): string {
   const { modRevision = '-', version = '-', lease = 0n } = entry ?? {};
   const revisionAndVersionColumns = `${String(modRevision).padStart(11)}  ${String(version).padStart(7)}`;
   return `  ${revisionAndVersionColumns}  ${(formatLeaseId(lease) ?? '-').padEnd(16)}  ${formatKey(latin1)}`;

@@ -113,11 +113,8 @@ function toLockSurveyDocument({ soonest: earliestExpiry, latest: latestExpiry, .
 }
 
 /** Whether all records are readable and every object that they need exists. */
-function hasNoMissingOrUnreadableObjects({
-  missing: missingObjects,
-  unreadable: unreadableRecords,
-}: LockSurvey): boolean {
-  return missingObjects.count === 0 && unreadableRecords.count === 0;
+function hasNoMissingOrUnreadableObjects({ missing: missingObjects, unreadable }: LockSurvey): boolean {
+  return missingObjects.count === 0 && unreadable.count === 0;
 }
 
 function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): string[] {
@@ -131,7 +128,7 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
     latest: latestExpiry,
     missing: missingObjects,
     doubtful: deletedOrOverwrittenObjects,
-    unreadable: unreadableRecords,
+    unreadable,
   } = survey;
   return [
     `${formatCountWithNoun(neededObjectCount, 'object')} (${formatBytes(bytes)}) needed by snapshots${cluster === undefined ? '' : ` of ${cluster}`}: ${lockedCount} locked, ${unlockedObjects.count} unlocked`,
@@ -145,7 +142,7 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
       'locked in a mode that this version does not know, and counted as locked',
     ),
     ...formatObjectList(missingObjects, 'needed but missing'),
-    ...formatObjectList(unreadableRecords, 'unreadable, so the objects that the snapshot needs are unknown'),
+    ...formatObjectList(unreadable, 'unreadable, so the objects that the snapshot needs are unknown'),
     ...formatObjectList(
       deletedOrOverwrittenObjects,
       'suspicious: deleted, overwritten or undeleted; see `etcd-kloset check`',

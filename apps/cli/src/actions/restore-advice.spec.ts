@@ -57,7 +57,7 @@ describe('buildOtherMemberCommands', () => {
 
   it('passes on the revision that this member was restored to', () => {
     const whole = snapshot(5);
-    const restorePoint = { ...whole, summary: { ...whole.summary, revision: 42 }, original: whole };
+    const restorePoint = { ...whole, summary: { ...whole.summary, revision: 42 }, baseSnapshot: whole };
     expect(buildOtherMemberCommands(restorePoint, plan, options)[0]!.command).toContain(
       ' --revision 42 --data-dir ',
     );

@@ -29,9 +29,9 @@ type RestoreOptions = OptionValues<typeof restoreOptions> & {
 /** Returns the `--revision` arguments with which a suggested command selects the same restore point. */
 function buildRevisionArguments({
   summary,
-  original: originalSnapshot,
-}: Pick<OpenedSnapshot, 'summary' | 'original'>): string[] {
-  return originalSnapshot === undefined ? [] : ['--revision', String(summary.revision)];
+  baseSnapshot,
+}: Pick<OpenedSnapshot, 'summary' | 'baseSnapshot'>): string[] {
+  return baseSnapshot === undefined ? [] : ['--revision', String(summary.revision)];
 }
 
 function buildPrefixArguments({ below: prefixArgument, prefix: isPlainPrefix }: RestoreOptions): string[] {
@@ -44,7 +44,7 @@ function buildPrefixArguments({ below: prefixArgument, prefix: isPlainPrefix }: 
  * change in between.
  */
 export function buildOtherMemberCommands(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'original'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'baseSnapshot'>,
   plan: Omit<DataDirPlan, 'tool' | 'peerUrls' | 'warnings' | 'notes'>,
   options: RestoreOptions,
 ): { name: string; command: string }[] {
@@ -135,7 +135,7 @@ export function listNextStepsForDataDir(
  * restore. From 3.6 on, etcdctl cannot restore, and the image has etcdutl.
  */
 export function buildContainerRestoreCommands(
-  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'original'>,
+  snapshot: Pick<OpenedSnapshot, 'summary' | 'cluster' | 'baseSnapshot'>,
   options: RestoreOptions,
 ): string[] {
   const { summary } = snapshot;

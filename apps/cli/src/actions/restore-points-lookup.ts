@@ -119,7 +119,7 @@ export function printTimeLookup(
 }
 
 function findRestorePointsAroundTime(
-  { intact: intactSnapshots, ranges }: RestorePointCatalog,
+  { intactSnapshots, ranges }: RestorePointCatalog,
   requestedTime: Date,
   invocation: RestorePointsInvocation,
 ) {

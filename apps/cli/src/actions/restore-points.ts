@@ -44,10 +44,10 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
     // An incomplete snapshot cannot be restored, but it still shows changes.
     const nonEmptyCatalogs = clusterCatalogs
       .filter(
-        ({ counting: validSnapshots, intact: intactSnapshots }) =>
+        ({ validSnapshots, intactSnapshots }) =>
           (shouldListPrefixChanges ? validSnapshots : intactSnapshots).length > 0,
       )
-      .sort((a, b) => (a.counting[0]!.cluster < b.counting[0]!.cluster ? -1 : 1));
+      .sort((a, b) => (a.validSnapshots[0]!.cluster < b.validSnapshots[0]!.cluster ? -1 : 1));
     if (nonEmptyCatalogs.length === 0) report.note('there are no restorable snapshots');
     if (at !== undefined) printTimeLookup(nonEmptyCatalogs, at, invocation);
     else if (revision !== undefined) printRevisionLookup(nonEmptyCatalogs, revision, invocation);
@@ -70,9 +70,12 @@ async function printChangesUnderPrefix(
   { report, signal }: RestorePointsInvocation,
 ): Promise<void> {
   const changesPerPeriod: PrefixChanges[] = [];
-  for (const { cluster, counting: summaries } of catalogs) {
-    const changeLog = await ChangeLogVersions.read(cluster, summaries, signal);
-    for await (const periodChanges of listPrefixChanges({ cluster, summaries, changeLog, signal }, prefix))
+  for (const { cluster, validSnapshots } of catalogs) {
+    const changeLog = await ChangeLogVersions.read(cluster, validSnapshots, signal);
+    for await (const periodChanges of listPrefixChanges(
+      { cluster, summaries: validSnapshots, changeLog, signal },
+      prefix,
+    ))
       changesPerPeriod.push(periodChanges);
   }
   if (changesPerPeriod.length === 0)
@@ -162,7 +165,7 @@ function toRangeDocument(range: RestorePoints) {
     previous: snapshotBeforeRange,
     timeline,
     isCurrentTimeline,
-    verifiedUpTo: verifiedUpToRevision = null,
+    verifiedUpTo = null,
   } = range;
   const lastSnapshot = snapshots.at(-1)!;
   return {
@@ -172,7 +175,7 @@ function toRangeDocument(range: RestorePoints) {
     currentTimeline: isCurrentTimeline,
     from,
     to,
-    verifiedUpTo: verifiedUpToRevision,
+    verifiedUpTo,
     beginsAfter: snapshotBeforeRange?.time ?? null,
     ends: getRangeEndTime(range),
     snapshots: snapshots.map((summary) => ({

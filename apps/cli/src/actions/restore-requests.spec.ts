@@ -63,7 +63,7 @@ async function writeHistory(hours: number): Promise<void> {
     time: clock.now,
     skipHashCheck: true,
   });
-  const { summary, map, record } = await readSnapshot(cluster, file.id);
+  const { summary, snapshotMap, record } = await readSnapshot(cluster, file.id);
   await storage.delete(snapshotRecordName(cluster.id, file.id));
   [writeTimesMs, snapshotIds] = [[0, 0, beginMs - MINUTE_MS], []];
   // The snapshots have only the first row, like those of a cluster whose revision was bumped.
@@ -87,8 +87,8 @@ async function writeHistory(hours: number): Promise<void> {
         ring,
         cluster.id,
         { ...summary, ...changes, source: 'cluster', proof: 'proven' },
-        map,
-        record.needs,
+        snapshotMap,
+        record.neededObjects,
       ),
     );
     snapshotIds.push(id);

@@ -113,11 +113,11 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
 
 /** Returns a retrieval request for the chunks that this restore reads. */
 function buildThawRequest(
-  { cluster, summary, map, earlier }: OpenedSnapshot,
+  { cluster, summary, snapshotMap, earlier }: OpenedSnapshot,
   { options, signal }: RestoreInvocation,
 ): ThawRequest {
   const chunks = listSnapshotChunks(
-    { summary, map, earlier },
+    { summary, snapshotMap, earlier },
     {
       database:
         options.output !== undefined || options.dataDir !== undefined || options.attachments === undefined,
@@ -215,7 +215,8 @@ async function restoreSnapshotFile(
   const { file, size, sha256, statusHash, revision, bumpRevision, leasesMade } = restoredFile;
   const writtenAttachmentPaths = await writeAttachmentsIfRequested(attachments, options.attachments);
   const followUpSteps = listNextStepsForFile(plan, restoredFile, options);
-  const isAsBackedUp = bumpRevision === 0 && snapshot.original === undefined && snapshot.loss === undefined;
+  const isAsBackedUp =
+    bumpRevision === 0 && snapshot.baseSnapshot === undefined && snapshot.loss === undefined;
   // --json: with --output
   report.answer(
     {

@@ -26,16 +26,12 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     );
   }
   allowYoungGenerationGrowth();
-  const { listed: listedSnapshots, unreadable: unreadableSnapshots } = await withStore(
-    invocation,
-    'read',
-    async (store, ring) => {
-      await requireKnownClusterName(store, ring, options.cluster);
-      const clusters = await selectClusters(store, ring, options.cluster);
-      const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
-      return { listed: list.snapshots, unreadable: list.unreadable };
-    },
-  );
+  const { listed: listedSnapshots, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
+    await requireKnownClusterName(store, ring, options.cluster);
+    const clusters = await selectClusters(store, ring, options.cluster);
+    const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
+    return { listed: list.snapshots, unreadable: list.unreadable };
+  });
   const matchingSnapshots = listedSnapshots.filter(({ summary: { labels } }) =>
     options.label.every(([key, value]) => labels[key] === value),
   );
@@ -63,7 +59,7 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     })),
     () => (matchingSnapshots.length === 0 ? '' : formatSnapshotTable(matchingSnapshots)),
   );
-  return warnOfUnreadableSnapshots(unreadableSnapshots, report);
+  return warnOfUnreadableSnapshots(unreadable, report);
 };
 
 function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {

@@ -54,7 +54,7 @@ const list: ProblemList = {
 
 describe('the file for node_exporter', () => {
   it("has each cluster's available metrics, and the time at which it was written", () => {
-    const text = formatPrometheusMetrics({ clusters: [well, none], list }, 's3://b/etcd', {
+    const text = formatPrometheusMetrics({ clusters: [well, none], problemList: list }, 's3://b/etcd', {
       rpoMs: 7_200_000,
     });
     const at = (cluster: string): string => `{cluster="${cluster}",store="s3://b/etcd"}`;

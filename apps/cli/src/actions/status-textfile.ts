@@ -43,8 +43,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_backup_timestamp_seconds',
     help: 'When the newest verified or imported snapshot of the cluster was taken, in seconds since 1970.',
-    readClusterValue: ({ restorable: newestRestorableSnapshot }) =>
-      toUnixSeconds(newestRestorableSnapshot?.time),
+    readClusterValue: ({ restorable }) => toUnixSeconds(restorable?.time),
   },
   {
     name: 'kloset_backup_objective_seconds',
@@ -100,7 +99,7 @@ const METRICS: readonly Metric[] = [
 
 /** Returns the status of the store as metrics in the Prometheus text format. */
 export function formatPrometheusMetrics(
-  { clusters, list: problemList }: StoreStatus,
+  { clusters, problemList }: StoreStatus,
   store: string,
   policy: HealthPolicy,
 ): string {

@@ -54,7 +54,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
       report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
     await writeTextfile(textfile, formatPrometheusMetrics(storeStatus, url, healthPolicy));
   };
-  const printStatusAndCheckHealthy = ({ clusters, list: problemList }: StoreStatus): boolean => {
+  const printStatusAndCheckHealthy = ({ clusters, problemList }: StoreStatus): boolean => {
     const isHealthy = !problemList.problems.some(isOngoingCriticalProblem);
     const toSeconds = (ms: number | undefined): number | null => (ms === undefined ? null : ms / 1000);
     report.answer(
@@ -72,7 +72,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   };
   const {
     clusters,
-    list,
+    problemList,
     url,
     suggestion: unknownClusterAdvice,
   } = await withStore(invocation, 'read', async (store, ring) => {
@@ -97,13 +97,16 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     // Write the metrics after a failure too. Otherwise the metrics of the last successful run would hide the failure.
     if (isKlosetError(error) && !(error instanceof UsageError) && !invocation.signal.aborted) {
       const url = redactUrl(options.store);
-      const storeStatus = { clusters: [], list: listProblemsOfUnavailableStore(url, error, healthPolicy) };
+      const storeStatus = {
+        clusters: [],
+        problemList: listProblemsOfUnavailableStore(url, error, healthPolicy),
+      };
       await writeMetrics(storeStatus, url);
       if (exitCodeForError(error) === 1) printStatusAndCheckHealthy(storeStatus);
     }
     throw error;
   });
-  await writeMetrics({ clusters, list }, url);
+  await writeMetrics({ clusters, problemList }, url);
   warnOfUnreadableSnapshots(
     clusters.flatMap(({ unreadable }) => unreadable),
     report,
@@ -115,7 +118,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     const clusterNameLabel = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
     report.warn(`${clusterNameLabel}${problem.cause} ${unknownClusterAdvice ?? formatAdvice(problem)}`);
   }
-  return printStatusAndCheckHealthy({ clusters, list }) ? 0 : 1;
+  return printStatusAndCheckHealthy({ clusters, problemList }) ? 0 : 1;
 };
 
 async function acknowledgeProblems(
@@ -124,7 +127,7 @@ async function acknowledgeProblems(
   policy: StatusOptions,
   report: Report,
 ): Promise<void> {
-  const { problems } = (await readStoreStatus(store, ring, policy)).list;
+  const { problems } = (await readStoreStatus(store, ring, policy)).problemList;
   const problemsToAcknowledge = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
   if (problemsToAcknowledge.length === 0) report.note('no open problem needs to be acknowledged');
   for (const { clusters, acknowledgement, cause } of problemsToAcknowledge) {
@@ -177,13 +180,13 @@ function toClusterDocument(
     ageMs,
     newest,
     newestVerified,
-    incomplete: incompleteSnapshots,
-    endedKeys: revokedKeySnapshotIds,
+    incomplete,
+    retiredKeySnapshotIds,
     drillState,
     lastDrill,
     lastCheck,
     changeLog,
-    verifiedUpTo: verifiedUpToRevision,
+    verifiedUpTo,
     bytes,
   }: ClusterState,
   now: Date,
@@ -196,8 +199,8 @@ function toClusterDocument(
     ageSeconds: ageMs === undefined ? null : Math.round(ageMs / 1000),
     newestProven:
       newestVerified === undefined ? null : { snapshot: newestVerified.id, time: newestVerified.time },
-    incomplete: incompleteSnapshots.map(({ id, missing }) => ({ snapshot: id, missing: missing.length })),
-    endedKeys: revokedKeySnapshotIds,
+    incomplete: incomplete.map(({ id, missing }) => ({ snapshot: id, missing: missing.length })),
+    endedKeys: retiredKeySnapshotIds,
     newest:
       newest === undefined
         ? null
@@ -205,7 +208,7 @@ function toClusterDocument(
             snapshot: newest.id,
             time: newest.time,
             proof: newest.proof,
-            insteadOf: newest.insteadOf ?? null,
+            insteadOf: newest.lastUnambiguousId ?? null,
           },
     drillState,
     drill:
@@ -226,20 +229,15 @@ function toClusterDocument(
             time: changeLog.time.toISOString(),
             ageSeconds: Math.round((now.getTime() - changeLog.time.getTime()) / 1000),
           },
-    verifiedUpTo: verifiedUpToRevision ?? null,
+    verifiedUpTo: verifiedUpTo ?? null,
     bytes,
   };
 }
 
-function formatChangeLogStatus(
-  { changeLog, verifiedUpTo: verifiedUpToRevision }: ClusterState,
-  now: Date,
-): string {
+function formatChangeLogStatus({ changeLog, verifiedUpTo }: ClusterState, now: Date): string {
   if (changeLog === undefined) return '-';
   const verificationText =
-    verifiedUpToRevision === undefined
-      ? 'unverified'
-      : `verified up to revision ${formatCount(verifiedUpToRevision)}`;
+    verifiedUpTo === undefined ? 'unverified' : `verified up to revision ${formatCount(verifiedUpTo)}`;
   return `revision ${formatCount(changeLog.revision)}, ${formatDuration(Math.max(0, now.getTime() - changeLog.time.getTime()))} ago; ${verificationText}`;
 }
 
@@ -259,22 +257,14 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
       ...(hasChangeLog ? [{ title: 'CHANGE LOG' }] : []),
     ],
     clusters.map((each) => {
-      const {
-        cluster,
-        health,
-        state,
-        ageMs,
-        newest: newestSnapshot,
-        restorable: restorableSnapshot,
-        lastDrill,
-      } = each;
+      const { cluster, health, state, ageMs, newest: newestSnapshot, restorable, lastDrill } = each;
       return [
         cluster,
         health.status,
-        restorableSnapshot === undefined
+        restorable === undefined
           ? '-'
-          : `${restorableSnapshot.id}${restorableSnapshot.proof === 'proven' ? '' : ' (import)'}`,
-        restorableSnapshot === undefined ? '-' : formatTime(restorableSnapshot.time),
+          : `${restorable.id}${restorable.proof === 'proven' ? '' : ' (import)'}`,
+        restorable === undefined ? '-' : formatTime(restorable.time),
         ageMs === undefined ? '-' : formatDuration(Math.max(0, ageMs)),
         state,
         newestSnapshot?.id ?? '-',

@@ -94,7 +94,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       );
       const listNeededChunks = () =>
         listChunksForEntries(backupAndLiveEntryPairs.flatMap((pair) => pair.backupEntry ?? []));
-      const kubernetesPrefixes = [...snapshotView.kubernetes, ...liveView.kubernetes];
+      const kubernetesPrefixes = [...snapshotView.kubernetesPrefixes, ...liveView.kubernetesPrefixes];
       const isKubernetesKey = (key: string): boolean =>
         kubernetesPrefixes.some((each) => key.startsWith(each));
       const shouldRestoreLeasedKey = (key: string): boolean =>
@@ -122,7 +122,9 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       if (interruptedRunBackup === undefined)
         await suggestResume(snapshot, writeBackIdentity, remainingWritePlan, invocation);
 
-      const kubernetesObjectWrites = remainingWritePlan.writes.filter((pair) => isKubernetesKey(pair.latin1));
+      const kubernetesObjectWrites = remainingWritePlan.writes.filter((pair) =>
+        isKubernetesKey(pair.latin1Key),
+      );
       const attachesLeases =
         options.makePermanent !== true && (options.withLeases === true || kubernetesObjectWrites.length > 0);
       const ttlsByLeaseId = attachesLeases
@@ -373,7 +375,7 @@ function noSuchKeyError(keyArgument: string, [snapshotView]: readonly [KeyView, 
     {
       advice:
         '`etcd-kloset ls` lists the keys. Add --prefix to match the start of keys.' +
-        (snapshotView.kubernetes.length === 0
+        (snapshotView.kubernetesPrefixes.length === 0
           ? ''
           : ' Restore Kubernetes objects, such as deployment/web, with `etcd-kloset get --manifest`.'),
     },
@@ -447,14 +449,7 @@ interface Work {
 
 /** Writes the keys. On an error or interruption, it reports what was written and how to resume or undo. */
 async function applyWrites(
-  {
-    snapshotView,
-    connection: connectionSettings,
-    writes,
-    leases: ttlsByLeaseId,
-    commandToResume,
-    undo: undoCommand,
-  }: Work,
+  { snapshotView, connection: connectionSettings, writes, leases, commandToResume, undo: undoCommand }: Work,
   { report, signal }: WriteBackInvocation,
 ): Promise<Outcomes> {
   const outcomesByKeyPair = new Map<KeyPair, WriteOutcome>();
@@ -466,7 +461,7 @@ async function applyWrites(
     const client = await connectEtcd(connectionSettings);
     try {
       await writeKeys(client, snapshotView, writes, {
-        leases: ttlsByLeaseId,
+        leases,
         onOutcome: recordWriteOutcome,
         signal,
       });

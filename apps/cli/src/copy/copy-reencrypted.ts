@@ -50,7 +50,11 @@ export async function copyWithReencryption(
       signal.throwIfAborted();
       const outcomeFields = { snapshot: id, cluster, clusterName: work.clusterNamesById.get(cluster) };
       try {
-        const { summary, map } = await readSnapshotWithRepairs({ cluster: sourceCluster, id, markers });
+        const { summary, snapshotMap } = await readSnapshotWithRepairs({
+          cluster: sourceCluster,
+          id,
+          markers,
+        });
         const outcomeFieldsWithClusterName = { ...outcomeFields, clusterName: summary.cluster };
         if (await isInTarget(summary.cluster, id)) {
           outcomes.push({ ...outcomeFieldsWithClusterName, state: 'present' });
@@ -59,7 +63,7 @@ export async function copyWithReencryption(
         } else {
           report.note(`copying snapshot ${id} of ${summary.cluster} (${index + 1} of ${snapshots.length})`);
           await reencryptSnapshot({
-            snapshot: { cluster: sourceCluster, summary, map },
+            snapshot: { cluster: sourceCluster, summary, snapshotMap },
             to,
             ring: rings.to,
             spoolFolder,
@@ -119,9 +123,16 @@ async function listChunksOfUncopiedSnapshots(
     const { markers } = await listClusterObjects(sourceCluster);
     for (const id of snapshots) {
       try {
-        const { summary, map } = await readSnapshotWithRepairs({ cluster: sourceCluster, id, markers });
+        const { summary, snapshotMap } = await readSnapshotWithRepairs({
+          cluster: sourceCluster,
+          id,
+          markers,
+        });
         if (await isInTarget(summary.cluster, id)) continue;
-        const neededChunks = listSnapshotChunks({ summary, map }, { database: true, attachments: true });
+        const neededChunks = listSnapshotChunks(
+          { summary, snapshotMap },
+          { database: true, attachments: true },
+        );
         for (const [digest, size] of neededChunks) chunkSizesByDigest.set(digest, size);
       } catch (error) {
         rethrowUnlessSnapshotError(error);

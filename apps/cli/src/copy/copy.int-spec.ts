@@ -213,11 +213,17 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const { identities } = await readIdentityFile(at('me.key'));
     const bundle = await decryptMasterKeysAsOwner(store, { identities, passphrases: [] });
     const mine = clusterByName(store, createOwnerRing(bundle), from);
-    const { summary, map, record } = await readSnapshot(mine, snapshot);
+    const { summary, snapshotMap, record } = await readSnapshot(mine, snapshot);
     const reach = { to: 'cluster', id: mine.id, name: as } as const;
     const ring = createCredentialRing({ ...issueWriterCredential(bundle, from), reach });
     const id = newTimestampedId(new Date());
-    const parts = encryptRecord(ring, mine.id, { ...summary, id, cluster: as }, map, record.needs);
+    const parts = encryptRecord(
+      ring,
+      mine.id,
+      { ...summary, id, cluster: as },
+      snapshotMap,
+      record.neededObjects,
+    );
     await storage.put(snapshotRecordName(mine.id, id), parts);
     await storage.close();
     return id;

@@ -38,7 +38,7 @@ export async function runMonitoringRound(
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
     const stateStore = await openSharedNotifierState(invocation, cluster);
     const previousProblems = (await stateStore.load())?.list;
-    const { list: problemList } = await readStoreStatus(cluster.store, cluster.ring, {
+    const { problemList } = await readStoreStatus(cluster.store, cluster.ring, {
       ...healthPolicy,
       cluster: name,
       previous: previousProblems,
@@ -101,7 +101,7 @@ function sendNotifications(
     },
   });
   const notificationRound = {
-    list: problemList,
+    problemList,
     labels: new Map(options.cluster === undefined ? [] : [[options.cluster, {}]]),
     channels: channels.map(toChannelSettings),
     findStoreAddress: () => toPortableAddress(options.store),

@@ -16,7 +16,7 @@ export function toSnapshotDocument(summary: SnapshotSummary) {
     member: etcd.member ?? null,
     parent: summary.parent ?? null,
     full: summary.basis?.full ?? null,
-    insteadOf: summary.insteadOf ?? null,
+    insteadOf: summary.lastUnambiguousId ?? null,
     copiedFrom: summary.copiedFrom ?? null,
     encoding: summary.encoding,
     rows: summary.rows,

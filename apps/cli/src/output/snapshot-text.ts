@@ -51,9 +51,9 @@ export function listSnapshotMetadataFields({
   etcd,
   encoding,
   opaqueReason,
-  parent: parentSnapshotId,
+  parent,
   basis: incrementalBasis,
-  insteadOf: replacedSnapshotId,
+  lastUnambiguousId,
   copiedFrom,
 }: SnapshotSummary): [string, string | undefined][] {
   const compactionSuffix = compactRevision > 0 ? `, compacted up to ${formatCount(compactRevision)}` : '';
@@ -66,9 +66,9 @@ export function listSnapshotMetadataFields({
       'encoding',
       encoding === 'rows' ? undefined : `stored as an opaque file: ${opaqueReason ?? 'unknown reason'}`,
     ],
-    ['parent', parentSnapshotId],
+    ['parent', parent],
     ['last full snapshot', incrementalBasis?.full],
-    ['replaces', replacedSnapshotId && `${replacedSnapshotId}, which seems to be of a different cluster`],
+    ['replaces', lastUnambiguousId && `${lastUnambiguousId}, which seems to be of a different cluster`],
     ['copied from', copiedFrom && `store ${copiedFrom.store}`],
   ];
 }

@@ -27,7 +27,7 @@ export async function restoreTenant(
   if (firstDifference !== undefined) {
     throw new CliError(
       'restore-job.not-verified',
-      `after writing, ${formatCountWithNoun(stillDifferingKeyPairs.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(firstDifference.latin1)}`,
+      `after writing, ${formatCountWithNoun(stillDifferingKeyPairs.length, 'key differs', 'keys differ')} from the restore point, such as ${formatKey(firstDifference.latin1Key)}`,
       {
         advice: `Stop every client that writes below ${prefix}. A value may also exceed etcd's --max-request-bytes.`,
       },

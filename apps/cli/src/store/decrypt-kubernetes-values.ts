@@ -43,7 +43,7 @@ async function readEncryptionConfig(file: string): Promise<string> {
  */
 export function decryptValue(
   decryptor: ValueDecryptor,
-  { key, latin1: latin1Key }: KeyEntry,
+  { key, latin1Key }: KeyEntry,
   value: Uint8Array,
 ): Uint8Array {
   try {

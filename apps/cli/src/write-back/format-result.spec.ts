@@ -3,7 +3,7 @@ import { formatInterruption } from './format-result.ts';
 
 describe('a write-back that was interrupted', () => {
   const writes = ['a', 'b', 'c', 'd'].map((latin1): KeyPair => ({
-    latin1,
+    latin1Key: latin1,
     backupEntry: undefined,
     liveEntry: undefined,
   }));

@@ -140,7 +140,7 @@ function formatKeyRows(action: string, pairs: readonly KeyPair[], maxRows: numbe
     .slice(0, maxRows)
     .map((pair) => [
       action,
-      formatKey(pair.latin1),
+      formatKey(pair.latin1Key),
       pair.backupEntry === undefined ? '-' : formatBytes(pair.backupEntry.valueSize),
       formatLeaseId(pair.backupEntry?.lease ?? 0n) ?? '-',
     ]);
@@ -182,17 +182,17 @@ function formatKeysKeepingNewerLease(writes: readonly KeyPair[]): string[] {
   );
 }
 
-function listLeaseNotes({ plan: { writes }, leases: ttlsByLeaseId }: WriteBackContext): string[] {
+function listLeaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
   const leasedWrites = writes.filter(
     ({ backupEntry, liveEntry }) => (backupEntry?.lease ?? 0n) !== 0n && liveEntry === undefined,
   );
   if (leasedWrites.length === 0) return [];
-  if (ttlsByLeaseId === undefined) {
+  if (leases === undefined) {
     return [
       `${formatCountWithNoun(leasedWrites.length, 'key')} had a lease and will be written without one: etcd never deletes such a key`,
     ];
   }
-  const ttls = leasedWrites.map(({ backupEntry }) => getLeaseTtl(backupEntry!.lease, ttlsByLeaseId));
+  const ttls = leasedWrites.map(({ backupEntry }) => getLeaseTtl(backupEntry!.lease, leases));
   const [minTtl, maxTtl] = [ttls.reduce((a, b) => Math.min(a, b)), ttls.reduce((a, b) => Math.max(a, b))];
   const ttlRangeText = minTtl === maxTtl ? `${minTtl}` : `${minTtl} to ${maxTtl}`;
   return [
@@ -236,7 +236,7 @@ export function formatOutcome(
 
 function formatKeyListWithAdvice(pairs: readonly KeyPair[], reason: string, advice: string): string[] {
   if (pairs.length === 0) return [];
-  const keyLines = pairs.slice(0, MAX_LINES).map(({ latin1: latin1Key }) => `  ${formatKey(latin1Key)}`);
+  const keyLines = pairs.slice(0, MAX_LINES).map(({ latin1Key }) => `  ${formatKey(latin1Key)}`);
   const omittedCount = pairs.length - keyLines.length;
   return [
     `${formatCountWithNoun(pairs.length, 'key')} ${reason}:`,
@@ -279,18 +279,18 @@ export function buildJsonResult(
     revision: snapshotView.revision,
     clusterId: liveView.clusterId,
     writes: plan.writes.map((pair) => ({
-      ...toTextOrBase64Field('key', pair.latin1),
+      ...toTextOrBase64Field('key', pair.latin1Key),
       change: classifyChange(pair),
       ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.liveEntry!.lease) }),
       outcome: result?.outcomes.get(pair) ?? null,
     })),
-    left: plan.left.map(({ latin1: latin1Key, backupEntry: entryInSnapshot }) => ({
+    left: plan.left.map(({ latin1Key, backupEntry: entryInSnapshot }) => ({
       ...toTextOrBase64Field('key', latin1Key),
       wasThere: entryInSnapshot !== undefined,
     })),
-    skippedLeased: plan.skippedLeased.map(({ latin1: latin1Key }) => toTextOrBase64Field('key', latin1Key)),
+    skippedLeased: plan.skippedLeased.map(({ latin1Key }) => toTextOrBase64Field('key', latin1Key)),
     same: plan.same,
-    changed: plan.changed.map(({ latin1: latin1Key }) => toTextOrBase64Field('key', latin1Key)),
+    changed: plan.changed.map(({ latin1Key }) => toTextOrBase64Field('key', latin1Key)),
     backup: result?.backup.id ?? null,
     undo: result?.undoCommand ?? null,
   };

@@ -74,14 +74,14 @@ async function compareCreateRevisions(
   liveView: KeyView,
 ): Promise<'same' | 'other' | undefined> {
   const snapshotCreateRevisionByKey = new Map(
-    (await readFirstEntryBatch(snapshotView)).map((entry) => [entry.latin1, entry.createRevision]),
+    (await readFirstEntryBatch(snapshotView)).map((entry) => [entry.latin1Key, entry.createRevision]),
   );
-  const commonEntries = (await readFirstEntryBatch(liveView)).filter(({ latin1: latin1Key }) =>
+  const commonEntries = (await readFirstEntryBatch(liveView)).filter(({ latin1Key }) =>
     snapshotCreateRevisionByKey.has(latin1Key),
   );
   if (commonEntries.length === 0) return undefined;
   const sameCreateRevisionEntries = commonEntries.filter(
-    ({ latin1: latin1Key, createRevision }) => snapshotCreateRevisionByKey.get(latin1Key) === createRevision,
+    ({ latin1Key, createRevision }) => snapshotCreateRevisionByKey.get(latin1Key) === createRevision,
   );
   return sameCreateRevisionEntries.length * 2 > commonEntries.length ? 'same' : 'other';
 }

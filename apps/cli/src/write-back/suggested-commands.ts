@@ -61,9 +61,9 @@ export function buildUndoCommand(
   const canListKeysIndividually =
     writes !== undefined &&
     writes.length <= MAX_KEYS_IN_COMMAND &&
-    !writes.some(({ latin1: latin1Key }) => latin1Key.endsWith('/'));
+    !writes.some(({ latin1Key }) => latin1Key.endsWith('/'));
   const keys = canListKeysIndividually
-    ? writes.map(({ latin1: latin1Key }) => formatKey(latin1Key))
+    ? writes.map(({ latin1Key }) => formatKey(latin1Key))
     : selectionArguments;
   return formatShellCommand([
     PROGRAM,
@@ -119,7 +119,7 @@ export function formatApiServerAdvice(
   const canListKeysIndividually = backedUpObjects.length <= MAX_KEYS_IN_COMMAND;
   // Many objects are exported to files, which can be reviewed before they are applied.
   const getOrExportArgumentLists = canListKeysIndividually
-    ? [['get', id, ...backedUpObjects.map(({ latin1: latin1Key }) => formatKey(latin1Key)), '--manifest']]
+    ? [['get', id, ...backedUpObjects.map(({ latin1Key }) => formatKey(latin1Key)), '--manifest']]
     : keyArguments.map((word, at) => [
         ...['export', id, word, ...(options.prefix === true ? ['--prefix'] : [])],
         ...['--output', `objects-${at + 1}`],

@@ -87,10 +87,10 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   'schedule.missed': ['backups', 'warning', 'Scheduled backup missed', ({ reason }) => reason],
   'snapshot.found': [
     'backups',
-    ({ endedKeys: usesRevokedKey }) => (usesRevokedKey === true ? 'error' : 'none'),
+    ({ endedKeys }) => (endedKeys === true ? 'error' : 'none'),
     'External snapshot found',
-    ({ endedKeys: usesRevokedKey, proof }) =>
-      usesRevokedKey === true
+    ({ endedKeys, proof }) =>
+      endedKeys === true
         ? 'written with a retired key, which may be stolen'
         : `not created by the services, ${PROOFS[proof].title.toLowerCase()}`,
   ],

@@ -44,7 +44,7 @@ export function SnapshotDetails({ record }: { readonly record: SnapshotRecord })
 
 /** Lists the problems that a user should know about before restoring the snapshot. */
 function listSnapshotFindings(record: SnapshotRecord): FindingProps[] {
-  const { warnings, encoding, opaqueReason, endedKeys: usesRevokedKey, etcd } = record;
+  const { warnings, encoding, opaqueReason, endedKeys, etcd } = record;
   const findings: FindingProps[] = etcd.alarms.map(({ alarm, memberId }) => ({
     tone: 'error',
     title: alarm,
@@ -54,7 +54,7 @@ function listSnapshotFindings(record: SnapshotRecord): FindingProps[] {
         ? 'etcd was rejecting writes. Find the large prefixes below, then compact, defragment and disarm the alarm.'
         : 'That member’s data differed from the others. Replace the member.',
   }));
-  if (usesRevokedKey === true)
+  if (endedKeys === true)
     findings.push({
       tone: 'error',
       title: 'Retired key',

@@ -8,12 +8,12 @@ import { type ResourceLocation } from './namespace-rules.ts';
 export function listAllowedEndpointPatterns(
   { clusters, clusterDomain }: Pick<ControllerConfig, 'clusters' | 'clusterDomain'>,
   rule: Pick<ControllerConfig['rules'][number], 'allowedEndpoints'>,
-  { management: managementClusterName, namespace }: ResourceLocation,
+  { management, namespace }: ResourceLocation,
 ): string[] {
   // A namespace in a remote cluster gets no default Service patterns. The backup services resolve Service names in
   // their own cluster, where a namespace of the same name may belong to another team.
   const isRemoteManagementCluster =
-    managementClusterName !== undefined && clusters?.[managementClusterName]?.kubeconfigFile !== undefined;
+    management !== undefined && clusters?.[management]?.kubeconfigFile !== undefined;
   return [
     ...(isRemoteManagementCluster ? [] : [`*.${namespace}.svc`, `*.${namespace}.svc.${clusterDomain}`]),
     ...rule.allowedEndpoints.map((pattern) => pattern.replaceAll('{namespace}', namespace)),

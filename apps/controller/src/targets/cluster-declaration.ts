@@ -77,15 +77,9 @@ export function parseClusterName(
  */
 export function buildCheckedClusterDeclaration(config: DeclareConfig, foundTarget: FoundTarget): Declaration {
   const { rules } = config;
-  const {
-    management: managementClusterName,
-    managementId,
-    target,
-    namespaceUid,
-    isRestoring = false,
-  } = foundTarget;
+  const { management, managementId, target, namespaceUid, isRestoring = false } = foundTarget;
   const { spec, metadata } = target;
-  const targetLocation = { management: managementClusterName, namespace: metadata.namespace! };
+  const targetLocation = { management, namespace: metadata.namespace! };
   const namespaceRule = requireMatchingRule(rules, targetLocation);
   if (!namespaceRule.stores.includes(spec.store))
     throw new TargetProblem(
@@ -94,7 +88,7 @@ export function buildCheckedClusterDeclaration(config: DeclareConfig, foundTarge
     );
   const allowedEndpoints = listAllowedEndpointPatterns(config, namespaceRule, targetLocation);
   requireAllowedEndpoints(spec.endpoints, allowedEndpoints);
-  const cluster = formatClusterName(managementClusterName, metadata);
+  const cluster = formatClusterName(management, metadata);
   if (!clusterDefinitionSchema.shape.name.safeParse(cluster).success)
     throw new TargetProblem(
       'Invalid',

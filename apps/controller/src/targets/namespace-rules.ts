@@ -13,12 +13,11 @@ export interface ResourceLocation {
 /** Returns the first rule that matches the management cluster and namespace. */
 export function findMatchingRule(
   rules: readonly Rule[],
-  { management: managementClusterName, namespace }: ResourceLocation,
+  { management, namespace }: ResourceLocation,
 ): Rule | undefined {
   return rules.find(
     ({ clusters, namespaces: namespacePatterns }) =>
-      (clusters === undefined ||
-        (managementClusterName !== undefined && clusters.includes(managementClusterName))) &&
+      (clusters === undefined || (management !== undefined && clusters.includes(management))) &&
       namespacePatterns.some((pattern) => matchesGlob(namespace, pattern)),
   );
 }

@@ -76,7 +76,7 @@ export class TargetReconciler {
   #isConnected = false;
 
   constructor(options: TargetReconcilerOptions) {
-    const { api, management: managementCluster, digestKey, requestReconcileRound: wake } = options;
+    const { api, management, digestKey, requestReconcileRound: wake } = options;
     this.#options = options;
     const namespaceBudget = new NamespaceBudget((namespace) =>
       Math.max(MIN_BUDGET, this.#getMaxClusters(namespace) / 2),
@@ -88,7 +88,7 @@ export class TargetReconciler {
       api,
       budget: namespaceBudget,
       probes: reachabilityProber,
-      secrets: new SecretTracker(managementCluster.kube, digestKey),
+      secrets: new SecretTracker(management.kube, digestKey),
     });
     this.#firstBackups = new FirstBackups(api);
   }
@@ -104,12 +104,12 @@ export class TargetReconciler {
   }
 
   async reconcileAll(): Promise<void> {
-    const { management: managementCluster } = this.#options;
-    const managementId = await managementCluster.pingAndGetFirstSeenId().catch((error: unknown) => {
+    const { management } = this.#options;
+    const managementId = await management.pingAndGetFirstSeenId().catch((error: unknown) => {
       this.#isConnected = false;
       throw error;
     });
-    const targets = managementCluster.targets.all();
+    const targets = management.targets.all();
     this.#isConnected = targets !== undefined;
     if (targets === undefined || this.#listPausedClusters() === undefined) return;
     const registeredClustersByName = await this.#listRegisteredClusters(managementId, targets);
@@ -193,7 +193,7 @@ export class TargetReconciler {
 
   /** @returns undefined if the target must wait for its namespace's budget */
   async #reconcile(target: BackupTarget, round: Round): Promise<TargetStatus | undefined> {
-    const { config, management: managementCluster } = this.#options;
+    const { config, management } = this.#options;
     const cluster = this.#getClusterName(target);
     let registeredCluster = round.views.get(cluster);
     let missingOptionalSecretNames: readonly string[] = [];
@@ -202,7 +202,7 @@ export class TargetReconciler {
     try {
       const namespaceUid = await this.#findNamespaceUid(target, registeredCluster);
       const declaration = buildCheckedClusterDeclaration(config, {
-        management: managementCluster.name,
+        management: management.name,
         managementId: round.managementId,
         target,
         namespaceUid,
@@ -214,7 +214,7 @@ export class TargetReconciler {
         (registeredCluster.labels[TARGET_UID] ?? target.metadata.uid) !== target.metadata.uid
       ) {
         const namespaceRule = requireMatchingRule(config.rules, {
-          management: managementCluster.name,
+          management: management.name,
           namespace: target.metadata.namespace!,
         });
         await requireNameHasNoForeignBackups(this.#options.api, cluster, namespaceRule, namespaceUid);
@@ -303,13 +303,13 @@ export class TargetReconciler {
     { views: registeredClustersByName, failures }: Round,
     declared: ReadonlySet<string>,
   ): Promise<void> {
-    const { api, management: managementCluster, log } = this.#options;
+    const { api, management, log } = this.#options;
     const undeclaredClusters = [...registeredClustersByName.values()].filter(
       ({ name }) => !declared.has(name),
     );
     await forEachConcurrently(undeclaredClusters, CONCURRENCY, async (view) => {
       try {
-        if (await unregisterClusterIfTargetGone(api, managementCluster, view))
+        if (await unregisterClusterIfTargetGone(api, management, view))
           log.info(
             'A BackupTarget was deleted. Its cluster was unregistered, and its existing backups are kept.',
             {
@@ -323,8 +323,8 @@ export class TargetReconciler {
   }
 
   #getMaxClusters(namespace: string): number {
-    const { config, management: managementCluster } = this.#options;
-    return requireMatchingRule(config.rules, { management: managementCluster.name, namespace }).maxClusters;
+    const { config, management } = this.#options;
+    return requireMatchingRule(config.rules, { management: management.name, namespace }).maxClusters;
   }
 
   #getClusterName({ metadata }: BackupTarget): string {

@@ -17,7 +17,7 @@ export type ConnectionBuilder = (
 
 /** The context passed to code that runs on a host. It never includes the store or a key. */
 export interface HostContext {
-  readonly files: HostFiles;
+  readonly hostFileSystem: HostFiles;
   readonly report: HostReport;
   readonly signal: AbortSignal;
   readonly buildConnection: ConnectionBuilder;

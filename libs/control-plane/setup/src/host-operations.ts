@@ -57,7 +57,7 @@ export function createSetupOperations(context: HostContext) {
 }
 
 async function remove(context: HostContext): Promise<void> {
-  const { files: hostFileSystem } = context;
+  const { hostFileSystem } = context;
   const removePath = (...parts: string[]): Promise<void> =>
     rm(path.join(hostFileSystem.root, ...parts), { recursive: true, force: true });
   for (const unit of listUnitNames('member')) {

@@ -73,7 +73,7 @@ export async function withHosts<Result>(
     });
   }
   const localOperations = createSetupOperations({
-    files: { root: path.resolve(hostRoot) },
+    hostFileSystem: { root: path.resolve(hostRoot) },
     report: { note: report.note, warn: report.warn, waitingFor: () => undefined },
     signal,
     buildConnection: session.buildConnection,

@@ -56,7 +56,7 @@ export interface ClusterMember {
 
 /** @throws SetupError `setup.unsupported-host` */
 export async function inspectInstallation(context: HostContext): Promise<Installation> {
-  const { files: hostFileSystem } = context;
+  const { hostFileSystem } = context;
   if (!(await existsOnHost(hostFileSystem, '/run/systemd/system'))) {
     throw new SetupError('setup.unsupported-host', 'systemd is not running', {
       advice:
@@ -76,9 +76,7 @@ export async function inspectInstallation(context: HostContext): Promise<Install
   };
 }
 
-export async function readConfigFiles({
-  files: hostFileSystem,
-}: HostContext): Promise<Record<string, string>> {
+export async function readConfigFiles({ hostFileSystem }: HostContext): Promise<Record<string, string>> {
   const textByFileName: Record<string, string> = {};
   for (const name of await listHostFolder(hostFileSystem, CONFIG_FOLDER)) {
     if (!Object.values<string>(CONFIG_FILES).includes(name) && !name.startsWith(STORE_FILE_PREFIX)) continue;
@@ -106,7 +104,7 @@ export async function inspectMember(
     member: selector,
     isUndo: false,
   });
-  const apiServer = member === undefined ? await findApiServer(context.files) : undefined;
+  const apiServer = member === undefined ? await findApiServer(context.hostFileSystem) : undefined;
   if (apiServer !== undefined) return inspectApiServer(context, apiServer);
   if (member === undefined || !DISTRIBUTIONS[member.kind].supportsSetup) {
     throw new SetupError(
@@ -125,7 +123,7 @@ export async function inspectMember(
     throw new SetupError('setup.unsupported-host', 'a recovery is under way', {
       advice: 'Finish or undo it first.',
     });
-  const configuredVariables = await readConfiguredVariables(context.files);
+  const configuredVariables = await readConfiguredVariables(context.hostFileSystem);
   const detectedVariables = await detectValuesForUnsetVariables(context, member, configuredVariables);
   const environment = { ...configuredVariables, ...detectedVariables };
   const client = await connectEtcd({
@@ -138,7 +136,7 @@ export async function inspectMember(
       member,
       await isMemberOfCluster(context, member, { clusterId: client.clusterId, members }),
     );
-    for (const other of await listOtherEtcdMembers(context.files, member))
+    for (const other of await listOtherEtcdMembers(context.hostFileSystem, member))
       report.warn(
         `this installation does not back up the second etcd on this host, ${other}. ${SECOND_ETCD_ADVICE}`,
       );
@@ -160,7 +158,7 @@ async function inspectApiServer(
   apiServer: NonNullable<Awaited<ReturnType<typeof findApiServer>>>,
 ): Promise<ClusterMember> {
   const { etcdServers, clientTls } = apiServer;
-  if (!(await existsOnHost(context.files, KUBEADM_CERTIFICATES)))
+  if (!(await existsOnHost(context.hostFileSystem, KUBEADM_CERTIFICATES)))
     throw new SetupError(
       'setup.unsupported-host',
       `this host has an API server, but neither etcd nor ${KUBEADM_CERTIFICATES}`,
@@ -168,7 +166,7 @@ async function inspectApiServer(
         advice: "Leave it out, and keep your own copy of the API server's keys outside the cluster.",
       },
     );
-  const configured = await readConfiguredVariables(context.files);
+  const configured = await readConfiguredVariables(context.hostFileSystem);
   const variables = {
     ...(await detectValuesForUnsetVariables(
       context,
@@ -216,7 +214,7 @@ function requireChosenMember({ unit, configuredIn }: HostMember, isMember: Probe
 
 /** The administrator's own connection settings and preset stay. */
 async function detectValuesForUnsetVariables(
-  { files: hostFileSystem }: HostContext,
+  { hostFileSystem }: HostContext,
   { kind, clientUrls, tls, apiServer }: Pick<HostMember, 'kind' | 'clientUrls' | 'tls' | 'apiServer'>,
   configured: Variables,
 ): Promise<Variables> {

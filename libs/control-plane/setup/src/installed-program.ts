@@ -33,9 +33,7 @@ export function findProgramPath(): string {
 }
 
 /** Compares the installed program with the running one. */
-export async function compareInstalledWithRunning({
-  files: hostFileSystem,
-}: HostContext): Promise<ProgramState> {
+export async function compareInstalledWithRunning({ hostFileSystem }: HostContext): Promise<ProgramState> {
   if (findProgramPath() !== PROGRAM) return 'current';
   if (!(await existsOnHost(hostFileSystem, PROGRAM))) return 'missing';
   for (const [name, sourcePath] of await listOwnProgramFiles()) {
@@ -62,7 +60,7 @@ export async function installProgram(
   launcher: string,
   changes: FileChanges,
 ): Promise<void> {
-  const { files: hostFileSystem, report } = context;
+  const { hostFileSystem, report } = context;
   const linkPath = path.join(hostFileSystem.root, LINK);
   if (findProgramPath() !== PROGRAM) {
     if (await isSymlinkToInstalledProgram(context)) await changes.clear(linkPath);
@@ -108,12 +106,12 @@ async function copyProgram(folder: string, launcher: string, changes: FileChange
 
 /** Removes the installed program, unless the administrator unpacked it from a release archive, which its README.md shows. */
 export async function removeProgram(context: HostContext): Promise<void> {
-  const { files: hostFileSystem } = context;
+  const { hostFileSystem } = context;
   if (await existsOnHost(hostFileSystem, `${FOLDER}/README.md`)) return;
   if (await isSymlinkToInstalledProgram(context)) await rm(path.join(hostFileSystem.root, LINK));
   await rm(path.join(hostFileSystem.root, FOLDER), { recursive: true, force: true });
 }
 
-async function isSymlinkToInstalledProgram({ files: hostFileSystem }: HostContext): Promise<boolean> {
+async function isSymlinkToInstalledProgram({ hostFileSystem }: HostContext): Promise<boolean> {
   return (await readlink(path.join(hostFileSystem.root, LINK)).catch(() => undefined)) === PROGRAM;
 }

@@ -88,7 +88,7 @@ async function writeFiles(
   { config, launcher, units }: HostFiles,
   changes: FileChanges,
 ): Promise<void> {
-  const configFolder = path.join(context.files.root, CONFIG_FOLDER);
+  const configFolder = path.join(context.hostFileSystem.root, CONFIG_FOLDER);
   await installProgram(context, launcher, changes);
   if ((await lstatIfExists(configFolder)) === undefined) await changes.clear(configFolder);
   await mkdir(configFolder, { recursive: true, mode: 0o700 });
@@ -97,7 +97,7 @@ async function writeFiles(
   for (const name of Object.keys(await readConfigFiles(context)))
     if (!(name in config)) await changes.clear(path.join(configFolder, name));
   for (const [name, text] of Object.entries(units))
-    await changes.write(path.join(context.files.root, UNIT_FOLDER, name), text, 0o644);
+    await changes.write(path.join(context.hostFileSystem.root, UNIT_FOLDER, name), text, 0o644);
 }
 
 /** An installation only enables and starts units, so this only disables and stops them. */

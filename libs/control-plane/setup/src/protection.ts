@@ -42,24 +42,13 @@ export function toEnforcementProbe(report: LockReport | undefined): Probe {
   return report.enabled.answer === 'yes' ? { answer: 'unknown', reason: report.reason! } : report.enabled;
 }
 
-export function needsConsentToDelete({
-  lock: objectLockTerms,
-  canDelete,
-  isDeleteAllowed,
-}: Protection): boolean {
-  return objectLockTerms === undefined && canDelete.answer === 'yes' && !isDeleteAllowed;
+export function needsConsentToDelete({ lock, canDelete, isDeleteAllowed }: Protection): boolean {
+  return lock === undefined && canDelete.answer === 'yes' && !isDeleteAllowed;
 }
 
 /** Whether the hosts get a maintenance key and apply retention. */
-export function mayHostsPrune({
-  lock: objectLockTerms,
-  canDelete,
-  isDeleteAllowed,
-  hasOtherClusters,
-}: Protection): boolean {
-  return (
-    canDelete.answer !== 'no' && (isDeleteAllowed || (objectLockTerms !== undefined && !hasOtherClusters))
-  );
+export function mayHostsPrune({ lock, canDelete, isDeleteAllowed, hasOtherClusters }: Protection): boolean {
+  return canDelete.answer !== 'no' && (isDeleteAllowed || (lock !== undefined && !hasOtherClusters));
 }
 
 export function describeLock({ lock, isLockEnforced }: Protection): string {

@@ -16,7 +16,10 @@ export function runInstalledProgram(
   context: HostContext,
   { program, words }: { program: string; words: readonly string[] },
 ): Promise<ProgramResult> {
-  return runWithConfiguration(context, CONFIG_FOLDER, [path.join(context.files.root, program), ...words]);
+  return runWithConfiguration(context, CONFIG_FOLDER, [
+    path.join(context.hostFileSystem.root, program),
+    ...words,
+  ]);
 }
 
 /** Runs the new program with a new configuration, without installing either. */
@@ -24,7 +27,7 @@ export async function runTrial(
   context: HostContext,
   { config, words }: TrialRequest,
 ): Promise<ProgramResult> {
-  const folder = path.join(context.files.root, TRIAL_FOLDER);
+  const folder = path.join(context.hostFileSystem.root, TRIAL_FOLDER);
   const programFiles = await listOwnProgramFiles();
   const redirectPaths = (text: string): string =>
     text.replace(new RegExp(`${CONFIG_FOLDER}/([\\w.-]+)`, 'g'), (file, name: string) =>
@@ -44,12 +47,12 @@ export async function runTrial(
   }
 }
 
-export function removeTrialFolder({ files }: HostContext): Promise<void> {
-  return rm(path.join(files.root, TRIAL_FOLDER), { recursive: true, force: true });
+export function removeTrialFolder({ hostFileSystem }: HostContext): Promise<void> {
+  return rm(path.join(hostFileSystem.root, TRIAL_FOLDER), { recursive: true, force: true });
 }
 
 function runWithConfiguration(
-  { files: { root }, signal }: HostContext,
+  { hostFileSystem: { root }, signal }: HostContext,
   configFolder: string,
   command: readonly string[],
 ): Promise<ProgramResult> {

@@ -174,11 +174,10 @@ function readStatus(
 
 function testContinuousBackup(session: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
   const probeFollower = async (): Promise<Outcome | undefined> => {
-    const { clusters, list: problemList } = await readStatus(session, plan, cluster);
-    const { follower: followerLiveness, revision } = clusters[0]?.changeLog ?? {};
+    const { clusters, problemList } = await readStatus(session, plan, cluster);
+    const { follower, revision } = clusters[0]?.changeLog ?? {};
     // A follower that was stopped records no due time for its next segment.
-    const isAlive =
-      followerLiveness?.nextRecordBy !== undefined && followerLiveness.nextRecordBy > new Date();
+    const isAlive = follower?.nextRecordBy !== undefined && follower.nextRecordBy > new Date();
     if (!isAlive || problemList.problems.some(({ code }) => code === 'change-log.lagging')) return undefined;
     return { status: 'passed', detail: `all changes up to revision ${formatCount(revision!)} are stored` };
   };
@@ -203,7 +202,7 @@ async function runMonitoringAndCheckProblems(
 ): Promise<Outcome> {
   // Only one host runs a round, because each round pings the heartbeat.
   await pace(() => plan.hosts[0]!.operations.startUnit(serviceName('status')));
-  const { problems } = (await readStatus(session, plan, cluster)).list;
+  const { problems } = (await readStatus(session, plan, cluster)).problemList;
   if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };
   return {
     status: problems.some(isOngoingCriticalProblem) ? 'failed' : 'warning',

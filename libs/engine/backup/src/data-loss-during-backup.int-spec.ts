@@ -94,6 +94,6 @@ await describeWith(requireEtcd(), 'a data loss while a backup waits for the stor
     await loseData();
     await backUp();
     const beforeLoss = await finishSlowBackup();
-    expect(await backUp()).toMatchObject({ insteadOf: beforeLoss.id });
+    expect(await backUp()).toMatchObject({ lastUnambiguousId: beforeLoss.id });
   });
 });

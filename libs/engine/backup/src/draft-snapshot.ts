@@ -273,7 +273,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     now,
     signal,
     cleanups,
-    parent: parentPromise,
+    parent,
     ...startupTasks
   }: Backup,
   makeSink: MakeSink<Sink>,
@@ -316,7 +316,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     cluster,
     intake: scannedSpool,
     sink,
-    parent: parentPromise,
+    parent,
     spoolFolder,
     // A cluster with a change log also needs the basis for incremental snapshots, because the follower's extra base
     // snapshots are incremental.
@@ -370,7 +370,7 @@ function warnAboutUnansweredVoters(
   for (const { member, why: reason } of unansweredVoters) {
     // Members that were down before the backup began have already been reported.
     const isAlreadyReported = ranked.some(
-      (each) => each.member.id === member.id && each.excluded !== undefined,
+      (each) => each.member.id === member.id && each.exclusionReason !== undefined,
     );
     if (!isAlreadyReported)
       warn(`member ${getMemberLabel(member)} did not take part in the verification: ${reason}`);

@@ -131,7 +131,7 @@ async function backUp(rows: readonly Write[], revision: number): Promise<string>
 async function deadShare(ids: readonly string[]): Promise<number> {
   const held = new Map<string, { readonly rows: number; readonly live: Uint8Array }>();
   for (const id of ids) {
-    const { map }: { map: SnapshotMap } = await readSnapshot(test.cluster, id);
+    const { snapshotMap: map }: { snapshotMap: SnapshotMap } = await readSnapshot(test.cluster, id);
     for (const { digest, rows, live } of map.rowChunks) {
       const seen = held.get(digest) ?? { rows, live: new Uint8Array(Math.ceil(rows / 8)) };
       for (let at = 0; at < seen.live.length; at++) seen.live[at]! |= live?.[at] ?? 255;
@@ -170,7 +170,7 @@ describe('a year of hourly backups, with forget and prune every day', () => {
 
         const ofBackup = countRequests(storage) - requests;
         const plan = await planForget(test.cluster, { rules: RULES });
-        expect(plan.stopped).toBeUndefined();
+        expect(plan.anomaly).toBeUndefined();
         await applyForgetPlan(plan, clock.now);
         const { clusters } = await prune(test.cluster.store, test.ring, { now: () => clock.now });
         expect(clusters[0]).toMatchObject({ stopped: undefined, warnings: [] });
@@ -209,16 +209,16 @@ async function requireContent(expected: ReadonlyMap<string, string>): Promise<st
   expect(unreadable).toEqual([]);
   const ids = snapshots.map(({ summary }) => summary.id);
   for (const id of ids) {
-    const { map } = await readSnapshot(test.cluster, id);
-    expect([id, hashRows(await readStoredRows(test, map))]).toEqual([id, expected.get(id)]);
+    const { snapshotMap } = await readSnapshot(test.cluster, id);
+    expect([id, hashRows(await readStoredRows(test, snapshotMap))]).toEqual([id, expected.get(id)]);
   }
   return ids;
 }
 
 async function restore(id: string): Promise<void> {
-  const { summary, map } = await readSnapshot(test.cluster, id);
+  const { summary, snapshotMap } = await readSnapshot(test.cluster, id);
   const output = path.join(scratch.folder, `${id}.db`);
-  const { statusHash } = await restoreToFile({ cluster: test.cluster, summary, map }, output);
+  const { statusHash } = await restoreToFile({ cluster: test.cluster, summary, snapshotMap }, output);
   expect(statusHash).toBe(summary.statusHash);
 }
 

@@ -131,7 +131,7 @@ export function readHistorySinceLatestSnapshot(
   return readRecentHistory(
     cluster,
     [latest],
-    async () => (await readSnapshotCatalog(cluster)).intact,
+    async () => (await readSnapshotCatalog(cluster)).intactSnapshots,
     signal,
   );
 }
@@ -150,27 +150,26 @@ function findRestorableTimelineEnd(
   const timelineSegments = timeline.segments;
   const {
     segments: segmentsToReplay,
-    reached: lastRestorableRevision,
+    reachedRevision,
     retractedBy: blockingRetractionId,
   } = planReplay(base, Infinity, timelineSegments, damagedSegmentIds);
   const lastSegment =
     segmentsToReplay.at(-1) ??
     timelineSegments.find(
-      (each) =>
-        each.to === lastRestorableRevision && each.after < lastRestorableRevision && recordsEtcdHistory(each),
+      (each) => each.to === reachedRevision && each.after < reachedRevision && recordsEtcdHistory(each),
     );
   const damageAfterRestorableEnd = listChangeLogDamage(
     history,
     timeline,
     isCurrentTimeline,
     damagedSegmentIds,
-  ).filter(({ after }) => after >= lastRestorableRevision);
+  ).filter(({ after }) => after >= reachedRevision);
   const explainUnrestorableChanges = (): string | undefined => {
     if (blockingRetractionId !== undefined)
-      return `the change log after revision ${lastRestorableRevision} differs from etcd's data`;
+      return `the change log after revision ${reachedRevision} differs from etcd's data`;
     if (damageAfterRestorableEnd.length > 0) return damageAfterRestorableEnd[0]!.message;
-    if (timelineSegments.some((each) => recordsEtcdHistory(each) && each.to > lastRestorableRevision))
-      return `the change log has a gap after revision ${lastRestorableRevision}`;
+    if (timelineSegments.some((each) => recordsEtcdHistory(each) && each.to > reachedRevision))
+      return `the change log has a gap after revision ${reachedRevision}`;
     if (!isCurrentTimeline) return undefined;
     return findNewerSegmentsWithoutBase(history, timeline).length > 0
       ? 'the newest changes belong to a timeline that has no snapshot'
@@ -179,7 +178,7 @@ function findRestorableTimelineEnd(
   return {
     base,
     segments: segmentsToReplay,
-    revision: lastRestorableRevision,
+    revision: reachedRevision,
     time: lastSegment === undefined ? new Date(base.time) : getLastWriteTime(lastSegment),
     unusable: explainUnrestorableChanges(),
     damage: damageAfterRestorableEnd,
@@ -260,11 +259,11 @@ export async function findNewestWriteAfterSnapshot(
     findRestorableTimelineEnd(recentHistory, recentHistory.timelines[0]!, summary, new Set(), true);
   const toNewestWrite = ({
     segments,
-    reached: lastReplayedRevision,
+    reachedRevision,
   }: ReturnType<typeof planReplay>): NewestWrite | undefined =>
     segments.length === 0
       ? undefined
-      : { revision: lastReplayedRevision, time: getLastWriteTime(segments.at(-1)!) };
+      : { revision: reachedRevision, time: getLastWriteTime(segments.at(-1)!) };
   if (
     timelineEnd !== undefined &&
     timelineEnd.unusable === undefined &&

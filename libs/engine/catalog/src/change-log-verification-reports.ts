@@ -24,7 +24,7 @@ export interface ChangeLogReport extends Verification {
  */
 export async function verifyAllChangeLogs(
   cluster: Cluster,
-  { intact: intactSnapshots }: Pick<SnapshotCatalog, 'intact'>,
+  { intactSnapshots }: Pick<SnapshotCatalog, 'intactSnapshots'>,
   signal?: AbortSignal,
 ): Promise<readonly ChangeLogReport[]> {
   const { markers } = await listClusterObjects(cluster, signal);

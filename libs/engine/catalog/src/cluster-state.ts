@@ -47,7 +47,7 @@ export interface ClusterState extends StoredEvidence {
 export interface StoreStatus {
   /** The cluster states, sorted by cluster name. */
   readonly clusters: readonly ClusterState[];
-  readonly list: ProblemList;
+  readonly problemList: ProblemList;
 }
 
 export interface StatusOptions extends HealthPolicy {
@@ -66,7 +66,7 @@ const NOTHING_STORED: StoredEvidence = {
   newestVerified: undefined,
   restorable: undefined,
   incomplete: [],
-  endedKeys: [],
+  retiredKeySnapshotIds: [],
   unreadable: [],
   lastDrill: undefined,
   lastCheck: undefined,
@@ -117,7 +117,7 @@ export async function readStoreStatus(
     { now, previous: previousProblemList },
   );
   return {
-    list: problemList,
+    problemList,
     clusters: clusterEvidenceList.map((evidence): ClusterState => {
       const storedEvidence = evidenceByCluster.get(evidence.name)!;
       return {
@@ -163,7 +163,7 @@ function toClusterEvidence(
   stored: StoredEvidence,
   options: StatusOptions,
 ): ClusterEvidence {
-  const { newest: newestSnapshot, restorable: restorableSnapshot, changeLog, lastCheck, dataLoss } = stored;
+  const { newest: newestSnapshot, restorable, changeLog, lastCheck, dataLoss } = stored;
   return {
     ...stored.operations,
     name,
@@ -171,9 +171,9 @@ function toClusterEvidence(
     policy: options,
     backups: {
       latest: newestSnapshot && toSnapshotEvidence(newestSnapshot),
-      restorable: restorableSnapshot && toSnapshotEvidence(restorableSnapshot),
+      restorable: restorable && toSnapshotEvidence(restorable),
       incomplete: stored.incomplete.map(({ id }) => id),
-      revoked: stored.endedKeys,
+      revoked: stored.retiredKeySnapshotIds,
       dataLoss: dataLoss && toDataLossEvidence(dataLoss),
     },
     changeLog,

@@ -62,7 +62,7 @@ export function findNewerImport(
   if (
     importedSnapshot === undefined ||
     isImportedFileTimeline(current) ||
-    importedSnapshot.insteadOf !== undefined
+    importedSnapshot.lastUnambiguousId !== undefined
   )
     return undefined;
   const isImportNewerByTime =

@@ -77,11 +77,11 @@ export async function listDeletedKeys(
     if (deletedObjectsByKey.size > limit) break;
     searchedViewCount++;
     await withView(snapshot, revision, async (view) => {
-      const classifyViewKey = (key: string) => classifyKey(key, view.kubernetes);
+      const classifyViewKey = (key: string) => classifyKey(key, view.kubernetesPrefixes);
       const isNewMatchingKey = (key: string): boolean =>
         !deletedObjectsByKey.has(key) &&
         (includesRoutineDeletions || classifyViewKey(key) !== 'routine') &&
-        matchesKey(key, view.kubernetes);
+        matchesKey(key, view.kubernetesPrefixes);
       const deletedKeys =
         (await view.listDeletedKeys?.(
           (key) => isNewMatchingKey(key) || classifyViewKey(key) === 'namespace',
@@ -91,21 +91,21 @@ export async function listDeletedKeys(
       for (const { entry, deletionRevision } of deletedKeys.toSorted(
         (a, b) => b.deletionRevision - a.deletionRevision,
       )) {
-        const { name, namespace } = parseObjectKey(entry.latin1, view.kubernetes) ?? {};
-        const category = classifyViewKey(entry.latin1);
+        const { name, namespace } = parseObjectKey(entry.latin1Key, view.kubernetesPrefixes) ?? {};
+        const category = classifyViewKey(entry.latin1Key);
         if (category === 'namespace') deletedNamespaces.add(name);
-        if (!isNewMatchingKey(entry.latin1)) continue;
+        if (!isNewMatchingKey(entry.latin1Key)) continue;
         if (!includesRoutineDeletions && category === 'workload' && !deletedNamespaces.has(namespace))
           continue;
         const deletedAt = findWriteTime(deletionRevision)!;
         if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
-        deletedObjectsByKey.set(entry.latin1, {
+        deletedObjectsByKey.set(entry.latin1Key, {
           entry,
           snapshot,
           deletedRevision: deletionRevision,
           deletedAt,
           isRecreated: false,
-          prefixes: view.kubernetes,
+          prefixes: view.kubernetesPrefixes,
         });
       }
     });
@@ -116,10 +116,10 @@ export async function listDeletedKeys(
       currentRange.to > latestSnapshot.revision ? currentRange.to : undefined,
       async (view) => {
         for await (const entryBatch of view.entries()) {
-          for (const { latin1 } of entryBatch) {
-            const recreatedObject = deletedObjectsByKey.get(latin1);
+          for (const { latin1Key } of entryBatch) {
+            const recreatedObject = deletedObjectsByKey.get(latin1Key);
             if (recreatedObject !== undefined)
-              deletedObjectsByKey.set(latin1, { ...recreatedObject, isRecreated: true });
+              deletedObjectsByKey.set(latin1Key, { ...recreatedObject, isRecreated: true });
           }
         }
       },
@@ -170,7 +170,7 @@ function chooseViewsWithDeletions(
       coveredRevision < snapshot.revision &&
       takenAtMs >= +query.since &&
       takenAtMs <= +(query.until ?? Infinity);
-    coveredRevision = replayPlan.reached;
+    coveredRevision = replayPlan.reachedRevision;
     if (
       snapshot.encoding !== 'rows' ||
       (lastSegmentWithDeletions === undefined && !onlySnapshotShowsDeletions)
@@ -181,7 +181,7 @@ function chooseViewsWithDeletions(
         snapshot: snapshot.id,
         revision:
           lastSegmentWithDeletions &&
-          Math.min(lastSegmentWithDeletions.to, replayPlan.reached, nextSnapshotRevision),
+          Math.min(lastSegmentWithDeletions.to, replayPlan.reachedRevision, nextSnapshotRevision),
       },
     ];
   });

@@ -30,11 +30,11 @@ export async function findExpiringLock(
   now: Date,
 ): Promise<Pick<ExpiringLock, 'until'> | undefined> {
   const { storage, created: storeCreatedAt } = cluster.store;
-  const { lock: objectLockApi } = storage;
-  if (objectLockApi === undefined || !(await usesObjectLocks(cluster.store))) return undefined;
-  const lockPeriodMs = objectLockApi.requestedTerms && objectLockApi.requestedTerms.days * DAY_MS;
+  const { lock } = storage;
+  if (lock === undefined || !(await usesObjectLocks(cluster.store))) return undefined;
+  const lockPeriodMs = lock.requestedTerms && lock.requestedTerms.days * DAY_MS;
   try {
-    const { needs: neededObjects = [] } =
+    const { neededObjects = [] } =
       (await ignoreObjectError(readRecordWithoutDecrypting(cluster, snapshotId))) ?? {};
     const sampledObjectNames = [
       STORE_FILE,
@@ -43,7 +43,7 @@ export async function findExpiringLock(
         .slice(0, SAMPLED_OBJECTS)
         .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest)),
     ];
-    const locks = await Promise.all(sampledObjectNames.map((name) => objectLockApi.getLock(name)));
+    const locks = await Promise.all(sampledObjectNames.map((name) => lock.getLock(name)));
     const earliestExpiryMs = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
     // Writers cannot read a bucket's default lock period, so its upper bound is used instead: the time from the store's
     // creation to the earliest lock expiry.

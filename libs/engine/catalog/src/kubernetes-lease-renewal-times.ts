@@ -46,7 +46,7 @@ async function readLeaseRenewals(
   const view = await viewSnapshot(snapshot, { signal });
   const { from: oldestRevision } = getRevisionRange(snapshot.summary);
   const leases: KeyEntry[] = [];
-  for (const prefix of view.kubernetes) {
+  for (const prefix of view.kubernetesPrefixes) {
     const range = { prefix: Buffer.from(`${prefix}leases/`, 'latin1'), signal };
     for await (const entryBatch of view.entries(range)) leases.push(...entryBatch);
   }

@@ -62,7 +62,7 @@ export async function* listPrefixChanges(
 
   let previousSnapshot: SnapshotSummary | undefined;
   let previousChunkDigests = new Set<string>();
-  for await (const { summary, map: snapshotMap } of readSnapshotRecords({ cluster, summaries, signal })) {
+  for await (const { summary, snapshotMap } of readSnapshotRecords({ cluster, summaries, signal })) {
     if (summary.encoding !== 'rows') continue;
     const continuesPreviousTimeline =
       previousSnapshot !== undefined && changeLog.isSameTimeline(previousSnapshot, summary);
@@ -81,7 +81,7 @@ export async function* listPrefixChanges(
       );
       const counter = new ChangeCounter(prefix, sinceRevision, summary.revision);
       await forEachKeyRow(
-        { cluster: clusterWithSignal, map: { ...snapshotMap, rowChunks: newRowChunks } },
+        { cluster: clusterWithSignal, snapshotMap: { ...snapshotMap, rowChunks: newRowChunks } },
         createTableLoader(clusterWithSignal, snapshotMap.tables),
         (rows, row) => counter.countRowIfMatching(rows, row),
         signal,

@@ -76,7 +76,11 @@ export async function resolveNewestRestorePoint(
       latestSnapshot.id,
     )
   ) {
-    history = await readTimelinesAndAllSegments(cluster, (await readSnapshotCatalog(cluster)).intact, signal);
+    history = await readTimelinesAndAllSegments(
+      cluster,
+      (await readSnapshotCatalog(cluster)).intactSnapshots,
+      signal,
+    );
     timeline = findCurrentTimeline(history.timelines)!;
     const damagedIds = await findKnownDamagedIds(cluster, [timeline], signal);
     baseSnapshot = timeline.snapshots.findLast(({ id }) => !damagedIds.has(id)) ?? latestSnapshot;
@@ -92,7 +96,7 @@ export async function listIntactAndRequestedSnapshots({
   cluster,
   summary,
 }: NamedSnapshot): Promise<readonly SnapshotSummary[]> {
-  const { intact: intactSnapshots } = await readSnapshotCatalog(cluster);
+  const { intactSnapshots } = await readSnapshotCatalog(cluster);
   return intactSnapshots.some(({ id }) => id === summary.id)
     ? intactSnapshots
     : [...intactSnapshots, summary].sort((a, b) => (a.id < b.id ? -1 : 1));

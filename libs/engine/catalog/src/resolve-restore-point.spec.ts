@@ -56,7 +56,7 @@ const resolve = (request: Omit<RestorePointRequest, 'cluster'>) =>
 
 describe('`latest`', () => {
   it('is refused if it may be from another cluster, and the snapshot can still be named', async () => {
-    const { id } = await putSnapshot(1, { insteadOf: (await putSnapshot(2)).id });
+    const { id } = await putSnapshot(1, { lastUnambiguousId: (await putSnapshot(2)).id });
     await expect(resolve({ reference: 'latest' })).rejects.toMatchObject({ code: 'snapshot.ambiguous' });
     expect((await resolve({ reference: id })).snapshot).toBe(id);
   });
@@ -86,7 +86,12 @@ it('a data loss is dated by the last contact with etcd if a paused follower rece
     seenAt,
   };
   await putSegment(cluster, header, NO_ROWS, new Date());
-  await putSnapshot(1, { revision: 1, compactRevision: 0, insteadOf: id, etcd: { ...etcd, timeline: 2 } });
+  await putSnapshot(1, {
+    revision: 1,
+    compactRevision: 0,
+    lastUnambiguousId: id,
+    etcd: { ...etcd, timeline: 2 },
+  });
   await expect(resolve({ reference: 'latest' })).rejects.toThrow(
     `prod was at revision 121 at ${new Date(seenAt).toISOString()}`,
   );

@@ -146,7 +146,9 @@ async function readSummaryOrFallBackToOlder(
 ): Promise<{ summary: SnapshotSummary; warnings: string[] }> {
   const summary = await ignoreObjectError(readSummary(cluster, id));
   const olderSnapshot =
-    summary === undefined && mayUseOlder ? (await readSnapshotCatalog(cluster)).intact.at(-1) : undefined;
+    summary === undefined && mayUseOlder
+      ? (await readSnapshotCatalog(cluster)).intactSnapshots.at(-1)
+      : undefined;
   if (olderSnapshot === undefined)
     return { summary: summary ?? (await readSummary(cluster, id)), warnings: [] };
   return {
@@ -160,12 +162,14 @@ async function readSummaryOrFallBackToOlder(
  * were no newer imported file.
  */
 async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise<string[]> {
-  if (summary.source === 'cluster' && summary.insteadOf === undefined)
+  if (summary.source === 'cluster' && summary.lastUnambiguousId === undefined)
     return listSharedClusterNameWarnings(summary);
-  const { intact: intactSnapshots, unreadable: unreadableSnapshots } = await readSnapshotCatalog(cluster);
+  const { intactSnapshots, unreadable } = await readSnapshotCatalog(cluster);
   const liveClusterBackups = intactSnapshots.filter(({ source }) => source === 'cluster');
-  const unambiguousBackup = liveClusterBackups.findLast(({ insteadOf }) => insteadOf === undefined);
-  const unreadableRecordWarnings = unreadableSnapshots
+  const unambiguousBackup = liveClusterBackups.findLast(
+    ({ lastUnambiguousId }) => lastUnambiguousId === undefined,
+  );
+  const unreadableRecordWarnings = unreadable
     .filter(({ id }) => (unambiguousBackup?.id ?? '') < id && id < summary.id)
     .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
   const lastBackup = liveClusterBackups.at(-1);
@@ -199,7 +203,7 @@ export async function listSnapshotWarnings({ cluster, summary, isLatest }: Named
   if (ambiguousLatestWarning !== undefined) return [ambiguousLatestWarning];
   if (!isLatest) return [];
   if (summary.source !== 'file') return listSharedClusterNameWarnings(summary);
-  const lastNonImportedSnapshot = (await readSnapshotCatalog(cluster)).intact.findLast(
+  const lastNonImportedSnapshot = (await readSnapshotCatalog(cluster)).intactSnapshots.findLast(
     ({ source }) => source === 'cluster',
   );
   return lastNonImportedSnapshot === undefined

@@ -48,15 +48,15 @@ export async function resolveRestorePointAtRevision(
   });
 
   const ambiguousSnapshot = [summary, latestSnapshot].find(
-    (each) => each.insteadOf !== undefined && (each.source === 'cluster' || each === latestSnapshot),
+    (each) => each.lastUnambiguousId !== undefined && (each.source === 'cluster' || each === latestSnapshot),
   );
   if (ambiguousSnapshot !== undefined) {
     // A revision that only the history before a data loss has reached is not ambiguous.
     const matchBeforeDataLoss = revisionLocations.find(({ range }) =>
-      range.timeline.snapshots.some(({ id }) => id === ambiguousSnapshot.insteadOf),
+      range.timeline.snapshots.some(({ id }) => id === ambiguousSnapshot.lastUnambiguousId),
     );
     const competingTimelines = history.timelines.filter(({ snapshots }) =>
-      snapshots.some(({ insteadOf }) => insteadOf === ambiguousSnapshot.insteadOf),
+      snapshots.some(({ lastUnambiguousId }) => lastUnambiguousId === ambiguousSnapshot.lastUnambiguousId),
     );
     if (
       matchBeforeDataLoss === undefined ||
@@ -71,13 +71,11 @@ export async function resolveRestorePointAtRevision(
   // The current timeline may share its beginning with an earlier one. Its first snapshot records in `linkedRevision` up to which
   // revision its rows matched the stored history, so its parent snapshot can serve those revisions.
   const {
-    parent: parentSnapshotId,
+    parent,
     etcd: { linkedRevision = 0 },
   } = currentTimeline.snapshots[0]!;
   const sharedHistoryMatch = earlierTimelineMatches.find(({ range }) =>
-    range.snapshots.some(
-      (each) => each.id === parentSnapshotId && revision <= Math.min(each.revision, linkedRevision),
-    ),
+    range.snapshots.some((each) => each.id === parent && revision <= Math.min(each.revision, linkedRevision)),
   );
   if (currentTimelineMatch === undefined && sharedHistoryMatch !== undefined)
     return toResolvedPoint(sharedHistoryMatch.base, [
@@ -118,7 +116,7 @@ export async function resolveRestorePointAtRevision(
   }
   const importedFileMatch =
     currentTimelineMatch === undefined
-      ? revisionLocations.findLast(({ base }) => base.insteadOf === undefined)
+      ? revisionLocations.findLast(({ base }) => base.lastUnambiguousId === undefined)
       : undefined;
   if (importedFileMatch !== undefined)
     return toResolvedPoint(importedFileMatch.base, [
@@ -179,7 +177,7 @@ function findSnapshotAfterHistoryGap(
     if (revision < compactRevision && revision <= reachedRevision && !continuesStoredHistory) return snapshot;
     reachedRevision = Math.max(
       reachedRevision,
-      planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity).reached,
+      planReplay(snapshot, snapshots[index + 1]?.revision ?? Infinity).reachedRevision,
     );
   }
   return undefined;

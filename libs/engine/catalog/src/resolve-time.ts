@@ -52,7 +52,7 @@ export async function resolveRestorePointAtTime(
   // only if both clocks say so.
   const isBackupCertainlyBeforeTime = (each: SnapshotSummary): boolean =>
     each.source === 'cluster' &&
-    each.insteadOf === undefined &&
+    each.lastUnambiguousId === undefined &&
     wasTakenAtOrBefore(each, time) &&
     Date.parse(each.time) <= +time;
   const historyStartSnapshotIndex = Math.max(
@@ -89,7 +89,8 @@ export async function resolveRestorePointAtTime(
   const snapshotsAfterTime = isLatest
     ? allSnapshots.filter(
         (each) =>
-          !wasTakenAtOrBefore(each, time) && (each.source === 'cluster' || each.insteadOf === undefined),
+          !wasTakenAtOrBefore(each, time) &&
+          (each.source === 'cluster' || each.lastUnambiguousId === undefined),
       )
     : Date.parse(summary.time) >= +time
       ? [summary]
@@ -100,7 +101,7 @@ export async function resolveRestorePointAtTime(
   if (isLatest && lastStateBeforeTime === undefined && snapshotAfterTime !== undefined)
     await requireUnambiguousLatest({ cluster, summary: snapshotAfterTime });
   const canUseLeaseRenewals =
-    snapshotAfterTime !== undefined && (snapshotAfterTime.insteadOf === undefined || !isLatest);
+    snapshotAfterTime !== undefined && (snapshotAfterTime.lastUnambiguousId === undefined || !isLatest);
   const timelineEndWarning =
     lastStateBeforeTime?.base && findTimelineEndWarning(history, lastStateBeforeTime, time);
   const renewalLookupPromise = canUseLeaseRenewals
@@ -168,7 +169,7 @@ function findLastKnownState(
   const bestCandidate =
     timelineStatesAtTime.findLast(({ timeline }) => !isImportedFileTimeline(timeline)) ??
     timelineStatesAtTime.findLast(
-      ({ timeline }) => !isLatest || timeline.snapshots[0]!.insteadOf === undefined,
+      ({ timeline }) => !isLatest || timeline.snapshots[0]!.lastUnambiguousId === undefined,
     );
   if (bestCandidate === undefined) return undefined;
   const { timeline, state } = bestCandidate;
@@ -205,7 +206,7 @@ function preferBaseBeforeTime(
     base.etcd.alarms.length > 0 ||
     listDifferingAttachments(earlier, base).length > 0;
   return mayDiffer &&
-    createReplayPlanner(timeline.segments, damagedIds)(earlier, revision).reached >= revision
+    createReplayPlanner(timeline.segments, damagedIds)(earlier, revision).reachedRevision >= revision
     ? earlier
     : base;
 }
@@ -260,10 +261,11 @@ function findTimelineEndWarning(
       ? `${lastSeenText}. If it was written to since, the follower has not stored that yet`
       : undefined;
   }
-  const isEndingKnown = timeline.segments.length > 0 || nextTimelineObservation.first.insteadOf !== undefined;
+  const isEndingKnown =
+    timeline.segments.length > 0 || nextTimelineObservation.first.lastUnambiguousId !== undefined;
   if (!isEndingKnown || +time >= nextTimelineObservation.atMs) return undefined;
   const isOtherCluster =
-    nextTimelineObservation.first.insteadOf !== undefined &&
+    nextTimelineObservation.first.lastUnambiguousId !== undefined &&
     !sharesClusterIdOrPeerUrl(timeline.snapshots.at(-1)!, nextTimelineObservation.first);
   const historyChangeText = isOtherCluster ? 'another cluster had its name' : 'had another history';
   return `${lastSeenText}, and ${historyChangeText} by ${new Date(nextTimelineObservation.atMs).toISOString()}. Writes in between are not stored`;

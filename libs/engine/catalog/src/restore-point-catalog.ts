@@ -28,9 +28,9 @@ import { chooseBaseSnapshot, listIntactRanges, type RestoreRange } from './resto
 
 export interface SnapshotCatalog {
   /** The snapshots that are not forgotten, backdated or written with a revoked key, in the order of their creation. */
-  readonly counting: readonly SnapshotSummary[];
+  readonly validSnapshots: readonly SnapshotSummary[];
   /** The snapshots in `counting` that have lost no data. The last one is `latest`. */
-  readonly intact: readonly SnapshotSummary[];
+  readonly intactSnapshots: readonly SnapshotSummary[];
   /** Ids of the snapshots that do not count because their key was revoked. */
   readonly revoked: readonly string[];
   readonly unreadable: readonly UnreadableSnapshot[];
@@ -55,7 +55,7 @@ export interface RestorePointCatalog extends SnapshotCatalog {
 /** @throws StorageError */
 export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCatalog> {
   const listing = await listClusterObjects(cluster);
-  const { snapshots, unreadable: unreadableSnapshots } = await listSnapshots([cluster], 'kept', listing);
+  const { snapshots, unreadable } = await listSnapshots([cluster], 'kept', listing);
   const eligibleSnapshots = snapshots.filter(
     ({ summary, late: keyRevocationTiming }) => keyRevocationTiming !== 'after' && !isBackdatedId(summary.id),
   );
@@ -68,13 +68,13 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
     .filter(({ isIncomplete }) => isIncomplete)
     .map(({ summary }) => summary);
   return {
-    counting:
+    validSnapshots:
       incompleteSnapshots.length === 0 ? intactSnapshots : eligibleSnapshots.map(({ summary }) => summary),
-    intact: intactSnapshots,
+    intactSnapshots,
     revoked: snapshots
       .filter(({ late: keyRevocationTiming }) => keyRevocationTiming === 'after')
       .map(({ summary }) => summary.id),
-    unreadable: unreadableSnapshots,
+    unreadable,
   };
 }
 
@@ -89,8 +89,8 @@ export async function readRestorePoints(
 ): Promise<RestorePointCatalog> {
   const cluster = { ...uncachedCluster, store: withReadMemo(uncachedCluster.store) };
   const catalog = await readSnapshotCatalog(cluster);
-  const latestSnapshot = catalog.intact.at(-1);
-  const history = await readTimelinesAndAllSegments(cluster, catalog.intact, signal);
+  const latestSnapshot = catalog.intactSnapshots.at(-1);
+  const history = await readTimelinesAndAllSegments(cluster, catalog.intactSnapshots, signal);
   const { timelines } = history;
   const currentTimeline = findCurrentTimeline(timelines);
   const damagedIds = await findKnownDamagedIds(cluster, timelines, signal);
@@ -111,7 +111,7 @@ export async function readRestorePoints(
           .map(({ revision }) => Math.max(1, revision)),
         ...changeLogReports
           .filter(({ snapshot }) => range.snapshots.some(({ id }) => id === snapshot))
-          .flatMap(({ verifiedUpTo: verifiedUpToRevision }) => verifiedUpToRevision ?? [])
+          .flatMap(({ verifiedUpTo }) => verifiedUpTo ?? [])
           .filter(isHashedRevisionInRange),
       ];
       return {
@@ -142,7 +142,7 @@ export async function readRestorePoints(
       ...timelines
         .flatMap((each) => listChangeLogDamage(history, each, each === currentTimeline, damagedIds))
         .map(({ message }) => message),
-      ...catalog.intact
+      ...catalog.intactSnapshots
         .filter(({ id }) => damagedIds.has(id))
         .map(({ id }) => `snapshot ${id} is left out, because an object that it needs is missing or corrupt`),
     ],

@@ -78,7 +78,7 @@ describe('restore ranges', () => {
 
   it.each([
     ['with another etcd cluster id', { clusterId: 'c2' }],
-    ['of a cluster that took the name', { insteadOf: 'a' }],
+    ['of a cluster that took the name', { lastUnambiguousId: 'a' }],
   ])('are not joined across snapshots %s', async (_, other) => {
     const all = [taken('a', [1, 50]), taken('b', [40, 90], other), taken('c', [45, 95], other)];
     expect(await shown(all)).toEqual([

@@ -32,7 +32,7 @@ export function listIntactRanges(
   const planReplay = createReplayPlanner(timeline.segments, damagedIds);
   for (const [index, snapshot] of intactSnapshots.entries()) {
     const snapshotRange = getRevisionRange(snapshot);
-    const { segments, reached: reachedRevision } = planReplay(
+    const { segments, reachedRevision } = planReplay(
       snapshot,
       intactSnapshots[index + 1]?.revision ?? Infinity,
     );

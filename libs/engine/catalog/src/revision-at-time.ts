@@ -101,18 +101,13 @@ function findLastPossibleRevisionAt(
     segment !== undefined;
     segment = findSegmentWithRevision(segments, possibleRevision + 1)
   ) {
-    const {
-      writeTimes,
-      notBefore = -Infinity,
-      clockError: clockErrorMs = 0,
-      timeline: timelineNumber,
-    } = segment;
+    const { writeTimes, notBefore = -Infinity, clockError: clockErrorMs = 0, timeline } = segment;
     // Revisions that the follower received late have no write times. At most, the time at which the follower lost
     // contact with etcd is known.
     if (writeTimes === '' && notBefore - clockErrorMs >= timeMs) return possibleRevision;
     for (const [revision, atMs] of decodeWriteTimes(writeTimes)) {
       if (revision <= possibleRevision) continue;
-      const isWriteTimeCoarse = revision > possibleRevision + 1 || timelineNumber === undefined;
+      const isWriteTimeCoarse = revision > possibleRevision + 1 || timeline === undefined;
       if (atMs - clockErrorMs - (isWriteTimeCoarse ? COARSEST_STEP_MS - 1 : 0) > timeMs)
         return possibleRevision;
       possibleRevision = revision;

@@ -25,10 +25,10 @@ export async function listSnapshotsAroundPoint(
   { cluster, summary }: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
   revision: number,
 ): Promise<SnapshotsAroundPoint> {
-  const { intact } = await readSnapshotCatalog(cluster);
-  const position = intact.findIndex(({ id }) => id === summary.id);
+  const { intactSnapshots } = await readSnapshotCatalog(cluster);
+  const position = intactSnapshots.findIndex(({ id }) => id === summary.id);
   const olderSnapshots =
-    position < 0 ? intact.filter(({ id }) => id < summary.id) : intact.slice(0, position);
+    position < 0 ? intactSnapshots.filter(({ id }) => id < summary.id) : intactSnapshots.slice(0, position);
   const sharesTimeline = ({ source, etcd }: SnapshotSummary): boolean =>
     source === 'cluster' &&
     etcd.clusterId === summary.etcd.clusterId &&
@@ -46,7 +46,7 @@ export async function listSnapshotsAroundPoint(
   return {
     preceding: earlier.filter(sharesTimeline),
     earlier,
-    later: intact.filter(({ id }) => !usedIds.has(id)),
+    later: intactSnapshots.filter(({ id }) => !usedIds.has(id)),
   };
 }
 

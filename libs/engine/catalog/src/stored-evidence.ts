@@ -62,7 +62,7 @@ export interface StoredEvidence {
   /** Newer verified snapshots that cannot be restored, newest first. */
   readonly incomplete: readonly IncompleteSnapshot[];
   /** Ids of snapshots that were written with a revoked key. */
-  readonly endedKeys: readonly string[];
+  readonly retiredKeySnapshotIds: readonly string[];
   readonly unreadable: readonly UnreadableSnapshot[];
   /** When the cluster was first backed up, even if retention has removed that snapshot. */
   readonly firstBackupAt?: string | undefined;
@@ -93,21 +93,21 @@ export async function readStoredEvidence(
 ): Promise<StoredEvidence> {
   const cluster = { ...uncachedCluster, store: withReadMemo(uncachedCluster.store) };
   const {
-    counting: eligibleSnapshots,
-    intact: intactSnapshots,
+    validSnapshots,
+    intactSnapshots,
     revoked: revokedKeySnapshotIds,
-    unreadable: unreadableSnapshots,
+    unreadable,
   } = await readSnapshotCatalog(cluster);
   // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listClusterObjects(cluster);
-  const restorableEvidence = await findNewestRestorable(cluster, listing, eligibleSnapshots);
+  const restorableEvidence = await findNewestRestorable(cluster, listing, validSnapshots);
   // The follower's snapshots must not hide that the scheduled backups have stopped.
   const scheduledBackupEvidence =
     restorableEvidence.restorable && isExtraBaseSnapshot(restorableEvidence.restorable)
       ? await findNewestRestorable(
           cluster,
           listing,
-          eligibleSnapshots.filter((each) => !isExtraBaseSnapshot(each)),
+          validSnapshots.filter((each) => !isExtraBaseSnapshot(each)),
         )
       : restorableEvidence;
   const { drill: drillReport, check: checkReport } = await readNewestReports(
@@ -127,8 +127,8 @@ export async function readStoredEvidence(
     ...restorableEvidence,
     restorable: scheduledBackupEvidence.restorable ?? restorableEvidence.restorable,
     newest: newestSnapshot,
-    endedKeys: revokedKeySnapshotIds,
-    unreadable: unreadableSnapshots,
+    retiredKeySnapshotIds: revokedKeySnapshotIds,
+    unreadable,
     firstBackupAt: listing.createdAt?.toISOString() ?? intactSnapshots[0]?.time,
     lastDrill: drillReport !== undefined && isDrillReport(drillReport) ? drillReport : undefined,
     lastCheck: checkReport && { time: checkReport.time, sound: checkReport['sound'] === true },
@@ -180,7 +180,7 @@ async function findAnomalyBlockingRetention(
   cluster: Cluster,
   routineKeys: RoutineDeletions | undefined,
 ): Promise<Failure | undefined> {
-  const { stopped: anomaly, history: retentionHistory } = await planForget(cluster, {
+  const { anomaly, history: retentionHistory } = await planForget(cluster, {
     rules: { last: -1 },
     routineKeys,
   });
@@ -221,21 +221,21 @@ export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolea
     listing.markers.report,
     ['drill', 'check'],
   );
-  const { changeLog, verifiedUpTo: verifiedUpToRevision } = await readChangeLogEvidence(
+  const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
     cluster,
     summary,
     summary.proof === 'proven' ? summary : undefined,
     [checkReport, drillReport],
   );
-  const { follower: followerLiveness } = changeLog ?? {};
+  const { follower } = changeLog ?? {};
   return {
     ...findingsWithoutChangeLog,
     silentFollower:
-      followerLiveness?.nextRecordBy !== undefined && followerLiveness.nextRecordBy < now
-        ? toOptionalFollowerEvidence(followerLiveness)
+      follower?.nextRecordBy !== undefined && follower.nextRecordBy < now
+        ? toOptionalFollowerEvidence(follower)
         : undefined,
     changeLog: { unusable: changeLog?.unusable, mismatch: changeLog?.mismatch },
-    verifiedUpTo: verifiedUpToRevision,
+    verifiedUpTo,
   };
 }
 
@@ -280,7 +280,7 @@ async function readChangeLogEvidence(
     newestVerifiedSnapshot !== undefined && newestVerifiedSnapshot.etcd.timeline === latest.etcd.timeline;
   const verifiedRevisions = [
     ...(isVerifiedOnLatestTimeline ? [newestVerifiedSnapshot.revision] : []),
-    ...changeLogReports.flatMap(({ verifiedUpTo: verifiedUpToRevision }) => verifiedUpToRevision ?? []),
+    ...changeLogReports.flatMap(({ verifiedUpTo }) => verifiedUpTo ?? []),
   ];
   return {
     changeLog: {

@@ -40,7 +40,7 @@ const MAX_BUCKETS = 400;
 
 /** Summarises a cluster's restore points and write activity since a time, for a chart. It reads no rows. */
 export function summarizeTimeline(
-  { ranges, intact: intactSnapshots }: RestorePointCatalog,
+  { ranges, intactSnapshots }: RestorePointCatalog,
   since: Date,
   now: Date,
   policy: MassDeletionPolicy,
@@ -86,12 +86,10 @@ export function summarizeTimeline(
 }
 
 function toRangeSummary(range: RestorePoints): TimelineSummary['ranges'][number] {
-  const { timeline, from, to, verifiedUpTo: verifiedUpToRevision, snapshots } = range;
-  const verifiedSnapshot = snapshots.findLast(
-    ({ revision }) => Math.max(1, revision) === verifiedUpToRevision,
-  );
+  const { timeline, from, to, verifiedUpTo, snapshots } = range;
+  const verifiedSnapshot = snapshots.findLast(({ revision }) => Math.max(1, revision) === verifiedUpTo);
   const verifiedRevisionWriteTime =
-    verifiedUpToRevision === undefined ? undefined : createWriteTimeLookup(timeline)(verifiedUpToRevision);
+    verifiedUpTo === undefined ? undefined : createWriteTimeLookup(timeline)(verifiedUpTo);
   // A snapshot of an idle cluster is later than the last write.
   const endTime = [getRangeEndTime(range), snapshots.at(-1)!.time].sort().at(-1)!;
   return {

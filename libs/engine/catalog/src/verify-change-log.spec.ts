@@ -129,8 +129,8 @@ describe("verifying the change log against etcd's hashes", () => {
     await restoreToFile({ ...prepared.snapshot, verify: undefined }, path.join(test.folder, 'restored.db'));
     const reads = get.mock.calls.map(([name, range]) => `${path.basename(name)} ${range?.offset ?? 0}`);
     const expected = [
-      ...segments.map(({ rows }) => `${rows.object} ${rows.offset}`),
-      ...snapshot.map.tables.map(({ digest }) => `${digest} 0`),
+      ...segments.map(({ chunkLocation }) => `${chunkLocation.object} ${chunkLocation.offset}`),
+      ...snapshot.snapshotMap.tables.map(({ digest }) => `${digest} 0`),
     ];
     expect(reads.filter((read) => expected.includes(read)).sort()).toEqual(expected.sort());
   });

@@ -112,11 +112,11 @@ export class ChainManager {
 
   async #findHistoryBreak(
     client: EtcdClient,
-    { etcdCluster: etcdClusterId, timelineNumber, receivedRevisions }: Chain,
+    { etcdCluster, timelineNumber, receivedRevisions }: Chain,
   ): Promise<HistoryBreak | undefined> {
     const { signal } = this.#options;
     const { revision: afterRevision } = receivedRevisions;
-    if (client.clusterId !== etcdClusterId)
+    if (client.clusterId !== etcdCluster)
       return {
         after: afterRevision,
         cause: 'rollback',
@@ -125,7 +125,7 @@ export class ChainManager {
       };
     // The backup of a base snapshot makes its own comparison with the store.
     const storedHistoryEnd =
-      timelineNumber === undefined ? undefined : await this.#readHistoryEndIfAvailable(etcdClusterId);
+      timelineNumber === undefined ? undefined : await this.#readHistoryEndIfAvailable(etcdCluster);
     if (
       storedHistoryEnd !== undefined &&
       compareCheckpoints(storedHistoryEnd.checkpoints, receivedRevisions.checkpoints).sharedRevision <
@@ -213,11 +213,11 @@ export class ChainManager {
     return (this.chain = chain);
   }
 
-  async #takeBaseSnapshot({ etcdCluster: etcdClusterId, revision }: Position): BaseTimeline {
+  async #takeBaseSnapshot({ etcdCluster, revision }: Position): BaseTimeline {
     try {
       const { etcd, revision: snapshotRevision } = await this.#options.takeFullSnapshot(revision);
       // The snapshot of an empty cluster has revision 0.
-      if (etcd.clusterId === etcdClusterId && Math.max(1, snapshotRevision) >= revision)
+      if (etcd.clusterId === etcdCluster && Math.max(1, snapshotRevision) >= revision)
         return etcd.timeline ?? 1;
       throw new SnapshotOperationError(
         'backup.behind',

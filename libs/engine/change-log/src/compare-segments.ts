@@ -51,14 +51,7 @@ interface ObservedRows {
  */
 export async function findDifferingSegments(
   cluster: Cluster,
-  {
-    etcdCluster: etcdClusterId,
-    timeline: timelineNumber,
-    time,
-    revision,
-    compactRevision,
-    rows,
-  }: ObservedRows,
+  { etcdCluster, timeline, time, revision, compactRevision, rows }: ObservedRows,
   signal: AbortSignal | undefined,
 ): Promise<readonly DifferingSegment[]> {
   const comparisons: (Pick<StoredSegment, 'after' | 'to' | 'crc' | 'last'> & {
@@ -72,8 +65,8 @@ export async function findDifferingSegments(
   )) {
     const { after, to, crc, last: lastRowHash } = segmentHeader;
     const isComparable =
-      segmentHeader.etcdCluster === etcdClusterId &&
-      (segmentHeader.timeline ?? timelineNumber) === timelineNumber &&
+      segmentHeader.etcdCluster === etcdCluster &&
+      (segmentHeader.timeline ?? timeline) === timeline &&
       after >= compactRevision &&
       to <= revision;
     if (isComparable && crc !== undefined)

@@ -2,7 +2,7 @@
  * Recognises that etcd lost its data, as opposed to another cluster using the name.
  *
  * On kubeadm, a member without its data directory starts empty, and the follower backs that up within seconds. The backup records in
- * `insteadOf` that it shares no data with the snapshot before. If both come from the same etcd, the data was lost.
+ * `lastUnambiguousId` that it shares no data with the snapshot before. If both come from the same etcd, the data was lost.
  */
 import { suggestCommand } from '@etcd-kloset/errors';
 import {
@@ -38,15 +38,15 @@ export async function findDataLoss(
   summary: SnapshotSummary,
   signal?: AbortSignal,
 ): Promise<DataLoss | undefined> {
-  const { insteadOf: snapshotIdBeforeLoss, cluster: name } = summary;
-  if (snapshotIdBeforeLoss === undefined) return undefined;
+  const { lastUnambiguousId, cluster: name } = summary;
+  if (lastUnambiguousId === undefined) return undefined;
   const { snapshots: snapshotIds } = await listClusterObjects(cluster, signal);
   const findFirstMatchingSnapshot = (ids: readonly string[], matches: (each: SnapshotSummary) => boolean) =>
     findFirstMatchingSummary(cluster, ids, matches, signal);
   const backupBeforeLoss = await findLastBackupBeforeLoss(
     cluster,
-    snapshotIds.filter((id) => id < summary.id || id <= snapshotIdBeforeLoss),
-    snapshotIdBeforeLoss,
+    snapshotIds.filter((id) => id < summary.id || id <= lastUnambiguousId),
+    lastUnambiguousId,
     signal,
   );
   // An imported file does not say which etcd wrote it, so the last live backup before the file is compared instead.
@@ -54,24 +54,24 @@ export async function findDataLoss(
     summary.source === 'cluster'
       ? summary
       : await findFirstMatchingSnapshot(
-          snapshotIds.filter((id) => id > snapshotIdBeforeLoss && id < summary.id).reverse(),
+          snapshotIds.filter((id) => id > lastUnambiguousId && id < summary.id).reverse(),
           (each) => each.source === 'cluster',
         );
   if (
     backupBeforeLoss === undefined ||
-    lastNonImportedSnapshot?.insteadOf !== snapshotIdBeforeLoss ||
+    lastNonImportedSnapshot?.lastUnambiguousId !== lastUnambiguousId ||
     !sharesClusterIdOrPeerUrl(backupBeforeLoss, lastNonImportedSnapshot)
   )
     return undefined;
   const isAfterLoss = (each: SnapshotSummary): boolean =>
-    each.insteadOf === snapshotIdBeforeLoss && sharesClusterIdOrPeerUrl(backupBeforeLoss, each);
+    each.lastUnambiguousId === lastUnambiguousId && sharesClusterIdOrPeerUrl(backupBeforeLoss, each);
   const firstBackupAfterLoss =
     (await findFirstMatchingSnapshot(
-      snapshotIds.filter((id) => id > snapshotIdBeforeLoss),
+      snapshotIds.filter((id) => id > lastUnambiguousId),
       isAfterLoss,
     )) ?? lastNonImportedSnapshot;
 
-  const { segments, reached: revision } = planReplay(
+  const { segments, reachedRevision } = planReplay(
     backupBeforeLoss,
     Infinity,
     await readSegmentsAfterSnapshot(cluster, backupBeforeLoss, signal),
@@ -82,9 +82,9 @@ export async function findDataLoss(
   return {
     snapshot: firstBackupAfterLoss.id,
     detectedAt: new Date(firstBackupAfterLoss.time),
-    lastWrite: { snapshot: backupBeforeLoss.id, revision, time: lastWriteTime },
+    lastWrite: { snapshot: backupBeforeLoss.id, revision: reachedRevision, time: lastWriteTime },
     message:
-      `etcd lost its data: ${name} was at revision ${revision} at ${lastWriteTime.toISOString()}, ` +
+      `etcd lost its data: ${name} was at revision ${reachedRevision} at ${lastWriteTime.toISOString()}, ` +
       `and had started again without that data by ${firstBackupAfterLoss.time}`,
     advice:
       `To recover the last write before the loss, run \`${recoverCommand}\` with your other options. The same snapshot and --time now also work ` +

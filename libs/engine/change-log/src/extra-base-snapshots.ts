@@ -57,13 +57,13 @@ export class ExtraBaseSnapshots {
 
   /** Counts a stored segment. A snapshot runs in the background, so that it never delays the next segment. */
   recordSegmentAndSnapshotIfDue(
-    { etcdCluster: etcdClusterId, timeline, after, to }: SegmentDescription,
+    { etcdCluster, timeline, after, to }: SegmentDescription,
     rowBytes: number,
   ): void {
     this.#storedBytes += estimateReplayCost([{ after, to, rowBytes }]);
     if (this.#storedBytes < this.#nextCheckAtBytes || performance.now() < this.#nextSnapshotAllowedAtMs)
       return;
-    this.#snapshotPromise ??= this.#takeSnapshotIfNeeded({ etcdCluster: etcdClusterId, timeline, to })
+    this.#snapshotPromise ??= this.#takeSnapshotIfNeeded({ etcdCluster, timeline, to })
       .catch(this.#fail)
       .finally(() => (this.#snapshotPromise = undefined));
   }
@@ -123,24 +123,24 @@ export class ExtraBaseSnapshots {
 
   async #measureReplaySinceLastBase(
     cluster: Cluster,
-    { etcdCluster: etcdClusterId, timeline, to: storedRevision }: Origin,
+    { etcdCluster, timeline, to: storedRevision }: Origin,
   ): Promise<ReplaySize> {
     const { signal } = this.#options;
     signal.throwIfAborted();
     // A backup that found no link to the change log has started another timeline, and is no base for these segments.
     const base = await findNewestSnapshot(
       cluster,
-      ({ etcd }) => etcd.clusterId === etcdClusterId && (etcd.timeline ?? timeline) === timeline,
+      ({ etcd }) => etcd.clusterId === etcdCluster && (etcd.timeline ?? timeline) === timeline,
     );
     if (base === undefined) return { bytes: Infinity, limit: this.#minLimitBytes };
-    const { segments, reached: lastReplayedRevision } = planReplay(
+    const { segments, reachedRevision } = planReplay(
       base,
       Infinity,
       await readSegmentsAfterSnapshot(cluster, base, signal),
     );
     // If a rollback has undone the base, or a segment is lost, the newest changes need an older base or have none.
     // An opaque database is exempt, because another snapshot of it would be no base either.
-    const isCutOff = base.encoding === 'rows' && lastReplayedRevision < storedRevision;
+    const isCutOff = base.encoding === 'rows' && reachedRevision < storedRevision;
     const bytes = isCutOff ? Infinity : estimateReplayCost(segments);
     return { bytes, limit: computeMaxReplayCost(base, this.#minLimitBytes) };
   }

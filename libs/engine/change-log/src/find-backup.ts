@@ -10,7 +10,7 @@ import {
 const MAX_SNAPSHOTS_READ = 16;
 
 /**
- * Returns the snapshot that `insteadOf` names. If that snapshot is unreadable or an imported file, it returns the last readable backup
+ * Returns the snapshot that `lastUnambiguousId` names. If that snapshot is unreadable or an imported file, it returns the last readable backup
  * before it. A later snapshot of the same etcd that lacks this backup's data shows a data loss.
  *
  * @param snapshotIds the ids of all snapshots of the cluster, in order
@@ -25,13 +25,13 @@ export function findLastUnambiguousBackup(
   return findFirstMatchingSummary(
     cluster,
     snapshotIds.filter((id) => id <= upToSnapshotId).reverse(),
-    (each) => each.insteadOf === undefined && each.source === 'cluster',
+    (each) => each.lastUnambiguousId === undefined && each.source === 'cluster',
     signal,
   );
 }
 
 /**
- * Returns the backup that `insteadOf` names, or a later one of the same timeline. The backup that recorded the loss cannot name a
+ * Returns the backup that `lastUnambiguousId` names, or a later one of the same timeline. The backup that recorded the loss cannot name a
  * backup that was still running, or one that has newer keys.
  */
 export async function findLastBackupBeforeLoss(
@@ -44,7 +44,7 @@ export async function findLastBackupBeforeLoss(
   for (const id of snapshotIds.filter((each) => each > namedId).slice(0, MAX_SNAPSHOTS_READ)) {
     const later = await ignoreObjectError(readSummary(cluster, id), signal);
     if (later === undefined) continue;
-    if (later.insteadOf !== undefined) break;
+    if (later.lastUnambiguousId !== undefined) break;
     const continuesLastBackup =
       (later.etcd.linkedRevision ?? 0) > 1 &&
       (lastBackup === undefined ||

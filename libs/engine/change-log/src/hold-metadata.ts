@@ -7,7 +7,7 @@ const MAX_HELD_BYTES = 32 * 1024 * 1024;
  * Returns the snapshot's cluster with a cache that keeps the snapshot's tables and bucket chunks in memory. The replay, its verification
  * and the layout of the file all read them.
  */
-export function withInMemoryMetadataCache({ cluster, map: snapshotMap }: OpenedSnapshot): Cluster {
+export function withInMemoryMetadataCache({ cluster, snapshotMap }: OpenedSnapshot): Cluster {
   const { cache: diskCache } = cluster.store;
   const objectNamesToCache = new Set([
     ...snapshotMap.tables.map(({ digest }) => tableName(cluster.id, digest)),

@@ -61,9 +61,9 @@ export function collectLeaseTtls(
   revision: number,
 ): ReadonlyMap<bigint, number> {
   const ttlSecondsByLeaseId = new Map<bigint, number>();
-  for (const { after, leases: ttlSecondsByHexId = {} } of segments)
+  for (const { after, leases = {} } of segments)
     if (after < revision)
-      for (const [id, ttlSeconds] of Object.entries(ttlSecondsByHexId))
+      for (const [id, ttlSeconds] of Object.entries(leases))
         ttlSecondsByLeaseId.set(BigInt(`0x${id}`), ttlSeconds);
   return ttlSecondsByLeaseId;
 }

@@ -58,9 +58,9 @@ export async function replayChangeLog(
   revision: number,
   { segments, maxHeldBytes: maxCachedRowBytes = 0, signal }: ReplayOptions = {},
 ): Promise<ReplayedState> {
-  const { summary, map: snapshotMap } = snapshot;
+  const { summary, snapshotMap } = snapshot;
   const cluster =
-    maxCachedRowBytes > 0 && snapshot.original === undefined
+    maxCachedRowBytes > 0 && snapshot.baseSnapshot === undefined
       ? withInMemoryMetadataCache(snapshot)
       : snapshot.cluster;
   const candidateSegments = segments ?? (await readSegmentsAfterSnapshot(cluster, summary, signal));
@@ -72,7 +72,7 @@ export async function replayChangeLog(
   const corruptSegments: SegmentOutline[] = [];
   for (;;) {
     const replayPlan = planReplay(summary, revision, candidateSegments, unusableSegmentIds);
-    if (replayPlan.reached < revision)
+    if (replayPlan.reachedRevision < revision)
       throw missingRevisionsError(snapshot, revision, replayPlan, corruptSegments);
     const startPosition = { revision: Math.max(1, summary.revision), crc: lastRowChecksums?.crc };
     const replayedChunks = new ReplayedChunks(cluster, startPosition, revision, maxCachedRowBytes);
@@ -109,7 +109,7 @@ export async function replayChangeLog(
         tables: [...snapshotMap.tables, ...replayedChunks.tables],
         rowChunks: [...snapshotMap.rowChunks, ...replayedChunks.chunks],
       },
-      original: { summary, map: snapshotMap },
+      baseSnapshot: { summary, snapshotMap },
       decodedChunks: new Map([...(snapshot.decodedChunks ?? []), ...replayedChunks.decodedChunks]),
     };
     return { state: replayedSnapshot, replayed: replayPlan.segments };
@@ -226,7 +226,7 @@ class ReplayedChunks {
     )
       return false;
     this.#reached = { revision: segmentEndRevision, crc: getCrcAtRevision(segmentEndRevision) };
-    const tableSection = buildTableSection({ digest, size: segment.rows.size }, columns);
+    const tableSection = buildTableSection({ digest, size: segment.chunkLocation.size }, columns);
     const { columns: _columns, ...sectionFields } = tableSection;
     const [liveRowTracker] = createEmptyLiveRowTrackers([
       { ...sectionFields, table: '', section: this.#sectionsWithoutTable.length, live: undefined },
@@ -281,7 +281,7 @@ function missingRevisionsError(
     summary: { id, cluster, compactRevision, revision: snapshotRevision },
   }: OpenedSnapshot,
   revision: number,
-  { reached: reachedRevision, gapEnd: gapEndRevision, retractedBy: retractionId }: ReplayPlan,
+  { reachedRevision, gapEnd: gapEndRevision, retractedBy: retractionId }: ReplayPlan,
   corrupt: readonly SegmentOutline[],
 ): SnapshotOperationError {
   const [firstMissingRevision, lastMissingRevision] = [
@@ -296,7 +296,7 @@ function missingRevisionsError(
   const cause =
     damagedSegment === undefined
       ? ''
-      : `The object ${changeLogObjectName(storeCluster.id, damagedSegment.rows.object)} is corrupt. `;
+      : `The object ${changeLogObjectName(storeCluster.id, damagedSegment.chunkLocation.object)} is corrupt. `;
   return new SnapshotOperationError(
     'moment.ahead',
     `neither snapshot ${id} nor the change log after it holds revision ${revision}: ${missingText}`,

@@ -56,7 +56,7 @@ export async function findResumePoint(
       readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers: listing.markers }),
     ));
   if (snapshot?.summary.etcd.clusterId !== etcdClusterId) return undefined;
-  const { summary, map: snapshotMap } = snapshot;
+  const { summary, snapshotMap } = snapshot;
   const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   if (await isSnapshotDamaged(cluster, listing, corruptDigests, summary.id)) return undefined;
   const { segments, retractedBy: retractionId } = planReplay(

@@ -14,12 +14,12 @@ export function withSegmentChunks(
   inMemory: ReadonlyMap<string, Uint8Array> = new Map(),
 ): Storage {
   const { storage } = originalCluster.store;
-  const { url, capabilities, versions: objectVersionsApi } = storage;
+  const { url, capabilities, versions } = storage;
   const close = (): Promise<void> => storage.close();
   // The reader of a chunk has already reserved memory under the store's URL. Reading the segment uses another
   // URL, so that it does not wait for that same reservation.
   const segmentReadStorage = wrapStorage(
-    () => ({ url: `${url}#followed`, capabilities, versions: objectVersionsApi }),
+    () => ({ url: `${url}#followed`, capabilities, versions }),
     (_operation, options, send) => send(storage, options),
     { list: (...args) => storage.list(...args), close },
   );
@@ -38,8 +38,8 @@ export function withSegmentChunks(
       },
       async *list(prefix, options) {
         yield* storage.list(prefix, options);
-        for (const [name, { rows: rowsLocation }] of segmentsByChunkName)
-          if (name.startsWith(prefix)) yield { name, size: rowsLocation.size, modified: new Date(0) };
+        for (const [name, { chunkLocation }] of segmentsByChunkName)
+          if (name.startsWith(prefix)) yield { name, size: chunkLocation.size, modified: new Date(0) };
       },
       close,
     },

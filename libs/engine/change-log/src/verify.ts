@@ -60,7 +60,7 @@ export async function verifyReplayAgainstRecordedHashes(
   signal?: AbortSignal,
   visit?: KeyRowVisitor,
 ): Promise<Verification> {
-  const baseSummary = (replayedSnapshot.original ?? replayedSnapshot).summary;
+  const baseSummary = (replayedSnapshot.baseSnapshot ?? replayedSnapshot).summary;
   const { revision } = replayedSnapshot.summary;
   const hashes = selectRecomputableHashes(baseSummary, segments);
   const previousHashRevision = hashes.findLast((each) => each.revision <= revision)?.revision;
@@ -81,7 +81,7 @@ export async function verifyReplayAgainstRecordedHashes(
       (snapshotAtNextHash !== undefined && each.revision === nextHashRevision),
   );
   // A replay appends its chunks to those of its base.
-  const replayedSnapshotChunkCount = replayedSnapshot.map.rowChunks.length;
+  const replayedSnapshotChunkCount = replayedSnapshot.snapshotMap.rowChunks.length;
   const visitRowsUpToRestorePoint: KeyRowVisitor | undefined =
     visit &&
     ((rows, row, chunk, columns, entry) => {
@@ -145,7 +145,7 @@ function selectRecomputableHashes(
   base: SnapshotSummary,
   segments: readonly SegmentOutline[],
 ): readonly RecordedHash[] {
-  const { reached: reachedRevision } = planReplay(base, Infinity, segments);
+  const { reachedRevision } = planReplay(base, Infinity, segments);
   return segments
     .flatMap(({ hashes = [] }) => hashes)
     .filter(
@@ -182,7 +182,7 @@ async function recomputeAndCompareHashes(
 ): Promise<Verification> {
   let verifiedUpToRevision = base.proof === 'proven' ? base.revision : undefined;
   const visitKeyRows = (take: KeyRowVisitor): Promise<void> =>
-    forEachKeyRow(state, createTableLoader(state.cluster, state.map.tables), take, signal);
+    forEachKeyRow(state, createTableLoader(state.cluster, state.snapshotMap.tables), take, signal);
   if (hashes.length === 0) {
     if (visit !== undefined) await visitKeyRows(visit);
     return { status: 'unverified', verifiedUpTo: verifiedUpToRevision };

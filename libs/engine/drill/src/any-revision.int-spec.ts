@@ -137,7 +137,7 @@ for (const version of testedEtcdVersions()) {
           const view = await viewFile(file);
           const entries: KeyEntry[] = [];
           for await (const block of view.entries()) entries.push(...block);
-          const keys = entries.map(({ latin1 }) => [latin1, '']);
+          const keys = entries.map(({ latin1Key }) => [latin1Key, '']);
           await view.readValues(entries, (at, value) => void (keys[at]![1] = Buffer.from(value).toString()));
           await view.close();
           expect({ revision, compactRevision, hash, keys }).toEqual(state);

@@ -132,8 +132,8 @@ for (const version of testedEtcdVersions()) {
       const backUp = () => importFile({ store, ring: test.ring, cluster: 'mended', file: database });
       const { id } = await backUp();
       const cluster = clusterByName(store, test.ring, 'mended');
-      const { map } = await readSnapshot(cluster, id);
-      await store.storage.delete(chunkName(cluster.id, map.rowChunks[0]!.digest));
+      const { snapshotMap } = await readSnapshot(cluster, id);
+      await store.storage.delete(chunkName(cluster.id, snapshotMap.rowChunks[0]!.digest));
       await backUp();
       const { done } = await repair(await planRepair(store, test.ring));
       expect(done).toHaveLength(1);
@@ -141,8 +141,8 @@ for (const version of testedEtcdVersions()) {
     });
 
     it('detects a corrupt chunk in the store', async () => {
-      const { map } = await readSnapshot(test.cluster, verifiedSnapshot.id);
-      const file = path.join(test.folder, chunkName(test.cluster.id, map.rowChunks[0]!.digest));
+      const { snapshotMap } = await readSnapshot(test.cluster, verifiedSnapshot.id);
+      const file = path.join(test.folder, chunkName(test.cluster.id, snapshotMap.rowChunks[0]!.digest));
       const intactBytes = await readFile(file);
       await chmod(file, 0o600);
       const spoilt = Buffer.from(intactBytes);
@@ -161,7 +161,7 @@ for (const version of testedEtcdVersions()) {
     it('detects a missing table even if the cache has it', async () => {
       const cache = { folder: path.join(scratch.folder, 'cache'), warn: () => undefined };
       const cached = { ...test.cluster, store: await openStore(test.storage, { cache }) };
-      const { digest } = (await readSnapshot(cached, verifiedSnapshot.id)).map.tables[0]!;
+      const { digest } = (await readSnapshot(cached, verifiedSnapshot.id)).snapshotMap.tables[0]!;
       await readTable(cached, digest);
       const file = path.join(test.folder, tableName(test.cluster.id, digest));
       await rename(file, `${file}.gone`);
@@ -184,13 +184,16 @@ for (const version of testedEtcdVersions()) {
     });
 
     it('rejects a record that was forged with a writer key', async () => {
-      const { record, map } = await readSnapshot(test.cluster, verifiedSnapshot.id);
+      const { record, snapshotMap } = await readSnapshot(test.cluster, verifiedSnapshot.id);
       const ring = createCredentialRing(issueWriterCredential(test.bundle));
       const id = newTimestampedId(new Date());
       const hashKV = verifiedSnapshot.hashKV.map((answer) => ({ ...answer, hash: 1 }));
       const summary = { ...verifiedSnapshot, id, hashKV };
       const name = snapshotRecordName(test.cluster.id, id);
-      await test.storage.put(name, encryptRecord(ring, test.cluster.id, summary, map, record.needs));
+      await test.storage.put(
+        name,
+        encryptRecord(ring, test.cluster.id, summary, snapshotMap, record.neededObjects),
+      );
       const { failure } = await runDrill(id);
       expect(failure).toMatchObject({
         code: 'drill.not-equal',

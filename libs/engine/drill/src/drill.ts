@@ -305,10 +305,7 @@ const LOG_BYTES = 128_000_000;
  * Marks the summary as unverified if it was derived for another revision than the snapshot's own, because the members
  * verified only the state that was backed up.
  */
-function summaryWithoutInapplicableProof({
-  summary,
-  original: baseSnapshot,
-}: OpenedSnapshot): SnapshotSummary {
+function summaryWithoutInapplicableProof({ summary, baseSnapshot }: OpenedSnapshot): SnapshotSummary {
   return baseSnapshot === undefined
     ? summary
     : { ...summary, hashKV: [], proof: 'unproven', proofReason: undefined };
@@ -323,12 +320,12 @@ const HISTORY_BYTES = 256 * 1024 * 1024;
  * `HISTORY_BYTES`.
  */
 function estimateDatabaseBytes(snapshot: OpenedSnapshot): number {
-  const { summary, map: snapshotMap, original: baseSnapshot = snapshot } = snapshot;
+  const { summary, snapshotMap, baseSnapshot = snapshot } = snapshot;
   if (summary.encoding === 'opaque') return summary.stream.bytes;
   const snapshotBytes = summary.buckets.reduce((sum, { bytes }) => sum + bytes, 0);
   // The chunks from the change log follow the snapshot's own.
   const changeLogBytes = snapshotMap.rowChunks
-    .slice(baseSnapshot.map.rowChunks.length)
+    .slice(baseSnapshot.snapshotMap.rowChunks.length)
     .reduce((sum, { plainBytes }) => sum + plainBytes, 0);
   return (
     snapshotBytes +

@@ -99,7 +99,7 @@ describe('the latest snapshot, for a restore', () => {
 
   it('is refused if the name may refer to two clusters, except by `show`', async () => {
     const before = await record(1, {});
-    const id = await record(2, { insteadOf: before });
+    const id = await record(2, { lastUnambiguousId: before });
     for (const use of ['restore', 'look', 'restore what is left'] as const)
       await expect(open(use)).rejects.toMatchObject({
         code: 'snapshot.ambiguous',
@@ -111,7 +111,7 @@ describe('the latest snapshot, for a restore', () => {
   it.each([undefined, 'now' as const])(
     'comes with a warning if another cluster has recently used the name, with the time %s',
     async (time) => {
-      const other = await record(2, { insteadOf: await record(1, {}) });
+      const other = await record(2, { lastUnambiguousId: await record(1, {}) });
       const id = await record(3, { contestedBy: other });
       const resolve = (reference: string) =>
         resolveRestorePoint(cluster, { reference, cluster: 'prod', time });

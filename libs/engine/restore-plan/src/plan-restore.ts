@@ -164,7 +164,7 @@ export function previewRestoreNotices(point: SelectedPoint): Pick<RestorePlan, '
       ...point.notes,
       ...listRestorePointNotes({
         summary: { ...summary, revision },
-        original: originalSnapshot,
+        baseSnapshot: originalSnapshot,
         earlier: point.earlier,
       }),
       ...listEncryptionKeyNotes(summary),

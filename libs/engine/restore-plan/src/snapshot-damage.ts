@@ -21,7 +21,7 @@ export async function findSnapshotDamage(
   listing: ClusterListing,
   signal: AbortSignal | undefined,
 ): Promise<SnapshotDamage | undefined> {
-  const { cluster, summary, map: chunkAndTableMap, loss: lossRecordedByRepair } = snapshot;
+  const { cluster, summary, snapshotMap, loss: lossRecordedByRepair } = snapshot;
   // Do not report a loss that `repair` has recorded, because the restore plan has a more precise warning for it.
   if (lossRecordedByRepair !== undefined) return undefined;
   const warning = await ignoreObjectError(findMissingObjectsWarning(cluster, listing, summary.id), signal);
@@ -31,7 +31,7 @@ export async function findSnapshotDamage(
     chunks: new Set(
       chunkDigestsAndSizes.flatMap(([digest, size]) => (listing.chunks.get(digest) === size ? [] : digest)),
     ),
-    tables: chunkAndTableMap.tables.flatMap(({ digest, size }) =>
+    tables: snapshotMap.tables.flatMap(({ digest, size }) =>
       listing.tables.get(digest) === size ? [] : digest,
     ),
     files: summary.attachments.flatMap((file) =>

@@ -101,6 +101,6 @@ export async function withStateBeforePoint(
   state: OpenedSnapshot,
   revision: number | undefined,
 ): Promise<OpenedSnapshot> {
-  const base = { cluster: state.cluster, summary: (state.original ?? state).summary };
+  const base = { cluster: state.cluster, summary: (state.baseSnapshot ?? state).summary };
   return withEarlierUsers({ ...state, earlier: await findEarlierSources(base, revision) });
 }

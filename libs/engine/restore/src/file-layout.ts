@@ -56,7 +56,7 @@ export async function planFileLayout(
   loadTable: LoadTable,
   bumpRevision: number,
 ): Promise<FileLayout> {
-  const { summary, map: chunkAndTableMap, keySubset, original: originalSnapshot, authRows } = snapshot;
+  const { summary, snapshotMap, keySubset, baseSnapshot, authRows } = snapshot;
   const keyBucketSequence = BigInt(summary.buckets.find(({ name }) => name === 'key')?.sequence ?? '0');
   const sortedBuckets = [...otherBuckets, { name: KEY_BUCKET, sequence: keyBucketSequence, rows: [] }].sort(
     (a, b) => Buffer.compare(a.name, b.name),
@@ -74,11 +74,11 @@ export async function planFileLayout(
     boltPagePlanner.startBucket(name, bucket.sequence);
     for (const statusHasher of [originalStatusHasher, restoredStatusHasher]) statusHasher.addBucket(name);
     if (isKeyBucket(name)) {
-      const restoredKeyRowTotals = await tallyKeyRows(chunkAndTableMap.rowChunks, loadTable, boltPagePlanner);
+      const restoredKeyRowTotals = await tallyKeyRows(snapshotMap.rowChunks, loadTable, boltPagePlanner);
       const originalKeyRowTotals =
-        originalSnapshot === undefined
+        baseSnapshot === undefined
           ? restoredKeyRowTotals
-          : await tallyKeyRows(originalSnapshot.map.rowChunks, loadTable);
+          : await tallyKeyRows(baseSnapshot.snapshotMap.rowChunks, loadTable);
       originalRowCount = originalKeyRowTotals.count;
       originalStatusHasher.addRowByCrc(originalKeyRowTotals.crc, originalKeyRowTotals.bytes);
       restoredStatusHasher.addRowByCrc(restoredKeyRowTotals.crc, restoredKeyRowTotals.bytes);
@@ -108,7 +108,7 @@ export async function planFileLayout(
   }
   // The expected hash is unknown for a snapshot that has lost rows.
   const hasNoRecordedLoss = snapshot.loss === undefined;
-  const { statusHash: recordedStatusHash, rows: recordedRowCounts } = originalSnapshot?.summary ?? summary;
+  const { statusHash: recordedStatusHash, rows: recordedRowCounts } = baseSnapshot?.summary ?? summary;
   if (
     hasNoRecordedLoss &&
     (originalRowCount !== recordedRowCounts.total || originalStatusHasher.value() !== recordedStatusHash)

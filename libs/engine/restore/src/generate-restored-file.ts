@@ -82,7 +82,7 @@ export async function planRestoredFile(
       { advice: 'Choose another snapshot.', context: { snapshot: snapshot.summary.id } },
     );
   }
-  const loadTable = createTableLoader(snapshot.cluster, snapshot.map.tables);
+  const loadTable = createTableLoader(snapshot.cluster, snapshot.snapshotMap.tables);
   return snapshot.summary.encoding === 'opaque'
     ? planOpaqueFile(snapshot, work, loadTable)
     : planFileFromRows(snapshot, work, loadTable, bumpRevision);
@@ -99,22 +99,22 @@ async function planFileFromRows(
   const fileHasher = work.startDigest(summary.stream.bytes);
   const openChunk = createChunkOpener(snapshot, work);
   const nonKeyBuckets: PlainBucket[] = [];
-  for (const { digest } of snapshot.map.bucketChunks) {
+  for (const { digest } of snapshot.snapshotMap.bucketChunks) {
     const chunk = await openChunk(digest);
     nonKeyBuckets.push(...decodeBucketsPayload(chunk.index, chunk.values));
   }
   if (snapshot.loss !== undefined)
     nonKeyBuckets.push(...buildEmptyBucketsForLostOnes(snapshot, nonKeyBuckets));
   const backedUpLeaseRows = nonKeyBuckets.find(({ name }) => isLeaseBucket(name))?.rows ?? [];
-  const { rowChunks, leases: rebuiltLeaseBucket } =
-    snapshot.original === undefined
-      ? { rowChunks: snapshot.map.rowChunks, leases: undefined }
+  const { rowChunks, leases } =
+    snapshot.baseSnapshot === undefined
+      ? { rowChunks: snapshot.snapshotMap.rowChunks, leases: undefined }
       : await selectRowsAndLeasesToRestore(snapshot, backedUpLeaseRows, loadTable);
-  const chunkAndTableMap = { ...snapshot.map, rowChunks };
+  const chunkAndTableMap = { ...snapshot.snapshotMap, rowChunks };
   const fileLayout = await planFileLayout(
-    { ...snapshot, map: chunkAndTableMap },
+    { ...snapshot, snapshotMap: chunkAndTableMap },
     nonKeyBuckets,
-    rebuiltLeaseBucket?.rows,
+    leases?.rows,
     loadTable,
     bumpRevision,
   );
@@ -168,8 +168,8 @@ async function planFileFromRows(
     size: boltPagePlan.size + 32,
     statusHash,
     revision,
-    leasesMade: rebuiltLeaseBucket?.made ?? 0,
-    guessedLeases: rebuiltLeaseBucket?.guessed ?? [],
+    leasesMade: leases?.made ?? 0,
+    guessedLeases: leases?.guessed ?? [],
     parts: generateFileParts,
   };
 }
@@ -228,17 +228,17 @@ function writeAndVerifyRow(
 }
 
 function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: LoadTable): RestoredFile {
-  const { summary, map: chunkAndTableMap } = snapshot;
+  const { summary, snapshotMap } = snapshot;
   async function* generateFileParts(): AsyncGenerator<Buffer, RestoredDigest> {
     const fileHasher = createHash('sha256');
     const decodedChunkCache = new RowChunks(
-      chunkAndTableMap.rowChunks,
+      snapshotMap.rowChunks,
       createChunkOpener(snapshot, work),
       ({ index: chunkIndexSection, values: chunkValuesSection }) =>
         decodeBlocksPayload(chunkIndexSection, chunkValuesSection),
     );
     let fileOffset = 0;
-    for await (const liveRowBatch of iterateLiveRows(chunkAndTableMap.rowChunks, loadTable)) {
+    for await (const liveRowBatch of iterateLiveRows(snapshotMap.rowChunks, loadTable)) {
       for (let i = 0; i < liveRowBatch.count; i++) {
         const chunkIndex = liveRowBatch.chunk[i]!;
         const indexInChunk = liveRowBatch.index[i]!;
@@ -250,7 +250,7 @@ function planOpaqueFile(snapshot: OpenedSnapshot, work: ChunkWork, loadTable: Lo
           decodedFileBlock.number !== liveRowBatch.main[i] ||
           decodedFileBlock.number * BLOCK_SIZE !== fileOffset
         ) {
-          throw rowMismatchError(chunkAndTableMap.rowChunks[chunkIndex]!.digest, indexInChunk);
+          throw rowMismatchError(snapshotMap.rowChunks[chunkIndex]!.digest, indexInChunk);
         }
         const bytes = Buffer.from(decodedFileBlock.bytes);
         fileHasher.update(bytes);

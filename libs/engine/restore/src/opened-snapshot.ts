@@ -56,9 +56,9 @@ export async function openSnapshot(
 export async function requireUnambiguousLatest({
   cluster,
   summary,
-}: Omit<OpenedSnapshot, 'map'>): Promise<void> {
-  const { id, insteadOf: otherSnapshotId } = summary;
-  if (otherSnapshotId === undefined) return;
+}: Omit<OpenedSnapshot, 'snapshotMap'>): Promise<void> {
+  const { id, lastUnambiguousId } = summary;
+  if (lastUnambiguousId === undefined) return;
   const etcdDataLossFinding = await findDataLoss(cluster, summary);
   if (etcdDataLossFinding !== undefined) {
     throw new KlosetStoreError(
@@ -66,13 +66,13 @@ export async function requireUnambiguousLatest({
       `${etcdDataLossFinding.message}. Snapshot ${id} was taken after the loss`,
       {
         advice: etcdDataLossFinding.advice,
-        context: { snapshot: id, insteadOf: otherSnapshotId, reason: 'data-loss' },
+        context: { snapshot: id, insteadOf: lastUnambiguousId, reason: 'data-loss' },
       },
     );
   }
-  const otherSummary = await ignoreObjectError(readSummary(cluster, otherSnapshotId));
+  const otherSummary = await ignoreObjectError(readSummary(cluster, lastUnambiguousId));
   const otherSnapshotDescription =
-    otherSummary === undefined ? otherSnapshotId : describeSnapshotOrigin(otherSummary);
+    otherSummary === undefined ? lastUnambiguousId : describeSnapshotOrigin(otherSummary);
   if (
     summary.source === 'file' &&
     summary.encoding === 'rows' &&
@@ -82,8 +82,8 @@ export async function requireUnambiguousLatest({
       'snapshot.ambiguous',
       `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${otherSnapshotDescription}`,
       {
-        advice: `Name the snapshot that you mean: ${otherSnapshotId} or ${id}.`,
-        context: { snapshot: id, insteadOf: otherSnapshotId },
+        advice: `Name the snapshot that you mean: ${lastUnambiguousId} or ${id}.`,
+        context: { snapshot: id, insteadOf: lastUnambiguousId },
       },
     );
   }
@@ -91,8 +91,8 @@ export async function requireUnambiguousLatest({
   const suggestedSnapshotIds =
     10 * (summary.keys?.live ?? summary.rows.total) <
     (otherSummary?.keys?.live ?? otherSummary?.rows.total ?? 0)
-      ? [otherSnapshotId, id]
-      : [id, otherSnapshotId];
+      ? [lastUnambiguousId, id]
+      : [id, lastUnambiguousId];
   // If the other snapshot is imported or unreadable, its source etcd is unknown, so the message also names data loss as
   // a possible cause.
   const message =
@@ -103,7 +103,7 @@ export async function requireUnambiguousLatest({
     advice:
       `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
       'if another cluster was backed up by mistake, give that one a name of its own.',
-    context: { snapshot: id, insteadOf: otherSnapshotId },
+    context: { snapshot: id, insteadOf: lastUnambiguousId },
   });
 }
 
@@ -213,17 +213,17 @@ export async function deriveSnapshotAtRevision(
   revision: number,
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
-  const { cluster, summary, map: chunkAndTableMap } = snapshot;
+  const { cluster, summary, snapshotMap } = snapshot;
   if (needsReplay(summary, revision)) return replayForRestore(snapshot, revision, signal);
   requireRevisionInSnapshot(summary, revision);
   if (revision === getRevisionRange(summary).to) return snapshot;
-  const liveRowTrackerPerChunk = createEmptyLiveRowTrackers(chunkAndTableMap.rowChunks);
+  const liveRowTrackerPerChunk = createEmptyLiveRowTrackers(snapshotMap.rowChunks);
   const yieldIfDue = createEventLoopYielder(signal);
   let rowCount = 0;
   let lastRevision = 0;
   reading: for await (const liveRowBatch of iterateLiveRows(
-    chunkAndTableMap.rowChunks,
-    createTableLoader(cluster, chunkAndTableMap.tables),
+    snapshotMap.rowChunks,
+    createTableLoader(cluster, snapshotMap.tables),
   )) {
     await yieldIfDue();
     for (let i = 0; i < liveRowBatch.count; i++) {
@@ -245,11 +245,11 @@ export async function deriveSnapshotAtRevision(
       revision: Math.max(lastRevision, summary.compactRevision),
       rows: { ...summary.rows, total: rowCount },
     },
-    map: {
-      ...chunkAndTableMap,
+    snapshotMap: {
+      ...snapshotMap,
       rowChunks: liveRowTrackerPerChunk.filter(({ rows: liveRowCount }) => liveRowCount > 0).map(withLiveMap),
     },
-    original: { summary, map: chunkAndTableMap },
+    baseSnapshot: { summary, snapshotMap },
     leaseTtls: await readLeaseTtlsBefore(snapshot, revision, signal),
   };
 }

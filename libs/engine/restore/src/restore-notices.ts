@@ -42,11 +42,11 @@ export function listRestoreWarnings(
 /** Explains which parts of a restore come from the base snapshot instead of the requested revision. */
 export function listRestorePointNotes({
   summary,
-  original: originalSnapshot,
+  baseSnapshot,
   keySubset,
   earlier,
-}: Pick<OpenedSnapshot, 'summary' | 'original' | 'keySubset' | 'earlier'>): string[] {
-  if (originalSnapshot === undefined) return [];
+}: Pick<OpenedSnapshot, 'summary' | 'baseSnapshot' | 'keySubset' | 'earlier'>): string[] {
+  if (baseSnapshot === undefined) return [];
   if (keySubset !== undefined) {
     return [
       `only these keys are restored, as they were at revision ${summary.revision}; the users and roles of the shared cluster are left out, and authentication is off`,
@@ -59,7 +59,7 @@ export function listRestorePointNotes({
   }
   return [
     `keys are restored as they were at revision ${summary.revision}; users, roles, alarms and attached files are those of the snapshot, ` +
-      `which was taken at revision ${originalSnapshot.summary.revision}`,
+      `which was taken at revision ${baseSnapshot.summary.revision}`,
   ];
 }
 
@@ -119,14 +119,12 @@ function getVerificationOfProof(summary: OpenedSnapshot['summary']): Verificatio
 
 /** Describes the verification of a restore point in the change log. */
 export function describeVerification(
-  { status, verifiedUpTo: lastVerifiedRevision, reason }: Verification,
+  { status, verifiedUpTo, reason }: Verification,
   revision: number,
 ): string {
   if (status === 'verified') return `revision ${revision} is verified against etcd's own hashes`;
   const verificationText =
-    lastVerifiedRevision === undefined
-      ? 'no revision is verified'
-      : `it is verified up to revision ${lastVerifiedRevision}`;
+    verifiedUpTo === undefined ? 'no revision is verified' : `it is verified up to revision ${verifiedUpTo}`;
   if (status === 'mismatch')
     return `the restored data may be wrong: ${reason ?? 'a hash differs'}; ${verificationText}. Restore a verified revision if you can`;
   return `revision ${revision} is unverified, because ${reason ?? 'no hash from etcd covers it'}; ${verificationText}`;

@@ -95,17 +95,17 @@ async function appendSnapshotRowsToLog(
   rowMetadataLog: RowLog,
   signal: AbortSignal | undefined,
 ): Promise<number> {
-  const { cluster, map: chunkAndTableMap } = snapshot;
+  const { cluster, snapshotMap } = snapshot;
   const yieldIfDue = createEventLoopYielder(signal);
   const keyHashesByChunk = new RowChunks(
-    chunkAndTableMap.rowChunks,
+    snapshotMap.rowChunks,
     createChunkReader(snapshot, (chunk) => threads.hashKeys({ chunk, seed: keyHashSeed })),
     (openedChunk) => openedChunk.hashes,
   );
   let lastRowRevision = 0;
   for await (const liveRowBatch of iterateLiveRows(
-    chunkAndTableMap.rowChunks,
-    createTableLoader(cluster, chunkAndTableMap.tables),
+    snapshotMap.rowChunks,
+    createTableLoader(cluster, snapshotMap.tables),
   )) {
     await yieldIfDue();
     for (let i = 0; i < liveRowBatch.count; i++) {
@@ -113,7 +113,7 @@ async function appendSnapshotRowsToLog(
       const keyHashesOfChunk =
         keyHashesByChunk.getIfDecoded(chunkIndex) ?? (await keyHashesByChunk.load(chunkIndex));
       if (liveRowBatch.index[i]! * 2 >= keyHashesOfChunk.length)
-        throw rowMismatchError(chunkAndTableMap.rowChunks[chunkIndex]!.digest, liveRowBatch.index[i]!);
+        throw rowMismatchError(snapshotMap.rowChunks[chunkIndex]!.digest, liveRowBatch.index[i]!);
       const { batch: rowLogBatch, index: rowIndexInBatch } = rowMetadataLog.appendEmptyRow();
       const u32Offset = rowIndexInBatch * ROW_U32;
       rowLogBatch.f64[rowIndexInBatch * ROW_F64 + MAIN] = lastRowRevision = liveRowBatch.main[i]!;

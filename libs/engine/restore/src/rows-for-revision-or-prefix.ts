@@ -27,7 +27,7 @@ interface DerivedState {
 }
 
 /** The results of {@link verifyAndPrepareRowsAndLeases}, by the map of the snapshot that it returned. */
-const preparedStates = new WeakMap<OpenedSnapshot['map'], DerivedState>();
+const preparedStates = new WeakMap<OpenedSnapshot['snapshotMap'], DerivedState>();
 
 interface PreparedSnapshot {
   readonly snapshot: OpenedSnapshot;
@@ -45,9 +45,9 @@ export async function verifyAndPrepareRowsAndLeases(
   snapshot: OpenedSnapshot,
   signal?: AbortSignal,
 ): Promise<PreparedSnapshot> {
-  const { original: originalSnapshot, keySubset, verify: verifyReplayedChanges } = snapshot;
+  const { baseSnapshot, keySubset, verify: verifyReplayedChanges } = snapshot;
   // A snapshot that is restored as it was backed up has all its leases, so no TTL has to be guessed.
-  if (originalSnapshot === undefined)
+  if (baseSnapshot === undefined)
     return { snapshot, guessedLeases: [], verification: await determineVerificationStatus(snapshot) };
   const abortableSnapshot = { ...snapshot, cluster: abortableCluster(snapshot.cluster, signal) };
   const snapshotLeaseRows = await readLeaseRows(abortableSnapshot);
@@ -64,29 +64,29 @@ export async function verifyAndPrepareRowsAndLeases(
   if (!selectsRowsWhileVerifying)
     await forEachKeyRow(
       abortableSnapshot,
-      createTableLoader(abortableSnapshot.cluster, snapshot.map.tables),
+      createTableLoader(abortableSnapshot.cluster, snapshot.snapshotMap.tables),
       visitKeyRow,
     );
   const selectedRowsAndLeases = buildSelectedRowsAndLeases();
-  const chunkAndTableMap = { ...snapshot.map };
+  const chunkAndTableMap = { ...snapshot.snapshotMap };
   preparedStates.set(chunkAndTableMap, selectedRowsAndLeases);
   return {
-    snapshot: { ...snapshot, map: chunkAndTableMap },
+    snapshot: { ...snapshot, snapshotMap: chunkAndTableMap },
     guessedLeases: selectedRowsAndLeases.leases.guessed,
     verification,
   };
 }
 
 /** Whether {@link verifyAndPrepareRowsAndLeases} has returned this snapshot, so that its caller knows the guessed leases. */
-export function hasPreparedRowsAndLeases({ map: chunkAndTableMap }: OpenedSnapshot): boolean {
-  return preparedStates.has(chunkAndTableMap);
+export function hasPreparedRowsAndLeases({ snapshotMap }: OpenedSnapshot): boolean {
+  return preparedStates.has(snapshotMap);
 }
 
 /** Returns what a restore writes for a result of {@link verifyAndPrepareRowsAndLeases}. */
 export async function readPreparedRowsAndLeases(snapshot: OpenedSnapshot): Promise<DerivedState> {
   return (
-    preparedStates.get(snapshot.map) ?? {
-      rowChunks: snapshot.map.rowChunks,
+    preparedStates.get(snapshot.snapshotMap) ?? {
+      rowChunks: snapshot.snapshotMap.rowChunks,
       leases: { rows: await readLeaseRows(snapshot), made: 0, guessed: [] },
     }
   );
@@ -94,9 +94,9 @@ export async function readPreparedRowsAndLeases(snapshot: OpenedSnapshot): Promi
 
 /** Returns a snapshot whose restore writes exactly these rows and leases. */
 export function withRowsAndLeases(snapshot: OpenedSnapshot, state: DerivedState): OpenedSnapshot {
-  const map = { ...snapshot.map, rowChunks: state.rowChunks };
+  const map = { ...snapshot.snapshotMap, rowChunks: state.rowChunks };
   preparedStates.set(map, state);
-  return { ...snapshot, map, original: snapshot.original ?? snapshot };
+  return { ...snapshot, snapshotMap: map, baseSnapshot: snapshot.baseSnapshot ?? snapshot };
 }
 
 async function readLeaseRows(snapshot: OpenedSnapshot): Promise<readonly PlainBucketRow[]> {
@@ -106,11 +106,9 @@ async function readLeaseRows(snapshot: OpenedSnapshot): Promise<readonly PlainBu
 /** Returns the compaction revision of a derived state, if it is later than that of the original snapshot. */
 export function findLaterCompactRevision({
   summary: { compactRevision },
-  original: originalSnapshot,
+  baseSnapshot,
 }: OpenedSnapshot): number | undefined {
-  return compactRevision > (originalSnapshot?.summary.compactRevision ?? Infinity)
-    ? compactRevision
-    : undefined;
+  return compactRevision > (baseSnapshot?.summary.compactRevision ?? Infinity) ? compactRevision : undefined;
 }
 
 const NO_KEY = new Uint8Array(0);
@@ -128,7 +126,7 @@ export async function selectRowsAndLeasesToRestore(
   snapshotLeaseRows: readonly PlainBucketRow[],
   loadTable: LoadTable,
 ): Promise<DerivedState> {
-  const cachedRowsAndLeases = preparedStates.get(snapshot.map);
+  const cachedRowsAndLeases = preparedStates.get(snapshot.snapshotMap);
   if (cachedRowsAndLeases !== undefined) return cachedRowsAndLeases;
   const { visit: visitKeyRow, finish: buildSelectedRowsAndLeases } = createRowSelector(
     snapshot,
@@ -143,17 +141,17 @@ function createRowSelector(
   snapshot: OpenedSnapshot,
   snapshotLeaseRows: readonly PlainBucketRow[],
 ): { readonly visit: KeyRowVisitor; readonly finish: () => DerivedState } {
-  const { map: chunkAndTableMap, keySubset, original: originalSnapshot } = snapshot;
+  const { snapshotMap, keySubset, baseSnapshot } = snapshot;
   const laterCompactRevision = findLaterCompactRevision(snapshot) ?? 0;
   const keyLeaseTracker = new KeyLeases(snapshotLeaseRows, snapshot.leaseTtls);
-  const liveRowTrackerPerChunk = createEmptyLiveRowTrackers(chunkAndTableMap.rowChunks);
+  const liveRowTrackerPerChunk = createEmptyLiveRowTrackers(snapshotMap.rowChunks);
   /** Tracks the newest row of each key up to the compaction, by the row's position across all chunks. */
   const liveKeysAtCompaction = new LiveKeys(
     undefined,
-    laterCompactRevision === 0 ? 0 : originalSnapshot?.summary.rows.total,
+    laterCompactRevision === 0 ? 0 : baseSnapshot?.summary.rows.total,
   );
   let cumulativeRowCount = 0;
-  const firstRowPositionPerChunk = chunkAndTableMap.rowChunks.map(
+  const firstRowPositionPerChunk = snapshotMap.rowChunks.map(
     ({ rows: chunkRowCount }) => (cumulativeRowCount += chunkRowCount) - chunkRowCount,
   );
   let keylessRowCount = 0;
@@ -188,7 +186,7 @@ function createRowSelector(
       rowChunks:
         keylessRowCount === 0
           ? liveRowTrackerPerChunk.filter(({ rows: liveRowCount }) => liveRowCount > 0).map(withLiveMap)
-          : chunkAndTableMap.rowChunks,
+          : snapshotMap.rowChunks,
       leases: keyLeaseTracker.buildLeaseRows(keySubset !== undefined),
     };
   };

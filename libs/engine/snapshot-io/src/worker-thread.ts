@@ -177,7 +177,7 @@ function readChunkPayloadFromSpool(job: ChunkJob): PayloadSections {
 
 /** The rows of a leaf page are contiguous in the file, so each page takes one read. */
 function readAndEncodeRows({
-  spool: spoolFd,
+  spool,
   locations: rowFileOffsets,
   lengths,
   crcs,
@@ -190,7 +190,7 @@ function readAndEncodeRows({
     let runLengthBytes = 0;
     while (i < lengths.length && rowFileOffsets[i] === runFileOffset + runLengthBytes)
       runLengthBytes += lengths[i++]!;
-    readFully(spoolFd, bytes.subarray(filledBytes, filledBytes + runLengthBytes), runFileOffset);
+    readFully(spool, bytes.subarray(filledBytes, filledBytes + runLengthBytes), runFileOffset);
     filledBytes += runLengthBytes;
   }
   requireCrc(
@@ -200,15 +200,10 @@ function readAndEncodeRows({
   return encodeRowsPayload({ bytes, lengths, tombstones: tombstoneFlags }, allocateValues);
 }
 
-function readAndEncodeBlocks({
-  spool: spoolFd,
-  numbers: blockNumbers,
-  lengths,
-  crcs,
-}: BlocksJob): PayloadSections {
+function readAndEncodeBlocks({ spool, numbers: blockNumbers, lengths, crcs }: BlocksJob): PayloadSections {
   const blocks = Array.from(blockNumbers, (number, i) => {
     const bytes = Buffer.allocUnsafe(lengths[i]!);
-    readFully(spoolFd, bytes, number * BLOCK_SIZE);
+    readFully(spool, bytes, number * BLOCK_SIZE);
     requireCrc(bytes, crcs[i]!);
     return { number, bytes };
   });

@@ -18,7 +18,7 @@ import { type NotifiedIncident } from './state.ts';
 
 /** The open problems, and what is needed to address them to channels. */
 export interface Situation {
-  readonly list: ProblemList;
+  readonly problemList: ProblemList;
   /** The labels of every known cluster, by its name. */
   readonly labels: ReadonlyMap<string, Labels>;
   /** The address of a store, for recovery commands. Default: its name in the list. */
@@ -33,7 +33,7 @@ export interface Change {
 
 /** The problems that concern a channel, each with only those of its clusters that the channel covers. */
 export function selectChannelProblems(
-  { list: problemList, labels: labelsByCluster }: Situation,
+  { problemList, labels: labelsByCluster }: Situation,
   { name, selects: coversCluster }: ChannelSettings,
 ): readonly Problem[] {
   const problemsExceptOwnFailure = problemList.problems.filter(
@@ -63,7 +63,9 @@ export function listIncidentChangesToSend(
   const getOccurrenceKey = ({ data }: NotifiedIncident): string => `${data.problem} ${data.since}`;
   const currentIncidents = listCurrentIncidents(situation, channel);
   const channelOccurrenceKeys = new Set(currentIncidents.map(getOccurrenceKey));
-  const allOpenOccurrenceKeys = new Set(situation.list.problems.map(({ id, since }) => `${id} ${since}`));
+  const allOpenOccurrenceKeys = new Set(
+    situation.problemList.problems.map(({ id, since }) => `${id} ${since}`),
+  );
   // While the labels of a cluster cannot be read, it may still belong to the channel.
   const mayStillBelongToChannel = (incident: NotifiedIncident): boolean =>
     channel.selects !== undefined &&

@@ -32,7 +32,7 @@ export function planHeartbeat(
   channel: ChannelSettings,
   previous: HeartbeatState,
 ): { readonly pings: readonly Ping[]; readonly state: HeartbeatState } | undefined {
-  const { time } = situation.list;
+  const { time } = situation.problemList;
   const problems = selectChannelProblems(situation, channel);
   const deletions = problems.filter(({ code }) => code === 'etcd.mass-deletion');
   const deliveredAt = Object.fromEntries(deletions.map(({ id }) => [id, previous.deletions[id] ?? time]));
@@ -78,7 +78,7 @@ function formatCause({ clusters, cause }: Problem): string {
 
 /** Builds the ping for all problems except mass deletions. */
 function buildHealthPing(
-  { list: problemList, labels: labelsByCluster }: Situation,
+  { problemList, labels: labelsByCluster }: Situation,
   channel: ChannelSettings,
   problems: readonly Problem[],
   hasDeletions: boolean,

@@ -79,7 +79,7 @@ async function notify(
     save: (state: NotifierState) => Promise.resolve(void (saved = JSON.stringify(state))),
   };
   const list = { time: at(second), problems, pending: [], unconfirmed: [], ...more };
-  await new Notifier(stateStore, { pauseMs: 0 }).runDeliveryRound({ list, labels, channels });
+  await new Notifier(stateStore, { pauseMs: 0 }).runDeliveryRound({ problemList: list, labels, channels });
   return received
     .toSorted((a, b) => a.path.localeCompare(b.path))
     .map(({ path, body }) => {

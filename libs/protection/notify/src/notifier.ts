@@ -53,7 +53,7 @@ export class Notifier {
    * @throws the errors of the state store
    */
   async runDeliveryRound(round: Round, signal = new AbortController().signal): Promise<boolean> {
-    const { list: problemList, channels } = round;
+    const { problemList, channels } = round;
     const loadedState = await this.#store.load();
     let state: NotifierState = { revision: 0, channels: {}, ...loadedState, list: problemList };
     const runSerially = createLimiter(1);
@@ -89,7 +89,7 @@ export class Notifier {
     signal: AbortSignal,
     save: (state: ChannelState, isChanged: boolean) => Promise<void>,
   ): Promise<boolean> {
-    const now = Date.parse(round.list.time);
+    const now = Date.parse(round.problemList.time);
     const changes = listIncidentChangesToSend(round, settings, notifiedIncidents);
     if (retryState !== undefined && Date.parse(retryState.at) > now) return changes.length === 0;
     const channel = new Channel(settings);
@@ -139,7 +139,7 @@ export class Notifier {
     const plan = planHeartbeat(round, settings, heartbeat);
     if (plan === undefined) return true;
     const subject = JSON.stringify([plan.state.failure, Object.keys(plan.state.deletions)]);
-    const roundTimeMs = Date.parse(round.list.time);
+    const roundTimeMs = Date.parse(round.problemList.time);
     const lastPing = this.#lastPings.get(name);
     if (lastPing?.subject === subject && roundTimeMs - lastPing.at < intervalMs) return true;
     this.#lastPings.set(name, { subject, at: roundTimeMs });

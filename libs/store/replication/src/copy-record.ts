@@ -33,7 +33,7 @@ export async function readEncryptedRecord(
   const name = snapshotRecordName(cluster, snapshot);
   return readObject(store, name, RECORD_BYTES, (bytes) => ({
     bytes,
-    needs: parseSnapshotRecord(bytes, name).needs,
+    needs: parseSnapshotRecord(bytes, name).neededObjects,
   }));
 }
 

@@ -21,7 +21,11 @@ import {
 import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { type ChangeLogCopy, type ChangeLogCopyOptions, findChangeLogCopyStart } from './copy-change-log.ts';
 
-const LIMITS = { atOnce: 4, bytes: 32 * 1024 * 1024, sizeOf: ({ rows }: StoredSegment) => rows.size };
+const LIMITS = {
+  atOnce: 4,
+  bytes: 32 * 1024 * 1024,
+  sizeOf: ({ chunkLocation }: StoredSegment) => chunkLocation.size,
+};
 
 /**
  * Copies the change log for the last week's restore points to a store with other keys. Each segment is
@@ -69,7 +73,9 @@ export async function reencryptChangeLog(
           segmentHeader,
           decryptSegmentRows(sourceCluster, segmentHeader, chunk),
           parseIdTime(segmentHeader.id),
-          isMergedObjectId(segmentHeader.rows.object) ? segmentHeader.id : segmentHeader.rows.object,
+          isMergedObjectId(segmentHeader.chunkLocation.object)
+            ? segmentHeader.id
+            : segmentHeader.chunkLocation.object,
         );
       totals.objects++;
       totals.bytes += chunk.length;

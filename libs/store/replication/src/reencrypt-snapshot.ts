@@ -104,7 +104,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
     const copySummary: SnapshotSummary = {
       ...draft.summary,
       id,
-      insteadOf: sourceSummary.insteadOf,
+      lastUnambiguousId: sourceSummary.lastUnambiguousId,
       contestedBy: sourceSummary.contestedBy,
       clockOffsetMs: sourceSummary.clockOffsetMs,
       // Keep the size and checksum of the original stream, because a restore does not reproduce it byte for

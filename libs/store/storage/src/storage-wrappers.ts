@@ -52,12 +52,12 @@ export function wrapStorage(
       return coldStorageApi && interceptColdStorageRequests(coldStorageApi, intercept);
     },
     get lock() {
-      const { lock: objectLockApi } = getTraits();
-      return objectLockApi && interceptLockRequests(objectLockApi, intercept);
+      const { lock } = getTraits();
+      return lock && interceptLockRequests(lock, intercept);
     },
     get versions() {
-      const { versions: objectVersionsApi } = getTraits();
-      return objectVersionsApi && interceptVersionRequests(objectVersionsApi, intercept);
+      const { versions } = getTraits();
+      return versions && interceptVersionRequests(versions, intercept);
     },
     get lifecycle() {
       return (

@@ -155,17 +155,17 @@ function listNewerTenantWarnings(
 }
 
 function requireRestoresAllowed(
-  { config, management: managementClusterName }: RestoreEnvironment,
+  { config, management }: RestoreEnvironment,
   { metadata, spec: { from } }: RestoreRun,
 ): Rule {
   const namespace = metadata.namespace!;
-  const namespaceRule = requireMatchingRule(config.rules, { management: managementClusterName, namespace });
+  const namespaceRule = requireMatchingRule(config.rules, { management, namespace });
   if (!namespaceRule.allowRestores)
     throw notAllowedFailure(
       `Restores are not allowed in the namespace ${namespace}. An administrator can set allowRestores in controller.rules.`,
     );
-  if (parseClusterName(from.cluster, managementClusterName)?.namespace !== namespace) {
-    const exampleClusterName = formatClusterName(managementClusterName, { namespace, name: 'NAME' });
+  if (parseClusterName(from.cluster, management)?.namespace !== namespace) {
+    const exampleClusterName = formatClusterName(management, { namespace, name: 'NAME' });
     throw notAllowedFailure(
       `The cluster ${from.cluster} does not belong to this namespace. Its own clusters are named ${exampleClusterName}.`,
     );
@@ -186,9 +186,9 @@ export async function inspectDestination(
   environment: RestoreEnvironment,
   run: RestoreRun,
 ): Promise<Inspected> {
-  const { config, kube, management: managementClusterName } = environment;
+  const { config, kube, management } = environment;
   const { from, into } = run.spec;
-  const backupTargetName = into.target ?? parseClusterName(from.cluster, managementClusterName)!.name;
+  const backupTargetName = into.target ?? parseClusterName(from.cluster, management)!.name;
   const path = buildResourcePath('backuptargets', {
     namespace: run.metadata.namespace,
     name: encodeURIComponent(backupTargetName),
@@ -204,7 +204,7 @@ export async function inspectDestination(
   }
   // Building the declaration also checks the target's endpoints and store against the namespace's rule.
   const { cluster } = buildCheckedClusterDeclaration(config, {
-    management: managementClusterName,
+    management,
     managementId: '',
     target: backupTarget,
   });

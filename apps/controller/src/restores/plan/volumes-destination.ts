@@ -50,7 +50,7 @@ export interface InspectedVolumes {
  * @throws RestoreFailure; ControllerError
  */
 export async function inspectStatefulSetDestination(
-  { kube, management: managementClusterName }: RestoreEnvironment,
+  { kube, management }: RestoreEnvironment,
   run: RestoreRun,
   target: BackupTarget | undefined,
 ): Promise<InspectedVolumes> {
@@ -104,7 +104,7 @@ export async function inspectStatefulSetDestination(
       connection: { endpoints: members.map(({ clientUrl }) => clientUrl), tls, auth },
       pauses: productSteps?.pauses ?? [],
       clients,
-      clusters: backupTargets.map((each) => formatClusterName(managementClusterName, each.metadata)),
+      clusters: backupTargets.map((each) => formatClusterName(management, each.metadata)),
       expectsAuthentication: auth !== undefined || productSteps?.tenants !== undefined,
       volumes: {
         statefulSet: scalableEtcdWorkload,

@@ -15,9 +15,9 @@ let tool: Promise<ProvidedTool> | undefined;
 
 /** Renders the chart with the given values. Object names start with `unnamed-`. */
 export async function helmTemplate(values: object, options: readonly string[] = []): Promise<string> {
-  const { programs: programPathByName } = await (tool ??= provideTool('helm'));
+  const { programs } = await (tool ??= provideTool('helm'));
   const { stdout } = await run(
-    programPathByName['helm']!,
+    programs['helm']!,
     ['template', RELEASE, CHART, '--namespace', 'etcd-kloset', '--values', '-', ...options],
     { input: JSON.stringify({ ...values, fullnameOverride: RELEASE }) },
   );

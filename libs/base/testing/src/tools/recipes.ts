@@ -41,7 +41,7 @@ export async function createRecipe(
 }
 
 function createDebianRecipe(
-  { programs: programNames }: ToolRow,
+  { programs }: ToolRow,
   { suite, packages, libraries: libraryPackages = [] }: Source<'debian'>,
 ): Recipe {
   return {
@@ -53,7 +53,7 @@ function createDebianRecipe(
       await unpackDebianPackages(folder, suite, [...packages, ...libraryPackages]);
       if (libraryPackages.length === 0) return;
       await mkdir(path.join(folder, WRAPPERS));
-      for (const program of programNames)
+      for (const program of programs)
         await writeFile(path.join(folder, WRAPPERS, program), WRAPPER, { mode: 0o755 });
     },
   };
@@ -186,7 +186,7 @@ async function hashFiles(folder: string, ...files: readonly string[]): Promise<s
 }
 
 /** Copies the programs out of a temporary conda environment. This suits programs that need no libraries, such as those written in Go. */
-function createCondaRecipe({ programs: programNames }: ToolRow, { package: name }: Source<'conda'>): Recipe {
+function createCondaRecipe({ programs }: ToolRow, { package: name }: Source<'conda'>): Recipe {
   return {
     key: `conda-${name.replace('=', '-')}-${process.arch}`,
     progress: `downloading ${name} from conda-forge`,
@@ -205,7 +205,7 @@ function createCondaRecipe({ programs: programNames }: ToolRow, { package: name 
         name,
       ]);
       await mkdir(path.join(folder, 'bin'));
-      for (const program of programNames)
+      for (const program of programs)
         await copyFile(path.join(condaEnvFolder, 'bin', program), path.join(folder, 'bin', program));
       await rm(condaEnvFolder, { recursive: true });
     },

@@ -70,13 +70,13 @@ export const requireVersitygw = createProgramPathResolver('versitygw');
  * {@link requireEtcd}.
  */
 export async function requireAge(log?: ProgressLogger): Promise<{ age: string; keygen: string }> {
-  const { programs: programPathByName } = await provideTool('age', log);
-  return { age: programPathByName['age']!, keygen: programPathByName['age-keygen']! };
+  const { programs } = await provideTool('age', log);
+  return { age: programs['age']!, keygen: programs['age-keygen']! };
 }
 
 async function provideEtcdTools(minor: EtcdVersion, log: ProgressLogger | undefined): Promise<EtcdTools> {
-  const { programs: programPathByName, origin } = await provideTool(`etcd-${minor}`, log);
-  const etcdPath = programPathByName['etcd']!;
+  const { programs, origin } = await provideTool(`etcd-${minor}`, log);
+  const etcdPath = programs['etcd']!;
   const { stdout } = await run(etcdPath, ['--version']);
   const version = /etcd Version: (\S+)/.exec(stdout)?.[1];
   if (version === undefined) throw new Error(`${etcdPath} did not print its version: ${stdout}`);
@@ -84,8 +84,8 @@ async function provideEtcdTools(minor: EtcdVersion, log: ProgressLogger | undefi
     minor,
     version,
     etcd: etcdPath,
-    etcdctl: programPathByName['etcdctl']!,
-    etcdutl: programPathByName['etcdutl'],
+    etcdctl: programs['etcdctl']!,
+    etcdutl: programs['etcdutl'],
     origin,
   };
 }

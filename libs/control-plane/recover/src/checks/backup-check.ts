@@ -35,7 +35,7 @@ export async function checkBackups(
       // Only the Helm chart encrypts host files before it attaches them, so such an attachment shows that the chart
       // made the backup.
       isBackedUpByChart ||= attachments.some(
-        ({ wholePath: isNamedByFullPath, encrypted }) => isNamedByFullPath === true && encrypted === true,
+        ({ wholePath, encrypted }) => wholePath === true && encrypted === true,
       );
       if (etcd.clusterId !== etcdClusterId || proof === 'mismatch') continue;
       return {

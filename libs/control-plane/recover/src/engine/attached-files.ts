@@ -70,7 +70,7 @@ export class AttachedFiles {
     if (snapshot === undefined) return undefined;
     const ownSource = snapshot.earlier?.attachments ?? snapshot;
     if (hasFiles(ownSource.summary)) return this.#readOnce(ownSource.summary.id, () => this.#read(ownSource));
-    const base = { cluster: snapshot.cluster, summary: (snapshot.original ?? snapshot).summary };
+    const base = { cluster: snapshot.cluster, summary: (snapshot.baseSnapshot ?? snapshot).summary };
     const { preceding, earlier, later } = await (this.#otherSnapshots ??= listSnapshotsAroundPoint(
       base,
       snapshot.summary.revision,

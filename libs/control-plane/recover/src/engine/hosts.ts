@@ -81,7 +81,7 @@ function createLocalOperations({
   buildConnection,
 }: Session): HostOperations {
   const operations = createHostOperations({
-    files: { root: path.resolve(options.hostRoot ?? '/') },
+    hostFileSystem: { root: path.resolve(options.hostRoot ?? '/') },
     report: {
       note: report.note,
       warn: report.warn,

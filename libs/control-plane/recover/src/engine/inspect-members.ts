@@ -166,8 +166,8 @@ export function formatHosts(
   summary: SnapshotSummary | undefined,
   isOtherCluster: boolean,
 ): string {
-  const describeData = ({ state: { data }, state, newHost: newHostSetup }: MemberHost): string => {
-    if (newHostSetup !== undefined) return 'none: a blank host';
+  const describeData = ({ state: { data }, state, newHost }: MemberHost): string => {
+    if (newHost !== undefined) return 'none: a blank host';
     if (typeof data === 'string') return `unreadable: ${data}`;
     const lastWriteTimeText = formatTime(data.writtenAt.toISOString());
     const dataLossSuffix = !isOtherCluster && hasLostData(state, summary) ? ' (data lost)' : '';

@@ -19,8 +19,8 @@ export async function isBackupOfAnotherCluster(
   attachedFiles: Pick<AttachedFiles, 'readHostFiles'>,
 ): Promise<boolean> {
   const hostsWithDataOrCa = allHosts.filter(
-    ({ newHost: newHostSetup, kubernetes, state: { data } }) =>
-      newHostSetup === undefined &&
+    ({ newHost, kubernetes, state: { data } }) =>
+      newHost === undefined &&
       ((typeof data !== 'string' && data.oldestRows.length > 0) ||
         Object.keys(kubernetes.authorities).length > 0),
   );

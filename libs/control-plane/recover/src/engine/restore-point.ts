@@ -76,7 +76,7 @@ export async function openLastGoodSnapshot({
   try {
     const { cluster, id } = await findNamedSnapshot(store, ring, 'latest', options.cluster);
     const summary = await readSummary(cluster, id);
-    return await openSnapshot(summary.insteadOf ?? id, summary.cluster, report.warn);
+    return await openSnapshot(summary.lastUnambiguousId ?? id, summary.cluster, report.warn);
   } catch (error) {
     if (!isKlosetError(error)) throw error;
     if (error.code === 'snapshot.none') return undefined;
@@ -128,7 +128,7 @@ export async function planRestoreForRecovery(
 
 function snapshotInColdStorageError({ storeOptions }: Session, snapshot: OpenedSnapshot): RecoverError {
   const { id, revision } = snapshot.summary;
-  const restoreCommandOptions = { revision: snapshot.original && revision, ...storeOptions };
+  const restoreCommandOptions = { revision: snapshot.baseSnapshot && revision, ...storeOptions };
   return new RecoverError('recover.frozen', `snapshot ${id} must be retrieved from cold storage first`, {
     advice: [
       `To see how long that takes: ${suggestCommand('restore', [id], { ...restoreCommandOptions, thawPlan: true })}`,

@@ -213,15 +213,15 @@ async function createMissingHostJournal(
     return { ...sharedFields, ...hostFields };
   }
   const peerUrls = getNewClusterTitleAndMembers(interruptedJournal).members.get(host.hostname);
-  const { member, newHost: newHostSetup } = await attachedFiles.planBlankHost(
+  const { member, newHost } = await attachedFiles.planBlankHost(
     host,
     peerUrls === undefined ? [] : [parsePeerAddress(peerUrls)],
   );
   return {
     ...sharedFields,
     host: member,
-    newHost: newHostSetup,
-    replacedFiles: newHostSetup.etcdUnit?.packageFiles,
+    newHost,
+    replacedFiles: newHost.etcdUnit?.packageFiles,
   };
 }
 

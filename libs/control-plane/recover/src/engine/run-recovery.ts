@@ -216,14 +216,14 @@ async function formatPlan(
   for (const participant of participants.filter(
     ({ journal: { done: completedSteps } }) => !completedSteps.includes('files'),
   )) {
-    const { newHost: newHostSetup } = participant.journal;
+    const { newHost } = participant.journal;
     const attachedFileComparison = await attachedFiles.compareWithHost(participant, participant.journal);
-    if (newHostSetup === undefined) lines.push(...attachedFileComparison.lines);
+    if (newHost === undefined) lines.push(...attachedFileComparison.lines);
     else {
       lines.push(
         describeReplacement(
           participant.name,
-          newHostSetup,
+          newHost,
           formatCountWithNoun(attachedFileComparison.missing.length, 'attached file'),
         ),
         ...attachedFileComparison.lines.slice(1),

@@ -202,7 +202,7 @@ async function readVersionFromApiServerPods(
     const view = await viewSnapshot(snapshot, { signal });
     try {
       const encodedApiServerPods: Uint8Array[] = [];
-      for (const prefix of view.kubernetes) {
+      for (const prefix of view.kubernetesPrefixes) {
         const entries = await listEntriesWithPrefix(
           view,
           Buffer.from(`${prefix}pods/kube-system/kube-apiserver-`),

@@ -43,10 +43,10 @@ export interface ApiServerState {
 }
 
 export function createApiServerOperations(context: HostContext) {
-  const { files, signal } = context;
-  const stateFile = path.join(files.root, STATE_FOLDER, STATE_FILE);
+  const { hostFileSystem, signal } = context;
+  const stateFile = path.join(hostFileSystem.root, STATE_FOLDER, STATE_FILE);
   const findPods = (): Promise<ControlPlanePods | undefined> =>
-    findControlPlanePods(files, HELD_MANIFESTS_FOLDER);
+    findControlPlanePods(hostFileSystem, HELD_MANIFESTS_FOLDER);
   const startPods = async (
     etcdServers: readonly string[] | undefined,
     wait?: () => Promise<void>,
@@ -56,8 +56,8 @@ export function createApiServerOperations(context: HostContext) {
       await rewriteHeldManifests(context, pods, etcdServers);
       await redirectBackups(context, etcdServers);
     }
-    await restartKubelet(files, signal);
-    await startControlPlanePods({ files, member: pods }, wait);
+    await restartKubelet(hostFileSystem, signal);
+    await startControlPlanePods({ hostFileSystem, member: pods }, wait);
   };
   return {
     async inspectApiServer() {
@@ -68,7 +68,7 @@ export function createApiServerOperations(context: HostContext) {
       };
     },
     async prepareApiServer({ state, missing }: { state: ApiServerState; missing: readonly AttachedFile[] }) {
-      await writeStateFile(files, STATE_FILE, `${JSON.stringify(state, undefined, 2)}\n`);
+      await writeStateFile(hostFileSystem, STATE_FILE, `${JSON.stringify(state, undefined, 2)}\n`);
       await restoreAttachedFiles(context, missing, state.recovery);
       if (state.newHost !== undefined) await issueHostCertificates(context, state.newHost);
     },
@@ -78,7 +78,7 @@ export function createApiServerOperations(context: HostContext) {
     },
     async startApiServer({ newHost, etcdServers }: ApiServerState): Promise<void> {
       await startPods(etcdServers?.after, async () => {
-        if (runsOnHostItself(files)) await waitForApiServer(createHostProbes(context), context);
+        if (runsOnHostItself(hostFileSystem)) await waitForApiServer(createHostProbes(context), context);
       });
       if (newHost !== undefined) await finalizeNewControlPlaneNode(context, newHost);
     },
@@ -93,26 +93,26 @@ export function createApiServerOperations(context: HostContext) {
 }
 
 async function rewriteHeldManifests(
-  { files }: HostContext,
+  { hostFileSystem }: HostContext,
   pods: ControlPlanePods,
   etcdServers: readonly string[],
 ): Promise<void> {
   for (const manifest of pods.manifests.filter((each) => each.includes(HELD_MANIFESTS_FOLDER))) {
-    const file = getDisabledManifestPath(files, pods, manifest);
+    const file = getDisabledManifestPath(hostFileSystem, pods, manifest);
     await replaceFile(file, replaceEtcdServers(await readFile(file), etcdServers));
   }
 }
 
 /** The backups of this host use the same endpoints as its API server. */
 async function redirectBackups(
-  { files, signal }: HostContext,
+  { hostFileSystem, signal }: HostContext,
   etcdServers: readonly string[],
 ): Promise<void> {
-  const file = path.join(files.root, CONFIG_FOLDER, CONFIG_FILES.variables);
+  const file = path.join(hostFileSystem.root, CONFIG_FOLDER, CONFIG_FILES.variables);
   const text = await readOptionalFile(file);
   if (text === undefined) return;
   await replaceFile(file, updateEnvironmentFile(text, { ETCDCTL_ENDPOINTS: etcdServers.join(',') }));
-  if (runsOnHostItself(files))
+  if (runsOnHostItself(hostFileSystem))
     await runOnHost('systemctl', ['try-restart', '--no-block', 'etcd-follow.service'], signal);
 }
 

@@ -35,7 +35,7 @@ it('the check of a recovered member warns instead of failing when etcd runs but 
   const { port } = server.address() as AddressInfo;
   const warnings: string[] = [];
   const context = {
-    files: { root: '/' },
+    hostFileSystem: { root: '/' },
     report: {
       waitingFor: () => undefined,
       warn: (sentence: string) => warnings.push(sentence),
@@ -59,7 +59,7 @@ it('the check of a recovered member does not wait for a quorum while the other m
   try {
     const notes: string[] = [];
     const context = {
-      files: { root: '/' },
+      hostFileSystem: { root: '/' },
       report: { waitingFor: () => undefined, note: (sentence: string) => notes.push(sentence) },
       signal: new AbortController().signal,
     } as unknown as HostContext;

@@ -123,7 +123,7 @@ export async function checkMemberStartedWithOthers(
  * Finds the other members that are already recovered, which report the same cluster id as this host's etcd.
  */
 async function findRecoveredMembers(
-  { files: hostFileSystem }: HostContext,
+  { hostFileSystem }: HostContext,
   { host, plan: recoveryPlanText }: Journal,
   otherMembers: readonly (readonly [name: string, peerUrls: readonly string[]])[],
 ): Promise<{ readonly recovered: readonly string[]; readonly unknown: readonly string[] }> {
@@ -179,7 +179,7 @@ async function verifyHashMatchesSnapshot(
   member: Member,
   dataDir: string,
   expectedHashKv: Expected,
-  { files, report }: HostContext,
+  { hostFileSystem, report }: HostContext,
 ): Promise<void> {
   const memberHash = await fetchHashAtRevision(client, member, expectedHashKv).catch((error: unknown) => {
     if (error instanceof EtcdError) return error;
@@ -187,7 +187,10 @@ async function verifyHashMatchesSnapshot(
   });
   const hash =
     memberHash === undefined || memberHash instanceof EtcdError
-      ? await readHashFromDatabase(resolveHostPath(files, `${dataDir}/member/snap/db`).here, expectedHashKv)
+      ? await readHashFromDatabase(
+          resolveHostPath(hostFileSystem, `${dataDir}/member/snap/db`).here,
+          expectedHashKv,
+        )
       : memberHash.hash;
   if (hash === undefined) {
     const reason =

@@ -28,7 +28,7 @@ export interface MemberCopy {
  * @param source the member of the journal, or its old data: see `withDataInSubfolder`
  */
 export async function copyMemberDataAndApplyWal(
-  { files: hostFileSystem, report, signal }: HostContext,
+  { hostFileSystem, report, signal }: HostContext,
   journal: Journal,
   source: RecoverableMember,
 ): Promise<MemberCopy> {
@@ -78,7 +78,7 @@ export async function copyMemberDataAndApplyWal(
 }
 
 export function removeMemberCopy(
-  { files: hostFileSystem }: Pick<HostContext, 'files'>,
+  { hostFileSystem }: Pick<HostContext, 'hostFileSystem'>,
   journal: Journal,
 ): Promise<void> {
   return removeTree(getMemberCopyPath(hostFileSystem, journal));

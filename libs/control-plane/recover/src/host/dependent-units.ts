@@ -18,7 +18,7 @@ const PROPERTIES = [...STOP_RELATIONS, 'ActiveState', 'Job', 'Type', 'Result'];
 /** Twice systemd's default limit for a start, because a unit may first wait for etcd. */
 const START_MS = 180_000;
 
-type Context = Pick<HostContext, 'files' | 'signal'>;
+type Context = Pick<HostContext, 'hostFileSystem' | 'signal'>;
 type UnitProperties = Readonly<Partial<Record<string, string>>>;
 
 interface DependentUnits {
@@ -31,10 +31,10 @@ interface DependentUnits {
 }
 
 export async function findDependentUnits(
-  { files, signal }: Context,
+  { hostFileSystem, signal }: Context,
   etcdUnit: string,
 ): Promise<DependentUnits> {
-  const running = new Set(await readRecordedUnits(files));
+  const running = new Set(await readRecordedUnits(hostFileSystem));
   const stopped: string[] = [];
   let error: string | undefined;
   const units = new Set([etcdUnit]);
@@ -57,7 +57,7 @@ export async function findDependentUnits(
 /** Records the units that are about to stop with etcd, and returns them. */
 export async function recordDependentUnits(context: Context, etcdUnit: string): Promise<readonly string[]> {
   const { running } = await findDependentUnits(context, etcdUnit);
-  if (running.length > 0) await writeStateFile(context.files, STATE_FILE, `${running.join('\n')}\n`);
+  if (running.length > 0) await writeStateFile(context.hostFileSystem, STATE_FILE, `${running.join('\n')}\n`);
   return running;
 }
 
@@ -68,10 +68,10 @@ export async function recordDependentUnits(context: Context, etcdUnit: string): 
  * @returns the units that did not start
  */
 export async function startDependentUnits(
-  { files, report, signal }: HostContext,
+  { hostFileSystem, report, signal }: HostContext,
   waits: boolean,
 ): Promise<string[]> {
-  const units = await readRecordedUnits(files);
+  const units = await readRecordedUnits(hostFileSystem);
   const failed = new Set<string>();
   for (const unit of units)
     if (!(await runOnHost('systemctl', ['start', '--no-block', unit], signal)).ok) failed.add(unit);
@@ -85,7 +85,7 @@ export async function startDependentUnits(
     });
     if (outcome === 'failed') failed.add(unit);
   }
-  await rm(path.join(files.root, STATE_FOLDER, STATE_FILE), { force: true });
+  await rm(path.join(hostFileSystem.root, STATE_FOLDER, STATE_FILE), { force: true });
   return [...failed];
 }
 

@@ -60,11 +60,11 @@ export async function checkEtcd(
 }
 
 async function findExpiredCertificate(
-  { files }: HostContext,
+  { hostFileSystem }: HostContext,
   host: RecoverableMember,
   connectionError: EtcdError | undefined,
 ): Promise<Check | undefined> {
-  const expired = await describeExpiredCertificates(files, host, connectionError);
+  const expired = await describeExpiredCertificates(hostFileSystem, host, connectionError);
   if (expired.length === 0) return undefined;
   const { action, command } = describeCertificateRenewal(host);
   return failedCheck(

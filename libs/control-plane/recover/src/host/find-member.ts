@@ -54,7 +54,7 @@ const MISSING_SETTING_PROMPTS = {
  * @throws RecoverError `recover.no-member` if a setting is missing; HostError
  */
 export async function findMember(
-  { files: hostFileSystem, report, ask }: HostContext,
+  { hostFileSystem, report, ask }: HostContext,
   options: MemberOptions,
 ): Promise<RecoverableMember | { readonly searched: readonly string[] }> {
   const requestedDistribution = isHostKind(options.distribution) ? options.distribution : undefined;

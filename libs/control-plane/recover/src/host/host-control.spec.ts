@@ -31,7 +31,7 @@ it('a recovery waits for an etcd that still has its database open after the data
   await mkdir(path.join(root, 'proc/1'));
   await symlink(path.join(snap, 'db'), path.join(etcd, 'fd/9'));
   let hasStopped = false;
-  const stopping = stopEtcdAndControlPlane({ files: { root }, member, signal }).then(
+  const stopping = stopEtcdAndControlPlane({ hostFileSystem: { root }, member, signal }).then(
     () => (hasStopped = true),
   );
   await sleep(300);
@@ -42,12 +42,12 @@ it('a recovery waits for an etcd that still has its database open after the data
 });
 
 it('a recovery starts etcd from a manifest with any name, but never without data', async () => {
-  await stopEtcdAndControlPlane({ files: { root }, member, signal });
-  const starting = startEtcd({ files: { root }, member, signal });
+  await stopEtcdAndControlPlane({ hostFileSystem: { root }, member, signal });
+  const starting = startEtcd({ hostFileSystem: { root }, member, signal });
   await expect(starting).rejects.toThrow('there is no etcd data in /var/lib/etcd');
   expect(await readdir(path.join(root, MANIFESTS))).toEqual([]);
   await mkdir(path.join(root, 'var/lib/etcd/member'), { recursive: true });
-  await startEtcd({ files: { root }, member, signal });
+  await startEtcd({ hostFileSystem: { root }, member, signal });
   expect(await readdir(path.join(root, MANIFESTS))).toEqual(['10-store.yaml']);
 });
 
@@ -55,7 +55,7 @@ it('a recovery starts the controller manager only after the wait for the API ser
   const names = ['kube-apiserver.yaml', 'kube-controller-manager.yaml', 'kube-scheduler.yaml'];
   for (const name of names) await writeFile(path.join(root, MANIFESTS, name), 'kind: Pod\n');
   const manifests = [...names.map((name) => `${MANIFESTS}/${name}`), ...member.manifests];
-  const control = { files: { root }, member: { ...member, manifests }, signal };
+  const control = { hostFileSystem: { root }, member: { ...member, manifests }, signal };
   await stopEtcdAndControlPlane(control);
   let duringWait: string[] = [];
   await startControlPlanePods(control, async () => {

@@ -32,7 +32,7 @@ type Programs = Pick<RecoverableMember, 'manifests' | 'manifestFolder'> &
   Partial<Pick<RecoverableMember, 'unit' | 'dataDir'>>;
 
 interface MemberContext<Member = RecoverableMember> {
-  readonly files: HostFiles;
+  readonly hostFileSystem: HostFiles;
   readonly member: Member;
   readonly report?: Pick<HostReport, 'waitingFor'>;
   readonly signal: AbortSignal;
@@ -51,7 +51,7 @@ export function hasControlPlanePods({ manifests, unit }: RecoverableMember): boo
  * @throws RecoverError `recover.still-runs`, `recover.host-failed`
  */
 export async function stopEtcdAndControlPlane({
-  files: hostFileSystem,
+  hostFileSystem,
   member,
   report,
   signal,
@@ -143,7 +143,7 @@ async function listDatabaseFiles(hostFileSystem: HostFiles, { dataDir }: Program
  * @throws RecoverError `recover.host-failed`, also if there is no data, because etcd would then start an empty
  * cluster
  */
-export async function startEtcd({ files: hostFileSystem, member, signal }: MemberContext): Promise<void> {
+export async function startEtcd({ hostFileSystem, member, signal }: MemberContext): Promise<void> {
   if (!(await hasMemberFolder(hostFileSystem, member))) {
     throw new RecoverError('recover.host-failed', `there is no etcd data in ${member.dataDir}`, {
       advice: 'Check that its disk is mounted.',
@@ -171,7 +171,7 @@ export async function restartKubelet(hostFileSystem: HostFiles, signal: AbortSig
  * server is still unhealthy exits after 10 s, and no controller runs until its lease has expired.
  */
 export async function startControlPlanePods(
-  { files: hostFileSystem, member }: Pick<MemberContext<Programs>, 'files' | 'member'>,
+  { hostFileSystem, member }: Pick<MemberContext<Programs>, 'hostFileSystem' | 'member'>,
   waitForApiServer?: () => Promise<void>,
 ): Promise<void> {
   const { first: manifestsToEnableFirst = [], last: controllerManagerManifests = [] } = Object.groupBy(
@@ -305,7 +305,7 @@ async function stopUnitAndBlockRestart(
   unit: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const dependentUnits = await recordDependentUnits({ files: hostFileSystem, signal }, unit);
+  const dependentUnits = await recordDependentUnits({ hostFileSystem, signal }, unit);
   const dropInPath = getSystemdDropInPath(hostFileSystem, unit);
   await mkdir(path.dirname(dropInPath), { recursive: true });
   await writeFile(dropInPath, HOLD_DROP_IN);

@@ -5,7 +5,7 @@ import { lockHost } from './host-lock.ts';
 const root = temporaryFolder();
 const report = { note: jest.fn(), warn: jest.fn(), waitingFor: jest.fn() };
 const context: HostContext = {
-  files: { root },
+  hostFileSystem: { root },
   report,
   buildConnection: jest.fn(),
   signal: new AbortController().signal,
@@ -17,7 +17,7 @@ describe('the lock of a host', () => {
     await expect(lockHost(context, 'root@second')).rejects.toThrow(
       /started by root@first at 20\d\d-.*Z, is running/,
     );
-    (await lockHost({ ...context, files: { root: '/usr' } }, 'root@second'))();
+    (await lockHost({ ...context, hostFileSystem: { root: '/usr' } }, 'root@second'))();
     unlock();
     (await lockHost(context, 'root@second'))();
   });

@@ -37,7 +37,7 @@ interface LockHolder {
  * @throws RecoverError `recover.under-way`
  */
 export async function lockHost(
-  { files: hostFileSystem, report, signal, readHeartbeat = Date.now }: HostContext,
+  { hostFileSystem, report, signal, readHeartbeat = Date.now }: HostContext,
   operator: string,
 ): Promise<() => void> {
   const lockSocketAddress = `\0etcd-kloset-recover-${createHash('sha256').update(realpathSync(hostFileSystem.root)).digest('hex').slice(0, 16)}`;

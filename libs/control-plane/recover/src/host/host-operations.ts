@@ -74,7 +74,7 @@ export function createHostOperations(context: HostContext) {
 }
 
 function createInspectOperations(context: HostContext) {
-  const { files: hostFileSystem, signal } = context;
+  const { hostFileSystem, signal } = context;
   let unlock: (() => void) | undefined;
   return {
     /** Takes the host's lock, which is held until `unlock` or the end of the process. */
@@ -153,7 +153,7 @@ function createInspectOperations(context: HostContext) {
 }
 
 function createRecoveryOperations(context: HostContext) {
-  const { files: hostFileSystem } = context;
+  const { hostFileSystem } = context;
   const getIncomingFolder = ({ host }: Journal): string =>
     path.join(listDataAndWalFolders(hostFileSystem, host)[0]!, `${OWN_PREFIX}incoming`);
   return {
@@ -230,9 +230,9 @@ function createRecoveryOperations(context: HostContext) {
       waitForPeerPort(host.peerUrls, resolveTlsPaths(hostFileSystem, host.tls), timeoutMs, context.signal),
     deleteStaleLeases: ({ host, revision }: { host: RecoverableMember; revision: number }) =>
       deleteStaleLeases(context, host, revision),
-    async finishNewNode({ newHost: newHostSetup }: Journal): Promise<void> {
-      if (newHostSetup !== undefined && newHostSetup.hasControlPlane !== false)
-        await finalizeNewControlPlaneNode(context, newHostSetup);
+    async finishNewNode({ newHost }: Journal): Promise<void> {
+      if (newHost !== undefined && newHost.hasControlPlane !== false)
+        await finalizeNewControlPlaneNode(context, newHost);
     },
     copyMember({ journal, data: currentOrOldData }: { journal: Journal; data: 'current' | 'old' }) {
       const { host, id } = journal;
@@ -253,7 +253,7 @@ function createRecoveryOperations(context: HostContext) {
 }
 
 function createJoinOperations(context: HostContext) {
-  const { files: hostFileSystem, signal } = context;
+  const { hostFileSystem, signal } = context;
   type Change = Record<'via' | 'member', RecoverableMember>;
   return {
     async retireOldMember(state: joining.JoinState): Promise<joining.JoinState> {
@@ -270,10 +270,10 @@ function createJoinOperations(context: HostContext) {
       joining.syncDataAsLearner(context, state, initialClusterText),
     async startJoinedEtcd(state: joining.JoinState): Promise<void> {
       await joining.moveSyncedDataIntoPlace(context, state);
-      await startEtcd({ files: hostFileSystem, member: state.host, signal });
+      await startEtcd({ hostFileSystem, member: state.host, signal });
     },
     async finishJoin({ host }: joining.JoinState): Promise<void> {
-      await startControlPlanePods({ files: hostFileSystem, member: host });
+      await startControlPlanePods({ hostFileSystem, member: host });
       await joining.removeJoinState(hostFileSystem);
     },
   };

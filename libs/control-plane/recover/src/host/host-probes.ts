@@ -36,7 +36,7 @@ export interface ApiAnswer {
 }
 
 export function createHostProbes(context: HostContext): HostProbes {
-  const { files: hostFileSystem, signal } = context;
+  const { hostFileSystem, signal } = context;
   const listBackupUnits = async (): Promise<string[]> => {
     if (!runsOnHostItself(hostFileSystem)) return [];
     const systemctlArgs = ['list-units', '--plain', '--no-legend', '--state=active,activating'];
@@ -74,13 +74,13 @@ export function createHostProbes(context: HostContext): HostProbes {
 
 /** Sends a GET request, or a merge patch if one is given, with the credentials of the admin kubeconfig. */
 export async function callApiServer(
-  { files, signal }: HostContext,
+  { hostFileSystem, signal }: HostContext,
   server: string,
   path: string,
   patch?: object,
 ): Promise<ApiAnswer> {
   try {
-    const { ca, cert, key, server: endpoint } = (await readKubeconfig(files, ADMIN_KUBECONFIG))!;
+    const { ca, cert, key, server: endpoint } = (await readKubeconfig(hostFileSystem, ADMIN_KUBECONFIG))!;
     // Verify a local API server under the name `kubernetes`. Its certificate always has that name, but lacks the
     // loopback address.
     const serverNameOption = server === endpoint ? {} : { servername: 'kubernetes' };

@@ -54,7 +54,7 @@ export interface MemberState {
 }
 
 /** Returns the same text for two ssh destinations that lead to the same host. */
-export async function identifyHost({ files: hostFileSystem }: HostContext): Promise<string> {
+export async function identifyHost({ hostFileSystem }: HostContext): Promise<string> {
   const bootId = await readFile('/proc/sys/kernel/random/boot_id', 'utf8');
   return [bootId.trim(), hostname(), await realpath(hostFileSystem.root)].join(' ');
 }
@@ -64,7 +64,7 @@ export async function inspectHost(
   context: HostContext,
   options: MemberOptions & { readonly isUndo: boolean },
 ): Promise<HostFacts> {
-  const { files: hostFileSystem } = context;
+  const { hostFileSystem } = context;
   const journal = await readJournal(hostFileSystem);
   const joinState = readJoinState(hostFileSystem);
   const isRecoveryOrUndoUnfinished = journal?.state === 'under way' || journal?.state === 'undoing';
@@ -90,10 +90,7 @@ export async function inspectHost(
   };
 }
 
-async function detectNonMemberHostRole({
-  files: hostFileSystem,
-  signal,
-}: HostContext): Promise<HostFacts['role']> {
+async function detectNonMemberHostRole({ hostFileSystem, signal }: HostContext): Promise<HostFacts['role']> {
   if ((await findApiServer(hostFileSystem)) !== undefined) return 'api-server';
   if (await existsOnHost(hostFileSystem, '/etc/kubernetes/kubelet.conf')) return 'worker';
   return runsOnHostItself(hostFileSystem) && (await runOnHost('kubeadm', ['version'], signal)).ok
@@ -109,7 +106,7 @@ export async function inspectMember(
   member: RecoverableMember,
   snapshot?: OpenedSnapshot,
 ): Promise<MemberState> {
-  const { files: hostFileSystem, report, signal } = context;
+  const { hostFileSystem, report, signal } = context;
   report.waitingFor("reading etcd's data");
   const peer = (await probePeers(context, member, [member]))[0]!;
   const cluster = await probeOwnCluster(context, member);

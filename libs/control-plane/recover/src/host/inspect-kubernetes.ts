@@ -18,7 +18,7 @@ export interface KubernetesFacts {
 }
 
 export async function inspectKubernetes(
-  { files: hostFileSystem, signal }: HostContext,
+  { hostFileSystem, signal }: HostContext,
   member: RecoverableMember,
 ): Promise<KubernetesFacts> {
   const readIfPresent = (file: string): Promise<Buffer | undefined> =>

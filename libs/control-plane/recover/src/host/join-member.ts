@@ -53,12 +53,12 @@ export function removeJoinState({ root }: HostFiles): Promise<void> {
 
 /** Stops the old control plane and moves its data aside, so that not even a reboot can start the old cluster. */
 export async function stopOldMemberAndMoveDataAside(
-  { files: hostFileSystem, report, signal }: HostContext,
+  { hostFileSystem, report, signal }: HostContext,
   state: JoinState,
 ): Promise<JoinState> {
   if (state.stage !== 'stopping') return state;
   await writeJoinState(hostFileSystem, state);
-  await stopEtcdAndControlPlane({ files: hostFileSystem, member: state.host, report, signal });
+  await stopEtcdAndControlPlane({ hostFileSystem, member: state.host, report, signal });
   for (const folder of listDataAndWalFolders(hostFileSystem, state.host))
     await moveEtcdFilesIntoSubfolder(folder, getRecoveryFolderNames(state.id).before);
   return writeJoinState(hostFileSystem, { ...state, stage: 'emptied' });
@@ -69,7 +69,7 @@ export async function stopOldMemberAndMoveDataAside(
  * manifest or unit can then start it unchanged.
  */
 export async function syncDataAsLearner(
-  { files: hostFileSystem, report, signal }: HostContext,
+  { hostFileSystem, report, signal }: HostContext,
   state: JoinState,
   initialCluster: string,
 ): Promise<JoinState> {
@@ -105,7 +105,7 @@ export async function syncDataAsLearner(
 }
 
 export async function moveSyncedDataIntoPlace(
-  { files: hostFileSystem }: HostContext,
+  { hostFileSystem }: HostContext,
   { host, id }: JoinState,
 ): Promise<void> {
   for (const folder of listDataAndWalFolders(hostFileSystem, host).reverse())

@@ -16,7 +16,7 @@ interface Node {
  * @returns false if the node has not registered yet, or the request must be repeated for another reason
  */
 export async function markControlPlaneNode(context: HostContext, name: string): Promise<boolean> {
-  const server = (await findApiServer(context.files))?.url;
+  const server = (await findApiServer(context.hostFileSystem))?.url;
   if (server === undefined) return false;
   const path = `/api/v1/nodes/${name}`;
   let answer = await callApiServer(context, server, path);

@@ -51,12 +51,12 @@ export async function readConfiguredVariables(files: HostFiles): Promise<Variabl
 
 /** Returns the connection that the host's commands make with these variables. */
 export function buildHostConnection(
-  { files, report, buildConnection }: HostContext,
+  { hostFileSystem, report, buildConnection }: HostContext,
   variables: Variables,
 ): Promise<EtcdConnection> {
   const localVariables = Object.entries(variables).map(([name, value]): [string, string] => [
     name,
-    FILE_VARIABLE.test(name) && value !== '' ? resolveHostPath(files, value).here : value,
+    FILE_VARIABLE.test(name) && value !== '' ? resolveHostPath(hostFileSystem, value).here : value,
   ]);
   return buildConnection(Object.fromEntries(localVariables), report);
 }
@@ -72,10 +72,10 @@ export async function listMemberConnections(
   context: HostContext,
   member: RecoverableMember,
 ): Promise<EtcdConnection[]> {
-  const { files, report, signal } = context;
-  const detected = { endpoints: member.clientUrls, tls: resolveTlsPaths(files, member.tls), signal };
+  const { hostFileSystem, report, signal } = context;
+  const detected = { endpoints: member.clientUrls, tls: resolveTlsPaths(hostFileSystem, member.tls), signal };
   try {
-    const variables = await readConfiguredVariables(files);
+    const variables = await readConfiguredVariables(hostFileSystem);
     if (Object.keys(variables).length === 0) return [detected];
     // The backups already report the warnings about these variables.
     const quietContext = { ...context, report: { ...report, warn: () => undefined } };
@@ -96,9 +96,9 @@ export async function listMemberConnections(
       ? [configured]
       : [configured, detected];
   } catch (error) {
-    if (!warnedHosts.has(files))
+    if (!warnedHosts.has(hostFileSystem))
       report.warn(`the connection settings in ${VARIABLES_FILE} cannot be used: ${describeError(error)}`);
-    warnedHosts.add(files);
+    warnedHosts.add(hostFileSystem);
     return [detected];
   }
 }

@@ -6,7 +6,7 @@ import { type HostContext } from '../host-context.ts';
 import { type RecoverableMember } from './member-folders.ts';
 import { probePeers, probeQuorum } from './probe-member.ts';
 
-const context = { files: { root: '/no/such/root' } } as HostContext;
+const context = { hostFileSystem: { root: '/no/such/root' } } as HostContext;
 const blankHost = {
   name: 'own',
   peerUrls: [],

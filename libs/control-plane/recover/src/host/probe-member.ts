@@ -20,7 +20,7 @@ export interface PeerState {
 
 /** Probes members from this host. A member that accepts a connection is never reported as stopped. */
 export function probePeers(
-  { files }: HostContext,
+  { hostFileSystem }: HostContext,
   { tls }: Pick<RecoverableMember, 'tls'>,
   members: readonly Pick<KnownMember, 'name' | 'peerUrls'>[],
 ): Promise<PeerState[]> {
@@ -28,7 +28,10 @@ export function probePeers(
     members.map(async (member): Promise<PeerState> => {
       const isRunning = await probeListening(member.peerUrls);
       if (isRunning.answer !== 'yes') return { isRunning, clusterId: undefined };
-      const answer = await fetchClusterInfoFromPeerPort(member.peerUrls, resolveTlsPaths(files, tls));
+      const answer = await fetchClusterInfoFromPeerPort(
+        member.peerUrls,
+        resolveTlsPaths(hostFileSystem, tls),
+      );
       if (answer?.members.some((listed) => isSameMember(listed, member)) !== false)
         return { isRunning, clusterId: answer?.clusterId };
       const reason = `an etcd that does not list this member answers at ${member.peerUrls.join(', ')}`;

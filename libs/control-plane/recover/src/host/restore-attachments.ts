@@ -57,12 +57,12 @@ export function selectAttachmentsForHost(
  * Writes the files and records them for `--undo`. @param recoveryId the id of the recovery, or undefined if there is no journal
  */
 export async function restoreAttachedFiles(
-  context: Pick<HostContext, 'files' | 'report'>,
+  context: Pick<HostContext, 'hostFileSystem' | 'report'>,
   missing: readonly AttachedFile[],
   recoveryId: string | undefined,
 ): Promise<void> {
-  const { root } = context.files;
-  const previousRecord = readRestoredFilesRecord(context.files);
+  const { root } = context.hostFileSystem;
+  const previousRecord = readRestoredFilesRecord(context.hostFileSystem);
   const isRecordOfSameRecovery =
     previousRecord !== undefined && [undefined, recoveryId].includes(previousRecord.recovery);
   if (missing.length === 0 && !isRecordOfSameRecovery) return;
@@ -84,7 +84,7 @@ export async function restoreAttachedFiles(
     folders: [...createdFolders],
   };
   await writeStateFile(
-    context.files,
+    context.hostFileSystem,
     RESTORED_FILES_RECORD,
     `${JSON.stringify(restoredFilesRecord, undefined, 2)}\n`,
   );
@@ -123,7 +123,7 @@ export function listRestoredFiles(hostFileSystem: HostFiles, recoveryId: string 
 
 /** Removes the files of {@link listRestoredFiles}, except those that have changed since. */
 export async function removeRestoredFiles(
-  { files: hostFileSystem, report }: Pick<HostContext, 'files' | 'report'>,
+  { hostFileSystem, report }: Pick<HostContext, 'hostFileSystem' | 'report'>,
   recoveryId: string | undefined,
 ): Promise<void> {
   if (listRestoredFiles(hostFileSystem, recoveryId).length === 0) return;

@@ -115,11 +115,11 @@ export async function issueHostCertificates(context: HostContext, setup: NewHost
 }
 
 async function runInitPhases(
-  { files, signal }: HostContext,
+  { hostFileSystem, signal }: HostContext,
   setup: NewHostSetup,
   phases: readonly string[],
 ): Promise<void> {
-  const kubeadmConfigPath = await writeKubeadmConfig(files, setup, signal);
+  const kubeadmConfigPath = await writeKubeadmConfig(hostFileSystem, setup, signal);
   for (const phase of phases)
     await runKubeadm(['init', 'phase', ...phase.split(' '), '--config', kubeadmConfigPath], signal);
 }
@@ -147,7 +147,7 @@ const REGISTRATION_MS = 300_000;
 
 /** Labels and taints the new node, and turns on certificate rotation. Both need the kubelet to have registered. */
 export async function finalizeNewControlPlaneNode(context: HostContext, setup: NewHostSetup): Promise<void> {
-  const { files: hostFileSystem, signal, report } = context;
+  const { hostFileSystem, signal, report } = context;
   const kubeadmConfigPath = await writeKubeadmConfig(hostFileSystem, setup, signal);
   const deadline = Date.now() + REGISTRATION_MS;
   for (const kubeadmInitPhase of ['mark-control-plane', 'kubelet-finalize all']) {

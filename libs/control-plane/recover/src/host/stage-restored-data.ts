@@ -19,7 +19,7 @@ import { listDataAndWalFolders, isFolder, type RecoverableMember } from './membe
  * swap is a rename within one file system.
  */
 export async function restoreFileIntoSubfolder(
-  { files: hostFileSystem, report, signal }: HostContext,
+  { hostFileSystem, report, signal }: HostContext,
   { host, tools }: Journal,
   source: DatabaseFile,
   name: string,

@@ -41,7 +41,7 @@ async function stop(context: HostContext, { journal }: StepRequest<string>): Pro
 
 /** The WAL directory is moved first: an etcd that finds a database without a log would create a new log. */
 async function moveSubfolderDataIntoPlace(
-  { files: hostFileSystem }: HostContext,
+  { hostFileSystem }: HostContext,
   { host }: Journal,
   subfolder: string,
 ): Promise<void> {
@@ -56,7 +56,7 @@ const RECOVERY_STEPS = {
     await stop(context, request);
     const { before: preRecoveryFolder } = getRecoveryFolderNames(request.journal.id);
     let hadData = false;
-    for (const folder of listDataAndWalFolders(context.files, request.journal.host)) {
+    for (const folder of listDataAndWalFolders(context.hostFileSystem, request.journal.host)) {
       await moveEtcdFilesIntoSubfolder(folder, preRecoveryFolder);
       hadData ||= await isFolder(path.join(folder, preRecoveryFolder));
     }
@@ -69,11 +69,11 @@ const RECOVERY_STEPS = {
       request.journal,
       getRecoveryFolderNames(request.journal.id).ready,
     );
-    await replaceHostFilesFromBackup(context.files, request.journal);
+    await replaceHostFilesFromBackup(context.hostFileSystem, request.journal);
   },
   start: async (context, { journal }): Promise<undefined> => {
     // The plan file is written first, so that the operator can start on the next host while this one waits.
-    await writePlanFile(context.files, journal);
+    await writePlanFile(context.hostFileSystem, journal);
     if (journal.newHost?.etcdUnit !== undefined)
       await enableEtcdUnit(context, journal.host, journal.newHost.etcdUnit);
     await startEtcd({ ...context, member: journal.host });
@@ -81,12 +81,15 @@ const RECOVERY_STEPS = {
   check: (context, { journal, isHostByHost }) =>
     (isHostByHost === true ? checkMemberRecoveredHostByHost : checkMemberStartedWithOthers)(context, journal),
   clients: async (context, { journal }): Promise<undefined> => {
-    await startControlPlanePods({ files: context.files, member: journal.host }, async () => {
-      // Wait for the API server only if etcd is serving. Without a quorum, the API server stays unhealthy until more
-      // hosts are recovered.
-      if (journal.isServing === true && runsOnHostItself(context.files))
-        await waitForApiServer(createHostProbes(context), context);
-    });
+    await startControlPlanePods(
+      { hostFileSystem: context.hostFileSystem, member: journal.host },
+      async () => {
+        // Wait for the API server only if etcd is serving. Without a quorum, the API server stays unhealthy until more
+        // hosts are recovered.
+        if (journal.isServing === true && runsOnHostItself(context.hostFileSystem))
+          await waitForApiServer(createHostProbes(context), context);
+      },
+    );
   },
 } as const satisfies Record<string, Step>;
 
@@ -103,7 +106,7 @@ const UNDO_STEPS = {
     // Skip this step if the recovery was interrupted before it finished moving the old data aside.
     if (!completedSteps.includes('aside')) return;
     await stop(context, request);
-    for (const folder of listDataAndWalFolders(context.files, host))
+    for (const folder of listDataAndWalFolders(context.hostFileSystem, host))
       await moveEtcdFilesIntoSubfolder(folder, getRecoveryFolderNames(id).undone);
   },
   place: async (context, request): Promise<undefined> => {
@@ -116,7 +119,7 @@ const UNDO_STEPS = {
       journal,
       journal.undoPlan === undefined ? preRecoveryFolder : bumpedDataFolder,
     );
-    await restoreReplacedFiles(context.files, journal);
+    await restoreReplacedFiles(context.hostFileSystem, journal);
   },
   files: async (context, { journal }): Promise<undefined> => {
     if (journal.newHost !== undefined) await removeIssuedFiles(context, journal.newHost);
@@ -124,12 +127,12 @@ const UNDO_STEPS = {
   },
   start: async (context, { journal: { host } }): Promise<undefined> => {
     // Do not start etcd without data: it would create an empty cluster, and the kubelets would then stop all their pods.
-    if (!(await hasMemberFolder(context.files, host))) {
+    if (!(await hasMemberFolder(context.hostFileSystem, host))) {
       context.report.warn(`etcd stays stopped: there was no data in ${host.dataDir} before the recovery`);
       return;
     }
     await startEtcd({ ...context, member: host });
-    await startControlPlanePods({ files: context.files, member: host });
+    await startControlPlanePods({ hostFileSystem: context.hostFileSystem, member: host });
   },
 } as const satisfies Record<string, Step>;
 
@@ -155,7 +158,7 @@ async function runAndJournalStepUnlessDone(
   if (finishedSteps.includes(step)) return journal;
   context.signal.throwIfAborted();
   const journalUpdates = await act(context, request);
-  return writeJournal(context.files, {
+  return writeJournal(context.hostFileSystem, {
     ...journal,
     ...journalUpdates,
     [journalField]: [...finishedSteps, step],

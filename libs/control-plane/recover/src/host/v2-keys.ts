@@ -44,9 +44,12 @@ async function askMember(context: HostContext, host: RecoverableMember): Promise
   }
 }
 
-async function searchFiles({ files }: HostContext, { dataDir, walDir }: RecoverableMember): Promise<boolean> {
+async function searchFiles(
+  { hostFileSystem }: HostContext,
+  { dataDir, walDir }: RecoverableMember,
+): Promise<boolean> {
   const listFiles = async (folder: string, extension: string): Promise<string[]> => {
-    const { here } = resolveHostPath(files, folder);
+    const { here } = resolveHostPath(hostFileSystem, folder);
     const names = await readdir(here).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
       throw error;

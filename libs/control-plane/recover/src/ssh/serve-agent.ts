@@ -19,7 +19,7 @@ const GRACE_MS = 10_000;
 /** The operations of an agent. Each takes at most one argument, and both the argument and the result are plain data. */
 export type AgentOperations = Record<string, (argument: never) => Promise<unknown>>;
 
-export interface AgentOptions extends Pick<HostContext, 'files' | 'signal' | 'buildConnection'> {
+export interface AgentOptions extends Pick<HostContext, 'hostFileSystem' | 'signal' | 'buildConnection'> {
   readonly input: Readable;
   readonly output: Writable;
   readonly describeFailure: (error: unknown) => Extract<Reply, { error: unknown }>['error'];
@@ -28,14 +28,7 @@ export interface AgentOptions extends Pick<HostContext, 'files' | 'signal' | 'bu
 /** Serves the requests of the operator's machine until the connection ends or its pings stop. */
 export async function serveAgent(
   createOperations: (context: HostContext) => AgentOperations,
-  {
-    files: hostFileSystem,
-    input,
-    output,
-    describeFailure,
-    buildConnection,
-    signal: interruptSignal,
-  }: AgentOptions,
+  { hostFileSystem, input, output, describeFailure, buildConnection, signal: interruptSignal }: AgentOptions,
 ): Promise<void> {
   const sendReply = (reply: Reply): void => {
     for (const part of encodeFrame(reply)) output.write(part);
@@ -44,7 +37,7 @@ export async function serveAgent(
   const signal = AbortSignal.any([interruptSignal, shutdownController.signal]);
   const reader = new FrameReader(input);
   const operations = createOperations({
-    files: hostFileSystem,
+    hostFileSystem,
     signal,
     buildConnection,
     report: {

@@ -221,7 +221,7 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
       [true, ['is the leader']],
       [false, ['is a learner']],
     ]);
-    expect(ranked.flatMap(({ excluded, warnings }) => [excluded, ...warnings])).toEqual(
+    expect(ranked.flatMap(({ exclusionReason, warnings }) => [exclusionReason, ...warnings])).toEqual(
       Array(4).fill(undefined),
     );
   });
@@ -237,8 +237,8 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
     const ranked = await rankSnapshotSources(
       await connect({ endpoints: [cluster.endpoints[0]!], onlyEndpoints: true }),
     );
-    expect(ranked[0]).toMatchObject({ member: { name: 'member-1' }, excluded: undefined });
-    expect(ranked.slice(1).map(({ excluded }) => excluded)).toEqual(
+    expect(ranked[0]).toMatchObject({ member: { name: 'member-1' }, exclusionReason: undefined });
+    expect(ranked.slice(1).map(({ exclusionReason }) => exclusionReason)).toEqual(
       Array(3).fill(expect.stringContaining('none of the given endpoints leads to it')),
     );
   });
@@ -273,13 +273,15 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
       // The healthy members must answer within this timeout.
       const client = await connect({ dialTimeoutMs: 4000 });
       const ranked = await rankSnapshotSources(client);
-      expect(ranked.map(({ member, excluded }) => [member.name, excluded === undefined])).toEqual([
+      expect(
+        ranked.map(({ member, exclusionReason }) => [member.name, exclusionReason === undefined]),
+      ).toEqual([
         [cluster.members[healthy]!.name, true],
         [cluster.members[leader]!.name, true],
         ['learner-4', false],
         [cluster.members[frozen]!.name, false],
       ]);
-      expect(ranked[3]!.excluded).toContain('within 4 s');
+      expect(ranked[3]!.exclusionReason).toContain('within 4 s');
     } finally {
       cluster.members[frozen]!.resume();
       cluster.members[3]!.resume();
@@ -358,12 +360,14 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
       retryable: true,
     });
     const ranked = await rankSnapshotSources(client);
-    expect(ranked.map(({ member, excluded }) => [member.name, excluded === undefined])).toEqual([
-      ['member-1', true],
-      ['learner-4', true],
-      ['member-2', false],
-      ['member-3', false],
-    ]);
+    expect(ranked.map(({ member, exclusionReason }) => [member.name, exclusionReason === undefined])).toEqual(
+      [
+        ['member-1', true],
+        ['learner-4', true],
+        ['member-2', false],
+        ['member-3', false],
+      ],
+    );
     expect(ranked[0]!.reasons).toEqual(['sees no leader']);
     let bytes = 0;
     const result = await client.streamSnapshot(ranked[0]!.member, (blob) => void (bytes += blob.length));

@@ -65,7 +65,7 @@ describe('the ranking of members', () => {
       'b2',
       'c3',
     ]);
-    expect(find('c3', [learner]).excluded).toBeUndefined();
+    expect(find('c3', [learner]).exclusionReason).toBeUndefined();
   });
 
   it('prefers members that have a leader', () => {
@@ -87,8 +87,11 @@ describe('the ranking of members', () => {
 
   it('excludes members that do not answer and says why', () => {
     const [first, second] = rankMembers([silent('b2'), view(LEADER)], []);
-    expect(first).toMatchObject({ member: { id: LEADER }, excluded: undefined });
-    expect(second).toMatchObject({ member: { id: 'b2' }, excluded: 'b2:2379 did not answer within 10 s.' });
+    expect(first).toMatchObject({ member: { id: LEADER }, exclusionReason: undefined });
+    expect(second).toMatchObject({
+      member: { id: 'b2' },
+      exclusionReason: 'b2:2379 did not answer within 10 s.',
+    });
   });
 
   it('prefers the smallest database among otherwise equal members', () => {

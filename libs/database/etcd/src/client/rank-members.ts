@@ -19,7 +19,7 @@ export interface RankedMember {
   /** The active alarms for this member. */
   readonly alarms: readonly Alarm['type'][];
   /** If the member is unusable, the reason and the advice. */
-  readonly excluded: string | undefined;
+  readonly exclusionReason: string | undefined;
 }
 
 /**
@@ -69,7 +69,9 @@ function rankMember(
         reasons: [],
         warnings: [],
         alarms: listMemberAlarmTypes(alarms, member),
-        excluded: [status.message, status.advice].filter((sentence) => sentence !== undefined).join(' '),
+        exclusionReason: [status.message, status.advice]
+          .filter((sentence) => sentence !== undefined)
+          .join(' '),
       },
       order: [1, member.name, member.id],
     };
@@ -98,7 +100,7 @@ function rankMember(
       reasons: drawbackDescriptions,
       warnings: collectWarnings(member, status, alarms),
       alarms: listMemberAlarmTypes(alarms, member),
-      excluded: undefined,
+      exclusionReason: undefined,
     },
     // A snapshot includes free pages, so the smallest file is the quickest to transfer.
     order: [0, ...drawbackScores, status.dbSize, member.name, member.id],

@@ -87,7 +87,7 @@ await describeWith(requireEtcd(), 'a cluster with TLS, users and tokens', () => 
     const [, last] = (ranked as PromiseFulfilledResult<RankedMember[]>).value;
     expect(last).toMatchObject({
       member: { id: member.id },
-      excluded: expect.stringContaining(leftAlone(listener.url)) as string,
+      exclusionReason: expect.stringContaining(leftAlone(listener.url)) as string,
     });
   });
 

@@ -6,10 +6,10 @@ import { type MemberWatchOptions, type WatchedRevision, type WatchOptions } from
 
 function ranked(
   id: string,
-  { isLearner = false, excluded }: { isLearner?: boolean; excluded?: string } = {},
+  { isLearner = false, exclusionReason }: { isLearner?: boolean; exclusionReason?: string } = {},
 ): RankedMember {
   const member: Member = { id, name: id, clientUrls: [], peerUrls: [], isLearner };
-  return { member, status: undefined, reasons: [], warnings: [], alarms: [], excluded };
+  return { member, status: undefined, reasons: [], warnings: [], alarms: [], exclusionReason };
 }
 
 const MEMBERS = [
@@ -17,7 +17,7 @@ const MEMBERS = [
   ranked('b'),
   ranked('c'),
   ranked('l', { isLearner: true }),
-  ranked('x', { excluded: 'It is gone.' }),
+  ranked('x', { exclusionReason: 'It is gone.' }),
 ];
 
 /**

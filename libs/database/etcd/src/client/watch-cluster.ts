@@ -101,14 +101,14 @@ export async function* watchCluster(
 /** Returns the best voter that has not failed, or the best voter if all have failed. */
 function chooseMember(members: readonly RankedMember[], failed: Set<string>): Member {
   const usableMembers = members.filter(
-    ({ member, excluded: exclusionReason }) => exclusionReason === undefined && !member.isLearner,
+    ({ member, exclusionReason }) => exclusionReason === undefined && !member.isLearner,
   );
   const untriedMember = usableMembers.find(({ member }) => !failed.has(member.id));
   if (untriedMember === undefined) failed.clear();
   const bestMember = untriedMember ?? usableMembers[0];
   if (bestMember !== undefined) return bestMember.member;
   throw new EtcdError('etcd.unreachable', 'No voting member of the cluster can be reached.', {
-    advice: members.find(({ excluded: exclusionReason }) => exclusionReason !== undefined)?.excluded,
+    advice: members.find(({ exclusionReason }) => exclusionReason !== undefined)?.exclusionReason,
     retryable: true,
   });
 }

@@ -54,7 +54,13 @@ export function toManifest(
   getOwnProperty(
     RULES,
     formatKindAndGroup(object),
-  )?.({ draft: mutableObject, object, removed: removedFields, remarks, recreate: allocationsToRecreate });
+  )?.({
+    mutableManifest: mutableObject,
+    object,
+    removed: removedFields,
+    remarks,
+    recreate: allocationsToRecreate,
+  });
   if (isTooLargeForApply(mutableObject as JsonObject)) remarks.push(TOO_LARGE_REMARK);
   return { manifest: mutableObject as JsonObject, removed: removedFields, remarks };
 }
@@ -90,7 +96,7 @@ function isTooLargeForApply(manifest: JsonObject): boolean {
 type Draft = Record<string, Json | undefined>;
 
 interface CleanupContext {
-  readonly draft: Draft;
+  readonly mutableManifest: Draft;
   /** The unmodified object. */
   readonly object: JsonObject;
   readonly removed: string[];
@@ -152,12 +158,12 @@ export function formatKindAndGroup(object: JsonObject): string {
 }
 
 const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
-  Namespace: ({ draft: mutableManifest }) => delete mutableManifest['spec'],
+  Namespace: ({ mutableManifest }) => delete mutableManifest['spec'],
   Service: cleanService,
   Pod: cleanPod,
   'Job.batch': cleanJob,
   Secret: cleanSecret,
-  ServiceAccount: ({ draft: mutableManifest, object }) => {
+  ServiceAccount: ({ mutableManifest, object }) => {
     const namePrefix = `${getStringAtPath(object, 'metadata', 'name')}-`;
     const isGeneratedPullSecret = (reference: Json): boolean => {
       const name = getStringAtPath(reference, 'name');
@@ -167,7 +173,7 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
       filterListField(mutableManifest, listFieldName, (each) => !isGeneratedPullSecret(each));
   },
   PersistentVolumeClaim: ({
-    draft: mutableManifest,
+    mutableManifest,
     object,
     removed: removedFieldPaths,
     remarks,
@@ -189,12 +195,12 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
       'If its volume was deleted too, the claim stays pending. Remove spec.volumeName (--recreate volumes) to get a new, empty volume.',
     );
   },
-  PersistentVolume: ({ draft: mutableManifest }) => {
+  PersistentVolume: ({ mutableManifest }) => {
     // Remove the claim's UID from `claimRef`, so that the volume stays reserved for the claim of the same name,
     // whatever its new UID is.
     deleteNestedFields(getObjectField(mutableManifest, 'spec'), 'claimRef', ['uid', 'resourceVersion']);
   },
-  'StatefulSet.apps': ({ draft: mutableManifest }) => {
+  'StatefulSet.apps': ({ mutableManifest }) => {
     for (const claimTemplate of getListField(getObjectField(mutableManifest, 'spec'), 'volumeClaimTemplates'))
       delete claimTemplate['status'];
   },
@@ -202,7 +208,7 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
 };
 
 function cleanService({
-  draft: mutableManifest,
+  mutableManifest,
   removed: removedFieldPaths,
   remarks,
   recreate: allocationsToRecreate,
@@ -236,7 +242,7 @@ const SET_FOR_PODS = 'nodeName priority preemptionPolicy overhead ephemeralConta
 const TOKENS = '/var/run/secrets/kubernetes.io/serviceaccount';
 const TOKEN_VOLUME = /^kube-api-access-[a-z0-9]{5}$|-token-[a-z0-9]{5}$/;
 
-function cleanPod({ draft: mutableManifest }: CleanupContext): void {
+function cleanPod({ mutableManifest }: CleanupContext): void {
   const spec = getObjectField(mutableManifest, 'spec');
   if (spec === undefined) return;
   // Remove the fields that the scheduler and admission plugins set again, because they reject values that differ from their own.
@@ -254,7 +260,7 @@ function cleanPod({ draft: mutableManifest }: CleanupContext): void {
 
 const JOB_LABELS = ['controller-uid', 'job-name'].flatMap((name) => [name, `batch.kubernetes.io/${name}`]);
 
-function cleanJob({ draft: mutableManifest, object, remarks }: CleanupContext): void {
+function cleanJob({ mutableManifest, object, remarks }: CleanupContext): void {
   const spec = getObjectField(mutableManifest, 'spec');
   const conditions = getAtPath(object, 'status', 'conditions');
   const hasFailed =
@@ -270,7 +276,7 @@ function cleanJob({ draft: mutableManifest, object, remarks }: CleanupContext): 
   deleteNestedFields(getObjectField(getObjectField(spec, 'template'), 'metadata'), 'labels', JOB_LABELS);
 }
 
-function cleanSecret({ draft: mutableManifest, removed: removedFieldPaths, remarks }: CleanupContext): void {
+function cleanSecret({ mutableManifest, removed: removedFieldPaths, remarks }: CleanupContext): void {
   if (
     mutableManifest['type'] !== 'kubernetes.io/service-account-token' ||
     mutableManifest['data'] === undefined
@@ -289,7 +295,7 @@ function cleanSecret({ draft: mutableManifest, removed: removedFieldPaths, remar
  * Since Kubernetes 1.22, a new definition must have a schema, and only the schema can preserve unknown
  * fields.
  */
-function cleanCrd({ draft: mutableManifest }: CleanupContext): void {
+function cleanCrd({ mutableManifest }: CleanupContext): void {
   const spec = getObjectField(mutableManifest, 'spec');
   if (spec?.['preserveUnknownFields'] !== true) return;
   delete spec['preserveUnknownFields'];

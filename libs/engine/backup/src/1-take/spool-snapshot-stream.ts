@@ -64,9 +64,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
     rankSnapshotSources(client),
   ]);
   warnAboutSkippedMembers(options, rankedMembers);
-  const candidateMembers = rankedMembers.filter(
-    ({ excluded: exclusionReason }) => exclusionReason === undefined,
-  );
+  const candidateMembers = rankedMembers.filter(({ exclusionReason }) => exclusionReason === undefined);
   const failures: unknown[] = [];
   for (const source of candidateMembers) {
     try {
@@ -107,7 +105,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
 }
 
 export function warnAboutSkippedMembers({ warn }: Observer, ranked: readonly RankedMember[]): void {
-  for (const { member, excluded: exclusionReason } of ranked)
+  for (const { member, exclusionReason } of ranked)
     if (exclusionReason !== undefined)
       warn?.(`member ${getMemberLabel(member)} is skipped: ${exclusionReason}`);
 }

@@ -108,7 +108,7 @@ const objectPath = (name: string): string => path.join(test.folder, 'clusters', 
 async function loseDataAndTables(): Promise<SnapshotSummary> {
   const prod = await backUp('a', rows('prod', 10, 200), ON_PROD_HOST);
   const tables = await readdir(objectPath('tables'));
-  expect((await backUp('a', rows('new', 5, 20))).insteadOf).toBe(prod.id);
+  expect((await backUp('a', rows('new', 5, 20))).lastUnambiguousId).toBe(prod.id);
   for (const table of tables) await rm(objectPath(`tables/${table}`));
   return prod;
 }
@@ -119,7 +119,7 @@ describe('a name that is used for another cluster', () => {
   it('becomes ambiguous: the snapshot is stored, but `latest` is refused', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     const other = await backUp('b', rows('staging', 10, 150));
-    expect(other.insteadOf).toBe(prod.id);
+    expect(other.lastUnambiguousId).toBe(prod.id);
     expect(other.warnings.join()).toContain('--new-cluster');
     await expect(latest()).rejects.toMatchObject({
       code: 'snapshot.ambiguous',
@@ -127,14 +127,14 @@ describe('a name that is used for another cluster', () => {
     });
     // The name stays ambiguous after the next backup, although that one shares rows with its parent.
     const again = await backUp('b', rows('staging', 10, 160));
-    expect([again.insteadOf, again.rows.new]).toEqual([prod.id, 10]);
+    expect([again.lastUnambiguousId, again.rows.new]).toEqual([prod.id, 10]);
   });
 
   it('refers to the first cluster again once that is backed up, which builds on its own snapshot', async () => {
     await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('staging', 10, 150));
     const back = await backUp('a', rows('prod', 10, 210));
-    expect([back.insteadOf, back.rows.new]).toEqual([undefined, 10]);
+    expect([back.lastUnambiguousId, back.rows.new]).toEqual([undefined, 10]);
     expect((await latest()).summary.id).toBe(back.id);
   });
 
@@ -155,42 +155,42 @@ describe('a name that is used for another cluster', () => {
     await backUp('b', rows('rebuilt', 10, 150));
     await storeAcknowledgements(test.cluster, [buildNewClusterConfirmationToken(prod.id)]);
     const confirmed = await backUp('b', rows('rebuilt', 10, 160));
-    expect(confirmed.insteadOf).toBeUndefined();
-    expect((await backUp('c', rows('again', 10, 100))).insteadOf).toBe(confirmed.id);
+    expect(confirmed.lastUnambiguousId).toBeUndefined();
+    expect((await backUp('c', rows('again', 10, 100))).lastUnambiguousId).toBe(confirmed.id);
   });
 
   it('refers to the new cluster after --new-cluster, but not after any length of time', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('rebuilt', 10, 150));
     const said = await backUp('b', rows('rebuilt', 10, 160), { isNewCluster: true });
-    expect([said.insteadOf, (await latest()).summary.id]).toEqual([undefined, said.id]);
-    expect((await backUp('b', rows('rebuilt', 10, 170))).insteadOf).toBeUndefined();
+    expect([said.lastUnambiguousId, (await latest()).summary.id]).toEqual([undefined, said.id]);
+    expect((await backUp('b', rows('rebuilt', 10, 170))).lastUnambiguousId).toBeUndefined();
 
     const third = await backUp('c', rows('again', 10, 100));
-    expect(third.insteadOf).not.toBe(prod.id);
+    expect(third.lastUnambiguousId).not.toBe(prod.id);
     for (const end of [110, 120])
-      expect((await backUp('c', rows('again', 10, end), { minutesLater: 30 * 24 * 60 })).insteadOf).toBe(
-        third.insteadOf,
-      );
+      expect(
+        (await backUp('c', rows('again', 10, end), { minutesLater: 30 * 24 * 60 })).lastUnambiguousId,
+      ).toBe(third.lastUnambiguousId);
   });
 
   it('becomes ambiguous if the old cluster is backed up again after --new-cluster', async () => {
     await backUp('a', rows('prod', 10, 200));
     const rebuilt = await backUp('b', rows('rebuilt', 10, 150), { isNewCluster: true });
-    expect((await backUp('a', rows('prod', 10, 210))).insteadOf).toBe(rebuilt.id);
+    expect((await backUp('a', rows('prod', 10, 210))).lastUnambiguousId).toBe(rebuilt.id);
   });
 
   it('is detected when a cluster restarts empty with the same id after losing its disk', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     const empty = await backUp('a', []);
-    expect(empty.insteadOf).toBe(prod.id);
+    expect(empty.lastUnambiguousId).toBe(prod.id);
     expect(empty.warnings).toContainEqual(expect.stringMatching(`^etcd lost its data.*${prod.id}`));
   });
 
   it('is detected when the tables of the first cluster are unreadable', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await rm(objectPath('tables'), { recursive: true });
-    expect((await backUp('b', rows('staging', 10, 150))).insteadOf).toBe(prod.id);
+    expect((await backUp('b', rows('staging', 10, 150))).lastUnambiguousId).toBe(prod.id);
   });
 
   it('is detected when a clone runs the backup timer of the original', async () => {
@@ -198,10 +198,10 @@ describe('a name that is used for another cluster', () => {
     await backUp('clone', [...rows('prod', 10, 200), ...rows('clone', 200, 220)]);
     const original = await backUp('a', rows('prod', 10, 220));
     const clone = await backUp('clone', [...rows('prod', 10, 200), ...rows('clone', 200, 230)]);
-    expect([original.insteadOf, clone.insteadOf]).toEqual([undefined, original.id]);
+    expect([original.lastUnambiguousId, clone.lastUnambiguousId]).toEqual([undefined, original.id]);
     // Each cluster builds on its own previous snapshot.
     expect(clone.rows.new).toBe(10);
-    expect((await backUp('a', rows('prod', 10, 225))).insteadOf).toBeUndefined();
+    expect((await backUp('a', rows('prod', 10, 225))).lastUnambiguousId).toBeUndefined();
   });
 });
 
@@ -227,8 +227,10 @@ describe('a data loss', () => {
       const prod = await backUp('a', rows('prod', 10, 200));
       await rm(objectPath('tables'), { recursive: true });
       const readClusterRevision = () => Promise.resolve(9 + rowCount);
-      const { insteadOf } = await backUp('a', rows('prod', 10, 10 + rowCount), { readClusterRevision });
-      expect(insteadOf).toBe(isDetected ? prod.id : undefined);
+      const { lastUnambiguousId } = await backUp('a', rows('prod', 10, 10 + rowCount), {
+        readClusterRevision,
+      });
+      expect(lastUnambiguousId).toBe(isDetected ? prod.id : undefined);
     },
   );
 
@@ -237,20 +239,20 @@ describe('a data loss', () => {
     await rm(objectPath('chunks'), { recursive: true });
     await repair(await planRepair(test.cluster.store, createOwnerRing(test.bundle), {}), {});
     expect(await readdir(objectPath('incomplete'))).toEqual([prod.id]);
-    expect((await backUp('a', rows('new', 10, 150))).insteadOf).toBe(prod.id);
+    expect((await backUp('a', rows('new', 10, 150))).lastUnambiguousId).toBe(prod.id);
   });
 
   it('is not accepted by the second backup after a week without any', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('a', rows('new', 2, 8), { minutesLater: 8 * 24 * 60 });
-    expect((await backUp('a', rows('new', 2, 9))).insteadOf).toBe(prod.id);
+    expect((await backUp('a', rows('new', 2, 9))).lastUnambiguousId).toBe(prod.id);
   });
 
   it.each([0, 10])(
     'is detected if only the row of a revision bump is left, with %i new rows',
     async (count) => {
       const prod = await backUp('a', [BUMP, ...rows('prod', 1001, 1020)]);
-      expect((await backUp('a', [BUMP, ...rows('new', 1001, 1001 + count)])).insteadOf).toBe(prod.id);
+      expect((await backUp('a', [BUMP, ...rows('new', 1001, 1001 + count)])).lastUnambiguousId).toBe(prod.id);
     },
   );
 
@@ -266,18 +268,18 @@ describe('a data loss', () => {
 
   it('is not cleared by a new cluster id while the tables from before the loss are unreadable', async () => {
     const prod = await loseDataAndTables();
-    expect((await backUp('b', rows('new', 5, 30), ON_PROD_HOST)).insteadOf).toBe(prod.id);
+    expect((await backUp('b', rows('new', 5, 30), ON_PROD_HOST)).lastUnambiguousId).toBe(prod.id);
     await expect(latest()).rejects.toMatchObject({ code: 'snapshot.ambiguous' });
   });
 
   it('is cleared by a restore on the same host under a new cluster id while those tables are unreadable', async () => {
     await loseDataAndTables();
-    expect((await backUp('b', rows('prod', 10, 205), ON_PROD_HOST)).insteadOf).toBeUndefined();
+    expect((await backUp('b', rows('prod', 10, 205), ON_PROD_HOST)).lastUnambiguousId).toBeUndefined();
   });
 
   it('is not cleared by a cluster on other hosts while those tables are unreadable', async () => {
     const prod = await loseDataAndTables();
-    expect((await backUp('b', rows('staging', 10, 150))).insteadOf).toBe(prod.id);
+    expect((await backUp('b', rows('staging', 10, 150))).lastUnambiguousId).toBe(prod.id);
   });
 });
 
@@ -286,21 +288,21 @@ describe('a name stays unambiguous', () => {
     await backUp('a', rows('prod', 10, 200));
     await backUp('a', rows('prod', 10, 900));
     const restored = [...rows('prod', 10, 200), ...rows('new', 1_000_000, 1_000_100)];
-    expect((await backUp('restored', restored)).insteadOf).toBeUndefined();
+    expect((await backUp('restored', restored)).lastUnambiguousId).toBeUndefined();
     // It also stays unambiguous after the restore is undone.
-    expect((await backUp('a', rows('prod', 10, 901))).insteadOf).toBeUndefined();
+    expect((await backUp('a', rows('prod', 10, 901))).lastUnambiguousId).toBeUndefined();
   });
 
   it('after another cluster was backed up by mistake and the right one was then restored', async () => {
     await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('staging', 10, 150));
-    expect((await backUp('restored', rows('prod', 10, 205))).insteadOf).toBeUndefined();
+    expect((await backUp('restored', rows('prod', 10, 205))).lastUnambiguousId).toBeUndefined();
   });
 
   it('after the cluster lost its data and was restored by hand with the same id', async () => {
     await backUp('a', rows('prod', 10, 200));
     await backUp('a', []);
-    expect((await backUp('a', rows('prod', 10, 205))).insteadOf).toBeUndefined();
+    expect((await backUp('a', rows('prod', 10, 205))).lastUnambiguousId).toBeUndefined();
   });
 
   it.each([
@@ -309,15 +311,15 @@ describe('a name stays unambiguous', () => {
   ])('after %s, although the record of the last snapshot before it is missing', async (_, clusterId) => {
     await backUp('a', rows('prod', 10, 200));
     const missing = await backUp('a', rows('prod', 10, 210));
-    expect((await backUp(clusterId, rows('other', 5, 20))).insteadOf).toBe(missing.id);
+    expect((await backUp(clusterId, rows('other', 5, 20))).lastUnambiguousId).toBe(missing.id);
     await rm(objectPath(`snapshots/${missing.id}`));
-    expect((await backUp('a', rows('prod', 10, 215))).insteadOf).toBeUndefined();
+    expect((await backUp('a', rows('prod', 10, 215))).lastUnambiguousId).toBeUndefined();
   });
 
   it('when all its rows have been rewritten and compacted since', async () => {
     // The test file is compacted up to revision 4.
     await backUp('a', rows('prod', 2, 4));
-    expect((await backUp('a', rows('prod', 10, 20))).insteadOf).toBeUndefined();
+    expect((await backUp('a', rows('prod', 10, 20))).lastUnambiguousId).toBeUndefined();
   });
 });
 
@@ -334,14 +336,16 @@ describe.each([false, true])(
 
     it('changes with the UID of kube-system, even if all other keys and the cluster id are equal', async () => {
       const prod = await backUp('a', [...rows('same', 10, 200), systemNamespace(200, 1)], { isOldRelease });
-      expect((await backUp('a', [...rows('same', 10, 200), systemNamespace(200, 2)])).insteadOf).toBe(
+      expect((await backUp('a', [...rows('same', 10, 200), systemNamespace(200, 2)])).lastUnambiguousId).toBe(
         prod.id,
       );
     });
 
     it('survives a restore onto other hosts that keeps only kube-system', async () => {
       await backUp('a', [systemNamespace(9, 1), ...rows('prod', 10, 900)], { isOldRelease });
-      expect((await backUp('b', [systemNamespace(9, 1), ...rows('new', 10, 50)])).insteadOf).toBeUndefined();
+      expect(
+        (await backUp('b', [systemNamespace(9, 1), ...rows('new', 10, 50)])).lastUnambiguousId,
+      ).toBeUndefined();
     });
 
     it.each(['a', 'b'])(
@@ -349,7 +353,7 @@ describe.each([false, true])(
       async (id) => {
         const before = await backUp('a', [...rows('prod', 10, 15), ...versions(15, 999)], { isOldRelease });
         const after = await backUp(id, [...rows('prod', 10, 15), BUMP, ...versions(1001, 1002)]);
-        expect([after.insteadOf, after.keys?.live, findKeyLosses([before, after])]).toEqual([
+        expect([after.lastUnambiguousId, after.keys?.live, findKeyLosses([before, after])]).toEqual([
           undefined,
           6,
           [],
@@ -367,7 +371,7 @@ describe.each([false, true])(
       ],
     ])('is not that of %s', async (_, id, writes) => {
       const prod = await backUp('a', [...rows('init', 10, 20), ...rows('prod', 20, 70)], { isOldRelease });
-      expect((await backUp(id, writes)).insteadOf).toBe(prod.id);
+      expect((await backUp(id, writes)).lastUnambiguousId).toBe(prod.id);
     });
 
     it.each([0, 6])(
@@ -384,7 +388,7 @@ describe.each([false, true])(
         const after = await backUp('a', [...restored, BUMP, ...versions(1001, 1002), ...deletions], {
           readClusterRevision: () => Promise.resolve(1002),
         });
-        expect(after.insteadOf).toBeUndefined();
+        expect(after.lastUnambiguousId).toBeUndefined();
         expect(findKeyLosses([before, after]).filter(({ isDeletion }) => isDeletion)).toMatchObject(
           count > 0 ? [{ keysBefore: 6, keysAfter: 1, before: { revision: 1000 } }] : [],
         );
@@ -401,7 +405,7 @@ describe.each([false, true])(
         const readClusterRevision = () => Promise.resolve(900);
         const before = await backUp('a', writes, { isOldRelease, readClusterRevision });
         const after = await backUp('a', [...writes, ...deletions], { readClusterRevision });
-        expect(after.insteadOf).toBeUndefined();
+        expect(after.lastUnambiguousId).toBeUndefined();
         expect(findKeyLosses([before, after])).toMatchObject(
           count > 3 ? [{ keysBefore: 6, keysAfter: 6 - count, isDeletion: true }] : [],
         );

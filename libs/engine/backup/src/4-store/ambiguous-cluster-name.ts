@@ -26,7 +26,7 @@ import {
 /*
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the
  * original's backup timer, or the cluster was rebuilt from scratch. These cases cannot be told apart, so no backup is
- * refused. Instead, the snapshot records the last unambiguous snapshot in `insteadOf`. That continues until a user
+ * refused. Instead, the snapshot records the last unambiguous snapshot in `lastUnambiguousId`. That continues until a user
  * resolves it with --new-cluster, or the first cluster's data is backed up again.
  */
 
@@ -60,12 +60,16 @@ export async function chooseParentFromSameCluster(
       : newestSnapshot;
   if (latestLiveClusterBackup === undefined || latestLiveClusterBackup.etcd.clusterId === clusterId)
     return defaultParent;
-  if (latestLiveClusterBackup.insteadOf !== undefined) {
-    const { insteadOf } = latestLiveClusterBackup;
-    const unambiguousSnapshot = await readUnambiguousOrEarlier(cluster, insteadOf, defaultParent.listing);
+  if (latestLiveClusterBackup.lastUnambiguousId !== undefined) {
+    const { lastUnambiguousId } = latestLiveClusterBackup;
+    const unambiguousSnapshot = await readUnambiguousOrEarlier(
+      cluster,
+      lastUnambiguousId,
+      defaultParent.listing,
+    );
     const unambiguousParent = await readFirstReadableParent(
       cluster,
-      [{ id: unambiguousSnapshot?.id ?? insteadOf }],
+      [{ id: unambiguousSnapshot?.id ?? lastUnambiguousId }],
       defaultParent,
       warn,
     );
@@ -82,7 +86,7 @@ export async function chooseParentFromSameCluster(
     : { ...parent, otherClusterSnapshot: latestLiveClusterBackup };
 }
 
-/** Reads the snapshot that `insteadOf` names. If its record is unreadable, it returns the earlier backup that `findDataLoss` recommends. */
+/** Reads the snapshot that `lastUnambiguousId` names. If its record is unreadable, it returns the earlier backup that `findDataLoss` recommends. */
 async function readUnambiguousOrEarlier(
   cluster: Cluster,
   id: string,
@@ -95,7 +99,7 @@ async function readUnambiguousOrEarlier(
 
 /**
  * @param previous the snapshot that the new one should descend from
- * @returns the snapshot id for `insteadOf`, or undefined if the name appears to refer to this cluster
+ * @returns the snapshot id for `lastUnambiguousId`, or undefined if the name appears to refer to this cluster
  */
 export async function findLastUnambiguousSnapshotId(
   cluster: Cluster,
@@ -107,7 +111,7 @@ export async function findLastUnambiguousSnapshotId(
     listing,
   }: Pick<OwnParent, 'otherClusterSnapshot' | 'ambiguousSnapshot' | 'listing'>,
 ): Promise<string | undefined> {
-  const { insteadOf: lastUnambiguousId } = previous;
+  const { lastUnambiguousId } = previous;
   /** If the rows of a snapshot cannot be read, an earlier snapshot of the same data is compared instead. */
   const descendsFrom = async (id: string, summary?: SnapshotSummary): Promise<boolean | undefined> => {
     for (const candidateId of listing.snapshots
@@ -118,7 +122,8 @@ export async function findLastUnambiguousSnapshotId(
         candidateId === summary?.id ? summary : await ignoreObjectError(readSummary(cluster, candidateId));
       if (
         earlierSummary === undefined ||
-        (candidateId !== id && (earlierSummary.insteadOf !== undefined || earlierSummary.source === 'file'))
+        (candidateId !== id &&
+          (earlierSummary.lastUnambiguousId !== undefined || earlierSummary.source === 'file'))
       )
         continue;
       const verdict = await mayDescendFrom(cluster, newSnapshot, earlierSummary);
@@ -201,13 +206,13 @@ export function findAmbiguityWithConcurrentBackup(
  */
 async function areClustersAlternating(
   cluster: Cluster,
-  { parent: parentSnapshotId, etcd }: SnapshotSummary,
+  { parent, etcd }: SnapshotSummary,
   previous: SnapshotSummary,
 ): Promise<boolean> {
-  if (parentSnapshotId === undefined || parentSnapshotId >= previous.id) return false;
+  if (parent === undefined || parent >= previous.id) return false;
   // Check the parent's cluster id too, because the parent is also older than `previous` if `previous` was still being
   // taken when the other cluster's backup began.
-  const parentSummary = await ignoreObjectError(readSummary(cluster, parentSnapshotId));
+  const parentSummary = await ignoreObjectError(readSummary(cluster, parent));
   return parentSummary === undefined || parentSummary.etcd.clusterId === etcd.clusterId;
 }
 
@@ -241,7 +246,7 @@ export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string):
   return (await readAcknowledgements(cluster)).includes(buildNewClusterConfirmationToken(snapshot));
 }
 
-/** @param unambiguousId the snapshot that `insteadOf` names */
+/** @param unambiguousId the snapshot that `lastUnambiguousId` names */
 export async function warnAboutAmbiguousName(
   { cluster, warn }: Observer & { readonly cluster: Cluster },
   { clusterName: name, etcd }: { readonly clusterName: string; readonly etcd: SnapshotSummary['etcd'] },

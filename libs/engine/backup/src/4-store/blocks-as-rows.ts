@@ -53,7 +53,7 @@ export async function convertBlocksToRows(
 
 async function appendBlockRowsAndVerifySpool(
   rowLog: RowLog,
-  { spool: spoolFd, size, sha256 }: SpooledFile,
+  { spool, size, sha256 }: SpooledFile,
   rowHashKey: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -64,7 +64,7 @@ async function appendBlockRowsAndVerifySpool(
   for (let blockNumber = 0; blockNumber * BLOCK_SIZE < size; blockNumber++) {
     await yieldIfDue();
     const length = Math.min(BLOCK_SIZE, size - blockNumber * BLOCK_SIZE);
-    readFully(spoolFd, block.subarray(0, length), blockNumber * BLOCK_SIZE);
+    readFully(spool, block.subarray(0, length), blockNumber * BLOCK_SIZE);
     fileHash.update(block.subarray(0, length));
     const { batch, index } = rowLog.appendEmptyRow();
     const u32Offset = index * ROW_U32;

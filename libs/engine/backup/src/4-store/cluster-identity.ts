@@ -114,7 +114,7 @@ export async function isRestoredFrom(
   const { snapshots } = await listSnapshots([cluster]);
   const base = snapshots.find(
     ({ summary }) =>
-      summary.id < earlier.id && summary.insteadOf === undefined && keepsMostKeysOf(summary, overlap),
+      summary.id < earlier.id && summary.lastUnambiguousId === undefined && keepsMostKeysOf(summary, overlap),
   )?.summary;
   if (base === undefined || isSameEtcd) return base !== undefined;
   const baseOverlap = await newcomer.compareRows(base);

@@ -128,7 +128,7 @@ export async function readFirstReadableParent(
         return { ...emptyParent, snapshot, hasCurrentKeyEpoch: false };
       }
       const findIntactObjectsOfKind = (kind: NeededObject['kind']) =>
-        findIntactObjects(snapshot.record.needs, kind, listing, corruptDigests);
+        findIntactObjects(snapshot.record.neededObjects, kind, listing, corruptDigests);
       return {
         ...emptyParent,
         snapshot,
@@ -150,15 +150,17 @@ export async function readFirstReadableParent(
  */
 async function applyReplacements(
   cluster: Cluster,
-  { record, summary, map: snapshotMap }: SnapshotContent,
+  { record, summary, snapshotMap }: SnapshotContent,
   { markers }: ClusterListing,
 ): Promise<SnapshotContent> {
-  const replacements = await readActiveReplacements(cluster, markers.replaced, { needs: record.needs });
-  const { needs: neededObjects } = applyReplacementsToNeededObjects(record.needs, replacements);
+  const replacements = await readActiveReplacements(cluster, markers.replaced, {
+    needs: record.neededObjects,
+  });
+  const { neededObjects } = applyReplacementsToNeededObjects(record.neededObjects, replacements);
   return {
-    record: { ...record, needs: neededObjects },
+    record: { ...record, neededObjects },
     summary,
-    map: applyReplacementsToMap(snapshotMap, replacements),
+    snapshotMap: applyReplacementsToMap(snapshotMap, replacements),
   };
 }
 
@@ -168,12 +170,12 @@ async function applyReplacements(
  */
 async function listParentCandidatesInOrder(
   cluster: Cluster,
-  { snapshots, arrivals: storedAtBySnapshotId }: ClusterListing,
+  { snapshots, arrivals }: ClusterListing,
   time: Date | undefined,
 ): Promise<readonly Pick<LatestOfCluster, 'id' | 'content'>[]> {
   const eligibleIds = snapshots.filter((id) => !isBackdatedId(id));
   if (time === undefined) {
-    const latestSnapshot = await findLatestSnapshot(cluster, eligibleIds, storedAtBySnapshotId);
+    const latestSnapshot = await findLatestSnapshot(cluster, eligibleIds, arrivals);
     const otherIds = eligibleIds.filter((id) => id !== latestSnapshot?.id).reverse();
     return latestSnapshot === undefined ? [] : [latestSnapshot, ...otherIds.map((id) => ({ id }))];
   }
@@ -201,7 +203,7 @@ export function selectReusableParentChunks(
   encoding: SnapshotSummary['encoding'],
   warn: (warning: string) => void,
 ): Parent {
-  const { summary, map: snapshotMap } = snapshot ?? {};
+  const { summary, snapshotMap } = snapshot ?? {};
   const sameEncodingChunks =
     hasCurrentKeyEpoch && summary?.encoding === encoding ? snapshotMap!.rowChunks : [];
   const reusableChunks = sameEncodingChunks.filter(

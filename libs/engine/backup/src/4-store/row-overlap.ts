@@ -102,12 +102,12 @@ function countRowsUpTo(
   revision: number,
 ): { readonly count: number; readonly placeholders: number; readonly last: number } {
   const rowCountsAndLastRevision = { count: 0, placeholders: 0, last: 0 };
-  for (const { f64: rowFieldsF64, u32: rowFieldsU32, count } of rows.batches()) {
+  for (const { f64: rowFieldsF64, u32, count } of rows.batches()) {
     for (let rowIndex = 0; rowIndex < count; rowIndex++) {
       if (rowFieldsF64[rowIndex * ROW_F64 + MAIN]! > revision) return rowCountsAndLastRevision;
       rowCountsAndLastRevision.last = rowFieldsF64[rowIndex * ROW_F64 + MAIN]!;
       rowCountsAndLastRevision.count++;
-      if (isRevisionBumpRow(rowFieldsU32, rowIndex)) rowCountsAndLastRevision.placeholders++;
+      if (isRevisionBumpRow(u32, rowIndex)) rowCountsAndLastRevision.placeholders++;
     }
   }
   return rowCountsAndLastRevision;
@@ -127,7 +127,7 @@ async function measureOverlapWithSnapshot(
   Pick<RowOverlap, 'sharedRows' | 'sharedRevision' | 'olderRows' | 'hasDiverged' | 'divergedRevision'>
 > {
   // The tables of an incomplete snapshot still describe its lost chunks.
-  const { map: snapshotMap } = await readSnapshotWithRepairs({
+  const { snapshotMap } = await readSnapshotWithRepairs({
     cluster,
     id,
     markers: { ...markers, incomplete: [] },
@@ -149,15 +149,15 @@ async function measureOverlapWithSnapshot(
     return iteratorResult.done === true ? undefined : iteratorResult.value;
   };
   let [storedRowBatch, storedRowIndex] = [await readNextStoredRowBatch(), 0];
-  for (const { f64: rowFieldsF64, u32: rowFieldsU32, count } of rows.batches()) {
+  for (const { f64: rowFieldsF64, u32, count } of rows.batches()) {
     await yieldIfDue();
     for (let rowIndex = 0; rowIndex < count; rowIndex++) {
       const [mainRevision, subRevision] = [
         rowFieldsF64[rowIndex * ROW_F64 + MAIN]!,
-        rowFieldsU32[rowIndex * ROW_U32 + SUB]!,
+        u32[rowIndex * ROW_U32 + SUB]!,
       ];
       if (mainRevision > revision) return overlap;
-      if ((rowFieldsU32[rowIndex * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) overlap.olderRows++;
+      if ((u32[rowIndex * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0) overlap.olderRows++;
       const compareStoredRowRevision = (): number =>
         storedRowBatch
           ? storedRowBatch.main[storedRowIndex]! - mainRevision ||
@@ -169,11 +169,11 @@ async function measureOverlapWithSnapshot(
       // A member may not have finished a compaction, so an additional old row proves nothing.
       if (!storedRowBatch || compareStoredRowRevision() > 0)
         overlap.hasDiverged ||= mainRevision > compactRevision;
-      else if (storedRowBatch.crc[storedRowIndex] !== rowFieldsU32[rowIndex * ROW_U32 + CRC])
+      else if (storedRowBatch.crc[storedRowIndex] !== u32[rowIndex * ROW_U32 + CRC])
         overlap.hasDiverged = true;
       else if (storedRowBatch.tombstone[storedRowIndex] === 0) {
         overlap.sharedRevision = mainRevision;
-        if (isRevisionBumpRow(rowFieldsU32, rowIndex)) overlap.olderRows--;
+        if (isRevisionBumpRow(u32, rowIndex)) overlap.olderRows--;
         else overlap.sharedRows++;
       }
       if (overlap.hasDiverged) overlap.divergedRevision = Math.min(overlap.divergedRevision, mainRevision);
@@ -252,13 +252,13 @@ async function countWritesSharedWithChangeLog(
     (await readSegmentsAfterSnapshot(cluster, snapshot, signal)).map(listCheckpoints),
   );
   let sharedCount = 0;
-  for (const { f64: rowFieldsF64, u32: rowFieldsU32, count } of rows.batches())
+  for (const { f64: rowFieldsF64, u32, count } of rows.batches())
     for (let rowIndex = 0; rowIndex < count; rowIndex++) {
-      const isWrite = (rowFieldsU32[rowIndex * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0;
+      const isWrite = (u32[rowIndex * ROW_U32 + FLAGS]! & FLAG_TOMBSTONE) === 0;
       if (
         isWrite &&
         loggedCheckpointByRevision.get(rowFieldsF64[rowIndex * ROW_F64 + MAIN]!)?.firstRow ===
-          rowFieldsU32[rowIndex * ROW_U32 + CRC]
+          u32[rowIndex * ROW_U32 + CRC]
       )
         sharedCount++;
     }

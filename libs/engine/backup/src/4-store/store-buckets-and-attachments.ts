@@ -28,7 +28,7 @@ export async function storeAttachments(
   const attachments: Attachment[] = [];
   const chunkSizesByDigest = new Map<string, number>();
   let addedBytes = 0;
-  for (const { name, bytes, mode, wholePath: isNamedByFullPath, linkTo, encrypted } of files) {
+  for (const { name, bytes, mode, wholePath, linkTo, encrypted } of files) {
     const sha256 = hash('sha256', bytes, 'hex');
     const parentAttachment = parent?.attachments.find(
       (each) => each.name === name && each.sha256 === sha256 && each.size === bytes.length,
@@ -36,7 +36,7 @@ export async function storeAttachments(
     if (parentAttachment?.chunks.every((digest) => intactChunkSizeByDigest.has(digest))) {
       for (const digest of parentAttachment.chunks)
         chunkSizesByDigest.set(digest, intactChunkSizeByDigest.get(digest)!);
-      attachments.push({ ...parentAttachment, mode, wholePath: isNamedByFullPath, linkTo, encrypted });
+      attachments.push({ ...parentAttachment, mode, wholePath, linkTo, encrypted });
       continue;
     }
     const chunkDigests: string[] = [];
@@ -56,7 +56,7 @@ export async function storeAttachments(
       mode,
       sha256,
       chunks: chunkDigests,
-      wholePath: isNamedByFullPath,
+      wholePath,
       linkTo,
       encrypted,
     });

@@ -108,12 +108,12 @@ export async function storeIncrementalRows(
 
 function createRowsJobFactory({
   cluster,
-  intake: { spool: spoolFd },
+  intake: { spool },
 }: Pick<StoreDecodedOptions, 'cluster' | 'intake'>): (cut: CutChunk) => ChunkJob {
   const encryptionTarget = buildEncryptionTarget(cluster);
   return ({ rows, locations: spoolOffsets }) => ({
     kind: 'rows',
-    spool: spoolFd,
+    spool,
     locations: spoolOffsets.slice(0, rows.count),
     lengths: rows.length.slice(0, rows.count),
     crcs: rows.crc.slice(0, rows.count),

@@ -82,7 +82,7 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   const { cluster, rows } = options;
   const loadTable = treatUnreadableAsCorrupt(createTableLoader(cluster, options.parentTables));
   const {
-    parent: parentChunks,
+    parent,
     uses: liveRowTrackers,
     newRows: newRowCount,
     newBytes,
@@ -110,7 +110,7 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
   if (newRowCount > 0 || shouldRewriteByChunkIndex.includes(true)) {
     for await (const { batch, chunk: parentChunkIndexes } of matchRowsAgainstParent(
       rows,
-      iterateLiveRows(parentChunks, loadTable),
+      iterateLiveRows(parent, loadTable),
     )) {
       await yieldIfDue();
       for (let i = 0; i < batch.count; i++) {
@@ -126,7 +126,7 @@ export async function storeRows(options: StoreRowsOptions): Promise<StoredRowsRe
     newRows: newRowCount,
     knownRows: knownRowCount,
     rewrittenRows: rewrittenRowCount,
-    comparedAllParentChunks: parentChunks.length === options.parent.length,
+    comparedAllParentChunks: parent.length === options.parent.length,
     loadTable,
   };
 }

@@ -84,7 +84,7 @@ describe('a snapshot is acknowledged', () => {
     const committed = await commitSnapshotRecord(input());
     expect(await readSummary(test.cluster, summary.id)).toEqual(committed);
     const record = await readRecordWithoutDecrypting(test.cluster, summary.id);
-    const needed = record.needs.map(({ kind, digest: each, size }) => [kind, each, size]);
+    const needed = record.neededObjects.map(({ kind, digest: each, size }) => [kind, each, size]);
     expect(needed.sort()).toEqual(
       [
         ['chunk', digest('rows'), 100],
@@ -102,7 +102,7 @@ describe('a snapshot is acknowledged', () => {
   it('with each shared object listed once', async () => {
     await putObjects();
     await commitSnapshotRecord(input({ attachmentSizes: new Map([[digest('buckets'), 50]]) }));
-    expect((await readRecordWithoutDecrypting(test.cluster, summary.id)).needs).toHaveLength(3);
+    expect((await readRecordWithoutDecrypting(test.cluster, summary.id)).neededObjects).toHaveLength(3);
   });
 
   it('only after checking the clock, writing the record and listing the store, in that order', async () => {

@@ -94,7 +94,7 @@ export async function confirmExistingSnapshot(
   const record = await tryReadRecord(cluster, id);
   if (record === undefined) return undefined;
   const summary = decryptRecordSummary(cluster, id, record);
-  await requireRecordAndObjectsStored(cluster, id, record.needs);
+  await requireRecordAndObjectsStored(cluster, id, record.neededObjects);
   return summary;
 }
 

@@ -49,11 +49,15 @@ async function countParentKeys(
 ): Promise<number | undefined> {
   if (keys === undefined || parent?.summary.encoding !== 'rows' || parent.summary.keys !== undefined)
     return undefined;
-  const { summary, map } = parent;
+  const { summary, snapshotMap } = parent;
   return compactRevision <= summary.revision && summary.revision <= linkedRevision
     ? (await keys.countLiveKeysAt?.(summary.revision))?.live
     : ignoreObjectError(
-        countMinLiveKeys(map.rowChunks, createTableLoader(cluster, map.tables), summary.compactRevision),
+        countMinLiveKeys(
+          snapshotMap.rowChunks,
+          createTableLoader(cluster, snapshotMap.tables),
+          summary.compactRevision,
+        ),
         signal,
       );
 }

@@ -10,7 +10,7 @@ import { type CompareRows, compareWithSnapshotAndChangeLog } from '../4-store/ro
 import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 
 /**
- * Determines the summary's `insteadOf`: the last unambiguous snapshot, if the cluster name has become
+ * Determines the summary's `lastUnambiguousId`: the last unambiguous snapshot, if the cluster name has become
  * ambiguous.
  */
 export async function findLastUnambiguousIdIfAmbiguous(
@@ -48,7 +48,7 @@ export async function findLastUnambiguousIdIfAmbiguous(
   );
   if (
     continuesPreviousTimeline &&
-    (previousSnapshot.insteadOf ?? parent.read.otherClusterSnapshot ?? concurrentBackup) === undefined
+    (previousSnapshot.lastUnambiguousId ?? parent.read.otherClusterSnapshot ?? concurrentBackup) === undefined
   )
     return undefined;
   const compareRowsIncludingChangeLog: CompareRows = (snapshot) =>

@@ -110,7 +110,7 @@ export async function buildSnapshotDraft(
       lastRowCrc: lastRevisionChecksums?.firstRow,
       laterRowsCrc: lastRevisionChecksums?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,
-      insteadOf: lastUnambiguousId,
+      lastUnambiguousId,
       contestedBy:
         options.isNewCluster === true
           ? undefined
@@ -140,7 +140,7 @@ async function chooseClockOffsetMs(
   { revision, verdict }: ScannedContent,
 ): Promise<number> {
   const measuredOffsetMs = (await clockOffset) ?? 0;
-  if (lastBackup?.insteadOf === undefined || verdict.proof === 'mismatch') return measuredOffsetMs;
+  if (lastBackup?.lastUnambiguousId === undefined || verdict.proof === 'mismatch') return measuredOffsetMs;
   const afterLastBackupMs = time.getTime() + measuredOffsetMs - getObservationTimeMs(lastBackup);
   const wasReadBeforeLoss =
     afterLastBackupMs >= 0 &&

@@ -36,20 +36,14 @@ export async function readAttachedFiles(
     const warning = suspiciousAttachmentWarning(explicitAttachment);
     if (warning !== undefined) warn?.(warning);
   }
-  for (const {
-    name,
-    encrypted: encryptedBytes,
-    mode = 0o600,
-    wholePath: isNamedByFullPath,
-    linkTo,
-  } of encryptedAttachments) {
+  for (const { name, encrypted: encryptedBytes, mode = 0o600, wholePath, linkTo } of encryptedAttachments) {
     if (explicitAttachments.some((file) => file.name === name))
       throw badAttachmentError(`two attachments are called ${name}`);
     explicitAttachments.push({
       name,
       bytes: encryptedBytes,
       mode,
-      wholePath: isNamedByFullPath,
+      wholePath,
       linkTo,
       encrypted: true,
     });

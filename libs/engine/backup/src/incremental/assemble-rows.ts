@@ -84,18 +84,18 @@ export interface AssembleRowsOptions {
  * @throws FullSnapshotNeeded; EtcdError, including `etcd.compacted` if etcd compacted a revision that was being read
  */
 export async function assembleRows(options: AssembleRowsOptions): Promise<AssembledRows> {
-  const { client, parent, reachedRevision: currentClusterRevision, spooledRows, loadTable, signal } = options;
+  const { client, parent, reachedRevision, spooledRows, loadTable, signal } = options;
   // If etcd compacted at exactly the parent's last revision, no hash covers that row any more.
   const revisionBeforeParent = Math.max(1, parent.revision - 1);
   const oldestReadableRevision = await client.findOldestReadableRevision(
     revisionBeforeParent,
-    currentClusterRevision,
+    reachedRevision,
   );
   const keepsParentRows = oldestReadableRevision === revisionBeforeParent;
   const watchAfterRevision = Math.max(oldestReadableRevision, parent.revision);
   const listingRevision = keepsParentRows
     ? watchAfterRevision
-    : Math.min(watchAfterRevision + 1, currentClusterRevision);
+    : Math.min(watchAfterRevision + 1, reachedRevision);
 
   const {
     written: watchedWrites,
@@ -108,7 +108,7 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
   // A member serves no listings while it computes a hash, so request the hash for the start of the history now, while
   // the tables are being read.
   const listingRevisionHashPromise =
-    keepsParentRows || listingRevision === currentClusterRevision
+    keepsParentRows || listingRevision === reachedRevision
       ? undefined
       : options.fetchMemberHash(listingRevision);
   // Avoid an unhandled rejection. The hash is awaited later, unless an earlier step fails.
@@ -153,7 +153,7 @@ export async function assembleRows(options: AssembleRowsOptions): Promise<Assemb
     keptKubernetesRowCount,
     historyStartHash: listingRevisionHashPromise,
     // An etcd that has never been written to is at revision 1, but its snapshots have revision 0.
-    revision: currentClusterRevision === 1 ? parent.revision : currentClusterRevision,
+    revision: reachedRevision === 1 ? parent.revision : reachedRevision,
     compactRevision: keepsParentRows ? parent.compactRevision : listingRevision,
     minMemberCompactRevision: keepsParentRows ? parent.compacted : watchAfterRevision,
   };
@@ -187,7 +187,7 @@ async function watchWritesAndListKeys(
   watchAfterRevision: number,
   listingRevision: number,
 ): Promise<Listed & { readonly written: Written }> {
-  const { client, reachedRevision: currentClusterRevision, spooledRows, maxBytes } = options;
+  const { client, reachedRevision, spooledRows, maxBytes } = options;
   const failureController = new AbortController();
   const signal = AbortSignal.any([
     failureController.signal,
@@ -195,7 +195,7 @@ async function watchWritesAndListKeys(
   ]);
   const watchedWritesPromise = watchAndSpoolWrites(
     client,
-    { after: watchAfterRevision, to: currentClusterRevision },
+    { after: watchAfterRevision, to: reachedRevision },
     spooledRows,
     maxBytes,
     signal,
@@ -343,11 +343,11 @@ function findRowByHash(
   { from: firstRowIndex, count }: MixedRows,
   key: StoredKey,
 ): number | undefined {
-  const { u32: rowFieldsU32, bytes: rowMetadataBytes } = rowLog.read(firstRowIndex, count);
+  const { u32, bytes: rowMetadataBytes } = rowLog.read(firstRowIndex, count);
   for (let i = 0; i < count; i++) {
-    const row = encodeKeyAsRow(key, rowFieldsU32[i * ROW_U32 + SUB]!);
+    const row = encodeKeyAsRow(key, u32[i * ROW_U32 + SUB]!);
     const hashOffset = (i * ROW_U32 + HASH) * 4;
-    if (rowFieldsU32[i * ROW_U32 + LENGTH] !== row.key.length + row.value.length) continue;
+    if (u32[i * ROW_U32 + LENGTH] !== row.key.length + row.value.length) continue;
     if (
       hashRow(Buffer.concat([row.key, row.value])).equals(
         rowMetadataBytes.subarray(hashOffset, hashOffset + 16),

@@ -98,8 +98,8 @@ export async function storeChangesAndDraftRecord(
 
 function sumRowBytes(rows: RowSequence): number {
   let bytes = 0;
-  for (const { u32: rowFieldsU32, count } of rows.batches())
-    for (let i = 0; i < count; i++) bytes += rowFieldsU32[i * ROW_U32 + LENGTH]!;
+  for (const { u32, count } of rows.batches())
+    for (let i = 0; i < count; i++) bytes += u32[i * ROW_U32 + LENGTH]!;
   return bytes;
 }
 

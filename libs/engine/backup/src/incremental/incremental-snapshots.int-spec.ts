@@ -169,8 +169,8 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
   it('falls back to a full snapshot if the previous one has lost a chunk', async () => {
     const { id } = await backUpFull();
     const cluster = clusterByName(test.cluster.store, test.ring, name);
-    const { map } = await readSnapshot(cluster, id);
-    await test.storage.delete(chunkName(cluster.id, map.rowChunks[0]!.digest));
+    const { snapshotMap } = await readSnapshot(cluster, id);
+    await test.storage.delete(chunkName(cluster.id, snapshotMap.rowChunks[0]!.digest));
     await expectFull(/^taking .*: parts of snapshot .* are missing or corrupt/);
   });
 

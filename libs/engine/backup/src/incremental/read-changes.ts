@@ -136,7 +136,7 @@ async function attemptReadChanges(
   const { client, cluster, signal, now } = options;
   const { summary: parentSummary, map: parentSnapshotMap } = parent;
   const rankedMembers = await rankSnapshotSources(client);
-  const source = rankedMembers.find(({ excluded: exclusionReason }) => exclusionReason === undefined);
+  const source = rankedMembers.find(({ exclusionReason }) => exclusionReason === undefined);
   if (source?.status === undefined) throw new NoUsableParent('no member is available');
   const sourceEtcdInfo = await describeSourceCluster(client, source, rankedMembers);
   if (isNearQuota(sourceEtcdInfo.database)) {

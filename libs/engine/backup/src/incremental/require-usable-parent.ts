@@ -37,15 +37,15 @@ export function requireIncrementalParent(
   now: Date,
 ): BasisSnapshot {
   if (snapshot === undefined) throw new NoUsableParent('there is no previous snapshot');
-  const { summary, map: snapshotMap } = snapshot;
-  const { id, basis, encoding, insteadOf: lastUnambiguousSnapshotId, proof, rows: rowCounts } = summary;
+  const { summary, snapshotMap } = snapshot;
+  const { id, basis, encoding, lastUnambiguousId, proof, rows: rowCounts } = summary;
   const { rowChunks: chunks, bucketChunks } = snapshotMap;
   if (!hasCurrentKeyEpoch) throw new NoUsableParent(`the keys were rotated since snapshot ${id}`);
   if (basis === undefined || encoding !== 'rows')
     throw new NoUsableParent(`snapshot ${id} was not taken with incremental snapshots enabled, or is opaque`);
   // The members' current hashes do not cover compacted rows, so the parent must have been verified itself.
   if (proof !== 'proven') throw new NoUsableParent(`snapshot ${id} is not verified`);
-  if (lastUnambiguousSnapshotId !== undefined)
+  if (lastUnambiguousId !== undefined)
     throw new NoUsableParent(`snapshot ${id} may belong to another cluster`);
   if (now.getTime() - parseIdTime(basis.full ?? id).getTime() >= fullEveryMs)
     throw new NoUsableParent('the interval for full snapshots has passed');

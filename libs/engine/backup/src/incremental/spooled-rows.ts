@@ -109,8 +109,8 @@ export class SpooledRows {
   /** Summarises the Kubernetes objects in the given rows. */
   summarizeKubernetesObjects(rows: RowSequence): KubernetesFindings | undefined {
     const rowCountsByClass = new Uint32Array(this.#digester.kubernetesClassifier.classes.length);
-    for (const { u32: rowFieldsU32, count } of rows.batches())
-      for (let i = 0; i < count; i++) rowCountsByClass[rowFieldsU32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
+    for (const { u32, count } of rows.batches())
+      for (let i = 0; i < count; i++) rowCountsByClass[u32[i * ROW_U32 + FLAGS]! >>> FLAG_BITS]!++;
     return summarizeKubernetesData(
       rowCountsByClass,
       rows,

@@ -45,15 +45,15 @@ await describeWith(requireEtcd(), 'continuous backup with an interval of one sec
       }
       expect((await listSegmentObjects(cluster)).at(-1)!.id).toMatch(/^0-recent\//);
       expect(await verify()).toMatchObject({ status: 'verified' });
-      while ((await readReplay()).reached < revision) await sleep(100);
+      while ((await readReplay()).reachedRevision < revision) await sleep(100);
     } finally {
       stopping.abort();
       await ended;
     }
-    const { segments, reached } = await readReplay();
-    expect(reached).toBe(revision);
+    const { segments, reachedRevision } = await readReplay();
+    expect(reachedRevision).toBe(revision);
     expect(segments.length).toBeLessThan(4);
-    expect(segments.filter(({ rows }) => rows.object.startsWith('0-recent/'))).toEqual([]);
+    expect(segments.filter(({ chunkLocation }) => chunkLocation.object.startsWith('0-recent/'))).toEqual([]);
     expect(await verify()).toMatchObject({ status: 'verified' });
     expect(warnings).toEqual([]);
   });

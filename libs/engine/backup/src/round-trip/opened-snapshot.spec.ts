@@ -66,7 +66,7 @@ describe('a snapshot at an earlier revision', () => {
       });
     }
     snapshot = await openSnapshot(test.cluster.store, test.ring, 'latest');
-    expect(snapshot.map.rowChunks).toHaveLength(2);
+    expect(snapshot.snapshotMap.rowChunks).toHaveLength(2);
   });
   afterAll(async () => {
     await test.remove();
@@ -74,8 +74,10 @@ describe('a snapshot at an earlier revision', () => {
   });
 
   it('needs only the chunks with rows up to that revision', async () => {
-    const { summary, map } = await deriveSnapshotAtRevision(snapshot, 110);
-    expect(map.rowChunks.map(({ digest }) => digest)).toEqual([snapshot.map.rowChunks[0]!.digest]);
+    const { summary, snapshotMap } = await deriveSnapshotAtRevision(snapshot, 110);
+    expect(snapshotMap.rowChunks.map(({ digest }) => digest)).toEqual([
+      snapshot.snapshotMap.rowChunks[0]!.digest,
+    ]);
     expect(summary).toMatchObject({ revision: 110, rows: { total: 51 } });
   });
 
@@ -89,10 +91,10 @@ describe('a snapshot at an earlier revision', () => {
 
   it('is not restored if the tables do not match the backup', async () => {
     const moment = await deriveSnapshotAtRevision(snapshot, 110);
-    const { summary, map } = snapshot;
+    const { summary, snapshotMap } = snapshot;
     const output = path.join(scratch.folder, 'restored.db');
-    const other = { summary: { ...summary, statusHash: summary.statusHash ^ 1 }, map };
-    await expect(restoreToFile({ ...moment, original: other }, output)).rejects.toMatchObject({
+    const other = { summary: { ...summary, statusHash: summary.statusHash ^ 1 }, snapshotMap: snapshotMap };
+    await expect(restoreToFile({ ...moment, baseSnapshot: other }, output)).rejects.toMatchObject({
       code: 'restore.not-equal',
     });
     expect(await restoreToFile(moment, output)).toMatchObject({ revision: 110, leasesMade: 0 });

@@ -10,23 +10,18 @@ export function* findBackupProblems(
   backups: BackupEvidence,
   now: Date,
 ): Generator<Finding> {
-  const {
-    latest: latestSnapshot,
-    restorable: restorableSnapshot,
-    incomplete: incompleteSnapshotIds,
-    revoked: revokedKeySnapshotIds,
-  } = backups;
+  const { latest: latestSnapshot, restorable, incomplete, revoked: revokedKeySnapshotIds } = backups;
   if (latestSnapshot !== undefined) yield* findEtcdProblems(latestSnapshot, backups);
   yield* findRpoProblems(cluster, backups, now);
-  if (incompleteSnapshotIds.length > 0)
+  if (incomplete.length > 0)
     yield {
       code: 'backup.incomplete',
-      cause: `Snapshot ${formatTruncatedList(incompleteSnapshotIds, 1)} cannot be restored, because objects are missing or damaged.`,
+      cause: `Snapshot ${formatTruncatedList(incomplete, 1)} cannot be restored, because objects are missing or damaged.`,
       remedy: 'Take a new backup, and repair the store with `etcd-kloset repair`.',
       action: 'back-up',
     };
   if (revokedKeySnapshotIds.length > 0) yield buildRevokedKeyFinding(revokedKeySnapshotIds);
-  if (latestSnapshot?.proof === 'unproven' && !latestSnapshot.isImport && restorableSnapshot !== undefined)
+  if (latestSnapshot?.proof === 'unproven' && !latestSnapshot.isImport && restorable !== undefined)
     yield {
       code: 'backup.unverified',
       since: latestSnapshot.time,
@@ -104,7 +99,7 @@ function* findRpoProblems(
 }
 
 function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidence): Generator<Finding> {
-  const { id, time: snapshotTime, insteadOf: unrelatedSnapshotId, alarms, database: databaseUsage } = latest;
+  const { id, time: snapshotTime, lastUnambiguousId, alarms, database: databaseUsage } = latest;
   if (dataLoss !== undefined)
     yield {
       code: 'etcd.data-lost',
@@ -115,11 +110,11 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       restorePoint: { snapshot: dataLoss.snapshot },
       action: 'confirm-new-cluster',
     };
-  else if (unrelatedSnapshotId !== undefined)
+  else if (lastUnambiguousId !== undefined)
     yield {
       code: 'name.ambiguous',
       since: snapshotTime,
-      cause: `Two different clusters may be using this name: snapshot ${id} shares no data with snapshot ${unrelatedSnapshotId}.`,
+      cause: `Two different clusters may be using this name: snapshot ${id} shares no data with snapshot ${lastUnambiguousId}.`,
       remedy:
         'If the cluster was rebuilt, confirm that it is a new cluster. Otherwise give the other cluster a name of its own.',
       action: 'confirm-new-cluster',

@@ -127,7 +127,10 @@ export interface MassDeletionEvidence {
 }
 
 /** The facts in a snapshot's summary that problems are derived from. */
-export interface SnapshotEvidence extends Pick<SnapshotSummary, 'id' | 'time' | 'proof' | 'insteadOf'> {
+export interface SnapshotEvidence extends Pick<
+  SnapshotSummary,
+  'id' | 'time' | 'proof' | 'lastUnambiguousId'
+> {
   readonly isImport: boolean;
   readonly alarms: readonly string[];
   readonly needsHostFiles?: boolean | undefined;
@@ -137,12 +140,12 @@ export interface SnapshotEvidence extends Pick<SnapshotSummary, 'id' | 'time' | 
 }
 
 export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
-  const { id, time, proof, insteadOf, etcd } = summary;
+  const { id, time, proof, lastUnambiguousId, etcd } = summary;
   return {
     id,
     time,
     proof,
-    insteadOf,
+    lastUnambiguousId,
     isImport: isIntactDecodedImport(summary),
     needsHostFiles: lacksRequiredHostFiles(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],

@@ -220,9 +220,8 @@ function lacksEvidenceToClose(
 
 /** Whether a problem was acknowledged, or is a mass deletion that was undone or has expired. */
 function isClosed(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
-  const { code, since, acknowledgement: acknowledgementToken } = problem;
-  if (acknowledgementToken !== undefined && isAcknowledged(acknowledgementToken, cluster?.acknowledged))
-    return true;
+  const { code, since, acknowledgement } = problem;
+  if (acknowledgement !== undefined && isAcknowledged(acknowledgement, cluster?.acknowledged)) return true;
   if (code !== 'etcd.mass-deletion') return false;
   const place = { store: cluster?.store, cluster: cluster?.name };
   const deletion = cluster?.massDeletions?.findLast(

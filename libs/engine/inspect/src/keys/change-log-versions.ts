@@ -74,7 +74,7 @@ export class ChangeLogVersions {
 
   /** The size of a chunk in which a version was found. */
   chunkSize(digest: string): number | undefined {
-    return this.#outlines.get(chunkName(this.#cluster.id, digest))?.rows.size;
+    return this.#outlines.get(chunkName(this.#cluster.id, digest))?.chunkLocation.size;
   }
 
   /**
@@ -111,7 +111,7 @@ export class ChangeLogVersions {
     revision: number,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<SegmentKeys> {
-    const { segments, reached: reachedRevision } = planReplay(
+    const { segments, reachedRevision } = planReplay(
       since,
       revision,
       this.#timelines.get(since.id)?.segments ?? [],

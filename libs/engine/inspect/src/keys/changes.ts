@@ -80,7 +80,7 @@ export async function* iterateChangesBetween(
       onNoisyChangeSkipped?.('object');
       continue;
     }
-    const key = (difference.before ?? difference.after)!.entry.latin1;
+    const key = (difference.before ?? difference.after)!.entry.latin1Key;
     const newestContent = (newValue ?? oldValue)!.content;
     yield {
       change: oldValue === undefined ? 'added' : newValue === undefined ? 'removed' : 'changed',
@@ -108,7 +108,7 @@ export function listEntriesToThawForChanges(
 }
 
 function listKubernetesPrefixes(...views: readonly KeyView[]): readonly string[] {
-  return [...new Set(views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes))];
+  return [...new Set(views.flatMap(({ kubernetesPrefixes }) => kubernetesPrefixes))];
 }
 
 function buildNoiseFilteringOptions(

@@ -11,20 +11,22 @@ function fakeView(keys: Keys, isLive = false): KeyView & { readonly asked: strin
     title: '',
     revision: 1,
     compactRevision: 0,
-    kubernetes: [],
+    kubernetesPrefixes: [],
     asked,
     async *entries(range = {}) {
       const { from, to = '\xff' } = toKeyBounds(range) as { from: string; to?: string };
-      for (const latin1 of Object.keys(keys).sort()) {
-        if (latin1 < from || latin1 >= to) continue;
+      for (const latin1Key of Object.keys(keys).sort()) {
+        if (latin1Key < from || latin1Key >= to) continue;
         const numbers = { createRevision: 1, modRevision: 1, version: 1, lease: 0n };
-        const valueSize = isLive ? NaN : keys[latin1]!.length;
-        yield await Promise.resolve([{ ...numbers, latin1, key: Buffer.from(latin1, 'latin1'), valueSize }]);
+        const valueSize = isLive ? NaN : keys[latin1Key]!.length;
+        yield await Promise.resolve([
+          { ...numbers, latin1Key, key: Buffer.from(latin1Key, 'latin1'), valueSize },
+        ]);
       }
     },
     async readValues(entries: readonly KeyEntry[], take) {
-      asked.push(...entries.map(({ latin1 }) => latin1));
-      for (const [at, { latin1 }] of entries.entries()) await take(at, Buffer.from(keys[latin1]!));
+      asked.push(...entries.map(({ latin1Key }) => latin1Key));
+      for (const [at, { latin1Key }] of entries.entries()) await take(at, Buffer.from(keys[latin1Key]!));
     },
     listKeyVersions: () => Promise.resolve([]),
     close: () => Promise.resolve(),
@@ -37,8 +39,8 @@ async function compared(before: Keys, after: Keys, options?: CompareOptions, isL
     side && Buffer.from(side.value).toString();
   const found: (string | undefined)[][] = [];
   for await (const difference of compareViews(a, b, options)) {
-    const { latin1 } = (difference.before ?? difference.after)!.entry;
-    found.push([latin1, valueText(difference.before), valueText(difference.after)]);
+    const { latin1Key } = (difference.before ?? difference.after)!.entry;
+    found.push([latin1Key, valueText(difference.before), valueText(difference.after)]);
   }
   return { found, asked: [...a.asked, ...b.asked] };
 }

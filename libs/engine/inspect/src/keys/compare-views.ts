@@ -69,7 +69,7 @@ async function* iteratePossiblyChangedKeys(
       isSameRow(beforeAndAfterEntries.before, beforeAndAfterEntries.after)
     )
       continue;
-    if (isWanted?.((beforeAndAfterEntries.before ?? beforeAndAfterEntries.after)!.latin1) !== false)
+    if (isWanted?.((beforeAndAfterEntries.before ?? beforeAndAfterEntries.after)!.latin1Key) !== false)
       yield beforeAndAfterEntries;
   }
 }
@@ -83,7 +83,7 @@ async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenera
       const afterEntry = rightCursor.current ?? (await rightCursor.loadCurrentEntry());
       if (beforeEntry === undefined && afterEntry === undefined) return;
       const sortsFirst = (first: KeyEntry | undefined, second: KeyEntry | undefined): boolean =>
-        first !== undefined && (second === undefined || first.latin1 <= second.latin1);
+        first !== undefined && (second === undefined || first.latin1Key <= second.latin1Key);
       const beforeAndAfterEntries = {
         before: sortsFirst(beforeEntry, afterEntry) ? beforeEntry : undefined,
         after: sortsFirst(afterEntry, beforeEntry) ? afterEntry : undefined,

@@ -325,7 +325,7 @@ function findRowIndex(page: LeafPage, { modRevision, sub }: RowEntry): number {
 
 function asRowEntry(entry: KeyEntry): RowEntry {
   if (entry instanceof RowEntry) return entry;
-  throw new TypeError(`the key ${entry.latin1} belongs to another view`);
+  throw new TypeError(`the key ${entry.latin1Key} belongs to another view`);
 }
 
 function translateBoltError(file: string, error: BoltError): SnapshotOperationError {

@@ -81,7 +81,7 @@ export async function exportObjects(
     entries,
     async (at, value) => {
       const keyEntry = entries[at]!;
-      const parsedKey = parseObjectKey(keyEntry.latin1, view.kubernetes);
+      const parsedKey = parseObjectKey(keyEntry.latin1Key, view.kubernetesPrefixes);
       const plaintext = parsedKey === undefined ? value : tryDecrypt(decryptor, keyEntry, value);
       const decodedObject =
         parsedKey === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
@@ -114,14 +114,14 @@ export async function exportObjects(
       if (parsedKey !== undefined) {
         const error = plaintext instanceof KubernetesError ? plaintext : undefined;
         undecodedValueReports.push({
-          key: formatKey(keyEntry.latin1),
+          key: formatKey(keyEntry.latin1Key),
           why: explainUndecodedValue(plaintext),
           error,
         });
       }
       fileCount++;
       await write({
-        path: buildRawValuePath(keyEntry.latin1),
+        path: buildRawValuePath(keyEntry.latin1Key),
         bytes: plaintext instanceof Error ? value : plaintext,
         key: keyEntry,
         remarks: [],

@@ -4,7 +4,7 @@ import { type ListingItem, listFolder } from './folder-listing.ts';
 function fakeView(keys: readonly string[]): KeyView {
   const entries = keys.toSorted().map((latin1): KeyEntry => {
     return {
-      latin1,
+      latin1Key: latin1,
       key: Buffer.from(latin1, 'latin1'),
       createRevision: 1,
       modRevision: 1,
@@ -17,12 +17,12 @@ function fakeView(keys: readonly string[]): KeyView {
     title: 'keys',
     revision: 1,
     compactRevision: 1,
-    kubernetes: [],
+    kubernetesPrefixes: [],
     // eslint-disable-next-line @typescript-eslint/require-await -- the interface requires an async iterable
     async *entries(range = {}) {
       const { from = '', to = '\uffff' } = toKeyBounds(range);
       // Yield one entry per block, so that folders span several blocks.
-      for (const entry of entries) if (entry.latin1 >= from && entry.latin1 < to) yield [entry];
+      for (const entry of entries) if (entry.latin1Key >= from && entry.latin1Key < to) yield [entry];
     },
     readValues: () => Promise.reject(new Error('no value is read')),
     listKeyVersions: () => Promise.resolve([]),
@@ -38,7 +38,7 @@ async function listed(
   const all: ListingItem[] = [];
   const range = { prefix: Buffer.from(prefix), ...(after !== undefined && { after: Buffer.from(after) }) };
   for await (const block of listFolder(fakeView(keys), range)) all.push(...block);
-  return all.map(({ latin1, keys: count, bytes }) => [latin1, count, bytes]);
+  return all.map(({ latin1Key, keys: count, bytes }) => [latin1Key, count, bytes]);
 }
 
 const KEYS = ['/r/pods/a/1', '/r/pods/a/2', '/r/pods/b/1', '/r/pods', '/r/podsets/x', '/r/ns/a', '/s'];

@@ -3,7 +3,7 @@ import { type KeyEntry, type KeyRange, type KeyView, decodeLatin1 } from './key-
 /** One item of a folder-style listing: a key, or a folder of all keys that share the next path component. */
 export interface ListingItem {
   /** The full key or folder prefix as Latin-1. A folder ends with a slash. */
-  readonly latin1: string;
+  readonly latin1Key: string;
   readonly keys: number;
   /** The total size of the values. */
   readonly bytes: number;
@@ -32,7 +32,7 @@ export async function* listFolder(
     const hasSingleItem =
       secondBatchResult.done === true && firstBatchResult.value.length === 1 && range.after === undefined;
     if (hasSingleItem && firstItem.entry === undefined) {
-      currentRange = { ...range, prefix: Buffer.from(firstItem.latin1, 'latin1') };
+      currentRange = { ...range, prefix: Buffer.from(firstItem.latin1Key, 'latin1') };
       continue;
     }
     yield firstBatchResult.value;
@@ -48,12 +48,12 @@ async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<rea
   // The prefix itself can be a key that ends with a slash.
   const isAfterFolder = afterKey.includes('/', Math.max(1, prefixLength)) && afterKey.endsWith('/');
   let itemBatch: ListingItem[] = [];
-  let currentFolder: { latin1: string; keys: number; bytes: number; entry: undefined } | undefined;
+  let currentFolder: { latin1Key: string; keys: number; bytes: number; entry: undefined } | undefined;
   for await (const entries of view.entries(range)) {
     for (const entry of entries) {
-      const { latin1: key, valueSize } = entry;
-      if (isAfterFolder && key.startsWith(afterKey)) continue;
-      if (currentFolder !== undefined && key.startsWith(currentFolder.latin1)) {
+      const { latin1Key, valueSize } = entry;
+      if (isAfterFolder && latin1Key.startsWith(afterKey)) continue;
+      if (currentFolder !== undefined && latin1Key.startsWith(currentFolder.latin1Key)) {
         currentFolder.keys++;
         currentFolder.bytes += valueSize;
         continue;
@@ -63,13 +63,13 @@ async function* listChildren(view: KeyView, range: KeyRange): AsyncGenerator<rea
         itemBatch = [];
       }
       // A leading slash does not form a folder.
-      const slashIndex = key.indexOf('/', Math.max(1, prefixLength));
+      const slashIndex = latin1Key.indexOf('/', Math.max(1, prefixLength));
       currentFolder = undefined;
-      if (slashIndex < 0) itemBatch.push({ latin1: key, keys: 1, bytes: valueSize, entry });
+      if (slashIndex < 0) itemBatch.push({ latin1Key, keys: 1, bytes: valueSize, entry });
       else
         itemBatch.push(
           (currentFolder = {
-            latin1: key.slice(0, slashIndex + 1),
+            latin1Key: latin1Key.slice(0, slashIndex + 1),
             keys: 1,
             bytes: valueSize,
             entry: undefined,

@@ -79,7 +79,7 @@ export async function readKeyHistory(
   };
   let lastSnapshotKeyVersions: State | undefined;
   const opaqueSnapshotIds: string[] = [];
-  for await (const { summary, map: snapshotMap, loss: permanentLoss } of readSnapshotRecords({
+  for await (const { summary, snapshotMap, loss: permanentLoss } of readSnapshotRecords({
     cluster,
     summaries,
     signal,
@@ -135,7 +135,7 @@ export async function readKeyHistory(
 /** Lists all chunks that `readKeyHistory` may read. */
 export async function listChunksForHistory(snapshots: Snapshots): Promise<WantedChunks> {
   const chunkSizesByDigest = new Map<string, number>();
-  for await (const { map: snapshotMap } of readSnapshotRecords(snapshots))
+  for await (const { snapshotMap } of readSnapshotRecords(snapshots))
     for (const { digest, objectSize } of snapshotMap.rowChunks) chunkSizesByDigest.set(digest, objectSize);
   return chunkSizesByDigest;
 }

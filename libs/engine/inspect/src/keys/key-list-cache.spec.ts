@@ -40,7 +40,7 @@ beforeAll(async () => {
   snapshot = {
     cluster: { ...test.cluster, store: { ...test.cluster.store, cache } },
     summary: { id: '20261220t000000000z-00000000' } as OpenedSnapshot['summary'],
-    map: {
+    snapshotMap: {
       tables: [],
       rowChunks: digests.map((digest) => ({ digest, rows: KEYS }) as RowChunk),
       bucketChunks: [],
@@ -75,16 +75,20 @@ describe('the cached key list', () => {
   ])('returns the range with prefix %p after %p', async (prefix, after) => {
     const bytes = (text: string) => Buffer.from(text, 'latin1');
     const range = { prefix: bytes(prefix), ...(after !== undefined && { after: bytes(after) }) };
-    const wanted = entries.filter(({ latin1 }) => latin1.startsWith(prefix) && latin1 > (after ?? ''));
-    expect((await listed(range)).map(({ latin1 }) => latin1)).toEqual(wanted.map(({ latin1 }) => latin1));
+    const wanted = entries.filter(
+      ({ latin1Key }) => latin1Key.startsWith(prefix) && latin1Key > (after ?? ''),
+    );
+    expect((await listed(range)).map(({ latin1Key }) => latin1Key)).toEqual(
+      wanted.map(({ latin1Key }) => latin1Key),
+    );
   });
 
   it('is not used for a snapshot with different chunks', async () => {
-    const [first] = snapshot.map.rowChunks;
+    const [first] = snapshot.snapshotMap.rowChunks;
     const live = { ...first!, live: Uint8Array.of(1) };
     const other = {
       ...snapshot,
-      map: { ...snapshot.map, rowChunks: [live, ...snapshot.map.rowChunks.slice(1)] },
+      map: { ...snapshot.snapshotMap, rowChunks: [live, ...snapshot.snapshotMap.rowChunks.slice(1)] },
     };
     expect(await readCachedKeys(other)).toBeUndefined();
   });

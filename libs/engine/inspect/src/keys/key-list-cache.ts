@@ -69,7 +69,7 @@ interface Block {
 
 /** Returns the cached key list of a snapshot, or undefined if there is none. */
 export async function readCachedKeys(snapshot: OpenedSnapshot): Promise<CachedKeys | undefined> {
-  const { cluster, summary, map: snapshotMap } = snapshot;
+  const { cluster, summary, snapshotMap } = snapshot;
   if (countRows(snapshotMap) < MIN_ROWS) return undefined;
   const serializedKeyList = await readCachedKeyList(
     cluster,
@@ -88,7 +88,7 @@ export async function readCachedKeys(snapshot: OpenedSnapshot): Promise<CachedKe
 
 /** Passes all keys of a snapshot through. After the last one, it caches the list if the snapshot is large. */
 export async function* passThroughAndCacheKeys(
-  { cluster, summary, map: snapshotMap }: OpenedSnapshot,
+  { cluster, summary, snapshotMap }: OpenedSnapshot,
   entries: AsyncIterable<readonly RowEntry[]>,
 ): AsyncGenerator<readonly RowEntry[]> {
   if (cluster.store.cache === undefined || countRows(snapshotMap) < MIN_ROWS) {
@@ -135,7 +135,7 @@ class CachedKeys {
         const entriesInRange = isWholeBlockInRange
           ? blockEntries
           : blockEntries.filter(
-              ({ latin1 }) => latin1 >= startKey && (endKey === undefined || latin1 < endKey),
+              ({ latin1Key }) => latin1Key >= startKey && (endKey === undefined || latin1Key < endKey),
             );
         if (entriesInRange.length > 0) yield entriesInRange;
       }
@@ -218,7 +218,7 @@ class KeyBlockBuilder {
     const columns = this.#columns;
     for (const entry of entries) {
       if (this.#keys.length === BLOCK_KEYS) this.#compressPendingBlock();
-      const i = this.#keys.push(entry.latin1) - 1;
+      const i = this.#keys.push(entry.latin1Key) - 1;
       columns.main[i] = entry.modRevision;
       columns.createRevision[i] = entry.createRevision;
       columns.version[i] = entry.version;
@@ -228,7 +228,7 @@ class KeyBlockBuilder {
       columns.leaseHigh[i] = Number(entry.lease >> 32n);
       columns.sub[i] = entry.sub;
       columns.chunk[i] = this.#chunks.get(entry.source)!;
-      columns.end[i] = this.#end += entry.latin1.length;
+      columns.end[i] = this.#end += entry.latin1Key.length;
     }
   }
 

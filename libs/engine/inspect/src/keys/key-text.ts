@@ -88,7 +88,7 @@ export function toTextOrBase64Field<Name extends string>(
 }
 
 export function toKeyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
-  const { latin1: latin1Key, modRevision, createRevision, version, valueSize, lease } = entry;
+  const { latin1Key, modRevision, createRevision, version, valueSize, lease } = entry;
   return {
     ...toTextOrBase64Field('key', latin1Key),
     revision: modRevision,
@@ -101,13 +101,13 @@ export function toKeyDocument(entry: KeyEntry | KeyVersion): KeyDocument {
 }
 
 export function toListingItemDocument({
-  latin1: latin1KeyOrPrefix,
+  latin1Key,
   keys: keyCount,
   bytes: totalValueBytes,
   entry,
 }: ListingItem): KeyDocument | FolderDocument {
   return entry === undefined
-    ? { ...toTextOrBase64Field('prefix', latin1KeyOrPrefix), keys: keyCount, size: totalValueBytes }
+    ? { ...toTextOrBase64Field('prefix', latin1Key), keys: keyCount, size: totalValueBytes }
     : toKeyDocument(entry);
 }
 

@@ -3,7 +3,7 @@ import { type KeyBounds } from '@etcd-kloset/kloset';
 /** A key's metadata at the revision of a view. */
 export interface KeyEntry {
   /** The key as Latin-1, one character per byte. Such strings sort like the bytes and work as map keys. */
-  readonly latin1: string;
+  readonly latin1Key: string;
   readonly key: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -47,7 +47,7 @@ export interface KeyView {
   /** Versions that were superseded before this revision are no longer available. */
   readonly compactRevision: number;
   /** The key prefixes of Kubernetes API servers, each with a slash at both ends. Empty without Kubernetes. */
-  readonly kubernetes: readonly string[];
+  readonly kubernetesPrefixes: readonly string[];
   /** Yields the existing keys in byte order, in blocks. It reads no values. */
   entries(range?: KeyRange): AsyncIterable<readonly KeyEntry[]>;
   /** Reads the values of entries from this view, in whichever order is cheapest. */

@@ -21,7 +21,11 @@ async function before(...writes: readonly (readonly [key: string, value?: string
   const rows = writes.map(([key, value], at): Write => ({ main: at + 2, key, value }));
   const view = await viewFile(scratch.writeNamedFile('db', buildEtcdFile(rows)));
   try {
-    return await findRevisionBeforeDeletion(view, createNamespaceKeyFilter('blog', view.kubernetes), 'blog');
+    return await findRevisionBeforeDeletion(
+      view,
+      createNamespaceKeyFilter('blog', view.kubernetesPrefixes),
+      'blog',
+    );
   } finally {
     await view.close();
   }

@@ -42,7 +42,7 @@ export async function missingKeyError(
   requestedName: string,
   { typed: literalKey, candidateKeys, namespace }: Sought & { readonly typed: Uint8Array },
 ): Promise<SnapshotOperationError> {
-  const namespaceSuffix = formatNamespaceSuffix(candidateKeys, view.kubernetes);
+  const namespaceSuffix = formatNamespaceSuffix(candidateKeys, view.kubernetesPrefixes);
   const message = `there is no ${requestedName}${namespaceSuffix} in ${view.title}, at revision ${view.revision}`;
   for (const key of [literalKey, ...candidateKeys.filter((place) => !place.endsWith('/')).map(parseKey)]) {
     const versions = await view.listKeyVersions(key);
@@ -101,7 +101,7 @@ export async function emptyRangeError(
   const [firstView] = views as [KeyView];
   const locationPhrase =
     views.length > 1 ? 'on either side' : `in ${firstView.title}, at revision ${firstView.revision}`;
-  const apiServerPrefixes = views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes);
+  const apiServerPrefixes = views.flatMap(({ kubernetesPrefixes }) => kubernetesPrefixes);
   const namespaceSuffix =
     namespace === undefined
       ? formatNamespaceSuffix(candidateKeys, apiServerPrefixes)
@@ -144,12 +144,12 @@ async function findNamespacesContainingObject(
   const namespaces = new Set<string>();
   for (const view of views) {
     for (const candidateKey of candidateKeys) {
-      const { namespace, name } = parseObjectKey(candidateKey, view.kubernetes) ?? {};
+      const { namespace, name } = parseObjectKey(candidateKey, view.kubernetesPrefixes) ?? {};
       if (namespace === undefined || name === undefined || name === '') continue;
       const resourceKeyPrefix = candidateKey.slice(0, -`${namespace}/${name}`.length);
       for await (const entryBatch of view.entries({ prefix: Buffer.from(resourceKeyPrefix) }))
-        for (const { latin1: key } of entryBatch) {
-          const [keyNamespace, keyName, ...extraParts] = key.slice(resourceKeyPrefix.length).split('/');
+        for (const { latin1Key } of entryBatch) {
+          const [keyNamespace, keyName, ...extraParts] = latin1Key.slice(resourceKeyPrefix.length).split('/');
           if (keyName === name && extraParts.length === 0) namespaces.add(keyNamespace!);
         }
     }
@@ -175,10 +175,7 @@ async function isFolder(view: KeyView, key: Uint8Array): Promise<boolean> {
 /**
  * Returns a hint if the name has the form `resource/name`, but this Kubernetes cluster has no such resource.
  */
-function unknownResourceHint(
-  { kubernetes: kubernetesPrefixes }: KeyView,
-  requestedName: string,
-): readonly string[] {
+function unknownResourceHint({ kubernetesPrefixes }: KeyView, requestedName: string): readonly string[] {
   const [, resourceName] = /^([a-z][\w.-]*)\/[^/]+$/i.exec(requestedName) ?? [];
   if (resourceName === undefined || kubernetesPrefixes.length === 0) return [];
   return [`${resourceName} is neither a built-in Kubernetes resource nor a custom resource of this cluster.`];
@@ -239,7 +236,7 @@ export async function findRevisionBeforeDeletion(
 
 /** Excludes noise and the Namespace object: an empty namespace does not count as lost data. */
 function createUserDataKeyFilter(
-  { kubernetes: kubernetesPrefixes }: KeyView,
+  { kubernetesPrefixes }: KeyView,
   isRequestedKey: (latin1: string) => boolean,
 ): (latin1: string) => boolean {
   return (key) => {
@@ -317,7 +314,7 @@ export async function readNamespaceVersions(
   view: KeyView,
   namespace: string,
 ): Promise<readonly KeyVersion[]> {
-  for (const prefix of view.kubernetes) {
+  for (const prefix of view.kubernetesPrefixes) {
     const versions = await view.listKeyVersions(Buffer.from(`${prefix}namespaces/${namespace}`));
     if (versions.length > 0) return versions;
   }

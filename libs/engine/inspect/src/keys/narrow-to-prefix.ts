@@ -22,7 +22,7 @@ export async function narrowToPrefix(
   prefix: Uint8Array,
   signal?: AbortSignal,
 ): Promise<OpenedSnapshot> {
-  const { cluster, summary, map: snapshotMap, original: baseSnapshot = snapshot } = snapshot;
+  const { cluster, summary, snapshotMap, baseSnapshot = snapshot } = snapshot;
   if (summary.encoding !== 'rows')
     throw opaqueSnapshotError(summary.id, 'it is an opaque snapshot, stored without decoding');
   const rowTrackers = createEmptyLiveRowTrackers(snapshotMap.rowChunks);
@@ -56,11 +56,11 @@ export async function narrowToPrefix(
   return {
     ...snapshot,
     summary: { ...summary, rows: { ...summary.rows, total: matchingRowCount } },
-    map: {
+    snapshotMap: {
       ...snapshotMap,
       rowChunks: rowTrackers.filter(({ rows: liveRowCount }) => liveRowCount > 0).map(withLiveMap),
     },
-    original: { summary: baseSnapshot.summary, map: baseSnapshot.map },
+    baseSnapshot: { summary: baseSnapshot.summary, snapshotMap: baseSnapshot.snapshotMap },
     keySubset: { prefix, keys: liveKeyCount },
   };
 }
@@ -74,7 +74,7 @@ function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError
 
 /** @param revisionBeforeDeletion the last revision before the keys were deleted */
 function noKeysWithPrefixError(
-  { summary, original: baseSnapshot }: OpenedSnapshot,
+  { summary, baseSnapshot }: OpenedSnapshot,
   prefix: Uint8Array,
   revisionBeforeDeletion: number,
 ): SnapshotOperationError {

@@ -72,7 +72,7 @@ export async function expandKindAndNames(
   if (kind === undefined || names.length === 0 || words.some((word) => word.includes('/'))) return words;
   let customResourcesPromise: Promise<readonly Resource[]> | undefined;
   const options = {
-    prefixes: view.kubernetes,
+    prefixes: view.kubernetesPrefixes,
     loadCustomResources: () => (customResourcesPromise ??= readCustomResourceTypes(view)),
   };
   const isKind = async (word: string): Promise<boolean> =>
@@ -96,7 +96,7 @@ async function resolveNameToEntries<Found extends KeyEntry>(
   if (exactMatches.length > 0) return exactMatches;
   const candidateKeys = await listCandidateKeysForName(requestedName, {
     namespace,
-    prefixes: view.kubernetes,
+    prefixes: view.kubernetesPrefixes,
     loadCustomResources: () => readCustomResourceTypes(view),
   });
   for (const candidateKey of candidateKeys) {
@@ -110,7 +110,7 @@ async function resolveNameToEntries<Found extends KeyEntry>(
 
 export async function findEntry(view: KeyView, key: Uint8Array): Promise<KeyEntry | undefined> {
   const firstEntryWithPrefix = await findFirstKeyWithPrefix(view, key);
-  return firstEntryWithPrefix?.latin1 === decodeLatin1(key) ? firstEntryWithPrefix : undefined;
+  return firstEntryWithPrefix?.latin1Key === decodeLatin1(key) ? firstEntryWithPrefix : undefined;
 }
 
 export async function listEntriesWithPrefix(
@@ -141,9 +141,7 @@ export async function resolveKeyRange(
   isPrefix = false,
 ): Promise<NamedRange> {
   if (requestedName === undefined && namespace === undefined) return {};
-  const apiServerPrefixes = [
-    ...new Set(views.flatMap(({ kubernetes: kubernetesPrefixes }) => kubernetesPrefixes)),
-  ];
+  const apiServerPrefixes = [...new Set(views.flatMap(({ kubernetesPrefixes }) => kubernetesPrefixes))];
   const isKeyInNamespace =
     namespace === undefined ? undefined : createNamespaceKeyFilter(namespace, apiServerPrefixes);
   const candidateRanges: NamedRange[] = [];
@@ -192,7 +190,7 @@ export function isInKeyRange({ prefix, isWanted }: NamedRange, key: string): boo
  */
 export async function requireOneKubernetesCluster(view: KeyView, range: NamedRange): Promise<void> {
   const matchingApiServerPrefixes: string[] = [];
-  for (const apiServerPrefix of view.kubernetes) {
+  for (const apiServerPrefix of view.kubernetesPrefixes) {
     // An additional prefix of the same cluster, such as OpenShift's, contains no Namespace objects.
     const namespacesKeyPrefix = Buffer.from(`${apiServerPrefix}namespaces/`);
     if (
@@ -214,7 +212,7 @@ export async function requireOneKubernetesCluster(view: KeyView, range: NamedRan
 async function hasKeysInRange(views: readonly KeyView[], { prefix, isWanted }: NamedRange): Promise<boolean> {
   for (const view of views)
     for await (const entryBatch of view.entries({ prefix }))
-      if (isWanted === undefined || entryBatch.some((entry) => isWanted(entry.latin1))) return true;
+      if (isWanted === undefined || entryBatch.some((entry) => isWanted(entry.latin1Key))) return true;
   return false;
 }
 
@@ -287,7 +285,7 @@ async function readResourcesFromCrds(
 }
 
 async function listCrdEntries(view: KeyView): Promise<readonly KeyEntry[]> {
-  const crdKeyPrefixes = view.kubernetes.map((prefix) => Buffer.from(prefix + DEFINITIONS));
+  const crdKeyPrefixes = view.kubernetesPrefixes.map((prefix) => Buffer.from(prefix + DEFINITIONS));
   return (await Promise.all(crdKeyPrefixes.map((prefix) => listEntriesWithPrefix(view, prefix)))).flat();
 }
 
@@ -299,12 +297,12 @@ export async function readApiServicesAndCrds(
   entries: readonly KeyEntry[],
 ): Promise<KnownTypes> {
   const resourceNames = new Set(
-    entries.map(({ latin1: key }) => {
-      const { resource, group = '' } = parseObjectKey(key, view.kubernetes) ?? {};
+    entries.map(({ latin1Key }) => {
+      const { resource, group = '' } = parseObjectKey(latin1Key, view.kubernetesPrefixes) ?? {};
       return `${resource}.${group}`;
     }),
   );
-  const apiServiceEntryPromises = view.kubernetes.map((prefix) =>
+  const apiServiceEntryPromises = view.kubernetesPrefixes.map((prefix) =>
     listEntriesWithPrefix(view, Buffer.from(prefix + API_SERVICES)),
   );
   return {
@@ -316,8 +314,8 @@ export async function readApiServicesAndCrds(
   };
 }
 
-function getLastPathComponent({ latin1: key }: KeyEntry): string {
-  return key.slice(key.lastIndexOf('/') + 1);
+function getLastPathComponent({ latin1Key }: KeyEntry): string {
+  return latin1Key.slice(latin1Key.lastIndexOf('/') + 1);
 }
 
 /**

@@ -6,7 +6,7 @@ const BLOCK_KEYS = 1024;
 
 /** A version of a key, with the location of its value in a chunk or file. */
 export class RowEntry implements KeyVersion {
-  latin1: string;
+  latin1Key: string;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly sub: number;
@@ -23,7 +23,7 @@ export class RowEntry implements KeyVersion {
     source: string,
     latin1: string,
   ) {
-    this.latin1 = latin1;
+    this.latin1Key = latin1;
     this.createRevision = row.createRevision;
     this.modRevision = row.main;
     this.sub = row.sub;
@@ -36,7 +36,7 @@ export class RowEntry implements KeyVersion {
   }
 
   get key(): Uint8Array {
-    return Buffer.from(this.latin1, 'latin1');
+    return Buffer.from(this.latin1Key, 'latin1');
   }
 }
 
@@ -48,7 +48,7 @@ export function isSameRow(a: KeyEntry, b: KeyEntry): boolean {
     a.source === b.source &&
     a.valueStart === b.valueStart &&
     a.modRevision === b.modRevision &&
-    a.latin1 === b.latin1
+    a.latin1Key === b.latin1Key
   );
 }
 
@@ -102,7 +102,7 @@ export function listDeletedKeysAt(
     if (
       lastDeletionOfKey !== undefined &&
       (withRecreated || lastLiveVersion === undefined) &&
-      isWanted(lastDeletionOfKey.entry.latin1)
+      isWanted(lastDeletionOfKey.entry.latin1Key)
     )
       deletedKeys.push(lastDeletionOfKey);
     lastLiveVersion = lastDeletionOfKey = undefined;
@@ -112,7 +112,7 @@ export function listDeletedKeysAt(
     if (row.main > revision) continue;
     if (!row.isTombstone) lastLiveVersion = new RowEntry(row, sourceOf(row.chunk), '');
     else if (lastLiveVersion !== undefined) {
-      lastLiveVersion.latin1 = row.key;
+      lastLiveVersion.latin1Key = row.key;
       lastDeletionOfKey = { entry: lastLiveVersion, deletionRevision: row.main };
       lastLiveVersion = undefined;
     }
@@ -152,7 +152,7 @@ class AliveBlock {
     let start = 0;
     for (let i = 0; i < entries.length; i++) {
       const end = this.#ends[i]!;
-      entries[i]!.latin1 = concatenatedKeys.slice(start, end);
+      entries[i]!.latin1Key = concatenatedKeys.slice(start, end);
       start = end;
     }
     this.#entries = [];

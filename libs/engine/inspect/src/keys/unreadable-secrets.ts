@@ -15,7 +15,7 @@ export async function listSecretReadProblems(
   encryptionConfig: string | undefined,
   signal: AbortSignal,
 ): Promise<SecretReadProblem[]> {
-  const { summary, original } = snapshot;
+  const { summary, baseSnapshot: original } = snapshot;
   // The summary does not count the values that the change log adds.
   const isUnencrypted = original === undefined && summary.kubernetes?.encrypted.length === 0;
   if (isUnencrypted && encryptionConfig === undefined) return [];
@@ -24,7 +24,7 @@ export async function listSecretReadProblems(
     const check = createSecretReadCheck(encryptionConfig);
     const view = await viewSnapshot(snapshot, { signal });
     try {
-      for (const prefix of view.kubernetes) {
+      for (const prefix of view.kubernetesPrefixes) {
         const entries = await listEntriesWithPrefix(view, Buffer.from(`${prefix}secrets/`));
         await view.readValues(
           entries,

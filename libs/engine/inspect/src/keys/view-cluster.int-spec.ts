@@ -68,7 +68,7 @@ for (const version of testedEtcdVersions()) {
         key: string,
         each: Pick<KeyEntry, 'lease'> & Record<Numbers, number | bigint>,
       ): string => [key, each.createRevision, each.modRevision, each.version, each.lease].join(' ');
-      expect(entries.map((each) => formatLine(each.latin1, each)).join('\n')).toBe(
+      expect(entries.map((each) => formatLine(each.latin1Key, each)).join('\n')).toBe(
         truth.kvs.map((each) => formatLine(each.key.toString('latin1'), each)).join('\n'),
       );
 
@@ -76,27 +76,27 @@ for (const version of testedEtcdVersions()) {
       const wrong: string[] = [];
       let read = 0;
       await looked.readValues(wanted, (at, value) => {
-        const { latin1 } = wanted[at]!;
-        const name = latin1.split('/').at(-1)!;
-        const truly = latin1.startsWith('/much/') ? large(Number(name)) : Buffer.from(name);
-        if (!truly.equals(value) && latin1.startsWith('/')) wrong.push(latin1);
+        const { latin1Key } = wanted[at]!;
+        const name = latin1Key.split('/').at(-1)!;
+        const truly = latin1Key.startsWith('/much/') ? large(Number(name)) : Buffer.from(name);
+        if (!truly.equals(value) && latin1Key.startsWith('/')) wrong.push(latin1Key);
         read++;
       });
       expect([read, wrong]).toEqual([wanted.length, []]);
       const below = await all(looked, { prefix: Buffer.from('/much/'), after: Buffer.from('/much/19') });
-      expect(below.map(({ latin1 }) => latin1)).toEqual(['/much/20', '/much/21']);
+      expect(below.map(({ latin1Key }) => latin1Key)).toEqual(['/much/20', '/much/21']);
       await etcd.delete('/', '0');
     });
 
     it('detects the key prefixes of Kubernetes API servers', async () => {
-      expect((await view()).kubernetes).toEqual([]);
+      expect((await view()).kubernetesPrefixes).toEqual([]);
       const { kvs } = await kubernetesRows();
       for (const { key, value } of kvs) {
         await etcd.put(Buffer.concat([Buffer.from('/k8s/prod'), key.subarray('/registry'.length)]), value);
       }
       await etcd.put('/aaa', 'x');
       await etcd.put('/app/x', 'x');
-      expect((await view()).kubernetes).toEqual(['/k8s/prod/', '/registry/']);
+      expect((await view()).kubernetesPrefixes).toEqual(['/k8s/prod/', '/registry/']);
     });
 
     it('returns the versions of a key with their values', async () => {

@@ -71,7 +71,7 @@ class LiveView implements ClusterView {
   readonly revision: number;
   /** Equals `revision`, because the cluster may compact earlier revisions at any time. */
   readonly compactRevision: number;
-  readonly kubernetes: string[] = [];
+  readonly kubernetesPrefixes: string[] = [];
   readonly #client: EtcdClient;
 
   constructor(client: EtcdClient, revision: number) {
@@ -91,7 +91,8 @@ class LiveView implements ClusterView {
       const key = decodeLatin1(firstKey.key);
       const prefix =
         KNOWN_PREFIXES.find((knownPrefix) => key.startsWith(knownPrefix)) ?? detectApiServerPrefix(firstKey);
-      if (prefix !== undefined && !this.kubernetes.includes(prefix)) this.kubernetes.push(prefix);
+      if (prefix !== undefined && !this.kubernetesPrefixes.includes(prefix))
+        this.kubernetesPrefixes.push(prefix);
       const slashIndex = key.indexOf('/', 1);
       const skippedPrefix = prefix !== undefined && prefix !== '/' ? prefix : key.slice(0, slashIndex + 1);
       startKey =
@@ -116,7 +117,7 @@ class LiveView implements ClusterView {
       const entries = page.keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
       if (entries.length > 0) yield entries;
       hasMore = page.more;
-      startKey = `${entries.at(-1)?.latin1 ?? ''}\0`;
+      startKey = `${entries.at(-1)?.latin1Key ?? ''}\0`;
     }
   }
 
@@ -193,8 +194,8 @@ class LiveView implements ClusterView {
   /** Reads the values of adjacent entries. It may return fewer than requested, but at least the first. */
   async #readAdjacentValues(entries: readonly LiveEntry[]): Promise<readonly StoredKey[]> {
     try {
-      const [{ latin1: startKey, listing: listingIdentity }] = entries as [LiveEntry];
-      const bounds = { from: startKey, to: `${entries.at(-1)!.latin1}\0` };
+      const [{ latin1Key, listing: listingIdentity }] = entries as [LiveEntry];
+      const bounds = { from: latin1Key, to: `${entries.at(-1)!.latin1Key}\0` };
       return (await this.#readKeyPage(listingIdentity, bounds, { limit: entries.length })).keys;
     } catch (error) {
       if (!(error instanceof SnapshotOperationError) || error.code !== 'moment.compacted') throw error;
@@ -215,7 +216,7 @@ interface Listing {
 }
 
 class LiveEntry implements KeyVersion {
-  readonly latin1: string;
+  readonly latin1Key: string;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
@@ -229,7 +230,7 @@ class LiveEntry implements KeyVersion {
   readonly positionInListing: number;
 
   constructor(storedKey: StoredKey, listing: Listing, place: number) {
-    this.latin1 = decodeLatin1(storedKey.key);
+    this.latin1Key = decodeLatin1(storedKey.key);
     this.createRevision = Number(storedKey.createRevision);
     this.modRevision = Number(storedKey.modRevision);
     this.version = Number(storedKey.version);
@@ -239,7 +240,7 @@ class LiveEntry implements KeyVersion {
   }
 
   get key(): Uint8Array {
-    return Buffer.from(this.latin1, 'latin1');
+    return Buffer.from(this.latin1Key, 'latin1');
   }
 }
 
@@ -251,12 +252,15 @@ interface RequestedEntry {
 
 function groupAdjacentEntries(entries: readonly KeyEntry[]): RequestedEntry[][] {
   const requestedEntries = entries.map((entry, at): RequestedEntry => {
-    if (!(entry instanceof LiveEntry)) throw new TypeError(`the key ${entry.latin1} belongs to another view`);
+    if (!(entry instanceof LiveEntry))
+      throw new TypeError(`the key ${entry.latin1Key} belongs to another view`);
     return { entry, at };
   });
   const adjacentEntryGroups: RequestedEntry[][] = [];
   let previousEntry: LiveEntry | undefined;
-  for (const requestedEntry of requestedEntries.sort((a, b) => (a.entry.latin1 < b.entry.latin1 ? -1 : 1))) {
+  for (const requestedEntry of requestedEntries.sort((a, b) =>
+    a.entry.latin1Key < b.entry.latin1Key ? -1 : 1,
+  )) {
     const { listing: listingIdentity, positionInListing } = requestedEntry.entry;
     if (
       previousEntry?.listing === listingIdentity &&

@@ -30,7 +30,7 @@ async function readAllValues(view: KeyView): Promise<Record<string, string>> {
   for await (const block of view.entries())
     await view.readValues(
       block,
-      (at, value) => void (values[block[at]!.latin1] = Buffer.from(value).toString()),
+      (at, value) => void (values[block[at]!.latin1Key] = Buffer.from(value).toString()),
     );
   await view.close();
   return values;

@@ -82,7 +82,7 @@ async function createRowsView(
     title,
     revision,
     compactRevision,
-    kubernetes: kubernetesPrefixes,
+    kubernetesPrefixes,
     entries: (range = {}) =>
       iterateLiveKeysAt(
         revision,

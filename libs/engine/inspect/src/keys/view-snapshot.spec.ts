@@ -89,8 +89,8 @@ async function largeView(id: string, options?: ViewOptions, storage = test.stora
   };
   const cache = createDiskCache(test.ring.store, { folder: scratch.folder, isBesideStore: true, warn });
   const snapshot = await openSnapshot({ ...test.cluster.store, storage, cache }, test.ring, id);
-  const rowChunks = snapshot.map.rowChunks.map((chunk) => ({ ...chunk, rows: 1e6 }));
-  return viewSnapshot({ ...snapshot, map: { ...snapshot.map, rowChunks } }, options);
+  const rowChunks = snapshot.snapshotMap.rowChunks.map((chunk) => ({ ...chunk, rows: 1e6 }));
+  return viewSnapshot({ ...snapshot, snapshotMap: { ...snapshot.snapshotMap, rowChunks } }, options);
 }
 async function all(of: KeyView, range?: KeyRange): Promise<KeyEntry[]> {
   const entries: KeyEntry[] = [];
@@ -214,7 +214,7 @@ describe('a view of a snapshot', () => {
   it('reads the index of each chunk once, and one chunk for a value', async () => {
     const storage = withRequestCounts(test.storage);
     const looked = await view(ids[0]!, {}, storage);
-    const { rowChunks } = (await openSnapshot(test.cluster.store, test.ring, ids[0]!)).map;
+    const { rowChunks } = (await openSnapshot(test.cluster.store, test.ring, ids[0]!)).snapshotMap;
     const [entry] = await all(looked, { prefix: Buffer.from('/a/b') });
     const before = storage.counts.get;
     await looked.readValues([entry!], () => undefined);

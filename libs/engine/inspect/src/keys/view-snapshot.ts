@@ -55,7 +55,7 @@ export async function viewSnapshot(
     throw opaqueSnapshotError(baseSnapshot.summary.id, 'it is an opaque snapshot, stored without decoding');
   const revision = options.revision ?? getRevisionRange(baseSnapshot.summary).to;
   const snapshot = await extendToRevision(baseSnapshot, revision, signal);
-  const { summary, map: snapshotMap } = snapshot;
+  const { summary, snapshotMap } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
   const readAllIndexSections = (): Promise<readonly IndexedChunk[]> =>
     mapConcurrently(snapshotMap.rowChunks, SECTIONS_AT_ONCE, async (chunk) => ({
@@ -69,7 +69,7 @@ export async function viewSnapshot(
   const chunkSizesByDigest = new Map(
     snapshotMap.rowChunks.map(({ digest, objectSize }) => [digest, objectSize]),
   );
-  const baseChunkCount = baseSnapshot.map.rowChunks.length;
+  const baseChunkCount = baseSnapshot.snapshotMap.rowChunks.length;
   const rejectUndecodableRow = (): never => {
     throw opaqueSnapshotError(summary.id, 'some of its rows are not in the encoding that etcd writes');
   };
@@ -83,7 +83,7 @@ export async function viewSnapshot(
       cachedKeys!.byteLength + countRows(snapshotMap) * SECTION_ROW_BYTES,
     revision,
     compactRevision: summary.compactRevision,
-    kubernetes: (summary.kubernetes?.keys ?? 0) > 0 ? listKubernetesKeyPrefixes(summary) : [],
+    kubernetesPrefixes: (summary.kubernetes?.keys ?? 0) > 0 ? listKubernetesKeyPrefixes(summary) : [],
 
     entries(range = {}) {
       if (cachedKeys !== undefined) return cachedKeys.entries(range);
@@ -177,7 +177,7 @@ export function listChunksForEntries(entries: readonly KeyEntry[]): WantedChunks
 
 function asRowEntry(entry: KeyEntry): RowEntry {
   if (entry instanceof RowEntry) return entry;
-  throw new TypeError(`the key ${entry.latin1} belongs to another view`);
+  throw new TypeError(`the key ${entry.latin1Key} belongs to another view`);
 }
 
 function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError {

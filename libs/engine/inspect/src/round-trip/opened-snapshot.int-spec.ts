@@ -277,7 +277,7 @@ for (const version of testedEtcdVersions()) {
           const view = await viewSnapshot(named, { revision });
           const entries: KeyEntry[] = [];
           for await (const block of view.entries()) entries.push(...block);
-          const found = entries.map(({ latin1 }) => ({ key: latin1, value: '' }));
+          const found = entries.map(({ latin1Key }) => ({ key: latin1Key, value: '' }));
           await view.readValues(entries, (at, value) => void (found[at]!.value = String(value)));
           expect(found).toEqual(keys.map(({ key, value }) => ({ key, value })));
         }

@@ -51,7 +51,7 @@ export async function countKeysByPrefix(
   snapshot: OpenedSnapshot,
   { progress: reportProgress, signal }: Observer & { readonly signal?: AbortSignal | undefined } = {},
 ): Promise<KeyCounts> {
-  const { summary, map: snapshotMap } = snapshot;
+  const { summary, snapshotMap } = snapshot;
   const cluster = abortableCluster(snapshot.cluster, signal);
   const prefixGroups = createPrefixGroups();
   const apiServerPrefixes = listKubernetesKeyPrefixes(summary).map((prefix) => Buffer.from(prefix, 'latin1'));

@@ -207,7 +207,7 @@ function scanMemberDatabase(
 
 /** Whether a snapshot has one of these rows. It reads only the snapshot's tables. */
 export async function containsAnyRowFingerprint(
-  { cluster, summary, map: snapshotMap }: OpenedSnapshot,
+  { cluster, summary, snapshotMap }: OpenedSnapshot,
   rows: readonly RowFingerprint[],
   signal?: AbortSignal,
 ): Promise<boolean> {
@@ -234,7 +234,7 @@ function deriveVersionTag(crc: number): number {
 
 /** Collects a snapshot's keys from its tables and index sections, without reading values. */
 async function collectSnapshotKeys(
-  { cluster, summary, map: snapshotMap }: OpenedSnapshot,
+  { cluster, summary, snapshotMap }: OpenedSnapshot,
   hashSeed: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<LiveKeys | undefined> {

@@ -43,9 +43,7 @@ export async function measureStoreSizes(
   const namedClusters = (await listClusters(store, ring)).filter(
     ({ cluster }) => selectedClusterId === undefined || cluster.id === selectedClusterId,
   );
-  const { snapshots, unreadable: unreadableSnapshots } = await listSnapshots(
-    namedClusters.map(({ cluster }) => cluster),
-  );
+  const { snapshots, unreadable } = await listSnapshots(namedClusters.map(({ cluster }) => cluster));
   const sizesByCluster = await sumSizesByCluster(store, selectedClusterId, options.signal);
 
   const clusterSizeReports = namedClusters.map(({ cluster: { id }, name }): ClusterSizes => {
@@ -69,7 +67,7 @@ export async function measureStoreSizes(
       kept: storedSizeTotals.reduce((sum, each) => sum + each.kept, 0),
       objects: storedSizeTotals.reduce((sum, { objects: objectCount }) => sum + objectCount, 0),
     },
-    unreadable: unreadableSnapshots,
+    unreadable,
   };
 }
 

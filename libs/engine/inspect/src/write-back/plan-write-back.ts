@@ -9,7 +9,7 @@ export interface KeyChoice {
 
 /** A key in the backup (`backupEntry`) and in the live cluster (`liveEntry`). At least one of the two is defined. */
 export interface KeyPair {
-  readonly latin1: string;
+  readonly latin1Key: string;
   readonly backupEntry: KeyEntry | undefined;
   readonly liveEntry: KeyEntry | undefined;
 }
@@ -24,17 +24,21 @@ export async function findSelectedKeysInBothViews(
   const entryPairsByKey = new Map<string, KeyPair>();
   for (const keySelector of keySelectors) {
     for await (const entry of iterateSelectedEntries(liveView, keySelector, signal)) {
-      entryPairsByKey.set(entry.latin1, { latin1: entry.latin1, backupEntry: undefined, liveEntry: entry });
+      entryPairsByKey.set(entry.latin1Key, {
+        latin1Key: entry.latin1Key,
+        backupEntry: undefined,
+        liveEntry: entry,
+      });
     }
     for await (const entry of iterateSelectedEntries(snapshotView, keySelector, signal)) {
-      entryPairsByKey.set(entry.latin1, {
-        latin1: entry.latin1,
+      entryPairsByKey.set(entry.latin1Key, {
+        latin1Key: entry.latin1Key,
         backupEntry: entry,
-        liveEntry: entryPairsByKey.get(entry.latin1)?.liveEntry,
+        liveEntry: entryPairsByKey.get(entry.latin1Key)?.liveEntry,
       });
     }
   }
-  return [...entryPairsByKey.values()].sort((a, b) => (a.latin1 < b.latin1 ? -1 : 1));
+  return [...entryPairsByKey.values()].sort((a, b) => (a.latin1Key < b.latin1Key ? -1 : 1));
 }
 
 async function* iterateSelectedEntries(
@@ -46,7 +50,7 @@ async function* iterateSelectedEntries(
   for await (const entryBatch of view.entries({ prefix: keySelector.key, signal })) {
     for (const entry of entryBatch) {
       // An exact match sorts before all longer keys with the same prefix.
-      if (!keySelector.isPrefix && entry.latin1 !== requestedKey) return;
+      if (!keySelector.isPrefix && entry.latin1Key !== requestedKey) return;
       yield entry;
     }
   }
@@ -102,7 +106,7 @@ export async function planWriteBack(
   );
   const skippedLeasedPairs = new Set(
     pairsMissingFromCluster.filter(
-      (pair) => pair.backupEntry!.lease !== 0n && !shouldRestoreLeasedKey(pair.latin1),
+      (pair) => pair.backupEntry!.lease !== 0n && !shouldRestoreLeasedKey(pair.latin1Key),
     ),
   );
   const pairsToRecreate = pairsMissingFromCluster.filter((pair) => !skippedLeasedPairs.has(pair));
@@ -153,15 +157,11 @@ export async function skipChangedKeys(
   keySelectors: readonly KeyChoice[],
   signal?: AbortSignal,
 ): Promise<WriteBackPlan> {
-  const writesByKey = new Map(plan.writes.map((pair) => [pair.latin1, pair]));
+  const writesByKey = new Map(plan.writes.map((pair) => [pair.latin1Key, pair]));
   const pairsChangedSincePlan = new Set(plan.writes.filter(({ liveEntry }) => liveEntry !== undefined));
   for (const keySelector of keySelectors) {
-    for await (const { latin1: key, modRevision } of iterateSelectedEntries(
-      earlierView,
-      keySelector,
-      signal,
-    )) {
-      const plannedWrite = writesByKey.get(key);
+    for await (const { latin1Key, modRevision } of iterateSelectedEntries(earlierView, keySelector, signal)) {
+      const plannedWrite = writesByKey.get(latin1Key);
       if (plannedWrite === undefined) continue;
       if (plannedWrite.liveEntry === undefined) pairsChangedSincePlan.add(plannedWrite);
       else if (plannedWrite.liveEntry.modRevision === modRevision && modRevision <= plannedAtRevision)

@@ -144,7 +144,7 @@ const NO_KEYS: KeyView = {
   title: 'an empty database',
   revision: 1,
   compactRevision: 0,
-  kubernetes: [],
+  kubernetesPrefixes: [],
   entries: () => ReadableStream.from([]),
   readValues: () => Promise.resolve(),
   listKeyVersions: () => Promise.resolve([]),

@@ -63,7 +63,7 @@ for (const version of testedEtcdVersions()) {
       await writeBack(client, then, writes, {
         ...options,
         onOutcome(pairs, outcome) {
-          for (const { latin1 } of pairs) outcomes.set(latin1, outcome);
+          for (const { latin1Key } of pairs) outcomes.set(latin1Key, outcome);
           options.onOutcome?.(pairs, outcome);
         },
       });
@@ -83,7 +83,7 @@ for (const version of testedEtcdVersions()) {
       await etcd.put('a/new', 'now');
 
       const careful = await plan(then, 'a/');
-      expect([careful.writes, careful.left].map((pairs) => pairs.map(({ latin1 }) => latin1))).toEqual([
+      expect([careful.writes, careful.left].map((pairs) => pairs.map(({ latin1Key }) => latin1Key))).toEqual([
         ['a/gone'],
         ['a/new', 'a/other'],
       ]);
@@ -110,7 +110,9 @@ for (const version of testedEtcdVersions()) {
       await putAll('now');
       await etcd.delete('race/7');
       const planned = await plan(then, 'race/', { overwrite: true });
-      const seen = new Map(planned.writes.map(({ latin1, liveEntry }) => [latin1, liveEntry?.modRevision]));
+      const seen = new Map(
+        planned.writes.map(({ latin1Key, liveEntry }) => [latin1Key, liveEntry?.modRevision]),
+      );
 
       await etcd.put('race/7', 'theirs');
       await etcd.delete('race/8');
@@ -170,7 +172,7 @@ for (const version of testedEtcdVersions()) {
       const planned = await plan(then, 'late/', { overwrite: true });
       const choices = [{ key: Buffer.from('late/'), isPrefix: true }];
       const { writes, changed } = await skipChangedKeys(planned, lookedAt, seen, choices);
-      expect([writes, changed].map((pairs) => pairs.map(({ latin1 }) => latin1))).toEqual([
+      expect([writes, changed].map((pairs) => pairs.map(({ latin1Key }) => latin1Key))).toEqual([
         ['late/ours'],
         ['late/theirs'],
       ]);
@@ -212,7 +214,9 @@ for (const version of testedEtcdVersions()) {
         restoresLeased: (key) => key === 'service/member',
       });
       expect(
-        [planned.writes, planned.skippedLeased, planned.left].map((each) => each.map(({ latin1 }) => latin1)),
+        [planned.writes, planned.skippedLeased, planned.left].map((each) =>
+          each.map(({ latin1Key }) => latin1Key),
+        ),
       ).toEqual([['service/config', 'service/member'], ['service/leader'], []]);
       await write(then, await planWriteBack(then, await view(), pairs));
       expect(await readAllValues('service/')).toEqual({ 'service/config': 'then' });
@@ -227,7 +231,7 @@ for (const version of testedEtcdVersions()) {
       await etcd.put('keep/plain', 'now');
       await etcd.put('keep/same', 'now', original);
       const planned = await plan(then, 'keep/', { overwrite: true });
-      expect(planned.writes.filter(keepsLeaseAttachedSinceBackup).map(({ latin1 }) => latin1)).toEqual([
+      expect(planned.writes.filter(keepsLeaseAttachedSinceBackup).map(({ latin1Key }) => latin1Key)).toEqual([
         'keep/attached',
         'keep/moved',
       ]);

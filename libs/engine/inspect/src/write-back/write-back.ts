@@ -54,9 +54,9 @@ export async function writeBack(
     const backedUpEntries = pairBatch.flatMap((pair) => pair.backupEntry ?? []);
     // Copy each value, so that a small value does not keep its whole chunk in memory.
     const rememberValue = (at: number, value: Uint8Array): void =>
-      void backupValuesByKey.set(backedUpEntries[at]!.latin1, Buffer.from(value));
+      void backupValuesByKey.set(backedUpEntries[at]!.latin1Key, Buffer.from(value));
     await snapshotView.readValues(backedUpEntries, rememberValue, options.signal);
-    const writes = pairBatch.map((pair): Write => ({ pair, value: backupValuesByKey.get(pair.latin1) }));
+    const writes = pairBatch.map((pair): Write => ({ pair, value: backupValuesByKey.get(pair.latin1Key) }));
     for (const transactionWrites of splitIntoBatches(writes, MAX_TXN_BYTES, MAX_TXN_KEYS, ({ pair }) =>
       estimateRequestBytes(pair),
     )) {
@@ -91,8 +91,8 @@ function* splitIntoBatches<T>(
  * The key appears three times: in the condition, in the write, and in the read that runs if the condition
  * fails.
  */
-function estimateRequestBytes({ latin1: key, backupEntry }: KeyPair): number {
-  return 3 * key.length + (backupEntry?.valueSize ?? 0) + 64;
+function estimateRequestBytes({ latin1Key, backupEntry }: KeyPair): number {
+  return 3 * latin1Key.length + (backupEntry?.valueSize ?? 0) + 64;
 }
 
 async function writeKeysInTransaction(
@@ -100,22 +100,22 @@ async function writeKeysInTransaction(
   transactionWrites: readonly Write[],
   options: WriteBackOptions,
 ): Promise<void> {
-  const { onOutcome, leases: leaseTtls } = options;
+  const { onOutcome, leases } = options;
   let remainingWrites = transactionWrites;
   while (remainingWrites.length > 0) {
     const pairs = remainingWrites.map(({ pair }) => pair);
     const keyWrites: KeyWrite[] = remainingWrites.map(({ pair, value }) => ({
       key: toKeyBytes(pair),
       value,
-      lease: chooseLease(pair, leaseTtls),
+      lease: chooseLease(pair, leases),
     }));
     const conditions = pairs.map((pair) => ({
       key: toKeyBytes(pair),
       modRevision: getExpectedModRevision(pair),
     }));
-    if (leaseTtls !== undefined)
+    if (leases !== undefined)
       await Promise.all(
-        listLeasesToAttach(pairs, leaseTtls).map((id) => ensureLease(client, id, getLeaseTtl(id, leaseTtls))),
+        listLeasesToAttach(pairs, leases).map((id) => ensureLease(client, id, getLeaseTtl(id, leases))),
       );
     let currentKeys: readonly (StoredKey | undefined)[];
     try {
@@ -130,7 +130,7 @@ async function writeKeysInTransaction(
       if (error.code !== 'etcd.request-too-large') {
         if (
           wasRejectedByAnyMember(error) &&
-          (await hasAnyLeaseExpired(client, listLeasesToAttach(pairs, leaseTtls)))
+          (await hasAnyLeaseExpired(client, listLeasesToAttach(pairs, leases)))
         )
           continue;
         if (error.retryable) onOutcome(pairs, 'not known');
@@ -176,8 +176,8 @@ async function hasTargetValue(client: EtcdClient, { pair, value }: Write): Promi
     : Buffer.compare(liveValue, value) === 0;
 }
 
-function toKeyBytes({ latin1: key }: KeyPair): Buffer {
-  return Buffer.from(key, 'latin1');
+function toKeyBytes({ latin1Key }: KeyPair): Buffer {
+  return Buffer.from(latin1Key, 'latin1');
 }
 
 function getExpectedModRevision({ liveEntry }: KeyPair): bigint {

@@ -56,7 +56,7 @@ export async function readAttachments(
       size,
       sha256,
       chunks: chunkDigests,
-      wholePath: isNamedByFullPath,
+      wholePath,
       linkTo,
       encrypted,
     } of summary.attachments) {
@@ -82,7 +82,7 @@ export async function readAttachments(
       const plaintext =
         encrypted === true ? decryptOwnerOnlyAttachment(cluster.ring, cluster.id, bytes, name) : bytes;
       countBytesAgainstLimit(plaintext.length - bytes.length);
-      files.push({ name, mode: mode & 0o777, bytes: plaintext, wholePath: isNamedByFullPath, linkTo });
+      files.push({ name, mode: mode & 0o777, bytes: plaintext, wholePath, linkTo });
     }
     return files;
   } finally {

@@ -33,7 +33,7 @@ export async function compareAttachmentsWithHost(
   root: string,
 ): Promise<HostFiles> {
   const comparison: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
-  for (const file of files.filter(({ wholePath: isNamedByFullPath }) => isNamedByFullPath === true)) {
+  for (const file of files.filter(({ wholePath }) => wholePath === true)) {
     const hostContentOrStatus = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
     if (hostContentOrStatus === 'elsewhere') comparison.elsewhere.push(file.name);
     else if (hostContentOrStatus === 'nothing') comparison.missing.push(file);
@@ -225,9 +225,7 @@ export async function removeRestoredHostFiles(
  * addresses of one host, and must not be restored to another.
  */
 export function selectSharedHostFiles(files: readonly AttachedFile[]): AttachedFile[] {
-  return files.filter(
-    ({ name, wholePath: isNamedByFullPath }) => isNamedByFullPath === true && isSharedByAllHosts(name),
-  );
+  return files.filter(({ name, wholePath }) => wholePath === true && isSharedByAllHosts(name));
 }
 
 const HOST_SPECIFIC =

@@ -11,8 +11,7 @@ const FOLDER = 'etc/kubernetes/';
  */
 export async function buildStaticPodArchive(files: readonly AttachedFile[]): Promise<Buffer | undefined> {
   const staticPodFiles = files.filter(
-    ({ name, wholePath: isNamedByFullPath }) =>
-      isNamedByFullPath === true && name.startsWith(`${FOLDER}static-pod-resources/`),
+    ({ name, wholePath }) => wholePath === true && name.startsWith(`${FOLDER}static-pod-resources/`),
   );
   if (staticPodFiles.length === 0) return undefined;
   const tarBuffers: Uint8Array[] = [];

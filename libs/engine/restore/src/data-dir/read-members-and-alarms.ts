@@ -78,7 +78,7 @@ export function parseLeaseTtls(rows: PlainBucket['rows']): ReadonlyMap<bigint, n
 export async function readNonKeyBuckets(snapshot: OpenedSnapshot): Promise<PlainBucket[]> {
   const openChunk = createChunkOpener(snapshot, mainThreadWork);
   const buckets: PlainBucket[] = [];
-  for (const { digest } of snapshot.map.bucketChunks) {
+  for (const { digest } of snapshot.snapshotMap.bucketChunks) {
     const { index: chunkIndexSection, values: chunkValuesSection } = await openChunk(digest);
     buckets.push(...decodeBucketsPayload(chunkIndexSection, chunkValuesSection));
   }

@@ -75,15 +75,11 @@ export function listRestoreRunProcedures(
   ];
 }
 
-function listRestoreRunSteps(
-  name: string,
-  manifest: string,
-  { management: managementCluster, namespace }: DeclaredStatefulSet,
-) {
+function listRestoreRunSteps(name: string, manifest: string, { management, namespace }: DeclaredStatefulSet) {
   const kubectlCommandPrefix = `kubectl --namespace ${namespace}`;
   const restoreRunRef = `restorerun/${name}`;
   const usernameShellExpression = `"$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`;
-  const locationPhrase = managementCluster === undefined ? 'that runs this etcd' : managementCluster;
+  const locationPhrase = management === undefined ? 'that runs this etcd' : management;
   return [
     {
       title: 'Create the RestoreRun',

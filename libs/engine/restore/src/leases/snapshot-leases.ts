@@ -43,8 +43,8 @@ export async function findExpiredLeases(
     endsLeases && hasExpiredLeases ? rowChunks.map(({ rows }) => new BigUint64Array(rows)) : undefined;
   let undecodedRowCount = 0;
   await forEachKeyRow(
-    { ...snapshot, cluster, map: { ...snapshot.map, rowChunks } },
-    createTableLoader(cluster, snapshot.map.tables),
+    { ...snapshot, cluster, snapshotMap: { ...snapshot.snapshotMap, rowChunks } },
+    createTableLoader(cluster, snapshot.snapshotMap.tables),
     (rows, row, chunk) => {
       const key = rows.userKey(row);
       if (key !== undefined) expiry.recordKeyLease(key, rows.lease(row));

@@ -28,7 +28,9 @@ interface WantedParts {
 }
 
 /** Lists all chunks that a snapshot needs. The list in its record is not encrypted, so no key is required. */
-export function listChunksNeededByRecord({ needs: neededObjects }: Pick<PlainRecord, 'needs'>): WantedChunks {
+export function listChunksNeededByRecord({
+  neededObjects,
+}: Pick<PlainRecord, 'neededObjects'>): WantedChunks {
   return new Map(
     neededObjects.filter(({ kind }) => kind === 'chunk').map(({ digest, size }) => [digest, size]),
   );
@@ -39,7 +41,7 @@ export async function listChunksToRead(
   cluster: Pick<Cluster, 'store' | 'id'>,
   snapshot: string,
 ): Promise<WantedChunks> {
-  const { needs: neededObjects } = await readRecordWithoutDecrypting(cluster, snapshot);
+  const { neededObjects } = await readRecordWithoutDecrypting(cluster, snapshot);
   return listChunksNeededByRecord(
     applyReplacementsToNeededObjects(
       neededObjects,
@@ -52,19 +54,18 @@ export async function listChunksToRead(
 export function listSnapshotChunks(
   {
     summary,
-    map: chunkAndTableMap,
+    snapshotMap,
     loss: lossRecordedByRepair,
     earlier,
-  }: Pick<OpenedSnapshot, 'summary' | 'map' | 'loss' | 'earlier'>,
+  }: Pick<OpenedSnapshot, 'summary' | 'snapshotMap' | 'loss' | 'earlier'>,
   { database: includesDatabase, attachments: includesAttachments }: WantedParts,
 ): WantedChunks {
   const chunkSizesByDigest = new Map<string, number | undefined>();
   if (includesDatabase) {
-    for (const { digest, objectSize } of chunkAndTableMap.rowChunks)
-      chunkSizesByDigest.set(digest, objectSize);
+    for (const { digest, objectSize } of snapshotMap.rowChunks) chunkSizesByDigest.set(digest, objectSize);
     for (const { digest, size } of [
-      ...chunkAndTableMap.bucketChunks,
-      ...(earlier?.users?.map.bucketChunks ?? []),
+      ...snapshotMap.bucketChunks,
+      ...(earlier?.users?.snapshotMap.bucketChunks ?? []),
     ])
       chunkSizesByDigest.set(digest, size);
   }
@@ -210,14 +211,14 @@ export async function fetchChunkRetrievalState(
  * @returns undefined if the storage keeps no versions or does not permit listing them
  */
 async function findOriginalVersion(
-  { versions: objectVersionsApi }: Pick<Storage, 'versions'>,
+  { versions }: Pick<Storage, 'versions'>,
   name: string,
   size: number | undefined,
   signal: AbortSignal | undefined,
 ): Promise<ObjectVersion | undefined> {
-  if (objectVersionsApi === undefined) return undefined;
+  if (versions === undefined) return undefined;
   try {
-    const versionsNewestFirst = await objectVersionsApi.list(name, { signal });
+    const versionsNewestFirst = await versions.list(name, { signal });
     return versionsNewestFirst.findLast((each) => !each.isCurrent && each.size === (size ?? each.size));
   } catch (error) {
     if (isStorageError(error) && !error.retryable) return undefined;

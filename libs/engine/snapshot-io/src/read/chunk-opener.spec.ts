@@ -39,7 +39,7 @@ describe('createChunkOpener', () => {
     const [intactDigest, damaged] = [hash('sha256', chunk, 'hex'), 'b'.repeat(64)];
     for (const digest of [intactDigest, damaged]) await storage.put(chunkName(id, digest), chunk);
     const open = createChunkOpener(
-      { cluster: clusterFor(), map: { tables: [], rowChunks: [], bucketChunks: [] } },
+      { cluster: clusterFor(), snapshotMap: { tables: [], rowChunks: [], bucketChunks: [] } },
       threads,
     );
     await expect(open(intactDigest)).rejects.toMatchObject({
@@ -59,7 +59,7 @@ describe('createChunkOpener', () => {
       rowChunks: [{ ...chunk, firstMain: 1, firstSub: 0, live: undefined }],
       bucketChunks: [{ digest: bucket, size: 99 }],
     };
-    const open = createChunkOpener({ cluster, map }, threads);
+    const open = createChunkOpener({ cluster, snapshotMap: map }, threads);
     for (const digest of [row, bucket]) {
       await expect(open(digest)).rejects.toMatchObject({
         code: 'object.rotten',

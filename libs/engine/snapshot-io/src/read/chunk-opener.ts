@@ -19,7 +19,7 @@ const MAX_ATTACHMENT_CHUNK_BYTES = 32 * 1024 * 1024;
  * says.
  */
 export function createChunkOpener(
-  snapshot: Pick<OpenedSnapshot, 'cluster' | 'map'>,
+  snapshot: Pick<OpenedSnapshot, 'cluster' | 'snapshotMap'>,
   work: ChunkWork,
 ): (digest: string) => Promise<OpenedChunk> {
   return createChunkReader(snapshot, (chunk) => work.openChunk(chunk));
@@ -30,7 +30,7 @@ export function createChunkOpener(
  * record says.
  */
 export function createChunkReader<Done>(
-  { cluster, map: snapshotMap }: Pick<OpenedSnapshot, 'cluster' | 'map'>,
+  { cluster, snapshotMap }: Pick<OpenedSnapshot, 'cluster' | 'snapshotMap'>,
   processChunk: (chunk: OpenJob) => Promise<Done>,
 ): (digest: string) => Promise<Done> {
   const { ring, id } = cluster;

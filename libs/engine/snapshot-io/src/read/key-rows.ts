@@ -19,7 +19,11 @@ const KEY_BYTES_PER_ROW = 128;
  * @throws KlosetStoreError
  */
 export async function forEachKeyRow(
-  { cluster, map: { rowChunks }, decodedChunks }: Pick<OpenedSnapshot, 'cluster' | 'map' | 'decodedChunks'>,
+  {
+    cluster,
+    snapshotMap: { rowChunks },
+    decodedChunks,
+  }: Pick<OpenedSnapshot, 'cluster' | 'snapshotMap' | 'decodedChunks'>,
   loadTable: LoadTable,
   visit: KeyRowVisitor,
   signal?: AbortSignal,

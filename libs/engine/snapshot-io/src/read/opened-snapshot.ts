@@ -28,11 +28,11 @@ export interface EarlierSources {
 export interface OpenedSnapshot {
   readonly cluster: Cluster;
   readonly summary: SnapshotSummary;
-  readonly map: SnapshotMap;
+  readonly snapshotMap: SnapshotMap;
   /** What the snapshot has permanently lost. `map` then covers only the remainder. */
   readonly loss?: Loss | undefined;
   /** The original snapshot, if this one was derived from it by `deriveSnapshotAtRevision` or `narrowToPrefix`. */
-  readonly original?: Pick<OpenedSnapshot, 'summary' | 'map'> | undefined;
+  readonly baseSnapshot?: Pick<OpenedSnapshot, 'summary' | 'snapshotMap'> | undefined;
   /** Set by the restore plan if the original snapshot was taken after the restore point. */
   readonly earlier?: EarlierSources | undefined;
   /** Chunks that were decoded while deriving this state, by digest. A restore reuses them. */

@@ -71,8 +71,8 @@ export function scanInSlices(
     readonly spool?: number;
   } = {},
 ): ScanResult {
-  const { idKey = ID_KEY, spool: spoolFd = scratch.openUnlinkedFile(file) } = options;
-  const streamScan = new StreamScan(idKey, spoolFd, scratch.folder);
+  const { idKey = ID_KEY, spool = scratch.openUnlinkedFile(file) } = options;
+  const streamScan = new StreamScan(idKey, spool, scratch.folder);
   const streamHasher = new TrailerAwareHash();
   for (let offset = 0, sliceIndex = 0; offset < file.length; sliceIndex++) {
     const sliceSize = sliceSizes[sliceIndex % sliceSizes.length]!;

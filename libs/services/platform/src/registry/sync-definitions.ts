@@ -146,14 +146,14 @@ export async function readClusterEntry(
       number: versionNumber,
       definition: rawEnvelope,
       removed: isRemoved,
-      unreadable: unreadableNewerVersions,
+      unreadable,
     } = storedDefinition;
     const problem =
-      unreadableNewerVersions.length === 0
+      unreadable.length === 0
         ? undefined
         : buildUnreadableProblem(
             name,
-            `configuration ${unreadableNewerVersions.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
+            `configuration ${unreadable.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
           );
     // A CLI backup stores only the cluster's name, without a definition.
     if (!isRemoved && rawEnvelope === undefined) return { problem };

@@ -67,10 +67,10 @@ describe('retention in a store with an empty replication target', () => {
     const clock = { now: new Date('2026-05-31T00:00:00Z') };
     const { store, ring } = await newStore(withTestClock(await openStorage(main.url), clock));
     const cluster = clusterByName(store, ring, 'prod');
-    const backUp = async (time: string, insteadOf?: string): Promise<string> => {
+    const backUp = async (time: string, lastUnambiguousId?: string): Promise<string> => {
       clock.now = new Date(time);
       const id = newTimestampedId(clock.now);
-      await putRecord(cluster, { id, time, cluster: 'prod', proof: 'proven', insteadOf }, []);
+      await putRecord(cluster, { id, time, cluster: 'prod', proof: 'proven', lastUnambiguousId }, []);
       return id;
     };
     const oldest = await backUp('2026-05-31T06:00:00.000Z');

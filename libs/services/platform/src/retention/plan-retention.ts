@@ -121,9 +121,14 @@ async function findSnapshotsAwaitingReplication(
 }
 
 /** Treats the snapshot as if it had arrived in the target on time. */
-function toRetentionCandidate({ id, time, proof, insteadOf }: SnapshotSummary): Candidate {
+function toRetentionCandidate({ id, time, proof, lastUnambiguousId }: SnapshotSummary): Candidate {
   const takenAt = new Date(time);
-  return { id, time: takenAt, arrived: takenAt, retentionRank: rankCompleteSnapshot({ proof, insteadOf }) };
+  return {
+    id,
+    time: takenAt,
+    arrived: takenAt,
+    retentionRank: rankCompleteSnapshot({ proof, lastUnambiguousId }),
+  };
 }
 
 /**

@@ -38,7 +38,7 @@ export interface Boot {
   readonly registry: ClusterRegistry;
   /** The keys that sign and verify cluster definitions. */
   readonly definitionKeys: DefinitionKeys;
-  readonly stop: Stop;
+  readonly shutdownController: Stop;
   /** Closes all connections and flushes telemetry. Call it last. */
   close(): Promise<void>;
 }

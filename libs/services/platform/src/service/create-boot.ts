@@ -78,7 +78,7 @@ export async function createServiceInfrastructure({
   });
   const health = createHealthRegistry();
   const shutdownController = createShutdownController(config.limits.drain);
-  registerReadinessChecks({ service, config, health, redis, stores, stop: shutdownController });
+  registerReadinessChecks({ service, config, health, redis, stores, shutdownController });
   return {
     service,
     config,
@@ -94,7 +94,7 @@ export async function createServiceInfrastructure({
     stores,
     registry: clusterRegistry,
     definitionKeys,
-    stop: shutdownController,
+    shutdownController,
     async close() {
       await Promise.all([redis.close(), failFastRedis?.close(), stores.close()]);
       await telemetry.shutdown();

@@ -23,9 +23,9 @@ const REDIS_FRESH_MS = 1000;
  * them. Otherwise one unavailable store would take all replicas out of service for all stores.
  */
 export function registerReadinessChecks(
-  boot: Pick<Boot, 'service' | 'config' | 'health' | 'redis' | 'stores' | 'stop'>,
+  boot: Pick<Boot, 'service' | 'config' | 'health' | 'redis' | 'stores' | 'shutdownController'>,
 ): void {
-  const { config, health, redis, stores, stop: shutdownController } = boot;
+  const { config, health, redis, stores, shutdownController } = boot;
   health.registerReadinessCheck(
     'process',
     () =>

@@ -19,8 +19,8 @@ export function reloadOnChange(
     live: liveConfiguration,
     log,
     metrics,
-    stop: shutdownController,
-  }: Pick<Boot, 'config' | 'live' | 'log' | 'metrics' | 'stop'>,
+    shutdownController,
+  }: Pick<Boot, 'config' | 'live' | 'log' | 'metrics' | 'shutdownController'>,
   load: () => Configuration | Promise<Configuration>,
 ): () => void {
   let lastPolledFingerprint: string | undefined;

@@ -74,7 +74,7 @@ export async function serveUntilStopped(boot: Boot, runningService: RunningServi
   // With NODE_COMPILE_CACHE, Node writes the cache only at a normal exit, which a killed service never
   // reaches.
   flushCompileCache();
-  await waitForAbort(boot.stop.asked);
+  await waitForAbort(boot.shutdownController.asked);
   await runningService.stop();
   boot.log.info('Ended.');
 }
@@ -149,7 +149,7 @@ const GRACE_MS = 15_000;
  * @param options.reload called on SIGHUP
  */
 export function installSignalAndCrashHandlers(
-  { log, stop: shutdownController, config }: Pick<Boot, 'log' | 'stop' | 'config'>,
+  { log, shutdownController, config }: Pick<Boot, 'log' | 'shutdownController' | 'config'>,
   {
     graceMs = GRACE_MS,
     reload,

@@ -60,7 +60,7 @@ await describeWith(requireRedis(), 'services within a process', (program) => {
     expect(happened.sort()).toEqual(['a begins with embedded', 'b begins with embedded']);
     await service.stop();
     expect(happened.slice(2).sort()).toEqual(['a ends', 'b ends']);
-    expect(made.stop.asked.aborted).toBe(true);
+    expect(made.shutdownController.asked.aborted).toBe(true);
     await expect(ready()).rejects.toThrow();
     await whenEnded(made);
   });

@@ -39,7 +39,7 @@ export async function startService(
   let opsServer: OpsServer | undefined;
   let app: INestApplicationContext | undefined;
   const shutDown = async (): Promise<void> => {
-    boot.stop.requestShutdown();
+    boot.shutdownController.requestShutdown();
     // The ops server closes after the application, so that probes work during the drain.
     await runAllStepsDespiteErrors(
       () => app?.close(),
@@ -111,8 +111,10 @@ const REDIS_RETRY_INTERVAL_MS = 1000;
  * @returns false if shutdown was requested first
  * @throws JobsError for a Redis that must not be used, such as `redis.evicts`
  */
-async function waitForRedis(boot: Pick<Boot, 'config' | 'log' | 'redis' | 'stop'>): Promise<boolean> {
-  const { log, redis, stop: shutdownController } = boot;
+async function waitForRedis(
+  boot: Pick<Boot, 'config' | 'log' | 'redis' | 'shutdownController'>,
+): Promise<boolean> {
+  const { log, redis, shutdownController } = boot;
   let lastError: unknown;
   const logWaiting = (): void => log.warn('Waiting for Redis.', { redis: redis.address, error: lastError });
   const recordLastError = (error: unknown): void => {

@@ -41,7 +41,7 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
   protected abstract close(): Promise<void>;
 
   onApplicationBootstrap(): void {
-    const { asked: stopSignal } = this.boot.stop;
+    const { asked: stopSignal } = this.boot.shutdownController;
     if (stopSignal.aborted) return;
     this.#workers = this.startWorkers();
     for (const worker of this.#workers) monitorWorker(this.boot, worker);
@@ -67,10 +67,7 @@ export abstract class QueueProcessor implements OnApplicationBootstrap, BeforeAp
  *
  * @returns a function that removes the liveness check
  */
-export function monitorWorker(
-  { health, metrics, stop: shutdownController }: Boot,
-  worker: Worker,
-): () => void {
+export function monitorWorker({ health, metrics, shutdownController }: Boot, worker: Worker): () => void {
   const { name: queueName } = worker;
   worker.on('active', (job: Job) => {
     // Measure only a job's first start. For a retry, or a job that resumes after its child jobs, the elapsed time was

@@ -187,18 +187,19 @@ async function findTimelineContinuedBySnapshot(
   timelineDrafts: readonly TimelineDraft[],
   rowComparison: RowComparison,
 ): Promise<TimelineDraft | undefined> {
-  const { clusterId, timeline: timelineNumber } = snapshot.etcd;
+  const { clusterId, timeline } = snapshot.etcd;
   // An imported file does not say which cluster wrote it.
   if (clusterId === undefined) return undefined;
-  if (timelineNumber !== undefined) {
+  if (timeline !== undefined) {
     const recordedTimeline = timelineDrafts.findLast(
-      ({ etcdCluster, number }) => etcdCluster === clusterId && number === timelineNumber,
+      ({ etcdCluster, number }) => etcdCluster === clusterId && number === timeline,
     );
-    if (recordedTimeline !== undefined || timelineNumber > 1 || currentTimeline?.number !== undefined)
+    if (recordedTimeline !== undefined || timeline > 1 || currentTimeline?.number !== undefined)
       return recordedTimeline;
   }
   const previousSnapshot = currentTimeline?.snapshots.at(-1);
-  if (previousSnapshot === undefined || previousSnapshot.insteadOf !== snapshot.insteadOf) return undefined;
+  if (previousSnapshot === undefined || previousSnapshot.lastUnambiguousId !== snapshot.lastUnambiguousId)
+    return undefined;
   if (await rowComparison.hasRollbackBetween(previousSnapshot, snapshot)) return undefined;
   for (const segmentRun of runs)
     if (
@@ -263,7 +264,7 @@ class RowComparison {
     if (summary.encoding !== 'rows' || revision < summary.compactRevision || revision > summary.revision)
       return undefined;
     const readChecksums = async () => {
-      const { map: snapshotMap, record } = await readSnapshot(this.#cluster, summary.id);
+      const { snapshotMap, record } = await readSnapshot(this.#cluster, summary.id);
       const checksums = await readFirstRowChecksums(this.#cluster, snapshotMap, revision);
       return checksums && { ...checksums, epoch: record.epoch };
     };

@@ -107,7 +107,7 @@ export function toIndexEntry(
 ): IndexEntry {
   const segments = headers
     .map(withoutRedundantTimes)
-    .map(({ id, epoch, arrived, rows: chunkLocation, digest, readActivity, ...otherHeaderFields }) => ({
+    .map(({ id, epoch, arrived, chunkLocation, digest, readActivity, ...otherHeaderFields }) => ({
       id,
       epoch,
       // Omit the arrival time if the object holds a single segment, because the listing provides it.
@@ -143,7 +143,7 @@ export function decodeIndexEntry(
         epoch,
         digest: chunkDigest,
         arrived: arrived === undefined || entry.id.endsWith(id) ? modified : new Date(arrived),
-        rows: { object: entry.id, offset, size },
+        chunkLocation: { object: entry.id, offset, size },
         readActivity: () => readActivity(id),
       }),
   );

@@ -114,9 +114,7 @@ function decodeSingleHeader(
     chunkAt: chunkOffset,
   } = splitSegmentObject(firstBytes, changeLogObjectName(cluster.id, id));
   const chunkLocation = { object: id, offset: chunkOffset, size: size - chunkOffset - TRAILER_BYTES };
-  return [
-    { ...decryptSegmentHeader(cluster, { id, epoch, head: encryptedHeader }), arrived, rows: chunkLocation },
-  ];
+  return [{ ...decryptSegmentHeader(cluster, { id, epoch, head: encryptedHeader }), arrived, chunkLocation }];
 }
 
 function decodeMergedHeaders(
@@ -130,6 +128,6 @@ function decodeMergedHeaders(
     .map(({ arrived, offset, size, ...encryptedHeader }) => ({
       ...decryptSegmentHeader(cluster, encryptedHeader),
       arrived,
-      rows: { object: object.id, offset, size },
+      chunkLocation: { object: object.id, offset, size },
     }));
 }

@@ -37,13 +37,11 @@ const USUAL_COMPRESSION_RATIO = 6;
  */
 export function estimateReplayCost(
   segments: readonly (Pick<SegmentOutline, 'after' | 'to' | 'rowBytes'> &
-    Partial<Pick<SegmentOutline, 'rows'>>)[],
+    Partial<Pick<SegmentOutline, 'chunkLocation'>>)[],
 ): number {
   return segments.reduce(
-    (
-      sum,
-      { after, to, rows: chunkLocation, rowBytes = (chunkLocation?.size ?? 0) * USUAL_COMPRESSION_RATIO },
-    ) => (after === to ? sum : sum + rowBytes + (to - after) * ROW_OVERHEAD_BYTES),
+    (sum, { after, to, chunkLocation, rowBytes = (chunkLocation?.size ?? 0) * USUAL_COMPRESSION_RATIO }) =>
+      after === to ? sum : sum + rowBytes + (to - after) * ROW_OVERHEAD_BYTES,
     0,
   );
 }

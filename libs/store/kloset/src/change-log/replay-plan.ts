@@ -16,7 +16,7 @@ export interface ReplayPlan {
   /** In replay order. Neighbours may overlap. */
   readonly segments: readonly SegmentOutline[];
   /** The last revision that the plan reaches. */
-  readonly reached: number;
+  readonly reachedRevision: number;
   /** The last missing revision of the gap after `reached`, or Infinity if the change log does not continue. */
   readonly gapEnd: number;
   /** The id of the retraction that ends the plan, if there is one. */
@@ -59,10 +59,10 @@ function chainSegments(
 ): ReplayPlan {
   let reachedRevision = Math.max(1, base.revision);
   // An opaque snapshot has no rows to which changes could be added.
-  if (base.encoding !== 'rows') return { segments: [], reached: reachedRevision, gapEnd: Infinity };
+  if (base.encoding !== 'rows') return { segments: [], reachedRevision, gapEnd: Infinity };
   let reachedRowCrc = base.lastRowCrc;
   const planEndAtRetraction = findFirstRetraction(retractions, reachedRevision);
-  const revisionLimit = Math.min(targetRevision, planEndAtRetraction?.reached ?? Infinity);
+  const revisionLimit = Math.min(targetRevision, planEndAtRetraction?.reachedRevision ?? Infinity);
   const segmentsAfterBase = usableSegments.filter(({ to }) => to > reachedRevision);
   const continuesChain = ({ after, before: startRowCrc }: SegmentOutline): boolean =>
     after < reachedRevision ||
@@ -86,11 +86,11 @@ function chainSegments(
     chainedSegments.push(nextSegment);
     [reachedRevision, reachedRowCrc] = [nextSegment.to, nextSegment.lastCrc];
   }
-  if (planEndAtRetraction !== undefined && reachedRevision >= planEndAtRetraction.reached)
+  if (planEndAtRetraction !== undefined && reachedRevision >= planEndAtRetraction.reachedRevision)
     return { segments: chainedSegments, ...planEndAtRetraction };
   return {
     segments: chainedSegments,
-    reached: reachedRevision,
+    reachedRevision,
     gapEnd: segmentsAfterBase[index]?.after ?? Infinity,
   };
 }
@@ -103,12 +103,12 @@ function findFirstRetraction(
     retractedRange !== undefined && retractedRange[1] - 1 > baseRevision
       ? [
           {
-            reached: Math.max(retractedRange[0], baseRevision),
+            reachedRevision: Math.max(retractedRange[0], baseRevision),
             gapEnd: retractedRange[1] - 1,
             retractedBy: id,
           },
         ]
       : [],
   );
-  return laterRetractions.sort((a, b) => a.reached - b.reached)[0];
+  return laterRetractions.sort((a, b) => a.reachedRevision - b.reachedRevision)[0];
 }

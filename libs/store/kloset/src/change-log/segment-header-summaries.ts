@@ -39,7 +39,7 @@ export function toSegmentOutline(header: StoredSegment): SegmentOutline {
     epoch: header.epoch,
     digest: header.digest,
     arrived: header.arrived,
-    rows: header.rows,
+    chunkLocation: header.chunkLocation,
     etcdCluster: header.etcdCluster,
     timeline: header.timeline,
     after: header.after,

@@ -38,7 +38,7 @@ export async function readSegmentChunk(
     return await readChunkAtKnownOffset(cluster, header, signal);
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
-    const { object: objectId } = header.rows;
+    const { object: objectId } = header.chunkLocation;
     return (await readSegment(cluster, isMergedObjectId(objectId) ? header.id : objectId, signal)).chunk;
   }
 }
@@ -64,14 +64,14 @@ export async function* readChunksOfSegments<Head extends Omit<StoredSegment, 'ti
     for (const [index, header] of groupHeaders.entries()) yield { head: header, chunk: groupChunks[index] };
 }
 
-function groupSegmentsWithAdjacentChunks<Head extends Pick<StoredSegment, 'rows'>>(
+function groupSegmentsWithAdjacentChunks<Head extends Pick<StoredSegment, 'chunkLocation'>>(
   headers: readonly Head[],
 ): readonly (readonly Head[])[] {
   const groups: Head[][] = [];
   let groupSizeBytes = 0;
   for (const header of headers) {
-    const { object: objectId, offset, size } = header.rows;
-    const previousChunkLocation = groups.at(-1)?.at(-1)?.rows;
+    const { object: objectId, offset, size } = header.chunkLocation;
+    const previousChunkLocation = groups.at(-1)?.at(-1)?.chunkLocation;
     groupSizeBytes += size;
     const isAdjacentToPrevious =
       previousChunkLocation?.object === objectId &&
@@ -90,10 +90,10 @@ async function readAdjacentChunks(
   adjacentSegments: readonly Omit<StoredSegment, 'times'>[],
   signal: AbortSignal | undefined,
 ): Promise<readonly (Uint8Array | undefined)[]> {
-  const [{ object: objectId, offset }] = adjacentSegments.map(({ rows: chunkLocation }) => chunkLocation) as [
-    StoredSegment['rows'],
+  const [{ object: objectId, offset }] = adjacentSegments.map(({ chunkLocation }) => chunkLocation) as [
+    StoredSegment['chunkLocation'],
   ];
-  const length = adjacentSegments.reduce((sum, { rows: chunkLocation }) => sum + chunkLocation.size, 0);
+  const length = adjacentSegments.reduce((sum, { chunkLocation }) => sum + chunkLocation.size, 0);
   const name = changeLogObjectName(cluster.id, objectId);
   const { storage } = cluster.store;
   const combinedBytes =
@@ -104,8 +104,11 @@ async function readAdjacentChunks(
           signal,
         );
   return mapConcurrently(adjacentSegments, READS_AT_ONCE, async (header) => {
-    const offsetInCombinedBytes = header.rows.offset - offset;
-    const chunk = combinedBytes?.subarray(offsetInCombinedBytes, offsetInCombinedBytes + header.rows.size);
+    const offsetInCombinedBytes = header.chunkLocation.offset - offset;
+    const chunk = combinedBytes?.subarray(
+      offsetInCombinedBytes,
+      offsetInCombinedBytes + header.chunkLocation.size,
+    );
     if (chunk !== undefined && hash('sha256', chunk, 'hex') === header.digest) return chunk;
     return readSegmentChunkIfIntact(cluster, header, signal);
   });
@@ -127,7 +130,7 @@ async function readChunkAtKnownOffset(
   header: Omit<StoredSegment, 'times'>,
   signal: AbortSignal | undefined,
 ): Promise<Uint8Array> {
-  const { object: objectId, offset, size: length } = header.rows;
+  const { object: objectId, offset, size: length } = header.chunkLocation;
   const name = changeLogObjectName(id, objectId);
   const memoizedObjectBytes = isMergedObjectId(objectId)
     ? undefined
@@ -175,7 +178,7 @@ async function readSegmentFromMergedObject(
     const chunk =
       header && (await ignoreObjectError(readChunkAtKnownOffset(cluster, header, signal), signal));
     if (chunk === undefined) continue;
-    const { arrived: _arrived, rows: _rows, ...headerFields } = header!;
+    const { arrived: _arrived, chunkLocation: _rows, ...headerFields } = header!;
     return { ...headerFields, chunk };
   }
   return undefined;

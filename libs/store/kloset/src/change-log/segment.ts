@@ -35,7 +35,7 @@ export interface SegmentHeader extends Readonly<Omit<z.infer<typeof headerSchema
 export interface StoredSegment extends SegmentHeader {
   /** When the segment was stored, by the store's clock. */
   readonly arrived: Date;
-  readonly rows: {
+  readonly chunkLocation: {
     /** The id of the object that contains the rows. */
     readonly object: string;
     readonly offset: number;

@@ -295,7 +295,7 @@ async function findPiecesDivergingFromSnapshot(
   const loadCheckpoints = async () =>
     readCheckpoints(
       cluster,
-      (await readSnapshot(cluster, snapshot.id)).map,
+      (await readSnapshot(cluster, snapshot.id)).snapshotMap,
       snapshot.compactRevision,
       new Set(checkpointRevisions),
     );

@@ -90,20 +90,13 @@ async function groupIntoTimelines(
 ): Promise<readonly Timeline[]> {
   const unnumberedSegments = segments.filter(({ timeline }) => timeline === undefined);
   const timelineDrafts = await deriveTimelines(cluster, snapshots, unnumberedSegments, signal);
-  const findTimelineOfSegment = ({
-    etcdCluster,
-    timeline: segmentTimelineNumber,
-  }: SegmentOutline): TimelineDraft | undefined => {
+  const findTimelineOfSegment = ({ etcdCluster, timeline }: SegmentOutline): TimelineDraft | undefined => {
     const etcdClusterTimelines = timelineDrafts.filter(
       (timelineDraft) => timelineDraft.etcdCluster === etcdCluster,
     );
     const unnumberedTimeline =
-      segmentTimelineNumber === 1
-        ? etcdClusterTimelines.findLast(({ number }) => number === undefined)
-        : undefined;
-    return (
-      etcdClusterTimelines.findLast(({ number }) => number === segmentTimelineNumber) ?? unnumberedTimeline
-    );
+      timeline === 1 ? etcdClusterTimelines.findLast(({ number }) => number === undefined) : undefined;
+    return etcdClusterTimelines.findLast(({ number }) => number === timeline) ?? unnumberedTimeline;
   };
   for (const segment of segments)
     if (segment.timeline !== undefined) findTimelineOfSegment(segment)?.segments.push(segment);
@@ -137,27 +130,22 @@ export async function readSegmentsAfterSnapshot(
   base: SnapshotSummary,
   signal?: AbortSignal,
 ): Promise<readonly SegmentOutline[]> {
-  const { clusterId, timeline: baseTimelineNumber } = base.etcd;
+  const { clusterId, timeline } = base.etcd;
   if (clusterId === undefined) return [];
   const allSegments = await readSegmentOutlines(cluster, new Date(base.time), signal);
   const sameEtcdClusterSegments = allSegments.filter(({ etcdCluster }) => etcdCluster === clusterId);
   if (sameEtcdClusterSegments.length === 0) return sameEtcdClusterSegments;
-  if (
-    baseTimelineNumber !== undefined &&
-    sameEtcdClusterSegments.every((segment) => segment.timeline !== undefined)
-  ) {
-    const sameTimelineSegments = sameEtcdClusterSegments.filter(
-      (segment) => segment.timeline === baseTimelineNumber,
-    );
+  if (timeline !== undefined && sameEtcdClusterSegments.every((segment) => segment.timeline !== undefined)) {
+    const sameTimelineSegments = sameEtcdClusterSegments.filter((segment) => segment.timeline === timeline);
     const [branch] = await splitTimelineIntoBranches(
       cluster,
       { snapshots: [base], segments: sameTimelineSegments },
       signal,
     );
     // Segments after a gap cannot contradict the snapshot, although they may continue another history with the same number.
-    const { reached: lastReplayableRevision } = planReplay(base, Infinity, sameTimelineSegments);
+    const { reachedRevision } = planReplay(base, Infinity, sameTimelineSegments);
     const hasSegmentAfterGap = sameTimelineSegments.some(
-      (segment) => recordsEtcdHistory(segment) && segment.to > lastReplayableRevision,
+      (segment) => recordsEtcdHistory(segment) && segment.to > reachedRevision,
     );
     if (branch?.segments.length === sameTimelineSegments.length && !hasSegmentAfterGap)
       return sameTimelineSegments;

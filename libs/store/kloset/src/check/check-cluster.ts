@@ -121,7 +121,7 @@ export async function checkCluster(
       [...knownDamage.damaged].some((digest) => !listing.chunks.has(digest) && !listing.tables.has(digest)) ||
       lastReport?.found.some(({ object }) => object.startsWith(changeLogPrefix(id))) === true,
     removed: deletedObjectsByName,
-    needs: createNeededObjectIndex(),
+    neededObjects: createNeededObjectIndex(),
     findings: new Map(),
     frozenObjectNames: new Set(),
   };
@@ -375,23 +375,16 @@ async function dropProblemsOfPrunedSnapshots(
  * `incomplete` marker for it. An object that no snapshot needs any longer must have a `replaced` marker.
  */
 function isKnownLoss(
-  { incomplete: lostDigestsBySnapshot, listing }: ClusterCheck,
-  { object: objectName, kind, neededBy: affectedSnapshotIds }: CheckProblem,
+  { incomplete, listing }: ClusterCheck,
+  { object: objectName, kind, neededBy }: CheckProblem,
 ): boolean {
   const { id: digest } = parseObjectName(objectName);
-  if (affectedSnapshotIds.length === 0)
+  if (neededBy.length === 0)
     return (kind === 'chunk' || kind === 'table') && listing.markers.replaced.includes(digest);
-  return affectedSnapshotIds.every(
-    (snapshotId) => lostDigestsBySnapshot.get(snapshotId)?.has(digest) === true,
-  );
+  return neededBy.every((snapshotId) => incomplete.get(snapshotId)?.has(digest) === true);
 }
 
-function addOrphanCountsToReport({
-  listing,
-  needs: neededObjects,
-  report,
-  replacements,
-}: ClusterCheck): void {
+function addOrphanCountsToReport({ listing, neededObjects, report, replacements }: ClusterCheck): void {
   for (const [kind, sizesByDigest] of [
     ['chunk', listing.chunks],
     ['table', listing.tables],

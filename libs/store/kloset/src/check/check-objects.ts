@@ -33,7 +33,7 @@ export async function checkChunkOrTableDigests(
   order?: (a: string, b: string) => number,
   shouldRead = check.shouldReadObject,
 ): Promise<void> {
-  const { storage, options, report, listing, needs: neededObjects } = check;
+  const { storage, options, report, listing, neededObjects } = check;
   const listedSizesByDigest = kind === 'chunk' ? listing.chunks : listing.tables;
   const neededButUnlistedObjects = neededObjects.all.filter(
     (need) => need.kind === kind && !listedSizesByDigest.has(need.digest),

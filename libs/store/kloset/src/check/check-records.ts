@@ -42,7 +42,7 @@ export async function checkRecords<Content>(
   decryptRecord: (snapshotId: string, record: PlainRecord) => Content,
   onRecord: (snapshotId: string, record: PlainRecord, content: Content) => void,
 ): Promise<void> {
-  const { storage, id, listing, needs: neededObjects, options, report } = check;
+  const { storage, id, listing, neededObjects, options, report } = check;
   const readRecordBytes = (snapshotId: string, maxBytes: number) =>
     catchErrorAsFinding(async () => {
       const bytes = await readSmallObject(
@@ -110,7 +110,8 @@ export async function checkRecords<Content>(
     if (isFinding(decodedRecordOrFinding)) continue;
     for (const { kind, digest, size } of neededObjects.addAndFindSizeConflicts(
       snapshotId,
-      applyReplacementsToNeededObjects(decodedRecordOrFinding.plain.needs, check.replacements).needs,
+      applyReplacementsToNeededObjects(decodedRecordOrFinding.plain.neededObjects, check.replacements)
+        .neededObjects,
     )) {
       addFinding(check, name, {
         problem: 'inconsistent',
@@ -195,7 +196,7 @@ export function checkSnapshotMap(
 function findContradictionInRecord(
   { rows: rowCounts, attachments }: SnapshotSummary,
   map: SnapshotMap,
-  { needs: neededObjects }: PlainRecord,
+  { neededObjects }: PlainRecord,
 ): string | undefined {
   const liveRowCount = map.rowChunks.reduce((sum, chunk) => sum + countLiveRows(chunk), 0);
   if (liveRowCount !== rowCounts.total)

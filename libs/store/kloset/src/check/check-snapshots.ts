@@ -38,7 +38,7 @@ export async function verifySnapshotHashes(
   chunkVerifier: ChunkVerifier,
   temporaryFolder: string,
 ): Promise<void> {
-  const { id, findings, frozenObjectNames, needs: neededObjects, listing, options, report } = check;
+  const { id, findings, frozenObjectNames, neededObjects, listing, options, report } = check;
   const readChunkBlocks: OpenBlocks = async (digest) =>
     decodeBlocks(
       chunkVerifier.decrypt(
@@ -65,7 +65,7 @@ export async function verifySnapshotHashes(
       continue;
     }
     const mismatchesOrFinding = await catchErrorAsFinding(async () => {
-      const { summary, map: originalMap } = await readSnapshot(cluster, snapshotId);
+      const { summary, snapshotMap: originalMap } = await readSnapshot(cluster, snapshotId);
       const effectiveSnapshotMap = getEffectiveSnapshotMap(check, snapshotId, originalMap);
       const loadTable = createTableLoader(cluster, effectiveSnapshotMap.tables);
       const discrepancies =

@@ -39,7 +39,7 @@ export interface ClusterCheck {
    * removed from this map if it turns out to be complete again.
    */
   readonly incomplete: Map<string, ReadonlySet<string>>;
-  readonly needs: NeededObjectIndex;
+  readonly neededObjects: NeededObjectIndex;
   /** By object name. Only the first finding for an object is kept, because it is the most specific. */
   readonly findings: Map<string, Finding>;
   /** The names of objects that were skipped because they are in cold storage. */
@@ -80,7 +80,7 @@ export function decryptUnlessKeyTooOld<T>(
 
 /** Turns the findings into problems, each with the snapshots that it affects. */
 export function collectProblems(check: ClusterCheck): CheckProblem[] {
-  const { findings, needs: neededObjects, id } = check;
+  const { findings, neededObjects, id } = check;
   const parsedFindingsByName = new Map(
     [...findings].map(([objectName, finding]) => [
       objectName,
@@ -117,11 +117,11 @@ export function collectProblems(check: ClusterCheck): CheckProblem[] {
 
 /** Returns a snapshot's map with replacements applied and known lost chunks removed. */
 export function getEffectiveSnapshotMap(
-  { replacements, incomplete: lostDigestsBySnapshot }: Pick<ClusterCheck, 'replacements' | 'incomplete'>,
+  { replacements, incomplete }: Pick<ClusterCheck, 'replacements' | 'incomplete'>,
   snapshot: string,
   map: SnapshotMap,
 ): SnapshotMap {
-  const lostDigests = lostDigestsBySnapshot.get(snapshot);
+  const lostDigests = incomplete.get(snapshot);
   const repairedMap = applyReplacementsToMap(map, replacements);
   return lostDigests === undefined ? repairedMap : withoutChunks(repairedMap, lostDigests);
 }

@@ -140,15 +140,15 @@ export function withDeletedObjects(
     [
       ...new Set([...ids, ...parsedDeletedNames.filter((name) => name.kind === kind).map(({ id }) => id)]),
     ].sort();
-  const { snapshots, configs: configIds, markers: markerIdsByKind } = listing;
+  const { snapshots, configs: configIds, markers } = listing;
   return {
     ...listing,
     snapshots: withDeletedIds('snapshot', snapshots),
     configs: withDeletedIds('config', configIds),
     markers: {
-      ...markerIdsByKind,
-      pinned: withDeletedIds('pinned', markerIdsByKind.pinned),
-      replaced: withDeletedIds('replaced', markerIdsByKind.replaced),
+      ...markers,
+      pinned: withDeletedIds('pinned', markers.pinned),
+      replaced: withDeletedIds('replaced', markers.replaced),
     },
   };
 }
@@ -165,7 +165,7 @@ export function listDeletedSegments(clusterId: string, removed: Survey['removed'
 
 /** Lists the objects behind delete markers in a versioned bucket. Deletions by etcd-kloset leave no delete markers. */
 async function listDeletedObjects(
-  { versions: versioningApi }: Storage,
+  { versions }: Storage,
   clusterId: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Map<string, ObjectInfo>> {
@@ -173,7 +173,7 @@ async function listDeletedObjects(
     clusterId === undefined ? [''] : [clusterPrefix(clusterId), changeLogPrefix(clusterId), ...ROOT_PREFIXES];
   const deletedObjects = new Map<string, ObjectInfo>();
   for (const prefix of prefixes)
-    for (const info of (await versioningApi?.removed?.(prefix, { signal })) ?? [])
+    for (const info of (await versions?.removed?.(prefix, { signal })) ?? [])
       deletedObjects.set(info.name, info);
   return deletedObjects;
 }

@@ -51,7 +51,7 @@ export async function writeDamageNotes(
  * Without the warning, the check would contradict `status`, which distrusts the object's snapshots until a repair.
  */
 export function warnAboutUnconfirmedDamageNotes(
-  { needs: neededObjects, report }: ClusterCheck,
+  { neededObjects, report }: ClusterCheck,
   { damaged: notedDigests, lost: lostDigests, replacements }: KnownDamage,
   problems: readonly CheckProblem[],
 ): void {

@@ -65,7 +65,7 @@ export function createChunkVerifier(
   const keyHashStore = createKeyHashStore(temporaryFolder);
   const bucketTotalsByChunk = new Map<string, readonly BucketTotals[]>();
   const examinedChunkDigests = new Set<string>();
-  const readSection = createSectionReader(cluster, check.needs);
+  const readSection = createSectionReader(cluster, check.neededObjects);
   const hasherForEpoch = createRowHasherCache(cluster);
 
   const decryptChunk = (digest: string, bytes: Uint8Array): OpenChunk => {

@@ -209,7 +209,7 @@ export async function readSummaryAndEpoch(
 export interface SnapshotContent {
   readonly record: PlainRecord;
   readonly summary: SnapshotSummary;
-  readonly map: SnapshotMap;
+  readonly snapshotMap: SnapshotMap;
 }
 
 /** @throws `object.missing`, and the errors of {@link decryptRecordSummary} and {@link decryptRecordMap} */
@@ -220,7 +220,7 @@ export async function readSnapshot(cluster: Cluster, snapshot: string): Promise<
     return {
       record,
       summary: decryptRecordSummary(cluster, snapshot, record),
-      map: decryptRecordMap(cluster, snapshot, record),
+      snapshotMap: decryptRecordMap(cluster, snapshot, record),
     };
   });
 }

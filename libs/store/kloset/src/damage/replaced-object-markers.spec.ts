@@ -70,8 +70,8 @@ const read = async () =>
 describe('a replacement object', () => {
   it('is ignored while the original is intact', async () => {
     expect(await activeReplacements()).toEqual([]);
-    const { map, loss } = await read();
-    expect([map.rowChunks, loss]).toEqual([[original, other], undefined]);
+    const { snapshotMap, loss } = await read();
+    expect([snapshotMap.rowChunks, loss]).toEqual([[original, other], undefined]);
     expect(await checkStore(test, { ring: test.ring, readData: true })).toMatchObject({ sound: true });
     expect((await findSnapshot(test.store, test.ring, 'latest')).doubt).toBeUndefined();
   });
@@ -107,7 +107,7 @@ describe('a replacement object', () => {
       { kind: 'table', table: { digest: 'ab'.repeat(32), size } },
       now,
     );
-    expect((await read()).map.rowChunks.map(({ table }) => table)).toEqual([digest, digest]);
+    expect((await read()).snapshotMap.rowChunks.map(({ table }) => table)).toEqual([digest, digest]);
     expect(await checkStore(test, { ring: test.ring })).toMatchObject({ sound: true, orphans: { count: 0 } });
   });
 

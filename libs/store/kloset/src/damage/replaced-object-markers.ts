@@ -277,7 +277,7 @@ export async function isMissingOrCorrupt(
 
 /** The distinct objects that a snapshot needs now, and the lost objects that were replaced. */
 interface ResolvedNeeds {
-  readonly needs: readonly NeededObject[];
+  readonly neededObjects: readonly NeededObject[];
   readonly replaced: readonly NeededObject[];
 }
 
@@ -302,7 +302,7 @@ export function applyReplacementsToNeededObjects(
   neededObjects: readonly NeededObject[],
   replacements: Replacements,
 ): ResolvedNeeds {
-  if (replacements.size === 0) return { needs: neededObjects, replaced: [] };
+  if (replacements.size === 0) return { neededObjects, replaced: [] };
   const neededByDigest = new Map<string, NeededObject>();
   const lostOriginalsByDigest = new Map<string, NeededObject>();
   const addNeededObject = (neededObject: NeededObject): void => {
@@ -317,7 +317,7 @@ export function applyReplacementsToNeededObjects(
     listReplacementObjects(replacement).forEach(addNeededObject);
   };
   neededObjects.forEach(addNeededObject);
-  return { needs: [...neededByDigest.values()], replaced: [...lostOriginalsByDigest.values()] };
+  return { neededObjects: [...neededByDigest.values()], replaced: [...lostOriginalsByDigest.values()] };
 }
 
 /** Substitutes replacement objects into a snapshot's map. A rebuilt chunk may lack rows; see `Loss`. */

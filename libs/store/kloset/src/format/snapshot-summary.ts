@@ -123,7 +123,7 @@ export const summarySchema = z.object({
    * name. It is the id of the last snapshot known to come from the original cluster. A user who asks for
    * `latest` must then choose between the clusters.
    */
-  insteadOf: z.string().optional(),
+  lastUnambiguousId: z.string().optional(),
   /**
    * The last snapshot that another cluster stored under this name, unless it has been forgotten. Nothing shows which
    * cluster was the right one.
@@ -185,12 +185,18 @@ export const summarySchema = z.object({
   tool: z.object({ name: z.string(), version: z.string() }),
 });
 
+/** The store, like the API and the JSON output, calls `lastUnambiguousId` by its released name. */
+const storedSummarySchema = summarySchema
+  .omit({ lastUnambiguousId: true })
+  .extend({ insteadOf: z.string().optional() });
+
 export type SnapshotSummary = z.infer<typeof summarySchema>;
 export type HashAnswer = z.infer<typeof hashAnswerSchema>;
 
 /** @throws KlosetStoreError `object.malformed` if the summary is too large for `decodeSummary` */
 export function encodeSummary(summary: SnapshotSummary): Uint8Array {
-  const plaintext = new TextEncoder().encode(JSON.stringify(summary));
+  const { lastUnambiguousId, ...fields } = summary;
+  const plaintext = new TextEncoder().encode(JSON.stringify({ ...fields, insteadOf: lastUnambiguousId }));
   if (!hasTooManyElements(plaintext)) return plaintext;
   throw new KlosetStoreError(
     'object.malformed',
@@ -227,7 +233,7 @@ export function decodeSummary(plaintext: Uint8Array): SnapshotSummary {
       advice: 'Use a newer etcd-kloset for this store.',
     });
   }
-  const parseResult = summarySchema.safeParse(unvalidatedSummary);
+  const parseResult = storedSummarySchema.safeParse(unvalidatedSummary);
   if (!parseResult.success) {
     const firstIssue = parseResult.error.issues[0];
     throw new KlosetStoreError(
@@ -235,5 +241,6 @@ export function decodeSummary(plaintext: Uint8Array): SnapshotSummary {
       `the summary of a snapshot is invalid: ${firstIssue?.path.join('.') ?? ''} ${firstIssue?.message ?? ''}`,
     );
   }
-  return parseResult.data;
+  const { insteadOf, ...summary } = parseResult.data;
+  return insteadOf === undefined ? summary : { ...summary, lastUnambiguousId: insteadOf };
 }

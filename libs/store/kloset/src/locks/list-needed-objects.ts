@@ -134,7 +134,8 @@ async function* listNeededInCluster(
       continue;
     }
     const digestsNamedByRecord = new Set(neededObjects.map(({ digest }) => digest));
-    for (const { kind, digest } of applyReplacementsToNeededObjects(neededObjects, replacements).needs) {
+    for (const { kind, digest } of applyReplacementsToNeededObjects(neededObjects, replacements)
+      .neededObjects) {
       const name = (kind === 'chunk' ? chunkName : tableName)(clusterId, digest);
       if (yieldedObjectNames.has(name)) continue;
       yieldedObjectNames.add(name);
@@ -176,7 +177,7 @@ export async function readObjectsNeededByAnyVersion(
   let neededObjects: NeededObject[] | undefined;
   for (const readVersion of versionReaders) {
     const objectsNeededByVersion = await ignoreObjectError(
-      readVersion().then((bytes) => parseSnapshotRecord(bytes, recordName).needs),
+      readVersion().then((bytes) => parseSnapshotRecord(bytes, recordName).neededObjects),
     );
     if (objectsNeededByVersion !== undefined)
       neededObjects = [...(neededObjects ?? []), ...objectsNeededByVersion];
@@ -185,12 +186,11 @@ export async function readObjectsNeededByAnyVersion(
 }
 
 async function sampleOlderVersions(
-  { versions: versioningApi }: Storage,
+  { versions }: Storage,
   recordName: string,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
-  const allVersions =
-    (versioningApi && (await ignoreObjectError(versioningApi.list(recordName, { signal })))) ?? [];
+  const allVersions = (versions && (await ignoreObjectError(versions.list(recordName, { signal })))) ?? [];
   const noncurrentVersionIds = allVersions
     .filter(({ isCurrent }) => !isCurrent)
     .map(({ version }) => version);

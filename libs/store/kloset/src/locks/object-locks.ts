@@ -151,8 +151,8 @@ function addToCountedNames(countedNames: CountedNames, name: string): void {
   if (countedNames.names.length < MAX_NAMED) countedNames.names.push(name);
 }
 
-export function requireLockSupport({ lock: objectLockApi, url }: Store['storage']): ObjectLock {
-  if (objectLockApi !== undefined) return objectLockApi;
+export function requireLockSupport({ lock, url }: Store['storage']): ObjectLock {
+  if (lock !== undefined) return lock;
   throw new KlosetStoreError('store.no-locks', `objects cannot be locked in the store ${url}`, {
     advice:
       'Only S3 and Azure support object locks. Other storages make objects read-only, which protects only against accidents.',
@@ -264,12 +264,12 @@ async function needsLockExtension(
 }
 
 async function hasOlderVersion(
-  { versions: versioningApi }: Storage,
+  { versions }: Storage,
   name: string,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   try {
-    return ((await versioningApi?.list(name, { signal }))?.length ?? 0) > 1;
+    return ((await versions?.list(name, { signal }))?.length ?? 0) > 1;
   } catch (error) {
     describeObjectErrorOrRethrow(error);
     // Without permission to list versions, only the object's current version can be locked.
@@ -282,10 +282,10 @@ async function hasOlderVersion(
  * @throws StorageError
  */
 export async function testLockEnforcement(
-  { lock: objectLockApi }: Pick<Storage, 'lock'>,
+  { lock }: Pick<Storage, 'lock'>,
   signal?: AbortSignal,
 ): Promise<LockReport | undefined> {
-  return objectLockApi?.verifyEnforcement({ signal });
+  return lock?.verifyEnforcement({ signal });
 }
 
 /**
@@ -293,11 +293,8 @@ export async function testLockEnforcement(
  * on them.
  * @throws KlosetStoreError `store.not-locked`
  */
-export function requireRequestedLocksEnforced(
-  { lock: objectLockApi, url }: Storage,
-  report: LockReport | undefined,
-): void {
-  if (objectLockApi?.requestedTerms === undefined || report?.enforced !== false) return;
+export function requireRequestedLocksEnforced({ lock, url }: Storage, report: LockReport | undefined): void {
+  if (lock?.requestedTerms === undefined || report?.enforced !== false) return;
   throw new KlosetStoreError(
     'store.not-locked',
     `the store URL requests object locks, but ${url.replace(/\?.*/, '')} does not enforce them: ${report.reason ?? 'a locked object could be deleted'}`,

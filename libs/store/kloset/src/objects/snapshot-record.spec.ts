@@ -125,7 +125,7 @@ describe('a snapshot record', () => {
     shorter[shorter.length - 1] = 8;
     const forged = Buffer.concat(appendChecksumTrailer([head, encryptedSummary, encryptedMap, shorter]));
     const record = parseSnapshotRecord(forged, 'x');
-    expect(record.needs.at(-1)).toMatchObject({ size: 8 });
+    expect(record.neededObjects.at(-1)).toMatchObject({ size: 8 });
     expect(await captureErrorCode(() => decryptSnapshotMap(ring, cluster, summary.id, record, 'x'))).toBe(
       'seal.does-not-open',
     );

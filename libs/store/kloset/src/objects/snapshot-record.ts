@@ -85,7 +85,7 @@ export interface PlainRecord {
   readonly encryptedSummary: Uint8Array;
   readonly encryptedMap: Uint8Array;
   readonly list: Uint8Array;
-  readonly needs: readonly NeededObject[];
+  readonly neededObjects: readonly NeededObject[];
 }
 
 /** @throws `object.rotten`, `object.malformed`, `store.newer-format` */
@@ -104,7 +104,7 @@ export function parseSnapshotRecord(bytes: Uint8Array, name: string): PlainRecor
     encryptedSummary,
     encryptedMap,
     list: encodedNeededObjects,
-    needs: decodeNeededObjects(encodedNeededObjects, name),
+    neededObjects: decodeNeededObjects(encodedNeededObjects, name),
   };
 }
 
@@ -145,7 +145,7 @@ export function decryptSnapshotMap(
     { key: ring.metadataKey(cluster, record.epoch), context },
     record.encryptedMap,
   );
-  return decodeSnapshotMap(decompressWithSizePrefix(plaintext, name), record.needs);
+  return decodeSnapshotMap(decompressWithSizePrefix(plaintext, name), record.neededObjects);
 }
 
 function buildMapContextId(id: string, encodedNeededObjects: Uint8Array): string {

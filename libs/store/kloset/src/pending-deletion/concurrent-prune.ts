@@ -191,10 +191,9 @@ export async function waitForPrunesAndListObjects(
     if (options.backup === undefined || !(getStartToCommitMs(id) <= maxBackupMs / 2)) return false;
     // A prune that did not see the new record still saw the parent snapshot, and so keeps the reused objects. The
     // objects that the backup uploaded are too recent to be deleted.
-    const { parent: parentSnapshotId } = options.backup;
+    const { parent } = options.backup;
     return (
-      parentSnapshotId === undefined ||
-      getRecordWrittenAtMs(parentSnapshotId) + deletionWindowMs <= getRecordWrittenAtMs(id)
+      parent === undefined || getRecordWrittenAtMs(parent) + deletionWindowMs <= getRecordWrittenAtMs(id)
     );
   };
   const flagDeletedAtMs = findLastFlagDeletionTime(listing.deletionLists, 'data');

@@ -19,18 +19,18 @@ export async function deleteObsoleteMetadata(
   pruneStartedAt: Date,
 ): Promise<void> {
   const existingSnapshotIds = new Set(listing.snapshots.filter((id) => !run.deletedSnapshotIds.includes(id)));
-  const { markers: markerIdsByKind } = listing;
+  const { markers } = listing;
   const orphanedMarkerNames = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
-    markerIdsByKind[kind]
+    markers[kind]
       .filter((id) => !existingSnapshotIds.has(id))
       .map((id) => markerName(run.cluster.id, kind, id)),
   );
   const restoredOriginalDigests = await findRestoredOriginals(
     run.cluster,
-    markerIdsByKind.replaced.filter((digest) => !run.replacements.has(digest)),
+    markers.replaced.filter((digest) => !run.replacements.has(digest)),
   );
   // A marker stays until its corrupt original is deleted, or a check would report that object as new damage.
-  const obsoleteReplacementMarkers = markerIdsByKind.replaced
+  const obsoleteReplacementMarkers = markers.replaced
     .filter((digest) => restoredOriginalDigests.has(digest) || !isPresentOrNeeded(run, listing, digest))
     .map((digest) => markerName(run.cluster.id, 'replaced', digest));
   const obsoleteRootCopyNames = await findObsoleteRootCopies(run.cluster, listing.roots, run.options.signal);

@@ -186,17 +186,17 @@ async function refreshAndFilterUnneeded(
  */
 function findPossibleParentSnapshots(
   run: PruneRun,
-  { snapshots, arrivals: recordWriteTimesById }: PruneListing,
+  { snapshots, arrivals }: PruneListing,
   now: Date,
 ): { readonly parents: readonly string[]; readonly writtenBefore: Date } {
   const earliestRunningBackupStart = new Date(+now - getDeletionTimings(run.cluster.store).maxBackupMs);
-  const isRecent = (id: string): boolean => recordWriteTimesById.get(id)! > earliestRunningBackupStart;
+  const isRecent = (id: string): boolean => arrivals.get(id)! > earliestRunningBackupStart;
   const oldestParentId = snapshots.findLast((id) => !isRecent(id) && !isBackdatedId(id));
   const possibleParentIds = snapshots.filter((id) => id === oldestParentId || isRecent(id));
   if (!snapshots.some(isRecent))
     return { parents: possibleParentIds, writtenBefore: earliestRunningBackupStart };
   return {
     parents: possibleParentIds,
-    writtenBefore: oldestParentId === undefined ? new Date(0) : recordWriteTimesById.get(oldestParentId)!,
+    writtenBefore: oldestParentId === undefined ? new Date(0) : arrivals.get(oldestParentId)!,
   };
 }

@@ -156,7 +156,7 @@ describe('joining change-log segments', () => {
     expect((await objects()).single).toEqual(ids);
     // A segment that is damaged in the joined object is read from its single object.
     for await (const head of readSegmentHeaders(cluster, BEGIN))
-      expect((await readSegmentChunk(cluster, head)).length).toBe(head.rows.size);
+      expect((await readSegmentChunk(cluster, head)).length).toBe(head.chunkLocation.size);
   });
 
   it('waits for locked single segments, which readers no longer need', async () => {
@@ -187,7 +187,8 @@ describe('joining change-log segments', () => {
       await run();
     }
     expect((await objects()).single).toEqual([]);
-    for (const head of heads) expect((await readSegmentChunk(cluster, head)).length).toBe(head.rows.size);
+    for (const head of heads)
+      expect((await readSegmentChunk(cluster, head)).length).toBe(head.chunkLocation.size);
     jest.spyOn(test.storage, 'list').mockImplementationOnce(async function* () {
       yield* await Promise.resolve(listed);
     });

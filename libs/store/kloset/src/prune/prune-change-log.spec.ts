@@ -183,7 +183,7 @@ describe('pruning the change log', () => {
       for (const [base, points] of pointsByBase) {
         const segments = await readSegmentsAfterSnapshot(cluster, base);
         for (const { revision, at } of points) {
-          expect(planReplay(base, revision, segments).reached).toBe(revision);
+          expect(planReplay(base, revision, segments).reachedRevision).toBe(revision);
           expect(at - Date.parse(base.time)).toBeLessThanOrEqual(25 * HOUR);
         }
       }

@@ -101,11 +101,11 @@ export class PruneRun {
     this.records.add(snapshotId);
     // Keep a damaged original as long as its replacement, because older versions do not know about
     // replacements.
-    const { needs: effectiveNeeds, replaced: replacedOriginals } = applyReplacementsToNeededObjects(
+    const { neededObjects, replaced: replacedOriginals } = applyReplacementsToNeededObjects(
       needs,
       this.replacements,
     );
-    this.needs.addAndFindSizeConflicts(snapshotId, [...effectiveNeeds, ...replacedOriginals]);
+    this.needs.addAndFindSizeConflicts(snapshotId, [...neededObjects, ...replacedOriginals]);
   }
 
   /**

@@ -36,7 +36,7 @@ export async function loadHistoryAndNeededObjects(run: PruneRun, listing: PruneL
     const name = snapshotRecordName(clusterId, id);
     return readObject(store, name, RECORD_BYTES, (bytes) => {
       const record = parseSnapshotRecord(bytes, name);
-      run.addRecordNeeds(id, record.needs);
+      run.addRecordNeeds(id, record.neededObjects);
       return { summary: decryptRecordSummary(run.cluster, id, record), epoch: record.epoch };
     });
   };
@@ -122,7 +122,7 @@ async function filterExistingRecords(run: PruneRun, snapshotIds: readonly string
 /** Protects the objects that a record needs. Returns false if the record cannot be read. */
 async function tryLoadRecordNeeds(run: PruneRun, id: string): Promise<boolean> {
   const record = await ignoreObjectError(readRecordWithoutDecrypting(run.cluster, id));
-  if (record !== undefined) run.addRecordNeeds(id, record.needs);
+  if (record !== undefined) run.addRecordNeeds(id, record.neededObjects);
   return record !== undefined;
 }
 

@@ -86,7 +86,7 @@ async function verifyIndexesForRestorePoint(
     // The replay needs these objects anyway, so one request per object serves both the verification and the replay.
     if (memo.unverifiedIndexEntries.size > 0 || memo.hasSeenRecentSegments)
       await prefetchSegments(cluster, replayedSegments, signal);
-    for (const { rows: chunkLocation } of [...replayedSegments, ...segmentsWithHashes])
+    for (const { chunkLocation } of [...replayedSegments, ...segmentsWithHashes])
       timesToCoverMs.push(+parseIdTime(chunkLocation.object));
   }
   const fromMs = timesToCoverMs.reduce((a, b) => Math.min(a, b)) - SKEW_MS;
@@ -127,7 +127,7 @@ async function prefetchSegments(
 ): Promise<void> {
   let cumulativeBytes = 0;
   const segmentsWithinBudget = segments.filter(
-    ({ rows: chunkLocation }) =>
+    ({ chunkLocation }) =>
       !isMergedObjectId(chunkLocation.object) &&
       (cumulativeBytes += chunkLocation.offset + chunkLocation.size) <= MAX_HELD_OBJECT_BYTES,
   );

@@ -23,12 +23,10 @@ export async function countDeletedNewerBackups(
   signal: AbortSignal | undefined,
   includesRecent = false,
 ): Promise<number> {
-  const { versions: versioningApi } = cluster.store.storage;
-  if (versioningApi?.removed === undefined) return 0;
+  const { versions } = cluster.store.storage;
+  if (versions?.removed === undefined) return 0;
   const listDeletedNamesAfter = async (prefix: string, after: string): Promise<string[]> =>
-    (await versioningApi.removed!(prefix, { after, signal })).flatMap(({ name }) =>
-      name > after ? name : [],
-    );
+    (await versions.removed!(prefix, { after, signal })).flatMap(({ name }) => (name > after ? name : []));
   const countDeletedAfterSnapshot = async (
     toName: (cluster: string, id: string) => string,
   ): Promise<number> =>

@@ -58,9 +58,7 @@ export async function planHoleRepairs(
         each.to > Math.max(after, each.after),
     );
     let hasCopy = false;
-    for (const id of new Set(
-      otherStoreSegmentsInHole.map(({ rows: chunkLocation }) => chunkLocation.object),
-    )) {
+    for (const id of new Set(otherStoreSegmentsInHole.map(({ chunkLocation }) => chunkLocation.object))) {
       const objectName = changeLogObjectName(cluster.id, id);
       if ((await cluster.store.storage.stat(objectName, { signal })) !== undefined) continue;
       const intactCopy = await findIntactCopy(

@@ -34,9 +34,9 @@ export async function collectObjectReferences(
   for (const snapshotId of snapshotIds) {
     const content = await readContent(snapshotId);
     if (content === undefined) continue;
-    for (const { digest, size } of content.record.needs)
+    for (const { digest, size } of content.record.neededObjects)
       if (requestedDigests.has(digest)) sizesByDigest.set(digest, size);
-    for (const { table: tableDigest, live: _, ...chunkEntry } of content.map.rowChunks) {
+    for (const { table: tableDigest, live: _, ...chunkEntry } of content.snapshotMap.rowChunks) {
       if (requestedDigests.has(chunkEntry.digest))
         locationsByChunk.set(chunkEntry.digest, { table: tableDigest, section: chunkEntry.section });
       if (!requestedDigests.has(tableDigest)) continue;
@@ -61,14 +61,14 @@ export async function readWithReplacements(
 ): Promise<SnapshotContent | undefined> {
   const content = await ignoreObjectError(readSnapshot(cluster, snapshotId));
   if (content === undefined) return undefined;
-  const { record, summary, map } = content;
-  const { needs: neededObjects, replaced: replacedOriginals } = applyReplacementsToNeededObjects(
-    record.needs,
+  const { record, summary, snapshotMap } = content;
+  const { neededObjects, replaced: replacedOriginals } = applyReplacementsToNeededObjects(
+    record.neededObjects,
     replacements,
   );
   return {
-    record: { ...record, needs: [...neededObjects, ...replacedOriginals] },
+    record: { ...record, neededObjects: [...neededObjects, ...replacedOriginals] },
     summary,
-    map: applyReplacementsToMap(map, replacements),
+    snapshotMap: applyReplacementsToMap(snapshotMap, replacements),
   };
 }

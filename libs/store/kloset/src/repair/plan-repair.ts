@@ -485,19 +485,22 @@ async function planIncompleteMarkers(
   for (const snapshot of affectedSnapshotIds) {
     options.signal?.throwIfAborted();
     const content = await readContent(snapshot);
-    if (content === undefined || content.record.needs.some(({ digest }) => maybeReadableDigests.has(digest)))
+    if (
+      content === undefined ||
+      content.record.neededObjects.some(({ digest }) => maybeReadableDigests.has(digest))
+    )
       continue;
     const recordName = snapshotRecordName(cluster.id, snapshot);
     const marker = incompleteMarkers.get(snapshot);
     const previousLoss = marker && parseIncompleteMarker(marker);
-    const loss = computeLossAfterRepair(content.summary, content.map, lostChunks);
+    const loss = computeLossAfterRepair(content.summary, content.snapshotMap, lostChunks);
     if (loss === undefined) {
       if (marker !== undefined) steps.push({ cluster, object: recordName, do: 'mark whole', snapshot });
     } else if (
       previousLoss === undefined ||
       JSON.stringify(toComparableLoss(previousLoss)) !== JSON.stringify(toComparableLoss(loss))
     ) {
-      const lostUserKeys = await readLostKeys(content.map);
+      const lostUserKeys = await readLostKeys(content.snapshotMap);
       steps.push({ cluster, object: recordName, do: 'mark incomplete', snapshot, loss, keys: lostUserKeys });
     }
   }

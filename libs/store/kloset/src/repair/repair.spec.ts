@@ -151,17 +151,17 @@ describe('a lost table', () => {
     expect(await isIntact()).toBe(true);
     expect(await checkStore(test)).toMatchObject({ sound: true, orphans: { count: 0 } });
     const found = await readSnapshotWithRepairs(await findSnapshot(test.store, test.ring, 'latest'));
-    expect(found.map.tables.map(({ digest }) => digest)).not.toContain(first.map.tables[0]!.digest);
-    expect(found.map.rowChunks).toHaveLength(3);
+    expect(found.snapshotMap.tables.map(({ digest }) => digest)).not.toContain(first.map.tables[0]!.digest);
+    expect(found.snapshotMap.rowChunks).toHaveLength(3);
   });
 
   it('is rebuilt again if its replacement is lost too', async () => {
     await damageObject(test.folder, table(first), gone);
     await runRepair();
-    const { map } = await readSnapshotWithRepairs(
+    const { snapshotMap } = await readSnapshotWithRepairs(
       await findSnapshot(test.store, test.ring, first.summary.id),
     );
-    await damageObject(test.folder, tableName(first.cluster.id, map.tables[0]!.digest), flipped);
+    await damageObject(test.folder, tableName(first.cluster.id, snapshotMap.tables[0]!.digest), flipped);
     await checkStore(test, { ring: test.ring });
     await runRepair();
     expect(await isIntact()).toBe(true);
@@ -214,7 +214,7 @@ describe('a lost chunk without a copy', () => {
     });
     const found = await findSnapshot(test.store, test.ring, second.summary.id);
     expect(await captureErrorCode(() => readSnapshotWithRepairs(found))).toBe('snapshot.incomplete');
-    expect((await readSnapshotWithRepairs(found, true)).map.rowChunks).toHaveLength(2);
+    expect((await readSnapshotWithRepairs(found, true)).snapshotMap.rowChunks).toHaveLength(2);
   });
 
   it('is rebuilt from rows that a later backup stored, which completes the snapshots', async () => {
@@ -242,8 +242,8 @@ describe('a lost chunk without a copy', () => {
     });
     expect(await isIntact()).toBe(true);
     const found = await findSnapshot(test.store, test.ring, first.summary.id);
-    const { map } = await readSnapshotWithRepairs(found, true);
-    expect(map.rowChunks.map(({ rows }) => rows)).toEqual([18, 20]);
+    const { snapshotMap } = await readSnapshotWithRepairs(found, true);
+    expect(snapshotMap.rowChunks.map(({ rows }) => rows)).toEqual([18, 20]);
     expect(steps(await runRepair())).toEqual([]);
   });
 
@@ -271,10 +271,10 @@ describe('a corrupt chunk that is still in the store', () => {
     await corruptAndCheck(chunk(first));
     const later = await backUp(base);
     await runRepair();
-    const { map } = await readSnapshotWithRepairs(
+    const { snapshotMap } = await readSnapshotWithRepairs(
       await findSnapshot(test.store, test.ring, first.summary.id),
     );
-    await corruptAndCheck(chunk({ ...first, map }), chunk(later));
+    await corruptAndCheck(chunk({ ...first, map: snapshotMap }), chunk(later));
     expect(steps(await runRepair())).toEqual(
       [first, second, later].map((each) => `mark incomplete ${record(each)}`),
     );
@@ -377,11 +377,11 @@ describe('data that was recorded as lost', () => {
     await damageObject(test.folder, chunk(first), gone);
     const again = await putSnapshot(test, { cluster: 'prod', chunks: [kept], time: hour(2) });
     await runRepair();
-    const { map } = await readSnapshotWithRepairs(
+    const { snapshotMap } = await readSnapshotWithRepairs(
       await findSnapshot(test.store, test.ring, first.summary.id),
       true,
     );
-    await damageObject(test.folder, chunkName(first.cluster.id, map.rowChunks[0]!.digest), gone);
+    await damageObject(test.folder, chunkName(first.cluster.id, snapshotMap.rowChunks[0]!.digest), gone);
     await damageObject(test.folder, chunk(again), gone);
     await runRepair();
     expect(await lossOfFirst()).toMatchObject({ rows: 20, ofRows: 40 });

@@ -80,9 +80,7 @@ async function readSegmentDigestsInObjects(
   if (segments === undefined) return undefined;
   return new Set(
     segments
-      .filter(({ rows: chunkLocation }) =>
-        objectNames.has(changeLogObjectName(cluster.id, chunkLocation.object)),
-      )
+      .filter(({ chunkLocation }) => objectNames.has(changeLogObjectName(cluster.id, chunkLocation.object)))
       .map(({ digest }) => digest),
   );
 }

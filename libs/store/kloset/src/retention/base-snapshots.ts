@@ -98,7 +98,7 @@ export async function findRequiredBaseSnapshots(
       if (hasWritesAfterChangeLog && !isKeptByPolicy(summary.id)) requiredBaseIds.add(summary.id);
       if (isKeptByPolicy(summary.id) || requiredBaseIds.has(summary.id))
         lastKeptBase = { summary, replayBytes };
-      const { reached: reachedRevision } =
+      const { reachedRevision } =
         corruptSegmentIds.size === 0
           ? replayPlan
           : planReplay(summary, targetRevision, segments, corruptSegmentIds);

@@ -27,9 +27,9 @@ export interface Candidate {
  */
 export function rankCompleteSnapshot({
   proof,
-  insteadOf,
-}: Pick<SnapshotSummary, 'proof' | 'insteadOf'>): 1 | 2 {
-  return proof === 'proven' && insteadOf === undefined ? 2 : 1;
+  lastUnambiguousId,
+}: Pick<SnapshotSummary, 'proof' | 'lastUnambiguousId'>): 1 | 2 {
+  return proof === 'proven' && lastUnambiguousId === undefined ? 2 : 1;
 }
 
 /** Why a snapshot is kept. */

@@ -58,8 +58,8 @@ async function follow(revisions: number): Promise<void> {
 }
 
 async function listKept(options: ForgetOptions): Promise<string[]> {
-  const { decisions, stopped } = await planForget(cluster, options);
-  expect(stopped).toBeUndefined();
+  const { decisions, anomaly } = await planForget(cluster, options);
+  expect(anomaly).toBeUndefined();
   return decisions.filter(({ keep }) => keep).map(({ snapshot }) => snapshot.id);
 }
 
@@ -148,7 +148,7 @@ describe('extra base snapshots', () => {
     await backUp(30, withKeys(1000));
     await backUp(30, { ...withKeys(650), ...EXTRA });
     const snapshot = await backUp(30, withKeys(400));
-    const { stopped } = await planForget(cluster, { rules: { last: 1 } });
-    expect(stopped).toMatchObject({ code: 'retention.collapse', snapshot });
+    const { anomaly } = await planForget(cluster, { rules: { last: 1 } });
+    expect(anomaly).toMatchObject({ code: 'retention.collapse', snapshot });
   });
 });

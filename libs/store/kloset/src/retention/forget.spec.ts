@@ -174,16 +174,16 @@ describe('forgetting', () => {
     const ids = await hourly(range(0, 10), { rows: { total: 1000, new: 0 } });
     const [empty] = await hourly([10], { rows: { total: 3, new: 0 } });
     const found = await plan({ last: 2 });
-    expect(found.stopped).toMatchObject({ code: 'retention.collapse', snapshot: empty });
+    expect(found.anomaly).toMatchObject({ code: 'retention.collapse', snapshot: empty });
     expect(await applyForgetPlan(found)).toEqual([]);
-    expect((await plan({ last: 2 }, { assumeAccepted: found.current })).stopped).toBeUndefined();
+    expect((await plan({ last: 2 }, { assumeAccepted: found.current })).anomaly).toBeUndefined();
     await acceptSnapshotAnomalies(cluster, found.current!, new Date());
     expect(await applyForgetPlan(await plan({ last: 2 }))).toEqual(ids.slice(0, -1));
   });
 
   it("keeps a day's last snapshot from before a loss of data, and not the empty one after it", async () => {
     const [, beforeLoss] = await hourly([0, 21]);
-    await hourly([22, 23], { insteadOf: beforeLoss });
+    await hourly([22, 23], { lastUnambiguousId: beforeLoss });
     const [recovered] = await hourly([30]);
     expect(await keptIds({ daily: 2 })).toEqual([beforeLoss, recovered]);
   });
@@ -193,7 +193,7 @@ describe('forgetting', () => {
     const made = await hourly(range(20, 24));
     cluster = { ...cluster, ring: createOwnerRing(addEpoch(test.bundle, new Date(begin + 10 * HOUR))) };
     const found = await plan({ last: 2 });
-    expect(found.stopped).toBeUndefined();
+    expect(found.anomaly).toBeUndefined();
     expect(found.decisions.map(({ snapshot, reasons }) => [snapshot.id, reasons])).toEqual([
       [ids[0], []],
       [ids[1], ['last']],
@@ -207,7 +207,7 @@ describe('forgetting', () => {
   it('does not mistake a compaction for a drop in the number of keys', async () => {
     await hourly([0], { rows: { total: 5000, new: 0 }, revision: 5000, compactRevision: 0 });
     await hourly([1], { rows: { total: 300, new: 0 }, revision: 5010, compactRevision: 4990 });
-    expect((await plan({ last: 1 })).stopped).toBeUndefined();
+    expect((await plan({ last: 1 })).anomaly).toBeUndefined();
   });
 
   // The first snapshot has 1,000 objects, and 1,500 old versions of them.
@@ -219,20 +219,20 @@ describe('forgetting', () => {
   ])('%s, if the rows of Kubernetes have halved', async (_, keys, revision, compactRevision, code) => {
     await hourly([0], { kubernetes: { keys: 2500, encrypted: [] }, revision: 9000, compactRevision: 7500 });
     await hourly([1], { kubernetes: { keys, encrypted: [] }, revision, compactRevision });
-    expect((await plan({ last: 1 })).stopped?.code).toBe(code);
+    expect((await plan({ last: 1 })).anomaly?.code).toBe(code);
   });
 
   it('stops if there are more snapshots than scheduled, or one is dated in the future', async () => {
     await hourly(range(0, 10));
     await applyForgetPlan(await plan({ hourly: 48 }));
-    expect((await plan({ hourly: 48 })).stopped).toBeUndefined();
+    expect((await plan({ hourly: 48 })).anomaly).toBeUndefined();
     await hourly(range(10, 30));
     await hourly([10.5, 20.5]);
-    expect((await plan({ hourly: 48 })).stopped).toBeUndefined();
+    expect((await plan({ hourly: 48 })).anomaly).toBeUndefined();
     await hourly(range(11, 29).map((hour) => hour + 0.4));
-    expect((await plan({ hourly: 48 })).stopped?.code).toBe('retention.too-many');
+    expect((await plan({ hourly: 48 })).anomaly?.code).toBe('retention.too-many');
     const [late] = await hourly([40], {}, 31);
-    expect((await plan({ hourly: 48 })).stopped).toMatchObject({
+    expect((await plan({ hourly: 48 })).anomaly).toMatchObject({
       code: 'retention.wrong-time',
       snapshot: late,
     });
@@ -247,7 +247,7 @@ describe('forgetting', () => {
     await hourly([...range(firstCount, 50), ...range(1, 10).map((each) => each * 336)]);
     for (let run = 0; run < 2; run++) {
       const found = await plan({ last: -1 }, { every });
-      expect(found.stopped).toBeUndefined();
+      expect(found.anomaly).toBeUndefined();
       await applyForgetPlan(found);
     }
   });
@@ -271,14 +271,14 @@ describe('forgetting', () => {
     }
     const found = await plan({ yearly: 2 });
     expect(await applyForgetPlan({ ...found, shouldAcceptCurrent: false })).toHaveLength(8);
-    expect((await plan({ yearly: 2 })).stopped).toBeUndefined();
+    expect((await plan({ yearly: 2 })).anomaly).toBeUndefined();
   });
 
   it('is not stopped by imported snapshots with old timestamps', async () => {
     const files = await hourly(range(0, 5), { source: 'file', proof: 'unproven' }, 99);
     const live = await hourly([200, 201]);
     const found = await plan({ last: 1 });
-    expect(found.stopped).toBeUndefined();
+    expect(found.anomaly).toBeUndefined();
     expect(await applyForgetPlan(found)).toEqual([...files, live[0]]);
   });
 });

@@ -74,7 +74,7 @@ export interface ForgetPlan {
   /** Oldest first. Snapshots that are already forgotten are omitted. */
   readonly decisions: readonly ForgetDecision[];
   /** If set, nothing is forgotten until an operator has reviewed this anomaly; see {@link acceptSnapshotAnomalies}. */
-  readonly stopped: RetentionAnomaly | undefined;
+  readonly anomaly: RetentionAnomaly | undefined;
   /** Ids of unreadable records, which are kept. */
   readonly unreadable: readonly string[];
   /** The backup interval and acceptance time that the plan is based on. */
@@ -104,7 +104,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   const {
     present: presentSnapshots,
     retiredKeySnapshots,
-    unreadable: unreadableIds,
+    unreadable,
     pinned: pinnedIds,
     lastAccepted: storedAcceptedHistory,
     observedIntervalMs,
@@ -175,8 +175,8 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
   return {
     cluster,
     decisions,
-    stopped: anomaly,
-    unreadable: unreadableIds,
+    anomaly,
+    unreadable,
     history: backupSchedule,
     current: lastWrittenSnapshot && {
       upTo: lastWrittenSnapshot.id,
@@ -236,7 +236,7 @@ export async function applyForgetPlan(
   now = new Date(),
   signal?: AbortSignal,
 ): Promise<string[]> {
-  if (plan.stopped !== undefined) return [];
+  if (plan.anomaly !== undefined) return [];
   const { cluster, current: historyToAccept, shouldAcceptCurrent } = plan;
   const expiredIds = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
   if (shouldAcceptCurrent && historyToAccept !== undefined)

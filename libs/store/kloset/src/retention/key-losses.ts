@@ -19,7 +19,7 @@ export interface CountedSnapshot extends Pick<
   | 'source'
   | 'encoding'
   | 'parent'
-  | 'insteadOf'
+  | 'lastUnambiguousId'
   | 'labels'
   | 'revision'
   | 'compactRevision'
@@ -78,9 +78,9 @@ export function findKeyLosses(
     isRestored: backups
       .slice(backups.indexOf(loss.after) + 1)
       .some(
-        ({ keys, insteadOf }) =>
+        ({ keys, lastUnambiguousId }) =>
           keys !== undefined &&
-          insteadOf === undefined &&
+          lastUnambiguousId === undefined &&
           countProtectedKeys(keys, routine) >= loss.keysBefore,
       ),
   }));
@@ -106,7 +106,7 @@ function findLossSinceRestore(
   previous: CountedSnapshot | undefined,
   routine: RoutineDeletions,
 ): KeyLoss | undefined {
-  if (after.keys?.restored === undefined || after.insteadOf !== undefined) return undefined;
+  if (after.keys?.restored === undefined || after.lastUnambiguousId !== undefined) return undefined;
   const { revision, keysPerSample, ...restoredCounts } = after.keys.restored;
   const keys = { ...after.keys, ...restoredCounts, keysPerSample };
   const counts = countLossOfMostKeys(keys, after.keys, routine);
@@ -125,7 +125,7 @@ function findLossBetween(
       ? estimateLossFromRows(before, after)
       : countLossOfMostKeys(before.keys, after.keys, routine);
   const isSameHistory =
-    after.insteadOf === before.insteadOf &&
+    after.lastUnambiguousId === before.lastUnambiguousId &&
     after.etcd.linkedRevision !== 0 &&
     (before.etcd.timeline ?? after.etcd.timeline) === after.etcd.timeline;
   return counts && { ...counts, before, after, isDeletion: isSameHistory && after.keys !== undefined };

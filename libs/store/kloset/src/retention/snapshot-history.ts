@@ -55,11 +55,7 @@ export function compareByTime(a: SummarizedCandidate, b: SummarizedCandidate): n
  */
 export async function readSnapshotHistory(
   cluster: Cluster,
-  {
-    snapshots,
-    arrivals: recordWriteTimesById,
-    markers: markerIdsByKind,
-  }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers'>,
+  { snapshots, arrivals, markers }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers'>,
   read: ReadSummary,
   onInvalidForgottenMarker?: (name: string, error: Error) => void,
 ): Promise<History> {
@@ -68,23 +64,21 @@ export async function readSnapshotHistory(
       readValidMarkers(
         cluster,
         kind,
-        markerIdsByKind[kind],
+        markers[kind],
         kind === 'forgotten' ? onInvalidForgottenMarker : undefined,
       ),
     ),
   )) as [Map<string, Marker>, Map<string, Marker>, Map<string, Marker>];
-  const incompleteIds = await readIncompleteIds(cluster, markerIdsByKind);
+  const incompleteIds = await readIncompleteIds(cluster, markers);
   const unreadableIds: string[] = [];
   const retiredKeySnapshotIds = new Set<string>();
   const readRetentionCandidate = async (id: string): Promise<SummarizedCandidate[]> => {
     try {
       const { summary, epoch } = await read(id);
-      if (classifyRetiredKeyWrite(cluster.ring, epoch, id, recordWriteTimesById.get(id)) === 'after')
+      if (classifyRetiredKeyWrite(cluster.ring, epoch, id, arrivals.get(id)) === 'after')
         retiredKeySnapshotIds.add(id);
       const retentionRank = incompleteIds.has(id) || isBackdatedId(id) ? 0 : rankCompleteSnapshot(summary);
-      return [
-        { id, time: new Date(summary.time), arrived: recordWriteTimesById.get(id)!, retentionRank, summary },
-      ];
+      return [{ id, time: new Date(summary.time), arrived: arrivals.get(id)!, retentionRank, summary }];
     } catch (error) {
       if (!isObjectError(error)) throw error;
       unreadableIds.push(id);

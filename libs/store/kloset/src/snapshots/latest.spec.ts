@@ -151,7 +151,7 @@ describe('the latest snapshot', () => {
     const onTimeline = (timeline: number, linkedRevision: number) => ({
       etcd: { ...first.etcd, timeline, linkedRevision },
     });
-    const afterLoss = taken(1, 1, first, { ...onTimeline(2, 0), insteadOf: first.id });
+    const afterLoss = taken(1, 1, first, { ...onTimeline(2, 0), lastUnambiguousId: first.id });
 
     it.each([
       ['saw the later snapshot', afterLoss, onTimeline(2, 1)],

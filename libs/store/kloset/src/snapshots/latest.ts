@@ -6,7 +6,7 @@ export type DatedSnapshot = Pick<
   SnapshotSummary,
   'source' | 'revision' | 'parent' | 'copiedFrom' | 'etcd' | 'opaqueReason'
 > &
-  Partial<Pick<SnapshotSummary, 'insteadOf' | 'durationMs'>>;
+  Partial<Pick<SnapshotSummary, 'lastUnambiguousId' | 'durationMs'>>;
 
 export interface Latest {
   readonly id: string;
@@ -223,13 +223,13 @@ function chooseLaterOfOverlappingBackups(
   if (
     isSameEtcdCluster(first, second) &&
     first.etcd.linkedRevision === 0 &&
-    first.insteadOf !== undefined &&
-    second.insteadOf === undefined
+    first.lastUnambiguousId !== undefined &&
+    second.lastUnambiguousId === undefined
   )
     return firstId;
   const hasSecondRecordedRollback =
     second.etcd.linkedRevision === 0 &&
-    (first.etcd.timeline !== second.etcd.timeline || first.insteadOf !== second.insteadOf);
+    (first.etcd.timeline !== second.etcd.timeline || first.lastUnambiguousId !== second.lastUnambiguousId);
   return hasSecondRecordedRollback ? secondId : undefined;
 }
 

@@ -23,18 +23,18 @@ export async function listMissingObjects(
   id: string,
   corruptDigests: ReadonlySet<string> = new Set(),
 ): Promise<string[]> {
-  const { markers: markerIdsByKind } = listing;
+  const { markers } = listing;
   if (
-    markerIdsByKind.incomplete.includes(id) &&
-    (await readSnapshotWithRepairs({ cluster, id, markers: markerIdsByKind }, true)).loss !== undefined
+    markers.incomplete.includes(id) &&
+    (await readSnapshotWithRepairs({ cluster, id, markers }, true)).loss !== undefined
   )
     return [markerName(cluster.id, 'incomplete', id)];
-  const { needs } = await readRecordWithoutDecrypting(cluster, id);
+  const { neededObjects } = await readRecordWithoutDecrypting(cluster, id);
   return applyReplacementsToNeededObjects(
-    needs,
-    await readActiveReplacements(cluster, markerIdsByKind.replaced, { needs }),
+    neededObjects,
+    await readActiveReplacements(cluster, markers.replaced, { needs: neededObjects }),
   )
-    .needs.filter(
+    .neededObjects.filter(
       ({ kind, digest, size }) =>
         listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size || corruptDigests.has(digest),
     )

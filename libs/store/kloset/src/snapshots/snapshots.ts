@@ -198,7 +198,7 @@ export interface ResolvedSnapshot {
   /**
    * Refers to replacement objects where the originals are lost, and omits chunks that are permanently lost.
    */
-  readonly map: SnapshotMap;
+  readonly snapshotMap: SnapshotMap;
   /** The data that is permanently lost. Undefined if the snapshot is complete. */
   readonly loss?: Loss | undefined;
 }
@@ -224,26 +224,26 @@ type LossMarkers = Pick<ClusterListing['markers'], 'incomplete' | 'replaced'>;
 async function applyRepairs(
   cluster: Cluster,
   id: string,
-  { record, summary, map }: SnapshotContent,
+  { record, summary, snapshotMap }: SnapshotContent,
   markers: LossMarkers | undefined,
 ): Promise<ResolvedSnapshot> {
   const replacements = await readActiveReplacements(cluster, markers?.replaced ?? [], {
-    needs: record.needs,
+    needs: record.neededObjects,
   });
-  const repairedMap = applyReplacementsToMap(map, replacements);
+  const repairedMap = applyReplacementsToMap(snapshotMap, replacements);
   const recordedLoss =
     markers?.incomplete.includes(id) === true ? await readIncompleteMarker(cluster, id) : undefined;
-  if (replacements.size === 0 && recordedLoss === undefined) return { summary, map };
+  if (replacements.size === 0 && recordedLoss === undefined) return { summary, snapshotMap };
   const lostChunkDigests = await findStillLostChunks(
     cluster,
     markers?.replaced ?? [],
     recordedLoss?.objects ?? [],
   );
   const loss = measureLoss(summary, repairedMap, lostChunkDigests);
-  if (loss === undefined) return { summary, map: repairedMap };
+  if (loss === undefined) return { summary, snapshotMap: repairedMap };
   return {
     summary,
-    map: withoutChunks(repairedMap, lostChunkDigests),
+    snapshotMap: withoutChunks(repairedMap, lostChunkDigests),
     loss: { ...loss, keys: recordedLoss?.keys ?? 0, names: recordedLoss?.names },
   };
 }
@@ -393,12 +393,12 @@ export async function findLatestEligibleSnapshot(
 async function findLatestCompleteSnapshot(
   cluster: Cluster,
   ids: readonly string[],
-  { markers, arrivals: recordWriteTimesById }: Pick<ClusterListing, 'markers' | 'arrivals'>,
+  { markers, arrivals }: Pick<ClusterListing, 'markers' | 'arrivals'>,
 ): Promise<LatestOfCluster | undefined> {
   let remainingIds = ids;
   let skippedReason: string | undefined;
   for (;;) {
-    const latestSnapshot = await findLatestSnapshot(cluster, remainingIds, recordWriteTimesById);
+    const latestSnapshot = await findLatestSnapshot(cluster, remainingIds, arrivals);
     const loss =
       latestSnapshot !== undefined && markers.incomplete.includes(latestSnapshot.id)
         ? (await ignoreObjectError(readSnapshotWithRepairs({ ...latestSnapshot, cluster, markers }, true)))

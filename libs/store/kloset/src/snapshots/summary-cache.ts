@@ -33,7 +33,7 @@ const MAX_CACHE_FILE_BYTES = 256 * 1024 * 1024;
 /** Calls `work` with a summary reader that uses the cache, and updates the cache afterwards. */
 export async function withSummaryCache<T>(
   cluster: Cluster,
-  { arrivals: recordWriteTimesById }: Pick<ClusterListing, 'arrivals'>,
+  { arrivals }: Pick<ClusterListing, 'arrivals'>,
   work: (loadSummary: ReadSummary) => Promise<T>,
 ): Promise<T> {
   const { store, ring, id: clusterId } = cluster;
@@ -46,11 +46,11 @@ export async function withSummaryCache<T>(
   let cacheMissCount = 0;
   const indexedSummaries = await store.memo?.readIndexedSummaries?.(
     cluster,
-    [...recordWriteTimesById.keys()].filter((id) => !cachedSummaries.has(id)).sort(),
+    [...arrivals.keys()].filter((id) => !cachedSummaries.has(id)).sort(),
   );
   const loadSummary: ReadSummary = async (id) => {
     const name = snapshotRecordName(clusterId, id);
-    const recordWrittenAtMs = recordWriteTimesById.get(id)?.getTime() ?? 0;
+    const recordWrittenAtMs = arrivals.get(id)?.getTime() ?? 0;
     const cachedSummary = cachedSummaries.get(id);
     if (cachedSummary?.modified === recordWrittenAtMs) {
       summariesToCacheById.set(id, cachedSummary);

@@ -218,15 +218,13 @@ export async function findIntactVersion<T>(
   verify: Verify<T>,
   { maxBytes, signal }: { readonly maxBytes: number; readonly signal?: AbortSignal | undefined },
 ): Promise<IntactVersion<T> | FrozenVersion | undefined> {
-  const { versions: versioningApi } = storage;
-  if (versioningApi === undefined) return undefined;
-  const listedVersions = await catchPermanentError(() => versioningApi.list(name, { signal }));
+  const { versions } = storage;
+  if (versions === undefined) return undefined;
+  const listedVersions = await catchPermanentError(() => versions.list(name, { signal }));
   if (listedVersions instanceof StorageError) return undefined;
   let frozenVersion: FrozenVersion | undefined;
   for (const { version: versionId, modified } of selectVersionsToTry(listedVersions, maxBytes)) {
-    const bytesOrError = await catchPermanentError(() =>
-      versioningApi.get(name, versionId, { maxBytes, signal }),
-    );
+    const bytesOrError = await catchPermanentError(() => versions.get(name, versionId, { maxBytes, signal }));
     if (bytesOrError instanceof StorageError) {
       if (bytesOrError.code === 'storage.frozen')
         frozenVersion ??= { version: versionId, modified, advice: bytesOrError.advice };

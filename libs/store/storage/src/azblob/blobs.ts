@@ -43,10 +43,10 @@ export async function putBlobIfAbsent(
   signal: AbortSignal | undefined,
 ): Promise<'created' | 'exists'> {
   const body = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-  const { chunkClass, lock: lockTerms, prefix } = azure.address;
-  const immutabilityOptions = lockTerms && {
-    expiriesOn: new Date(azure.clock.now() + lockTerms.days * 86_400_000),
-    policyMode: lockTerms.mode === 'compliance' ? ('Locked' as const) : ('Unlocked' as const),
+  const { chunkClass, lock, prefix } = azure.address;
+  const immutabilityOptions = lock && {
+    expiriesOn: new Date(azure.clock.now() + lock.days * 86_400_000),
+    policyMode: lock.mode === 'compliance' ? ('Locked' as const) : ('Unlocked' as const),
   };
   // If the upload does not lock the policy, a second request does. A retried put must still make that
   // request.

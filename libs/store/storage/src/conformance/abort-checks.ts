@@ -51,7 +51,7 @@ export const abortChecks: readonly Check[] = [
   },
   {
     title: 'finishes running operations on close, rejects later ones, and can be closed twice',
-    async run({ storage, open: openClient }) {
+    async run({ storage, openClient }) {
       const pendingPuts = Promise.all(
         Array.from({ length: 50 }, (_, index) => storage.put(`p/${index}`, Buffer.from('x'))),
       );

@@ -37,11 +37,11 @@ export interface Check {
 }
 
 interface CheckContext {
-  readonly place: StoragePlace;
+  readonly testLocation: StoragePlace;
   readonly storage: Storage;
   readonly capabilities: StorageCapabilities;
   /** Opens another client for the same location. */
-  readonly open: () => Promise<Storage>;
+  readonly openClient: () => Promise<Storage>;
 }
 
 /** Runs one check in a new location. Throws if the storage fails it. */
@@ -59,10 +59,10 @@ export async function runCheck(
   };
   try {
     await check.run({
-      place: testLocation,
+      testLocation,
       storage: await openTrackedClient(),
       capabilities,
-      open: openTrackedClient,
+      openClient: openTrackedClient,
     });
   } finally {
     for (const storage of openedClients) await storage.close();

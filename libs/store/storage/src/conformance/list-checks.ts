@@ -92,7 +92,7 @@ export const listChecks: readonly Check[] = [
   },
   {
     title: 'lists many objects, each once and in order',
-    async run({ place: testLocation, storage, open: openClient }) {
+    async run({ testLocation, storage, openClient }) {
       const objectCount = testLocation.many ?? 1050;
       const names = Array.from(
         { length: objectCount },
@@ -106,7 +106,7 @@ export const listChecks: readonly Check[] = [
   },
   {
     title: 'allows listings to be abandoned or slow while other requests run',
-    async run({ place: testLocation, storage }) {
+    async run({ testLocation, storage }) {
       const objectCount = testLocation.crowd ?? 120;
       await putObjectsWithNameAsContent(
         storage,
@@ -130,7 +130,7 @@ export const listChecks: readonly Check[] = [
   },
   {
     title: 'misses no existing object while others are added and deleted',
-    async run({ place: testLocation, storage, open: openClient }) {
+    async run({ testLocation, storage, openClient }) {
       const objectCount = Math.min(testLocation.crowd ?? 80, 80);
       const keptNames = Array.from({ length: objectCount }, (_, index) => `s/${index}-stays`);
       const namesToDelete = Array.from({ length: objectCount }, (_, index) => `s/${index}-goes`);

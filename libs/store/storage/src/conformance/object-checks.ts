@@ -94,7 +94,7 @@ export const putChecks: readonly Check[] = [
   },
   {
     title: 'returns a new object immediately, to the same client and to others',
-    async run({ storage, open: openClient }) {
+    async run({ storage, openClient }) {
       const bytes = randomBytes(100_000);
       assert.equal(await storage.put('some/where/object', bytes), 'created');
       assertSameBytes(await storage.get('some/where/object'), bytes, 'the object');
@@ -155,7 +155,7 @@ export const putChecks: readonly Check[] = [
   },
   {
     title: 'never overwrites an existing object, for any client',
-    async run({ storage, open: openClient }) {
+    async run({ storage, openClient }) {
       const otherClient = await openClient();
       assert.equal(await storage.put('taken', Buffer.from('first')), 'created');
       for (const client of [storage, otherClient]) {
@@ -169,7 +169,7 @@ export const putChecks: readonly Check[] = [
   {
     title: 'stores objects without permission to write them',
     needs: ['readOnlyObjects'],
-    async run({ place: testLocation, storage }) {
+    async run({ testLocation, storage }) {
       await storage.put('sealed', Buffer.from('x'));
       assert.ok(
         testLocation.readPermissionBits,
@@ -281,7 +281,7 @@ export const readChecks: readonly Check[] = [
 export const deleteChecks: readonly Check[] = [
   {
     title: 'removes an object for every client and leaves its neighbours',
-    async run({ storage, open: openClient }) {
+    async run({ storage, openClient }) {
       const otherClient = await openClient();
       for (const name of ['d/a', 'd/ab', 'd/a-b', 'e']) await storage.put(name, Buffer.from(name));
       await otherClient.stat('d/a');
@@ -314,7 +314,7 @@ export const deleteChecks: readonly Check[] = [
   },
   {
     title: 'deletes many at once',
-    async run({ place: testLocation, storage }) {
+    async run({ testLocation, storage }) {
       const names = Array.from({ length: testLocation.crowd ?? 120 }, (_, at) => `m/${at}`);
       await Promise.all(names.map((name) => storage.put(name, Buffer.from(name))));
       await Promise.all([...names, ...names].map((name) => storage.delete(name)));

@@ -10,7 +10,7 @@ export const raceChecks: readonly Check[] = [
   {
     title: "lets exactly one of many clients create an object, and keeps the winner's bytes",
     needs: ['exclusivePut'],
-    async run({ place: testLocation, open: openClient }) {
+    async run({ testLocation, openClient }) {
       const clients = await Promise.all(
         Array.from({ length: testLocation.clients ?? 20 }, () => openClient()),
       );
@@ -45,7 +45,7 @@ export const raceChecks: readonly Check[] = [
     title: 'lets exactly one of two processes create each object',
     needs: ['exclusivePut'],
     startsProcesses: true,
-    async run({ place: testLocation, storage }) {
+    async run({ testLocation, storage }) {
       const objectCount = 30;
       const competingWriters = await Promise.all(
         ['one', 'two'].map((id) => startCompetingWriterProcess(testLocation.address, id, objectCount)),
@@ -66,7 +66,7 @@ export const raceChecks: readonly Check[] = [
   },
   {
     title: 'never shows a reader a partly written object',
-    async run({ storage, open: openClient }) {
+    async run({ storage, openClient }) {
       const reader = await openClient();
       const bytes = randomBytes(1024 * 1024);
       const [writerState, readerState] = [{ done: false }, { done: false }];
@@ -92,7 +92,7 @@ export const raceChecks: readonly Check[] = [
   },
   {
     title: 'handles many concurrent requests',
-    async run({ place: testLocation, storage }) {
+    async run({ testLocation, storage }) {
       const names = Array.from({ length: testLocation.crowd ?? 120 }, (_, index) => `crowd/${index}`);
       await Promise.all(names.map((name) => storage.put(name, Buffer.from(name))));
       const [objectContents] = await Promise.all([
@@ -134,7 +134,7 @@ export const crashChecks: readonly Check[] = [
   {
     title: 'keeps all acknowledged objects and no partial ones when writers are killed',
     startsProcesses: true,
-    async run({ place: testLocation, storage }) {
+    async run({ testLocation, storage }) {
       for (let round = 0; round < (testLocation.kills ?? 3); round += 1) {
         const prefix = `killed/${round}/`;
         const acknowledgedNames = await startAndKillWriter(testLocation.address, prefix, round);
@@ -147,7 +147,7 @@ export const crashChecks: readonly Check[] = [
   {
     title: 'shows only complete objects to readers while another process writes',
     startsProcesses: true,
-    async run({ place: testLocation, storage }) {
+    async run({ testLocation, storage }) {
       const writer = startKillableWriterProcess(testLocation.address, 'watched/');
       const verifiedNames = new Set<string>();
       for (let checkCount = 0; checkCount < 5; checkCount += 1) {
@@ -161,7 +161,7 @@ export const crashChecks: readonly Check[] = [
   {
     title: 'accepts new objects after a writer was killed',
     startsProcesses: true,
-    async run({ place: testLocation, storage, open: openClient }) {
+    async run({ testLocation, storage, openClient }) {
       await startAndKillWriter(testLocation.address, 'killed/', 1);
       const namesBefore = await listNames(storage, 'killed/');
       assert.equal(await (await openClient()).put('again/whole', Buffer.from('put again')), 'created');

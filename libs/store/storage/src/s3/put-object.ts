@@ -102,16 +102,16 @@ async function sendConditionalPut(
 }
 
 function buildPutOptions(s3: S3Connection, name: string): Partial<PutObjectCommandInput> {
-  const { encryption, chunkClass, lock: lockTerms } = s3.address;
+  const { encryption, chunkClass, lock } = s3.address;
   return {
     ...(encryption && {
       ServerSideEncryption: encryption.algorithm as never,
       SSEKMSKeyId: encryption.kmsKey,
     }),
     ...(chunkClass !== undefined && name.includes('/chunks/') && { StorageClass: chunkClass as never }),
-    ...(lockTerms && {
-      ObjectLockMode: LOCK_MODES[lockTerms.mode],
-      ObjectLockRetainUntilDate: new Date(s3.clock.now() + lockTerms.days * 86_400_000),
+    ...(lock && {
+      ObjectLockMode: LOCK_MODES[lock.mode],
+      ObjectLockRetainUntilDate: new Date(s3.clock.now() + lock.days * 86_400_000),
     }),
   };
 }

@@ -54,7 +54,7 @@ async function checkApiServer(
   report.note('starting the API server');
   report.waitingFor('the API server is not ready yet');
   const files = await createRootFolder(folder, plan, signal);
-  const probes = createHostProbes({ ...context, files });
+  const probes = createHostProbes({ ...context, hostFileSystem: files });
   const get: Get = (resource) =>
     probes.getFromApiServer({ server: `https://127.0.0.1:${API_SERVER_PORT}`, path: resource });
   const startProblem = await startServer(

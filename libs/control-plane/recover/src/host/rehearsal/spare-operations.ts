@@ -24,19 +24,20 @@ export interface SpareOperations {
 }
 
 export function createSpareOperations(context: HostContext): SpareOperations {
-  const { files, report, signal } = context;
+  const { hostFileSystem, report, signal } = context;
   let workspace: Workspace | undefined;
   return {
     async findClusterActivity() {
-      if ((await listHostFolder(files, '/var/lib/kubelet/pods')).length > 0) return 'its kubelet has pods';
-      const processes = runsOnHostItself(files) ? await listProcesses(files) : [];
+      if ((await listHostFolder(hostFileSystem, '/var/lib/kubelet/pods')).length > 0)
+        return 'its kubelet has pods';
+      const processes = runsOnHostItself(hostFileSystem) ? await listProcesses(hostFileSystem) : [];
       const name = (await Promise.all(processes.map(readProcessName))).find((each) =>
         CLUSTER_PROCESS.test(each),
       );
       return name && `it runs ${name}`;
     },
     async beginRehearsal(databaseBytes) {
-      workspace = await createWorkspace(files);
+      workspace = await createWorkspace(hostFileSystem);
       await requireSandboxSupport(signal);
       await requireDiskSpaceForRestore(workspace.folder, databaseBytes);
       return workspace.folder;

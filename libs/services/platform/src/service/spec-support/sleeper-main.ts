@@ -27,11 +27,11 @@ class Sleeper implements BeforeApplicationShutdown {
   }
 
   async #sleep(ms: number): Promise<string> {
-    const { log, stop } = this.#boot;
+    const { log, shutdownController } = this.#boot;
     log.info('Sleeping.');
     if (mode === 'reject') void Promise.reject(new Error('nobody expects it'));
     if (mode === 'throw') setTimeout(() => (null as unknown as { x: number }).x, 0);
-    await Promise.race([sleep(ms, undefined, { signal: stop.now }), woken]);
+    await Promise.race([sleep(ms, undefined, { signal: shutdownController.now }), woken]);
     return 'slept';
   }
 

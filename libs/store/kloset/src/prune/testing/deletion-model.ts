@@ -184,13 +184,13 @@ function* initialStates(scenario: Scenario): Generator<[string, State]> {
       state.set([1, deletionListAge, deletionListAge, SETTLED, recordsMask, 0, 0, recordsMask]);
       state.fill(SETTLED, RECORD_FLAG, FULL);
       state[FULL] = Number(scenario.full === true);
-      const { backups: backupCount = 0, prunes: pruneCount } = scenario;
+      const { backups = 0, prunes: pruneCount } = scenario;
       const absentActors = [
         ...(scenario.forget === true ? [] : [FORGET]),
         ...(scenario.copy === true ? [] : [COPY]),
         ...(scenario.undo === true ? [] : [UNDO]),
         ...(scenario.pin === true ? [] : [PIN]),
-        ...BACKUPS.slice(backupCount),
+        ...BACKUPS.slice(backups),
         ...PRUNES.slice(pruneCount),
       ];
       for (const actorOffset of absentActors) state[actorOffset] = DONE;
