@@ -448,3 +448,15 @@ export {
   type RoutineDeletions,
 } from './change-log/routine-deletions.ts';
 export { hasNamespaceDeletion } from './change-log/namespace-deletions.ts';
+export {
+  appendJournalEntry,
+  isAtLeastAsStrong,
+  JOURNAL_TOLERANCE_MS,
+  type JournalEntries,
+  type JournalEntry,
+  type JournalEntryType,
+  type JournalObject,
+  listJournal,
+  readJournalEntries,
+  requireIntactJournalEntry,
+} from './journal/journal.ts';

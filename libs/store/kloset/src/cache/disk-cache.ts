@@ -25,6 +25,7 @@ export interface ObjectCache {
  * larger and backups never read them.
  */
 const CACHED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
+  'journal',
   'table',
   'snapshot',
   'note',

@@ -68,7 +68,7 @@ export async function listStoreContents(
       continue;
     }
     totalSizeBytes += size;
-    if (parsedName.kind === 'monitoring' || parsedName.kind === 'probe') continue;
+    if (['journal', 'monitoring', 'probe'].includes(parsedName.kind)) continue;
     if (parsedName.kind === 'store') hasStoreFile = true;
     else if (parsedName.kind === 'key') keyFileNames.push(name);
     else if (parsedName.cluster === '') epochAnnouncementNames.push(name);

@@ -49,6 +49,7 @@ export type ObjectKind =
   | 'doomed'
   | 'followed'
   | 'monitoring'
+  | 'journal'
   | 'probe'
   | MarkerKind
   | 'unknown';
@@ -94,6 +95,10 @@ export function deletionListName(cluster: string, id: string): string {
 /** Monitoring records are outside the cluster folders, because an older prune stops at a name that it does not know. */
 export function monitoringPrefix(cluster: string): string {
   return `monitoring/${cluster}/`;
+}
+
+export function journalPrefix(cluster: string): string {
+  return `journal/${cluster}/`;
 }
 
 export function changeLogPrefix(cluster: string): string {
@@ -197,6 +202,7 @@ const PATTERNS: readonly (readonly [ObjectKind, RegExp])[] = [
   ['epoch', /^clusters\/([0-9a-f]{32})\/epochs\/([0-9]{8})$/],
   ['epoch', /^(epochs)\/([0-9]{8})$/],
   ['monitoring', /^(monitoring)\/[0-9a-f]{32}\/([a-z]+-[0-9]{8})$/],
+  ['journal', /^journal\/([0-9a-f]{32})\/(\d{8}t\d{9}z-[a-z]+-[0-9a-f]{32})$/],
   ['key', /^(keys)\/([a-z0-9._-]+-[0-9a-f]{16})\.age$/],
 ];
 
@@ -223,8 +229,11 @@ export function parseObjectName(name: string): ParsedName {
  * `20261124t193145123z-9f86d081`. Ids sort by time.
  */
 export function newTimestampedId(time: Date): string {
-  const stamp = time.toISOString().replace(/[-:.]/g, '').toLowerCase();
-  return `${stamp}-${randomBytes(4).toString('hex')}`;
+  return `${formatIdTime(time)}-${randomBytes(4).toString('hex')}`;
+}
+
+export function formatIdTime(time: Date): string {
+  return time.toISOString().replace(/[-:.]/g, '').toLowerCase();
 }
 
 /** Returns the timestamp in an id. */

@@ -130,6 +130,7 @@ function toJsonDocument(credential: Credential): object {
         created: keys.created,
         metadataKey: toBase64url(keys.metadataKey),
         keeperKey: toBase64url(keys.keeperKey),
+        ownerPublicKey: keys.ownerPublicKey && toBase64url(keys.ownerPublicKey),
       })),
     };
   }
@@ -149,6 +150,7 @@ function toJsonDocument(credential: Credential): object {
       metadataKey: toBase64url(keys.metadataKey),
       idKey: toBase64url(keys.idKey),
       keeperPublicKey: toBase64url(keys.keeperPublicKey),
+      ownerPublicKey: keys.ownerPublicKey && toBase64url(keys.ownerPublicKey),
     })),
   };
 }
@@ -183,6 +185,7 @@ function parseWriterCredential(fieldReader: Fields): WriterCredential {
       metadataKey: keys.readBytes('metadataKey', KEY_BYTES),
       idKey: keys.readBytes('idKey', KEY_BYTES),
       keeperPublicKey: keys.readBytes('keeperPublicKey', KEY_BYTES),
+      ...(keys.has('ownerPublicKey') && { ownerPublicKey: keys.readBytes('ownerPublicKey', KEY_BYTES) }),
     })),
   };
 }
@@ -199,6 +202,7 @@ function parseMaintenanceCredential(fieldReader: Fields): MaintenanceCredential 
       created: keys.readString('created'),
       metadataKey: keys.readBytes('metadataKey', KEY_BYTES),
       keeperKey: keys.readBytes('keeperKey', KEY_BYTES),
+      ...(keys.has('ownerPublicKey') && { ownerPublicKey: keys.readBytes('ownerPublicKey', KEY_BYTES) }),
     })),
   };
 }

@@ -15,6 +15,8 @@ interface WriterEpoch {
   readonly idKey: Uint8Array;
   /** Ed25519 public key, 32 bytes. */
   readonly keeperPublicKey: Uint8Array;
+  /** As {@link KeyRing.ownerPublicKey}. */
+  readonly ownerPublicKey?: Uint8Array | undefined;
 }
 
 /**
@@ -41,6 +43,8 @@ interface MaintenanceEpoch {
   readonly metadataKey: Uint8Array;
   /** Ed25519 private key, 32 bytes. */
   readonly keeperKey: Uint8Array;
+  /** As {@link KeyRing.ownerPublicKey}. */
+  readonly ownerPublicKey?: Uint8Array | undefined;
 }
 
 /**
@@ -86,6 +90,7 @@ export function issueWriterCredential(
       metadataKey: cluster === undefined ? metadataKey : ownerRing.metadataKey(cluster.id, epoch),
       idKey: cluster === undefined ? epochRowHashKey : ownerRing.rowHashKey(cluster.id, epoch),
       keeperPublicKey: ownerRing.maintenancePublicKey(epoch),
+      ownerPublicKey: ownerRing.ownerPublicKey(epoch),
     })),
   };
 }
@@ -107,6 +112,7 @@ export function issueMaintenanceCredential(
       created,
       metadataKey,
       keeperKey: maintenancePrivateKey,
+      ownerPublicKey: createOwnerRing(bundle).ownerPublicKey(epoch),
     })),
   };
 }
@@ -142,6 +148,7 @@ function createWriterRing({
       rowHashKey: (cluster) => keyForCluster(keys.idKey, 'cluster-row-id-key', cluster),
       dataPublicKey: () => keys.dataPublicKey,
       maintenancePublicKey: () => keys.keeperPublicKey,
+      ownerPublicKey: () => keys.ownerPublicKey,
     })),
   });
 }
@@ -165,6 +172,7 @@ function createMaintenanceRing({
       metadataKey: (cluster) => deriveClusterKey(keys.metadataKey, 'cluster-metadata-key', storeId, cluster),
       maintenancePrivateKey: () => keys.keeperKey,
       maintenancePublicKey: () => deriveSigningPublicKey(keys.keeperKey),
+      ownerPublicKey: () => keys.ownerPublicKey,
     })),
   });
 }

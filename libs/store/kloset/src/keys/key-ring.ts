@@ -51,6 +51,10 @@ export interface KeyRing {
    * credentials from earlier releases.
    */
   announcingPublicKey(): Uint8Array | undefined;
+  /** Returns the key with which the epoch's owners sign journal entries. @throws `key.needs-owner` */
+  ownerPrivateKey(epoch: number): Uint8Array;
+  /** Returns the public key of `ownerPrivateKey`. Credentials from earlier releases may lack it. */
+  ownerPublicKey(epoch: number): Uint8Array | undefined;
 }
 
 /** A role's keys for one epoch. Keys that the role lacks are absent. */
@@ -63,6 +67,8 @@ interface HeldEpoch {
   readonly dataPrivateKey?: () => Uint8Array;
   readonly maintenancePrivateKey?: () => Uint8Array;
   readonly maintenancePublicKey: () => Uint8Array;
+  readonly ownerPrivateKey?: () => Uint8Array;
+  readonly ownerPublicKey: () => Uint8Array | undefined;
 }
 
 interface HeldKeys {
@@ -124,6 +130,10 @@ export function createKeyRing(keys: HeldKeys): KeyRing {
     maintenancePublicKey: (epoch) =>
       memoize(`maintenance public ${epoch}`, requireEpochKeys(epoch).maintenancePublicKey),
     announcingPublicKey: keys.announcingPublicKey,
+    ownerPrivateKey: (epoch) =>
+      (requireEpochKeys(epoch).ownerPrivateKey ?? throwError(needsOwnerError(keys.role)))(),
+    ownerPublicKey: (epoch) =>
+      epoch === keys.currentEpoch ? keys.announcingPublicKey() : requireEpochKeys(epoch).ownerPublicKey(),
   };
 }
 

@@ -94,6 +94,9 @@ export function createOwnerRing({
       rowHashKey: (cluster) => deriveClusterKey(keys.idKey, 'cluster-row-id-key', store, cluster),
       dataPublicKey: () => deriveXWingPublicKey(keys.dataPrivateKey),
       dataPrivateKey: () => keys.dataPrivateKey,
+      ownerPrivateKey: () => deriveAnnouncementSigningKey(storeSecret, keys.dataPrivateKey),
+      ownerPublicKey: () =>
+        deriveSigningPublicKey(deriveAnnouncementSigningKey(storeSecret, keys.dataPrivateKey)),
       maintenancePrivateKey: () => keys.keeperKey,
       maintenancePublicKey: () => deriveSigningPublicKey(keys.keeperKey),
     })),

@@ -8,7 +8,7 @@ export const FORMAT_VERSION = 1;
 export const SUITE = 1;
 
 /** `KL` and a letter for the kind. */
-export type Magic = 'KLC' | 'KLT' | 'KLS' | 'KLF' | 'KLJ' | 'KLI' | 'KLN' | 'KLG' | 'KLM' | 'KLD';
+export type Magic = 'KLC' | 'KLT' | 'KLS' | 'KLF' | 'KLJ' | 'KLI' | 'KLN' | 'KLG' | 'KLM' | 'KLD' | 'KLE';
 
 export const HEADER_BYTES = 9;
 
