@@ -111,7 +111,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     clusters.flatMap(({ unreadable }) => unreadable),
     report,
   );
-  for (const problem of list.problems) {
+  for (const problem of problemList.problems) {
     // Skip a warning that another problem caused. Its remedy, such as accepting the snapshot of an empty etcd, would
     // distract from fixing the root cause.
     if (problem.causedBy !== undefined && !isOngoingCriticalProblem(problem)) continue;
