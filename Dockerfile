@@ -45,6 +45,7 @@ COPY libs/services/jobs/package.json libs/services/jobs/
 COPY libs/store/kloset/package.json libs/store/kloset/
 COPY libs/database/kubernetes/package.json libs/database/kubernetes/
 COPY libs/database/mvcc/package.json libs/database/mvcc/
+COPY libs/protection/health/package.json libs/protection/health/
 COPY libs/protection/notify/package.json libs/protection/notify/
 COPY libs/services/platform/package.json libs/services/platform/
 COPY libs/control-plane/recover/package.json libs/control-plane/recover/

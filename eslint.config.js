@@ -40,6 +40,7 @@ const features = [
   'catalog',
   'restore-plan',
   'replication',
+  'health',
   'recover',
 ];
 const featureTags = features.map((name) => `layer:${name}`);
@@ -82,7 +83,7 @@ const layers = [
     onlyDependOnLibsWithTags: [
       'layer:base',
       'layer:http',
-      'layer:catalog',
+      'layer:health',
       'layer:jobs',
       'layer:platform',
       'layer:testing',

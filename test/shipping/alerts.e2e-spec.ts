@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { PROBLEM_CODES, PROBLEM_KINDS } from '@etcd-kloset/catalog';
+import { PROBLEM_CODES, PROBLEM_KINDS } from '@etcd-kloset/health';
 import { describeWith, provideTool, run, temporaryFolder } from '@etcd-kloset/testing';
 import { parse } from 'yaml';
 import { expectAlerts, findAlertOf, rules } from './support/alert-rules.ts';

@@ -36,7 +36,7 @@ export const RELEASED_NAMES: Readonly<Record<string, readonly string[]>> = {
   objective: ['apps/controller/src/resources/', 'apps/embedded/src/demo/'],
   objectiveMs: ['apps/console/src/events/'],
   objectiveSeconds: ['libs/services/platform/src/config/'],
-  sound: ['libs/engine/catalog/src/stored-evidence.ts', 'libs/store/kloset/src/check/check-types.ts'],
+  sound: ['libs/protection/health/src/stored-evidence.ts', 'libs/store/kloset/src/check/check-types.ts'],
   // An operation, an option and a queue.
   listMoments: ['apps/api/src/contract/'],
   keeperKeyFile: ['apps/cli/src/store/'],

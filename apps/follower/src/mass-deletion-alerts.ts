@@ -1,4 +1,5 @@
-import { toMassDeletionReport, MASS_DELETION_OPEN_MS } from '@etcd-kloset/catalog';
+import { toMassDeletionReport } from '@etcd-kloset/catalog';
+import { MASS_DELETION_OPEN_MS } from '@etcd-kloset/health';
 import { emitOnce, readRecordedMassDeletion, recordMassDeletion } from '@etcd-kloset/jobs/internal';
 import {
   areNested,

@@ -1,4 +1,4 @@
-import { PROBLEM_CODES } from '@etcd-kloset/catalog';
+import { PROBLEM_CODES } from '@etcd-kloset/health';
 import { FAILURES } from '../support/monitoring/failure-table.ts';
 
 // `npm run test:chaos` runs the rows.

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type ProblemCode } from '@etcd-kloset/catalog';
+import { type ProblemCode } from '@etcd-kloset/health';
 import { run } from '@etcd-kloset/testing';
 import { parse } from 'yaml';
 import { inRepository, text } from './repository.ts';

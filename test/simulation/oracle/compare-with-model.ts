@@ -1,5 +1,6 @@
 /* Asks the product for restore points, for its catalog and for its verdict on health, and compares the answers with the model. */
-import { readClusterStates, readRestorePoints } from '@etcd-kloset/catalog';
+import { readRestorePoints } from '@etcd-kloset/catalog';
+import { readClusterStates } from '@etcd-kloset/health';
 import { type Random } from '../runtime/random.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { CLUSTER_NAME, type SimulatedStore, type World } from '../world.ts';

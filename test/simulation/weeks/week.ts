@@ -1,6 +1,6 @@
 /* A week of routine work under the product's real backups, followers, retention and list of problems, followed by five losses. */
 import { deepStrictEqual, ok } from 'node:assert';
-import { readStoreStatus } from '@etcd-kloset/catalog';
+import { readStoreStatus } from '@etcd-kloset/health';
 import { applyForgetPlan, planForget, storeAcknowledgements } from '@etcd-kloset/kloset';
 import { applyEvent } from '../apply-event.ts';
 import { backUp, runCommand, startFollower } from '../commands.ts';

@@ -27,7 +27,7 @@ import {
   isAwaitingFirstBackup,
   type ProblemList,
   toHealthDocument,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 
 const MASS_DELETION_SHOWN_MS = 24 * 3_600_000;
 

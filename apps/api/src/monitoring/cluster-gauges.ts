@@ -4,7 +4,7 @@ import {
   hasNoRestoreBlockingProblem,
   listProblemMetricSamples,
   type ProblemList,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { type Metrics } from '@etcd-kloset/platform';
 import { type Assessment } from '../problems/problems.service.ts';
 

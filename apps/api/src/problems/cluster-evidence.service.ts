@@ -9,7 +9,7 @@ import {
   type ProblemList,
   findDataLossBySnapshotId,
   searchSnapshotsForHostFiles,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { type LastRuns, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
 import {
   storeAcknowledgements,

@@ -1,4 +1,4 @@
-import { type ProblemCode, type ServiceEvidence, type StoreEvidence } from '@etcd-kloset/catalog';
+import { type ProblemCode, type ServiceEvidence, type StoreEvidence } from '@etcd-kloset/health';
 import {
   backupsQueue,
   CHUNKS_QUEUE,

@@ -1,5 +1,5 @@
 /* Takes over the alerts that release 0.2 opened, so that an upgrade neither repeats them nor leaves them open. */
-import { PROBLEM_KINDS, type ProblemCode } from '@etcd-kloset/catalog';
+import { PROBLEM_KINDS, type ProblemCode } from '@etcd-kloset/health';
 import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { buildDedupKey, listCurrentIncidents, type Round, type NotifiedIncident } from '@etcd-kloset/notify';
 import { type SharedState } from './shared-state.ts';

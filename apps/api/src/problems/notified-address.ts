@@ -1,4 +1,4 @@
-import { type Problem } from '@etcd-kloset/catalog';
+import { type Problem } from '@etcd-kloset/health';
 import { type Boot } from '@etcd-kloset/platform';
 import { redactUrl, toPortableAddress, withExplicitEndpoint } from '@etcd-kloset/storage';
 

@@ -7,7 +7,7 @@
  * - If neither Redis nor the store answers, every replica notifies, because a repeated message is better than none.
  */
 import { randomUUID } from 'node:crypto';
-import { type ServiceEvidence } from '@etcd-kloset/catalog';
+import { type ServiceEvidence } from '@etcd-kloset/health';
 import { keys, orRedisError, toJobFailure, toRedisError } from '@etcd-kloset/jobs/internal';
 import { updateMonitoringRecord } from '@etcd-kloset/kloset';
 import { type Boot, probeRedisWrite } from '@etcd-kloset/platform';

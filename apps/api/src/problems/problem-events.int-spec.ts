@@ -1,4 +1,4 @@
-import { type ClusterEvidence, listProblems, type ProblemList } from '@etcd-kloset/catalog';
+import { type ClusterEvidence, listProblems, type ProblemList } from '@etcd-kloset/health';
 import { type CloudEvent, keys, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';

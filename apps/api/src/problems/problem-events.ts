@@ -2,7 +2,7 @@
  * Emits the events about the RPO and about continuous backup from the problem list. They are emitted even if an outage
  * caused the problem.
  */
-import { type ClusterEvidence, type Problem, type ProblemList } from '@etcd-kloset/catalog';
+import { type ClusterEvidence, type Problem, type ProblemList } from '@etcd-kloset/health';
 import { emitOnce, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 
 const OVERDUE: readonly string[] = ['backup.too-old', 'backup.missing', 'backup.predates-cluster'];

@@ -1,5 +1,5 @@
 /* Derives the problem list every few seconds, and has one replica notify the channels. */
-import { PROBLEM_CODES, listProblems, type ProblemList } from '@etcd-kloset/catalog';
+import { PROBLEM_CODES, listProblems, type ProblemList } from '@etcd-kloset/health';
 import { Notifier, type Round } from '@etcd-kloset/notify';
 import {
   type Background,

@@ -5,7 +5,7 @@ import {
   PROBLEM_KINDS,
   filterProblemsByCluster,
   SEVERITIES,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, hasRole, type Principal } from '@etcd-kloset/platform';
 import { Controller, Inject } from '@nestjs/common';

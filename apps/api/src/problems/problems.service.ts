@@ -4,7 +4,7 @@ import {
   listProblems,
   PROBLEM_CODES,
   type ProblemList,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { type RedisHandle, toJobFailure, toRedisError } from '@etcd-kloset/jobs/internal';
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';

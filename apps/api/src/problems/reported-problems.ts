@@ -1,5 +1,5 @@
 /* Problems that the API cannot observe itself: those that the controller reports, and failures that only an event shows. */
-import { type ReportedProblem } from '@etcd-kloset/catalog';
+import { type ReportedProblem } from '@etcd-kloset/health';
 import { type CloudEvent, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 
 interface Report {

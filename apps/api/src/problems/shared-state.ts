@@ -2,7 +2,7 @@
  * Keeps the notifier's state in three places, so that no single loss repeats or loses an incident: in memory, in Redis for the other
  * replicas, and in the first store for a restart with an empty Redis. The copy with the highest revision applies.
  */
-import { type ProblemList } from '@etcd-kloset/catalog';
+import { type ProblemList } from '@etcd-kloset/health';
 import { keys, orRedisError, toRedisError } from '@etcd-kloset/jobs/internal';
 import { type Cluster, clusterById, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';

@@ -12,7 +12,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { type CatalogFindings, readCatalogFindings, usesObjectLocks } from '@etcd-kloset/catalog';
+import { type CatalogFindings, readCatalogFindings, usesObjectLocks } from '@etcd-kloset/health';
 
 interface Measures {
   readonly objects: number;

@@ -1,4 +1,4 @@
-import { type SnapshotEvidence, toSnapshotEvidence } from '@etcd-kloset/catalog';
+import { type SnapshotEvidence, toSnapshotEvidence } from '@etcd-kloset/health';
 import {
   arrivedAfterEpochEnd,
   type Cluster,

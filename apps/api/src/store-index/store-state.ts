@@ -4,7 +4,7 @@ import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type StoreView } from '../contract/routes/stores.ts';
 import { type StoreMeasures } from './measure-store.ts';
 import { getSnapshotEvidence } from './read-snapshot-list-entry.ts';
-import { type CatalogFindings } from '@etcd-kloset/catalog';
+import { type CatalogFindings } from '@etcd-kloset/health';
 
 /** The result of scanning one cluster folder: the ids of all snapshots, and details of the newest. */
 export interface FolderScan {

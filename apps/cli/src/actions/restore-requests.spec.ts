@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { importFile } from '@etcd-kloset/backup';
-import { readClusterStates, readRestorePoints } from '@etcd-kloset/catalog';
+import { readRestorePoints } from '@etcd-kloset/catalog';
+import { readClusterStates } from '@etcd-kloset/health';
 import {
   checkStore,
   type Cluster,

@@ -2,7 +2,7 @@
  * The tasks of the systemd units that `setup` installs. Every host of a cluster has the same units, which read the
  * store to see what work is still due.
  */
-import { type Evidence } from '@etcd-kloset/catalog';
+import { type Evidence } from '@etcd-kloset/health';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { findNewestSnapshot } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';

@@ -15,7 +15,7 @@ import { UsageError } from '../usage-error.ts';
 import { printStoreSizes } from './stats.ts';
 import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
-import { buildRevokedKeyFinding } from '@etcd-kloset/catalog';
+import { buildRevokedKeyFinding } from '@etcd-kloset/health';
 
 export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocation) => {
   const { options, report } = invocation;

@@ -1,7 +1,7 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type ClusterState, type ProblemList } from '@etcd-kloset/catalog';
+import { type ClusterState, type ProblemList } from '@etcd-kloset/health';
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 
 const time = '2026-11-24T20:00:00.000Z';

@@ -7,7 +7,7 @@ import {
   listProblemMetricSamples,
   type ProblemList,
   type StoreStatus,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { CliError } from '../cli-error.ts';
 
 /** A metric, and how to read its value for a cluster. A cluster without a value gets no sample. */

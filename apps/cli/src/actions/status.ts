@@ -11,7 +11,7 @@ import {
   type StatusOptions,
   type StoreStatus,
   toHealthDocument,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   storeAcknowledgements,

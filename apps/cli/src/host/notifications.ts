@@ -13,7 +13,7 @@ import {
   listProblemsOfUnavailableStore,
   type ProblemList,
   readStoreStatus,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { DRILL_REMINDER_MS, readOptionalFile } from '@etcd-kloset/hosts';
 import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';

@@ -1,5 +1,5 @@
 /* Interprets the variables of a host as the commands on that host do. */
-import { type StatusOptions } from '@etcd-kloset/catalog';
+import { type StatusOptions } from '@etcd-kloset/health';
 import { type Variables } from '@etcd-kloset/hosts';
 import { type ConnectionBuilder } from '@etcd-kloset/recover';
 import { healthOptions } from '../commands/setup.ts';

@@ -1,4 +1,4 @@
-import { type StatusOptions } from '@etcd-kloset/catalog';
+import { type StatusOptions } from '@etcd-kloset/health';
 import { type Invocation } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
 import { toRoutineDeletions } from './routine-deletions.ts';

@@ -1,4 +1,4 @@
-import { type StatusOptions } from '@etcd-kloset/catalog';
+import { type StatusOptions } from '@etcd-kloset/health';
 import { type Variables } from '@etcd-kloset/hosts';
 import { type MasterBundle, type Store } from '@etcd-kloset/kloset';
 import { type ConnectionBuilder, WaitNotices } from '@etcd-kloset/recover';

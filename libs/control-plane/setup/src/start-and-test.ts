@@ -1,6 +1,6 @@
 /* Starts the installed units, and shows that each part works. The tests run in the units' own sandbox wherever they can. */
 import path from 'node:path';
-import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@etcd-kloset/catalog';
+import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@etcd-kloset/health';
 import { drillSnapshot, findDrillTools, recordTestRestore } from '@etcd-kloset/drill';
 import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';

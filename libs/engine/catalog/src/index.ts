@@ -5,20 +5,20 @@ export {
   type RestorePointCatalog,
   type RestorePoints,
 } from './restore-point-catalog.ts';
-export { type ChangeLogReport, verifyAllChangeLogs } from './change-log-verification-reports.ts';
-export { findDataLoss } from '@etcd-kloset/change-log';
-export { findFollowerLiveness, findNewestWriteAfterSnapshot, type NewestWrite } from './change-log-state.ts';
 export {
-  type ClusterState,
-  listProblemsOfUnavailableStore,
-  readClusterStates,
-  readStoreStatus,
-  type StatusOptions,
-  type StoreStatus,
-} from './cluster-state.ts';
-export { type CatalogFindings, readCatalogFindings, findDataLossBySnapshotId } from './stored-evidence.ts';
-export { usesObjectLocks } from './expiring-locks.ts';
-export * from './problems/index.ts';
+  type ChangeLogReport,
+  extractChangeLogReports,
+  verifyAllChangeLogs,
+} from './change-log-verification-reports.ts';
+export { findDataLoss } from '@etcd-kloset/change-log';
+export {
+  type ChangeLogState,
+  type FollowerLiveness,
+  readChangeLogState,
+  findFollowerLiveness,
+  findNewestWriteAfterSnapshot,
+  type NewestWrite,
+} from './change-log-state.ts';
 export { findMissingObjectsWarning } from './missing-objects.ts';
 export { listPrefixChanges, type PrefixChanges } from './prefix-changes.ts';
 export {

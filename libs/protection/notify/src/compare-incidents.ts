@@ -10,7 +10,7 @@ import {
   filterProblemsByCluster,
   SEVERITIES,
   type Severity,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { type EventData } from '@etcd-kloset/jobs/webhooks';
 import { type ChannelSettings, type Labels } from './channel-settings.ts';
 import { buildDedupKey } from './payloads.ts';

@@ -7,7 +7,7 @@ import {
   formatTruncatedList,
   isOngoingCriticalProblem,
   type Problem,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type ChannelSettings } from './channel-settings.ts';
 import { selectChannelProblems, type Situation } from './compare-incidents.ts';

@@ -3,7 +3,7 @@ import {
   formatTruncatedList,
   PROBLEM_CODES,
   PROBLEM_KINDS,
-} from '@etcd-kloset/catalog';
+} from '@etcd-kloset/health';
 import { formatTime, escapeForTerminal } from '@etcd-kloset/errors';
 import { type CloudEvent, type EventData, summarizeEvent } from '@etcd-kloset/jobs/webhooks';
 

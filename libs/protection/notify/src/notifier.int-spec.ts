@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { type Problem, type ProblemCode, PROBLEM_KINDS, type ProblemList } from '@etcd-kloset/catalog';
+import { type Problem, type ProblemCode, PROBLEM_KINDS, type ProblemList } from '@etcd-kloset/health';
 import { type ChannelSettings } from './channel-settings.ts';
 import { Notifier } from './notifier.ts';
 import { type NotifierState } from './state.ts';

@@ -7,7 +7,7 @@
  * - A failed delivery is retried in later rounds until its message is outdated, and delays no other channel.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ProblemList } from '@etcd-kloset/catalog';
+import { type ProblemList } from '@etcd-kloset/health';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { createLimiter } from '@etcd-kloset/timing';
 import { Channel } from './channel.ts';

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { PROBLEM_KINDS, type ProblemCode } from '@etcd-kloset/catalog';
+import { PROBLEM_KINDS, type ProblemCode } from '@etcd-kloset/health';
 import { type CloudEvent } from '@etcd-kloset/jobs/webhooks';
 import { type Message, truncate } from './message.ts';
 

@@ -1,4 +1,4 @@
-import { type ProblemList } from '@etcd-kloset/catalog';
+import { type ProblemList } from '@etcd-kloset/health';
 import { type EventData } from '@etcd-kloset/jobs/webhooks';
 
 /** Where a notifier keeps its state between rounds. */

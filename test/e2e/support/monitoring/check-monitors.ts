@@ -1,7 +1,7 @@
 /* Runs one row of the table of failures against every way of monitoring that the manual describes. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { PROBLEM_KINDS, type ProblemCode, type Severity } from '@etcd-kloset/catalog';
+import { PROBLEM_KINDS, type ProblemCode, type Severity } from '@etcd-kloset/health';
 import { findInvalidCommands } from '@etcd-kloset/cli/testing';
 import { buildTargetStatus } from '@etcd-kloset/controller';
 import { type ServiceName } from '@etcd-kloset/platform';

@@ -32,7 +32,7 @@ import { defineRoute } from '../route.ts';
 import { jobSchema } from './backups.ts';
 import { drillSchema } from './maintenance.ts';
 import { alarms } from './snapshots.ts';
-import { HEALTH_STATUSES, PROBLEM_CODES } from '@etcd-kloset/catalog';
+import { HEALTH_STATUSES, PROBLEM_CODES } from '@etcd-kloset/health';
 import { massDeletionView } from './incidents.ts';
 
 /** The results of an hour's backups, from best to worst. */

@@ -1,4 +1,4 @@
-import { PROBLEM_ACTIONS, PROBLEM_CODES, SEVERITIES } from '@etcd-kloset/catalog';
+import { PROBLEM_ACTIONS, PROBLEM_CODES, SEVERITIES } from '@etcd-kloset/health';
 import * as z from 'zod';
 import {
   cluster,

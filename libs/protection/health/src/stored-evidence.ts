@@ -1,4 +1,11 @@
 /* Reads what a store holds about one cluster. It needs no owner key. */
+import {
+  type ChangeLogState,
+  extractChangeLogReports,
+  type FollowerLiveness,
+  readChangeLogState,
+  readSnapshotCatalog,
+} from '@etcd-kloset/catalog';
 import { type DataLoss, findDataLoss } from '@etcd-kloset/change-log';
 import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset/drill';
 import {
@@ -24,8 +31,6 @@ import {
   listMissingObjects,
   withReadMemo,
 } from '@etcd-kloset/kloset';
-import { type ChangeLogState, type FollowerLiveness, readChangeLogState } from './change-log-state.ts';
-import { extractChangeLogReports } from './change-log-verification-reports.ts';
 import { findExpiringLock } from './expiring-locks.ts';
 import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import {
@@ -39,7 +44,6 @@ import {
 } from './problems/evidence.ts';
 import { findHostFilesProblem } from './problems/host-files.ts';
 import { listUnloggedDeletions } from './problems/key-loss-evidence.ts';
-import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
 /** A verified snapshot that cannot be restored, because objects are missing, truncated or known to be corrupt. */
 interface IncompleteSnapshot {
