@@ -20,7 +20,9 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
       schedule: { cron, timeZone: 'UTC', jitterSeconds: 3600, paused: false },
     }) as RegisteredCluster;
   const lookAt = (cluster: RegisteredCluster, time: string, isSeen = true): Promise<void> => {
-    const storeIndex = { get: () => ({ scannedAt: isSeen ? new Date() : undefined, contents: new Map() }) };
+    const storeIndex = {
+      get: () => ({ scannedAt: isSeen ? new Date() : undefined, clustersByFolder: new Map() }),
+    };
     const queues = { backups: new Map([['main', started.queue]]) };
     const parts = { redis, queues, storeIndex, metrics: METRICS } as unknown as SchedulerContext;
     return startDueBackups(parts, cluster, () => new Date(time));

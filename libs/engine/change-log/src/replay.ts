@@ -104,7 +104,7 @@ export async function replayChangeLog(
         laterRowsCrc: undefined,
         rows: { ...summary.rows, total: summary.rows.total + replayedChunks.rows },
       },
-      map: {
+      snapshotMap: {
         ...snapshotMap,
         tables: [...snapshotMap.tables, ...replayedChunks.tables],
         rowChunks: [...snapshotMap.rowChunks, ...replayedChunks.chunks],

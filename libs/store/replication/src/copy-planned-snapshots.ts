@@ -92,7 +92,7 @@ export async function copyPlannedSnapshots(
         );
         await copyRecord(target, cluster, snapshot, record, snapshotIdsInTarget.has(snapshot));
         if (!snapshotIdsInTarget.has(snapshot)) reportCopiedBytes(record.bytes.length);
-        for (const neededObject of neededObjects.needs)
+        for (const neededObject of neededObjects.neededObjects)
           if (!lostObjects.has(neededObject)) requiredObjectsByDigest.set(neededObject.digest, neededObject);
         listedAtByCopiedSnapshotId.set(snapshot, listedAt);
         onSnapshot?.(snapshot);

@@ -106,7 +106,7 @@ async function copyObjectsAndRecord(
   );
   const { listing } = targetObjects;
   const isRecordInTarget = listing.snapshots.includes(snapshot);
-  const { needs: neededObjects } = requiredObjects;
+  const { neededObjects } = requiredObjects;
   const missingObjects = neededObjects.filter((need) => !targetObjects.has(need));
   const recordSizeToCopy = isRecordInTarget ? 0 : record.bytes.length;
   const expectedBytes = missingObjects.reduce((sum, { size }) => sum + size, recordSizeToCopy);

@@ -84,7 +84,7 @@ async function planCopyFromListing(
   let totalBytesToCopy = 0;
   const planSnapshot = async (snapshot: string): Promise<void> => {
     const record = await readEncryptedRecord(from, cluster, snapshot);
-    const { needs: requiredObjects } = await findRequiredObjects(
+    const { neededObjects: requiredObjects } = await findRequiredObjects(
       from,
       to,
       { cluster, snapshot },

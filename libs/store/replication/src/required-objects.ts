@@ -51,7 +51,7 @@ interface RequiredObjects {
    * The objects that the target must have, with replacement objects in place of those that the source has
    * lost.
    */
-  readonly needs: readonly NeededObject[];
+  readonly neededObjects: readonly NeededObject[];
   /** The lost objects that have a replacement. */
   readonly replaced: readonly NeededObject[];
   /** Whether the snapshot may be copied without this object if copying the object fails. */
@@ -86,7 +86,7 @@ export async function findRequiredObjects(
     !needs.some(({ digest }) => replacedDigests.has(digest));
   const missingObjects = needs.filter((need) => !targetObjects.has(need));
   if (missingObjects.length === 0)
-    return { needs, replaced: [], isDispensable: () => false, mayBeIncompleteInTarget };
+    return { neededObjects: needs, replaced: [], isDispensable: () => false, mayBeIncompleteInTarget };
 
   const sourceCluster = { store: from, id: cluster };
   const sourceReplacementsByDigest = await readUnverifiedReplacements(sourceCluster, undefined, {
@@ -170,7 +170,7 @@ export async function findAndProtectRequiredObjects(
   const reusableListing = await protectFromPrune(
     targetCluster,
     targetListing,
-    [...needs, ...requiredObjects.needs],
+    [...needs, ...requiredObjects.neededObjects],
     options,
   );
   if (reusableListing === targetListing) return { ...targetListing, needed: requiredObjects };
@@ -202,7 +202,7 @@ export async function copyRequiredObjects(
   to: Store,
   { cluster, snapshot }: { readonly cluster: string; readonly snapshot: string },
   {
-    needs: neededObjects,
+    neededObjects,
     replaced: lostObjectsWithReplacement,
     isDispensable,
     mayBeIncompleteInTarget,

@@ -10,7 +10,7 @@ const files = { root: mkdtempSync(path.join(tmpdir(), 'kloset-host-')) };
 afterAll(() => rmSync(files.root, { recursive: true, force: true }));
 
 it('an undo removes the files that a recovery restored, including those from before its journal, but none of an earlier recovery', async () => {
-  const context = { files, report: { note: () => undefined } } as unknown as Parameters<
+  const context = { hostFileSystem: files, report: { note: () => undefined } } as unknown as Parameters<
     typeof restoreAttachedFiles
   >[0];
   const isThere = ({ name }: typeof CA): boolean => existsSync(path.join(files.root, name));

@@ -88,7 +88,7 @@ describe('the cached key list', () => {
     const live = { ...first!, live: Uint8Array.of(1) };
     const other = {
       ...snapshot,
-      map: { ...snapshot.snapshotMap, rowChunks: [live, ...snapshot.snapshotMap.rowChunks.slice(1)] },
+      snapshotMap: { ...snapshot.snapshotMap, rowChunks: [live, ...snapshot.snapshotMap.rowChunks.slice(1)] },
     };
     expect(await readCachedKeys(other)).toBeUndefined();
   });

@@ -54,7 +54,7 @@ it('a view of a file reads any data directory that contains a database', async (
   mkdirSync(snap, { recursive: true });
   writeFileSync(path.join(snap, 'db'), database);
   const view = await viewDataDir(path.join(scratch.folder, 'moved-aside'));
-  expect(view).toMatchObject({ revision: 8, compactRevision: 5, kubernetes: ['/registry/'] });
+  expect(view).toMatchObject({ revision: 8, compactRevision: 5, kubernetesPrefixes: ['/registry/'] });
   expect(await readAllValues(view)).toEqual(expected);
   await expect(viewDataDir(scratch.folder)).rejects.toMatchObject({ code: 'look.no-data' });
 });

@@ -66,7 +66,7 @@ describe('a snapshot record', () => {
     const [chunk] = encryptedParts.map.rowChunks;
     expect({ ...chunk, live: Uint8Array.from(chunk!.live!) }).toEqual(map.rowChunks[0]);
     expect(encryptedParts.map).toMatchObject({ tables: map.tables, bucketChunks: map.bucketChunks });
-    expect(record).toMatchObject({ epoch: 1, needs });
+    expect(record).toMatchObject({ epoch: 1, neededObjects: needs });
     const parts = splitRecord(object);
     expect(parts.list[0]).toBe(3);
     expect(parts.list.indexOf(Buffer.from(digest('table'), 'hex'))).toBeGreaterThan(0);
