@@ -447,6 +447,15 @@ export {
   PREFIX_PATTERN_RULE,
   type RoutineDeletions,
 } from './change-log/routine-deletions.ts';
+export {
+  getTaskResultType,
+  readTaskResults,
+  RECORDED_TASKS,
+  type RecordedTask,
+  recordTaskResult,
+  type TaskResult,
+  type TaskResults,
+} from './journal/task-results.ts';
 export { hasNamespaceDeletion } from './change-log/namespace-deletions.ts';
 export {
   appendJournalEntry,

@@ -1,0 +1,76 @@
+/* The results of recurring tasks. Completed checks and drills store `report` markers instead. */
+import * as z from 'zod';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import {
+  appendJournalEntry,
+  type JournalEntry,
+  type JournalEntryType,
+  type JournalObject,
+  listJournal,
+  readJournalEntries,
+} from './journal.ts';
+
+const resultSchema = z.object({
+  /** Why the task stopped or left work undone. Absent after a success. */
+  failure: z.object({ code: z.string(), message: z.string(), advice: z.string().optional() }).optional(),
+  /** After a lock extension: every object that the cluster's restore points need is locked until this time. */
+  protectedUntil: z.iso.datetime().optional(),
+});
+
+export type TaskResult = z.infer<typeof resultSchema>;
+
+/**
+ * The entry types. A `check` entry stands for a check that stored no report, and a `replication` entry is written to the
+ * target store. Each describes only the store to which it was written, so a copy must omit these types.
+ */
+export const RECORDED_TASKS = ['locks', 'retention', 'prune', 'check', 'replication'] as const;
+
+export type RecordedTask = (typeof RECORDED_TASKS)[number];
+
+export type TaskResults = Partial<Record<RecordedTask, JournalEntry<TaskResult>>>;
+
+/** An unchanged result is stored again only after this time, so that hourly tasks do not fill the journal. */
+const REPEAT_AFTER_MS = 12 * 3_600_000;
+
+/** Limits the requests that a flood of invalid entries can cause. */
+const MAX_ENTRIES_SEARCHED = 20;
+
+export function getTaskResultType(task: RecordedTask): JournalEntryType<TaskResult> {
+  return { name: task, schema: resultSchema };
+}
+
+/** Reads the newest valid result of each task, normally with one request for each. @throws StorageError */
+export async function readTaskResults(
+  cluster: Cluster,
+  journal: readonly JournalObject[],
+  tasks: readonly RecordedTask[] = RECORDED_TASKS,
+): Promise<TaskResults> {
+  const results: TaskResults = {};
+  for (const task of tasks) {
+    const candidates = journal.filter(({ type }) => type === task).slice(-MAX_ENTRIES_SEARCHED);
+    for (const object of candidates.reverse()) {
+      const [entry] = (await readJournalEntries(cluster, getTaskResultType(task), [object])).entries;
+      // A writer key can neither forget nor prune.
+      if (entry === undefined || (entry.signer === 'writer' && ['retention', 'prune'].includes(task)))
+        continue;
+      results[task] = entry;
+      break;
+    }
+  }
+  return results;
+}
+
+/** Stores a task's result, unless a recent entry already states it. @throws StorageError */
+export async function recordTaskResult(
+  cluster: Cluster,
+  task: RecordedTask,
+  result: TaskResult,
+): Promise<void> {
+  const since = new Date(+(await cluster.store.storage.now()) - REPEAT_AFTER_MS);
+  const previous = (await readTaskResults(cluster, await listJournal(cluster, { since }), [task]))[task];
+  const isUnchanged =
+    previous !== undefined &&
+    previous.body.failure?.code === result.failure?.code &&
+    previous.body.protectedUntil === result.protectedUntil;
+  if (!isUnchanged) await appendJournalEntry(cluster, getTaskResultType(task), result);
+}
