@@ -314,6 +314,7 @@ export {
 export { hashForCensus, type KeyCensus } from './format/key-census.ts';
 export {
   countLossOfMostKeys,
+  isLossOfMostKeys,
   type CountedSnapshot,
   findKeyLosses,
   type KeyLoss,

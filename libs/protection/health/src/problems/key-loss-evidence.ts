@@ -1,23 +1,37 @@
-import { type KeyLoss, MASS_DELETION_LOOKBACK_MS, mergeFolders, OTHER_KEYS } from '@etcd-kloset/kloset';
+import {
+  isLossOfMostKeys,
+  type KeyLoss,
+  MASS_DELETION_LOOKBACK_MS,
+  mergeFolders,
+  OTHER_KEYS,
+} from '@etcd-kloset/kloset';
 import { type MassDeletionEvidence } from './evidence.ts';
 
 const MAX_PREFIXES = 3;
 
-/** Reports the loss of most keys between two snapshots as a mass deletion, unless the change log already explains most of it. */
+/**
+ * Reports the loss of most keys between two snapshots as a mass deletion. If the change log already explains most of the
+ * loss, only a further loss of most of the remaining keys is reported.
+ */
 export function listUnloggedDeletions(
   losses: readonly KeyLoss[],
   logged: readonly MassDeletionEvidence[],
 ): MassDeletionEvidence[] {
   return losses.flatMap(({ before, after, keysBefore, keysAfter, isDeletion, isRestored }) => {
-    const deleted = keysBefore - keysAfter;
     const earliestMs = Date.parse(before.time) - MASS_DELETION_LOOKBACK_MS;
-    const loggedCount = logged
+    const loggedBetween = logged
       .filter((each) => each.revisionBefore < after.revision && Date.parse(each.since) >= earliestMs)
       // An earlier deletion may have continued past the snapshot, but not if it has ended or been undone.
       .filter(({ lastRevision = Infinity }) => lastRevision > before.revision)
-      .filter((each) => each.isRestored !== true || each.revisionBefore >= before.revision)
-      .reduce((sum, each) => sum + each.deleted, 0);
-    if (!isDeletion || 2 * loggedCount >= deleted) return [];
+      .filter((each) => each.isRestored !== true || each.revisionBefore >= before.revision);
+    const loggedCount = loggedBetween.reduce((sum, each) => sum + each.deleted, 0);
+    const isMostlyLogged = 2 * loggedCount >= keysBefore - keysAfter;
+    const remaining = { keysBefore: keysBefore - loggedCount, keysAfter };
+    const lastLoggedRevision = Math.max(...loggedBetween.map(({ lastRevision = Infinity }) => lastRevision));
+    const hasFurtherLoss =
+      lastLoggedRevision < after.revision && isLossOfMostKeys(remaining, before.keys, after.keys);
+    if (!isDeletion || (isMostlyLogged && !hasFurtherLoss)) return [];
+    const deleted = (isMostlyLogged ? remaining.keysBefore : keysBefore) - keysAfter;
     const isKubernetes = (before.keys?.namespaces.length ?? 0) > 0;
     return {
       since: after.time,
@@ -31,7 +45,7 @@ export function listUnloggedDeletions(
       ],
       isMostKeys: true,
       isRestored,
-      revisionBefore: before.revision,
+      revisionBefore: isMostlyLogged ? lastLoggedRevision : before.revision,
     };
   });
 }

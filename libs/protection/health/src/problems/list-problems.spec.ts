@@ -286,6 +286,17 @@ describe('a mass deletion', () => {
     expect(listUnloggedDeletions([loss], [{ ...deletion, lastRevision: 43 }])).toEqual([]);
   });
 
+  it('does not hide the loss of the remaining keys after the follower stopped', () => {
+    const [before, after] = [40, 50].map((revision) => ({ time: deletion.since, revision }));
+    const list = (keysAfter: number) =>
+      listUnloggedDeletions(
+        [{ before, after, keysBefore: 100, keysAfter, isDeletion: true } as KeyLoss],
+        [{ ...deletion, deleted: 70, lastRevision: 43 }],
+      );
+    expect(list(2)).toMatchObject([{ deleted: 28, revisionBefore: 43 }]);
+    expect(list(27)).toEqual([]);
+  });
+
   it('stays closed with a stored acknowledgement that has no count of keys', () => {
     const acknowledged = [`deletion/${deletion.since.slice(0, 16)}/41/1`];
     const massDeletions = [{ ...deletion, deleted: 500 }];

@@ -141,10 +141,18 @@ export function countLossOfMostKeys(
     before === undefined
       ? [after.parentLive ?? 0, after.live]
       : [countProtectedKeys(before, routine), countProtectedKeys(after, routine)];
-  const keysPerSample = Math.max(before?.keysPerSample ?? 1, after.keysPerSample ?? 1);
+  return isLossOfMostKeys({ keysBefore, keysAfter }, before, after) ? { keysBefore, keysAfter } : undefined;
+}
+
+/** The two censuses give the precision of the counts. */
+export function isLossOfMostKeys(
+  { keysBefore, keysAfter }: KeyCounts,
+  before: KeyCensus | undefined,
+  after: KeyCensus | undefined,
+): boolean {
+  const keysPerSample = Math.max(before?.keysPerSample ?? 1, after?.keysPerSample ?? 1);
   const minLostKeys = keysPerSample > 1 ? MIN_LOST_SAMPLES * keysPerSample : MIN_LOST_KEYS;
-  const isLoss = 2 * keysAfter < keysBefore && (keysBefore - keysAfter >= minLostKeys || after.live === 0);
-  return isLoss ? { keysBefore, keysAfter } : undefined;
+  return 2 * keysAfter < keysBefore && (keysBefore - keysAfter >= minLostKeys || after?.live === 0);
 }
 
 /** Counts the live keys whose deletion is not routine. */
