@@ -188,18 +188,18 @@ async function revertMachine(world: World, event: EventOf<'revert machine'>): Pr
 }
 
 function damageObject(world: World, { store, object: folder, fromNewest, how }: EventOf<'damage'>): void {
-  const { objects } = world.stores[store].storage;
+  const { storage } = world.stores[store];
   const isCandidate = (name: string): boolean =>
     (folder as string) === 'ordinary segments'
       ? /^followed\/\w+\/[^/]+$/.test(name)
       : name.split('/').includes(folder);
-  const candidates = [...objects.values()].filter(({ name }) => isCandidate(name)).reverse();
+  const candidates = [...storage.objects.values()].filter(({ name }) => isCandidate(name)).reverse();
   const object = candidates[fromNewest % candidates.length];
   if (object === undefined) return;
   world.note(`  damaged ${object.name}`);
   object.damagedAt = scheduler.now;
   const bytes = (object.bytes = Buffer.from(object.original));
-  if (how === 'lose') objects.delete(object.name);
+  if (how === 'lose') storage.lose(object.name);
   else if (how === 'truncate') object.bytes = bytes.subarray(0, -50);
   else bytes[how === 'flip early byte' ? 40 : bytes.length - 50]! ^= 1;
 }

@@ -14,7 +14,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Disk, EtcdModel } from './model/etcd-model.ts';
 import { HostProcess } from './model/host-process.ts';
-import { MemoryStorage } from './model/memory-storage.ts';
+import { createSimulatedBucket } from './model/simulated-bucket.ts';
 import { Inventory } from './oracle/inventory.ts';
 import { Random } from './runtime/random.ts';
 import { scheduler } from './runtime/scheduler.ts';
@@ -46,7 +46,7 @@ export class Keys {
 
 export class SimulatedStore {
   readonly name: StoreName;
-  readonly storage = new MemoryStorage();
+  readonly storage = createSimulatedBucket({ isVersioned: false });
   store!: Store;
   keys: Keys;
   /** When the last check or repair of the whole store began. */

@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { checksumRows } from '../model/encoding.ts';
 import { type State, statesAfter } from '../model/etcd-model.ts';
-import { type StoredObject } from '../model/memory-storage.ts';
+import { type StoredObject } from '../model/simulated-bucket.ts';
 import { type SimulatedStore, type World } from '../world.ts';
 
 /** A snapshot or a segment. */

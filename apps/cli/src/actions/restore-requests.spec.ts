@@ -18,12 +18,7 @@ import {
   SegmentWriter,
   snapshotRecordName,
 } from '@etcd-kloset/kloset';
-import {
-  type CountingStorage,
-  createCountingStorage,
-  forgeIndexes,
-  newStore,
-} from '@etcd-kloset/kloset/testing';
+import { type MemoryStorage, createMemoryStorage, forgeIndexes, newStore } from '@etcd-kloset/kloset/testing';
 import { streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { planRestore, type RestoreRequest, selectRestorePoint } from '@etcd-kloset/restore-plan';
 import { buildEtcdFile, encodeRow } from '@etcd-kloset/snapshot-io/testing';
@@ -37,7 +32,7 @@ const HOURS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 26);
 const MAX_REQUESTS = 300 - 60;
 
 const clock = { now: new Date() };
-let storage: CountingStorage;
+let storage: MemoryStorage;
 let cluster: Cluster;
 /** The time of each write, by revision. */
 let writeTimesMs: number[];
@@ -51,7 +46,7 @@ async function writeHistory(hours: number): Promise<void> {
   const endMs = Math.floor(Date.now() / (15 * MINUTE_MS)) * 15 * MINUTE_MS - MINUTE_MS;
   const beginMs = endMs - hours * HOUR_MS + MINUTE_MS;
   clock.now = new Date();
-  storage = createCountingStorage(clock);
+  storage = createMemoryStorage({ clock, isVersioned: false });
   const { store, ring } = await newStore(storage);
   cluster = clusterByName(store, ring, 'prod');
   const input = Readable.from([buildEtcdFile([{ main: 2, key: '/first', value: '1' }])]);
@@ -246,7 +241,7 @@ describe('a restore from a change log with indexes and roll-ups', () => {
   it('is not listed as possible after a check has found a corrupt header that an index repeats', async () => {
     const { id } = (await listSegmentObjects(cluster))[10]!;
     for (const name of storage.objects.keys())
-      if (name.includes(`/0010-${id.slice(0, -8)}`)) storage.objects.delete(name);
+      if (name.includes(`/0010-${id.slice(0, -8)}`)) storage.lose(name);
     flipByte(id, 40);
     await checkStore(cluster.store, { ring: cluster.ring, report: true });
     const { ranges } = await readRestorePoints(cluster);

@@ -8,7 +8,7 @@ import {
   readSegmentOutlines,
   SegmentWriter,
 } from '@etcd-kloset/kloset';
-import { createCountingStorage, newStore } from '@etcd-kloset/kloset/testing';
+import { createMemoryStorage, newStore } from '@etcd-kloset/kloset/testing';
 import { encodeRow } from '@etcd-kloset/snapshot-io/testing';
 import { type ChangeLogCopy, copyChangeLog } from './copy-change-log.ts';
 import { reencryptChangeLog } from './reencrypt-change-log.ts';
@@ -18,7 +18,7 @@ const SNAPSHOTS = ['20260601t000000000z-0000000a'];
 const clock = { now: new Date(BEGIN_MS) };
 
 async function createCluster(): Promise<Cluster> {
-  const { store, ring } = await newStore(createCountingStorage(clock));
+  const { store, ring } = await newStore(createMemoryStorage({ clock, isVersioned: false }));
   return clusterByName(store, ring, 'prod');
 }
 

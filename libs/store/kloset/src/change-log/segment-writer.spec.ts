@@ -13,8 +13,8 @@ import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { withReadMemo } from '../readers/reader-handles.ts';
 import {
-  type CountingStorage,
-  createCountingStorage,
+  type MemoryStorage,
+  createMemoryStorage,
   forgeIndexes,
   type NewStore,
   newStore,
@@ -29,13 +29,13 @@ import { decodeWriteTimes, encodeWriteTimes } from './write-times.ts';
 const BEGIN_MS = Date.parse('2026-06-01T00:00:00Z');
 const HOUR_MS = 3_600_000;
 const clock = { now: new Date(BEGIN_MS) };
-let storage: CountingStorage;
+let storage: MemoryStorage;
 let test: NewStore;
 let cluster: Cluster;
 let warnings: string[];
 beforeEach(async () => {
   [clock.now, warnings] = [new Date(BEGIN_MS), []];
-  storage = createCountingStorage(clock);
+  storage = createMemoryStorage({ clock, isVersioned: false });
   test = await newStore(storage);
   cluster = clusterByName(test.store, test.ring, 'prod');
   await storage.put(`clusters/${cluster.id}/chunks/${'a'.repeat(64)}`, Buffer.from('under way'));
@@ -134,7 +134,7 @@ describe('roll-ups', () => {
     const hidden = [recent[0]!, recent.at(-1)!].map((name) => ({ name, size: 1, modified: clock.now }));
     for (const { name } of hidden) await storage.delete(name);
     const removed = (prefix: string) => Promise.resolve(hidden.filter(({ name }) => name.startsWith(prefix)));
-    const versioned = { ...storage, versions: { removed } } as unknown as CountingStorage;
+    const versioned = { ...storage, versions: { removed } } as unknown as MemoryStorage;
     const reader = { ...cluster, store: { ...cluster.store, storage: versioned } };
     const snapshot = newTimestampedId(new Date(BEGIN_MS - 1));
     expect(await countDeletedNewerBackups(reader, snapshot, undefined, true)).toBe(1);
@@ -224,7 +224,7 @@ describe('roll-ups', () => {
   });
 
   it.each([
-    ['lost', (name: string) => void storage.objects.delete(name)],
+    ['lost', (name: string) => storage.lose(name)],
     ['corrupt in its header', (name: string) => flipByte(name, 40)],
   ])('give way to the recent segments if one is %s', async (_state, damage) => {
     await new Follower().put(8);
@@ -308,7 +308,7 @@ describe('header indexes', () => {
   it('neither add a deleted segment nor hide one that arrived later', async () => {
     await new Follower({ rollsUp: false }).put(50);
     expect(await listIds(isIndexId)).toHaveLength(1);
-    storage.objects.delete(await nameOfFirstObject());
+    storage.lose(await nameOfFirstObject());
     await new Follower().put(4);
     expect(await readSpans(withMemo())).toBe(await readSpans());
   });

@@ -9,7 +9,7 @@ import { putSegment } from '../change-log/segment.ts';
 import { putMarkerUnlessValidExists } from '../markers/markers.ts';
 import { readDamageNote } from '../damage/damage-notes.ts';
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
-import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
+import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckResult } from './check-types.ts';
 import { flipBit } from './testing/damage.ts';
@@ -17,11 +17,11 @@ import { encodeRawRows, sampleRows } from './testing/plain-rows.ts';
 import { putSnapshot, type SnapshotParts } from './testing/put-snapshot.ts';
 import { makeTestStore, type TestStore } from './testing/test-store.ts';
 
-let test: TestStore & { readonly storage: VersionedStorage };
+let test: TestStore & { readonly storage: MemoryStorage };
 let first: SnapshotParts;
 let second: SnapshotParts;
 beforeEach(async () => {
-  test = await makeTestStore(withSimulatedVersioning);
+  test = await makeTestStore(() => createMemoryStorage());
   const time = (hour: number): Date => new Date(Date.UTC(2026, 0, 1, hour));
   first = await putSnapshot(test, { cluster: 'one', chunks: [sampleRows(2, 20)], time: time(0) });
   second = await putSnapshot(test, {
@@ -39,7 +39,7 @@ const needed = (kind: 'chunk' | 'table', { cluster, needs }: SnapshotParts = fir
   return (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
 };
 const corrupt = async (name: string): Promise<void> =>
-  test.storage.overwrite(name, flipBit(await test.storage.get(name), 60));
+  void test.storage.overwrite(name, flipBit(await test.storage.get(name), 60));
 const check = (options: Parameters<typeof checkStore>[1] = {}): Promise<CheckResult> =>
   checkStore(test, { ring: test.ring, readData: true, note: false, ...options });
 const found = ({ problems }: CheckResult): string[] =>
@@ -54,7 +54,7 @@ describe('a check of a versioned bucket', () => {
   it('reports overwritten and deleted objects, and continues with their intact versions', async () => {
     const overwritten = [needed('chunk'), record(first), clusterConfigObjectName(first.cluster.id, 1)];
     for (const name of overwritten) await corrupt(name);
-    await test.storage.hide(needed('table'));
+    test.storage.hide(needed('table'));
     const result = await check();
     expect(result.sound).toBe(false);
     expect(found(result)).toEqual(
@@ -74,7 +74,7 @@ describe('a check of a versioned bucket', () => {
   it('reports them without a key too, using digests and checksums', async () => {
     await corrupt(needed('chunk'));
     await corrupt(record(first));
-    await test.storage.hide(needed('table'));
+    test.storage.hide(needed('table'));
     expect(found(await checkStore(test)).map((each) => each.split(' ')[0])).toEqual([
       'overwritten',
       'overwritten',
@@ -83,7 +83,7 @@ describe('a check of a versioned bucket', () => {
   });
 
   it('reports a deleted snapshot, which no listing shows', async () => {
-    await test.storage.hide(record(first));
+    test.storage.hide(record(first));
     const result = await check();
     expect(found(result)).toEqual([`deleted ${record(first)}`]);
     expect(result.problems[0]).toMatchObject({ kind: 'snapshot', neededBy: [first.summary.id] });
@@ -97,11 +97,11 @@ describe('a check of a versioned bucket', () => {
       record(first),
       clusterConfigObjectName(first.cluster.id, 1),
     ];
-    for (const name of overwritten) await test.storage.overwrite(name, Buffer.from('x'), 'storage.io');
-    await test.storage.overwrite(STORE_FILE, Buffer.from('x'), 'storage.frozen');
+    for (const name of overwritten) test.storage.overwrite(name, Buffer.from('x'), 'storage.io');
+    test.storage.overwrite(STORE_FILE, Buffer.from('x'), 'storage.frozen');
     // A frozen chunk is normal, but one with the wrong size is not.
     const own = chunkName(second.cluster.id, second.map.rowChunks.at(-1)!.digest);
-    await test.storage.overwrite(own, Buffer.from('x'), 'storage.frozen');
+    test.storage.overwrite(own, Buffer.from('x'), 'storage.frozen');
     const result = await check();
     expect(found(result).sort()).toEqual(
       [...overwritten, STORE_FILE, own].map((name) => `overwritten ${name}`).sort(),
@@ -110,15 +110,15 @@ describe('a check of a versioned bucket', () => {
   });
 
   it('gives thaw advice if the older version of a missing object is frozen', async () => {
-    test.storage.freeze(needed('chunk'));
-    await test.storage.hide(needed('chunk'));
+    test.storage.objects.get(needed('chunk'))!.readError = 'storage.frozen';
+    test.storage.hide(needed('chunk'));
     const { problems } = await check();
     expect(problems).toMatchObject([{ problem: 'missing', object: needed('chunk') }]);
     expect(problems[0]!.message).toMatch(/ exists, but is in cold storage\. Thaw v\d+\.$/);
   });
 
   it('detects a record that was overwritten with a valid record of another snapshot', async () => {
-    await test.storage.overwrite(record(first), await test.storage.get(record(second)));
+    test.storage.overwrite(record(first), await test.storage.get(record(second)));
     expect(found(await check())).toEqual([`overwritten ${record(first)}`]);
   });
 
@@ -140,7 +140,7 @@ describe('a check of a versioned bucket', () => {
     await putSegment(cluster, segment, encodeRawRows(sampleRows(27, 2)), new Date(summary.time));
     await putMarkerUnlessValidExists(cluster, 'pinned', summary.id, {}, new Date());
     const before = await all();
-    for (const name of before) await test.storage.hide(name);
+    for (const name of before) test.storage.hide(name);
     const result = await check(options);
     expect(found(result)).toEqual(before.map((name) => `deleted ${name}`));
     expect(result.putBack).toEqual([]);
@@ -152,7 +152,7 @@ describe('a check of a versioned bucket', () => {
   });
 
   it('does not report an object as restored if the storage rejected the write', async () => {
-    await test.storage.hide(record(first));
+    test.storage.hide(record(first));
     const storage = { ...test.storage, put: () => Promise.resolve('exists' as const) };
     const result = await checkStore({ storage }, { ring: test.ring, note: false, putBack: true });
     expect(result.putBack).toEqual([]);
@@ -161,7 +161,7 @@ describe('a check of a versioned bucket', () => {
 
   it('does not restore overwritten objects', async () => {
     await corrupt(needed('chunk'));
-    await test.storage.overwrite(STORE_FILE, Buffer.from('{}'));
+    test.storage.overwrite(STORE_FILE, Buffer.from('{}'));
     const result = await check({ putBack: true });
     expect(result.putBack).toEqual([]);
     expect(found(await check())).toEqual([`overwritten ${needed('chunk')}`, `overwritten ${STORE_FILE}`]);
@@ -172,16 +172,16 @@ describe('a check of a versioned bucket', () => {
     await test.storage.delete(name);
     expect(found(await check())).toEqual([`missing ${name}`]);
     await test.storage.put(name, Buffer.from('rot'));
-    await test.storage.overwrite(name, Buffer.from('rot again'));
+    test.storage.overwrite(name, Buffer.from('rot again'));
     expect(found(await check())).toEqual([`wrong-size ${name}`]);
   });
 
   it('ignores a deleted key file as long as another one exists', async () => {
     const [key] = (await all()).filter((name) => name.startsWith('keys/'));
     await test.storage.put('keys/other-0123456789abcdef.age', Buffer.from('x'));
-    await test.storage.hide('keys/other-0123456789abcdef.age');
+    test.storage.hide('keys/other-0123456789abcdef.age');
     expect(found(await check())).toEqual([]);
-    await test.storage.hide(key!);
+    test.storage.hide(key!);
     expect(found(await check())).toEqual([`deleted ${key!}`]);
   });
 });

@@ -10,7 +10,7 @@ import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { sampleSummary } from '../spec-support/sample-summary.ts';
 import { putConfigWithDefinition, putRecord, forgedCluster } from '../spec-support/forged-objects.ts';
-import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
+import { createMemoryStorage } from '../testing/memory-storage.ts';
 import {
   ensureClusterConfigObject,
   listClusters,
@@ -120,7 +120,7 @@ describe('a cluster name that does not match its folder', () => {
   });
 
   it('does not hide the intact older version that it overwrote', async () => {
-    const versioned = await makeTestStore(withSimulatedVersioning);
+    const versioned = await makeTestStore(() => createMemoryStorage());
     const recovered: string[] = [];
     const store = {
       ...versioned.store,
@@ -131,7 +131,7 @@ describe('a cluster name that does not match its folder', () => {
     await putRecord(mine, { id: TRUE, cluster: 'mine' });
     const map = { tables: [], rowChunks: [], bucketChunks: [] };
     const forged = encryptRecord(thief.ring, thief.id, sampleSummary({ id: TRUE, cluster: 'prod' }), map, []);
-    await versioned.storage.overwrite(snapshotRecordName(mine.id, TRUE), Buffer.concat(forged));
+    versioned.storage.overwrite(snapshotRecordName(mine.id, TRUE), Buffer.concat(forged));
     expect(await readSummary(mine, TRUE)).toMatchObject({ cluster: 'mine' });
     expect(recovered).toEqual([snapshotRecordName(mine.id, TRUE)]);
     await versioned.remove();

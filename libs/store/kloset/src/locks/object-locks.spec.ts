@@ -5,7 +5,7 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, snapshotRecordName } from '../format/object-names.ts';
 import { encryptRecord } from '../objects/snapshot-record.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
+import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import {
   type ExtendedLocks,
   extendLocks,
@@ -17,14 +17,14 @@ const DAY = 86_400_000;
 /** The test's clock starts after the modification times of all objects. */
 const start = Date.UTC(2026, 5, 1);
 
-let test: TestStore & { readonly storage: VersionedStorage };
+let test: TestStore & { readonly storage: MemoryStorage };
 let parts: SnapshotParts;
 let locks: Map<string, LockState>;
 let refuse: (name: string) => void;
 let underWay: { now: number; most: number };
 
 beforeEach(async () => {
-  test = await makeTestStore(withSimulatedVersioning);
+  test = await makeTestStore(() => createMemoryStorage());
   parts = await putSnapshot(test, {
     cluster: 'prod',
     chunks: [sampleRows(2, 20)],
@@ -148,9 +148,9 @@ describe('extending locks', () => {
         { ...parts.map, rowChunks: [], bucketChunks: [], tables: [] },
         [],
       );
-      if (how === 'deleted') await test.storage.hide(record());
-      else if (how === 'overwritten') await test.storage.overwrite(record(), Buffer.from('junk'));
-      else await test.storage.overwrite(record(), Buffer.concat(other));
+      if (how === 'deleted') test.storage.hide(record());
+      else if (how === 'overwritten') test.storage.overwrite(record(), Buffer.from('junk'));
+      else test.storage.overwrite(record(), Buffer.concat(other));
       const { before } = await extend(0);
       expect([...locks.keys()].sort()).toEqual(names.sort());
       expect(before.missing.count).toBe(0);
@@ -160,20 +160,20 @@ describe('extending locks', () => {
 
   it('still locks the objects of a cluster whose entire folder was deleted', async () => {
     const names = await namesIn();
-    for (const name of names.filter((each) => each.startsWith('clusters/'))) await test.storage.hide(name);
+    for (const name of names.filter((each) => each.startsWith('clusters/'))) test.storage.hide(name);
     await extend(0);
     expect([...locks.keys()].sort()).toEqual(names.sort());
   });
 
   it('still locks a chunk that was deleted in a versioned bucket', async () => {
-    await test.storage.hide(chunk());
+    test.storage.hide(chunk());
     expect((await extend(0)).before.doubtful.names).toEqual([chunk()]);
     expect(locks.has(chunk())).toBe(true);
   });
 
   it('is not deceived by a long lock on a newer version that hides the object', async () => {
     await extend(0);
-    await test.storage.overwrite(record(), await test.storage.get(record()));
+    test.storage.overwrite(record(), await test.storage.get(record()));
     locks.set(record(), { mode: 'compliance', until: new Date(start + 10_000 * DAY) });
     expect(await extend(1)).toMatchObject({ extended: 1 });
   });

@@ -15,7 +15,7 @@ import { readMarker } from '../markers/markers.ts';
 import { prune } from '../prune/prune.ts';
 import { findSnapshot, readSnapshotWithRepairs } from '../snapshots/snapshots.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { withSimulatedVersioning } from '../spec-support/versioned-storage.ts';
+import { createMemoryStorage } from '../testing/memory-storage.ts';
 import { planRepair } from './plan-repair.ts';
 import { type RepairOptions, type RepairResult } from './repair-types.ts';
 import { repair } from './repair.ts';
@@ -114,11 +114,11 @@ describe('a repair from another store', () => {
 
   it('is not needed for deleted objects with an older version, but overwritten ones are left alone', async () => {
     await test.remove();
-    const versioned = await makeTestStore(withSimulatedVersioning);
+    const versioned = await makeTestStore(() => createMemoryStorage());
     test = versioned;
     first = await putSnapshot(test, { cluster: 'prod', chunks: [base, sampleRows(22, 20)], time: hour(0) });
-    for (const name of [chunk(first), table(first), record(first)]) await versioned.storage.hide(name);
-    await versioned.storage.overwrite(chunk(first, 1), Buffer.from('junk'));
+    for (const name of [chunk(first), table(first), record(first)]) versioned.storage.hide(name);
+    versioned.storage.overwrite(chunk(first, 1), Buffer.from('junk'));
     const { done, left } = await runRepair();
     expect(done.map(({ object }) => object).sort()).toEqual(
       [chunk(first), table(first), record(first)].sort(),

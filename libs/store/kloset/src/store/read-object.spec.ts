@@ -16,7 +16,7 @@ import {
 } from '../format/object-names.ts';
 import { createOwnerRing } from '../keys/master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
-import { withSimulatedVersioning, type VersionedStorage } from '../spec-support/versioned-storage.ts';
+import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import {
   type Cluster,
   readEncryptedChunk,
@@ -74,7 +74,7 @@ describe('the memory budget for a store’s objects', () => {
   });
 });
 
-let test: TestStore & { readonly storage: VersionedStorage };
+let test: TestStore & { readonly storage: MemoryStorage };
 
 let parts: SnapshotParts;
 
@@ -83,7 +83,7 @@ let recovered: RecoveredObject[];
 let cluster: Cluster;
 
 beforeEach(async () => {
-  test = await makeTestStore(withSimulatedVersioning);
+  test = await makeTestStore(() => createMemoryStorage());
   parts = await putSnapshot(test, {
     cluster: 'prod',
     chunks: [sampleRows(2, 20)],
@@ -105,12 +105,12 @@ const need = (kind: 'chunk' | 'table'): string => parts.needs.find((each) => eac
 const record = (): string => snapshotRecordName(cluster.id, parts.summary.id);
 
 const corrupt = async (name: string): Promise<void> =>
-  test.storage.overwrite(name, flipBit(await test.storage.get(name), 60));
+  void test.storage.overwrite(name, flipBit(await test.storage.get(name), 60));
 
 describe('an object that was overwritten or deleted in a versioned bucket', () => {
   it('is read from its older version, and the recovery is reported', async () => {
     await corrupt(chunkName(cluster.id, need('chunk')));
-    await test.storage.hide(tableName(cluster.id, need('table')));
+    test.storage.hide(tableName(cluster.id, need('table')));
     await corrupt(record());
     await corrupt(clusterConfigObjectName(cluster.id, 1));
     await readEncryptedChunk(cluster, need('chunk'));
@@ -127,12 +127,12 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
 
   it('is not recovered unless the store was opened with onRecovered', async () => {
     await corrupt(chunkName(cluster.id, need('chunk')));
-    await test.storage.hide(tableName(cluster.id, need('table')));
+    test.storage.hide(tableName(cluster.id, need('table')));
     expect(await captureErrorCode(() => readEncryptedChunk(parts.cluster, need('chunk')))).toBe(
       'object.rotten',
     );
     expect(await captureErrorCode(() => readTable(parts.cluster, need('table')))).toBe('object.missing');
-    expect(test.storage.versionsRead).toEqual([]);
+    expect(test.storage.requests.filter((request) => request.startsWith('get-version'))).toEqual([]);
   });
 
   it('holds only one large older version in memory at a time', async () => {
@@ -165,7 +165,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       kept: parts,
       time: new Date('2026-01-01T01:00:00Z'),
     });
-    await test.storage.overwrite(
+    test.storage.overwrite(
       record(),
       await test.storage.get(snapshotRecordName(cluster.id, later.summary.id)),
     );
@@ -179,7 +179,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     'is recovered if the newer version cannot be read: %s',
     async (refusal) => {
       const names = [STORE_FILE, record(), chunkName(cluster.id, need('chunk'))];
-      for (const name of names) await test.storage.overwrite(name, Buffer.from('of no use'), refusal);
+      for (const name of names) test.storage.overwrite(name, Buffer.from('of no use'), refusal);
       expect(await captureErrorCode(() => openStore(test.storage))).toBe(refusal);
       await openStore(test.storage, { onRecovered: (found) => recovered.push(found) });
       await readSnapshot(cluster, parts.summary.id);
@@ -190,14 +190,14 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       // If no version is intact, the error of the current version is reported.
       await test.storage.delete(record());
       await test.storage.put(record(), Buffer.from('rot'));
-      await test.storage.overwrite(record(), Buffer.from('more'), refusal);
+      test.storage.overwrite(record(), Buffer.from('more'), refusal);
       expect(await captureErrorCode(() => readSnapshot(cluster, parts.summary.id))).toBe(refusal);
     },
   );
 
   it('is reported with thaw advice if its older version is in cold storage', async () => {
     const name = chunkName(cluster.id, need('chunk'));
-    test.storage.freeze(name);
+    test.storage.objects.get(name)!.readError = 'storage.frozen';
     for (const [tamper, code] of [
       [() => overwriteFrozen(name), 'object.rotten'],
       [() => test.storage.hide(name), 'object.missing'],
@@ -212,12 +212,12 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       });
     }
   });
-  const overwriteFrozen = (name: string): Promise<void> => test.storage.overwrite(name, Buffer.from('junk'));
+  const overwriteFrozen = (name: string): unknown => test.storage.overwrite(name, Buffer.from('junk'));
 
   it('is recovered if it is kloset.json or a key file', async () => {
     const [key] = await readKeyFiles(test.storage);
-    await test.storage.overwrite(STORE_FILE, Buffer.from('{}'));
-    await test.storage.overwrite(`keys/${key!.name}`, Buffer.from('junk'));
+    test.storage.overwrite(STORE_FILE, Buffer.from('{}'));
+    test.storage.overwrite(`keys/${key!.name}`, Buffer.from('junk'));
     expect(await captureErrorCode(() => openStore(test.storage))).toBe('object.rotten');
     const onRecovered = (found: RecoveredObject): void => void recovered.push(found);
     expect((await openStore(test.storage, { onRecovered })).id).toBe(test.store.id);
@@ -230,7 +230,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     const [key] = await readKeyFiles(test.storage);
     const name = 'keys/a-0123456789abcdef.age';
     await test.storage.put(name, Buffer.from('x'));
-    await test.storage.overwrite(name, Buffer.from('x'), 'storage.frozen');
+    test.storage.overwrite(name, Buffer.from('x'), 'storage.frozen');
     const secrets = { identities: [], passphrases: ['open sesame'] };
     expect((await decryptMasterKeysAsOwner(cluster.store, secrets)).store).toBe(test.store.id);
     await test.storage.delete(`keys/${key!.name}`);
@@ -240,7 +240,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
   });
 
   it('is found by its full id if it is a deleted snapshot record', async () => {
-    await test.storage.hide(record());
+    test.storage.hide(record());
     const find = (id: string, store: Store) => findSnapshot(store, test.ring, id, 'prod');
     expect(await captureErrorCode(() => find(parts.summary.id, test.store))).toBe('snapshot.none');
     expect(await captureErrorCode(() => find('latest', cluster.store))).toBe('snapshot.none');
@@ -252,7 +252,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
   it('can be recovered even if every object in the store was deleted', async () => {
     const names: string[] = [];
     for await (const { name } of test.storage.list('')) names.push(name);
-    for (const name of names) await test.storage.hide(name);
+    for (const name of names) test.storage.hide(name);
     expect(await captureErrorCode(() => openStore(test.storage))).toBe('store.not-a-store');
     const onRecovered = (found: RecoveredObject): void => void recovered.push(found);
     const store = await openStore(test.storage, { onRecovered });
@@ -267,7 +267,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     const name = chunkName(cluster.id, need('chunk'));
     await test.storage.delete(name);
     await test.storage.put(name, Buffer.from('rot'));
-    await test.storage.overwrite(name, Buffer.from('more rot'));
+    test.storage.overwrite(name, Buffer.from('more rot'));
     expect(await captureErrorCode(() => readEncryptedChunk(cluster, need('chunk')))).toBe('object.rotten');
     expect(recovered).toEqual([]);
   });
@@ -275,9 +275,9 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
   it('is found among many versions, and only 16 versions are tried', async () => {
     const name = chunkName(cluster.id, need('chunk'));
     const size = (await test.storage.get(name)).length;
-    for (let i = 0; i < 1000; i++) await test.storage.overwrite(name, Buffer.alloc(size, i % 7));
+    for (let i = 0; i < 1000; i++) test.storage.overwrite(name, Buffer.alloc(size, i % 7));
     await readEncryptedChunk(cluster, need('chunk'));
-    expect(test.storage.versionsRead).toHaveLength(1);
+    expect(test.storage.requests.filter((request) => request.startsWith('get-version'))).toHaveLength(1);
 
     const reads: string[] = [];
     const hostile: Storage = {
@@ -309,7 +309,7 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
     await corrupt(name);
     const fits = { maxBytes: 10 };
     expect(await findIntactVersion(test.storage, name, () => true, fits)).toBeUndefined();
-    expect(test.storage.versionsRead).toEqual([]);
+    expect(test.storage.requests.filter((request) => request.startsWith('get-version'))).toEqual([]);
   });
 
   it('fails with its own error if listing versions is denied', async () => {

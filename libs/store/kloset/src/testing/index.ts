@@ -3,7 +3,12 @@ export { type NewStore, newStore } from './new-store.ts';
 export { withTestClock, type TestClock } from './clocked-storage.ts';
 export { sampleSummary } from '../spec-support/sample-summary.ts';
 export { joinSegmentsNow } from './join-segments-now.ts';
-export { type CountingStorage, createCountingStorage } from './counting-storage.ts';
+export {
+  createMemoryStorage,
+  type MemoryStorage,
+  type MemoryStorageOptions,
+  type MemoryVersion,
+} from './memory-storage.ts';
 export { forgeIndexes } from './forge-index.ts';
 export { putRecord } from '../spec-support/forged-objects.ts';
 export { putIncompleteMarker } from '../damage/snapshot-losses.ts';

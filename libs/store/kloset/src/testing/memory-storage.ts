@@ -1,0 +1,298 @@
+import {
+  type ObjectInfo,
+  type ObjectLock,
+  type ObjectVersions,
+  type RequestOptions,
+  type Storage,
+  StorageError,
+  type StorageErrorCode,
+} from '@etcd-kloset/storage';
+import { type TestClock } from './clocked-storage.ts';
+import { SortedNames } from './sorted-names.ts';
+
+/** S3 returns this many names for each request. */
+const PAGE_SIZE = 1000;
+const DAY_MS = 86_400_000;
+
+/** One version of an object, or a delete marker. */
+export interface MemoryVersion {
+  readonly name: string;
+  readonly version: string;
+  readonly modified: Date;
+  readonly isDeleteMarker: boolean;
+  /** A test changes the bytes to imitate a faulty disk. */
+  bytes: Buffer;
+  lockedUntil: Date | undefined;
+  /** Makes every read of this version fail, as cold storage or another client's encryption key would. */
+  readError?: StorageErrorCode | undefined;
+}
+
+export interface MemoryStorageOptions {
+  /** Default: the process's clock. */
+  readonly clock?: Readonly<TestClock> | undefined;
+  /** The compliance lock of each new object, like `lock=compliance:30d` in an address. Default: no Object Lock. */
+  readonly lockDays?: number | undefined;
+  /** Default: true. */
+  readonly isVersioned?: boolean | undefined;
+  /** Runs each request, and can delay it or make it fail. */
+  readonly send?: (<T>(handle: () => T, options: RequestOptions | undefined) => Promise<T>) | undefined;
+  /** Called for each version that the product writes. */
+  readonly onPut?: ((version: MemoryVersion) => void) | undefined;
+}
+
+export interface MemoryStorage extends Storage {
+  /** The current version of each visible object. */
+  readonly objects: ReadonlyMap<string, MemoryVersion>;
+  /** All versions and delete markers of each name, newest first. */
+  readonly history: ReadonlyMap<string, readonly MemoryVersion[]>;
+  /**
+   * One entry for each request that the S3 backend would send, such as `get NAME`. S3 bills `put`, `list`,
+   * `list-versions` and `lock` as writes, and `get`, `get-version` and `stat` as reads. A `delete` is free.
+   */
+  readonly requests: string[];
+  /** Adds an unlocked version, as another client would. */
+  overwrite(name: string, bytes: Uint8Array, readError?: StorageErrorCode): MemoryVersion;
+  /** Adds a delete marker, as another client would. */
+  hide(name: string): void;
+  /** Removes all versions in spite of their locks, as a faulty server would. */
+  lose(name: string): void;
+  /** Removes every version that no lock protects now. */
+  deleteUnlocked(): void;
+}
+
+let storageCount = 0;
+
+/** Returns a storage in memory that behaves like the S3 backend. It is fast enough for a year of change log. */
+export function createMemoryStorage({
+  clock,
+  lockDays,
+  isVersioned = true,
+  send = sendAtOnce,
+  onPut,
+}: MemoryStorageOptions = {}): MemoryStorage {
+  const objects = new Map<string, MemoryVersion>();
+  const history = new Map<string, readonly MemoryVersion[]>();
+  const visibleNames = new SortedNames();
+  const allNames = new SortedNames();
+  const requests: string[] = [];
+  let versionCount = 0;
+
+  const now = (): Date => new Date(clock?.now ?? Date.now());
+  const isLocked = ({ lockedUntil }: MemoryVersion): boolean =>
+    lockedUntil !== undefined && lockedUntil > now();
+  const listVersions = (name: string): MemoryVersion[] =>
+    (history.get(name) ?? []).filter(({ isDeleteMarker }) => !isDeleteMarker);
+
+  function request<T>(description: string, options: RequestOptions | undefined, handle: () => T): Promise<T> {
+    requests.push(description);
+    return send(handle, options);
+  }
+
+  function setHistory(name: string, versions: readonly MemoryVersion[]): void {
+    const [newest] = versions;
+    if (newest === undefined) {
+      history.delete(name);
+      allNames.delete(name);
+    } else {
+      history.set(name, versions);
+      allNames.add(name);
+    }
+    if (newest === undefined || newest.isDeleteMarker) {
+      objects.delete(name);
+      visibleNames.delete(name);
+    } else {
+      objects.set(name, newest);
+      visibleNames.add(name);
+    }
+  }
+
+  function addVersion(name: string, fields: Partial<MemoryVersion>): MemoryVersion {
+    const added: MemoryVersion = {
+      name,
+      version: `v${++versionCount}`,
+      modified: now(),
+      isDeleteMarker: false,
+      bytes: Buffer.alloc(0),
+      lockedUntil: undefined,
+      ...fields,
+    };
+    setHistory(name, isVersioned ? [added, ...(history.get(name) ?? [])] : [added]);
+    return added;
+  }
+
+  async function* listPages<T>(
+    operation: 'list' | 'list-versions',
+    prefix: string,
+    options: (RequestOptions & { readonly after?: string | undefined }) | undefined,
+    describeName: (name: string) => T[],
+  ): AsyncGenerator<T> {
+    let after: string | undefined = options?.after ?? '';
+    while (after !== undefined) {
+      yield* await request(`${operation} ${prefix}`, options, () => {
+        const names = (operation === 'list' ? visibleNames : allNames).page(prefix, after!, PAGE_SIZE + 1);
+        after = names.length > PAGE_SIZE ? names[PAGE_SIZE - 1] : undefined;
+        return names.slice(0, PAGE_SIZE).flatMap(describeName);
+      });
+    }
+  }
+
+  const versions: ObjectVersions = {
+    list: (name, options) =>
+      request(`list-versions ${name}`, options, () =>
+        listVersions(name).map(({ version, bytes, modified }) => ({
+          version,
+          size: bytes.length,
+          modified,
+          isCurrent: objects.get(name)?.version === version,
+        })),
+      ),
+    get: (name, version, options) =>
+      request(`get-version ${name}`, options, () =>
+        readBytes(
+          name,
+          listVersions(name).find((each) => each.version === version),
+          undefined,
+          options?.maxBytes,
+        ),
+      ),
+    removed: (prefix, options) =>
+      collect(
+        listPages('list-versions', prefix, options, (name) =>
+          objects.has(name) ? [] : listVersions(name).slice(0, 1).map(describeVersion),
+        ),
+      ),
+  };
+
+  const createLock = (days: number): ObjectLock => ({
+    requestedTerms: { mode: 'compliance', days },
+    verifyEnforcement: () =>
+      Promise.resolve({
+        enabled: { answer: 'yes' },
+        byDefault: undefined,
+        versioned: { answer: 'yes' },
+        enforced: true,
+        reason: undefined,
+      }),
+    getLock: (name, options) =>
+      request(`stat ${name}`, options, () => {
+        const object = objects.get(name);
+        return object && isLocked(object) ? { mode: 'compliance', until: object.lockedUntil } : undefined;
+      }),
+    extend: (name, until, options) =>
+      request(`list-versions ${name}`, options, () => {
+        if (listVersions(name).length === 0) throw notFoundError(name);
+        for (const version of listVersions(name)) {
+          requests.push(`stat ${name}`);
+          if (version.lockedUntil !== undefined && version.lockedUntil >= until) continue;
+          requests.push(`lock ${name}`);
+          version.lockedUntil = until;
+        }
+      }),
+  });
+
+  function deleteOldestVersionsFirst(name: string): void {
+    for (const version of (history.get(name) ?? []).toReversed()) {
+      if (isVersioned) requests.push(`delete ${name}`);
+      if (isLocked(version)) {
+        requests.push(`stat ${name}`);
+        const until = version.lockedUntil!.toISOString();
+        throw new StorageError('storage.locked', `${name} is locked in compliance mode until ${until}.`, {
+          context: { until },
+        });
+      }
+      setHistory(name, history.get(name)!.slice(0, -1));
+    }
+  }
+
+  return {
+    // The product limits its memory by URL, and a killed process of the simulation never releases its share.
+    url: `memory://${storageCount++}`,
+    capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: false },
+    versions: isVersioned ? versions : undefined,
+    lock: lockDays === undefined ? undefined : createLock(lockDays),
+    put(name, parts, options) {
+      const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
+      return request(`put ${name}`, options, () => {
+        if (objects.has(name)) return 'exists';
+        const lockedUntil =
+          lockDays === undefined ? undefined : new Date(now().getTime() + lockDays * DAY_MS);
+        const version = addVersion(name, { bytes, lockedUntil });
+        onPut?.(version);
+        return 'created';
+      });
+    },
+    get: (name, range, options) =>
+      request(`get ${name}`, options, () => readBytes(name, objects.get(name), range, options?.maxBytes)),
+    stat: (name, options) =>
+      request(`stat ${name}`, options, () =>
+        objects.has(name) ? describeVersion(objects.get(name)!) : undefined,
+      ),
+    list: (prefix, options) =>
+      listPages('list', prefix, options, (name) => [describeVersion(objects.get(name)!)]),
+    folders: (prefix, options) => request(`list ${prefix}`, options, () => listFolders(visibleNames, prefix)),
+    delete: (name, options) =>
+      request(`${isVersioned ? 'list-versions' : 'delete'} ${name}`, options, () =>
+        deleteOldestVersionsFirst(name),
+      ),
+    now: () => Promise.resolve(now()),
+    close: () => Promise.resolve(),
+
+    objects,
+    history,
+    requests,
+    overwrite: (name, bytes, readError) => addVersion(name, { bytes: Buffer.from(bytes), readError }),
+    hide: (name) => void addVersion(name, { isDeleteMarker: true }),
+    lose: (name) => setHistory(name, []),
+    deleteUnlocked() {
+      for (const [name, stored] of history) setHistory(name, stored.filter(isLocked));
+    },
+  };
+}
+
+async function sendAtOnce<T>(handle: () => T, options: RequestOptions | undefined): Promise<T> {
+  await Promise.resolve();
+  options?.signal?.throwIfAborted();
+  return handle();
+}
+
+async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const collected: T[] = [];
+  for await (const item of items) collected.push(item);
+  return collected;
+}
+
+function describeVersion({ name, bytes, modified }: MemoryVersion): ObjectInfo {
+  return { name, size: bytes.length, modified };
+}
+
+function listFolders(names: SortedNames, prefix: string): string[] {
+  const folders: string[] = [];
+  let [name] = names.page(prefix, '', 1);
+  while (name !== undefined) {
+    const end = name.indexOf('/', prefix.length);
+    if (end !== -1) folders.push(name.slice(prefix.length, end));
+    [name] = names.page(prefix, end === -1 ? name : `${name.slice(0, end)}/\uffff`, 1);
+  }
+  return folders.sort();
+}
+
+function readBytes(
+  name: string,
+  stored: MemoryVersion | undefined,
+  range: { readonly offset: number; readonly length: number } | undefined,
+  maxBytes = Infinity,
+): Buffer {
+  if (stored === undefined) throw notFoundError(name);
+  const { bytes, readError, version } = stored;
+  if (readError !== undefined)
+    throw new StorageError(readError, `${name} cannot be read.`, { advice: `Thaw ${version}.` });
+  const { offset = 0, length = bytes.length } = range ?? {};
+  if (offset + length > bytes.length)
+    throw new StorageError('storage.bad-range', `${name} is shorter than expected.`);
+  if (length > maxBytes) throw new StorageError('storage.too-large', `${name} is larger than expected.`);
+  return Buffer.from(new Uint8Array(bytes.subarray(offset, offset + length)).buffer);
+}
+
+function notFoundError(name: string): StorageError {
+  return new StorageError('storage.not-found', `${name} does not exist.`);
+}

@@ -1,0 +1,77 @@
+import {
+  createMemoryStorage,
+  type MemoryStorage,
+  type MemoryStorageOptions,
+  type MemoryVersion,
+} from '@etcd-kloset/kloset/testing';
+import { type RequestOptions, StorageError } from '@etcd-kloset/storage';
+import { scheduler } from '../runtime/scheduler.ts';
+import { HostProcess } from './host-process.ts';
+
+export interface StoredObject extends MemoryVersion {
+  readonly writer: HostProcess;
+  /** Differs from `bytes` once the object is corrupt. */
+  readonly original: Buffer;
+  /** When the object was lost or corrupted. */
+  damagedAt?: number;
+}
+
+export interface SimulatedBucket extends MemoryStorage {
+  readonly objects: ReadonlyMap<string, StoredObject>;
+  /** Every object that was ever written, in order. */
+  readonly written: StoredObject[];
+  unavailableUntil: number;
+  onPut: (object: StoredObject) => void;
+}
+
+/** Returns a bucket with a correct clock. A request that is under way when an outage begins may take effect and still fail. */
+export function createSimulatedBucket(
+  settings: Pick<MemoryStorageOptions, 'isVersioned' | 'lockDays'>,
+): SimulatedBucket {
+  async function send<T>(handle: () => T, options: RequestOptions | undefined): Promise<T> {
+    // The simulation never reads the request log, which would grow without limit.
+    storage.requests.length = 0;
+    const process = HostProcess.current;
+    const travel = async (): Promise<void> => {
+      await process.travel();
+      options?.signal?.throwIfAborted();
+      if (scheduler.now < bucket.unavailableUntil && !process.isInstant)
+        throw new StorageError('storage.unreachable', 'The store is unavailable.', { retryable: true });
+    };
+    await travel();
+    try {
+      return handle();
+    } finally {
+      await travel();
+      process.storeClockOffsetMs = scheduler.now - Date.now();
+    }
+  }
+
+  const storage = createMemoryStorage({
+    ...settings,
+    clock: {
+      get now() {
+        return new Date(scheduler.now);
+      },
+    },
+    send,
+    onPut(version) {
+      const object = Object.assign(version, { writer: HostProcess.current, original: version.bytes });
+      bucket.written.push(object);
+      bucket.onPut(object);
+    },
+  });
+  const bucket: SimulatedBucket = {
+    ...storage,
+    objects: storage.objects as SimulatedBucket['objects'],
+    written: [],
+    unavailableUntil: 0,
+    onPut: () => undefined,
+    async now() {
+      const process = HostProcess.current;
+      if (process.storeClockOffsetMs === undefined) await send(() => undefined, undefined);
+      return new Date(Date.now() + process.storeClockOffsetMs!);
+    },
+  };
+  return bucket;
+}
