@@ -7,12 +7,19 @@ export type ApiErrorCode =
   | 'http.bad-parameter'
   /** The body is valid JSON but does not match the route's schema. */
   | 'http.bad-body'
+  /** The request body exceeds the size limit. */
   | 'http.too-large'
+  /** The request headers exceed the size limit. */
   | 'http.headers-too-large'
+  /** The request body is not `application/json`. */
   | 'http.wrong-type'
+  /** The client did not send its request in time. */
   | 'http.too-slow'
+  /** The client exceeded the rate limit. */
   | 'http.too-many'
+  /** The API has no route at this path. */
   | 'http.no-such-route'
+  /** The route does not allow this HTTP method. */
   | 'http.wrong-method'
   /** `If-Match` or `If-None-Match` does not hold. */
   | 'http.precondition-failed'
@@ -30,13 +37,17 @@ export type ApiErrorCode =
   | 'openid.none'
   /** The OpenID Connect provider is unavailable or sent an invalid response. */
   | 'openid.unreachable'
+  /** No job has this id. */
   | 'job.not-found'
+  /** The cluster has no such problem that can be acknowledged. */
   | 'problem.not-found'
   /** Redis restarted and lost the job right after accepting it. */
   | 'job.lost'
   /** The cluster has too many unfinished backups. */
   | 'job.too-many'
+  /** The job has already finished. */
   | 'job.finished'
+  /** The job cannot be retried, because it has not failed. */
   | 'job.not-failed'
   /** The snapshot is not replicated to this store. */
   | 'copy.none'
@@ -50,6 +61,7 @@ export type ApiErrorCode =
   | 'idempotency.other-request'
   /** The first request with this Idempotency-Key is still being answered. */
   | 'idempotency.under-way'
+  /** Too many snapshots are being read at the same time. */
   | 'download.too-many'
   /** The snapshot's chunks are in cold storage and have not been retrieved. */
   | 'snapshot.frozen'
@@ -59,8 +71,11 @@ export type ApiErrorCode =
   | 'look.no-object'
   /** Applying a manifest with masked secrets would overwrite the real values. */
   | 'look.masked'
+  /** Too many event streams are open. */
   | 'events.too-many'
+  /** The service is shutting down. */
   | 'service.stopping'
+  /** The service had an internal error. Its log has the details. */
   | 'service.failed';
 
 /** One validation error in a request. */

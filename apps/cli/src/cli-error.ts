@@ -11,7 +11,9 @@ type CliErrorCode =
   | 'restore-job.not-verified'
   /** No key matches the selection. */
   | 'export.nothing'
+  /** No snapshot has the given labels. */
   | 'forget.no-match'
+  /** The output folder is not empty. */
   | 'export.folder-not-empty'
   /** No configuration file was given, and none exists in the default locations. */
   | 'config.not-found'
@@ -27,14 +29,19 @@ type CliErrorCode =
   | 'keys.of-epoch'
   /** A rotation would revoke owners that were not named with `--revoke`. */
   | 'keys.left-behind'
+  /** The command given in `--key-command` failed. */
   | 'keys.command-failed'
+  /** No key file of the store has this name. */
   | 'keys.not-found'
+  /** The name matches several key files of the store. */
   | 'keys.ambiguous'
   /** The revision was compacted between two backups, or never existed. */
   | 'moment.none'
   /** The user did not confirm the plan of a recovery. */
   | 'recover.not-agreed'
+  /** There is no store at this address. */
   | 'setup.no-store'
+  /** The operator did not confirm the plan, or a risk that it has. */
   | 'setup.not-agreed'
   /** Neither the snapshot nor the cluster has any of the given keys. */
   | 'write-back.no-such-key'
@@ -44,7 +51,9 @@ type CliErrorCode =
   | 'write-back.other-cluster'
   /** `latest` is the backup that an earlier write-back took, which is probably not the intended snapshot. */
   | 'write-back.latest'
+  /** The snapshot given in `--resume` does not belong to this write-back. */
   | 'write-back.not-begun'
+  /** The operator did not confirm the write-back. */
   | 'write-back.not-agreed'
   /** The backup taken before the first write could not be verified. */
   | 'write-back.no-backup'

@@ -31,8 +31,11 @@ type RecoverErrorCode =
   | 'recover.unreachable'
   /** An ssh session ended in the middle of a recovery. */
   | 'recover.connection-lost'
+  /** A member or another component that must be stopped is still running. */
   | 'recover.still-runs'
+  /** A step of the recovery failed on a host. */
   | 'recover.host-failed'
+  /** The recovery's state file on a host cannot be used. */
   | 'recover.journal-failed'
   /** etcd did not start serving the restored data. */
   | 'recover.not-serving'

@@ -17,9 +17,11 @@ export type JobsErrorCode =
   | 'redis.evicts'
   /** Redis would lose all jobs in a restart. */
   | 'redis.not-persistent'
+  /** The version of Redis is too old. */
   | 'redis.too-old'
   /** The job data does not match the schema of its queue. */
   | 'job.invalid'
+  /** The job exceeds the size limit of its queue. */
   | 'job.too-large'
   /** A child job failed and has since been removed, so the cause is unknown. */
   | 'job.child-failed'
@@ -33,18 +35,25 @@ export type JobsErrorCode =
   | 'job.lock-lost'
   /** A chunk is missing from the staging area. The backup reads etcd again. */
   | 'staging.lost'
+  /** The snapshot draft exceeds the size limit of the staging area. */
   | 'staging.too-large'
   /** The chunk belongs to an attempt that a newer attempt has replaced. */
   | 'staging.superseded'
+  /** The backup was cancelled. */
   | 'backup.cancelled'
+  /** No backup request has this id. */
   | 'request.unknown'
+  /** The event is not valid, or is too large. */
   | 'event.invalid'
   /** The position to read from is not a valid stream id. */
   | 'event.bad-position'
+  /** The URL of the webhook is not valid. */
   | 'webhook.bad-url'
   /** The address is private, and this webhook may only use public addresses. */
   | 'webhook.forbidden-address'
+  /** The receiver of the webhook cannot be reached. */
   | 'webhook.unreachable'
+  /** The receiver of the webhook did not respond in time. */
   | 'webhook.timeout'
   /** Too many deliveries to this webhook are in flight, so this one is retried later. */
   | 'webhook.busy'
@@ -54,7 +63,9 @@ export type JobsErrorCode =
   | 'webhook.refused'
   /** The receiver answered 410 Gone and wants no more events. */
   | 'webhook.gone'
+  /** The signing secret of the webhook is missing or empty. */
   | 'webhook.no-secret'
+  /** No dead letter has this id. */
   | 'webhook.no-dead-letter';
 
 /** The error class for Redis, queues, staging, events and webhooks. */

@@ -3,6 +3,7 @@ import { KlosetError, type KlosetErrorOptions } from '@etcd-kloset/errors';
 export type PlatformErrorCode =
   /** The configuration file does not exist at the given path. */
   | 'config.not-found'
+  /** The configuration file cannot be read. */
   | 'config.unreadable'
   /** The configuration is invalid. `problems` lists each error with its position. */
   | 'config.invalid'
@@ -48,6 +49,7 @@ export type PlatformErrorCode =
   | 'order.not-authentic'
   /** A secret file is missing or unreadable. */
   | 'secret.unreadable'
+  /** A cluster definition names a file outside the folder for secrets. */
   | 'secret.outside-folder'
   /** A webhook that the configuration does not name. */
   | 'webhook.unknown'

@@ -12,7 +12,9 @@ export type StorageErrorCode =
   | 'storage.not-a-folder'
   /** The object name or prefix is not valid. */
   | 'storage.bad-name'
+  /** The object does not exist. */
   | 'storage.not-found'
+  /** The requested bytes lie outside the object. */
   | 'storage.bad-range'
   /** The object exceeds a size limit of the caller or the file system. */
   | 'storage.too-large'
@@ -20,9 +22,13 @@ export type StorageErrorCode =
   | 'storage.not-an-object'
   /** The file system cannot put a file in place without the risk of overwriting. */
   | 'storage.no-hard-links'
+  /** The storage has no space left, or its quota is exceeded. */
   | 'storage.full'
+  /** The storage is read-only. */
   | 'storage.read-only'
+  /** The credentials lack a permission for this request. */
   | 'storage.denied'
+  /** The path is longer than the file system allows. */
   | 'storage.name-too-long'
   /** The disk or the server reported an I/O error. */
   | 'storage.io'

@@ -15,6 +15,7 @@ export type EtcdErrorCode =
   | 'etcd.tls'
   /** Authentication failed. `context.reason` is an {@link AuthFailure}. */
   | 'etcd.auth'
+  /** The etcd user lacks a permission. A backup needs the root role. */
   | 'etcd.permission-denied'
   /** The cluster, or the part of it that can be reached, has no quorum. */
   | 'etcd.no-leader'
@@ -38,6 +39,7 @@ export type EtcdErrorCode =
   | 'etcd.stalled'
   /** The snapshot stream ended early. */
   | 'etcd.snapshot-failed'
+  /** The request to etcd was cancelled. */
   | 'etcd.cancelled'
   /** The member does not support the method. */
   | 'etcd.unsupported'
