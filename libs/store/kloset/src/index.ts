@@ -415,7 +415,13 @@ export {
   unforget,
   unpinSnapshot,
 } from './retention/pin-or-forget-one.ts';
-export { keepsNothing, validateRetentionRules, type RetentionRules } from './retention/rules.ts';
+export {
+  keepsNothing,
+  validateRetentionRules,
+  type RetentionRules,
+  formatRetentionRules,
+  mergeRulesKeepingMost,
+} from './retention/rules.ts';
 export {
   EXTRA_BASE_FULL_EVERY_MS,
   EXTRA_BASE_LABELS,
@@ -425,6 +431,16 @@ export {
   MIN_REPLAY_LIMIT_BYTES,
 } from './change-log/replay-limit.ts';
 export { type RetentionAnomaly } from './retention/anomalies.ts';
+export { recordPolicy } from './policy/record-policy.ts';
+export { POLICY_ENTRY, readPolicy, REPLICA_POLICY_ENTRY, type StoredPolicy } from './policy/read-policy.ts';
+export { ensurePruneFence } from './policy/prune-fence.ts';
+export {
+  describePolicy,
+  formatPolicyChanges,
+  formatPolicyDuration,
+  listPolicyChanges,
+} from './policy/compare-policies.ts';
+export { DEFAULT_POLICY, DEFAULT_SETUP_POLICY, type ProtectionPolicy } from './policy/protection-policy.ts';
 export {
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findMassDeletions,

@@ -4,6 +4,7 @@ import {
   type Cluster,
   clusterPrefix,
   type ForgetPlan,
+  mergeRulesKeepingMost,
   parseObjectName,
   planForget,
   rankCompleteSnapshot,
@@ -154,27 +155,4 @@ export function selectRetentionRules(
     (mergedRules, { rules }) => mergeRulesKeepingMost(mergedRules, rules),
     retention,
   );
-}
-
-/** A policy that keeps everything that either policy keeps. */
-function mergeRulesKeepingMost(first: RetentionRules, second: RetentionRules): RetentionRules {
-  const largerKeepCount = (a = 0, b = 0): number => (a === -1 || b === -1 ? -1 : Math.max(a, b));
-  return {
-    last: largerKeepCount(first.last, second.last),
-    hourly: largerKeepCount(first.hourly, second.hourly),
-    daily: largerKeepCount(first.daily, second.daily),
-    weekly: largerKeepCount(first.weekly, second.weekly),
-    monthly: largerKeepCount(first.monthly, second.monthly),
-    yearly: largerKeepCount(first.yearly, second.yearly),
-    within: toHours(first.within) >= toHours(second.within) ? first.within : second.within,
-    timeZone: first.timeZone,
-  };
-}
-
-function toHours(duration = ''): number {
-  const amountsPerUnit = ['y', 'm', 'd', 'h'].map((unit) =>
-    Number(new RegExp(`(\\d+)${unit}`).exec(duration)?.[1] ?? 0),
-  );
-  const [years, months, days, hours] = amountsPerUnit as [number, number, number, number];
-  return (years * 365.25 + months * 30.5 + days) * 24 + hours;
 }

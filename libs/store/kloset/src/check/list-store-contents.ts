@@ -68,7 +68,7 @@ export async function listStoreContents(
       continue;
     }
     totalSizeBytes += size;
-    if (['journal', 'monitoring', 'probe'].includes(parsedName.kind)) continue;
+    if (['journal', 'monitoring', 'probe', 'fence'].includes(parsedName.kind)) continue;
     if (parsedName.kind === 'store') hasStoreFile = true;
     else if (parsedName.kind === 'key') keyFileNames.push(name);
     else if (parsedName.cluster === '') epochAnnouncementNames.push(name);

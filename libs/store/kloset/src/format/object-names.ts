@@ -51,6 +51,7 @@ export type ObjectKind =
   | 'monitoring'
   | 'journal'
   | 'probe'
+  | 'fence'
   | MarkerKind
   | 'unknown';
 
@@ -99,6 +100,11 @@ export function monitoringPrefix(cluster: string): string {
 
 export function journalPrefix(cluster: string): string {
   return `journal/${cluster}/`;
+}
+
+/** See `ensurePruneFence`. */
+export function pruneFenceName(cluster: string): string {
+  return `${clusterPrefix(cluster)}uses-journal`;
 }
 
 export function changeLogPrefix(cluster: string): string {
@@ -197,6 +203,7 @@ const PATTERNS: readonly (readonly [ObjectKind, RegExp])[] = [
     /^followed\/([0-9a-f]{32})\/(0-recent\/\d{8}t\d{9}z-[0-9a-f]{8}\/\d{4}-\d{8}t\d{9}z-[0-9a-f]{8})$/,
   ],
   ['followed', /^followed\/([0-9a-f]{32})\/(0-index\/\d{8}t\d{9}z-(?:15|60|360|1440)-[0-9a-f]{8})$/],
+  ['fence', /^clusters\/([0-9a-f]{32})\/(uses-journal)$/],
   ['replaced', /^clusters\/([0-9a-f]{32})\/replaced\/([0-9a-f]{64})$/],
   ['config', /^clusters\/([0-9a-f]{32})\/config\/([0-9]{8})$/],
   ['epoch', /^clusters\/([0-9a-f]{32})\/epochs\/([0-9]{8})$/],

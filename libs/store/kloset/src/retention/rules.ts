@@ -127,3 +127,46 @@ export function createPeriodClassifier(timeZone = 'UTC'): (time: Date) => Period
 function badRulesError(what: string, advice: string, cause?: unknown): KlosetStoreError {
   return new KlosetStoreError('retention.bad-rules', what, { advice, cause });
 }
+
+export function areRetentionRulesValid(rules: RetentionRules): boolean {
+  try {
+    validateRetentionRules(rules);
+    return true;
+  } catch (error) {
+    if (error instanceof KlosetStoreError) return false;
+    throw error;
+  }
+}
+
+/** Returns the rules as arguments of `forget`. */
+export function formatRetentionRules(rules: RetentionRules): string[] {
+  return [
+    ...(['last', ...PERIODS, 'within'] as const).flatMap((rule) =>
+      rules[rule] ? [`--keep-${rule}`, String(rules[rule])] : [],
+    ),
+    ...(rules.timeZone === undefined || rules.timeZone === 'UTC' ? [] : ['--time-zone', rules.timeZone]),
+  ];
+}
+
+/** Returns the more generous value of each rule, in the time zone of `first`. */
+export function mergeRulesKeepingMost(first: RetentionRules, second: RetentionRules): RetentionRules {
+  const largerKeepCount = (a = 0, b = 0): number => (a === -1 || b === -1 ? -1 : Math.max(a, b));
+  return {
+    last: largerKeepCount(first.last, second.last),
+    hourly: largerKeepCount(first.hourly, second.hourly),
+    daily: largerKeepCount(first.daily, second.daily),
+    weekly: largerKeepCount(first.weekly, second.weekly),
+    monthly: largerKeepCount(first.monthly, second.monthly),
+    yearly: largerKeepCount(first.yearly, second.yearly),
+    within: toHours(first.within) >= toHours(second.within) ? first.within : second.within,
+    timeZone: first.timeZone,
+  };
+}
+
+function toHours(duration = ''): number {
+  const amountsPerUnit = ['y', 'm', 'd', 'h'].map((unit) =>
+    Number(new RegExp(`(\\d+)${unit}`).exec(duration)?.[1] ?? 0),
+  );
+  const [years, months, days, hours] = amountsPerUnit as [number, number, number, number];
+  return (years * 365.25 + months * 30.5 + days) * 24 + hours;
+}

@@ -1,0 +1,19 @@
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { pruneFenceName } from '../format/object-names.ts';
+
+const CONTENT = Buffer.from(
+  'The journal of this cluster decides what is kept. Prune it with a release after 0.3.\n',
+);
+
+/**
+ * Stops the prune of releases up to 0.3, which do not read the journal, but delete nothing of a cluster whose folder
+ * has a name that they do not know. Call it before appending an entry that promises to keep data. It needs no key.
+ *
+ * @throws StorageError
+ */
+export async function ensurePruneFence({
+  store: { storage },
+  id,
+}: Pick<Cluster, 'store' | 'id'>): Promise<void> {
+  if ((await storage.stat(pruneFenceName(id))) === undefined) await storage.put(pruneFenceName(id), CONTENT);
+}

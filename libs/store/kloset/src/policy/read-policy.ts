@@ -1,0 +1,125 @@
+/*
+ * Folds a journal's policy entries. Each role has its own layer, and an entry replaces the layers of its signer's role
+ * and of all weaker roles. The strongest layer is the policy, and the weaker layers can only strengthen it.
+ */
+import * as z from 'zod';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import {
+  isAtLeastAsStrong,
+  JOURNAL_TOLERANCE_MS,
+  type JournalEntries,
+  type JournalEntry,
+  type JournalEntryType,
+  type JournalObject,
+  listJournal,
+  readJournalEntries,
+} from '../journal/journal.ts';
+import { type KeyRole } from '../keys/key-ring.ts';
+import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
+import { DEFAULT_POLICY, type ProtectionPolicy, protectionPolicySchema } from './protection-policy.ts';
+
+export type PolicyLayers = Readonly<Partial<Record<KeyRole, ProtectionPolicy>>>;
+
+const STRONGEST_FIRST = ['owner', 'keeper', 'writer'] as const;
+const schema = z.partialRecord(z.enum(STRONGEST_FIRST), protectionPolicySchema);
+
+export const POLICY_ENTRY: JournalEntryType<PolicyLayers> = { name: 'policy', schema };
+/** A replication target's own policy. It takes precedence over the policy that `copy` brings, and is never copied. */
+export const REPLICA_POLICY_ENTRY: JournalEntryType<PolicyLayers> = { name: 'replicapolicy', schema };
+
+type PolicyEntry = JournalEntry<PolicyLayers>;
+
+export interface StoredPolicy {
+  /** The policy that applies. It is undefined if none was recorded. */
+  readonly policy: ProtectionPolicy | undefined;
+  /** The role that a key needs to weaken the policy. */
+  readonly signer: KeyRole | undefined;
+  readonly layers: PolicyLayers;
+  /** The valid entries, oldest first, each with the policy that applied from then on. */
+  readonly history: readonly (PolicyEntry & { readonly policy: ProtectionPolicy | undefined })[];
+  /** The attempts to weaken the policy since its signer's role last recorded it. They had no effect. */
+  readonly refused: readonly (PolicyEntry & { readonly changes: readonly PolicyChange[] })[];
+  /** The unreadable entries since the owner's last one. The real policy may be stronger, so nothing may be deleted. */
+  readonly rejected: JournalEntries<PolicyLayers>['rejected'];
+}
+
+/**
+ * @param journal a listing with all policy entries. Default: a new listing that includes hidden entries
+ * @throws StorageError
+ */
+export async function readPolicy(
+  cluster: Cluster,
+  journal?: readonly JournalObject[],
+): Promise<StoredPolicy> {
+  const objects = journal ?? (await listJournal(cluster, { includeHidden: true }));
+  const results = await Promise.all(
+    [POLICY_ENTRY, REPLICA_POLICY_ENTRY].map((type) => readJournalEntries(cluster, type, objects)),
+  );
+  const entries = results.flatMap((each) => each.entries).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const history: StoredPolicy['history'][number][] = [];
+  let refused: StoredPolicy['refused'][number][] = [];
+  let state = NO_LAYERS;
+  for (const entry of entries) {
+    state = applyEntry(state, entry);
+    const { policy, signer } = resolveLayers(state);
+    history.push({ ...entry, policy });
+    if (policy === undefined || isAtLeastAsStrong(entry.signer, signer!)) refused = [];
+    else {
+      const changes = listPolicyChanges(policy, combineLayers(entry.body) ?? policy);
+      if (changes.length > 0) refused.push({ ...entry, changes });
+    }
+  }
+  const lastOwnerId = entries.findLast(({ signer }) => signer === 'owner')?.id ?? '';
+  const rejected = results
+    .flatMap((each) => each.rejected)
+    // An entry that is dated in the future or was written with a retired key is certainly not a decision.
+    .filter(
+      ({ id, error, time, storedAt }) =>
+        id > lastOwnerId && error.code !== 'key.ended' && +time <= +storedAt + JOURNAL_TOLERANCE_MS,
+    );
+  return { ...resolveLayers(state), history, refused, rejected };
+}
+
+type LayerChange = Pick<PolicyEntry, 'type' | 'signer' | 'body'>;
+type LayersByScope = Readonly<Record<'shared' | 'replica', PolicyLayers>>;
+const NO_LAYERS: LayersByScope = { shared: {}, replica: {} };
+
+export function foldLayers(entries: readonly LayerChange[]): LayersByScope {
+  return entries.reduce(applyEntry, NO_LAYERS);
+}
+
+function applyEntry(state: LayersByScope, { type, signer, body }: LayerChange): LayersByScope {
+  const scope = type === REPLICA_POLICY_ENTRY.name ? 'replica' : 'shared';
+  const claimsStrongerRole = !isAtLeastAsStrong(signer, findStrongestRole(body) ?? signer);
+  const layers = claimsStrongerRole ? { [signer]: combineLayers(body) } : body;
+  return { ...state, [scope]: { ...selectLayersAbove(state[scope], signer), ...layers } };
+}
+
+export function resolveLayers({
+  shared,
+  replica,
+}: LayersByScope): Pick<StoredPolicy, 'policy' | 'signer' | 'layers'> {
+  const replicaSigner = findStrongestRole(replica);
+  const layers = replicaSigner ? { ...selectLayersAbove(shared, replicaSigner), ...replica } : shared;
+  const signer = findStrongestRole(layers);
+  const policy = combineLayers(layers);
+  if (policy === undefined || signer !== 'writer') return { policy, signer, layers };
+  // A writer key cannot delete or lock, so its policy must not make a stronger key do so.
+  const recoveryWindowMs = Math.max(policy.recoveryWindowMs, DEFAULT_POLICY.recoveryWindowMs);
+  return { policy: { ...policy, retention: undefined, lock: undefined, recoveryWindowMs }, signer, layers };
+}
+
+function findStrongestRole(layers: PolicyLayers): KeyRole | undefined {
+  return STRONGEST_FIRST.find((role) => layers[role] !== undefined);
+}
+
+export function selectLayersAbove(layers: PolicyLayers, role: KeyRole): PolicyLayers {
+  return Object.fromEntries(
+    Object.entries(layers).filter(([each]) => !isAtLeastAsStrong(role, each as KeyRole)),
+  );
+}
+
+export function combineLayers(layers: PolicyLayers): ProtectionPolicy | undefined {
+  const policies = STRONGEST_FIRST.flatMap((role) => layers[role] ?? []);
+  return policies.length === 0 ? undefined : policies.reduce(strengthenPolicy);
+}

@@ -1,0 +1,75 @@
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { appendJournalEntry, type JournalObject } from '../journal/journal.ts';
+import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
+import { type ProtectionPolicy } from './protection-policy.ts';
+import { ensurePruneFence } from './prune-fence.ts';
+import {
+  combineLayers,
+  foldLayers,
+  POLICY_ENTRY,
+  readPolicy,
+  REPLICA_POLICY_ENTRY,
+  resolveLayers,
+  selectLayersAbove,
+} from './read-policy.ts';
+
+interface RecordPolicyOptions {
+  /** Records the policy for this store alone, which is a replication target. */
+  readonly isReplica?: boolean | undefined;
+  /** Lets a maintenance key change the policy, although the owner key records it. */
+  readonly isDelegated?: boolean | undefined;
+  readonly actor?: string | undefined;
+  /** See `readPolicy`. */
+  readonly journal?: readonly JournalObject[] | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+interface RecordedPolicy {
+  /** The policy that applies afterwards. */
+  readonly policy: ProtectionPolicy;
+  readonly isChanged: boolean;
+  /** The requested changes that need a stronger key, and were left out. */
+  readonly refused: readonly PolicyChange[];
+}
+
+/**
+ * Records as much of a policy as the cluster's key may change. It appends an entry only if that has an effect.
+ *
+ * @throws StorageError
+ */
+export async function recordPolicy(
+  cluster: Cluster,
+  requested: ProtectionPolicy,
+  { isReplica = false, isDelegated = false, actor, journal, dryRun = false }: RecordPolicyOptions = {},
+): Promise<RecordedPolicy> {
+  const { role } = cluster.ring;
+  const before = await readPolicy(cluster, journal);
+  const signed = combineLayers(selectLayersAbove(before.layers, role));
+  const permitted = signed ? strengthenPolicy(signed, requested) : requested;
+  const hasReplicaPolicy = combineLayers(foldLayers(before.history).replica) !== undefined;
+  const body = { [isDelegated && role === 'owner' ? 'keeper' : role]: permitted };
+  const entries = [
+    { type: isReplica ? REPLICA_POLICY_ENTRY : POLICY_ENTRY, body },
+    // A former replication target's own policy would hide the new one.
+    ...(hasReplicaPolicy && !isReplica ? [{ type: REPLICA_POLICY_ENTRY, body: {} }] : []),
+  ];
+  const after = resolveLayers(
+    foldLayers([
+      ...before.history,
+      ...entries.map((each) => ({ ...each, type: each.type.name, signer: role })),
+    ]),
+  );
+  const isChanged =
+    before.signer !== after.signer ||
+    (isReplica && !hasReplicaPolicy) ||
+    listPolicyChanges(before.policy!, after.policy!).length > 0 ||
+    listPolicyChanges(before.layers[before.signer!]!, after.layers[after.signer!]!).length > 0 ||
+    (signed === undefined && before.refused.length > 0) ||
+    (role === 'owner' && before.rejected.length > 0);
+  if (!dryRun) {
+    await ensurePruneFence(cluster);
+    for (const entry of isChanged ? entries : [])
+      await appendJournalEntry(cluster, entry.type, entry.body, actor);
+  }
+  return { policy: after.policy!, isChanged, refused: listPolicyChanges(permitted, requested) };
+}
