@@ -34,7 +34,7 @@ export async function showLastChecks(invocation: Invocation<typeof checkOptions>
   const { options, report, signal } = invocation;
   const clusters = await withStorage(
     options.store,
-    { report, signal, retryTimeoutMs: options.retryTimeout },
+    { report, signal, retryTimeoutMs: options.retryTimeout, asOf: options.asOf },
     async (storage) => {
       const store = await openStore(storage, { onRecovered: () => undefined });
       const ring = await openGivenKey(store, 'read', { ...invocation, given: options });

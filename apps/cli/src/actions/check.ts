@@ -32,11 +32,12 @@ type CheckInvocation = Invocation<typeof checkOptions>;
 export const check: Action<typeof checkOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const readData = options.readData === true;
+  const savesReport = options.saveReport ?? options.asOf === undefined;
   requireCompatibleOptions(invocation);
   if (options.last === true) return showLastChecks(invocation);
   const checkOutcomeOrExitCode = await withStorage(
     options.store,
-    { report, signal, retryTimeoutMs: options.retryTimeout },
+    { report, signal, retryTimeoutMs: options.retryTimeout, asOf: options.asOf },
     async (storage) => {
       const ring = await openKeyIfPossible(storage, invocation);
       if (options.thaw !== undefined || options.thawPlan === true) {
@@ -55,8 +56,8 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
           changeLogResults: changeLogReportsByCluster,
           cluster: options.cluster,
           reads: chooseReadScope(options),
-          note: options.saveReport,
-          report: options.saveReport !== false,
+          note: savesReport,
+          report: savesReport,
           putBack: options.undelete,
           temporaryFolder: options.tempDir,
           signal,
@@ -88,11 +89,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     names: clusterNamesById,
   } = checkOutcomeOrExitCode;
   result.warnings.forEach(report.warn);
-  const followUpSteps = listRepairSteps(
-    result,
-    options.store,
-    wasCheckedWithKey && options.saveReport !== false,
-  );
+  const followUpSteps = listRepairSteps(result, options.store, wasCheckedWithKey && savesReport);
   const changeLogMismatches = changeLogReports.filter(({ status }) => status === 'mismatch');
   for (const { snapshot, reason } of changeLogMismatches)
     report.warn(`after snapshot ${snapshot}, ${reason!}. Take a full backup`);
@@ -143,10 +140,16 @@ function chooseReadScope({
 
 /** @throws UsageError */
 function requireCompatibleOptions({ options }: CheckInvocation): void {
-  const givenOptions = { ...options, readAllWithin: options.readAllWithin !== undefined };
+  const givenOptions = {
+    ...options,
+    readAllWithin: options.readAllWithin !== undefined,
+    asOf: options.asOf !== undefined,
+  };
   const exclusivePairs = [
     ['quick', 'readAllWithin'],
     ['quick', 'readData'],
+    ['asOf', 'undelete'],
+    ['asOf', 'saveReport'],
     ['last', 'quick'],
     ['last', 'readAllWithin'],
     ['last', 'readData'],

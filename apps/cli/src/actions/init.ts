@@ -27,6 +27,8 @@ export const init: Action<typeof initOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const url = resolveStoreUrl(invocation);
   if (options.copyKeysFrom !== undefined) return initWithCopiedKeys(url, options.copyKeysFrom, invocation);
+  if (options.asOf !== undefined)
+    throw new UsageError('--as-of needs --copy-keys-from.', 'Leave it out for a store with new keys.');
   const requestedOwners = await parseAndValidateNewOwners(
     {
       ...selectOwnerOptions(invocation),
@@ -175,7 +177,7 @@ async function initWithCopiedKeys(
     );
   }
   const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout ?? RETRY_TIMEOUT_MS };
-  return withStorage<ExitCode>(sourceStoreUrl, storageOptions, async (source) => {
+  return withStorage<ExitCode>(sourceStoreUrl, { ...storageOptions, asOf: options.asOf }, async (source) => {
     const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { environment, report }),
       onRecovered: createRecoveredObjectWarner(report),

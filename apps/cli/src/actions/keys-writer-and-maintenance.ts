@@ -8,7 +8,7 @@ import {
   writeCredentialFile,
   type Credential,
   type MasterBundle,
-  type Store,
+  limitCredentialToCluster,
   describeRole,
 } from '@etcd-kloset/kloset';
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
@@ -24,14 +24,10 @@ import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 
 export const createWriterKey: Action<typeof keysWriterOptions> = (invocation) =>
-  writeNewKey(invocation, async (masterKeys, store) => {
-    const { cluster } = invocation.options;
-    const name = cluster && (await resolveClusterName(store, createOwnerRing(masterKeys), cluster));
-    return issueWriterCredential(masterKeys, name);
-  });
+  writeNewKey(invocation, issueWriterCredential);
 
 export const createMaintenanceKey: Action<typeof keysMaintenanceOptions> = (invocation) =>
-  writeNewKey(invocation, (masterKeys) => issueMaintenanceCredential(masterKeys));
+  writeNewKey(invocation, issueMaintenanceCredential);
 
 interface IssueInvocation extends Pick<
   Invocation<typeof keysMaintenanceOptions>,
@@ -43,7 +39,7 @@ interface IssueInvocation extends Pick<
 /** Creates a writer or maintenance key and writes it to a new file that only the current user can read. */
 async function writeNewKey(
   { options, sourceOf, environment, report, signal }: IssueInvocation,
-  createCredential: (masterKeys: MasterBundle, store: Store) => Credential | Promise<Credential>,
+  createCredential: (masterKeys: MasterBundle) => Credential,
 ): Promise<0> {
   const { credential, description: storeDescription } = await withStorage(
     options.store,
@@ -56,17 +52,21 @@ async function writeNewKey(
       const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
       const masterKeys = await openMasterKeysAsOwner(store, keyOpeningContext);
       await requireNewestEpoch(store, masterKeys);
+      const name =
+        options.cluster && (await resolveClusterName(store, createOwnerRing(masterKeys), options.cluster));
       return {
-        credential: await createCredential(masterKeys, store),
+        credential: limitCredentialToCluster(createCredential(masterKeys), name),
         description: await describeStore(store),
       };
     },
   );
   const file = path.resolve(options.output);
   await writeCredentialFile(file, credential);
-  const cluster =
-    credential.role === 'writer' && credential.reach.to === 'cluster' ? credential.reach.name : undefined;
-  const recoverySheet = cluster === undefined ? undefined : formatRecoverySheet(storeDescription, cluster);
+  const cluster = credential.reach.to === 'cluster' ? credential.reach.name : undefined;
+  const recoverySheet =
+    cluster === undefined || credential.role !== 'writer'
+      ? undefined
+      : formatRecoverySheet(storeDescription, cluster);
   report.done(
     {
       role: credential.role,

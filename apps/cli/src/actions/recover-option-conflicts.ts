@@ -50,7 +50,11 @@ const CONFLICTS: readonly (readonly [mode: Name, others: readonly Name[], reason
   ],
   ['recoveryPlan', ['revision', 'time', 'fromMember'], 'The recovery plan already names the restore point.'],
   ['recoveryPlan', ['keepLeases'], 'The recovery plan decides which leases all members end.'],
-  ['fromMember', ['revision', 'time', 'restoreManifests'], "--from-member uses the member's current data."],
+  [
+    'fromMember',
+    ['revision', 'time', 'asOf', 'restoreManifests'],
+    "--from-member uses the member's current data.",
+  ],
 ];
 
 /** @throws UsageError */

@@ -27,7 +27,7 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
       timeText: findRawTimeOption(commandLineWords),
     },
     repeatedOptions: pickOptionsForSuggestedCommands(invocation),
-    storeOptions: buildSuggestedStoreAndKeyOptions(options),
+    storeOptions: { ...buildSuggestedStoreAndKeyOptions(options), asOf: options.asOf?.toISOString() },
     withStore: (work) => withOwnerStore(invocation, work),
     requireWritableStore: () => requireWritableStore(options.store!, signal),
     confirm: (plan) => requireUserConfirmation(invocation, plan, 'recover.not-agreed'),
@@ -97,6 +97,7 @@ function pickOptionsForSuggestedCommands({
     ssh: options.ssh.join(',') || undefined,
     apiServers: options.apiServers.join(',') || undefined,
     ...Object.fromEntries(optionNamesToRepeat.map((name) => [name, options[name]])),
+    asOf: options.asOf?.toISOString(),
     keyFile:
       sourceOf('identityFile') === 'command line'
         ? options.identityFile.filter((file) => !isKeyCommandPseudoFile(file))

@@ -78,9 +78,9 @@ export function buildOtherMemberCommands(
  */
 function buildLocationArguments(
   { summary, cluster }: Pick<OpenedSnapshot, 'summary' | 'cluster'>,
-  { store }: Pick<RestoreOptions, 'store'>,
+  { store, asOf }: Pick<RestoreOptions, 'store' | 'asOf'>,
 ): string[] {
-  return [...buildStoreArguments(store), '--store-id', cluster.store.id, '--cluster', summary.cluster];
+  return [...buildStoreArguments(store, asOf), '--store-id', cluster.store.id, '--cluster', summary.cluster];
 }
 
 /** Returns the steps that remain after the data directory has been restored. */

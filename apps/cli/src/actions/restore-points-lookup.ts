@@ -246,7 +246,7 @@ function buildRestoreCommand(
       ...(options.prefix === true ? ['--prefix'] : []),
       ...restorePointArguments,
     ],
-    ...[...buildStoreArguments(options.store), '--cluster', cluster],
+    ...[...buildStoreArguments(options.store, options.asOf), '--cluster', cluster],
     ...(ownerKeyArguments.length === 0 ? ['--key-file', 'FILE'] : ownerKeyArguments),
     ...['--output', 'snapshot.db'],
   ]);

@@ -1,4 +1,10 @@
-import { clusterOption, keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
+import {
+  asOfOption,
+  clusterOption,
+  keyOptions,
+  outputOptions,
+  storeOption,
+} from '../options/shared-options.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { flagOption, valueOption, withFormerName } from '../options/option.ts';
 import { parsePositiveDuration } from '../options/value-parsers.ts';
@@ -7,6 +13,7 @@ import { defineCommand } from './command.ts';
 export const checkOptions = {
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   readData: flagOption(
     'also decrypt and verify every row and the hashes of every snapshot (needs the owner key)',
   ),

@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -25,6 +26,7 @@ export const copyOptions = {
   ),
   retryTimeout: storeOption.retryTimeout,
   ...clusterOption,
+  ...asOfOption,
   latest: valueOption('N', 'only the newest N snapshots of each cluster', parsePositiveInteger),
   since: valueOption('TIME', 'only snapshots taken at or after this time', pastTime),
   until: valueOption('TIME', 'only snapshots taken at or before this time', pastTime),

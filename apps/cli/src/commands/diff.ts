@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   etcdOptions,
@@ -37,6 +38,7 @@ export const diffOptions = {
   ...prefixOption,
   ...optionalStoreOption,
   ...clusterOption,
+  ...asOfOption,
   ...etcdOptions,
   ...spoolOption,
   ...thawOptions,

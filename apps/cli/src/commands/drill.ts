@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -13,6 +14,7 @@ import { defineCommand } from './command.ts';
 export const drillOptions = {
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   ...revisionOption,
   etcd: valueOption('PATH', 'the etcd to start (default: the one on PATH)', undefined, { completes: 'file' }),
   etcdutl: valueOption(

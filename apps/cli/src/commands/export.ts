@@ -1,4 +1,4 @@
-import { prefixOption } from '../options/shared-options.ts';
+import { asOfOption, prefixOption } from '../options/shared-options.ts';
 import { flagOption, asRequired, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { manifestOptions, objectOptions } from './get.ts';
@@ -24,6 +24,7 @@ export const exportOptions = {
   encryptionConfig,
   ...prefixOption,
   ...inspectOptions,
+  ...asOfOption,
 } as const;
 
 export const exportCommand = defineCommand({

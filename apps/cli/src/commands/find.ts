@@ -1,4 +1,4 @@
-import { prefixOption } from '../options/shared-options.ts';
+import { asOfOption, prefixOption } from '../options/shared-options.ts';
 import { flagOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { objectOptions } from './get.ts';
@@ -14,6 +14,7 @@ export const findOptions = {
   encryptionConfig,
   ...prefixOption,
   ...inspectOptions,
+  ...asOfOption,
 } as const;
 
 export const find = defineCommand({

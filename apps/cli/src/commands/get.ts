@@ -3,6 +3,7 @@ import { choiceOption, flagOption, listOption, valueOption, withFormerName } fro
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
 import { snapshotArgument } from './show.ts';
+import { asOfOption } from '../options/shared-options.ts';
 
 /** Options of commands that read Kubernetes objects. */
 export const objectOptions = {
@@ -56,6 +57,7 @@ export const getOptions = {
   allVersions: flagOption('print every version of the key in the snapshot, the newest last'),
   ...objectOptions,
   ...inspectOptions,
+  ...asOfOption,
 } as const;
 
 export const get = defineCommand({

@@ -1,5 +1,5 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
-import { outputOptions, storeOption } from '../options/shared-options.ts';
+import { asOfOption, outputOptions, storeOption } from '../options/shared-options.ts';
 import { flagOption, listOption, valueOption, withFormerName, withHelpGroup } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
@@ -42,6 +42,7 @@ export const initOptions = {
     store: valueOption('STORE', 'an alternative to the STORE argument', undefined, { completes: 'folder' }),
     retryTimeout,
   }),
+  ...asOfOption,
   ...outputOptions,
 } as const;
 

@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -19,6 +20,7 @@ export const logOptions = {
   ...objectOptions,
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   ...spoolOption,
   ...thawOptions,
   ...cacheOptions,

@@ -1,6 +1,6 @@
 import { clusterOption, outputOptions, ownerKeyOptions, storeOption } from '../options/shared-options.ts';
 import { flagOption, listOption, asRequired, valueOption, withFormerName } from '../options/option.ts';
-import { duration } from '../options/value-parsers.ts';
+import { parseClusterName, duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const keysListOptions = {
@@ -170,7 +170,13 @@ export const keysWriter = defineCommand({
   load: async () => (await import('../actions/keys-writer-and-maintenance.ts')).createWriterKey,
 });
 
-export const keysMaintenanceOptions = { ...storeOption, ...credentialOptions } as const;
+export const keysMaintenanceOptions = {
+  ...storeOption,
+  cluster: valueOption('NAME', 'make the key valid only for this cluster', parseClusterName, {
+    commandLineOnly: true,
+  }),
+  ...credentialOptions,
+} as const;
 
 export const keysMaintenance = defineCommand({
   name: 'keys maintenance',

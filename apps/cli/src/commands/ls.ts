@@ -1,4 +1,4 @@
-import { prefixOption } from '../options/shared-options.ts';
+import { asOfOption, prefixOption } from '../options/shared-options.ts';
 import { flagOption } from '../options/option.ts';
 import { defineCommand, type Argument } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
@@ -15,6 +15,7 @@ export const lsOptions = {
   long: flagOption('show the revision, version, size and lease of each key', { letter: 'l' }),
   ...prefixOption,
   ...inspectOptions,
+  ...asOfOption,
 } as const;
 
 export const ls = defineCommand({

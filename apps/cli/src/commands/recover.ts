@@ -1,5 +1,6 @@
 import { DISTRIBUTION_NAMES } from '@etcd-kloset/hosts/distributions';
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   ownerKeyOptions,
@@ -28,6 +29,7 @@ export const recoverOptions = {
   // `--undo` works without a store.
   ...optionalStoreOption,
   ...clusterOption,
+  ...asOfOption,
   ...revisionOption,
   ssh: listOption(
     'HOST,…',

@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -13,6 +14,7 @@ import { defineCommand } from './command.ts';
 export const restorePointsOptions = {
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   at: valueOption(
     'TIME',
     'show the restore points closest to this time, such as 2026-11-24T14:05:00Z',

@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -16,6 +17,7 @@ import { snapshotArgument } from './show.ts';
 export const restoreOptions = {
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   ...revisionOption,
   ...prefixOption,
   output: valueOption('FILE', 'write a snapshot file for `etcdutl snapshot restore`', undefined, {

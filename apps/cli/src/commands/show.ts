@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -16,6 +17,7 @@ export const snapshotArgument: Argument = {
 export const showOptions = {
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   ...cacheOptions,
   ...keyOptions,
   ...outputOptions,

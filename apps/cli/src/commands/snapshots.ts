@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -12,6 +13,7 @@ import { defineCommand } from './command.ts';
 export const snapshotsOptions = {
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   label: listOption('KEY=VALUE', 'only snapshots with this label', parseLabel),
   forgotten: flagOption('list the forgotten snapshots that `prune` has not deleted yet'),
   sizes: flagOption(

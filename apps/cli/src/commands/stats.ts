@@ -1,4 +1,5 @@
 import {
+  asOfOption,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -10,6 +11,7 @@ import { defineCommand } from './command.ts';
 export const statsOptions = {
   ...storeOption,
   ...clusterOption,
+  ...asOfOption,
   ...cacheOptions,
   ...keyOptions,
   ...outputOptions,

@@ -2,7 +2,7 @@ import { isBucketAddress } from '@etcd-kloset/storage/backends';
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { isKlosetError } from '@etcd-kloset/errors';
+import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import {
   CLUSTERS_PREFIX,
   isObjectError,
@@ -14,7 +14,6 @@ import {
 import { isStorageError, type Storage, StorageError } from '@etcd-kloset/storage';
 import { type Invocation } from '../commands/command.ts';
 import { type copyOptions } from '../commands/copy.ts';
-import { formatShellCommand } from '../output/shell-command.ts';
 import { resolveRemoteCacheFolder } from '../store/cache-folder.ts';
 import { buildStoreOpeningOptions, requireStoreId } from '../store/store-identity.ts';
 import {
@@ -37,7 +36,7 @@ export async function withSourceAndDestination<T>(
   work: (from: Store, to: Store) => Promise<T>,
 ): Promise<T> {
   const storageOptions = { report, signal, retryTimeoutMs: options.retryTimeout };
-  return withStorage(options.from, storageOptions, async (source) => {
+  return withStorage(options.from, { ...storageOptions, asOf: options.asOf }, async (source) => {
     const cacheFolder = resolveRemoteCacheFolder(source.url, options, environment);
     const sourceStore = await openStore(source, {
       ...buildStoreOpeningOptions(source, { storeId: options.storeId, environment, report }),
@@ -65,9 +64,12 @@ export async function withSourceAndDestination<T>(
 }
 
 /** Adds advice to create the destination if it does not exist yet. */
-function withInitAdvice(error: unknown, { from, to }: { from: string; to: string }): unknown {
+function withInitAdvice(
+  error: unknown,
+  { from, to, asOf }: Invocation<typeof copyOptions>['options'],
+): unknown {
   if (!isKlosetError(error)) return error;
-  const advice = `Create it first: ${formatShellCommand(['etcd-kloset', 'init', to, '--copy-keys-from', from])}`;
+  const advice = `Create it first: ${suggestCommand('init', [to], { copyKeysFrom: from, asOf: asOf?.toISOString() })}`;
   const errorDetails = { advice, context: error.context, cause: error };
   const isStoreMissing = error.code === 'store.not-a-store' && error.context['object'] === undefined;
   if (error instanceof KlosetStoreError && isStoreMissing) {

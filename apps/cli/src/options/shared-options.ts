@@ -8,7 +8,13 @@ import {
   withFormerName,
   withHelpGroup,
 } from './option.ts';
-import { parseClusterName, parseStoreId, parseTimeout, parseRevisionNumber } from './value-parsers.ts';
+import {
+  parseClusterName,
+  parseStoreId,
+  parseTimeout,
+  parseRevisionNumber,
+  pastTime,
+} from './value-parsers.ts';
 import { parseTargetTime } from '@etcd-kloset/timing';
 
 /** Options that several commands share. The help lists them in groups, after the command's own options. */
@@ -35,6 +41,15 @@ export const optionalStoreOption = { ...storeOption, ...withHelpGroup('Store', {
 
 export const clusterOption = withHelpGroup('Store', {
   cluster: valueOption('NAME', 'name of the cluster in the store', parseClusterName),
+});
+
+export const asOfOption = withHelpGroup('Store', {
+  asOf: valueOption(
+    'TIME',
+    'read the store as it was at this time, and ignore everything that was written, overwritten or hidden later',
+    pastTime,
+    { commandLineOnly: true },
+  ),
 });
 
 export const timeOption = {

@@ -202,9 +202,13 @@ export async function readOwnerSecrets({
  * Returns the `--store` arguments for a suggested command. A folder becomes absolute, so that the command
  * works from anywhere.
  */
-export function buildStoreArguments(store: string | undefined): string[] {
+export function buildStoreArguments(store: string | undefined, asOf?: Date): string[] {
   const isFolder = store !== undefined && !/^[a-z][a-z0-9+.-]+:/i.test(store);
-  return ['--store', isFolder ? path.resolve(store) : (store ?? 'STORE')];
+  return [
+    '--store',
+    isFolder ? path.resolve(store) : (store ?? 'STORE'),
+    ...(asOf === undefined ? [] : ['--as-of', asOf.toISOString()]),
+  ];
 }
 
 type OwnerKeyOptions = Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'> & {

@@ -6,6 +6,7 @@ import {
   type StorageServer,
 } from '@etcd-kloset/storage';
 import { type Report } from '../output/report.ts';
+import { openPastStore } from './past-store.ts';
 
 export interface StorageOptions {
   readonly report: Report;
@@ -14,6 +15,8 @@ export interface StorageOptions {
   readonly create?: boolean;
   /** How long a failed request is retried. Default: that of `withRetry`. */
   readonly retryTimeoutMs?: number | undefined;
+  /** Opens a read-only view of the store as it was at this time. */
+  readonly asOf?: Date | undefined;
 }
 
 /** Opens the storage for the duration of `work`. Temporary failures are retried until the signal aborts. */
@@ -22,7 +25,10 @@ export async function withStorage<T>(
   storageOptions: StorageOptions,
   work: (storage: Storage) => Promise<T>,
 ): Promise<T> {
-  return withStoragePromise(url, storageOptions, async (opening) => work(await opening));
+  const { asOf, report } = storageOptions;
+  return withStoragePromise(url, storageOptions, async (opening) =>
+    work(asOf === undefined ? await opening : await openPastStore(await opening, asOf, report)),
+  );
 }
 
 /**
@@ -31,7 +37,7 @@ export async function withStorage<T>(
  */
 export async function withStoragePromise<T>(
   url: string,
-  { report, signal, create: createsMissingFolder = false, retryTimeoutMs }: StorageOptions,
+  { report, signal, create: createsMissingFolder = false, retryTimeoutMs }: Omit<StorageOptions, 'asOf'>,
   work: (opening: Promise<Storage>) => Promise<T>,
 ): Promise<T> {
   const retryPolicy: RetryPolicy = {

@@ -24,7 +24,11 @@ import { withStoragePromise, withStorage, type StorageOptions } from './with-sto
 
 interface StoreInvocation {
   readonly options: GivenKeys &
-    CacheOptions & { readonly store: string; readonly retryTimeout: number | undefined };
+    CacheOptions & {
+      readonly store: string;
+      readonly retryTimeout: number | undefined;
+      readonly asOf?: Date | undefined;
+    };
   readonly sourceOf: (option: keyof GivenKeys) => Source;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly report: Report;
@@ -81,7 +85,7 @@ export async function withStorePromiseForBackup<T>(
 }
 
 function buildStorageOptions({ options, report, signal }: StoreInvocation): StorageOptions {
-  return { report, signal, retryTimeoutMs: options.retryTimeout };
+  return { report, signal, retryTimeoutMs: options.retryTimeout, asOf: options.asOf };
 }
 
 function openStoreWithCache(

@@ -48,6 +48,8 @@ export interface PlanChoices {
   readonly highestRevision?: number | undefined;
   /** The SHA-256 of the store's address, which itself can contain credentials. Journals of earlier releases lack it. */
   readonly storeAddressSha256?: string | undefined;
+  /** The time of `--as-of`, which a resumed recovery must repeat. */
+  readonly asOf?: string | undefined;
   /** Whether the backup appears to be that of another cluster, which the operator has confirmed. */
   readonly isOtherCluster?: boolean | undefined;
   /** The value of `--keep-leases`. */

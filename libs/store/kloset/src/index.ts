@@ -38,6 +38,7 @@ export {
 export {
   chunkName,
   clusterPrefix,
+  listClusterPrefixes,
   CLUSTERS_PREFIX,
   clusterConfigObjectName,
   epochAnnouncementName,
@@ -347,6 +348,7 @@ export {
   createCredentialRing,
   issueMaintenanceCredential,
   issueWriterCredential,
+  limitCredentialToCluster,
 } from './keys/credential.ts';
 export {
   requireKeyFileMatchesDigest,

@@ -11,6 +11,8 @@ export {
   type LockReport,
   type LockState,
   type LockTerms,
+  type ListedVersion,
+  type ObjectHistory,
   type ObjectInfo,
   type ObjectLock,
   type ObjectVersion,
@@ -45,3 +47,5 @@ export {
   type Owner,
 } from './local/file-ownership.ts';
 export { type CountingStorage, withRequestCounts } from './counting-storage.ts';
+export { isHidden, toNewestVersionInfo } from './object-history.ts';
+export { viewAsOf } from './view-as-of.ts';

@@ -21,7 +21,15 @@ type Interceptor = <T>(
 /** The properties of a storage that a wrapper passes through. */
 type StorageTraits = Pick<
   Storage,
-  'url' | 'capabilities' | 'server' | 'cold' | 'lock' | 'versions' | 'lifecycle' | 'removeEmptyFolder'
+  | 'url'
+  | 'asOf'
+  | 'capabilities'
+  | 'server'
+  | 'cold'
+  | 'lock'
+  | 'versions'
+  | 'lifecycle'
+  | 'removeEmptyFolder'
 >;
 
 /**
@@ -43,6 +51,9 @@ export function wrapStorage(
     },
     get capabilities() {
       return getTraits().capabilities;
+    },
+    get asOf() {
+      return getTraits().asOf;
     },
     get server() {
       return getTraits().server;
@@ -136,7 +147,7 @@ function interceptLockRequests({ requestedTerms }: ObjectLock, intercept: Interc
 }
 
 function interceptVersionRequests(
-  { removed: listDeletedObjects }: ObjectVersions,
+  { removed, history, putOver }: ObjectVersions,
   intercept: Interceptor,
 ): ObjectVersions {
   return {
@@ -149,10 +160,22 @@ function interceptVersionRequests(
         targetStorage.versions!.get(name, version, { ...options, ...requestOptions }),
       ),
     removed:
-      listDeletedObjects &&
+      removed &&
       ((prefix, options = {}) =>
         intercept('list', options, (targetStorage, requestOptions) =>
           targetStorage.versions!.removed!(prefix, { ...options, ...requestOptions }),
+        )),
+    history:
+      history &&
+      ((prefix, options = {}) =>
+        intercept('list', options, (targetStorage, requestOptions) =>
+          targetStorage.versions!.history!(prefix, { ...options, ...requestOptions }),
+        )),
+    putOver:
+      putOver &&
+      ((name, bytes, options = {}) =>
+        intercept('put', options, (targetStorage, requestOptions) =>
+          targetStorage.versions!.putOver!(name, bytes, requestOptions),
         )),
   };
 }

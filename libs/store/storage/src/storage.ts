@@ -13,6 +13,9 @@ export interface Storage {
 
   readonly capabilities: StorageCapabilities;
 
+  /** Set for a read-only view of the storage as it was at this time. See `viewAsOf`. */
+  readonly asOf?: Date | undefined;
+
   /** Server properties detected during use. Only S3 has them. */
   readonly server?: StorageServer | undefined;
 
@@ -214,7 +217,11 @@ export interface ObjectVersions {
   /** Lists all versions of an object, newest first, without delete markers. */
   list(name: string, options?: RequestOptions): Promise<readonly ObjectVersion[]>;
   /** Reads one version, like {@link Storage.get}. */
-  get(name: string, version: string, options?: GetOptions): Promise<Buffer>;
+  get(
+    name: string,
+    version: string,
+    options?: GetOptions & { readonly range?: ByteRange | undefined },
+  ): Promise<Buffer>;
   /**
    * Lists the deleted objects under `prefix` that still have an older version, in byte order, with the
    * metadata of that newest version. `Storage.delete` leaves no versions, so these were deleted by another
@@ -222,6 +229,37 @@ export interface ObjectVersions {
    */
   readonly removed?:
     ((prefix: string, options?: DeletedListOptions) => Promise<readonly ObjectInfo[]>) | undefined;
+  /**
+   * Lists the versions and deletions of the objects whose names begin with `prefix`, in byte order. The prefix need not
+   * end with `/`. The result is undefined if the server cannot list versions.
+   *
+   * @throws StorageError `storage.denied` if the credentials may not list versions
+   */
+  readonly history?:
+    ((prefix: string, options?: HistoryOptions) => Promise<readonly ObjectHistory[] | undefined>) | undefined;
+  /** Stores a new current version of an object, even if the name is taken. Use it only to undo an overwrite. */
+  readonly putOver?:
+    ((name: string, bytes: Uint8Array, options?: RequestOptions) => Promise<void>) | undefined;
+}
+
+export interface HistoryOptions extends ListOptions {
+  /** Selects the objects to return, so that a long listing needs little memory. Default: all. */
+  readonly filter?: ((history: ObjectHistory) => boolean) | undefined;
+  /** Ends the listing after about this many versions, but not before it has an object to return. */
+  readonly limit?: number | undefined;
+}
+
+export interface ObjectHistory {
+  readonly name: string;
+  /** Newest first. If none of them is current, the object is hidden. */
+  readonly versions: readonly ListedVersion[];
+  /** The times of the delete markers, newest first. Azure does not record them. */
+  readonly deletions: readonly Date[];
+}
+
+export interface ListedVersion extends ObjectVersion, Pick<ObjectInfo, 'storageClass'> {
+  /** Versions with the same tag have the same bytes. Versions with different tags may have them too. */
+  readonly contentTag?: string | undefined;
 }
 
 export interface DeletedListOptions extends RequestOptions {

@@ -57,7 +57,7 @@ export interface CommandOptions {
     & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':
     & Flags<'classic' | 'json' | 'quiet'>
-    & Values<'copyKeysFrom' | 'store' | 'retryTimeout'>
+    & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'backup':
     & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'newCluster' | 'cache' | 'json' | 'quiet'>
@@ -73,11 +73,11 @@ export interface CommandOptions {
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'restore':
     & Flags<'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'recover':
     & Flags<'rehearse' | 'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'restoreManifests' | 'undo' | 'yes' | 'otherCluster' | 'acceptDataLoss' | 'dropOtherMembers' | 'keepLeases' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
   'write-back':
     & Flags<'prefix' | 'overwrite' | 'deleteExtra' | 'withLeases' | 'makePermanent' | 'dryRun' | 'yes' | 'bypassApiServer' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
@@ -85,43 +85,43 @@ export interface CommandOptions {
     & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
   'drill':
     & Flags<'record' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'snapshots':
     & Flags<'forgotten' | 'sizes' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'keyFile' | 'passphraseFile'>;
   'show':
     & Flags<'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'ls':
     & Flags<'recursive' | 'long' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'get':
     & Flags<'manifest' | 'allVersions' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'find':
     & Flags<'values' | 'ignoreCase' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'export':
     & Flags<'all' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'output' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'output' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'diff':
     & Flags<'summary' | 'includeNoise' | 'showSecrets' | 'prefix' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
   'log':
     & Flags<'includeNoise' | 'showSecrets' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'restore-points':
     & Flags<'prefix' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'status':
     & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
@@ -129,7 +129,7 @@ export interface CommandOptions {
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'check':
     & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'repair':
     & Flags<'readAll' | 'yes' | 'cache' | 'json' | 'quiet'>
@@ -137,7 +137,7 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'copy':
     & Flags<'dryRun' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'latest' | 'since' | 'until' | 'keyCommand' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
+    & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'asOf' | 'latest' | 'since' | 'until' | 'keyCommand' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
     & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
   'forget':
     & Flags<'dryRun' | 'prune' | 'undo' | 'accept' | 'cache' | 'json' | 'quiet'>
@@ -176,7 +176,7 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'keys maintenance':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'output' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'output' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'locks list':
     & Flags<'json' | 'quiet'>

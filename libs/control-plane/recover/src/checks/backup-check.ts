@@ -22,6 +22,8 @@ export async function checkBackups(
   if (cluster === undefined) {
     return { name, status: 'skipped', detail: 'give --store, --cluster and --key-file to check backups' };
   }
+  if (cluster.store.storage.asOf !== undefined)
+    return { name, status: 'skipped', detail: 'with --as-of, new backups are not visible' };
   if (etcdClusterId === undefined)
     return { name, status: 'skipped', detail: 'etcd did not report its cluster id' };
   let isBackedUpByChart = false;

@@ -18,11 +18,11 @@ export function registerRecoveryFailureAdvice(
   session.report.adviseOnFailure(() => {
     if (!participants.some(({ hasJournal }) => hasJournal)) return 'No host was stopped or changed.';
     const { store, storeId, keyFile, passphraseFile } = session.repeatedOptions;
-    const { cluster } = participants[0]!.journal.choices;
+    const { cluster, asOf } = participants[0]!.journal.choices;
     const storeOptions = isOtherStore ? { store: 'STORE' } : { store, storeId };
     return [
       describeRecoveryState(participants),
-      `To resume the recovery: ${suggestRecoverForSameHosts(session, { ...storeOptions, cluster, keyFile, passphraseFile })}`,
+      `To resume the recovery: ${suggestRecoverForSameHosts(session, { ...storeOptions, asOf, cluster, keyFile, passphraseFile })}`,
       `To undo it: ${suggestRecoverForSameHosts(session, { undo: true })}`,
     ].join('\n');
   });

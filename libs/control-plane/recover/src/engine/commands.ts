@@ -21,6 +21,7 @@ export function suggestRecoveryFromMember({ repeatedOptions }: Session, cluster:
   return suggestCommand('recover', [], {
     fromMember: true,
     ...repeatedOptions,
+    asOf: undefined,
     restoreManifests: undefined,
     cluster,
   });

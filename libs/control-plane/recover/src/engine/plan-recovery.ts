@@ -263,7 +263,12 @@ function chooseSource(
     .filter(({ learner, name }) => !learner && ![...respondingMemberNames, member.name, ''].includes(name))
     .map(({ name }) => name);
   return chooseRecoverySource({
-    requestedSource: point === undefined ? 'member' : isPointNamed ? 'snapshot' : undefined,
+    requestedSource:
+      point === undefined
+        ? 'member'
+        : isPointNamed || session.storeOptions.asOf !== undefined
+          ? 'snapshot'
+          : undefined,
     diagnosis,
     state,
     point,
@@ -292,6 +297,7 @@ function collectPlanChoices(
     throw new UsageError('--from-member needs the name of the cluster in the store.', 'Give --cluster NAME.');
   return {
     store: store.id,
+    asOf: store.storage.asOf?.toISOString(),
     storeAddressSha256: options.store && hash('sha256', options.store),
     cluster,
     initialCluster: options.initialCluster,
@@ -324,10 +330,13 @@ function chooseMembers(
   );
 }
 
-function listStoreCliArguments({ storeOptions: { store, keyFile, passphraseFile } }: Session): string[] {
+function listStoreCliArguments({
+  storeOptions: { store, asOf, keyFile, passphraseFile },
+}: Session): string[] {
   return [
     '--store',
     store,
+    ...(asOf === undefined ? [] : ['--as-of', asOf]),
     ...keyFile.flatMap((file) => ['--key-file', file]),
     ...passphraseFile.flatMap((file) => ['--passphrase-file', file]),
   ];

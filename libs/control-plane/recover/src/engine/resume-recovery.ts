@@ -89,6 +89,9 @@ export async function rebuildInterruptedRecovery(
       `this command asks for a different recovery. The interrupted one ${conflictDescription}`,
       'Finish or undo that recovery first.',
     );
+  const { asOf } = foundJournal.choices;
+  if (session.openedStore !== undefined && session.storeOptions.asOf !== asOf)
+    throw cannotResumeError(asOf === undefined ? 'it did not use --as-of' : `it needs --as-of ${asOf}`);
   const conflictingHost = hosts.find(({ journal }) =>
     journal?.id === foundJournal.id ? journal.state === 'undone' : journal?.state === 'under way',
   );

@@ -74,6 +74,7 @@ export interface RecoverRequest {
   /** The options that name the store and its key in a command that runs in another shell. */
   readonly storeOptions: {
     readonly store: string;
+    readonly asOf?: string | undefined;
     readonly keyFile: readonly string[];
     readonly passphraseFile: readonly string[];
   };

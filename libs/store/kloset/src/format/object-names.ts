@@ -111,6 +111,16 @@ export function changeLogPrefix(cluster: string): string {
   return `${CHANGE_LOG_PREFIX}${cluster}/`;
 }
 
+/** The prefixes that only one cluster writes to, and those of the root files, which all clusters need. */
+export function listClusterPrefixes(cluster: string): { own: string[]; shared: string[] } {
+  return {
+    own: [clusterPrefix, changeLogPrefix, journalPrefix, monitoringPrefix].map((toPrefix) =>
+      toPrefix(cluster),
+    ),
+    shared: [STORE_FILE, ...ROOT_PREFIXES],
+  };
+}
+
 /**
  * The name of a change-log object.
  *

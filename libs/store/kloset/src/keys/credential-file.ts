@@ -2,7 +2,12 @@ import { hash } from 'node:crypto';
 import { KlosetStoreError } from '../errors.ts';
 import { KEY_BYTES } from '../crypto/object-context.ts';
 import { X_WING } from '../crypto/x-wing.ts';
-import { type Credential, type MaintenanceCredential, type WriterCredential } from './credential.ts';
+import {
+  type Credential,
+  type CredentialScope,
+  type MaintenanceCredential,
+  type WriterCredential,
+} from './credential.ts';
 import { toBase64url, requireEpochsInOrder, requireSupportedKeyFormat } from './master-bundle.ts';
 import { type KeyRole } from './key-ring.ts';
 import { readSecretFileAndCachePipe, readSecretFile, writeSecretFile } from './secret-file.ts';
@@ -116,13 +121,17 @@ function computeChecksum(json: Uint8Array): Buffer {
 }
 
 function toJsonDocument(credential: Credential): object {
-  const { store, current: currentEpoch, issued: issuedAt, announcingPublicKey } = credential;
+  const { store, current: currentEpoch, issued: issuedAt, announcingPublicKey, reach } = credential;
+  const scopeField =
+    reach.to === 'store'
+      ? { nameKey: toBase64url(reach.nameKey) }
+      : { cluster: { id: reach.id, name: reach.name } };
   const announcingKeyField = announcingPublicKey && { announcingPublicKey: toBase64url(announcingPublicKey) };
   if (credential.role === 'keeper') {
     return {
       store,
       issued: issuedAt,
-      nameKey: toBase64url(credential.nameKey),
+      ...scopeField,
       ...announcingKeyField,
       current: currentEpoch,
       epochs: credential.epochs.map((keys) => ({
@@ -134,13 +143,10 @@ function toJsonDocument(credential: Credential): object {
       })),
     };
   }
-  const { reach: clusterScope } = credential;
   return {
     store,
     issued: issuedAt,
-    ...(clusterScope.to === 'store'
-      ? { nameKey: toBase64url(clusterScope.nameKey) }
-      : { cluster: { id: clusterScope.id, name: clusterScope.name } }),
+    ...scopeField,
     ...announcingKeyField,
     current: currentEpoch,
     epochs: credential.epochs.map((keys) => ({
@@ -165,18 +171,19 @@ function parseOptionalFields(fieldReader: Fields): Pick<Credential, 'issued' | '
   };
 }
 
+function parseScope(fieldReader: Fields): CredentialScope {
+  if (!fieldReader.has('cluster'))
+    return { to: 'store', nameKey: fieldReader.readBytes('nameKey', KEY_BYTES) };
+  const cluster = fieldReader.readObject('cluster');
+  return { to: 'cluster', id: cluster.readHexId('id'), name: cluster.readString('name') };
+}
+
 function parseWriterCredential(fieldReader: Fields): WriterCredential {
   return {
     role: 'writer',
     store: fieldReader.readHexId('store'),
     ...parseOptionalFields(fieldReader),
-    reach: fieldReader.has('cluster')
-      ? {
-          to: 'cluster',
-          id: fieldReader.readObject('cluster').readHexId('id'),
-          name: fieldReader.readObject('cluster').readString('name'),
-        }
-      : { to: 'store', nameKey: fieldReader.readBytes('nameKey', KEY_BYTES) },
+    reach: parseScope(fieldReader),
     current: fieldReader.readPositiveInteger('current'),
     epochs: fieldReader.readObjectList('epochs').map((keys) => ({
       epoch: keys.readPositiveInteger('epoch'),
@@ -195,7 +202,7 @@ function parseMaintenanceCredential(fieldReader: Fields): MaintenanceCredential 
     role: 'keeper',
     store: fieldReader.readHexId('store'),
     ...parseOptionalFields(fieldReader),
-    nameKey: fieldReader.readBytes('nameKey', KEY_BYTES),
+    reach: parseScope(fieldReader),
     current: fieldReader.readPositiveInteger('current'),
     epochs: fieldReader.readObjectList('epochs').map((keys) => ({
       epoch: keys.readPositiveInteger('epoch'),
@@ -208,7 +215,7 @@ function parseMaintenanceCredential(fieldReader: Fields): MaintenanceCredential 
 }
 
 function describeScope(credential: Credential): string {
-  return credential.role === 'writer' && credential.reach.to === 'cluster'
+  return credential.reach.to === 'cluster'
     ? `cluster ${JSON.stringify(credential.reach.name)} only`
     : 'all clusters';
 }

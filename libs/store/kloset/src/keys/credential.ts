@@ -1,8 +1,11 @@
 import { KlosetStoreError } from '../errors.ts';
 import { deriveSigningPublicKey } from '../crypto/signature.ts';
 import { deriveClusterId, deriveClusterKey, type ClusterKeyPurpose } from './derivations.ts';
-import { type ClusterRef, createKeyRing, type KeyRing } from './key-ring.ts';
+import { describeRole, type ClusterRef, createKeyRing, type KeyRing } from './key-ring.ts';
 import { type MasterBundle, createOwnerRing } from './master-bundle.ts';
+
+export type CredentialScope =
+  { readonly to: 'store'; readonly nameKey: Uint8Array } | ({ readonly to: 'cluster' } & ClusterRef);
 
 interface WriterEpoch {
   readonly epoch: number;
@@ -29,8 +32,7 @@ export interface WriterCredential {
   readonly store: string;
   /** When the credential was issued, RFC 3339. Undefined in credentials from earlier releases. */
   readonly issued?: string | undefined;
-  readonly reach:
-    { readonly to: 'store'; readonly nameKey: Uint8Array } | ({ readonly to: 'cluster' } & ClusterRef);
+  readonly reach: CredentialScope;
   /** As {@link KeyRing.announcingPublicKey}. */
   readonly announcingPublicKey?: Uint8Array | undefined;
   readonly current: number;
@@ -50,13 +52,16 @@ interface MaintenanceEpoch {
 /**
  * A maintenance key. It can list, forget, prune and write markers. It cannot decrypt or create chunks, or
  * test guesses against row hashes.
+ *
+ * A key for one cluster has only that cluster's metadata key, without which it cannot read another cluster's records or
+ * write its decisions. The signing key is the store's, so that every key that was issued earlier can verify its objects.
  */
 export interface MaintenanceCredential {
   readonly role: 'keeper';
   readonly store: string;
   /** As {@link WriterCredential.issued}. */
   readonly issued?: string | undefined;
-  readonly nameKey: Uint8Array;
+  readonly reach: CredentialScope;
   /** As {@link KeyRing.announcingPublicKey}. */
   readonly announcingPublicKey?: Uint8Array | undefined;
   readonly current: number;
@@ -71,120 +76,120 @@ export function issueWriterCredential(
   clusterName?: string,
   now: Date = new Date(),
 ): WriterCredential {
-  const { store: storeId, nameKey: clusterNameHmacKey, current: currentEpoch } = bundle;
   const ownerRing = createOwnerRing(bundle);
-  const cluster =
-    clusterName === undefined ? undefined : { id: ownerRing.getClusterId(clusterName), name: clusterName };
-  return {
+  const credential: WriterCredential = {
     role: 'writer',
-    store: storeId,
+    store: bundle.store,
     issued: now.toISOString(),
-    reach:
-      cluster === undefined ? { to: 'store', nameKey: clusterNameHmacKey } : { to: 'cluster', ...cluster },
+    reach: { to: 'store', nameKey: bundle.nameKey },
     announcingPublicKey: ownerRing.announcingPublicKey(),
-    current: currentEpoch,
-    epochs: bundle.epochs.map(({ epoch, created, metadataKey, idKey: epochRowHashKey }) => ({
+    current: bundle.current,
+    epochs: bundle.epochs.map(({ epoch, created, metadataKey, idKey }) => ({
       epoch,
       created,
       dataPublicKey: ownerRing.dataPublicKey(epoch),
-      metadataKey: cluster === undefined ? metadataKey : ownerRing.metadataKey(cluster.id, epoch),
-      idKey: cluster === undefined ? epochRowHashKey : ownerRing.rowHashKey(cluster.id, epoch),
+      metadataKey,
+      idKey,
       keeperPublicKey: ownerRing.maintenancePublicKey(epoch),
       ownerPublicKey: ownerRing.ownerPublicKey(epoch),
     })),
   };
+  return limitCredentialToCluster(credential, clusterName);
 }
 
 export function issueMaintenanceCredential(
   bundle: MasterBundle,
   now: Date = new Date(),
 ): MaintenanceCredential {
-  const { store: storeId, nameKey: clusterNameHmacKey, current: currentEpoch, epochs } = bundle;
+  const ownerRing = createOwnerRing(bundle);
   return {
     role: 'keeper',
-    store: storeId,
+    store: bundle.store,
     issued: now.toISOString(),
-    nameKey: clusterNameHmacKey,
-    announcingPublicKey: createOwnerRing(bundle).announcingPublicKey(),
-    current: currentEpoch,
-    epochs: epochs.map(({ epoch, created, metadataKey, keeperKey: maintenancePrivateKey }) => ({
+    reach: { to: 'store', nameKey: bundle.nameKey },
+    announcingPublicKey: ownerRing.announcingPublicKey(),
+    current: bundle.current,
+    epochs: bundle.epochs.map(({ epoch, created, metadataKey, keeperKey }) => ({
       epoch,
       created,
       metadataKey,
-      keeperKey: maintenancePrivateKey,
-      ownerPublicKey: createOwnerRing(bundle).ownerPublicKey(epoch),
+      keeperKey,
+      ownerPublicKey: ownerRing.ownerPublicKey(epoch),
     })),
   };
 }
 
-export function createCredentialRing(credential: Credential): KeyRing {
-  return credential.role === 'writer' ? createWriterRing(credential) : createMaintenanceRing(credential);
+/**
+ * Derives the key of one cluster from a key of the same role. This needs no owner key.
+ *
+ * @param name undefined returns the credential as it is
+ * @throws `key.wrong-cluster` if the credential is for another cluster
+ */
+export function limitCredentialToCluster<Kind extends Credential>(
+  credential: Kind,
+  name: string | undefined,
+): Kind {
+  if (name === undefined) return credential;
+  const ring = createCredentialRing(credential);
+  const id = ring.getClusterId(name);
+  return {
+    ...credential,
+    reach: { to: 'cluster', id, name },
+    epochs: credential.epochs.map((keys) => ({
+      ...keys,
+      metadataKey: ring.metadataKey(id, keys.epoch),
+      ...('idKey' in keys && { idKey: ring.rowHashKey(id, keys.epoch) }),
+    })),
+  };
 }
 
-function createWriterRing({
-  store: storeId,
-  reach: clusterScope,
-  current: currentEpoch,
+export function createCredentialRing({
+  role,
+  store,
+  reach,
+  current,
   epochs,
   announcingPublicKey,
-}: WriterCredential): KeyRing {
+}: Credential): KeyRing {
   // A single-cluster credential already holds the derived keys, and the key ring rejects all other clusters.
-  const keyForCluster = (key: Uint8Array, purpose: ClusterKeyPurpose, cluster: string | undefined) =>
-    clusterScope.to === 'cluster' ? key : deriveClusterKey(key, purpose, storeId, cluster);
+  const keyForCluster = (key: Uint8Array, purpose: ClusterKeyPurpose) => (cluster: string | undefined) =>
+    reach.to === 'cluster' ? key : deriveClusterKey(key, purpose, store, cluster);
   return createKeyRing({
-    store: storeId,
-    role: 'writer',
-    currentEpoch,
+    store,
+    role,
+    currentEpoch: current,
     announcingPublicKey: () => announcingPublicKey,
-    clusterOnly: clusterScope.to === 'cluster' ? { id: clusterScope.id, name: clusterScope.name } : undefined,
+    clusterOnly: reach.to === 'cluster' ? { id: reach.id, name: reach.name } : undefined,
     getClusterId: (name) =>
-      clusterScope.to === 'cluster'
-        ? getClusterIdOrRejectOtherName(clusterScope, name)
-        : deriveClusterId(clusterScope.nameKey, storeId, name),
+      reach.to === 'cluster'
+        ? getClusterIdOrRejectOtherName(role, reach, name)
+        : deriveClusterId(reach.nameKey, store, name),
     epochs: epochs.map((keys) => ({
       epoch: keys.epoch,
       created: keys.created,
-      metadataKey: (cluster) => keyForCluster(keys.metadataKey, 'cluster-metadata-key', cluster),
-      rowHashKey: (cluster) => keyForCluster(keys.idKey, 'cluster-row-id-key', cluster),
-      dataPublicKey: () => keys.dataPublicKey,
-      maintenancePublicKey: () => keys.keeperPublicKey,
+      metadataKey: keyForCluster(keys.metadataKey, 'cluster-metadata-key'),
       ownerPublicKey: () => keys.ownerPublicKey,
+      ...('idKey' in keys
+        ? {
+            rowHashKey: keyForCluster(keys.idKey, 'cluster-row-id-key'),
+            dataPublicKey: () => keys.dataPublicKey,
+            maintenancePublicKey: () => keys.keeperPublicKey,
+          }
+        : {
+            maintenancePrivateKey: () => keys.keeperKey,
+            maintenancePublicKey: () => deriveSigningPublicKey(keys.keeperKey),
+          }),
     })),
   });
 }
 
-function createMaintenanceRing({
-  store: storeId,
-  nameKey: clusterNameHmacKey,
-  current: currentEpoch,
-  epochs,
-  announcingPublicKey,
-}: MaintenanceCredential): KeyRing {
-  return createKeyRing({
-    store: storeId,
-    role: 'keeper',
-    currentEpoch,
-    announcingPublicKey: () => announcingPublicKey,
-    getClusterId: (name) => deriveClusterId(clusterNameHmacKey, storeId, name),
-    epochs: epochs.map((keys) => ({
-      epoch: keys.epoch,
-      created: keys.created,
-      metadataKey: (cluster) => deriveClusterKey(keys.metadataKey, 'cluster-metadata-key', storeId, cluster),
-      maintenancePrivateKey: () => keys.keeperKey,
-      maintenancePublicKey: () => deriveSigningPublicKey(keys.keeperKey),
-      ownerPublicKey: () => keys.ownerPublicKey,
-    })),
-  });
-}
-
-function getClusterIdOrRejectOtherName(cluster: ClusterRef, name: string): string {
+function getClusterIdOrRejectOtherName(role: Credential['role'], cluster: ClusterRef, name: string): string {
   if (name === cluster.name) return cluster.id;
   throw new KlosetStoreError(
     'key.wrong-cluster',
-    `This writer key is valid only for the cluster ${JSON.stringify(cluster.name)}, not for ${JSON.stringify(name)}.`,
+    `This ${describeRole(role)} key is valid only for the cluster ${JSON.stringify(cluster.name)}, not for ${JSON.stringify(name)}.`,
     {
-      advice:
-        "Ask the store's owner for a writer key of that cluster: `etcd-kloset keys writer --cluster NAME`.",
+      advice: `Ask the store's owner for a ${describeRole(role)} key of that cluster: \`etcd-kloset keys ${describeRole(role)} --cluster NAME\`.`,
     },
   );
 }

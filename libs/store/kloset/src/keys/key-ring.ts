@@ -180,7 +180,7 @@ function wrongClusterError(
     'key.wrong-cluster',
     `This ${describeRole(role)} key is valid only for the cluster ${JSON.stringify(onlyAllowedCluster?.name)}, not for ` +
       (clusterId === undefined ? 'the store as a whole.' : `the one with the id ${clusterId}.`),
-    { advice: "Ask the store's owner for a writer key of that cluster." },
+    { advice: `Ask the store's owner for a ${describeRole(role)} key of that cluster.` },
   );
 }
 

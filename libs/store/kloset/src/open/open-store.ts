@@ -175,7 +175,8 @@ export async function openStore(
     storage,
     id: storeFile.store,
     created: storeFile.created,
-    cache: cache && createDiskCache(storeFile.store, cache),
+    // The cache may hold objects, and summaries of objects, from after the time of a view.
+    cache: storage.asOf === undefined ? cache && createDiskCache(storeFile.store, cache) : undefined,
     onRecovered,
     warn,
   };

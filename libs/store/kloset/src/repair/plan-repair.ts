@@ -15,7 +15,7 @@ import {
   readTable,
   type SnapshotContent,
 } from '../cluster/cluster-folder.ts';
-import { listClusterIds } from '../cluster/cluster-config.ts';
+import { listAccessibleClusterIds } from '../cluster/cluster-config.ts';
 import { parseIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { type Marker, readValidMarkers } from '../markers/markers.ts';
 import {
@@ -97,7 +97,7 @@ export async function planRepair(
   const remainingDamagePerCluster: RepairPlan['notes'][number][] = [];
   const { cluster: onlyCluster } = options;
   for (const id of onlyCluster === undefined
-    ? await listClusterIds(store)
+    ? await listAccessibleClusterIds(store, ring)
     : [await resolveClusterFolder(store.storage, onlyCluster, ring)]) {
     const cluster = clusterById(
       { ...store, onRecovered: store.onRecovered ?? ignoreRecoveredObject },

@@ -1,4 +1,5 @@
 import {
+  type ObjectHistory,
   type ObjectInfo,
   type ObjectLock,
   type ObjectVersions,
@@ -136,22 +137,33 @@ export function createMemoryStorage({
     }
   }
 
+  function putVersion(name: string, bytes: Buffer): void {
+    const lockedUntil = lockDays === undefined ? undefined : new Date(now().getTime() + lockDays * DAY_MS);
+    const version = addVersion(name, { bytes, lockedUntil });
+    onPut?.(version);
+  }
+
+  const describeHistory = (name: string): ObjectHistory => ({
+    name,
+    versions: listVersions(name).map(({ version, bytes, modified }) => ({
+      version,
+      size: bytes.length,
+      modified,
+      isCurrent: objects.get(name)?.version === version,
+    })),
+    deletions: (history.get(name) ?? []).flatMap(({ isDeleteMarker, modified }) =>
+      isDeleteMarker ? modified : [],
+    ),
+  });
+
   const versions: ObjectVersions = {
-    list: (name, options) =>
-      request(`list-versions ${name}`, options, () =>
-        listVersions(name).map(({ version, bytes, modified }) => ({
-          version,
-          size: bytes.length,
-          modified,
-          isCurrent: objects.get(name)?.version === version,
-        })),
-      ),
+    list: (name, options) => request(`list-versions ${name}`, options, () => describeHistory(name).versions),
     get: (name, version, options) =>
       request(`get-version ${name}`, options, () =>
         readBytes(
           name,
           listVersions(name).find((each) => each.version === version),
-          undefined,
+          options?.range,
           options?.maxBytes,
         ),
       ),
@@ -161,6 +173,20 @@ export function createMemoryStorage({
           objects.has(name) ? [] : listVersions(name).slice(0, 1).map(describeVersion),
         ),
       ),
+    async history(prefix, { after = '', filter = () => true, limit, signal } = {}) {
+      const histories: ObjectHistory[] = [];
+      const pageSize = limit ?? PAGE_SIZE;
+      for (let lastName = after; ;) {
+        const page = await request(`list-versions ${prefix}`, { signal }, () =>
+          allNames.page(prefix, lastName, pageSize).map(describeHistory),
+        );
+        histories.push(...page.filter(filter));
+        if (page.length < pageSize || (limit !== undefined && histories.length > 0)) return histories;
+        lastName = page.at(-1)!.name;
+      }
+    },
+    putOver: (name, bytes, options) =>
+      request(`put ${name}`, options, () => putVersion(name, Buffer.from(bytes))),
   };
 
   const createLock = (days: number): ObjectLock => ({
@@ -214,10 +240,7 @@ export function createMemoryStorage({
       const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
       return request(`put ${name}`, options, () => {
         if (objects.has(name)) return 'exists';
-        const lockedUntil =
-          lockDays === undefined ? undefined : new Date(now().getTime() + lockDays * DAY_MS);
-        const version = addVersion(name, { bytes, lockedUntil });
-        onPut?.(version);
+        putVersion(name, bytes);
         return 'created';
       });
     },

@@ -6,7 +6,7 @@ import { buildCanonicalUrl, parseAzblobAddress } from './azblob-address.ts';
 import { type AzblobConnection, connectAzblob } from './azblob-connection.ts';
 import { createBlobLock } from './blob-lock.ts';
 import { createBlobVersions, deleteBlobAndAllVersions } from './blob-versions.ts';
-import { getBlob, putBlobIfAbsent, statBlob } from './blobs.ts';
+import { getBlob, putBlob, statBlob } from './blobs.ts';
 import { createArchiveTierAccess } from './cold-blobs.ts';
 import { createBlobLister, listPage } from './list-blobs.ts';
 import { resolveCredentials } from './credentials.ts';
@@ -33,7 +33,7 @@ export function createAzblobStorage(azure: AzblobConnection): Storage {
 
     async put(name, parts, { signal } = {}) {
       assertObjectName(name);
-      return putBlobIfAbsent(azure, name, parts instanceof Uint8Array ? [parts] : parts, signal);
+      return putBlob(azure, name, parts instanceof Uint8Array ? [parts] : parts, signal);
     },
 
     async get(name, range, options = {}) {

@@ -1,11 +1,12 @@
-import { assertObjectName, assertPrefix, isValidNameSegment } from '../object-name.ts';
-import { type ObjectInfo, type ObjectVersions } from '../storage.ts';
+import { assertObjectName, assertPrefix } from '../object-name.ts';
+import { type HistoryOptions, type ObjectHistory, type ObjectVersions } from '../storage.ts';
 import { lockedError } from '../http/probe-lock-enforcement.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
 import { getErrorCode, isBlobLockedError, getHttpStatus } from './azblob-error.ts';
 import { readVersionLock } from './blob-lock.ts';
-import { getBlobClient, getBlob } from './blobs.ts';
+import { getBlobClient, getBlob, putBlob, toStorageClass } from './blobs.ts';
 import { listPage, listVersions } from './list-blobs.ts';
+import { collectHistories, isHidden, toNewestVersionInfo, type VersionPage } from '../object-history.ts';
 
 /** Access to overwritten and deleted blobs in an account that has versioning enabled. */
 export function createBlobVersions(azure: AzblobConnection): Required<ObjectVersions> {
@@ -17,39 +18,59 @@ export function createBlobVersions(azure: AzblobConnection): Required<ObjectVers
 
     async get(name, versionId, options = {}) {
       assertObjectName(name);
-      return getBlob(azure, name, undefined, options, versionId);
+      return getBlob(azure, name, options.range, options, versionId);
     },
 
-    async removed(prefix, { signal } = {}) {
+    async removed(prefix, { signal, after } = {}) {
       assertPrefix(prefix);
-      const deletedObjects: ObjectInfo[] = [];
-      /** The listing groups versions by blob, oldest first. */
-      let newestVersion: (ObjectInfo & { readonly hasCurrentVersion: boolean }) | undefined;
-      const recordIfDeleted = (): void => {
-        if (newestVersion?.hasCurrentVersion !== false) return;
-        const { name, size, modified } = newestVersion;
-        deletedObjects.push({ name, size, modified });
-      };
-      let continuationToken: string | undefined;
-      do {
-        const page = await listPage(azure, prefix, continuationToken, signal, true);
-        for (const { name, versionId, isCurrentVersion, properties } of page.items) {
-          if (!name.split('/').every(isValidNameSegment)) continue;
-          if (newestVersion?.name !== name) recordIfDeleted();
-          const isCurrent = isCurrentVersion === true || versionId === undefined;
-          newestVersion = {
-            name,
-            size: properties.contentLength ?? 0,
-            modified: properties.lastModified,
-            hasCurrentVersion: isCurrent || (newestVersion?.name === name && newestVersion.hasCurrentVersion),
-          };
-        }
-        continuationToken = page.next;
-      } while (continuationToken !== undefined);
-      recordIfDeleted();
-      return deletedObjects;
+      return (await listHistories(azure, prefix, { signal, after, filter: isHidden })).map(
+        toNewestVersionInfo,
+      );
+    },
+
+    history: (prefix, options = {}) => listHistories(azure, prefix, options),
+
+    async putOver(name, bytes, { signal } = {}) {
+      assertObjectName(name);
+      await putBlob(azure, name, [bytes], signal, { overwrites: true });
     },
   };
+}
+
+function listHistories(
+  azure: AzblobConnection,
+  prefix: string,
+  options: HistoryOptions,
+): Promise<ObjectHistory[]> {
+  return collectHistories(listVersionPages(azure, prefix, options), 'oldest first', options);
+}
+
+async function* listVersionPages(
+  azure: AzblobConnection,
+  prefix: string,
+  { signal, after, limit }: HistoryOptions,
+): AsyncGenerator<VersionPage> {
+  let continuationToken: string | undefined;
+  do {
+    const page = await listPage(azure, prefix, continuationToken, signal, {
+      includeVersions: true,
+      ...(continuationToken === undefined && { after, limit }),
+    });
+    continuationToken = page.next;
+    yield {
+      items: page.items.map(({ name, versionId, isCurrentVersion, properties }) => ({
+        name,
+        version: {
+          version: versionId ?? '',
+          size: properties.contentLength ?? 0,
+          modified: properties.lastModified,
+          isCurrent: isCurrentVersion === true || versionId === undefined,
+          storageClass: toStorageClass(properties.accessTier),
+        },
+      })),
+      isLast: continuationToken === undefined,
+    };
+  } while (continuationToken !== undefined);
 }
 
 /**

@@ -35,12 +35,13 @@ export function toStorageClass(tier: string | undefined): string | undefined {
   return tier === 'Hot' || tier === '' ? undefined : tier;
 }
 
-/** Uploads a blob atomically in one request, unless the name is taken. */
-export async function putBlobIfAbsent(
+/** Uploads a blob atomically in one request. It keeps an existing blob unless `overwrites` is set. */
+export async function putBlob(
   azure: AzblobConnection,
   name: string,
   parts: readonly Uint8Array[],
   signal: AbortSignal | undefined,
+  { overwrites = false } = {},
 ): Promise<'created' | 'exists'> {
   const body = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   const { chunkClass, lock, prefix } = azure.address;
@@ -61,13 +62,14 @@ export async function putBlobIfAbsent(
       try {
         await azure.container.getBlockBlobClient(prefix + name).upload(body, body.length, {
           abortSignal,
-          conditions: { ifNoneMatch: '*' },
+          conditions: overwrites ? {} : { ifNoneMatch: '*' },
           blobHTTPHeaders: { blobContentType: 'application/octet-stream' },
           ...(chunkClass !== undefined && name.includes('/chunks/') && { tier: chunkClass }),
           ...(immutabilityOptions && { immutabilityPolicy: immutabilityOptions }),
         });
         return 'created';
       } catch (error) {
+        if (overwrites) throw error;
         if (getErrorCode(error) === 'BlobAlreadyExists') return 'exists';
         // Check whether the blob exists, because an existing blob can also cause these statuses: it may be archived,
         // locked or leased, or the credentials may lack permission to overwrite it.

@@ -97,21 +97,33 @@ interface Page {
   readonly next: string | undefined;
 }
 
-/** @param includeVersions list every version separately, including those of deleted blobs */
+interface PageOptions {
+  /** Lists every version separately, including those of deleted blobs. */
+  readonly includeVersions?: boolean;
+  /** The server may skip the names before this one. */
+  readonly after?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
 export async function listPage(
   azure: AzblobConnection,
   prefix: string,
   continuationToken: string | undefined,
   signal: AbortSignal | undefined,
-  includeVersions = false,
+  { includeVersions = false, after, limit = azure.namesPerPage }: PageOptions = {},
 ): Promise<Page> {
   const { prefix: storePrefix } = azure.address;
   const operationDescription = prefix === '' ? 'list the objects' : `list ${prefix}`;
   const listResponse = await azure.request(operationDescription, signal, 0, async (abortSignal) => {
     const pageIterator = azure.container
-      .listBlobsFlat({ prefix: storePrefix + prefix, abortSignal, includeVersions })
+      .listBlobsFlat({
+        prefix: storePrefix + prefix,
+        abortSignal,
+        includeVersions,
+        ...(after !== undefined && { startFrom: storePrefix + after }),
+      })
       .byPage({
-        maxPageSize: azure.namesPerPage,
+        maxPageSize: limit,
         ...(continuationToken !== undefined && { continuationToken }),
       });
     return (await pageIterator.next()).value as ContainerListBlobFlatSegmentResponse;
@@ -144,7 +156,7 @@ export async function listVersions(
   const versions: ObjectVersion[] = [];
   let continuationToken: string | undefined;
   do {
-    const page = await listPage(azure, name, continuationToken, signal, true);
+    const page = await listPage(azure, name, continuationToken, signal, { includeVersions: true });
     for (const { name: blobName, versionId, isCurrentVersion, properties } of page.items) {
       // Skip other blobs, because the listing also contains longer names that start with this name.
       if (blobName !== name) continue;

@@ -82,14 +82,28 @@ export interface S3Policy {
   readonly Statement: readonly {
     readonly Effect: string;
     readonly Action: readonly string[];
-    readonly Resource: string;
+    readonly Resource: string | readonly string[];
   }[];
+}
+
+interface S3Permissions {
+  readonly locks: boolean;
+  readonly deletes: boolean;
+  /** Limits changes to a part of the store. All of it stays readable. */
+  readonly scope?:
+    | {
+        /** The prefixes of the objects that may be written, locked and deleted. */
+        readonly own: readonly string[];
+        /** The prefixes of further objects whose locks may be extended. */
+        readonly shared: readonly string[];
+      }
+    | undefined;
 }
 
 /** The IAM policy for backups, monitoring and checks. It never allows bypassing a lock or changing the bucket. */
 export function buildS3Policy(
   url: string,
-  { locks: allowsLocking, deletes: allowsDeleting }: { readonly locks: boolean; readonly deletes: boolean },
+  { locks, deletes, scope }: S3Permissions,
   facts?: BucketFacts,
 ): S3Policy {
   const address = parseS3Address(url);
@@ -101,13 +115,38 @@ export function buildS3Policy(
   const kmsKey = encryption?.kmsKey ?? facts?.kmsKey;
   const usesKms = isAws && (kmsKey !== undefined || encryption?.algorithm.startsWith('aws:kms') === true);
   const buildAllowStatement = (
-    resource: string,
+    resource: string | readonly string[],
     actions: readonly string[],
   ): S3Policy['Statement'][number] => ({
     Effect: 'Allow',
     Action: actions,
     Resource: resource,
   });
+  const toResource = (namePrefix: string): string => `${bucketArn}/${prefix}${namePrefix}*`;
+  const readActions = ['s3:GetObject', 's3:GetObjectVersion'];
+  const readLockActions = locks ? ['s3:GetObjectRetention', 's3:GetObjectLegalHold'] : [];
+  const maintenanceActions = [
+    ...(locks ? ['s3:PutObjectRetention'] : []),
+    ...(deletes ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
+  ];
+  const objectStatements =
+    scope === undefined
+      ? [
+          buildAllowStatement(toResource(''), [
+            ...readActions,
+            's3:PutObject',
+            ...readLockActions,
+            ...maintenanceActions,
+          ]),
+        ]
+      : [
+          buildAllowStatement(toResource(''), [...readActions, ...readLockActions]),
+          buildAllowStatement([...scope.own, '.lock-probe-', '.setup-probe/'].map(toResource), [
+            's3:PutObject',
+            ...maintenanceActions,
+          ]),
+          ...(locks ? [buildAllowStatement(scope.shared.map(toResource), ['s3:PutObjectRetention'])] : []),
+        ];
   return {
     Version: '2012-10-17',
     Statement: [
@@ -119,13 +158,7 @@ export function buildS3Policy(
         's3:GetLifecycleConfiguration',
         ...(isAws ? ['s3:GetEncryptionConfiguration'] : []),
       ]),
-      buildAllowStatement(`${bucketArn}/${prefix}*`, [
-        's3:GetObject',
-        's3:GetObjectVersion',
-        's3:PutObject',
-        ...(allowsLocking ? ['s3:GetObjectRetention', 's3:GetObjectLegalHold', 's3:PutObjectRetention'] : []),
-        ...(allowsDeleting ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
-      ]),
+      ...objectStatements,
       ...(usesKms
         ? [buildAllowStatement(formatKmsResource(kmsKey, region), ['kms:GenerateDataKey', 'kms:Decrypt'])]
         : []),

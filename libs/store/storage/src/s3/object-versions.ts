@@ -1,11 +1,13 @@
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from '@aws-sdk/client-s3';
-import { assertObjectName, assertPrefix, isValidNameSegment } from '../object-name.ts';
-import { type DeletedListOptions, type ObjectInfo, type ObjectVersions } from '../storage.ts';
+import { assertObjectName, assertPrefix } from '../object-name.ts';
+import { type HistoryOptions, type ObjectHistory, type ObjectVersions } from '../storage.ts';
 import { isStorageError, StorageError } from '../storage-error.ts';
-import { getObject } from './objects.ts';
+import { getObject, normalizeStorageClass } from './objects.ts';
 import { type S3Address } from './s3-address.ts';
 import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
+import { collectHistories, isHidden, toNewestVersionInfo, type VersionPage } from '../object-history.ts';
+import { putNewVersion } from './put-object.ts';
 
 /**
  * Access to overwritten and deleted objects in a versioned bucket. Listing them needs s3:ListBucketVersions.
@@ -30,7 +32,7 @@ export function createObjectVersions(s3: S3Connection): Required<ObjectVersions>
     async get(name, version, options = {}) {
       assertObjectName(name);
       try {
-        return await getObject(s3, name, undefined, options, version);
+        return await getObject(s3, name, options.range, options, version);
       } catch (error) {
         if (!isStorageError(error) || error.code !== 'storage.frozen') throw error;
         throw new StorageError(error.code, error.message, {
@@ -42,7 +44,20 @@ export function createObjectVersions(s3: S3Connection): Required<ObjectVersions>
 
     async removed(prefix, options = {}) {
       assertPrefix(prefix);
-      return listDeletedObjects(s3, prefix, options);
+      const histories = await listHistories(
+        s3,
+        prefix,
+        { ...options, filter: isHidden },
+        options.failIfDenied === true,
+      );
+      return (histories ?? []).map(toNewestVersionInfo);
+    },
+
+    history: (prefix, options = {}) => listHistories(s3, prefix, options, true),
+
+    async putOver(name, bytes, { signal } = {}) {
+      assertObjectName(name);
+      await putNewVersion(s3, name, bytes, signal);
     },
   };
 }
@@ -57,7 +72,7 @@ export interface FoundVersion {
 }
 
 /**
- * The listing has no version ids. Google Cloud Storage uses generations instead, which need other requests.
+ * The server gives no version ids. Google Cloud Storage uses generations instead, which need other requests.
  */
 class MissingVersionIds extends Error {}
 
@@ -168,66 +183,90 @@ function quoteForShell(word: string): string {
 /** A listing with more versions than this is treated as endless. */
 const MAX_LISTED = 10_000_000;
 
-/**
- * Finds the objects under `prefix` that are hidden by a delete marker. It reads the version listing once and
- * keeps only the name and the newest version of each key.
- */
-async function listDeletedObjects(
+/** @returns undefined if the versions cannot be listed */
+async function listHistories(
   s3: S3Connection,
   prefix: string,
-  options: DeletedListOptions,
-): Promise<ObjectInfo[]> {
-  const fullPrefix = s3.address.prefix + prefix;
-  const keysWithDeleteMarker = new Set<string>();
-  const newestNoncurrentByKey = new Map<string, ObjectInfo>();
-  let listedEntryCount = 0;
-  for await (const page of listVersionPages(s3, fullPrefix, options)) {
-    const pageEntryCount = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
-    listedEntryCount += pageEntryCount;
-    if (listedEntryCount > MAX_LISTED || (pageEntryCount === 0 && page.IsTruncated === true))
-      throw badListingError(`below ${JSON.stringify(prefix)}`, 'does not end');
-    for (const { Key, IsLatest } of page.DeleteMarkers ?? []) {
-      if (IsLatest === true && Key?.startsWith(fullPrefix) === true) keysWithDeleteMarker.add(Key);
-    }
-    for (const { Key, IsLatest, Size: size, LastModified: modifiedAt } of page.Versions ?? []) {
-      if (IsLatest === true || Key?.startsWith(fullPrefix) !== true) continue;
-      if (size === undefined || modifiedAt === undefined || newestNoncurrentByKey.has(Key)) continue;
-      const name = Key.slice(s3.address.prefix.length);
-      if (name.split('/').every(isValidNameSegment))
-        newestNoncurrentByKey.set(Key, { name, size, modified: modifiedAt });
-    }
+  options: HistoryOptions,
+  failIfDenied: boolean,
+): Promise<ObjectHistory[] | undefined> {
+  try {
+    return await collectHistories(
+      listVersionPages(s3, prefix, options, failIfDenied),
+      'newest first',
+      options,
+    );
+  } catch (error) {
+    if (error instanceof MissingVersionIds) return undefined;
+    throw error;
   }
-  return [...newestNoncurrentByKey]
-    .filter(([key]) => keysWithDeleteMarker.has(key))
-    .map(([, info]) => info)
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
+function parseVersionPage(
+  { address }: S3Connection,
+  prefix: string,
+  page: ListObjectVersionsCommandOutput,
+): VersionPage {
+  const items: VersionPage['items'][number][] = [];
+  for (const { Key, LastModified } of page.DeleteMarkers ?? []) {
+    if (Key?.startsWith(address.prefix + prefix) !== true || LastModified === undefined) continue;
+    items.push({ name: Key.slice(address.prefix.length), deletedAt: LastModified });
+  }
+  for (const { Key, VersionId, Size, LastModified, IsLatest, ETag, StorageClass } of page.Versions ?? []) {
+    if (Key?.startsWith(address.prefix + prefix) !== true) continue;
+    if (VersionId === undefined) throw new MissingVersionIds();
+    if (Size === undefined || LastModified === undefined)
+      throw badListingError(`of ${Key}`, 'omits the size or time of a version');
+    items.push({
+      name: Key.slice(address.prefix.length),
+      version: {
+        version: VersionId,
+        size: Size,
+        modified: LastModified,
+        isCurrent: IsLatest !== false,
+        contentTag: ETag,
+        storageClass: normalizeStorageClass(StorageClass),
+      },
+    });
+  }
+  return { items, isLast: page.IsTruncated !== true };
+}
+
+/** @throws MissingVersionIds */
 async function* listVersionPages(
   s3: S3Connection,
-  fullPrefix: string,
-  { signal, after, failIfDenied = false }: DeletedListOptions,
-): AsyncGenerator<ListObjectVersionsCommandOutput> {
+  prefix: string,
+  { signal, after, limit }: HistoryOptions,
+  failIfDenied: boolean,
+): AsyncGenerator<VersionPage> {
+  const fullPrefix = s3.address.prefix + prefix;
+  let listedCount = 0;
   let pageCursor: { KeyMarker?: string | undefined; VersionIdMarker?: string | undefined } = {
     KeyMarker: after === undefined ? undefined : s3.address.prefix + after,
   };
   for (;;) {
     const currentPageCursor = pageCursor;
-    const page = await s3.request('list deleted objects', signal, 0, async (abortSignal) => {
+    const page = await s3.request('list deleted and overwritten objects', signal, 0, async (abortSignal) => {
       const listCommand = new ListObjectVersionsCommand({
         Bucket: s3.address.bucket,
         Prefix: fullPrefix,
+        MaxKeys: limit && Math.min(1000, limit + listedCount),
         ...currentPageCursor,
       });
       try {
         return await s3.client.send(listCommand, { abortSignal });
       } catch (error) {
         const status = getHttpStatus(error) ?? 0;
-        if (status === 403 ? !failIfDenied : UNVERSIONED.includes(status)) return NO_VERSIONS;
+        if (status === 403 ? !failIfDenied : UNVERSIONED.includes(status)) return undefined;
         throw error;
       }
     });
-    yield page;
+    if (page === undefined) throw new MissingVersionIds();
+    const pageCount = (page.Versions?.length ?? 0) + (page.DeleteMarkers?.length ?? 0);
+    listedCount += pageCount;
+    if (listedCount > MAX_LISTED || (pageCount === 0 && page.IsTruncated === true))
+      throw badListingError(`below ${JSON.stringify(prefix)}`, 'does not end');
+    yield parseVersionPage(s3, prefix, page);
     if (page.IsTruncated !== true) return;
     pageCursor = { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker };
     const hasCursorAdvanced =
@@ -244,8 +283,6 @@ async function* listVersionPages(
 
 /** Statuses that mean that the server has no versioning. */
 const UNVERSIONED: readonly number[] = [400, 405, 501];
-
-const NO_VERSIONS: ListObjectVersionsCommandOutput = { $metadata: {} };
 
 function badListingError(subject: string, problem: string): StorageError {
   return new StorageError(

@@ -36,16 +36,7 @@ export async function putObject(
   signal: AbortSignal | undefined,
 ): Promise<'created' | 'exists'> {
   const body = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-  const putInput: PutObjectCommandInput = {
-    Bucket: s3.address.bucket,
-    Key: s3.address.prefix + name,
-    Body: body,
-    ContentType: 'application/octet-stream',
-    // Object Lock requires the algorithm header. Other buckets need only the checksum itself.
-    ChecksumAlgorithm: 'SHA256',
-    ChecksumSHA256: createHash('sha256').update(body).digest('base64'),
-    ...buildPutOptions(s3, name),
-  };
+  const putInput = buildPutInput(s3, name, body);
   const putIfAbsent = (signal: AbortSignal | undefined): Promise<'created' | 'exists' | 'not-heeded'> =>
     s3.request(`put ${name}`, signal, body.length, (abortSignal) =>
       sendConditionalPut(s3, traits, putInput, abortSignal),
@@ -101,9 +92,27 @@ async function sendConditionalPut(
   }
 }
 
-function buildPutOptions(s3: S3Connection, name: string): Partial<PutObjectCommandInput> {
+export async function putNewVersion(
+  s3: S3Connection,
+  name: string,
+  body: Uint8Array,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  await s3.request(`put ${name}`, signal, body.length, (abortSignal) =>
+    s3.client.send(new PutObjectCommand(buildPutInput(s3, name, body)), { abortSignal }),
+  );
+}
+
+function buildPutInput(s3: S3Connection, name: string, body: Uint8Array): PutObjectCommandInput {
   const { encryption, chunkClass, lock } = s3.address;
   return {
+    Bucket: s3.address.bucket,
+    Key: s3.address.prefix + name,
+    Body: body,
+    ContentType: 'application/octet-stream',
+    // Object Lock requires the algorithm header. Other buckets need only the checksum itself.
+    ChecksumAlgorithm: 'SHA256',
+    ChecksumSHA256: createHash('sha256').update(body).digest('base64'),
     ...(encryption && {
       ServerSideEncryption: encryption.algorithm as never,
       SSEKMSKeyId: encryption.kmsKey,
