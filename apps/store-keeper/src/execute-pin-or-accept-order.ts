@@ -34,12 +34,13 @@ export async function executePinOrAcceptOrder(
   const now = new Date();
   if (task === 'pin') {
     await readSummary(cluster, snapshot);
-    return pinSnapshot(
+    await pinSnapshot(
       cluster,
       snapshot,
       { until: pinExpiresAt === undefined ? undefined : new Date(pinExpiresAt), signal },
       now,
     );
+    return;
   }
   const snapshotStoredAt = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
   if (snapshotStoredAt === undefined) {

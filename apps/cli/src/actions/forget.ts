@@ -95,8 +95,19 @@ async function forgetById(
   const shouldValidateFirst = !isUndo && (options.dryRun === true || foundSnapshots.length > 1);
   if (shouldValidateFirst)
     for (const { cluster, id } of foundSnapshots) await requireForgettable(cluster, id);
-  for (const { cluster, id } of options.dryRun === true ? [] : foundSnapshots) {
-    await (isUndo ? unforget(cluster, id, { signal, onWait: report.note }) : forgetSnapshot(cluster, id));
+  const snapshotsByCluster = Map.groupBy(
+    options.dryRun === true ? [] : foundSnapshots,
+    ({ cluster }) => cluster.id,
+  );
+  for (const snapshots of snapshotsByCluster.values()) {
+    const { cluster } = snapshots[0]!;
+    if (isUndo)
+      await unforget(
+        cluster,
+        snapshots.map(({ id }) => id),
+        { signal, onWait: report.note },
+      );
+    else for (const { id } of snapshots) await forgetSnapshot(cluster, id);
   }
   const ids = foundSnapshots.map(({ id }) => id);
   const pruneResult = isUndo ? undefined : await pruneIfRequested(options, store, ring, report, signal);

@@ -15,8 +15,8 @@ export const pin: Action<typeof pinOptions> = async (invocation) => {
   const [reference] = positional as [string];
   return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
     const { cluster, id } = await findNamedSnapshot(store, ring, reference, options.cluster);
-    await pinSnapshot(cluster, id, { until: options.until, signal, onWait: report.note });
-    const pinnedUntil = options.until?.toISOString();
+    const lastExpiry = await pinSnapshot(cluster, id, { until: options.until, signal, onWait: report.note });
+    const pinnedUntil = lastExpiry?.toISOString();
     report.done({ pinned: id, until: pinnedUntil ?? null }, () =>
       pinnedUntil === undefined ? `pinned ${id}` : `pinned ${id} until ${formatTime(pinnedUntil)}`,
     );

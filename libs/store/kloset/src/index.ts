@@ -410,13 +410,8 @@ export {
   type KeepReason,
 } from './retention/choose-snapshots-to-keep.ts';
 export { acceptSnapshotAnomalies, applyForgetPlan, type ForgetPlan, planForget } from './retention/forget.ts';
-export {
-  forgetSnapshot,
-  pinSnapshot,
-  requireForgettable,
-  unforget,
-  unpinSnapshot,
-} from './retention/pin-or-forget-one.ts';
+export { forgetSnapshot, pinSnapshot, requireForgettable, unforget } from './retention/pin-or-forget-one.ts';
+export { unpinSnapshot } from './markers/record-decisions.ts';
 export {
   keepsNothing,
   validateRetentionRules,

@@ -11,9 +11,9 @@ import { KlosetStoreError } from '../errors.ts';
 import { KEYS_PREFIX } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { clusterById, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { readForgottenIds } from '../snapshots/snapshots.ts';
 import { type ReadForgottenIds, type NeededName, listNeededObjects } from './list-needed-objects.ts';
 import { type Store } from '../store/store.ts';
+import { readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
 
 /** Lock requests run concurrently, because they are small and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;
@@ -107,7 +107,8 @@ async function surveyAndVisitObjectLocks(
 function createForgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds {
   return async (id) => {
     const cluster = clusterById(store, ring, id);
-    return readForgottenIds(cluster, await listClusterObjects(cluster));
+    return (await readSnapshotDecisions(cluster, await listClusterObjects(cluster), { isForRemoval: true }))
+      .releasedIds;
   };
 }
 

@@ -22,7 +22,7 @@ export function withMarkersBufferedIfFull(store: Store): Store {
     try {
       return await storage.put(name, parts, options);
     } catch (error) {
-      if (!isStoreFull(error) || !['forgotten', 'accepted'].includes(parseObjectName(name).kind)) throw error;
+      if (!isStoreFull(error) || !isWrittenByForget(name)) throw error;
       if ((await storage.stat(name, options)) !== undefined) return 'exists';
       const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
       deferredMarkers.set(name, { name, size: bytes.length, modified: await storage.now(), bytes });
@@ -52,7 +52,8 @@ export function withMarkersBufferedIfFull(store: Store): Store {
       } catch (error) {
         if (!isStoreFull(error)) throw error;
         // An `accepted` marker can be skipped, because the next `forget` writes it again or asks for the acceptance again.
-        if (parsedMarkerName.kind === 'accepted') continue;
+        // Without its journal entry, a snapshot is at worst still kept.
+        if (parsedMarkerName.kind !== 'forgotten') continue;
         throw new KlosetStoreError(
           'prune.store-full',
           `snapshot ${parsedMarkerName.id} could be neither deleted nor marked as forgotten, because the store is full`,
@@ -82,4 +83,9 @@ export function withMarkersBufferedIfFull(store: Store): Store {
       },
     ),
   };
+}
+
+function isWrittenByForget(name: string): boolean {
+  const { kind, id } = parseObjectName(name);
+  return kind === 'forgotten' || kind === 'accepted' || (kind === 'journal' && id.includes('-decision-'));
 }

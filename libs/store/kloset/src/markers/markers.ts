@@ -15,7 +15,7 @@ import { putObject, readObject } from '../store/read-object.ts';
 /**
  * Snapshots and objects are immutable, so later decisions about them are stored as markers (see
  * `MarkerKind`). A marker is encrypted, and it is signed with the maintenance key so that a writer cannot
- * forge one. Deleting the marker undoes the decision.
+ * forge one. A journal entry reverses a `forgotten` or `pinned` marker (see snapshot-decisions.ts).
  */
 
 const schema = z.looseObject({ format: z.literal(1), time: z.string() });
@@ -241,11 +241,6 @@ export async function readValidMarkers(
   };
   const markers = await mapConcurrently(ids, READ_CONCURRENCY, loadMarker);
   return new Map(ids.flatMap((id, at) => (markers[at] === undefined ? [] : [[id, markers[at]]])));
-}
-
-/** Whether a `pinned` marker has not expired yet. */
-export function isPinUnexpired(marker: Marker): boolean {
-  return typeof marker['until'] !== 'string' || Date.parse(marker['until']) > Date.now();
 }
 
 function buildMarkerEncryptionContext(

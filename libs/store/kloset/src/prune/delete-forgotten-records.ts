@@ -1,6 +1,5 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { markerName, snapshotRecordName } from '../format/object-names.ts';
-import { isPinUnexpired, readValidMarkers } from '../markers/markers.ts';
 import { type History, findAlwaysKeptSnapshots } from '../retention/snapshot-history.ts';
 import { findAnomaly } from '../retention/anomalies.ts';
 import { buildDeletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
@@ -8,15 +7,17 @@ import { announceByDeletingIdleFlag, filterDeletableWithoutNewList } from './ful
 import { type PruneListing } from './list-for-prune.ts';
 import { deletionNeedsWritableStoreError, notDeletedError, pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
+import { readSnapshotDecisions, type SnapshotDecisions } from '../markers/snapshot-decisions.ts';
 
 export async function deleteForgottenRecords(
   run: PruneRun,
   listing: PruneListing,
   history: History,
 ): Promise<void> {
-  const { forgotten: forgottenSnapshots, forgottenIds, present: presentSnapshots, pinned } = history;
+  const { forgotten: forgottenSnapshots, decisions, present: presentSnapshots } = history;
+  reportKeptSnapshots(run, decisions);
   // A forgotten record is deleted even if it cannot be decrypted.
-  const forgottenRecordIds = listing.snapshots.filter((id) => forgottenIds.has(id));
+  const forgottenRecordIds = listing.snapshots.filter((id) => decisions.releasedIds.has(id));
   if (forgottenRecordIds.length === 0) return;
   const anomaly = findAnomaly(
     presentSnapshots,
@@ -33,14 +34,13 @@ export async function deleteForgottenRecords(
   }
   const allSnapshots = [...presentSnapshots, ...forgottenSnapshots].sort((a, b) => +a.time - +b.time);
   const keepReasonsById = await findAlwaysKeptSnapshots(run.cluster, allSnapshots, listing.snapshots);
-  const hasVerifiedSnapshot = presentSnapshots.some(({ retentionRank }) => retentionRank === 2);
+  const hasVerifiedSnapshot = presentSnapshots.some(
+    ({ id, retentionRank }) => retentionRank === 2 && !decisions.keptByPinIds.has(id),
+  );
   const removableIds = forgottenRecordIds.filter((id) => {
-    const reasons = [
-      ...(keepReasonsById.get(id) ?? []).filter(
-        (reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot,
-      ),
-      ...(pinned.has(id) ? (['pinned'] as const) : []),
-    ];
+    const reasons = (keepReasonsById.get(id) ?? []).filter(
+      (reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot,
+    );
     if (reasons.length > 0) run.kept.push({ snapshot: id, reasons });
     return reasons.length === 0;
   });
@@ -76,7 +76,7 @@ export async function deleteForgottenRecords(
         );
       remainingIds = idsDeletableWithoutList;
     }
-    remainingIds = await filterStillForgotten(run, remainingIds);
+    remainingIds = await filterStillReleased(run, listing, remainingIds);
     const countBeforeDeleting = remainingIds.length;
     while (remainingIds.length > 0 && (await run.isAnnouncementFresh(flagDeletedAt))) {
       await forEachConcurrently(
@@ -88,7 +88,7 @@ export async function deleteForgottenRecords(
       // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the markers again
       // after each batch, to notice a pin by that version as early as possible.
       if (flagDeletedAt !== undefined && remainingIds.length > 0)
-        remainingIds = await filterStillForgotten(run, remainingIds);
+        remainingIds = await filterStillReleased(run, listing, remainingIds);
     }
     if (remainingIds.length > 0 && remainingIds.length === countBeforeDeleting)
       throw pruneTooSlowError(run.cluster);
@@ -105,27 +105,42 @@ async function deleteRecord(run: PruneRun, id: string, listing: PruneListing): P
   await run.deleter.tryDelete(markerName(run.cluster.id, 'forgotten', id), undefined);
 }
 
-/**
- * Reads the markers again, because a snapshot may have been pinned or its `forget` undone in the meantime.
- */
-async function filterStillForgotten(run: PruneRun, ids: readonly string[]): Promise<string[]> {
-  if (run.options.dryRun) return [...ids];
-  const { signal } = run.options;
-  const findIdsWithMarker = async (kind: 'forgotten' | 'pinned'): Promise<Set<string>> => {
-    const existingMarkerNames = new Set<string>();
-    const prefix = markerName(run.cluster.id, kind, '');
-    for await (const { name } of run.cluster.store.storage.list(prefix, { signal }))
-      existingMarkerNames.add(name);
-    return new Set(ids.filter((id) => existingMarkerNames.has(markerName(run.cluster.id, kind, id))));
+/** Reads the decisions again, because a snapshot may have been pinned or its `forget` undone in the meantime. */
+async function filterStillReleased(
+  run: PruneRun,
+  { markers, arrivals }: PruneListing,
+  snapshots: readonly string[],
+): Promise<string[]> {
+  const { cluster, options } = run;
+  if (options.dryRun) return [...snapshots];
+  const listMarkerIds = async (kind: 'forgotten' | 'pinned'): Promise<string[]> => {
+    const prefix = markerName(cluster.id, kind, '');
+    const ids: string[] = [];
+    for await (const { name } of cluster.store.storage.list(prefix, { signal: options.signal }))
+      ids.push(name.slice(prefix.length));
+    return ids;
   };
-  const forgottenIds = await findIdsWithMarker('forgotten');
-  const pinsBySnapshotId = await readValidMarkers(run.cluster, 'pinned', [
-    ...(await findIdsWithMarker('pinned')),
-  ]);
-  return ids.filter((id) => {
-    const pin = pinsBySnapshotId.get(id);
-    const hasActivePin = pin !== undefined && isPinUnexpired(pin);
-    if (hasActivePin) run.kept.push({ snapshot: id, reasons: ['pinned'] });
-    return forgottenIds.has(id) && !hasActivePin;
-  });
+  const currentMarkers = {
+    ...markers,
+    forgotten: await listMarkerIds('forgotten'),
+    pinned: await listMarkerIds('pinned'),
+  };
+  const decisions = await readSnapshotDecisions(
+    cluster,
+    { snapshots, arrivals, markers: currentMarkers },
+    { isForRemoval: true },
+  );
+  reportKeptSnapshots(run, decisions);
+  return [...decisions.releasedIds];
+}
+
+function reportKeptSnapshots(run: PruneRun, { keptByPinIds, doubts }: SnapshotDecisions): void {
+  for (const snapshot of keptByPinIds) run.kept.push({ snapshot, reasons: ['pinned'] });
+  for (const { error } of doubts)
+    run.recordFailure(
+      notDeletedError(
+        `forgotten snapshots were kept, because an unreadable journal entry may have pinned them: ${error.message}`,
+        'List them with `etcd-kloset snapshots --forgotten`. To release them, give their ids to `etcd-kloset forget` with the owner key.',
+      ),
+    );
 }

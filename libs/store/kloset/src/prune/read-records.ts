@@ -40,12 +40,10 @@ export async function loadHistoryAndNeededObjects(run: PruneRun, listing: PruneL
       return { summary: decryptRecordSummary(run.cluster, id, record), epoch: record.epoch };
     });
   };
-  const history = await readSnapshotHistory(
-    run.cluster,
-    listing,
-    readSummaryAndRegisterNeeds,
-    noteUnreadableObject,
-  );
+  const history = await readSnapshotHistory(run.cluster, listing, readSummaryAndRegisterNeeds, {
+    isForRemoval: true,
+    onInvalidForgottenMarker: noteUnreadableObject,
+  });
   // In a versioned bucket, a record that something else deleted can be undeleted, so its objects must be
   // kept.
   const deletedObjects =

@@ -1,4 +1,3 @@
-import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
@@ -6,7 +5,7 @@ import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
 import { selectSnapshotsForHostFiles } from '../snapshots/host-files.ts';
 import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
-import { putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
+import { replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
@@ -23,6 +22,7 @@ import {
   findAlwaysKeptSnapshots,
   readSnapshotHistory,
 } from './snapshot-history.ts';
+import { recordForgetting } from '../markers/record-decisions.ts';
 
 /**
  * Retention decides which snapshots to keep and writes a `forgotten` marker for each of the others. It
@@ -88,7 +88,6 @@ export interface ForgetPlan {
   readonly shouldAcceptCurrent: boolean;
 }
 
-const WRITE_CONCURRENCY = 16;
 /** The observed backup interval must grow by this factor to be recorded as a new schedule. */
 const NEW_SCHEDULE_FACTOR = 1.5;
 
@@ -241,10 +240,7 @@ export async function applyForgetPlan(
   const expiredIds = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
   if (shouldAcceptCurrent && historyToAccept !== undefined)
     await acceptSnapshotAnomalies(cluster, historyToAccept, now);
-  await forEachConcurrently(expiredIds, { atOnce: WRITE_CONCURRENCY }, async (id) => {
-    signal?.throwIfAborted();
-    await putMarkerUnlessValidExists(cluster, 'forgotten', id, {}, now);
-  });
+  await recordForgetting(cluster, expiredIds, 'retention', now, signal);
   return expiredIds;
 }
 

@@ -1,10 +1,10 @@
 /* An operator's decisions about single snapshots, which override the retention rules. */
 import { KlosetStoreError } from '../errors.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { deleteMarker, putMarkerUnlessValidExists, replaceMarker } from '../markers/markers.ts';
 import { type PruneWaitOptions, requireSnapshotSurvivesPrune } from '../pending-deletion/concurrent-prune.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history.ts';
+import { recordForgetting, recordPin, recordUndoOfForgetting } from '../markers/record-decisions.ts';
 
 /**
  * Forgets one snapshot, regardless of the retention rules.
@@ -14,7 +14,7 @@ import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history
  */
 export async function forgetSnapshot(cluster: Cluster, snapshotId: string, now = new Date()): Promise<void> {
   await requireForgettable(cluster, snapshotId);
-  await putMarkerUnlessValidExists(cluster, 'forgotten', snapshotId, {}, now);
+  await recordForgetting(cluster, [snapshotId], 'operator', now);
 }
 
 /** @throws KlosetStoreError `snapshot.stays` */
@@ -43,24 +43,25 @@ export async function requireForgettable(cluster: Cluster, snapshotId: string): 
 }
 
 /**
- * Undoes `forget` for a snapshot. If a prune is running, this waits until the snapshot is certain to survive
- * it.
+ * Undoes `forget`. If a prune is running, this waits until the snapshots are certain to survive it.
  *
- * @throws `snapshot.not-found` if it has been deleted; StorageError
+ * @throws `snapshot.not-found` if one has been deleted; `key.needs-keeper`; StorageError
  */
 export async function unforget(
   cluster: Cluster,
-  snapshotId: string,
+  snapshotIds: string | readonly string[],
   options?: PruneWaitOptions,
 ): Promise<void> {
-  await deleteMarker(cluster, 'forgotten', snapshotId);
-  await requireSnapshotSurvivesPrune(cluster, snapshotId, options);
+  const ids = [snapshotIds].flat();
+  await recordUndoOfForgetting(cluster, ids);
+  for (const id of ids) await requireSnapshotSurvivesPrune(cluster, id, options);
 }
 
 /**
- * Pins a snapshot, so that retention keeps it. An existing pin is replaced.
+ * Pins a snapshot, so that retention keeps it. An existing pin is replaced, unless a stronger key has set it.
  *
  * @param until when the pin expires. Default: never
+ * @returns when the snapshot's last pin expires
  * @throws `key.needs-keeper`; `snapshot.not-found` if a prune has just deleted it; StorageError
  */
 export async function pinSnapshot(
@@ -68,13 +69,8 @@ export async function pinSnapshot(
   snapshotId: string,
   { until, ...options }: { readonly until?: Date | undefined } & PruneWaitOptions = {},
   now = new Date(),
-): Promise<void> {
-  const markerFields = until === undefined ? {} : { until: until.toISOString() };
-  await replaceMarker(cluster, 'pinned', snapshotId, markerFields, now);
+): Promise<Date | undefined> {
+  const lastExpiry = await recordPin(cluster, snapshotId, until, now);
   await requireSnapshotSurvivesPrune(cluster, snapshotId, options);
-}
-
-/** @throws StorageError */
-export function unpinSnapshot(cluster: Cluster, snapshotId: string): Promise<void> {
-  return deleteMarker(cluster, 'pinned', snapshotId);
+  return lastExpiry;
 }

@@ -6,11 +6,16 @@ import { isBackdatedId } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { classifyRetiredKeyWrite } from '../keys/late-writes-with-retired-keys.ts';
 import { chooseLatestSnapshot } from '../snapshots/latest.ts';
-import { isPinUnexpired, type Marker, readValidMarkers } from '../markers/markers.ts';
+import { type Marker, readValidMarkers } from '../markers/markers.ts';
 import { readIncompleteIds } from '../snapshots/snapshots.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { type KeepReason, rankCompleteSnapshot } from './choose-snapshots-to-keep.ts';
 import { type SummarizedCandidate, estimateBackupInterval } from './anomalies.ts';
+import {
+  type ReadDecisionsOptions,
+  readSnapshotDecisions,
+  type SnapshotDecisions,
+} from '../markers/snapshot-decisions.ts';
 
 const READ_CONCURRENCY = 16;
 
@@ -29,8 +34,7 @@ export interface History {
   /** The snapshots that are not forgotten, sorted by the time that they were taken. */
   readonly present: readonly SummarizedCandidate[];
   readonly forgotten: readonly SummarizedCandidate[];
-  /** Ids of all forgotten snapshots, including unreadable ones. */
-  readonly forgottenIds: ReadonlySet<string>;
+  readonly decisions: SnapshotDecisions;
   /**
    * Snapshots written with retired keys. They are not in `present`, so they cannot displace other snapshots.
    */
@@ -51,24 +55,18 @@ export function compareByTime(a: SummarizedCandidate, b: SummarizedCandidate): n
 
 /**
  * @param read returns the summary of a snapshot and the key epoch of its record
- * @param onInvalidForgottenMarker called for each invalid `forgotten` marker, with the reason
  */
 export async function readSnapshotHistory(
   cluster: Cluster,
   { snapshots, arrivals, markers }: Pick<ClusterListing, 'snapshots' | 'arrivals' | 'markers'>,
   read: ReadSummary,
-  onInvalidForgottenMarker?: (name: string, error: Error) => void,
+  options?: ReadDecisionsOptions,
 ): Promise<History> {
-  const [forgottenMarkers, pinMarkers, acceptedMarkers] = (await Promise.all(
-    (['forgotten', 'pinned', 'accepted'] as const).map((kind) =>
-      readValidMarkers(
-        cluster,
-        kind,
-        markers[kind],
-        kind === 'forgotten' ? onInvalidForgottenMarker : undefined,
-      ),
-    ),
-  )) as [Map<string, Marker>, Map<string, Marker>, Map<string, Marker>];
+  const [decisions, acceptedMarkers] = await Promise.all([
+    readSnapshotDecisions(cluster, { snapshots, arrivals, markers }, options),
+    readValidMarkers(cluster, 'accepted', markers.accepted),
+  ]);
+  const { forgottenIds, pins } = decisions;
   const incompleteIds = await readIncompleteIds(cluster, markers);
   const unreadableIds: string[] = [];
   const retiredKeySnapshotIds = new Set<string>();
@@ -88,15 +86,15 @@ export async function readSnapshotHistory(
   const readableSnapshots = (await mapConcurrently(snapshots, READ_CONCURRENCY, readRetentionCandidate))
     .flat()
     .sort(compareByTime);
-  const unforgottenSnapshots = readableSnapshots.filter(({ id }) => !forgottenMarkers.has(id));
+  const unforgottenSnapshots = readableSnapshots.filter(({ id }) => !forgottenIds.has(id));
   const presentSnapshots = unforgottenSnapshots.filter(({ id }) => !retiredKeySnapshotIds.has(id));
   return {
     present: presentSnapshots,
     retiredKeySnapshots: unforgottenSnapshots.filter(({ id }) => retiredKeySnapshotIds.has(id)),
-    forgotten: readableSnapshots.filter(({ id }) => forgottenMarkers.has(id)),
-    forgottenIds: new Set(forgottenMarkers.keys()),
+    forgotten: readableSnapshots.filter(({ id }) => forgottenIds.has(id)),
+    decisions,
     unreadable: unreadableIds,
-    pinned: new Set([...pinMarkers].filter(([, marker]) => isPinUnexpired(marker)).map(([id]) => id)),
+    pinned: new Set(pins.keys()),
     incomplete: incompleteIds,
     lastAccepted: findLastAcceptedHistory([...acceptedMarkers.values()]),
     observedIntervalMs: estimateBackupInterval(presentSnapshots),

@@ -30,7 +30,7 @@ import {
   readIncompleteMarker,
   withoutChunks,
 } from '../damage/snapshot-losses.ts';
-import { isPinUnexpired, readValidMarkers } from '../markers/markers.ts';
+import { readValidMarkers } from '../markers/markers.ts';
 import {
   applyReplacementsToMap,
   readActiveReplacements,
@@ -38,6 +38,7 @@ import {
 } from '../damage/replaced-object-markers.ts';
 import { withSummaryCache } from './summary-cache.ts';
 import { type Store } from '../store/store.ts';
+import { readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
 
 /** A record that exists but cannot be read. Callers must report it. */
 export interface UnreadableSnapshot {
@@ -88,9 +89,8 @@ export async function listSnapshots(
   const unreadableSnapshots: UnreadableSnapshot[] = [];
   for (const cluster of clusters) {
     const listing = knownListing ?? (await listClusterObjects(cluster));
-    const forgottenIds = await readForgottenIds(cluster, listing);
+    const { forgottenIds, pins } = await readSnapshotDecisions(cluster, listing);
     const ids = listing.snapshots.filter((id) => forgottenIds.has(id) === (selection === 'forgotten'));
-    const pinMarkers = await readValidMarkers(cluster, 'pinned', listing.markers.pinned);
     const incompleteIds = await readIncompleteIds(cluster, listing.markers);
     await withSummaryCache(cluster, listing, (loadSummary) =>
       forEachConcurrently(ids, { atOnce: READ_CONCURRENCY }, async (id) => {
@@ -102,12 +102,11 @@ export async function listSnapshots(
             id,
             listing.arrivals.get(id),
           );
-          const pinMarker = pinMarkers.get(id);
           snapshots.push({
             cluster,
             summary,
             ...(retiredKeyWriteKind !== undefined && { late: retiredKeyWriteKind }),
-            isPinned: pinMarker !== undefined && isPinUnexpired(pinMarker),
+            isPinned: pins.has(id),
             isIncomplete: incompleteIds.has(id),
           });
         } catch (error) {
@@ -122,16 +121,13 @@ export async function listSnapshots(
   return { snapshots, unreadable: unreadableSnapshots };
 }
 
-/** Returns the ids of the existing snapshots that have a validly signed `forgotten` marker. */
+/** Returns the ids of the existing snapshots that are forgotten. */
 export async function readForgottenIds(
   cluster: Cluster,
-  { markers, snapshots }: Pick<ClusterListing, 'markers' | 'snapshots'>,
+  listing: Pick<ClusterListing, 'markers' | 'snapshots' | 'arrivals'>,
 ): Promise<ReadonlySet<string>> {
-  const listedIds = new Set(snapshots);
-  const idsWithForgottenMarker = markers.forgotten.filter((id) => listedIds.has(id));
-  return idsWithForgottenMarker.length === 0
-    ? new Set()
-    : new Set((await readValidMarkers(cluster, 'forgotten', idsWithForgottenMarker)).keys());
+  if (listing.markers.forgotten.length === 0) return new Set();
+  return (await readSnapshotDecisions(cluster, listing)).forgottenIds;
 }
 
 /** The latest snapshot of a cluster. `content` is set if its record was read during the search. */
