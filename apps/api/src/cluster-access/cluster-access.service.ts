@@ -53,7 +53,7 @@ export class ClusterAccessService {
    * @throws PlatformError `cluster.unknown`; JobsError `redis.unreachable`
    */
   async requireCluster(principal: Principal, name: string): Promise<RegisteredCluster> {
-    return requireVisibleCluster(principal, name, await this.#findClusterAndCacheLabels(name));
+    return requireVisibleCluster(principal, name, await this.find(name));
   }
 
   /**
@@ -117,7 +117,7 @@ export class ClusterAccessService {
   async refreshLabels(name: string): Promise<void> {
     // While Redis is unavailable the registry answers from memory, which cannot rule out a new cluster.
     if (
-      (await this.#findClusterAndCacheLabels(name)) === undefined &&
+      (await this.find(name)) === undefined &&
       !this.#labelsByCluster.has(name) &&
       !this.#redisMonitor.isAvailable()
     )
@@ -139,7 +139,7 @@ export class ClusterAccessService {
   }
 
   /** Reads a cluster from the registry, and remembers its labels in case it is removed soon afterwards. */
-  async #findClusterAndCacheLabels(name: string): Promise<RegisteredCluster | undefined> {
+  async find(name: string): Promise<RegisteredCluster | undefined> {
     const cluster = await this.#redisMonitor.runIfAvailable(() =>
       withRedisTimeout(this.#boot.registry.get(name)),
     );

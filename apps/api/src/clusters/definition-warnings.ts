@@ -1,5 +1,6 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
+  backsItselfUp,
   resolveAttachments,
   resolveConnection,
   findScheduleMissesRpoWarning,
@@ -14,6 +15,7 @@ export async function findDefinitionWarnings(
   cluster: RegisteredCluster,
   secretsFolder: string,
 ): Promise<string[]> {
+  if (backsItselfUp(cluster)) return [];
   const warnings = [findScheduleMissesRpoWarning(cluster)];
   // A stored password is not checked again, because stored credentials were checked when they were saved.
   const passwordFileAuth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;

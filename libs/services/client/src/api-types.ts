@@ -1505,6 +1505,7 @@ export interface components {
       };
       /** @description The `credentialsTag` that the client sent. Shown only to administrators. */
       credentialsTag?: string;
+      /** @description Empty for a cluster that backs itself up. */
       endpoints: string[];
       /** @description The interval at which continuous backup stores changes. */
       followSeconds?: number;
@@ -1526,10 +1527,10 @@ export interface components {
       objectiveSeconds?: number;
       onlyEndpoints: boolean;
       /**
-       * @description Where the cluster is defined. The API cannot change a cluster from the configuration file.
+       * @description Where the cluster is defined. The API cannot change a cluster from the configuration file. A `discovered` cluster has backups in a store, but no definition.
        * @enum {string}
        */
-      origin: 'configuration' | 'store';
+      origin: 'configuration' | 'store' | 'discovered';
       /** @enum {string} */
       proof: 'all' | 'source' | 'none';
       requireProof: boolean;
@@ -1590,7 +1591,11 @@ export interface components {
       credentials?: components['schemas']['ClusterCredentials'];
       /** @description Any text that identifies this version of the credentials and attachments. The API returns it to admins, so that a client can tell whether it must send the credentials again. */
       credentialsTag?: string;
-      endpoints: string[];
+      /**
+       * @description Client URLs of its members. Omit them for a cluster that backs itself up.
+       * @default []
+       */
+      endpoints?: string[];
       followSeconds?: number;
       fullEverySeconds?: number;
       /** @default {} */
@@ -5313,7 +5318,11 @@ export interface components {
       credentials?: components['schemas']['ClusterCredentials'];
       /** @description Any text that identifies this version of the credentials and attachments. The API returns it to admins, so that a client can tell whether it must send the credentials again. */
       credentialsTag?: string;
-      endpoints: string[];
+      /**
+       * @description Client URLs of its members. Omit them for a cluster that backs itself up.
+       * @default []
+       */
+      endpoints?: string[];
       followSeconds?: number;
       fullEverySeconds?: number;
       /** @default {} */

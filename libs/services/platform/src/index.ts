@@ -10,6 +10,7 @@ export { createSecretPathRedactor, type FileNames } from './auth/redact-secret-p
 export {
   type ClusterDefinition,
   type ClusterSchedule,
+  backsItselfUp,
   haveDifferentBackupTargets,
   PROOF_SCOPES,
   TARGET_UID,

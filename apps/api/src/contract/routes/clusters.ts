@@ -44,6 +44,7 @@ const newClusterSchema = clusterRequestSchema.meta({ id: 'NewCluster' });
 const connectionTestSchema = clusterRequestSchema
   .partial({ name: true, store: true })
   .extend({
+    endpoints: clusterRequestSchema.shape.endpoints.unwrap().min(1),
     credentialsFrom: cluster.optional().meta({
       description:
         'The name of a registered cluster. Credentials that this request omits are taken from that cluster, as they are when a definition is saved.',
@@ -135,7 +136,7 @@ const clusterSchema = z
   .object({
     name: cluster,
     store,
-    endpoints: z.array(z.string()),
+    endpoints: z.array(z.string()).meta({ description: 'Empty for a cluster that backs itself up.' }),
     onlyEndpoints: z.boolean(),
     allowedEndpoints: z.array(z.string()).optional().meta({
       description:
@@ -183,9 +184,9 @@ const clusterSchema = z
       .string()
       .optional()
       .meta({ description: 'The `credentialsTag` that the client sent. Shown only to administrators.' }),
-    origin: z.enum(['configuration', 'store']).meta({
+    origin: z.enum(['configuration', 'store', 'discovered']).meta({
       description:
-        'Where the cluster is defined. The API cannot change a cluster from the configuration file.',
+        'Where the cluster is defined. The API cannot change a cluster from the configuration file. A `discovered` cluster has backups in a store, but no definition.',
     }),
     version: count.meta({
       description: 'The version of the definition, which increases with each change. It is also the ETag.',

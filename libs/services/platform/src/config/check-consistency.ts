@@ -4,7 +4,7 @@ import { keepsNothing } from '@etcd-kloset/kloset';
 import { isFrozenClass } from '@etcd-kloset/storage';
 import { detectStoreKind } from './schema/stores-schema.ts';
 import { toRetentionRules } from './assemble.ts';
-import { NEEDS_PROOF } from './cluster-definition.ts';
+import { findMissingEndpointsMessage, NEEDS_PROOF } from './cluster-definition.ts';
 import { isInsideFolder } from './file-paths.ts';
 import { type Finding } from './problems/validation-messages.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
@@ -199,6 +199,8 @@ function checkClusters({ clusters = {} }: ValidSections): Finding[] {
     }
     if (fullEvery !== undefined && proof !== 'all')
       findings.push({ path: buildSettingPath('fullEvery'), message: NEEDS_PROOF });
+    const message = findMissingEndpointsMessage(cluster);
+    if (message !== undefined) findings.push({ path: buildSettingPath('endpoints'), message });
     return findings;
   });
 }

@@ -16,6 +16,7 @@ export interface ClusterDefinition {
   readonly name: string;
   /** The store that the cluster's backups go to. */
   readonly store: string;
+  /** Empty for a cluster that backs itself up. */
   readonly endpoints: readonly string[];
   /** If true, services connect only to `endpoints`, and not to the URLs that members advertise. */
   readonly onlyEndpoints: boolean;
@@ -50,8 +51,40 @@ export interface ClusterDefinition {
   readonly credentialsTag?: string | undefined;
   /** Overrides the store's retention policy. Only the configuration file can set it. */
   readonly retention?: RetentionRules | undefined;
-  /** `store` means that the cluster was registered through the API. */
-  readonly origin: 'configuration' | 'store';
+  /** `store`: registered through the API. `discovered`: the cluster has backups in a store, but no definition. */
+  readonly origin: 'configuration' | 'store' | 'discovered';
+}
+
+/** Whether `setup` or another program takes the cluster's backups. The services never connect to such a cluster. */
+export function backsItselfUp({ endpoints }: Pick<ClusterDefinition, 'endpoints'>): boolean {
+  return endpoints.length === 0;
+}
+
+const CONNECTION_SETTINGS = [
+  'tls',
+  'auth',
+  'credentials',
+  'schedule',
+  'follow',
+  'followSeconds',
+  'fullEvery',
+  'fullEverySeconds',
+  'attach',
+  'attachments',
+  'hostFiles',
+];
+
+/** The validation message for a definition that lacks `endpoints`, although it asks the services to connect. */
+export function findMissingEndpointsMessage(
+  definition: Pick<ClusterDefinition, 'endpoints'>,
+): string | undefined {
+  const [setting] =
+    Object.entries<unknown>(definition).find(
+      ([key, value]) => value !== undefined && CONNECTION_SETTINGS.includes(key),
+    ) ?? [];
+  return setting !== undefined && backsItselfUp(definition)
+    ? `is required with ${setting}. Omit both for a cluster that backs itself up.`
+    : undefined;
 }
 
 /** PEM files: absolute paths, or relative ones below `secrets.folder` for a cluster that was registered through the API. */

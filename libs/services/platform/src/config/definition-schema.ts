@@ -126,6 +126,12 @@ export type ClusterDefinitionInput = z.input<typeof clusterDefinitionSchema>;
 /** Without `passwordFile`, the password is among the credentials. */
 const auth = clusterDefinitionSchema.shape.auth.unwrap().partial({ passwordFile: true }).optional();
 
+const endpoints = z
+  .array(endpointSchema)
+  .max(50)
+  .default([])
+  .meta({ description: 'Client URLs of its members. Omit them for a cluster that backs itself up.' });
+
 const credentialsTag = z.string().min(1).max(200).optional().meta({
   description:
     'Any text that identifies this version of the credentials and attachments. The API returns it to admins, so that a client can tell whether it must send the credentials again.',
@@ -133,6 +139,7 @@ const credentialsTag = z.string().min(1).max(200).optional().meta({
 
 /** A definition with its write-only credentials and attachments, as the API accepts it. */
 export const clusterRequestSchema = clusterDefinitionSchema.extend({
+  endpoints,
   auth,
   credentials: credentialsSchema.optional(),
   attachments: attachmentsSchema.optional(),
@@ -142,6 +149,7 @@ export type ClusterRequest = z.input<typeof clusterRequestSchema>;
 
 /** A definition as it is signed and stored. */
 export const storedDefinitionSchema = clusterDefinitionSchema.extend({
+  endpoints,
   auth,
   storedSecrets: storedSecretsSchema.optional(),
   credentialsTag,

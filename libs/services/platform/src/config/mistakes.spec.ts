@@ -51,7 +51,6 @@ frobnicate: 1
       'line 15, column 24: clusters.prod.auth.password is not a key here. Did you mean passwordFile?',
       'line 16, column 16: clusters.prod.schedule.cron is not a cron expression that ever fires; use five fields, such as "17 * * * *" (each hour, 17 minutes past).',
       'line 16, column 36: clusters.prod.schedule.timeZone is not a known time zone, such as Europe/Berlin or UTC.',
-      'line 17, column 3: clusters.test.endpoints is missing.',
       'line 20, column 3: limits.storeOutage is not a duration such as 90s, 5m, 2h or 7d.',
       'line 24, column 7: api.keys[0].role is not one of viewer, reader, operator, admin.',
       'line 25, column 7: api.keys[0].hash is not the hash of an API key: `etcd-kloset services api-key` prints one.',

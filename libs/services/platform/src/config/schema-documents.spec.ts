@@ -59,7 +59,7 @@ describe('the published schema', () => {
     ['a duration with a fraction', { limits: { storeOutage: '1.5h' } }, true],
     ['a duration without a unit', { limits: { drain: '90' } }, false],
     ['a key that there is not', { ops: { ports: 1 } }, false],
-    ['a cluster without endpoints', { clusters: { a: { store: 'b' } } }, false],
+    ['a cluster without a store', { clusters: { a: { endpoints: ['h:1'] } } }, false],
     ['nothing', {}, true],
   ])('describes %s for editors', (_, value, isRight) => {
     expect(validate(value)).toBe(isRight);

@@ -28,7 +28,7 @@ export function buildDefinitionForOlderReleases(
 
   const nonexistentFilePath = secretsFolder === undefined ? PLACEHOLDER : `${secretsFolder}/${PLACEHOLDER}`;
   const hasSameFolderAndEndpoints =
-    previous?.secretsFolder === secretsFolder && previous?.endpoints.join() === definition.endpoints.join();
+    previous?.secretsFolder === secretsFolder && previous?.endpoints.join() === definition.endpoints?.join();
   const previousDefinition = hasSameFolderAndEndpoints ? previous : undefined;
   for (const credentialField of storedSecrets?.credentials?.fields ?? []) {
     if (credentialField === 'password')

@@ -54,8 +54,8 @@ describe('a definition', () => {
   });
 
   it.each<[object | string | null, string]>([
-    [{ endpoints: undefined }, 'endpoints is missing.'],
-    [{ endpoints: [] }, 'endpoints is empty.'],
+    [{ endpoints: undefined, followSeconds: 60 }, 'endpoints is required with '],
+    [{ endpoints: [], schedule: { cron: '0 * * * *' } }, 'endpoints is required with '],
     [{ endpoints: ['http://u:s3cret@a:1'] }, 'endpoints[0] is not an endpoint of etcd.'],
     [{ endpoints: Array(51).fill('a:1') }, 'endpoints has more than 50 entries.'],
     [{ endpoints: [1] }, 'endpoints[0] is not a text: put it in quotes.'],

@@ -1,7 +1,11 @@
 import path from 'node:path';
 import { EndpointFilter, parseEndpoint } from '@etcd-kloset/etcd';
 import * as z from 'zod';
-import { type ClusterDefinition, NEEDS_PROOF } from '../config/cluster-definition.ts';
+import {
+  type ClusterDefinition,
+  findMissingEndpointsMessage,
+  NEEDS_PROOF,
+} from '../config/cluster-definition.ts';
 import {
   type ClusterRequest,
   clusterRequestSchema,
@@ -44,6 +48,8 @@ function parseDefinitionWithSchema(
       );
   if (!parseResult.success || findings.length > 0) throw invalidDefinitionError(findings);
   const { data } = parseResult;
+  const message = findMissingEndpointsMessage(data);
+  if (message !== undefined) throw invalidDefinitionError([{ path: ['endpoints'], message }]);
   return {
     name: data.name,
     store: data.store,

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { type EtcdAuth, type EtcdConnection, type EtcdTls, parseEndpoint } from '@etcd-kloset/etcd';
 import { withoutLineEnding } from '@etcd-kloset/errors';
 import { readPassphraseFile } from '@etcd-kloset/kloset';
-import { type ClusterDefinition } from '../config/cluster-definition.ts';
+import { backsItselfUp, type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Credentials } from '../config/credentials-schema.ts';
 import { isInsideFolder } from '../config/file-paths.ts';
 import { PlatformError } from '../errors.ts';
@@ -44,6 +44,12 @@ export async function resolveConnection(
   options: ConnectionOptions = {},
 ): Promise<EtcdConnection> {
   const { endpoints, onlyEndpoints, allowedEndpoints, tls, auth, origin } = definition;
+  if (backsItselfUp(definition))
+    throw new PlatformError(
+      'cluster.invalid',
+      `The cluster ${JSON.stringify(definition.name)} backs itself up, so the services cannot connect to it.`,
+      { advice: 'Use the command line on one of its hosts, or add endpoints to its definition.' },
+    );
   endpoints.forEach(parseEndpoint);
   if (definition.storedSecrets?.credentials !== undefined && options.credentials === undefined)
     throw unreadableSecretError(definition.name, 'its stored credentials');

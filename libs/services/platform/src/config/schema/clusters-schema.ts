@@ -62,7 +62,11 @@ const clusterFileSchema = z.strictObject({
     .array(endpointSchema)
     .min(1)
     .max(50)
-    .meta({ description: 'Client URLs of its members.', examples: [['https://10.0.0.1:2379']] }),
+    .default([])
+    .meta({
+      description: 'Client URLs of its members.',
+      examples: [['https://10.0.0.1:2379']],
+    }),
   onlyEndpoints: booleanSchema().prefault(false).meta({
     description: 'Connects only to the configured endpoints, not to the URLs that members advertise.',
   }),
@@ -111,5 +115,5 @@ const clusterFileSchema = z.strictObject({
 });
 
 export const clustersSchema = z.record(nameSchema, clusterFileSchema).meta({
-  description: 'Clusters by their name in the store. More can be registered through the API.',
+  description: 'Clusters by their name in the store. More can be registered through the API. One without `endpoints` backs itself up.',
 });
