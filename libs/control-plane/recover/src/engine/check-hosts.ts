@@ -4,7 +4,7 @@ import { RecoverError } from '../errors.ts';
 import { parseJournalPlan } from '../host/journal.ts';
 import { isSameMember } from '../host/members.ts';
 import { listExcludedMembers } from './choose-members.ts';
-import { type Hosts } from './hosts.ts';
+import { isKubernetesHost, type Hosts } from './hosts.ts';
 import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 
@@ -42,6 +42,8 @@ export async function runPostRecoveryChecks(session: Session, { hosts, unreachab
     ...clusterChecks,
   ];
   // --json: with --check
-  report.answer({ checks }, () => formatChecks(checks, journal?.choices));
+  report.answer({ checks }, () =>
+    formatChecks(checks, journal?.choices ?? { isKubernetes: hosts.some(isKubernetesHost) }),
+  );
   return reportFailedChecksAndGetExitCode(session, checks);
 }

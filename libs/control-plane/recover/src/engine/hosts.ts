@@ -176,3 +176,7 @@ export function noMemberError({ name, role, cause }: Host): RecoverError {
   }[role];
   return new RecoverError('recover.no-member', `${name} ${problem}`, { advice });
 }
+
+export function isKubernetesHost({ member }: Pick<Host, 'member'>): boolean {
+  return member !== undefined && (member.kind !== 'systemd' || member.apiServer !== undefined);
+}

@@ -42,7 +42,7 @@ import {
   suggestRecoverCommandForPoint,
 } from './commands.ts';
 import { findLastBackup, reportDiagnosis, requireConsentToNeedlessRecovery } from './diagnose-hosts.ts';
-import { type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
+import { isKubernetesHost, type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { planMemberLeases } from './leases.ts';
 import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
@@ -116,8 +116,7 @@ export async function planRecovery(
   const restorePlan = recoverySourceKind === 'snapshot' ? candidateRestorePlan : undefined;
   const v2Warnings = givenPlan === undefined ? await requireConsentToDropV2Keys(session, hosts) : [];
   const isKubernetes =
-    hosts.some(({ member }) => member.kind !== 'systemd' || member.apiServer !== undefined) ||
-    (snapshot !== undefined && isKubernetesSnapshot(snapshot.summary));
+    hosts.some(isKubernetesHost) || (snapshot !== undefined && isKubernetesSnapshot(snapshot.summary));
   const memberLeases =
     restorePlan === undefined ? await planMemberLeases(session, hostWithNewestData, isKubernetes) : undefined;
 

@@ -16,7 +16,7 @@ import { runOnAll } from '../run-on-all.ts';
 import { unreachableError } from '../ssh/connect-to-hosts.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
 import { planDependentUnits } from './dependent-units.ts';
-import { type Host, type Hosts, noMemberError } from './hosts.ts';
+import { isKubernetesHost, type Host, type Hosts, noMemberError } from './hosts.ts';
 import { formatManagedPrograms } from './participants.ts';
 import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } from './phases.ts';
 import { planEtcdBinaryInstallation } from './provide-tools.ts';
@@ -157,7 +157,7 @@ export async function rejoinHosts(session: Session, { hosts, unreachable }: Host
       ...(returningHostNames.length === 0
         ? []
         : [`${formatNameList(returningHostNames)} joined the cluster`, '']),
-      formatChecks(checks, servingHost.journal?.choices),
+      formatChecks(checks, servingHost.journal?.choices ?? { isKubernetes: isKubernetesHost(servingHost) }),
       ...(followUpSteps.length === 0 ? [] : ['', formatNumberedList('Next:', followUpSteps)]),
     ].join('\n'),
   );
