@@ -183,17 +183,40 @@ async function bench(): Promise<void> {
     );
   }
   rmSync(output);
-  printMeasurement('with an identity / restic dump', median(restores.map((r) => r.identity / r.restic)), 1);
   printMeasurement(
     'with an identity / (restic dump + sync)',
     median(restores.map((r) => r.identity / (r.restic + r.flush))),
     1,
   );
   printMeasurement(
-    'with a passphrase / restic dump',
-    median(restores.map((r) => r.passphrase / r.restic)),
+    'with a passphrase / (restic dump + sync)',
+    median(restores.map((r) => r.passphrase / (r.restic + r.flush))),
     1.6,
   );
+
+  const dataDir = path.join(folder, 'data-dir');
+  const dataDirRatios: number[] = [];
+  for (let i = 0; i < RESTORES; i++) {
+    const ours = await runAndMeasure(process.execPath, [
+      ...[PROGRAM, 'restore', 'latest', '--store', store, '--identity-file', identityFilePath(store)],
+      ...['--data-dir', dataDir, '--etcdutl', tools.etcdutl!],
+    ]);
+    rmSync(dataDir, { recursive: true });
+    const dumped = await dump();
+    const restored = await runAndMeasure(tools.etcdutl!, [
+      'snapshot',
+      'restore',
+      output,
+      '--data-dir',
+      dataDir,
+    ]);
+    for (const each of [dataDir, output]) rmSync(each, { recursive: true });
+    console.log(
+      `  data directory: ours ${formatSeconds(ours.ms)}, restic ${formatSeconds(dumped.ms)}, etcdutl ${formatSeconds(restored.ms)}`,
+    );
+    dataDirRatios.push(ours.ms / (dumped.ms + restored.ms));
+  }
+  printMeasurement('restore --data-dir / (restic dump + etcdutl)', median(dataDirRatios), 0.9);
 
   await measureWithDirtyPageCache(async () => {
     await simulateHourOfKubeActivity(client, state);

@@ -28,6 +28,8 @@ const textOption = (name: string): string | undefined =>
   process.argv.find((arg) => arg.startsWith(`--${name}=`))?.slice(name.length + 3);
 const parts = (textOption('only') ?? 'size,time,requests,latency,day').split(',');
 
+let peakRestoreBytes = 0;
+
 interface RestorePoint {
   readonly name: string;
   readonly store: string;
@@ -144,6 +146,7 @@ async function compareRestores(
   console.log(`  from ${where}: the baseline takes ${formatSeconds(baseline!)}`);
   for (const [index, ms] of times.entries())
     printMeasurement(`${points[index]!.name}, in ${formatSeconds(ms)} / the baseline`, ms / baseline!, 1.5);
+  printMeasurement('peak memory of a restore in MB', peakRestoreBytes / 1e6, 400);
 }
 
 async function compareCommandsWithDayOfLog(): Promise<void> {
@@ -178,7 +181,7 @@ async function measureInTurn(measurements: readonly (() => Promise<number>)[]): 
  */
 async function timeRestore(store: string, point?: RestorePoint): Promise<number> {
   const time = point === undefined ? [] : ['--time', point.time];
-  const { ms, stdout } = await runCommand(
+  const { ms, stdout, peakRss } = await runCommand(
     store,
     'restore',
     'latest',
@@ -187,6 +190,7 @@ async function timeRestore(store: string, point?: RestorePoint): Promise<number>
     ...time,
   );
   rmSync(inFolder('restored'));
+  peakRestoreBytes = Math.max(peakRestoreBytes, peakRss);
   const { verification, revision } = JSON.parse(stdout) as { verification: string; revision: number };
   const omittedRevisions = (point?.revision ?? revision) - revision;
   if (verification === 'mismatch' || omittedRevisions < 0 || omittedRevisions > MAX_OMITTED_REVISIONS)

@@ -226,7 +226,7 @@ async function runStages(
     const dataDir = path.join(workspace.folder, 'data');
     const memberName = generateMemberName();
     await runTimedStage('restore', () =>
-      restoreToFile(snapshot, snapshotFilePath, { ...options, bumpRevision: 0 }),
+      restoreToFile(snapshot, snapshotFilePath, { ...options, bumpRevision: 0, isTemporary: true }),
     );
     partialResult.stages.restore! += Math.round(snapshotOpenDurationMs);
     options.note?.(`${tools.restore.program} ${tools.restore.version} is creating a data directory`);

@@ -13,6 +13,7 @@ const FLUSH_BYTES = 32 * 1024 * 1024;
 /** Writes a file sequentially in the background while the caller produces the next parts. */
 export class PipelinedFileWriter {
   readonly #handle: FileHandle;
+  readonly #flushes: boolean;
   #gathered: Buffer[] = [];
   #pendingWrite: Promise<void> | undefined;
   #flushing: Promise<void> | undefined;
@@ -21,7 +22,8 @@ export class PipelinedFileWriter {
   /** The number of bytes added so far. */
   bytes = 0;
 
-  constructor(handle: FileHandle) {
+  constructor(handle: FileHandle, { flushes = true }: { readonly flushes?: boolean } = {}) {
+    this.#flushes = flushes;
     this.#handle = handle;
   }
 
@@ -35,11 +37,11 @@ export class PipelinedFileWriter {
     if (this.#gathered.length === PARTS_PER_WRITE) await this.#startNextWrite();
   }
 
-  /** Waits until everything is on disk. */
+  /** Waits until everything is written and, unless flushing is off, on disk. */
   async finish(): Promise<void> {
     await this.#startNextWrite();
     await this.waitForPendingIo();
-    await this.#handle.sync();
+    if (this.#flushes) await this.#handle.sync();
   }
 
   /** Waits for the pending write and flush. @throws the first of their errors */
@@ -51,7 +53,7 @@ export class PipelinedFileWriter {
   /** Waits for the previous write, then starts writing the gathered parts. */
   async #startNextWrite(): Promise<void> {
     await this.#pendingWrite;
-    if (this.#bytesSubmitted - this.#flushed >= FLUSH_BYTES) await this.#startNextFlush();
+    if (this.#flushes && this.#bytesSubmitted - this.#flushed >= FLUSH_BYTES) await this.#startNextFlush();
     this.#pendingWrite = writeAll(this.#handle, this.#gathered, this.#bytesSubmitted);
     // A failure is thrown when this promise is awaited before the next write.
     this.#pendingWrite.catch(() => undefined);

@@ -44,7 +44,11 @@ export interface RestoredTo {
   readonly verification: Verification;
 }
 
-type RestoreToFileOptions = Observer & FileOptions & { readonly signal?: AbortSignal | undefined };
+interface RestoreToFileOptions extends Observer, FileOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** The caller deletes the file after etcdutl has verified and copied it, so it is not flushed to disk. */
+  readonly isTemporary?: boolean | undefined;
+}
 
 /**
  * Writes a snapshot to a file for `etcdutl snapshot restore`. The file gets its name only when it is
@@ -65,7 +69,7 @@ async function writeRestoredFile(
   work: ChunkWork,
   snapshot: OpenedSnapshot,
   output: string,
-  { signal, bumpRevision = 0, ...observer }: RestoreToFileOptions,
+  { signal, bumpRevision = 0, isTemporary = false, ...observer }: RestoreToFileOptions,
 ): Promise<RestoredTo> {
   const file = path.resolve(output);
   await requireOutputDoesNotExist(file);
@@ -92,7 +96,7 @@ async function writeRestoredFile(
       );
     handle = await open(temporaryFile, 'wx', 0o600);
     const reportProgress = throttleProgress(observer);
-    writer = new PipelinedFileWriter(handle);
+    writer = new PipelinedFileWriter(handle, { flushes: !isTemporary });
     const filePartIterator = restoredFile.parts();
     let nextPartResult = await filePartIterator.next();
     for (; nextPartResult.done !== true; nextPartResult = await filePartIterator.next()) {
@@ -104,6 +108,7 @@ async function writeRestoredFile(
     await handle.close();
     handle = undefined;
     await renameWithoutOverwrite(temporaryFile, file);
+    if (!isTemporary) await syncFolder(path.dirname(file));
     const { sha256 } = nextPartResult.value;
     return {
       file,
@@ -151,7 +156,7 @@ export async function requireOutputDoesNotExist(file: string): Promise<void> {
 /** The error codes of file systems without hard links. */
 const NO_HARD_LINKS = ['EPERM', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS'];
 
-/** Gives the file its final name without overwriting another file, and makes the name durable. */
+/** Gives the file its final name without overwriting another file. */
 async function renameWithoutOverwrite(partial: string, file: string): Promise<void> {
   try {
     await link(partial, file);
@@ -163,7 +168,6 @@ async function renameWithoutOverwrite(partial: string, file: string): Promise<vo
     await requireOutputDoesNotExist(file);
     await rename(partial, file);
   }
-  await syncFolder(path.dirname(file));
 }
 
 function translateOutputError(file: string, error: unknown): unknown {

@@ -37,11 +37,10 @@ export async function restoreToDataDir(
   await removeLeftoverFolders([dataDir, walDir], observer);
   const snapshotTempFolder = await createSnapshotTempFolder(dataDir, snapshot.summary.stream.bytes);
   try {
-    const restoredFile = await restoreToFile(
-      snapshot,
-      path.join(snapshotTempFolder, 'snapshot.db'),
-      observer,
-    );
+    const restoredFile = await restoreToFile(snapshot, path.join(snapshotTempFolder, 'snapshot.db'), {
+      ...observer,
+      isTemporary: true,
+    });
     await restoreFileToDataDir({ file: restoredFile.file, hasChecksum: true }, plan, observer);
     const { size, sha256, statusHash, leasesMade: recreatedLeaseCount } = restoredFile;
     return {
