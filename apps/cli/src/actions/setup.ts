@@ -6,7 +6,7 @@ import { toFlagName } from '../options/option.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { BACKUP_UNIT, LAUNCHER } from '../setup/archive-files.ts';
 import { buildConnection, parseStatusPolicy } from '../setup/host-options.ts';
-import { surveyStore } from '../setup/owner-store.ts';
+import { openGivenKeys, surveyStore } from '../setup/owner-store.ts';
 import { UsageError } from '../usage-error.ts';
 
 /** Hands the command line, the owner key and the terminal to `libs/control-plane/setup`. */
@@ -18,6 +18,7 @@ export const setup: Action<typeof setupOptions> = (invocation) => {
     environment,
     archive: { launcher: LAUNCHER, backupUnit: BACKUP_UNIT },
     surveyStore: (address, { mayCreate }) => surveyStore(invocation, address, mayCreate),
+    openGivenKeys: (address) => openGivenKeys(invocation, address),
     parseStatusPolicy,
     findIgnoredSettings,
     buildConnection,

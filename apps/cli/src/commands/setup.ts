@@ -6,7 +6,6 @@ import {
   keyOptions,
   optionalStoreOption,
   outputOptions,
-  ownerKeyOptions,
   storeOption,
 } from '../options/shared-options.ts';
 import { backupOptions } from './backup.ts';
@@ -64,7 +63,7 @@ export const setupOptions = {
   member: recoverOptions.member,
   sshProgram: recoverOptions.sshProgram,
   hostRoot,
-  ...ownerKeyOptions,
+  ...keyOptions,
   ...outputOptions,
 } as const;
 
@@ -88,6 +87,9 @@ The owner key stays on this machine. Without a key option it is identity.txt, wh
 cluster is named after the last part of the store's address, unless you give --cluster. If the bucket has Object Lock, backups are
 locked for 30 days in compliance mode, unless the address or the bucket sets other terms. Retention keeps 48 hourly, 14
 daily, 8 weekly and 12 monthly snapshots, unless you give --keep options.
+
+To add a cluster to an existing store, a writer key is enough. The hosts then leave retention to the services, unless you
+also give a maintenance key. The hosts' keys are always valid only for their own cluster.
 
 Run it again to upgrade the program, add a host or change a setting. Settings that you leave out stay as they are.
 If the backups fail with the new settings, the hosts keep their earlier installation.`,

@@ -1,13 +1,16 @@
-/* Opens or creates the store with the owner key, which never leaves the operator's machine. */
+/* Opens or creates the store with the operator's keys. The owner key never leaves the operator's machine. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   deriveRecipient,
   listClusters,
-  type MasterBundle,
+  listClusterIds,
+  createCredentialRing,
+  type Credential,
+  readCredentialFile,
+  requireKeyBelongsToStore,
   openStore,
-  createOwnerRing,
   readIdentityFile,
   requireNoFatalLifecycleRules,
   requireNewestEpoch,
@@ -15,7 +18,7 @@ import {
   type Store,
   testLockEnforcement,
 } from '@etcd-kloset/kloset';
-import { type StoreSurvey } from '@etcd-kloset/setup';
+import { deriveSetupKeys, type SetupKeys, type StoreSurvey } from '@etcd-kloset/setup';
 import { type Storage } from '@etcd-kloset/storage';
 import { isBucketAddress } from '@etcd-kloset/storage/backends';
 import { CliError } from '../cli-error.ts';
@@ -24,8 +27,12 @@ import { type setupOptions } from '../commands/setup.ts';
 import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
 import { isKeyCommandPseudoFile } from '../store/key-command.ts';
 import { labelFromFileName, type NewOwner, parseAndValidateNewOwners } from '../store/new-owners.ts';
-import { type GivenOwnerKeys, openMasterKeysAsOwner } from '../store/open-keys-from-options.ts';
-import { buildStoreOpeningOptions } from '../store/store-identity.ts';
+import {
+  chooseKeyRole,
+  type GivenOwnerKeys,
+  openMasterKeysAsOwner,
+} from '../store/open-keys-from-options.ts';
+import { requireStoreId, buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -41,26 +48,26 @@ export async function surveyStore(
 ): Promise<StoreSurvey> {
   const { options, report, signal } = invocation;
   const describeOwners = (
-    bundle: MasterBundle | undefined,
+    keys: SetupKeys | undefined,
     newOwners: readonly NewOwner[],
-  ): Pick<StoreSurvey, 'bundle' | 'newKeyFiles' | 'keyOption' | 'withStore'> => ({
-    bundle,
+  ): Pick<StoreSurvey, 'keys' | 'newKeyFiles' | 'keyOption' | 'withStore'> => ({
+    keys,
     newKeyFiles: newOwners.flatMap((owner) => (owner.kind === 'identity' ? owner.file : [])),
-    keyOption: findKeyOption(invocation),
-    withStore: (finalAddress, work) => withOwnerStore(invocation, finalAddress, bundle, newOwners, work),
+    keyOption: usesIssuedKeys(invocation) ? undefined : findKeyOption(invocation),
+    withStore: (finalAddress, work) => withOwnerStore(invocation, finalAddress, keys, newOwners, work),
   });
   const inspectStorage = async (storage: Storage): Promise<StoreSurvey> => {
     const store = await openStoreIfAny(invocation, storage);
-    const masterKeyBundle = store && (await openOwnerKey(invocation, store));
+    const keys = store && (await openKeys(invocation, store));
     const newOwners = store === undefined ? await planNewOwners(invocation, mayCreate) : [];
     (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
     const objectLockReport = await testLockEnforcement(storage, signal);
     requireRequestedLocksEnforced(storage, objectLockReport);
-    const clusters =
-      store && masterKeyBundle ? await listClusters(store, createOwnerRing(masterKeyBundle)) : [];
+    const clusters = store && keys ? await listClusters(store, keys.ring) : [];
     return {
-      ...describeOwners(masterKeyBundle, newOwners),
+      ...describeOwners(keys, newOwners),
       clusters: clusters.map(({ name }) => name),
+      clusterIds: store === undefined ? [] : await listClusterIds(store),
       locks: objectLockReport,
       requestedLock: storage.lock?.requestedTerms,
     };
@@ -78,6 +85,7 @@ export async function surveyStore(
     return {
       ...describeOwners(undefined, newOwners),
       clusters: [],
+      clusterIds: [],
       locks: undefined,
       requestedLock: undefined,
     };
@@ -88,23 +96,22 @@ export async function surveyStore(
 function withOwnerStore<Result>(
   invocation: SetupInvocation,
   address: string,
-  masterKeyBundle: MasterBundle | undefined,
+  keys: SetupKeys | undefined,
   newOwners: readonly NewOwner[],
-  work: (store: Store, bundle: MasterBundle) => Promise<Result>,
+  work: (store: Store, keys: SetupKeys) => Promise<Result>,
 ): Promise<Result> {
   const { options, report, signal } = invocation;
   const storageOptions = {
     report,
     signal,
-    create: masterKeyBundle === undefined,
+    create: keys === undefined,
     retryTimeoutMs: options.retryTimeout,
   };
   return withStorage(address, storageOptions, async (storage) => {
-    if (masterKeyBundle !== undefined)
-      return work(await openExpectedStore(invocation, storage), masterKeyBundle);
+    if (keys !== undefined) return work(await openExpectedStore(invocation, storage), keys);
     await prepareEmptyLocation(storage, report);
     const createdStore = await createStoreForOwners(storage, newOwners, invocation);
-    return work(createdStore.store, createdStore.bundle);
+    return work(createdStore.store, deriveSetupKeys(createdStore.bundle));
   });
 }
 
@@ -147,33 +154,76 @@ async function openStoreIfAny(invocation: SetupInvocation, storage: Storage): Pr
   }
 }
 
-async function openOwnerKey(invocation: SetupInvocation, store: Store): Promise<MasterBundle> {
+/** Whether the operator has only writer or maintenance keys. Such a key in the environment does not displace identity.txt. */
+function usesIssuedKeys({ options, sourceOf }: SetupInvocation): boolean {
+  const role = chooseKeyRole(options, sourceOf, 'decrypt');
+  if (role === undefined || role === 'owner') return false;
+  return sourceOf(`${role}KeyFile`) === 'command line' || !existsSync(DEFAULT_KEY_FILE);
+}
+
+/** @param store the store to which the keys must belong */
+async function readIssuedKeys({ options, report }: SetupInvocation, store?: Store): Promise<SetupKeys> {
+  const credentials: Credential[] = [];
+  for (const file of [options.keeperKeyFile, options.writerKeyFile].filter((each) => each !== undefined)) {
+    const { credential, warnings } = await readCredentialFile(file);
+    warnings.forEach(report.warn);
+    if (store !== undefined) requireKeyBelongsToStore(store, createCredentialRing(credential), file);
+    credentials.push(credential);
+  }
+  return {
+    ring: createCredentialRing(credentials[0]!),
+    writer: credentials.find(({ role }) => role === 'writer'),
+    maintenance: credentials.find(({ role }) => role === 'keeper'),
+  };
+}
+
+function openKeys(invocation: SetupInvocation, store: Store): Promise<SetupKeys> {
+  requireStoreId(store, invocation.options.storeId);
+  return usesIssuedKeys(invocation) ? readIssuedKeys(invocation, store) : openOwnerKey(invocation, store);
+}
+
+/** Opens the keys from which the folders of `--cluster` follow. It returns undefined without a key or a store. */
+export async function openGivenKeys(
+  invocation: SetupInvocation,
+  address: string,
+): Promise<SetupKeys | undefined> {
+  const { options, sourceOf, report, signal } = invocation;
+  if (usesIssuedKeys(invocation)) return readIssuedKeys(invocation);
+  if (options.cluster === undefined || chooseKeyRole(options, sourceOf, 'decrypt') === undefined)
+    return undefined;
+  return withStorage(address, { report, signal, retryTimeoutMs: RETRY_TIMEOUT_MS }, async (storage) => {
+    const store = await openStoreIfAny(invocation, storage);
+    return store && openOwnerKey(invocation, store);
+  });
+}
+
+async function openOwnerKey(invocation: SetupInvocation, store: Store): Promise<SetupKeys> {
   const ownerKeyFiles = listOwnerKeyFiles(invocation);
   const usesDefaultKeyFile = ownerKeyFiles.identityFile !== invocation.options.identityFile;
   if (usesDefaultKeyFile && !existsSync(DEFAULT_KEY_FILE)) {
     throw new UsageError(
       `${store.storage.url} is a store already, and its owner key is not in ${path.resolve(DEFAULT_KEY_FILE)}.`,
-      'Give the owner key with --key-file, --key-command or --passphrase-file.',
+      'Give the owner key with --key-file, --key-command or --passphrase-file. To add a cluster, a writer key is enough.',
     );
   }
   const sourceOf = usesDefaultKeyFile ? () => 'command line' as const : invocation.sourceOf;
-  const masterKeyBundle = await openMasterKeysAsOwner(store, {
+  const bundle = await openMasterKeysAsOwner(store, {
     ...invocation,
     given: ownerKeyFiles,
     sourceOf,
   });
-  await requireNewestEpoch(store, masterKeyBundle);
-  return masterKeyBundle;
+  await requireNewestEpoch(store, bundle);
+  return deriveSetupKeys(bundle);
 }
 
 async function planNewOwners(invocation: SetupInvocation, mayCreate: boolean): Promise<NewOwner[]> {
   const { options, report } = invocation;
   // Do not create a store if an existing one is expected. A second, empty store would hide that the backups are gone,
   // or that the address is wrong.
-  if (!mayCreate || options.storeId !== undefined) {
+  if (!mayCreate || usesIssuedKeys(invocation) || options.storeId !== undefined) {
     throw new CliError('setup.no-store', 'there is no store at this address', {
       advice:
-        'Check the address. To create a new store, give --store without --store-id and --retention-only.',
+        'Check the address. To create a new store, give --store without --store-id, --retention-only and writer or maintenance keys.',
     });
   }
   const { identityFile: identityFiles, passphraseFile } = listOwnerKeyFiles(invocation);

@@ -19,6 +19,7 @@ export type SetupCheck = Check<
   | 'notify'
   | 'total loss'
   | 'protection'
+  | 'isolation'
 >;
 
 const RUN_SETUP = 'Run `etcd-kloset setup` for all hosts.';

@@ -4,7 +4,7 @@ import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
 import { SetupError } from './errors.ts';
-import { formatPolicy } from './host-policy.ts';
+import { findPolicyScope, formatPolicy } from './host-policy.ts';
 import { hasStoreConfigured, listMembersNotAmongHosts, type Plan, type PlannedHost } from './plan.ts';
 import {
   describeRiskWithoutObjectLock,
@@ -53,11 +53,21 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
 }
 
 /** The least-privilege policy for the hosts' credentials. Only S3 has one. */
-export function buildHostS3Policy({ address, protection, bucket }: Plan): S3Policy | undefined {
+export function buildHostS3Policy({
+  address,
+  protection,
+  bucket,
+  survey,
+  cluster,
+}: Plan): S3Policy | undefined {
   if (detectStorageKind(address) !== 's3') return undefined;
   return buildS3Policy(
     address,
-    { locks: protection.lock !== undefined, deletes: mayHostsPrune(protection) },
+    {
+      locks: protection.lock !== undefined,
+      deletes: mayHostsPrune(protection),
+      scope: findPolicyScope(survey.keys, cluster),
+    },
     bucket,
   );
 }
@@ -99,7 +109,7 @@ function formatPlan(plan: Plan): string {
   return [
     'Plan:',
     formatFields([
-      ['store', `${toPortableAddress(address)} (${storeSurvey.bundle === undefined ? 'new' : 'exists'})`],
+      ['store', `${toPortableAddress(address)} (${storeSurvey.keys === undefined ? 'new' : 'exists'})`],
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${newOrExistingClusterNote})`],
       ['owner key', newKeyFiles.length === 0 ? undefined : `${formatNameList(newKeyFiles)} (new)`],
       ...hosts.map((host): [string, string] => [host.name, describePlannedHostChanges(host, plan)]),

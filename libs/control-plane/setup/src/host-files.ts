@@ -4,9 +4,7 @@ import { updateEnvironmentFile, CONFIG_FILES } from '@etcd-kloset/hosts';
 import {
   type Credential,
   encodeCredential,
-  issueMaintenanceCredential,
-  issueWriterCredential,
-  type MasterBundle,
+  limitCredentialToCluster,
   parseCredential,
 } from '@etcd-kloset/kloset';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
@@ -16,6 +14,7 @@ import { listApiServerNames, type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
 import { type Session } from './session.ts';
 import { formatUnits } from './units.ts';
+import { type SetupKeys } from './setup-keys.ts';
 
 /** The default environment variables, which the administrator may change in backup.env. */
 export const DEFAULT_VARIABLES = {
@@ -27,7 +26,7 @@ export const DEFAULT_VARIABLES = {
 export function buildHostFiles(
   plan: Plan,
   host: PlannedHost,
-  bundle: MasterBundle,
+  keys: SetupKeys,
   archive: Session['archive'],
 ): HostFiles {
   const { role, cluster, protection, retention, channels } = plan;
@@ -42,13 +41,13 @@ export function buildHostFiles(
     program: program.path,
     retention,
     prunes: mayHostsPrune(protection),
-    mayDeleteFrom: protection.isDeleteAllowed ? bundle.store : undefined,
+    mayDeleteFrom: protection.isDeleteAllowed ? keys.ring.store : undefined,
     extendsLocks: protection.lock !== undefined,
     channels,
   };
   const variables = {
     ETCD_KLOSET_STORE: storeAccess.address,
-    ETCD_KLOSET_STORE_ID: bundle.store,
+    ETCD_KLOSET_STORE_ID: keys.ring.store,
     ETCD_KLOSET_CLUSTER: cluster,
     ...(host.interval !== undefined && { ETCD_KLOSET_INTERVAL: host.interval }),
     ...storeAccess.variables,
@@ -56,15 +55,15 @@ export function buildHostFiles(
     ...Object.fromEntries(Object.entries(DEFAULT_VARIABLES).filter(([name]) => !(name in host.variables))),
   };
   const storeKeysByFileName = {
-    ...(role === 'member' && { [CONFIG_FILES.writerKey]: issueWriterCredential(bundle, cluster) }),
-    ...(settings.prunes && { [CONFIG_FILES.maintenanceKey]: issueMaintenanceCredential(bundle) }),
+    ...(role === 'member' && { [CONFIG_FILES.writerKey]: keys.writer! }),
+    ...(settings.prunes && { [CONFIG_FILES.maintenanceKey]: keys.maintenance! }),
   };
   // A host that gets its keys from a secret manager must not have them on its disk.
   const keyFileEntries = Object.entries(
     host.variables['ETCD_KLOSET_KEY_COMMAND'] ? {} : storeKeysByFileName,
   ).map(([name, credential]): [string, string] => [
     name,
-    reuseInstalledKeyOrEncodeNew(host.files[name], credential),
+    reuseInstalledKeyOrEncodeNew(host.files[name], limitCredentialToCluster(credential, cluster)),
   ]);
   return {
     // The keys and credentials come first, because backup.env makes the units use them.

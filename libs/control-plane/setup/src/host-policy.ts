@@ -2,7 +2,9 @@
 import { isKlosetError, UsageError } from '@etcd-kloset/errors';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, readBucketFacts, type S3Policy } from '@etcd-kloset/storage/s3-access';
+import { listClusterPrefixes } from '@etcd-kloset/kloset';
 import { type Session } from './session.ts';
+import { type SetupKeys } from './setup-keys.ts';
 
 const CREDENTIAL_ERRORS = ['setup.no-credentials', 'storage.denied', 'storage.bad-credentials'];
 
@@ -13,7 +15,11 @@ export async function printHostPolicy(session: Session): Promise<0> {
       '--print-policy needs an S3 store.',
       'Give --store STORE, such as s3://etcd-backups/prod?region=eu-central-1.',
     );
-  const { policy, assumptions } = await proposePolicy(session, options.store);
+  const { policy, assumptions } = await proposePolicy(
+    session,
+    options.store,
+    await session.openGivenKeys(options.store),
+  );
   assumptions.forEach(report.warn);
   // --json: with --print-policy
   report.answer(policy, () => formatPolicy(policy));
@@ -23,7 +29,9 @@ export async function printHostPolicy(session: Session): Promise<0> {
 /** Adds the policy to the message of an error that other credentials would correct, and rethrows the error. */
 export async function rethrowWithPolicy(session: Session, address: string, error: unknown): Promise<never> {
   if (detectStorageKind(address) === 's3' && isKlosetError(error) && CREDENTIAL_ERRORS.includes(error.code)) {
-    const { policy, assumptions } = await proposePolicy(session, address);
+    // The same credentials may keep the owner key from opening the store.
+    const keys = await session.openGivenKeys(address).catch(() => undefined);
+    const { policy, assumptions } = await proposePolicy(session, address, keys);
     assumptions.forEach(session.report.warn);
     session.report.adviseOnFailure(
       () => `No host was changed. The credentials need this policy:\n${formatPolicy(policy)}`,
@@ -38,17 +46,33 @@ export function formatPolicy({ Version, Statement }: S3Policy): string {
   return `{"Version":"${Version}","Statement":[\n${statements}\n]}`;
 }
 
+/** Limits a policy to one cluster. The names of the cluster's folders are known only with a key of the store. */
+export function findPolicyScope(
+  keys: SetupKeys | undefined,
+  cluster = keys?.ring.clusterOnly?.name,
+): ReturnType<typeof listClusterPrefixes> | undefined {
+  return keys === undefined || cluster === undefined
+    ? undefined
+    : listClusterPrefixes(keys.ring.getClusterId(cluster));
+}
+
 async function proposePolicy(
   { options, signal }: Session,
   address: string,
+  keys: SetupKeys | undefined,
 ): Promise<{ policy: S3Policy; assumptions: string[] }> {
   const bucket = await readBucketFacts(address, signal);
   const { hasObjectLock, usesCustomerKey } = bucket;
   const locks = hasObjectLock.answer !== 'no';
-  const deletes = locks || options.allowDelete === true || options.retentionOnly === true;
+  const deletes =
+    keys?.ring.role !== 'writer' && (locks || options.allowDelete === true || options.retentionOnly === true);
+  const scope = findPolicyScope(keys, options.cluster);
   return {
-    policy: buildS3Policy(address, { locks, deletes }, bucket),
+    policy: buildS3Policy(address, { locks, deletes, scope }, bucket),
     assumptions: [
+      scope === undefined &&
+        (options.cluster ?? keys) !== undefined &&
+        'the policy covers the whole store; for one cluster of an existing store, give both --cluster and --key-file',
       hasObjectLock.answer === 'unknown' &&
         `the policy assumes that the bucket has Object Lock; otherwise remove its two Delete actions (${hasObjectLock.reason})`,
       usesCustomerKey.answer === 'unknown' &&

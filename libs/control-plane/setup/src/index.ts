@@ -5,3 +5,4 @@ export { type HostChannel, type HostSettings, readHostSettings, toChannelSetting
 export type { StoreSurvey } from './session.ts';
 export { runSetup } from './setup.ts';
 export { probeStorePermissions } from './probe-permissions.ts';
+export { deriveSetupKeys, type SetupKeys } from './setup-keys.ts';

@@ -1,6 +1,6 @@
 /* Installs a tested plan on the hosts, and restores their earlier installation unless the backups work. */
 import { describeError, formatNameList } from '@etcd-kloset/errors';
-import { type Cluster, type MasterBundle } from '@etcd-kloset/kloset';
+import { type Cluster } from '@etcd-kloset/kloset';
 import { runOnAll } from '@etcd-kloset/recover';
 import { type SetupCheck } from './check-hosts.ts';
 import { buildHostFiles } from './host-files.ts';
@@ -9,6 +9,7 @@ import { hasStoreConfigured, type Plan } from './plan.ts';
 import { type Session } from './session.ts';
 import { startAndTestUnits } from './start-and-test.ts';
 import { testChannelsOnHosts } from './trial.ts';
+import { type SetupKeys } from './setup-keys.ts';
 
 export const RUN_AGAIN = 'Correct the cause, and run the same command again.';
 
@@ -22,13 +23,13 @@ interface InstallationResult {
 export async function installOrRollBack(
   session: Session,
   plan: Plan,
-  bundle: MasterBundle,
+  keys: SetupKeys,
   cluster: Cluster | undefined,
 ): Promise<InstallationResult> {
   const { report, archive } = session;
   const { hosts } = plan;
   const pace = createPingPacer(session, plan.channels);
-  const channelCheck = await testChannelsOnHosts(session, plan, bundle, pace);
+  const channelCheck = await testChannelsOnHosts(session, plan, keys, pace);
   let isCommitted = false;
   const commit = async (): Promise<void> => {
     isCommitted = true;
@@ -41,7 +42,7 @@ export async function installOrRollBack(
   report.adviseOnFailure(() => describeUnconfirmedRollback(hosts.map(({ name }) => name)));
   try {
     await runOnAll(session, hosts, (host) =>
-      host.operations.install(buildHostFiles(plan, host, bundle, archive)),
+      host.operations.install(buildHostFiles(plan, host, keys, archive)),
     );
     // A first installation replaces nothing, and the next run continues with its settings.
     const stopsAtFailure = hosts.some(hasStoreConfigured);

@@ -10,6 +10,7 @@ import { type Plan, type PlannedHost, planSetup } from './plan.ts';
 import { chooseObjectLockTerms, mayHostsPrune, needsConsentToDelete, type Protection } from './protection.ts';
 import { type Session } from './session.ts';
 import { planStoreAccess } from './store-access.ts';
+import { deriveSetupKeys } from './setup-keys.ts';
 
 const folder = temporaryFolder();
 const LOCK = { mode: 'compliance', days: 30 } as const;
@@ -19,7 +20,7 @@ const EXPOSED: Protection = {
   isVersioned: { answer: 'no' },
   canDelete: { answer: 'yes' },
   isDeleteAllowed: false,
-  hasOtherClusters: false,
+  isMaintainedElsewhere: false,
 };
 const ARCHIVE = { launcher: '', backupUnit: '' };
 const HOST = {
@@ -35,7 +36,8 @@ const PLAN: Plan = {
   hosts: [HOST],
   address: 's3://backups/prod',
   survey: {
-    bundle: undefined,
+    keys: undefined,
+    clusterIds: [],
     newKeyFiles: [],
     withStore: jest.fn(),
     clusters: [],
@@ -63,7 +65,7 @@ describe('the protection of the backups', () => {
     [{ canDelete: { answer: 'unknown', reason: 'only the hosts can test it' } }, false, false],
     [{ lock: LOCK }, false, true],
     [{ lock: LOCK, canDelete: { answer: 'no' } }, false, false],
-    [{ lock: LOCK, hasOtherClusters: true }, false, false],
+    [{ lock: LOCK, isMaintainedElsewhere: true }, false, false],
   ])(
     'with %j asks for consent to deletions (%s), and lets the hosts prune (%s)',
     (change, needsConsent, prunes) => {
@@ -100,23 +102,23 @@ describe('the files of a host', () => {
   const bundle = createMasterBundle();
 
   it('keep a current key, and replace it after a rotation', () => {
-    const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, bundle, ARCHIVE).config };
-    expect(buildHostFiles(PLAN, installed, bundle, ARCHIVE).config).toEqual(installed.files);
-    expect(buildHostFiles(PLAN, installed, addEpoch(bundle), ARCHIVE).config['writer.key']).toContain(
-      'key epoch 2',
-    );
+    const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, deriveSetupKeys(bundle), ARCHIVE).config };
+    expect(buildHostFiles(PLAN, installed, deriveSetupKeys(bundle), ARCHIVE).config).toEqual(installed.files);
+    expect(
+      buildHostFiles(PLAN, installed, deriveSetupKeys(addEpoch(bundle)), ARCHIVE).config['writer.key'],
+    ).toContain('key epoch 2');
   });
 
   it('set the interval of continuous backup only if one was chosen', () => {
     const readVariables = (host: PlannedHost) =>
-      buildHostFiles(PLAN, host, bundle, ARCHIVE).config['backup.env'];
+      buildHostFiles(PLAN, host, deriveSetupKeys(bundle), ARCHIVE).config['backup.env'];
     expect(readVariables({ ...HOST, interval: '1s' })).toMatch(/^ETCD_KLOSET_INTERVAL=1s$/m);
     expect(readVariables(HOST)).not.toContain('ETCD_KLOSET_INTERVAL');
   });
 
   it('include no key if the host has a key command', () => {
     const host = { ...HOST, variables: { ETCD_KLOSET_KEY_COMMAND: 'vault kv get' } };
-    expect(Object.keys(buildHostFiles(PLAN, host, bundle, ARCHIVE).config)).toEqual([
+    expect(Object.keys(buildHostFiles(PLAN, host, deriveSetupKeys(bundle), ARCHIVE).config)).toEqual([
       'setup.json',
       'backup.env',
     ]);

@@ -16,6 +16,7 @@ import { chooseObjectLockTerms, type Protection, toEnforcementProbe } from './pr
 import { type Session, type StoreSurvey } from './session.ts';
 import { planStoreAccess, type StoreAccess } from './store-access.ts';
 import { getLastPathComponent, findParameter, withObjectLockParameter } from './store-address.ts';
+import { hasOtherMaintainer, lacksMaintenanceKey, requireSufficientKeys } from './shared-store.ts';
 
 const DEFAULT_RETENTION = '--keep-hourly 48 --keep-daily 14 --keep-weekly 8 --keep-monthly 12'.split(' ');
 
@@ -59,8 +60,9 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
       ? withObjectLockParameter(givenAddress, `${objectLockTerms.terms.mode}:${objectLockTerms.terms.days}d`)
       : givenAddress;
   const cluster = chooseClusterName(session, role, hosts, addressWithLockTerms, storeSurvey);
+  requireSufficientKeys(storeSurvey, role, cluster, hosts);
   const wasDeleteAllowed =
-    storeSurvey.bundle !== undefined && installedSettings?.mayDeleteFrom === storeSurvey.bundle.store;
+    storeSurvey.keys !== undefined && installedSettings?.mayDeleteFrom === storeSurvey.keys.ring.store;
   const isDeleteAllowed = role === 'retention' || (options.allowDelete ?? wasDeleteAllowed);
   const isLockEnforced = toEnforcementProbe(storeSurvey.locks);
   const extendsLocks = objectLockTerms !== undefined;
@@ -101,7 +103,9 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
       isVersioned: storeSurvey.locks?.versioned ?? { answer: 'no' },
       canDelete: canHostsDelete,
       isDeleteAllowed,
-      hasOtherClusters: storeSurvey.clusters.some((name) => name !== cluster),
+      isMaintainedElsewhere:
+        lacksMaintenanceKey(storeSurvey) ||
+        (!isDeleteAllowed && hasOtherMaintainer(storeSurvey, cluster, installedSettings)),
     },
     retention: retentionArguments,
     channels,
@@ -238,9 +242,12 @@ function chooseClusterName(
   role: HostRole,
   hosts: readonly Host[],
   address: string,
-  { clusters }: StoreSurvey,
+  { clusters, keys }: StoreSurvey,
 ): string | undefined {
-  const name = options.cluster ?? requireCommonVariableValue(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster');
+  const name =
+    options.cluster ??
+    requireCommonVariableValue(hosts, 'ETCD_KLOSET_CLUSTER', '--cluster') ??
+    keys?.ring.clusterOnly?.name;
   if (role === 'retention' && name !== undefined && !clusters.includes(name))
     throw new UsageError(
       `The store has no cluster ${name}.`,

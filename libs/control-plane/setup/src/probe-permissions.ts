@@ -27,13 +27,8 @@ export async function probeWhetherHostsCanDelete(
     const needsHost = isBucketAddress(address) && accesses.some(({ origin }) => origin !== 'this machine');
     return needsHost ? NEEDS_HOST : probeStorePermissions(address, options);
   }
-  // These variables take precedence over the default profile of the credentials file.
-  const fileTexts = accesses.map(({ files, variables }) =>
-    variables['AWS_ACCESS_KEY_ID'] || variables['AWS_PROFILE'] ? '' : files[CONFIG_FILES.s3Credentials]!,
-  );
   const probes: Probe[] = [];
-  for (const text of new Set(fileTexts)) {
-    const credentials = parseCredentialsFile(text);
+  for (const credentials of listHostAccessKeys(accesses)) {
     probes.push(
       credentials === undefined
         ? NEEDS_HOST
@@ -44,6 +39,50 @@ export async function probeWhetherHostsCanDelete(
     );
   }
   return combineDeleteProbes(probes);
+}
+
+/** Lists the hosts' different access keys, with undefined for credentials that only a host has. */
+function listHostAccessKeys(accesses: readonly StoreAccess[]): ReturnType<typeof parseCredentialsFile>[] {
+  // These variables take precedence over the default profile of the credentials file.
+  const fileTexts = accesses.map(({ files, variables }) =>
+    variables['AWS_ACCESS_KEY_ID'] || variables['AWS_PROFILE'] ? '' : files[CONFIG_FILES.s3Credentials]!,
+  );
+  return [...new Set(fileTexts)].map((text) => parseCredentialsFile(text));
+}
+
+/** Whether a host's S3 credentials can write to a folder that the policy for one cluster leaves out. */
+export async function probeWritesOutsideCluster(
+  address: string,
+  accesses: readonly StoreAccess[],
+  signal: AbortSignal,
+): Promise<Probe> {
+  const folderAddress = toFolderAddress(withObjectLockParameter(address, undefined), 'clusters/.setup-probe');
+  let result: Probe = { answer: 'no' };
+  for (const credentials of listHostAccessKeys(accesses)) {
+    if (credentials === undefined) {
+      result = NEEDS_HOST;
+      continue;
+    }
+    const storage = await openStorageWithRetry(
+      folderAddress,
+      { s3Credentials: () => Promise.resolve(credentials) },
+      { signal, giveUpAfterMs: RETRY_TIMEOUT_MS },
+    );
+    try {
+      await storage.put('unlocked', CONTENT);
+      return { answer: 'yes' };
+    } catch (error) {
+      if (!isStorageError(error)) throw error;
+      if (error.code !== 'storage.denied') result = { answer: 'unknown', reason: error.message };
+    } finally {
+      await storage.close();
+    }
+  }
+  return result;
+}
+
+function toFolderAddress(address: string, folder: string): string {
+  return address.replace(/\/*(?=\?|$)/, `/${folder}`);
 }
 
 /** Whether any host can delete. */
@@ -67,7 +106,7 @@ export async function probeStorePermissions(
     url: string,
     work: (storage: Storage) => Promise<unknown>,
   ): Promise<void> => {
-    const folderAddress = url.replace(/\/*(?=\?|$)/, '/.setup-probe');
+    const folderAddress = toFolderAddress(url, '.setup-probe');
     const storage = await openStorageWithRetry(folderAddress, credentials, {
       signal,
       giveUpAfterMs: RETRY_TIMEOUT_MS,

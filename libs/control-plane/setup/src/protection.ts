@@ -19,8 +19,8 @@ export interface Protection {
   readonly canDelete: Probe;
   /** Whether the operator has allowed the hosts to delete. */
   readonly isDeleteAllowed: boolean;
-  /** Whether the store also holds other clusters. This matters because a maintenance key is valid for all of them. */
-  readonly hasOtherClusters: boolean;
+  /** Whether retention is left to the services or to another machine. */
+  readonly isMaintainedElsewhere: boolean;
 }
 
 /**
@@ -47,8 +47,13 @@ export function needsConsentToDelete({ lock, canDelete, isDeleteAllowed }: Prote
 }
 
 /** Whether the hosts get a maintenance key and apply retention. */
-export function mayHostsPrune({ lock, canDelete, isDeleteAllowed, hasOtherClusters }: Protection): boolean {
-  return canDelete.answer !== 'no' && (isDeleteAllowed || (lock !== undefined && !hasOtherClusters));
+export function mayHostsPrune({
+  lock,
+  canDelete,
+  isDeleteAllowed,
+  isMaintainedElsewhere,
+}: Protection): boolean {
+  return canDelete.answer !== 'no' && !isMaintainedElsewhere && (isDeleteAllowed || lock !== undefined);
 }
 
 export function describeLock({ lock, isLockEnforced }: Protection): string {

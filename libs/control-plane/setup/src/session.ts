@@ -1,10 +1,11 @@
 import { type StatusOptions } from '@etcd-kloset/health';
 import { type Variables } from '@etcd-kloset/hosts';
-import { type MasterBundle, type Store } from '@etcd-kloset/kloset';
+import { type Store } from '@etcd-kloset/kloset';
 import { type ConnectionBuilder, WaitNotices } from '@etcd-kloset/recover';
 import { type SheetFacts } from '@etcd-kloset/restore';
 import { type Progress } from '@etcd-kloset/snapshot-io';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
+import { type SetupKeys } from './setup-keys.ts';
 
 /** The options of `etcd-kloset setup`, whose help describes them. */
 interface SetupOptions {
@@ -45,19 +46,22 @@ interface SetupReport {
 /** What is at a store's address. */
 export interface StoreSurvey {
   /** Undefined if the store is yet to be created. */
-  readonly bundle: MasterBundle | undefined;
+  readonly keys: SetupKeys | undefined;
   /** The owner keys that are generated together with a new store. */
   readonly newKeyFiles: readonly string[];
   /** Names the file of the owner key that this run uses. */
   readonly keyOption?: SheetFacts['keyOption'];
+  /** The clusters that the operator's keys can read. */
   readonly clusters: readonly string[];
+  /** The folders of all clusters. */
+  readonly clusterIds: readonly string[];
   readonly locks: LockReport | undefined;
   /** The Object Lock mode and period that the store's address requests. */
   readonly requestedLock: LockTerms | undefined;
   /** Runs `work` with the store, and creates it first if it is new. The address may have gained Object Lock terms. */
   readonly withStore: <Result>(
     address: string,
-    work: (store: Store, bundle: MasterBundle) => Promise<Result>,
+    work: (store: Store, keys: SetupKeys) => Promise<Result>,
   ) => Promise<Result>;
 }
 
@@ -69,6 +73,8 @@ export interface SetupRequest {
   readonly archive: { readonly launcher: string; readonly backupUnit: string };
   /** Inspects an address with the operator's keys. Unless `mayCreate` is set, a store must exist there. */
   readonly surveyStore: (address: string, options: { readonly mayCreate: boolean }) => Promise<StoreSurvey>;
+  /** Opens the keys that the command line names, if any. Only an owner key needs access to the store for that. */
+  readonly openGivenKeys: (address: string) => Promise<SetupKeys | undefined>;
   /** Returns the limits that `status` applies on a host with these variables. */
   readonly parseStatusPolicy: (variables: Variables) => StatusOptions;
   /** Describes the lines of a backup.env that have no effect. */

@@ -1,5 +1,5 @@
 import { formatNameList } from '@etcd-kloset/errors';
-import { clusterByName, createOwnerRing } from '@etcd-kloset/kloset';
+import { clusterByName } from '@etcd-kloset/kloset';
 import { formatChecks, hasFailed, runOnAll } from '@etcd-kloset/recover';
 import { toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
@@ -15,6 +15,7 @@ import { writeRecoverySheet } from './recovery-sheet.ts';
 import { type Session, type SetupRequest, startSession } from './session.ts';
 import { checkTotalLoss, isMissingForTotalLoss } from './total-loss.ts';
 import { testAccessOnHosts } from './trial.ts';
+import { checkIsolation } from './check-isolation.ts';
 
 type ExitCode = 0 | 1;
 
@@ -48,11 +49,10 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
   const { report } = session;
   const { role, hosts, address, survey, cluster } = confirmedPlan;
   report.adviseOnFailure(() => `No host was changed. ${RUN_AGAIN}`);
-  return survey.withStore<ExitCode>(address, async (store, bundle) => {
-    const plan = await testAccessOnHosts(session, confirmedPlan, bundle);
-    const clusterInStore =
-      role === 'member' ? clusterByName(store, createOwnerRing(bundle), cluster!) : undefined;
-    const { checks: hostChecks, rollback } = await installOrRollBack(session, plan, bundle, clusterInStore);
+  return survey.withStore<ExitCode>(address, async (store, keys) => {
+    const plan = await testAccessOnHosts(session, { ...confirmedPlan, survey: { ...survey, keys } }, keys);
+    const clusterInStore = role === 'member' ? clusterByName(store, keys.ring, cluster!) : undefined;
+    const { checks: hostChecks, rollback } = await installOrRollBack(session, plan, keys, clusterInStore);
     const isInstalled = rollback === undefined;
     // After a rollback, the earlier recovery sheet still applies.
     const recoverySheetFile =
@@ -66,7 +66,9 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
     const checks = [
       ...hostChecks,
       ...totalLossChecks,
-      ...(isInstalled ? [checkObjectLockProtection(plan)] : []),
+      ...(isInstalled
+        ? [checkObjectLockProtection(plan), ...(await checkIsolation(plan, session.signal))]
+        : []),
     ];
     const hasPassed = !checks.some(hasFailed);
     report.answer(
@@ -117,13 +119,16 @@ function listNextSteps({ options }: Session, plan: Plan, recoverySheetFile: stri
   const policyAdvice = hasOperatorCredentials
     ? "The hosts have this machine's access key. If it allows more than this policy, replace it with --host-credentials:"
     : "The hosts' credentials need only this policy:";
+  const isOwner = plan.survey.keys?.ring.role === 'owner';
   return [
     hostS3Policy && `${policyAdvice}\n${formatPolicy(hostS3Policy)}`,
     retentionCommand &&
-      `The hosts delete nothing, so the store grows. To install retention on a machine outside the cluster, run:\n  ${retentionCommand}`,
-    recoverySheetFile &&
-      `Keep the owner key${newOwnerKeyFile === undefined ? '' : ` ${newOwnerKeyFile}`} and the recovery sheet ${recoverySheetFile} in two places outside the cluster. ` +
-        `Without the key, no backup can be restored.${options.ssh.length === 0 ? ' Then delete the key from this host.' : ''}`,
+      `The hosts delete nothing, so the store grows unless the services maintain it. To install retention on a machine outside the cluster, run:\n  ${retentionCommand}`,
+    recoverySheetFile && !isOwner
+      ? `Give the recovery sheet ${recoverySheetFile} to the store's owner, whose key a recovery needs.`
+      : recoverySheetFile &&
+        `Keep the owner key${newOwnerKeyFile === undefined ? '' : ` ${newOwnerKeyFile}`} and the recovery sheet ${recoverySheetFile} in two places outside the cluster. ` +
+          `Without the key, no backup can be restored.${options.ssh.length === 0 ? ' Then delete the key from this host.' : ''}`,
   ].filter((step) => step !== undefined);
 }
 

@@ -125,6 +125,11 @@ async function testBackup({ hosts }: Plan, cluster: Cluster): Promise<Outcome> {
 
 /** Runs a drill if this machine has a suitable etcd. Otherwise it restores a snapshot file, which also verifies every row. */
 async function testRestore({ report, signal }: Session, cluster: Cluster): Promise<Outcome> {
+  if (cluster.ring.role !== 'owner')
+    return {
+      status: 'skipped',
+      detail: "a test restore needs the owner key; the services or the store's owner can run a drill",
+    };
   const { id, cluster: name } = (await findNewestVerifiedSnapshot(cluster))!;
   const observer = { progress: report.progress, warn: report.warn, signal };
   try {

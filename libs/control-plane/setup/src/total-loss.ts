@@ -68,7 +68,7 @@ export async function checkTotalLoss(
 }
 
 export function isMissingForTotalLoss({ name, status }: SetupCheck): boolean {
-  return name === NAME && status !== 'passed';
+  return name === NAME && status === 'warning';
 }
 
 async function checkEncryptionKeys(
@@ -77,6 +77,8 @@ async function checkEncryptionKeys(
   controlPlane: SnapshotSummary,
   signal: AbortSignal,
 ): Promise<SetupCheck> {
+  if (ring.role !== 'owner')
+    return { name: NAME, status: 'skipped', detail: `only the owner key can test ${ENCRYPTION_KEYS}` };
   const snapshot = await openSnapshot(store, ring, latest.id, latest.cluster);
   const files = await readAttachments(
     await openSnapshot(store, ring, controlPlane.id, latest.cluster),

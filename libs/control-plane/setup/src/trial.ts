@@ -1,6 +1,5 @@
 /* Tests the new program, keys, credentials and channels on every host, before any of them is installed. */
 import { formatNameList, type Probe } from '@etcd-kloset/errors';
-import { type MasterBundle } from '@etcd-kloset/kloset';
 import { type SetupCheck, toFailedCheck } from './check-hosts.ts';
 import { confirmPlan } from './confirm-plan.ts';
 import { SetupError } from './errors.ts';
@@ -10,18 +9,19 @@ import { type Plan, type PlannedHost, requireDeletePermissionForRetention } from
 import { combineDeleteProbes } from './probe-permissions.ts';
 import { needsConsentToDelete } from './protection.ts';
 import { type Session } from './session.ts';
+import { type SetupKeys } from './setup-keys.ts';
 
 /**
  * Only a host can find out what its instance role allows, so the operator may have to confirm the plan again.
  *
  * @returns the plan with the hosts' own answer to whether they can delete
  */
-export async function testAccessOnHosts(session: Session, plan: Plan, bundle: MasterBundle): Promise<Plan> {
+export async function testAccessOnHosts(session: Session, plan: Plan, keys: SetupKeys): Promise<Plan> {
   session.report.note('testing the new settings on the hosts');
   const probes: Probe[] = [];
   // The hosts take turns, because they write and delete the same test object.
   for (const host of plan.hosts)
-    probes.push(JSON.parse(await runTestTask(session, plan, host, bundle, 'test-access')) as Probe);
+    probes.push(JSON.parse(await runTestTask(session, plan, host, keys, 'test-access')) as Probe);
   const protection = { ...plan.protection, canDelete: combineDeleteProbes(probes) };
   requireDeletePermissionForRetention(plan.role, protection.canDelete);
   const testedPlan = { ...plan, protection };
@@ -37,7 +37,7 @@ export async function testAccessOnHosts(session: Session, plan: Plan, bundle: Ma
 export async function testChannelsOnHosts(
   session: Session,
   plan: Plan,
-  bundle: MasterBundle,
+  keys: SetupKeys,
   pace: PingPacer,
 ): Promise<SetupCheck> {
   const { hosts, channels } = plan;
@@ -49,7 +49,7 @@ export async function testChannelsOnHosts(
   const failures: string[] = [];
   for (const host of hosts) {
     try {
-      await pace(() => runTestTask(session, plan, host, bundle, 'test-notification'));
+      await pace(() => runTestTask(session, plan, host, keys, 'test-notification'));
     } catch (error) {
       if (JSON.stringify(host.settings?.channels) !== JSON.stringify(channels)) throw error;
       failures.push(toFailedCheck('notify', error).detail);
@@ -65,10 +65,10 @@ async function runTestTask(
   { archive }: Session,
   plan: Plan,
   host: PlannedHost,
-  bundle: MasterBundle,
+  keys: SetupKeys,
   task: 'test-access' | 'test-notification',
 ): Promise<string> {
-  const { config } = buildHostFiles(plan, host, bundle, archive);
+  const { config } = buildHostFiles(plan, host, keys, archive);
   const { ok, stdout, stderr } = await host.operations.runTrial({ config, words: ['run-unit', task] });
   if (ok) return stdout;
   throw new SetupError(
