@@ -1,5 +1,6 @@
 import { type Boot, createBootModule } from '@etcd-kloset/platform';
 import { type DynamicModule, Module } from '@nestjs/common';
+import { AuditModule } from './audit/audit.module.ts';
 import { AuthModule } from './auth/auth.module.ts';
 import { BackupsModule } from './backups/backups.module.ts';
 import { ClustersModule } from './clusters/clusters.module.ts';
@@ -30,6 +31,7 @@ import { TicketsModule } from './tickets/tickets.module.ts';
     QueuesModule,
     HttpModule,
     AuthModule,
+    AuditModule,
     ClustersModule,
     ProblemsModule,
     BackupsModule,

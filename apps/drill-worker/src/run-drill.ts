@@ -71,7 +71,12 @@ export async function drillCluster(
     ...(error === undefined ? {} : { error }),
   };
   if (error === undefined)
-    await emitEvent(redis, 'drill.passed', { ...eventFields, snapshot, recoveryMs: recoveryMs ?? 0 });
+    await emitEvent(redis, 'drill.passed', {
+      ...eventFields,
+      snapshot,
+      recoveryMs: recoveryMs ?? 0,
+      afterDataLoss: result.afterDataLoss,
+    });
   else {
     log.error('A drill failed: the snapshot could not be restored.', {
       ...eventFields,

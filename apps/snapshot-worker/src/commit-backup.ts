@@ -98,6 +98,7 @@ function toBackupResult(summary: SnapshotSummary, store: string): BackupResult {
     revision,
     proof,
     ...(proofReason === undefined ? {} : { proofReason }),
+    ...(summary.lastUnambiguousId !== undefined && { afterDataLoss: true }),
     rows,
     bytes: { stream: bytes.stream, added: bytes.added },
     chunks,

@@ -1,4 +1,4 @@
-import { type Principal } from '@etcd-kloset/platform';
+import { type Principal, authorize } from '@etcd-kloset/platform';
 import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/backups.ts';
@@ -17,6 +17,8 @@ export class BackupsController {
     @Input() { params, headers, body }: InputOf<typeof routes.requestBackup>,
     @Caller() caller: Principal,
   ): Promise<Answer<AcceptedBackup>> {
+    // Confirming a new cluster ends the alarm about a data loss.
+    if (body?.newCluster === true) authorize(caller, 'operator');
     const acceptedBackup = await this.backups.queueBackup(
       caller,
       params.cluster,

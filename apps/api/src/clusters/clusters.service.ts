@@ -37,11 +37,13 @@ import { ClusterViewService } from './cluster-view.service.ts';
 import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
 import { ClusterEvidenceService } from '../problems/cluster-evidence.service.ts';
+import { AccessLogService } from '../audit/access-log.service.ts';
 
 /** Registers, changes, lists and removes clusters and their schedules. */
 @Injectable()
 export class ClustersService {
   @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
@@ -125,7 +127,7 @@ export class ClustersService {
         secretsFolder,
       }),
     );
-    await this.#emitClusterEvent(isNew ? 'cluster.registered' : 'cluster.changed', cluster);
+    await this.#recordChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster, principal.name);
     return { view: await this.#describeWithWarnings(principal, cluster), isNew };
   }
 
@@ -151,7 +153,7 @@ export class ClustersService {
   async remove(principal: Principal, name: string, expectedVersion: number | undefined): Promise<void> {
     const cluster = await this.clusterAccess.requireCluster(principal, name);
     await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expectedVersion));
-    await this.#emitClusterEvent('cluster.removed', cluster);
+    await this.#recordChange('cluster.removed', cluster, principal.name);
   }
 
   async listSchedules(
@@ -192,30 +194,36 @@ export class ClustersService {
         cluster,
       ),
     );
-    await this.#emitClusterEvent('cluster.changed', updatedCluster);
+    await this.#recordChange('cluster.changed', updatedCluster, principal.name);
     return describeSchedule(updatedCluster, new Date())!;
   }
 
   /** Emits the events for the clusters that a reload of the configuration added, changed or removed. */
   async emitReloadEvents(before: Configuration['clusters'], after: Configuration['clusters']): Promise<void> {
     for (const [name, cluster] of Object.entries({ ...before, ...after })) {
-      if (after[name] === undefined) await this.#emitClusterEvent('cluster.removed', cluster);
-      else if (before[name] === undefined) await this.#emitClusterEvent('cluster.registered', cluster);
+      if (after[name] === undefined) await this.#recordChange('cluster.removed', cluster);
+      else if (before[name] === undefined) await this.#recordChange('cluster.registered', cluster);
       else if (!isDeepStrictEqual(before[name], cluster))
-        await this.#emitClusterEvent('cluster.changed', cluster);
+        await this.#recordChange('cluster.changed', cluster);
     }
   }
 
   /**
-   * Emits a cluster event. The change is already stored, so a Redis failure is logged and does not fail the
+   * Records a change and emits its event. The change is already stored, so a failure is logged and does not fail the
    * request.
    */
-  async #emitClusterEvent(
+  async #recordChange(
     type: 'cluster.registered' | 'cluster.changed' | 'cluster.removed',
     { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
+    requestedBy = 'the configuration file',
   ): Promise<void> {
+    await this.accessLog.record(
+      requestedBy,
+      { cluster: name, store },
+      { action: 'cluster', detail: type.replace('cluster.', '') },
+    );
     try {
-      await emitEvent(this.redis, type, { cluster: name, store });
+      await emitEvent(this.redis, type, { cluster: name, store, requestedBy });
     } catch (error) {
       this.boot.log.warn('A cluster was changed, but the event could not be emitted.', {
         cluster: name,

@@ -42,6 +42,8 @@ it('the API has every route, parameter, field and problem that was released', ()
       );
     return [
       `${at} for ${role}`,
+      // The requester role was split off from the operator role, which still includes it.
+      ...(role === 'requester' ? [`${at} for operator`] : []),
       ...parameters.flatMap(({ in: place, name, required, schema }) =>
         flattenSchema(schema, `${at} ${place} ${name}${required === true ? '' : '?'}`),
       ),

@@ -26,6 +26,7 @@ import {
 } from '../snapshots/snapshot-finder.service.ts';
 import { decodeValue, type DecodedValue } from './decode-value.ts';
 import { type CachedView, restrictView, KeyViewCache } from './key-view-cache.ts';
+import { AccessLogService } from '../audit/access-log.service.ts';
 
 export interface ViewQuery extends SnapshotScope {
   /** An id, or `latest`. */
@@ -49,6 +50,7 @@ export interface ValueQuery extends ViewQuery, KeyQuery {
 @Injectable()
 export class SnapshotReaderService {
   @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
@@ -125,7 +127,7 @@ export class SnapshotReaderService {
   }
 
   /**
-   * Emits the `values.read` audit event. Await it before sending the values, so that no read goes unrecorded.
+   * Records a read, and emits `values.read`. Await it before sending the values, so that no read goes unrecorded.
    *
    * @throws JobsError
    */
@@ -135,6 +137,8 @@ export class SnapshotReaderService {
     entries: readonly Pick<KeyEntry, 'latin1Key'>[],
     masked: boolean,
   ): Promise<void> {
+    if (entries.length > 0)
+      await this.accessLog.recordRead(requestedBy, { cluster, store, id: snapshot }, masked);
     for (const keys of batchKeyNames(entries)) {
       await this.redisMonitor.runIfAvailable(() =>
         emitEvent(this.redis, 'values.read', { cluster, store, snapshot, requestedBy, keys, masked }),

@@ -276,7 +276,7 @@ async function emitFoundUnlessFromWorker(
     queue,
     Date.parse(newSnapshots[0]!.time),
   );
-  for (const { id, cluster, proof, time, endedKeys } of newSnapshots) {
+  for (const { id, cluster, proof, time, endedKeys, insteadOf } of newSnapshots) {
     const eventData = {
       cluster,
       store,
@@ -284,6 +284,7 @@ async function emitFoundUnlessFromWorker(
       proof,
       time,
       ...(endedKeys && { endedKeys }),
+      ...(insteadOf !== undefined && { afterDataLoss: true as const }),
     };
     if (!workerSnapshotIds.has(id)) await emitOnce(redis, 'snapshot.found', eventData);
   }

@@ -26,11 +26,13 @@ import { createKeyCountCache, paginateKeyCounts } from './key-counts.ts';
 import { ReadLimitsService } from './read-limits.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
 import { SnapshotFinderService, requireThawed } from './snapshot-finder.service.ts';
+import { AccessLogService } from '../audit/access-log.service.ts';
 
 /** Operations that decrypt a whole snapshot: downloading it and counting its keys. */
 @Injectable()
 export class DownloadService {
   @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
   @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
@@ -70,7 +72,7 @@ export class DownloadService {
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       await this.#sendFile(
         foundSnapshot,
-        { ...resolvedQuery, prefix, downloadSlot, disconnectSignal },
+        { ...resolvedQuery, caller, prefix, downloadSlot, disconnectSignal },
         request,
         response,
       );
@@ -109,6 +111,7 @@ export class DownloadService {
   async #sendFile(
     view: FoundSnapshot,
     {
+      caller,
       downloadSlot,
       disconnectSignal: signal,
       prefix,
@@ -149,6 +152,8 @@ export class DownloadService {
       });
       if (request.method === 'HEAD') response.end();
       else {
+        const detail = prefix === undefined ? 'whole database' : 'one prefix';
+        await this.accessLog.recordDownload(caller.name, view, { detail, revision });
         const spooledBodyChunks = streamThroughSpool(snapshotStream, {
           folder: config.limits.spoolFolder,
           releaseRequest: downloadSlot.releaseRequest,
@@ -176,6 +181,7 @@ export function tooManyDownloadsError(): ApiError {
 }
 
 interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
+  readonly caller: Principal;
   /** Restricts the file to keys with this prefix. */
   readonly prefix: Uint8Array | undefined;
   /** Changes a snapshot that is sent without a prefix. */

@@ -15,6 +15,7 @@ const SHOP: string[] = ['/registry/configmaps/shop/', '/registry/secrets/shop/']
 /** Keys of each role, and of a team that sees its own clusters only. */
 const KEYS = {
   viewer: { role: 'viewer' },
+  requester: { role: 'requester' },
   reader: { role: 'reader' },
   operator: { role: 'operator' },
   admin: { role: 'admin' },

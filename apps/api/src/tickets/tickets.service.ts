@@ -12,6 +12,7 @@ import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DownloadService } from '../snapshots/download.service.ts';
 import { RestoreAccessService } from '../snapshots/restore-access.service.ts';
+import { AccessLogService } from '../audit/access-log.service.ts';
 
 /** The one restore point that a ticket grants. */
 type TicketContent = {
@@ -28,6 +29,7 @@ type TicketContent = {
 @Injectable()
 export class TicketsService {
   @Inject(REDIS) private readonly redis!: RedisHandle;
+  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
   @Inject(DownloadService) private readonly downloads!: DownloadService;
@@ -68,6 +70,15 @@ export class TicketsService {
     await this.redisMonitor.runIfAvailable(() =>
       emitEvent(this.redis, 'ticket.issued', { ...ticketClaims, purpose, approvedBy }),
     );
+    const detail = ['download ticket', purpose && `for ${purpose}`, approvedBy && `approved by ${approvedBy}`]
+      .filter(Boolean)
+      .join(' ');
+    await this.accessLog.record(caller.name, foundSnapshot, {
+      action: 'restore',
+      detail,
+      snapshot,
+      revision,
+    });
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
       ticket: await this.#ticketCipher.encrypt({ ...ticketClaims, users: usersSource }, expiresAt),

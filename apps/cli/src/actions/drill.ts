@@ -106,6 +106,7 @@ function toDrillDocument({ cluster, snapshot, passed, failure, ...result }: Dril
     cluster,
     snapshot: snapshot ?? null,
     passed,
+    afterDataLoss: result.afterDataLoss ?? false,
     error: failure === undefined ? null : toErrorDocument(failure),
     probeOutput: failure?.context['output'] ?? null,
     confirmedBy: result.confirmedBy ?? null,

@@ -5,6 +5,7 @@ import {
   readSnapshotWithRepairs,
   requireKnownClusterName,
   selectClusters,
+  recordAccess,
 } from '@etcd-kloset/kloset';
 import { type Resource, toJson } from '@etcd-kloset/kubernetes';
 import {
@@ -62,6 +63,7 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
         document: { key: keyOrObjectName },
         subject: `the history of ${keyOrObjectName}`,
       });
+      await recordAccess(cluster, { action: 'read', detail: 'log' }, report);
       const exitCode = await readWithThaw(
         () => listChunksForHistory(snapshots),
         () => printHistory(invocation, snapshots, keyOrObjectName),

@@ -18,6 +18,8 @@ import {
   rotateKeys,
   type Store,
   encryptMasterKeys,
+  createOwnerRing,
+  recordKeyChange,
 } from '@etcd-kloset/kloset';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
@@ -114,6 +116,9 @@ export const keysRotate: Action<typeof keysRotateOptions> = async ({
         );
       }
       const { epoch, created: epochStart } = rotatedMasterKeys.epochs.at(-1)!;
+      const revocations = remainingOwnersPlan?.revokedKeyFileNames.map((name) => `revoked ${name}`) ?? [];
+      const detail = [`rotated to epoch ${epoch}`, ...revocations].join(', ');
+      await recordKeyChange(store, createOwnerRing(rotatedMasterKeys), { detail }, report);
       report.done(
         {
           store: store.id,

@@ -10,6 +10,7 @@ import {
   type MasterBundle,
   limitCredentialToCluster,
   describeRole,
+  recordKeyChange,
 } from '@etcd-kloset/kloset';
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
 import path from 'node:path';
@@ -54,8 +55,11 @@ async function writeNewKey(
       await requireNewestEpoch(store, masterKeys);
       const name =
         options.cluster && (await resolveClusterName(store, createOwnerRing(masterKeys), options.cluster));
+      const credential = limitCredentialToCluster(createCredential(masterKeys), name);
+      const change = { detail: `issued a ${describeRole(credential.role)} key`, cluster: name };
+      await recordKeyChange(store, createOwnerRing(masterKeys), change, report);
       return {
-        credential: limitCredentialToCluster(createCredential(masterKeys), name),
+        credential,
         description: await describeStore(store),
       };
     },

@@ -20,6 +20,8 @@ import {
   removeKeyFiles,
   requireNewestEpoch,
   describeRole,
+  createOwnerRing,
+  recordKeyChange,
 } from '@etcd-kloset/kloset';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
@@ -216,6 +218,12 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
         );
         await storage.put(newOwner.keyFile.name, newOwner.keyFile.bytes);
         createdOwners.push(newOwner);
+        await recordKeyChange(
+          store,
+          createOwnerRing(masterKeys),
+          { detail: `added the owner ${newOwner.label}` },
+          report,
+        );
       }
       const notPostQuantumWarning = buildNotPostQuantumWarning(createdOwners);
       if (notPostQuantumWarning !== undefined) report.warn(notPostQuantumWarning);
@@ -277,6 +285,12 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
       );
       const removalWarnings = await removeKeyFiles(store, masterKeys, [keyFileToRemove.name], { signal });
       removalWarnings.forEach(report.warn);
+      await recordKeyChange(
+        store,
+        createOwnerRing(masterKeys),
+        { detail: `removed the key file ${keyFileToRemove.name}` },
+        report,
+      );
       report.warn(REMOVAL_WARNING);
       report.done(
         { removed: keyFileToRemove.name, note: REMOVAL_WARNING },

@@ -23,6 +23,7 @@ import {
   type RestorePlan,
   selectRestorePoint,
 } from '@etcd-kloset/restore-plan';
+import { withAccessRecord } from '@etcd-kloset/kloset';
 import { allowYoungGenerationGrowth, limitYoungGeneration } from '../gc-tuning.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
@@ -93,8 +94,11 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     report.note(
       `snapshot of ${restorePoint.base.summary.cluster}: ${describeSnapshotOrigin(restorePoint.base.summary)}`,
     );
+    const { id, revision } = snapshot.summary;
+    const runRecorded = (detail: string, work: () => Promise<void>): Promise<void> =>
+      withAccessRecord(snapshot.cluster, { action: 'restore', detail, snapshot: id, revision }, report, work);
     if ((output ?? dataDir) === undefined) {
-      await restoreAttachmentsOnly(snapshot, invocation);
+      await runRecorded('attached files', () => restoreAttachmentsOnly(snapshot, invocation));
       return 0;
     }
     const restorePlan = await planRestore(restorePoint, { ...options, ...fileBumpOptions, prefix }, signal);
@@ -105,8 +109,13 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     ].forEach(report.note);
     restorePlan.warnings.slice(restorePoint.warnings.length).forEach(report.warn);
     if (output !== undefined)
-      await restoreSnapshotFile(restorePlan, output, fileBumpOptions!.isInFile, invocation);
-    else await restoreDataDirectory(restorePlan, dataDir!, store.storage.url, invocation);
+      await runRecorded('snapshot file', () =>
+        restoreSnapshotFile(restorePlan, output, fileBumpOptions!.isInFile, invocation),
+      );
+    else
+      await runRecorded('data directory', () =>
+        restoreDataDirectory(restorePlan, dataDir!, store.storage.url, invocation),
+      );
     return 0;
   });
 };

@@ -1,6 +1,11 @@
 import { hash } from 'node:crypto';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
-import { resolveClusterName, KlosetStoreError, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  resolveClusterName,
+  KlosetStoreError,
+  type SnapshotSummary,
+  recordAccess,
+} from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
   listChunksForEntries,
@@ -177,6 +182,11 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         commandToResume,
         undo: undoCommand,
       };
+      await recordAccess(
+        snapshot.cluster,
+        { action: 'restore', detail: 'write-back', snapshot: summary.id, revision: snapshotView.revision },
+        report,
+      );
       const outcomesByKeyPair = await applyWrites(writeRequest, invocation);
       report.answer(
         buildJsonResult(writeBackContext, {

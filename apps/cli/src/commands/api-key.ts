@@ -10,7 +10,7 @@ import {
 import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-const ROLES = ['viewer', 'reader', 'operator', 'admin'] as const;
+const ROLES = ['viewer', 'requester', 'reader', 'operator', 'admin'] as const;
 
 /** Accepts the same names as the configuration of the services. */
 function parseApiKeyName(text: string): string {
@@ -39,7 +39,7 @@ export const apiKeyOptions = {
   role: asRequired(
     listOption(
       'ROLE',
-      'viewer lists clusters and backups; reader can also read keys in snapshots; operator is a viewer that can also back up and download; admin can also change clusters',
+      'viewer lists clusters and backups; requester can also request backups; reader can also read keys in snapshots; operator is a viewer that can also back up and download; admin can also change clusters',
       createChoiceParser(ROLES),
       { completes: ROLES, commas: true },
     ),
@@ -74,7 +74,7 @@ This command needs neither a store nor running services.`,
     },
     {
       what: 'for the clusters of one team',
-      line: 'services api-key --name ci --role operator --label team=payments',
+      line: 'services api-key --name ci --role requester --label team=payments',
     },
     {
       what: 'for reading the backups of one namespace',

@@ -17,6 +17,7 @@ export function toSnapshotDocument(summary: SnapshotSummary) {
     parent: summary.parent ?? null,
     full: summary.basis?.full ?? null,
     insteadOf: summary.lastUnambiguousId ?? null,
+    afterDataLoss: summary.lastUnambiguousId !== undefined,
     copiedFrom: summary.copiedFrom ?? null,
     encoding: summary.encoding,
     rows: summary.rows,

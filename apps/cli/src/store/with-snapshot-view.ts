@@ -1,7 +1,7 @@
 import { type KeyView, viewSnapshot } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { listSnapshotChunks, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
-import { type Cluster, type KeyRing, type Store } from '@etcd-kloset/kloset';
+import { type Cluster, type KeyRing, type Store, withAccessRecord } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
@@ -101,7 +101,8 @@ export async function withNamedSnapshotView(
     () => viewSnapshot(snapshot, { revision, signal }),
   );
   try {
-    return await work(view, readWithThaw, snapshot);
+    const access = { action: 'read', detail: invocation.words[0]!, snapshot: id, revision } as const;
+    return await withAccessRecord(snapshot.cluster, access, report, () => work(view, readWithThaw, snapshot));
   } finally {
     await view.close();
   }

@@ -53,9 +53,10 @@ export const useSession = () => useQuery(session);
 /** The roles that each role includes. The API enforces them; the console only hides what would be refused. */
 const INCLUDED_ROLES: Record<Role, readonly Role[]> = {
   viewer: ['viewer'],
+  requester: ['viewer', 'requester'],
   reader: ['viewer', 'reader'],
-  operator: ['viewer', 'operator'],
-  admin: ['viewer', 'operator', 'admin'],
+  operator: ['viewer', 'requester', 'operator'],
+  admin: ['viewer', 'requester', 'operator', 'admin'],
 };
 
 export function useHasRole(role: Role): boolean {

@@ -61,9 +61,9 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   'backup.mismatch': ['backups', 'error', 'Hash mismatch', ({ reason }) => reason],
   'request.refused': [undefined, 'error', 'Backup request refused', describeFailure],
   'cluster.unreachable': [undefined, 'error', 'Cluster unreachable', describeFailure],
-  'cluster.registered': ['people', 'none', 'Cluster added'],
-  'cluster.changed': ['people', 'none', 'Cluster settings changed'],
-  'cluster.removed': ['people', 'none', 'Cluster removed'],
+  'cluster.registered': ['people', 'none', 'Cluster added', describeRequester],
+  'cluster.changed': ['people', 'none', 'Cluster settings changed', describeRequester],
+  'cluster.removed': ['people', 'none', 'Cluster removed', describeRequester],
   'cluster.due': [undefined, 'warning', 'RPO at risk', describeBackupAge],
   'cluster.overdue': [undefined, 'error', 'RPO missed', describeBackupAge],
   'cluster.recovered': ['backups', 'good', 'RPO met again'],
@@ -139,6 +139,7 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     ({ requestedBy, purpose, approvedBy }) =>
       `To ${requestedBy}${purpose === undefined ? '' : ` for ${purpose}`}${approvedBy === undefined ? '' : `, approved by ${approvedBy}`}`,
   ],
+  'snapshot.downloaded': ['people', 'none', 'Snapshot downloaded', describeRequester],
   'values.read': [
     'people',
     'none',
@@ -185,6 +186,10 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   'problem.resolved': [undefined, 'good', 'Problem resolved'],
   'webhook.test': [undefined, 'none', 'Test notification'],
 };
+
+function describeRequester({ requestedBy }: { readonly requestedBy?: string }): string {
+  return requestedBy === undefined ? '' : `by ${requestedBy}`;
+}
 
 export function describeEvent({ type, data }: CloudEvent): {
   tone: Tone;

@@ -5,6 +5,8 @@ export interface DrillReport {
   readonly type: 'drill';
   readonly snapshot: string;
   readonly passed: boolean;
+  /** The snapshot lacks the cluster's earlier data, so the result does not show that this data can be restored. */
+  readonly afterDataLoss?: true | undefined;
   /** Absent for `drill`. `file` means that a snapshot file was restored and verified, but that no etcd was started. */
   readonly method?: 'rehearsal' | 'file';
   /** The error code of a failed drill. */

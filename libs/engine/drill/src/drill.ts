@@ -73,6 +73,7 @@ type DrillStage = 'restore' | 'data-dir' | 'start' | 'compare' | 'probe';
 export interface DrillResult {
   readonly snapshot: string;
   readonly passed: boolean;
+  readonly afterDataLoss?: DrillReport['afterDataLoss'];
   /** Why the drill failed. */
   readonly failure: KlosetError | undefined;
   readonly confirmedBy: ConfirmedBy | 'probe' | undefined;
@@ -142,6 +143,7 @@ export async function drillSnapshot(
   const result = {
     snapshot: id,
     passed: failure === undefined,
+    ...(partialResult.summary?.lastUnambiguousId !== undefined && { afterDataLoss: true as const }),
     confirmedBy: failure === undefined ? partialResult.confirmedBy : undefined,
     revision: partialResult.answer?.revision,
     keys: partialResult.answer?.keys,

@@ -173,7 +173,7 @@ export interface paths {
      * Back up a cluster
      * @description The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response.
      *
-     *     Needs the role `operator`.
+     *     Needs the role `requester`.
      */
     post: operations['requestBackup'];
     delete?: never;
@@ -1412,7 +1412,7 @@ export interface components {
       labels?: {
         [key: string]: string;
       };
-      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. */
+      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role. */
       newCluster?: boolean;
     };
     CheckRun: {
@@ -1482,6 +1482,7 @@ export interface components {
       | components['schemas']['EventThawFailedOutput']
       | components['schemas']['EventValuesReadOutput']
       | components['schemas']['EventTicketIssuedOutput']
+      | components['schemas']['EventSnapshotDownloadedOutput']
       | components['schemas']['EventStoreUnreachableOutput']
       | components['schemas']['EventStoreReachableOutput']
       | components['schemas']['EventStoreFullOutput']
@@ -2030,6 +2031,7 @@ export interface components {
           | 'thaw.failed'
           | 'values.read'
           | 'ticket.issued'
+          | 'snapshot.downloaded'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'
@@ -2122,6 +2124,11 @@ export interface components {
       snapshot: string;
     };
     DrillReport: {
+      /**
+       * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+       * @constant
+       */
+      afterDataLoss?: true;
       error?: components['schemas']['Failure'];
       etcdVersion?: string;
       /** @description Whether the output of a failed probe is stored. */
@@ -2168,6 +2175,11 @@ export interface components {
         backup: string;
         cluster: string;
         result: {
+          /**
+           * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+           * @constant
+           */
+          afterDataLoss?: true;
           bytes: {
             added: number;
             stream: number;
@@ -2214,6 +2226,11 @@ export interface components {
         backup: string;
         cluster: string;
         result: {
+          /**
+           * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+           * @constant
+           */
+          afterDataLoss?: true;
           bytes: {
             added: number;
             stream: number;
@@ -2714,6 +2731,7 @@ export interface components {
     EventClusterChanged: {
       data: {
         cluster: string;
+        requestedBy?: string;
         store: string;
       };
       /** @constant */
@@ -2735,6 +2753,7 @@ export interface components {
     EventClusterChangedOutput: {
       data: {
         cluster: string;
+        requestedBy?: string;
         store: string;
       };
       /** @constant */
@@ -3068,6 +3087,7 @@ export interface components {
     EventClusterRegistered: {
       data: {
         cluster: string;
+        requestedBy?: string;
         store: string;
       };
       /** @constant */
@@ -3089,6 +3109,7 @@ export interface components {
     EventClusterRegisteredOutput: {
       data: {
         cluster: string;
+        requestedBy?: string;
         store: string;
       };
       /** @constant */
@@ -3113,6 +3134,7 @@ export interface components {
     EventClusterRemoved: {
       data: {
         cluster: string;
+        requestedBy?: string;
         store: string;
       };
       /** @constant */
@@ -3134,6 +3156,7 @@ export interface components {
     EventClusterRemovedOutput: {
       data: {
         cluster: string;
+        requestedBy?: string;
         store: string;
       };
       /** @constant */
@@ -3479,6 +3502,11 @@ export interface components {
     };
     EventDrillPassed: {
       data: {
+        /**
+         * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+         * @constant
+         */
+        afterDataLoss?: true;
         cluster: string;
         recoveryMs: number;
         revision?: number;
@@ -3503,6 +3531,11 @@ export interface components {
     };
     EventDrillPassedOutput: {
       data: {
+        /**
+         * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+         * @constant
+         */
+        afterDataLoss?: true;
         cluster: string;
         recoveryMs: number;
         revision?: number;
@@ -3870,8 +3903,64 @@ export interface components {
        */
       type: 'schedule.missed';
     };
+    EventSnapshotDownloaded: {
+      data: {
+        cluster: string;
+        requestedBy: string;
+        revision?: number;
+        snapshot: string;
+        store: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /** @constant */
+      type: 'snapshot.downloaded';
+    };
+    EventSnapshotDownloadedOutput: {
+      data: {
+        cluster: string;
+        requestedBy: string;
+        revision?: number;
+        snapshot: string;
+        store: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /**
+       * @description discriminator enum property added by openapi-typescript
+       * @enum {string}
+       */
+      type: 'snapshot.downloaded';
+    };
     EventSnapshotFound: {
       data: {
+        /**
+         * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+         * @constant
+         */
+        afterDataLoss?: true;
         cluster: string;
         /** @constant */
         endedKeys?: true;
@@ -3899,6 +3988,11 @@ export interface components {
     };
     EventSnapshotFoundOutput: {
       data: {
+        /**
+         * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+         * @constant
+         */
+        afterDataLoss?: true;
         cluster: string;
         /** @constant */
         endedKeys?: true;
@@ -4879,6 +4973,11 @@ export interface components {
       requestedAt: string;
       requestedBy?: string;
       result?: {
+        /**
+         * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
+         * @constant
+         */
+        afterDataLoss?: true;
         bytes: {
           added: number;
           stream: number;
@@ -5997,8 +6096,8 @@ export interface components {
          * @description The most powerful of its roles.
          * @enum {string}
          */
-        role: 'viewer' | 'reader' | 'operator' | 'admin';
-        roles: ('viewer' | 'reader' | 'operator' | 'admin')[];
+        role: 'viewer' | 'requester' | 'reader' | 'operator' | 'admin';
+        roles: ('viewer' | 'requester' | 'reader' | 'operator' | 'admin')[];
         /** @description Whether a reader may ask for the values of Secrets. */
         showSecrets?: boolean;
       };
@@ -6048,7 +6147,7 @@ export interface components {
        */
       id: string;
       /**
-       * @description Present if two different clusters seem to have been backed up under this name. It is the id of the other cluster’s last snapshot. `latest` is then refused.
+       * @description Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. `latest` is then refused.
        * @example 20261124t193145123z-9f86d081
        */
       insteadOf?: string;
@@ -6567,8 +6666,8 @@ export interface components {
          * @description The most powerful of its roles.
          * @enum {string}
          */
-        role: 'viewer' | 'reader' | 'operator' | 'admin';
-        roles: ('viewer' | 'reader' | 'operator' | 'admin')[];
+        role: 'viewer' | 'requester' | 'reader' | 'operator' | 'admin';
+        roles: ('viewer' | 'requester' | 'reader' | 'operator' | 'admin')[];
         /** @description Whether a reader may ask for the values of Secrets. */
         showSecrets?: boolean;
       };
@@ -6624,6 +6723,7 @@ export interface components {
         | 'thaw.failed'
         | 'values.read'
         | 'ticket.issued'
+        | 'snapshot.downloaded'
         | 'store.unreachable'
         | 'store.reachable'
         | 'store.full'
@@ -9654,6 +9754,7 @@ export interface operations {
           | 'thaw.failed'
           | 'values.read'
           | 'ticket.issued'
+          | 'snapshot.downloaded'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'

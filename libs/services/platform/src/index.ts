@@ -97,7 +97,12 @@ export { storeTimeoutError } from './stores/pooled-store.ts';
 export { createStorePool, type OpenedStore, type StorePool } from './stores/store-pool.ts';
 export { traceFanOutJob, withJobContext } from './telemetry/job-telemetry.ts';
 export { type Metrics, METRICS } from './telemetry/metrics.ts';
-export { getActiveTraceparent, runInSpan, createTracingMiddleware } from './telemetry/spans.ts';
+export {
+  annotateActiveSpan,
+  getActiveTraceparent,
+  runInSpan,
+  createTracingMiddleware,
+} from './telemetry/spans.ts';
 export { startTelemetry, type Telemetry } from './telemetry/start-telemetry.ts';
 export {
   type Background,

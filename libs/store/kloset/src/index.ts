@@ -27,6 +27,14 @@ export {
   iterateRowsByKey,
   iterateRowsOfKey,
 } from './rows/rows-by-key.ts';
+export {
+  ACCESS_ENTRY,
+  type AccessRecord,
+  recordAccess,
+  recordKeyChange,
+  withAccessRecord,
+} from './audit/access-records.ts';
+export { appendWithDeadline } from './audit/append-with-deadline.ts';
 export { ByteReader, ByteWriter } from './format/byte-reader-writer.ts';
 export {
   compress,

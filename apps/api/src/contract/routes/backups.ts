@@ -68,7 +68,7 @@ const backupRequestSchema = z
     labels: labelsSchema.optional().meta({ description: 'Labels to store with the snapshot.' }),
     newCluster: z.boolean().optional().meta({
       description:
-        'Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch.',
+        'Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role.',
     }),
   })
   .meta({ id: 'BackupRequest' });
@@ -93,7 +93,7 @@ export const requestBackup = defineRoute({
   summary: 'Back up a cluster',
   description:
     'The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response.',
-  role: 'operator',
+  role: 'requester',
   params: clusterParams,
   headers: z.object({
     'idempotency-key': z

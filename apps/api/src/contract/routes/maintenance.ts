@@ -1,4 +1,4 @@
-import { STORE_TASKS } from '@etcd-kloset/jobs/internal';
+import { STORE_TASKS, backupResultSchema } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
 import {
   bytes,
@@ -95,6 +95,7 @@ const drillReportSchema = z
     time,
     snapshot: snapshotId,
     passed: z.boolean(),
+    afterDataLoss: backupResultSchema.shape.afterDataLoss,
     error: failure.optional(),
     recoverySeconds: z
       .number()

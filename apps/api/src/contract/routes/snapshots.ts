@@ -74,7 +74,7 @@ export const alarms = z.array(z.string()).optional().meta({
 
 const insteadOf = snapshotId.optional().meta({
   description:
-    'Present if two different clusters seem to have been backed up under this name. It is the id of the other cluster’s last snapshot. `latest` is then refused.',
+    'Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. `latest` is then refused.',
 });
 
 export const snapshotSchema = z

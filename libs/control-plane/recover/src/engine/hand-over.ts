@@ -23,6 +23,7 @@ import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
 import { type RequestedSource } from './plan-recovery.ts';
 import { planRestoreForRecovery } from './restore-point.ts';
 import { type Session } from './session.ts';
+import { recordRecovery } from './record-recovery.ts';
 
 type DistributionHost = Host & { readonly member: RecoverableMember };
 
@@ -164,6 +165,11 @@ export async function prepareDistributionRestore(
       formatPhases(session, phases),
     ].join('\n'),
   );
+  await recordRecovery(session, summary.cluster, {
+    detail: `snapshot file for ${distribution}`,
+    snapshot: summary.id,
+    revision: summary.revision,
+  });
   await runPhases(session, phases);
   // --json: without --ssh, for a distribution with its own restore procedure
   report.answer({ ...jsonOutput, file: snapshotFilePath, next: procedure.commands }, () =>

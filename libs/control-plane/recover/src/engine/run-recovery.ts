@@ -26,6 +26,7 @@ import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } 
 import { listRecoveryPhases, type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
+import { recordRecovery } from './record-recovery.ts';
 
 export async function runRecovery(session: Session, planned: Recovery): Promise<0 | 1> {
   const { report, isLocal } = session;
@@ -83,9 +84,15 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     ...(await formatPlan(session, recovery, excludedMembers)),
     formatPhases(session, phases),
   ].join('\n');
+  const summary = buildRecoveryJsonSummary(recovery, excludedMembers);
   await confirmPlan(session, confirmationText, {
-    ...buildRecoveryJsonSummary(recovery, excludedMembers),
+    ...summary,
     steps: phases.map(({ description }) => description),
+  });
+  await recordRecovery(session, summary.cluster, {
+    detail: `${recovery.isResumed ? 'resumed ' : ''}on ${formatNameList(participants.map(({ name }) => name))}`,
+    snapshot: summary.snapshot ?? undefined,
+    revision: summary.revision ?? undefined,
   });
   // The confirmation may have taken a long time, during which an excluded member could have started.
   if (!firstParticipant.journal.done.includes('start'))

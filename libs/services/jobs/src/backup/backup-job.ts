@@ -72,6 +72,11 @@ export const backupJobSchema = z.strictObject({
 });
 export type BackupJob = z.infer<typeof backupJobSchema>;
 
+export const afterDataLoss = z.literal(true).optional().meta({
+  description:
+    'The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.',
+});
+
 /**
  * The return value of a completed backup job. It may only contain what every viewer of the cluster is allowed
  * to see.
@@ -83,6 +88,7 @@ export const backupResultSchema = z.object({
   revision: z.number(),
   proof: z.enum(['proven', 'mismatch', 'unproven']),
   proofReason: z.string().optional(),
+  afterDataLoss,
   rows: z.object({ total: z.number(), new: z.number() }),
   bytes: z.object({ stream: z.number(), added: z.number() }),
   chunks: z.object({ new: z.number(), total: z.number() }),

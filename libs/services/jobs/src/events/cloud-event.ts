@@ -159,6 +159,7 @@ const idBuildersByType: IdBuilders = {
     `${store}/${cluster}/thaw-failed/${snapshot}/${requestedAt}`,
   'values.read': undefined,
   'ticket.issued': undefined,
+  'snapshot.downloaded': undefined,
   'store.unreachable': undefined,
   'store.reachable': undefined,
   'store.full': undefined,

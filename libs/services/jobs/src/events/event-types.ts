@@ -6,6 +6,7 @@ import {
   storeName,
   TRIGGERS,
   uuid,
+  afterDataLoss,
 } from '../backup/backup-job.ts';
 
 const backupFields = { backup: uuid, cluster: clusterName, store: storeName };
@@ -30,6 +31,13 @@ const failure = z.object({
   code: z.string(),
   message: z.string(),
   advice: z.string().optional(),
+});
+
+const clusterChange = z.object({
+  cluster: clusterName,
+  store: storeName,
+  /** The name of the API key or of the person who signed in, or `the configuration file`. */
+  requestedBy: z.string().optional(),
 });
 
 const incident = z.object({
@@ -125,9 +133,9 @@ export const eventSchemas = {
     job: z.string().optional(),
   }),
   'cluster.unreachable': z.object({ cluster: clusterName, store: storeName, error: failure }),
-  'cluster.registered': z.object({ cluster: clusterName, store: storeName }),
-  'cluster.changed': z.object({ cluster: clusterName, store: storeName }),
-  'cluster.removed': z.object({ cluster: clusterName, store: storeName }),
+  'cluster.registered': clusterChange,
+  'cluster.changed': clusterChange,
+  'cluster.removed': clusterChange,
   /** An expected verified backup has not arrived. The cluster will miss its RPO at `missedAt` (RFC 3339). */
   'cluster.due': z.object({
     cluster: clusterName,
@@ -196,6 +204,7 @@ export const eventSchemas = {
      * The snapshot was written with a replaced key. It does not count as a backup, and the key may be stolen.
      */
     endedKeys: z.literal(true).optional(),
+    afterDataLoss,
   }),
   /**
    * Retention removed these snapshots, and a later prune deletes their objects. `snapshots` lists the first
@@ -218,6 +227,7 @@ export const eventSchemas = {
     ...drillFields,
     /** The time until the restored etcd served requests. */
     recoveryMs: z.number(),
+    afterDataLoss,
   }),
   /** A test restore failed. `error` has the reason. */
   'drill.failed': z.object({ ...drillFields, error: failure }),
@@ -270,6 +280,14 @@ export const eventSchemas = {
     purpose: z.string().optional(),
     /** Who approved the restore, as the requester stated it. */
     approvedBy: z.string().optional(),
+  }),
+  /** An audit event: the API began to send a snapshot as a database file. */
+  'snapshot.downloaded': z.object({
+    cluster: clusterName,
+    store: storeName,
+    snapshot: z.string(),
+    revision: z.number().optional(),
+    requestedBy: z.string(),
   }),
   'store.unreachable': z.object({ store: storeName, error: failure }),
   'store.reachable': z.object({ store: storeName }),

@@ -5,6 +5,8 @@ const formatCluster = (data: { cluster: string }): string => `cluster "${data.cl
 const formatStore = (data: { store: string }): string => `store ${data.store}`;
 const formatErrorCode = ({ error }: { error: { code: string } }): string => `(${error.code.slice(0, 100)})`;
 const formatCount = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? '' : 's'}`;
+const formatDataLoss = ({ afterDataLoss }: { afterDataLoss?: true | undefined }): string =>
+  afterDataLoss ? ', but the snapshot lacks the earlier data of the cluster' : '';
 
 function formatRoughDuration(ms: number): string {
   if (ms < 120_000) return formatCount(Math.round(ms / 1000), 'second');
@@ -26,7 +28,7 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
   'backup.started': (d) => `The backup of ${formatCluster(d)} started.`,
   'backup.progress': (d) => `The backup of ${formatCluster(d)} is in the ${d.progress.stage} stage.`,
   'backup.committed': (d) =>
-    `The backup of ${formatCluster(d)} at revision ${d.result.revision} is in ${formatStore(d)} (proof: ${d.result.proof}).`,
+    `The backup of ${formatCluster(d)} at revision ${d.result.revision} is in ${formatStore(d)} (proof: ${d.result.proof})${formatDataLoss(d.result)}.`,
   'backup.failed': (d) =>
     d.error.code === 'backup.cancelled'
       ? `The backup of ${formatCluster(d)} was cancelled.`
@@ -64,7 +66,7 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
     `Retention has stopped for ${formatCluster(d)} in ${formatStore(d)} ${formatErrorCode(d)}.`,
   'retention.resumed': (d) => `Retention has resumed for ${formatCluster(d)} in ${formatStore(d)}.`,
   'drill.passed': (d) =>
-    `The test restore of ${formatCluster(d)} passed in ${formatRoughDuration(d.recoveryMs)}.`,
+    `The test restore of ${formatCluster(d)} passed in ${formatRoughDuration(d.recoveryMs)}${formatDataLoss(d)}.`,
   'drill.failed': (d) => `The test restore of ${formatCluster(d)} failed ${formatErrorCode(d)}.`,
   'copy.completed': (d) => `A snapshot of ${formatCluster(d)} was replicated to ${formatStore(d)}.`,
   'copy.failed': (d) =>
@@ -79,6 +81,7 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
     `The values of ${formatCount(d.keys.length, 'key')} of ${formatCluster(d)} were read by ${d.requestedBy}.`,
   'ticket.issued': (d) =>
     `A download ticket for ${formatCluster(d)} was issued to ${d.requestedBy}${d.approvedBy === undefined ? '' : `, with the approval of ${d.approvedBy}`}.`,
+  'snapshot.downloaded': (d) => `A snapshot of ${formatCluster(d)} was downloaded by ${d.requestedBy}.`,
   'store.unreachable': (d) => `The ${formatStore(d)} is unreachable ${formatErrorCode(d)}.`,
   'store.reachable': (d) => `The ${formatStore(d)} is reachable again.`,
   'store.full': (d) => `The ${formatStore(d)} is full.`,

@@ -118,6 +118,7 @@ export const SAMPLES: { readonly [Type in EventType]: EventData<Type> } = {
     purpose: 'RestoreRun payments/undo',
     approvedBy: 'kubernetes-admin',
   },
+  'snapshot.downloaded': { ...cluster, snapshot: RESULT.snapshot, requestedBy: 'shop' },
   'store.unreachable': { store: 'main', error },
   'store.reachable': { store: 'main' },
   'store.full': { store: 'main', error },

@@ -10,9 +10,10 @@ const principal = (role: Principal['role'], clusters?: Principal['clusters']): P
 describe('the hierarchy of roles', () => {
   const may = {
     viewer: ['viewer'],
+    requester: ['viewer', 'requester'],
     reader: ['viewer', 'reader'],
-    operator: ['viewer', 'operator'],
-    admin: ['viewer', 'operator', 'admin'],
+    operator: ['viewer', 'requester', 'operator'],
+    admin: ['viewer', 'requester', 'operator', 'admin'],
   };
 
   it.each(ROLES.flatMap((has) => ROLES.map((needed) => [has, needed, may[has].includes(needed)] as const)))(

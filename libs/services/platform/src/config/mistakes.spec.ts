@@ -52,7 +52,7 @@ frobnicate: 1
       'line 16, column 16: clusters.prod.schedule.cron is not a cron expression that ever fires; use five fields, such as "17 * * * *" (each hour, 17 minutes past).',
       'line 16, column 36: clusters.prod.schedule.timeZone is not a known time zone, such as Europe/Berlin or UTC.',
       'line 20, column 3: limits.storeOutage is not a duration such as 90s, 5m, 2h or 7d.',
-      'line 24, column 7: api.keys[0].role is not one of viewer, reader, operator, admin.',
+      'line 24, column 7: api.keys[0].role is not one of viewer, requester, reader, operator, admin.',
       'line 25, column 7: api.keys[0].hash is not the hash of an API key: `etcd-kloset services api-key` prints one.',
       'line 26, column 1: workers is not a map of keys and values.',
       'line 27, column 1: frobnicate is not a key here; there are redis, stores, clusters, replication, limits, workers, api, events, webhooks, secrets, definitions, controller, ops, log.',

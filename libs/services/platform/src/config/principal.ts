@@ -1,4 +1,4 @@
-export const ROLES = ['viewer', 'reader', 'operator', 'admin'] as const;
+export const ROLES = ['viewer', 'requester', 'reader', 'operator', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
 
 /**
@@ -6,9 +6,10 @@ export type Role = (typeof ROLES)[number];
  */
 export const INCLUDED_ROLES: Readonly<Record<Role, readonly Role[]>> = {
   viewer: ['viewer'],
+  requester: ['viewer', 'requester'],
   reader: ['viewer', 'reader'],
-  operator: ['viewer', 'operator'],
-  admin: ['viewer', 'operator', 'admin'],
+  operator: ['viewer', 'requester', 'operator'],
+  admin: ['viewer', 'requester', 'operator', 'admin'],
 };
 
 /** An authenticated caller and its permissions. */

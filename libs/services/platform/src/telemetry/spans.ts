@@ -35,6 +35,10 @@ export async function runInSpan<T>(
   });
 }
 
+export function annotateActiveSpan(attributes: Attributes): void {
+  trace.getActiveSpan()?.setAttributes(attributes);
+}
+
 export function failSpan(span: Span, error: unknown): void {
   span.setAttribute('error.type', errorCode(error));
   const message = error instanceof Error ? withoutSecrets(error.message) : 'failed';

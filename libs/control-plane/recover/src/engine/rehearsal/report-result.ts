@@ -36,6 +36,7 @@ export async function reportResult(
         snapshot: summary.id,
         revision: summary.revision,
         passed,
+        ...(summary.lastUnambiguousId !== undefined && { afterDataLoss: true }),
         recoveryMs,
         ...(failure && {
           code: 'recover.rehearsal-failed',

@@ -27,7 +27,7 @@ const clusterLabelsSchema = labelsSchema.optional();
 const permissionFields = {
   role: choiceOrListSchema(ROLES).meta({
     description:
-      'One role, or a list such as `[operator, reader]`. A viewer sees clusters and backups. An operator can also back up, cancel and download. An admin can also change clusters. A reader is a viewer that can also read the keys and values in snapshots.',
+      'One role, or a list such as `[operator, reader]`. A viewer sees clusters and backups. A requester can also request backups. An operator can also cancel and download. An admin can also change clusters. A reader is a viewer that can also read the keys and values in snapshots.',
   }),
   clusters: clusterLabelsSchema.meta({
     description: 'Limits access to clusters that have all of these labels.',

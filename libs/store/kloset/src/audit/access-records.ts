@@ -1,0 +1,83 @@
+/* Records who used a cluster's backups, or changed its definition or keys. */
+import { describeError } from '@etcd-kloset/errors';
+import { forEachConcurrently } from '@etcd-kloset/timing';
+import * as z from 'zod';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { type JournalEntryType } from '../journal/journal.ts';
+import { type KeyRing } from '../keys/key-ring.ts';
+import { selectClusters } from '../snapshots/snapshots.ts';
+import { type Store } from '../store/store.ts';
+import { appendWithDeadline } from './append-with-deadline.ts';
+
+const accessSchema = z.object({
+  action: z.string(),
+  /** The command or request, for people. A writer key can read it, so it never contains etcd keys or values. */
+  detail: z.string(),
+  snapshot: z.string().optional(),
+  revision: z.number().optional(),
+});
+
+export const ACCESS_ENTRY: JournalEntryType<z.infer<typeof accessSchema>> = {
+  name: 'access',
+  schema: accessSchema,
+};
+
+export interface AccessRecord extends z.infer<typeof accessSchema> {
+  /** Readers also accept other actions, which a later release may add. */
+  action: 'download' | 'read' | 'restore' | 'recover' | 'cluster' | 'keys';
+}
+
+interface AccessRecorder {
+  /** Default: the user and host of this process. */
+  readonly actor?: string | undefined;
+  readonly warn: (sentence: string) => void;
+}
+
+/**
+ * Records an access. A failure is only a warning, because a restore must work with a read-only or full store.
+ *
+ * @returns the entry's id, or undefined if it was not stored
+ */
+export async function recordAccess(
+  cluster: Cluster,
+  record: AccessRecord,
+  { actor, warn }: AccessRecorder,
+): Promise<string | undefined> {
+  try {
+    return await appendWithDeadline(cluster, ACCESS_ENTRY, record, actor);
+  } catch (error) {
+    warn(`this access is not recorded in the audit trail: ${describeError(error)}`);
+    return undefined;
+  }
+}
+
+/** Records an access while `work` runs, so that a distant store does not delay it. */
+export async function withAccessRecord<Result>(
+  cluster: Cluster,
+  record: AccessRecord,
+  recorder: AccessRecorder,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const recording = recordAccess(cluster, record, recorder);
+  try {
+    return await work();
+  } finally {
+    await recording;
+  }
+}
+
+/** Records a change of keys for the named cluster, or else for all clusters. A failure is only a warning. */
+export async function recordKeyChange(
+  store: Store,
+  ring: KeyRing,
+  { detail, cluster }: { readonly detail: string; readonly cluster?: string | undefined },
+  { actor, warn }: AccessRecorder,
+): Promise<void> {
+  try {
+    await forEachConcurrently(await selectClusters(store, ring, cluster), { atOnce: 16 }, async (each) => {
+      await appendWithDeadline(each, ACCESS_ENTRY, { action: 'keys', detail }, actor);
+    });
+  } catch (error) {
+    warn(`this change of keys is not recorded in the audit trail: ${describeError(error)}`);
+  }
+}
