@@ -1,4 +1,5 @@
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
+import path from 'node:path';
 import { buildContext, parseDockerignore } from './support/build-context.ts';
 import { parseCopy, globalArgument, lastArgument, lineage, stages } from './support/dockerfile.ts';
 import { inRepository, text } from './support/repository.ts';
@@ -130,6 +131,22 @@ describe('the build context', () => {
   it('is smaller than 10 MB', () => {
     const bytes = context.reduce((sum, file) => sum + statSync(inRepository(file)).size, 0);
     expect(bytes).toBeLessThan(10_000_000);
+  });
+
+  it('contains every file that its sources import by path, other than for types', () => {
+    const missing = context
+      .filter((file) => /\.tsx?$/.test(file))
+      .flatMap((file) =>
+        Array.from(
+          text(file).matchAll(/^(?:import|export) (?!type )[^;']* from '(\.[^']+)'/gm),
+          ([, specifier]) => ({
+            file,
+            imported: path.join(path.dirname(file), specifier!),
+          }),
+        ),
+      )
+      .filter(({ imported }) => !context.includes(imported));
+    expect(missing).toEqual([]);
   });
 
   it('contains no tests, documentation, configuration or keys', () => {

@@ -1,5 +1,5 @@
 import createFetchClient, { type Client } from 'openapi-fetch';
-import { type components, type paths } from './api-types.ts';
+import type { components, paths } from './api-types.ts';
 
 export interface ClientOptions {
   /**

@@ -1,4 +1,4 @@
-import { type components, type paths } from './api-types.ts';
+import type { components, paths } from './api-types.ts';
 import {
   ApiProblem,
   buildAuthorizationHeader,

@@ -14,4 +14,4 @@ export {
   type KlosetClient,
 } from './client.ts';
 export { type CloudEvent, events, type EventsOptions, type ReceivedEvent } from './events.ts';
-export { type components, type paths } from './api-types.ts';
+export type { components, paths } from './api-types.ts';
