@@ -4,7 +4,7 @@
  *   npx node tools/campaign.ts CAMPAIGN                  all parts, with the counts and the duration of each
  *   npx node tools/campaign.ts CAMPAIGN --part NAME      one part
  *   npx node tools/campaign.ts CAMPAIGN JEST-ARGUMENTS   the tests that the arguments select
- *   npx node tools/campaign.ts --list                    the parts of all campaigns, as JSON for the workflows
+ *   npx node tools/campaign.ts --list [CAMPAIGN…]        the parts of these or all campaigns, as JSON for the workflows
  */
 import { runCommand } from './run-command.ts';
 import {
@@ -24,7 +24,9 @@ const listParts = (campaign: string): Part[] => divideIntoParts(campaign, projec
 const jestOptions = ['--runInBand', ...(project === 'cluster' ? ['--testTimeout=3600000'] : [])];
 
 if (project === '--list') {
-  const parts = CAMPAIGNS.flatMap((campaign) =>
+  if (args.some((name) => !CAMPAIGNS.includes(name)))
+    throw new Error(`The campaigns are ${CAMPAIGNS.join(', ')}.`);
+  const parts = (args.length === 0 ? CAMPAIGNS : args).flatMap((campaign) =>
     listParts(campaign).map(({ name }) => ({ campaign, part: name })),
   );
   console.log(JSON.stringify(parts));

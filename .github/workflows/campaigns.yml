@@ -6,6 +6,11 @@ on:
     - cron: '17 2 * * *'
   workflow_dispatch:
   workflow_call:
+    inputs:
+      campaigns:
+        description: The campaigns to run, separated by spaces.
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -24,14 +29,18 @@ jobs:
         with: { node-version: 24, cache: npm }
       - run: npm ci
       - id: parts
+        env:
+          CAMPAIGNS: ${{ inputs.campaigns }}
         run: |
-          parts=$(node tools/campaign.ts --list)
+          # shellcheck disable=SC2086 # The variable holds several names, or none to select all campaigns.
+          parts=$(node tools/campaign.ts --list $CAMPAIGNS)
           echo "hosted=$(jq -c 'map(select(.campaign != "cluster"))' <<< "$parts")" >> "$GITHUB_OUTPUT"
           echo "cluster=$(jq -c 'map(select(.campaign == "cluster"))' <<< "$parts")" >> "$GITHUB_OUTPUT"
 
   hosted:
     name: ${{ matrix.campaign }} ${{ matrix.part }}
     needs: list
+    if: needs.list.outputs.hosted != '[]'
     runs-on: ubuntu-24.04
     # The limit leaves time to build the servers when the cache is empty.
     timeout-minutes: 90
@@ -55,10 +64,12 @@ jobs:
           PART: ${{ matrix.part }}
 
   # GitHub's runners have only cgroup v2, so the test hosts need a machine as in test/cluster/README.md.
+  # The repository variable CLUSTER_RUNNER holds that runner's label. Without it, this job is skipped.
   cluster:
     name: cluster ${{ matrix.part }}
     needs: list
-    runs-on: [self-hosted, linux, x64]
+    if: vars.CLUSTER_RUNNER != '' && needs.list.outputs.cluster != '[]'
+    runs-on: ${{ vars.CLUSTER_RUNNER }}
     timeout-minutes: 90
     strategy:
       fail-fast: false

@@ -1,4 +1,4 @@
-# Publishes a release when a tag such as v1.2.3 is pushed and all tests and campaigns pass. The image and the chart go to
+# Publishes a release when a tag such as v1.2.3 is pushed and the deterministic tests pass. The image and the chart go to
 # the GitHub container registry. The packages, the chart, the SBOM and their signed checksums go to a GitHub release.
 name: Release
 
@@ -13,8 +13,16 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  # The chaos and fuzz campaigns use new random seeds in each run, so they run every night instead.
   campaigns:
     uses: ./.github/workflows/campaigns.yml
+    with: { campaigns: compat image }
+
+  # Publishing does not wait for this job, because a self-hosted runner can be offline.
+  cluster:
+    if: vars.CLUSTER_RUNNER != ''
+    uses: ./.github/workflows/campaigns.yml
+    with: { campaigns: cluster }
 
   packages:
     runs-on: ubuntu-24.04

@@ -7,7 +7,7 @@ const ROOT = path.resolve(import.meta.dirname, '../..');
 export const PART_MINUTES = 20;
 
 /**
- * The campaigns that run every night and before a release. `jest.config.js` selects their files. Each file is a
+ * The campaigns that run every night. `jest.config.js` selects their files. Each file is a
  * part of its own, unless one of these patterns groups it with other short files.
  */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
