@@ -37,7 +37,7 @@ export default {
       displayName: 'compat',
       testMatch: [
         '<rootDir>/{apps,libs,test}/**/*.compat-spec.ts',
-        // `npm test` runs these files against etcd 3.5 only (see `testedEtcdVersions`).
+        // The project `int` runs these files against etcd 3.5 only (see `testedEtcdVersions`).
         '<rootDir>/libs/*/{backup,drill,inspect,snapshot-io}/src/**/{v2-data,early-warnings,drill,any-revision,probe-cluster,view-cluster,write-back,bumped-file,stored-state,opened-snapshot,real-etcd}.int-spec.ts',
       ],
       globals: { isCompat: true, mostMinutes: 60, printsEachTest: true },
@@ -47,7 +47,7 @@ export default {
       displayName: 'chaos',
       testMatch: [
         '<rootDir>/{apps,libs,test}/**/*.chaos-spec.ts',
-        // `npm test` interrupts a recovery between two steps. Here, it is killed (see `runUntilOutput`).
+        // The project `e2e` interrupts a recovery between two steps. Here, it is killed (see `runUntilOutput`).
         '<rootDir>/test/e2e/{recover,recover-one-host}.e2e-spec.ts',
       ],
       globals: { mostMinutes: 300, printsEachTest: true },

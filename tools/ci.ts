@@ -1,7 +1,10 @@
 /**
- * Runs lint, the type check, `npm test` and the browser tests. Every step runs even if an earlier one failed.
+ * Runs the steps of `.ci/run`. Every step runs even if an earlier one failed.
  *
- * The closing line counts tests. A failed lint or type check is named on the line before it, and makes the exit code 1.
+ *   .ci/run                          all steps
+ *   .ci/run STEP… [--shard=1/4]      the named steps, with one share of their test files
+ *
+ * The closing line counts tests. A failed check is named on the line before it, and makes the exit code 1.
  */
 import { requireChromium, ToolUnavailableError } from '@etcd-kloset/testing';
 import { runCommand } from './run-command.ts';
@@ -9,7 +12,7 @@ import { runProjects, runTests } from './test-run/run-tests.ts';
 import { addCounts, type Counts, formatClosingLine, ONE_FAILURE } from './test-run/test-summary.ts';
 
 /** A missing browser is a failure, so that CI cannot pass without the browser tests. */
-async function runBrowserTests(): Promise<Counts> {
+async function runBrowserTests(jestArgs: readonly string[]): Promise<Counts> {
   try {
     await requireChromium();
   } catch (error) {
@@ -17,13 +20,38 @@ async function runBrowserTests(): Promise<Counts> {
     console.error(`test: the browser tests cannot run: ${error.message}`);
     return ONE_FAILURE;
   }
-  return runProjects(['console'], ['--runInBand']);
+  return runProjects(['console'], ['--runInBand', ...jestArgs]);
 }
 
-const failedChecks = ['lint', 'typecheck'].filter(
+/** The npm scripts that pass or fail as a whole. */
+const CHECKS = ['lint', 'typecheck'];
+const SUITES: Readonly<Record<string, (jestArgs: readonly string[]) => Promise<Counts>>> = {
+  quick: runTests,
+  slow: (jestArgs) => runTests(['--slow', ...jestArgs]),
+  console: runBrowserTests,
+};
+const STEPS = [...CHECKS, ...Object.keys(SUITES)];
+
+const shardArgs = process.argv.slice(2).filter((arg) => arg.startsWith('--shard='));
+const namedSteps = process.argv.slice(2).filter((arg) => !shardArgs.includes(arg));
+if (namedSteps.some((step) => !STEPS.includes(step))) {
+  console.error(`Usage: .ci/run [${STEPS.join(' | ')}]… [--shard=N/COUNT]`);
+  console.log(formatClosingLine(ONE_FAILURE));
+  process.exit(1);
+}
+const isSelected = (step: string): boolean => namedSteps.length === 0 || namedSteps.includes(step);
+
+const failedChecks = CHECKS.filter(isSelected).filter(
   (script) => !runCommand(script, 'npm', ['run', '--silent', script]),
 );
-const counts = addCounts([await runTests([]), await runBrowserTests()]);
+const results: Counts[] = [];
+for (const [suite, runSuite] of Object.entries(SUITES)) {
+  if (!isSelected(suite)) continue;
+  const start = performance.now();
+  results.push(await runSuite(shardArgs));
+  console.log(`test: the ${suite} suite took ${((performance.now() - start) / 60_000).toFixed(1)} min`);
+}
+const counts = addCounts(results);
 for (const script of failedChecks)
   console.log(`CI FAILED: \`npm run ${script}\` reported errors (see above).`);
 console.log(formatClosingLine(counts));

@@ -1,9 +1,10 @@
 /**
  * An Nx plugin that gives every workspace package the targets `build`, `lint`, `test` and `typecheck`.
- * The named inputs are defined in nx.json.
+ * It also defines one project for each suite of end-to-end tests. The named inputs are defined in nx.json.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { listE2eSuites } from './e2e-suites.mjs';
 
 export const name = 'etcd-kloset-targets';
 
@@ -12,7 +13,8 @@ export const createNodes = [
   (manifests, _options, { workspaceRoot }) =>
     manifests.map((manifest) => {
       const root = path.posix.dirname(manifest);
-      return [manifest, { projects: { [root]: { targets: defineTargets(root, workspaceRoot) } } }];
+      const suites = root === 'test' ? defineE2eProjects(workspaceRoot) : {};
+      return [manifest, { projects: { [root]: { targets: defineTargets(root, workspaceRoot) }, ...suites } }];
     }),
 ];
 
@@ -43,19 +45,38 @@ function defineTargets(root, workspaceRoot) {
 
 /**
  * The project `test` also checks `tools`, which is not a package. Both folders import files of other projects by path,
- * and the end-to-end tests cover the chart and the manual, so every file is an input.
+ * so every file is an input. Its target `test` runs only the short tests of `tools`.
  */
 function defineWorkspaceTargets() {
   const everything = ['{workspaceRoot}/**/*'];
   return {
     build: { executor: 'nx:noop' },
     lint: cachedTarget('eslint --max-warnings 0 test tools', everything),
-    test: cachedTarget('node tools/jest.ts tools/ --selectProjects unit && node tools/test.ts --e2e', [
-      ...everything,
-      'testSetup',
-    ]),
+    test: cachedTarget('node tools/jest.ts tools/ --selectProjects unit', [...everything, 'testSetup']),
     typecheck: cachedTarget('node tools/typecheck-project.ts test tools', everything),
   };
+}
+
+/**
+ * `nx affected` selects whole projects, so each suite is one. The suites share their support code, so their files stay
+ * in the project `test`, and their roots are only names.
+ */
+function defineE2eProjects(workspaceRoot) {
+  const projects = listE2eSuites(workspaceRoot).map(({ name, files, packages, inputs }) => {
+    const test = {
+      ...cachedTarget(`node tools/test.ts --e2e --all --runTestsByPath ${files.join(' ')}`, [
+        'testSetup',
+        ...inputs.map((pattern) => `{workspaceRoot}/${pattern}`),
+      ]),
+      // Each suite rebuilds the programs in apps/*/dist.
+      parallelism: false,
+    };
+    return [
+      `test/suites/${name}`,
+      { name: `e2e-${name}`, implicitDependencies: packages, targets: { test } },
+    ];
+  });
+  return Object.fromEntries(projects);
 }
 
 function defineBuild(root, workspaceRoot) {

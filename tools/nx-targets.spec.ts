@@ -5,11 +5,16 @@ import path from 'node:path';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
 
+interface Target {
+  readonly inputs?: readonly unknown[];
+  readonly options: { readonly command?: string };
+}
+
 interface Project {
   readonly name: string;
   readonly data: {
     readonly root: string;
-    readonly targets: Readonly<Record<string, { readonly inputs?: readonly unknown[] } | undefined>>;
+    readonly targets: Readonly<Record<string, Target | undefined>>;
   };
 }
 
@@ -35,15 +40,17 @@ describe('the Nx project graph', () => {
     } finally {
       rmSync(folder, { recursive: true });
     }
-    projects = Object.values(graph.nodes).map((project) => ({
-      project,
-      source: globSync(`${project.data.root}/**/*.{ts,tsx}`, {
-        cwd: ROOT,
-        exclude: ['**/node_modules', '**/dist'],
-      })
-        .map((name) => readFileSync(path.join(ROOT, name), 'utf8'))
-        .join('\n'),
-    }));
+    projects = Object.values(graph.nodes)
+      .filter(({ name }) => !name.startsWith('e2e-'))
+      .map((project) => ({
+        project,
+        source: globSync(`${project.data.root}/**/*.{ts,tsx}`, {
+          cwd: ROOT,
+          exclude: ['**/node_modules', '**/dist'],
+        })
+          .map((name) => readFileSync(path.join(ROOT, name), 'utf8'))
+          .join('\n'),
+      }));
   });
 
   it('gives every workspace package the four targets', () => {
@@ -54,6 +61,25 @@ describe('the Nx project graph', () => {
     for (const { project } of projects)
       for (const target of ['build', 'lint', 'test', 'typecheck'])
         expect(project.data.targets).toHaveProperty(target);
+  });
+
+  it('runs every end-to-end file in exactly one project', () => {
+    const files = Object.values(graph.nodes).flatMap(
+      ({ data }) => data.targets['test']?.options.command?.match(/\S+\.e2e-spec\.ts/g) ?? [],
+    );
+    expect(files.sort()).toEqual(globSync('test/**/*.e2e-spec.ts', { cwd: ROOT }).sort());
+  });
+
+  it.each([
+    ['cli', ['e2e-cli', 'e2e-recovery', 'e2e-services', 'e2e-shipping', 'e2e-storage']],
+    ['follower', ['e2e-services', 'e2e-shipping']],
+  ])('makes only the end-to-end suites that run the app %s depend on it', (app, suites) => {
+    const dependents = Object.keys(graph.nodes).filter(
+      (name) =>
+        name.startsWith('e2e-') &&
+        graph.dependencies[name]!.some(({ target }) => target === `@etcd-kloset/${app}`),
+    );
+    expect(dependents.sort()).toEqual(suites);
   });
 
   it('has a dependency for every import of another workspace package', () => {

@@ -1,4 +1,4 @@
-# Runs lint, the type check, `npm test` and the browser tests.
+# Runs all steps of .ci/run, divided among parallel jobs.
 name: CI
 
 on:
@@ -15,16 +15,39 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
+  part:
+    name: ${{ matrix.steps }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
     # The tests take their servers from Debian's archive. Some need root, mounts and strace.
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
+    strategy:
+      fail-fast: false
+      matrix:
+        steps:
+          - lint typecheck
+          - quick slow --shard=1/4
+          - quick slow --shard=2/4
+          - quick slow --shard=3/4
+          - quick slow --shard=4/4
+          - console --shard=1/2
+          - console --shard=2/2
     steps:
       - uses: actions/checkout@v4
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: ./.github/actions/setup
-        with: { cache: ci }
-      - run: .ci/run
+        with:
+          cache: ci-${{ strategy.job-index }}
+      - run: .ci/run ${{ matrix.steps }}
+
+  # Branch protection needs only this job. It runs after a failure too, because GitHub accepts a skipped job as passed.
+  test:
+    needs: part
+    if: always()
+    runs-on: ubuntu-24.04
+    steps:
+      - run: test "$RESULT" = success
+        env:
+          RESULT: ${{ needs.part.result }}

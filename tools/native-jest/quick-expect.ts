@@ -22,9 +22,19 @@ class Expectation {
   }
 
   toEqual(expected: unknown): void {
-    if (Object.is(this.#actual, expected)) countAssertion();
+    if (Object.is(this.#actual, expected) || areEqualBytes(this.#actual, expected)) countAssertion();
     else this.delegate.toEqual(expected);
   }
+}
+
+/** Jest compares byte arrays element by element, which takes seconds for each megabyte. */
+function areEqualBytes(actual: unknown, expected: unknown): boolean {
+  return (
+    actual instanceof Uint8Array &&
+    expected instanceof Uint8Array &&
+    actual.constructor === expected.constructor &&
+    Buffer.compare(actual, expected) === 0
+  );
 }
 
 /** Counts the assertion for `expect.assertions`. */

@@ -3,19 +3,33 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { requireEtcd, requireRedis, ToolUnavailableError } from '@etcd-kloset/testing';
 import { runCommand } from '../run-command.ts';
+import { CAMPAIGNS } from './campaigns.ts';
+import { recordDurations, type TimedFile } from './durations.ts';
 import { runJest } from './run-jest.ts';
+import { buildIgnorePattern, SLOW_FILES } from './slow-files.ts';
 import { type Counts, countTests, type JestReport, ONE_FAILURE } from './test-summary.ts';
 
 const PROJECTS = ['unit', 'int', 'e2e'] as const;
+const OWN_OPTIONS = [...PROJECTS, 'slow', 'all'].map((name) => `--${name}`);
 
 /**
  * Fetches the test servers, builds the services and runs Jest. `--unit`, `--int` and `--e2e` select projects, and
- * the default is all three. All other arguments go to Jest.
+ * the default is all three. The slow files are left out, unless `--slow` selects only them or `--all` adds them.
+ * All other arguments go to Jest.
  */
 export async function runTests(args: readonly string[]): Promise<Counts> {
   const selected = PROJECTS.filter((project) => args.includes(`--${project}`));
   const projects: readonly string[] = selected.length === 0 ? PROJECTS : selected;
-  const jestArgs = args.filter((arg) => !PROJECTS.some((project) => arg === `--${project}`));
+  const jestArgs = args.filter((arg) => !OWN_OPTIONS.includes(arg));
+  if (!args.includes('--all')) {
+    const suite = args.includes('--slow') ? 'slow' : 'quick';
+    // This option comes last, because Jest would take a path after it for a further pattern.
+    jestArgs.push(`--testPathIgnorePatterns=${buildIgnorePattern(suite)}`);
+    if (suite === 'quick')
+      console.log(
+        `test: ${SLOW_FILES.length} slow files are left to \`npm run test:slow\`; --all includes them`,
+      );
+  }
   const isUnitOnly = projects.length === 1 && projects[0] === 'unit';
   if (!isUnitOnly && !((await fetchServers()) && buildServices())) return ONE_FAILURE;
   return runProjects(projects, jestArgs);
@@ -31,8 +45,11 @@ export async function runProjects(projects: readonly string[], args: readonly st
       ...['--json', `--outputFile=${outputFile}`, '--passWithNoTests'],
       ...args,
     ]);
-    const report = existsSync(outputFile) ? readFileSync(outputFile, 'utf8') : undefined;
-    const counts = countTests(report === undefined ? undefined : (JSON.parse(report) as JestReport));
+    if (!existsSync(outputFile)) return ONE_FAILURE;
+    const report = JSON.parse(readFileSync(outputFile, 'utf8')) as JestReport & { testResults: TimedFile[] };
+    // A campaign runs some of the same files with more cases, so its durations would mislead.
+    if (!projects.some((project) => CAMPAIGNS.includes(project))) recordDurations(report.testResults);
+    const counts = countTests(report);
     return exitCode !== 0 && counts.failed === 0 ? { ...counts, failed: 1 } : counts;
   } catch (error) {
     // For example, bundling the CLI failed. The caller must still print the closing line.

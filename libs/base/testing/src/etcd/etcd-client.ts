@@ -110,7 +110,8 @@ export class EtcdClient {
   /** `address` is `host:port`. Nothing is connected before the first call. */
   constructor(address: string, { credentials, user }: EtcdClientOptions = {}) {
     this.etcd3 = new Etcd3WithHashKV({
-      hosts: address,
+      // etcd3 signs in without `grpcOptions`, and Node warns if the TLS server name is then an IP address.
+      hosts: credentials && user ? address.replace(/^127\.0\.0\.1:/, 'localhost:') : address,
       credentials,
       auth: user && { username: user.name, password: user.password },
       grpcOptions: GRPC_OPTIONS,

@@ -110,13 +110,14 @@ export const TOOLS = {
     sources: [
       { kind: 'path', version: { args: ['--version'], pattern: /^v?1\.([3-9]|\d\d)\b/ } },
       { kind: 'debian', suite: 'forky', packages: ['age'] },
+      { kind: 'conda', package: 'age=1.3.1' },
       {
         kind: 'go',
         folder: getVersionPinFolder('age'),
         packages: { age: 'filippo.io/age/cmd/age', 'age-keygen': 'filippo.io/age/cmd/age-keygen' },
       },
     ],
-    howToGetIt: 'Put age and age-keygen 1.3 or later on PATH, or install Go.',
+    howToGetIt: 'Put age and age-keygen 1.3 or later on PATH, or install micromamba or Go.',
   },
   redis: {
     programs: ['redis-server'],
@@ -141,9 +142,10 @@ export const TOOLS = {
     programs: ['helm'],
     sources: [
       { kind: 'path', version: { args: ['version', '--short'], pattern: /^v3\.(1[4-9]|[2-9]\d)\./ } },
+      { kind: 'conda', package: 'kubernetes-helm=3.19.0' },
       { kind: 'go', folder: getVersionPinFolder('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
     ],
-    howToGetIt: 'Put helm 3.14 or a later 3 on PATH, or install Go.',
+    howToGetIt: 'Put helm 3.14 or a later 3 on PATH, or install micromamba or Go.',
   },
   // Checks the Prometheus rules and runs the alert tests.
   promtool: {
