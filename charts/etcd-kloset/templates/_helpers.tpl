@@ -204,3 +204,9 @@ cozystack-etcd-operator: { apiGroups: [etcd-operator.cozystack.io], resources: [
 aenix-etcd-operator: { apiGroups: [etcd.aenix.io], resources: [etcdclusters] }
 statefulset: { apiGroups: [apps], resources: [statefulsets] }
 {{- end }}
+
+{{/* The annotations of an object that must outlive the release. Argo CD ignores Helm's annotation when it prunes. */}}
+{{- define "etcd-kloset.keepAnnotations" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+{{- end }}

@@ -9,7 +9,7 @@
 {{- range regexSplit "(?m)^---$" (.Files.Get "files/restore-run.yaml") -1 }}
 ---
 {{ $made := fromYaml . }}
-{{- $_ := set $made.metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
+{{- $_ := set $made.metadata "annotations" (include "etcd-kloset.keepAnnotations" $ | fromYaml) }}
 {{- with $.Values.commonLabels }}{{ $_ := set $made.metadata "labels" . }}{{ end }}
 {{- toYaml $made }}
 {{- end }}

@@ -135,8 +135,7 @@ metadata:
   labels:
     {{- include "etcd-kloset.labels" $ | nindent 4 }}
   annotations:
-    helm.sh/resource-policy: keep
-    argocd.argoproj.io/sync-options: Prune=false
+    {{- include "etcd-kloset.keepAnnotations" $ | nindent 4 }}
 type: Opaque
 {{- end }}
 {{- end }}

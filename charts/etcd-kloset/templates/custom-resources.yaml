@@ -4,7 +4,7 @@
 {{- range $at, $definition := regexSplit "(?m)^---$" (.Files.Get "files/custom-resources.yaml") -1 }}
 ---
 {{ $made := fromYaml $definition }}
-{{- $_ := set $made.metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
+{{- $_ := set $made.metadata "annotations" (include "etcd-kloset.keepAnnotations" $ | fromYaml) }}
 {{- with $.Values.commonLabels }}{{ $_ := set $made.metadata "labels" . }}{{ end }}
 {{- toYaml $made }}
 {{- end }}

@@ -16,8 +16,9 @@ metadata:
   name: {{ include "etcd-kloset.fullname" $ }}-store
   labels:
     {{- include "etcd-kloset.labels" $ | nindent 4 }}
-  # Uninstalling the release keeps the backups.
-  annotations: { helm.sh/resource-policy: keep }
+  # Neither Helm nor Argo CD may delete the backups.
+  annotations:
+    {{- include "etcd-kloset.keepAnnotations" $ | nindent 4 }}
 spec:
   accessModes: {{ toJson .accessModes }}
   {{- with .storageClass }}

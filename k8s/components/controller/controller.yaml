@@ -2,6 +2,8 @@
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
   name: backuptargets.etcd-kloset.io
 spec:
   group: etcd-kloset.io
@@ -332,6 +334,8 @@ spec:
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
   name: backupruns.etcd-kloset.io
 spec:
   group: etcd-kloset.io
@@ -565,7 +569,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 # The controller of an earlier release copied credentials into it. Today's controller only empties it.
@@ -576,7 +580,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 # The controller of an earlier release copied credentials into it. Today's controller only empties it.
@@ -587,7 +591,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 # The controller of an earlier release copied credentials into it. Today's controller only empties it.
@@ -598,7 +602,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 # The controller of an earlier release copied credentials into it. Today's controller only empties it.
@@ -609,7 +613,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 # The controller of an earlier release copied credentials into it. Today's controller only empties it.
@@ -620,7 +624,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 # The controller of an earlier release copied credentials into it. Today's controller only empties it.
@@ -631,7 +635,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 # The controller of an earlier release copied credentials into it. Today's controller only empties it.
@@ -642,7 +646,7 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
   annotations:
-    argocd.argoproj.io/sync-options: Prune=false
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 type: Opaque
 ---
 apiVersion: v1

@@ -3,7 +3,10 @@
 # into it as another user.
 apiVersion: v1
 kind: PersistentVolumeClaim
-metadata: { name: etcd-kloset-store }
+metadata:
+  name: etcd-kloset-store
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   accessModes: [ReadWriteMany]
   # Set your own class. An empty name prevents the default storage class from provisioning a volume.

@@ -6,6 +6,9 @@ metadata:
   name: etcd-kloset-store
   labels:
     app.kubernetes.io/name: etcd-kloset
+  # Neither Helm nor Argo CD may delete the backups.
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
 spec:
   accessModes: ['ReadWriteOnce']
   resources: { requests: { storage: 50Gi } }
