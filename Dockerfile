@@ -10,8 +10,13 @@
 # A tag can be moved. For production, pin the base image by its digest:
 #   docker build --build-arg NODE_IMAGE=node:24.21.0-trixie-slim@sha256:… .
 ARG NODE_IMAGE=node:24.21.0-trixie-slim
-# Provides etcd and etcdutl for drills and restores. It must not be older than the clusters that are restored.
+# Provides the default etcd and etcdutl for drills and restores.
 ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.4
+# A snapshot of another release gets that release's programs, such as etcdutl-3.7. The server of 3.4 is left out, because it
+# does not support arm64. The default etcd drills its snapshots.
+ARG ETCD_3_4_IMAGE=quay.io/coreos/etcd:v3.4.37
+ARG ETCD_3_5_IMAGE=quay.io/coreos/etcd:v3.5.21
+ARG ETCD_3_7_IMAGE=quay.io/coreos/etcd:v3.7.3
 
 # Only the manifests are copied here, so the installed packages stay cached until the lock file changes. No package needs an
 # install script, because native code comes prebuilt.
@@ -145,9 +150,17 @@ FROM service AS follower
 ENTRYPOINT ["node", "apps/follower/dist/main.js"]
 
 FROM ${ETCD_IMAGE} AS etcd
+FROM ${ETCD_3_4_IMAGE} AS etcd-3.4
+FROM ${ETCD_3_5_IMAGE} AS etcd-3.5
+FROM ${ETCD_3_7_IMAGE} AS etcd-3.7
 
 FROM service AS drill-worker
 COPY --from=etcd /usr/local/bin/etcd /usr/local/bin/etcdutl /usr/local/bin/
+COPY --from=etcd-3.4 /usr/local/bin/etcdctl /usr/local/bin/etcdctl-3.4
+COPY --from=etcd-3.5 /usr/local/bin/etcd /usr/local/bin/etcd-3.5
+COPY --from=etcd-3.5 /usr/local/bin/etcdutl /usr/local/bin/etcdutl-3.5
+COPY --from=etcd-3.7 /usr/local/bin/etcd /usr/local/bin/etcd-3.7
+COPY --from=etcd-3.7 /usr/local/bin/etcdutl /usr/local/bin/etcdutl-3.7
 ENTRYPOINT ["node", "apps/drill-worker/dist/main.js"]
 
 FROM service AS controller
@@ -162,6 +175,11 @@ CMD ["--help"]
 # The last stage is the default target. It has no HEALTHCHECK, because the CLI has no health endpoint.
 FROM runtime AS all
 COPY --from=etcd /usr/local/bin/etcd /usr/local/bin/etcdutl /usr/local/bin/
+COPY --from=etcd-3.4 /usr/local/bin/etcdctl /usr/local/bin/etcdctl-3.4
+COPY --from=etcd-3.5 /usr/local/bin/etcd /usr/local/bin/etcd-3.5
+COPY --from=etcd-3.5 /usr/local/bin/etcdutl /usr/local/bin/etcdutl-3.5
+COPY --from=etcd-3.7 /usr/local/bin/etcd /usr/local/bin/etcd-3.7
+COPY --from=etcd-3.7 /usr/local/bin/etcdutl /usr/local/bin/etcdutl-3.7
 EXPOSE 8080 9464
 ENTRYPOINT ["/opt/etcd-kloset/entrypoint.sh"]
 CMD ["--help"]

@@ -10,6 +10,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { buildIntoCacheIfMissing, requireEtcd, run } from '@etcd-kloset/testing';
 import { lastArgument, lineage, parseCopy } from '../../shipping/support/dockerfile.ts';
+import { listEtcdPrograms } from '../../shipping/support/etcd-programs.ts';
 import { inRepository, text } from '../../shipping/support/repository.ts';
 import { StageBuilder } from '../../shipping/support/stage-builder.ts';
 import { installCondaPackage } from './conda.ts';
@@ -37,18 +38,16 @@ export function buildProductImage(hosts: Hosts, name = PRODUCT_IMAGE): Promise<s
   return packImage(hosts, name, async (root, work) => {
     await addProgram(root, process.execPath, 'node');
     const builder = new StageBuilder(work, { build: linkRepository(work), modules: await installModules() });
-    // The same minor version as the Dockerfile's ETCD_IMAGE.
-    const etcd = path.dirname((await requireEtcd('3.6')).etcd);
+    for (const [program, file] of await listEtcdPrograms('all')) await addProgram(root, file, program);
     const steps = lineage('all').flatMap((stage) => stage.steps);
     for (const step of steps) {
       if (step.instruction === 'RUN')
         await run('chroot', [root, '/bin/sh', '-ec', step.argument], { env: { PATH } });
       if (step.instruction !== 'COPY') continue;
       const { from, sources, target } = parseCopy(step);
-      for (const source of sources) {
-        if (from === 'etcd') await addProgram(root, path.join(etcd, path.basename(source)));
-        else await run('cp', ['-al', path.join(await builder.stage(from!), source), path.join(root, target)]);
-      }
+      if (from!.startsWith('etcd')) continue;
+      for (const source of sources)
+        await run('cp', ['-al', path.join(await builder.stage(from!), source), path.join(root, target)]);
     }
     return {
       Env: steps

@@ -1,7 +1,13 @@
 import { chmod, mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
-import { planFileRestore, restoreFileToDataDir } from '@etcd-kloset/restore';
+import {
+  findReleasePrograms,
+  findRestoreTool,
+  planFileRestore,
+  readClusterVersion,
+  restoreFileToDataDir,
+} from '@etcd-kloset/restore';
 import { requireCompatibleRestoredAuth } from './check-authentication.ts';
 import { downloadWithTicket } from './download-with-ticket.ts';
 import { type JobContext, loadEtcdConnectionSettings } from './job-context.ts';
@@ -19,13 +25,19 @@ export async function restoreDataDirIntoVolume(task: FillVolumeTask, context: Jo
     { ...(await loadEtcdConnectionSettings(task.etcd, context)), signal },
     task.users,
   );
-  await restoreFileToDataDir({ file: downloadedSnapshotFile, hasChecksum: true }, dataDirPlan, {
-    note: report.note,
-    warn: report.warn,
-    signal,
-  });
+  const { etcdutl } = await findReleasePrograms(await readClusterVersion(downloadedSnapshotFile));
+  const tool = etcdutl === undefined ? dataDirPlan.tool : await findRestoreTool(etcdutl, signal);
+  await restoreFileToDataDir(
+    { file: downloadedSnapshotFile, hasChecksum: true },
+    { ...dataDirPlan, tool },
+    {
+      note: report.note,
+      warn: report.warn,
+      signal,
+    },
+  );
   if (task.shareFiles) await makeGroupWritableRecursively(path.join(task.dataDir, 'member'));
-  return `${dataDirPlan.tool.program} ${dataDirPlan.tool.version} created the data directory of ${task.name}`;
+  return `${tool.program} ${tool.version} created the data directory of ${task.name}`;
 }
 
 /** Sets the modes that the kubelet gives the files of a pod with `fsGroup`. New files inherit the group from their folder. */

@@ -40,7 +40,7 @@ import {
   type RestoredRows,
 } from './verify-restored-data.ts';
 import { type DrillReport, isDrillReport, readNewestReports } from './drill-report.ts';
-import { type DrillTools, requireCompatibleEtcd } from './find-etcd-programs.ts';
+import { type DrillTools, requireCompatibleEtcd, selectToolsForSnapshot } from './find-etcd-programs.ts';
 import { createDrillWorkspace, type DrillWorkspace } from './workspace.ts';
 import { saveReport } from './save-report.ts';
 import { type Probe, runProbe } from './run-probe.ts';
@@ -149,7 +149,7 @@ export async function drillSnapshot(
     keys: partialResult.answer?.keys,
     recoveryMs: etcdStartMs === undefined ? undefined : restoreMs! + dataDirCreationMs! + etcdStartMs,
     stages: partialResult.stages,
-    etcd: options.tools.etcd.version,
+    etcd: (partialResult.tools ?? options.tools).etcd.version,
     warnings,
   };
   const probeOutput = failure?.context['output'];
@@ -175,6 +175,7 @@ export async function drillSnapshot(
 /** The results collected so far, which survive a failure of a later stage. */
 interface PartialResult {
   summary?: SnapshotSummary;
+  tools?: DrillTools;
   readonly stages: Partial<Record<DrillStage, number>>;
   answer?: EtcdAnswer;
   changeLog?: Verification;
@@ -187,14 +188,7 @@ async function runStages(
   options: DrillOptions,
   partialResult: PartialResult,
 ): Promise<void> {
-  const {
-    tools,
-    temporaryFolder = tmpdir(),
-    temporaryBytes: maxTemporaryBytes,
-    probe,
-    signal,
-    warn,
-  } = options;
+  const { temporaryFolder = tmpdir(), temporaryBytes: maxTemporaryBytes, probe, signal, warn } = options;
   const runTimedStage = async <T>(stage: DrillStage, work: () => Promise<T>): Promise<T> => {
     const startedAt = performance.now();
     const result = await work();
@@ -212,6 +206,8 @@ async function runStages(
       : await deriveSnapshotAtRevision(baseSnapshot, revision, signal);
   const summary = summaryWithoutInapplicableProof(snapshot);
   partialResult.summary = summary;
+  const tools = await selectToolsForSnapshot(summary, options.tools, signal);
+  partialResult.tools = tools;
   requireCompatibleEtcd(summary, tools);
   const snapshotOpenDurationMs = performance.now() - startedAt;
   const estimatedDatabaseBytes = estimateDatabaseBytes(snapshot);

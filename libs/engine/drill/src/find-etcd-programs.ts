@@ -3,6 +3,7 @@ import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import {
   compareMinors,
   findProgram,
+  findReleasePrograms,
   findRestoreTool,
   parseMinorVersion,
   formatMinorVersion,
@@ -18,6 +19,8 @@ export interface DrillTools {
     /** The etcd version, such as 3.5.16. */
     readonly version: string;
   };
+  /** Whether the user named neither program, so that a drill may prefer those of the snapshot's release. */
+  readonly areDefaults?: boolean;
 }
 
 /**
@@ -33,13 +36,27 @@ export async function findDrillTools(
 ): Promise<DrillTools> {
   const etcdBinary = await findEtcdBinary(givenPaths.etcd, signal);
   const restoreTool = await findRestoreTool(givenPaths.etcdutl, signal);
+  const areDefaults = givenPaths.etcd === undefined && givenPaths.etcdutl === undefined;
   if (compareMinors(parseMinorVersion(etcdBinary.version)!, parseMinorVersion(restoreTool.version)!) === 0)
-    return { restore: restoreTool, etcd: etcdBinary };
+    return { restore: restoreTool, etcd: etcdBinary, areDefaults };
   throw new SnapshotOperationError(
     'drill.unfit-etcd',
     `etcd ${etcdBinary.version} (${etcdBinary.path}) and ${restoreTool.program} ${restoreTool.version} (${restoreTool.path}) are from different releases`,
     { advice: 'Specify programs from the same release with --etcd and --etcdutl.' },
   );
+}
+
+/** Replaces the default programs with those of the snapshot's release, such as `etcd-3.7`, if both are on PATH. */
+export async function selectToolsForSnapshot(
+  { etcd }: Pick<SnapshotSummary, 'etcd'>,
+  tools: DrillTools,
+  signal: AbortSignal | undefined,
+): Promise<DrillTools> {
+  if (tools.areDefaults !== true) return tools;
+  const programs = await findReleasePrograms(etcd.version ?? etcd.storageVersion);
+  return programs.etcd === undefined || programs.etcdutl === undefined
+    ? tools
+    : findDrillTools(programs, signal);
 }
 
 /** @throws SnapshotOperationError `drill.unfit-etcd` if the snapshot is from a newer release than the drill's etcd */

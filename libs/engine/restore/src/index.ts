@@ -42,6 +42,7 @@ export {
   type RestoreTool,
   runTool,
 } from './data-dir/find-and-run-etcdutl.ts';
+export { findReleasePrograms, readClusterVersion } from './data-dir/release-programs.ts';
 export {
   correctMembersFromRaft,
   type KnownMember,

@@ -16,6 +16,7 @@ import {
   formatMinorVersion,
   type RestoreTool,
 } from './find-and-run-etcdutl.ts';
+import { findReleasePrograms } from './release-programs.ts';
 
 export interface DataDirOptions {
   readonly dataDir: string;
@@ -84,7 +85,9 @@ export async function planDataDirRestore(
 ): Promise<DataDirPlan> {
   const etcdutlSettings = resolveRestoreOptions({ summary }, options);
   const { bumpRevision } = etcdutlSettings;
-  const { dataDir, walDir, tool } = await findFoldersAndTool(options);
+  const version = options.clusterVersion ?? summary.etcd.version ?? summary.etcd.storageVersion;
+  const etcdutl = options.etcdutl ?? (await findReleasePrograms(version)).etcdutl;
+  const { dataDir, walDir, tool } = await findFoldersAndTool({ ...options, etcdutl });
   requireCompatibleTool(summary, options.clusterVersion, tool);
   if (bumpRevision > 0 && !tool.canBumpRevision) throw cannotBumpError(tool, isKubernetesSnapshot(summary));
   return {
