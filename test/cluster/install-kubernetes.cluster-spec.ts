@@ -42,6 +42,12 @@ describe('the commands of the Kubernetes installation page', () => {
     secrets = await readSecrets();
   });
 
+  it('print the recovery sheet without `helm test`', async () => {
+    const output = await sh(readCommands(PAGE, 'Argo CD and Flux')[0]!);
+    expect(output).toMatch(VERIFIED);
+    expect(output).toContain('Recovery sheet for the cluster kubernetes');
+  });
+
   it('leave the owner key out of the cluster, and no warning about key files in the log', async () => {
     const decoded = await sh("kubectl get secrets -A -o json | jq -r '.items[].data[]? | @base64d'");
     expect(decoded).toContain('ETCD-KLOSET-WRITER-KEY');
