@@ -52,6 +52,7 @@ COPY libs/database/kubernetes/package.json libs/database/kubernetes/
 COPY libs/database/mvcc/package.json libs/database/mvcc/
 COPY libs/protection/health/package.json libs/protection/health/
 COPY libs/protection/notify/package.json libs/protection/notify/
+COPY libs/protection/tasks/package.json libs/protection/tasks/
 COPY libs/services/platform/package.json libs/services/platform/
 COPY libs/control-plane/recover/package.json libs/control-plane/recover/
 COPY libs/store/replication/package.json libs/store/replication/

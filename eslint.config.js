@@ -40,6 +40,7 @@ const features = [
   'catalog',
   'restore-plan',
   'replication',
+  'tasks',
   'health',
   'recover',
 ];

@@ -17,11 +17,11 @@ import {
   buildConfigurationFromObject,
   createServiceInfrastructure,
   createLogger,
-  createHealthRegistry,
 } from '@etcd-kloset/platform';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { DrillProcessor } from './drill.processor.ts';
+import { queueNextDrill } from './schedule-drills.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
 
@@ -103,24 +103,16 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     ).toHaveLength(1);
   });
 
-  it('recovers the last result from the store after Redis loses it', async () => {
+  it('does not repeat a stored drill after Redis loses its result', async () => {
     const id = made.ring.getClusterId('prod');
-    let last = (await lastRuns(boot.redis, 'main')).drills.get(id);
-    while (last === undefined) {
+    const queue = openQueue(boot.redis, drillsQueue('main'));
+    while ((await queue.getJobState(id)) !== 'completed')
       await new Promise((resolve) => setTimeout(resolve, 50));
-      last = (await lastRuns(boot.redis, 'main')).drills.get(id);
-    }
     await boot.redis.client.del(keys.kept(boot.redis.prefix, 'main'));
-    const another = new DrillProcessor({ ...boot, health: createHealthRegistry() });
-    another.onApplicationBootstrap();
-    let found = (await lastRuns(boot.redis, 'main')).drills.get(id);
-    while (found === undefined) {
-      await new Promise((resolve) => setTimeout(resolve, 50));
-      found = (await lastRuns(boot.redis, 'main')).drills.get(id);
-    }
-    await Promise.all(another.workers.map((worker) => worker.close()));
-    await another.beforeApplicationShutdown();
-    expect(found).toMatchObject({ cluster: 'prod', snapshot: last.snapshot, passed: true });
+    await queue.remove(id);
+    await queueNextDrill(boot, queue, 'main', new Map());
+    expect(await queue.getJobState(id)).toBe('unknown');
+    await queue.close();
   });
 
   it('drills a requested restore point without counting it as a drill of the latest snapshot', async () => {

@@ -18,10 +18,11 @@ import { type Job, type Worker } from 'bullmq';
 import { drillCluster } from './run-drill.ts';
 import { SCHEDULE_INTERVAL_MS, queueNextDrill } from './schedule-drills.ts';
 
-/** Processes the `drills.<store>` queue of each store whose owner key is configured, and queues the most overdue cluster whenever a queue is idle. */
+/** Processes the `drills.<store>` queue of each store whose owner key is configured, and queues a due drill whenever a queue is idle. */
 @Injectable()
 export class DrillProcessor extends QueueProcessor {
   readonly #queues = openPerStoreQueues(this.boot, ({ store }) => drillsQueue(store));
+  readonly #nextLookAtMs = new Map<string, number>();
   #scheduler: Rounds | undefined;
   #lastToolsError: string | undefined;
 
@@ -87,7 +88,9 @@ export class DrillProcessor extends QueueProcessor {
     const unpausedStoreNames = storeNames.filter((name) => !this.boot.stores.config(name).maintenance.paused);
     // One store that fails, or whose key file is missing, must not stop the drills of the others.
     const results = await Promise.allSettled(
-      unpausedStoreNames.map((name) => queueNextDrill(this.boot, this.#queues.getQueue(name), name)),
+      unpausedStoreNames.map((name) =>
+        queueNextDrill(this.boot, this.#queues.getQueue(name), name, this.#nextLookAtMs),
+      ),
     );
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }

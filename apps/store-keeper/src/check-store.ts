@@ -4,27 +4,25 @@ import {
   type CheckResult,
   clusterById,
   listClusterIds,
-  clusterPrefix,
   KlosetStoreError,
-  readLastCheckReport,
   listClusters,
-  parseObjectName,
 } from '@etcd-kloset/kloset';
-import { type Boot, type OpenedStore } from '@etcd-kloset/platform';
+import { type Boot } from '@etcd-kloset/platform';
+import { type Executor, readTaskSchedule } from '@etcd-kloset/tasks';
 import { type Job } from 'bullmq';
 
 type Context = Pick<Boot, 'config' | 'log' | 'redis' | 'stores'>;
 
 /**
  * Checks that every object that a snapshot needs exists, and reads a share of the data, so that everything is
- * read once per `maintenance.checkWithin`. A report is stored after each cluster, and a retried job skips the
- * clusters that have one.
+ * read once in the period of the cluster's policy. A report is stored after each cluster.
  *
  * @throws KlosetStoreError `check.report-not-stored`, after it has checked every cluster
  */
 export async function runScheduledCheck(
   { config, log, redis, stores }: Context,
-  job: Pick<Job<MaintenanceJob>, 'data' | 'timestamp' | 'attemptsStarted'>,
+  job: Pick<Job<MaintenanceJob>, 'data' | 'timestamp'>,
+  executor: Executor,
   signal: AbortSignal,
 ): Promise<CheckRun> {
   const { store } = job.data;
@@ -41,12 +39,16 @@ export async function runScheduledCheck(
   ];
   let firstReportWriteError: Error | undefined;
   for (const clusterId of clusterIds) {
-    if (job.attemptsStarted > 1 && (await hasCheckReportSince(openedStore, clusterId, job.timestamp)))
-      continue;
+    const cluster = clusterNamesById.get(clusterId) ?? clusterId;
+    const { intervals, isDue } = await readTaskSchedule(
+      clusterById(openedStore.store, openedStore.ring, clusterId),
+      executor,
+    );
+    if (!(await isDue('check'))) continue;
     const result = await checkStore(openedStore.store, {
       ring: openedStore.ring,
       cluster: clusterId,
-      reads: { allWithinMs: config.stores[store]!.maintenance.checkWithin },
+      reads: { allWithinMs: intervals.checkWithinMs },
       report: true,
       onReportFailure: (error) => (firstReportWriteError ??= error),
       signal,
@@ -56,7 +58,6 @@ export async function runScheduledCheck(
       readTotals[counterName] += result[counterName];
       frozenTotals[counterName] += result.frozen[counterName];
     }
-    const cluster = clusterNamesById.get(clusterId) ?? clusterId;
     for (const warningText of result.warnings)
       log.warn('A check reported a warning.', { store, cluster, reason: warningText });
     const affectedSnapshotCount = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
@@ -91,18 +92,6 @@ export async function runScheduledCheck(
       advice: 'Make the store writable. Until then, checks do not advance through the data.',
     },
   );
-}
-
-async function hasCheckReportSince(
-  { store, ring }: OpenedStore,
-  clusterId: string,
-  since: number,
-): Promise<boolean> {
-  const reportIds: string[] = [];
-  for await (const { name } of store.storage.list(`${clusterPrefix(clusterId)}reports/`))
-    reportIds.push(parseObjectName(name).id);
-  const lastReport = await readLastCheckReport(clusterById(store, ring, clusterId), reportIds);
-  return lastReport !== undefined && Date.parse(lastReport.time) >= since;
 }
 
 /** The log lists only this many problems. The stored report and `etcd-kloset check` list all. */

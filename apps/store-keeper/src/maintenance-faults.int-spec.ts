@@ -2,7 +2,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describeError } from '@etcd-kloset/errors';
-import { lastRuns, type MaintenanceJob, recordRun } from '@etcd-kloset/jobs/internal';
+import { lastRuns, type MaintenanceJob } from '@etcd-kloset/jobs/internal';
 import {
   chunkName,
   clusterByName,
@@ -12,6 +12,7 @@ import {
   listClusterObjects,
   newTimestampedId,
   pinSnapshot,
+  recordTaskResult,
   renewRootCopyAndIdleFlags,
   snapshotRecordName,
 } from '@etcd-kloset/kloset';
@@ -63,6 +64,7 @@ interface Row {
 const JOBS: Readonly<Record<MaintenanceJob['task'], Row>> = {
   prune: { isDone: (listing, ids) => !listing.includes(`snapshots/${ids.expired}`) },
   check: { isDone: (listing) => listing.includes('/reports/') },
+  locks: { isDone: (listing) => listing.includes('-locks-') },
   pin: { snapshot: 'expired', isDone: (listing, ids) => listing.includes(`pinned/${ids.expired}`) },
   unpin: { snapshot: 'pinned', isDone: (listing) => !listing.includes('/pinned/') },
   accept: { snapshot: 'newest', isDone: (listing) => listing.includes('/accepted/') },
@@ -152,12 +154,17 @@ await describeWith(
       bucket: string,
       keys: S3Keys,
       use: (worker: MaintenanceProcessor, boot: Boot) => Promise<Result>,
+      urlParameters = '',
     ): Promise<Result> {
       process.env = { ...env, ...keys };
       const config = buildConfigurationFromObject({
         redis: { url: redis.url, allowNoPersistence: true },
         stores: {
-          main: { url: minio.url(bucket), maintenanceKeyFile: file('keeper'), retention: { keepLast: 1 } },
+          main: {
+            url: minio.url(bucket) + urlParameters,
+            maintenanceKeyFile: file('keeper'),
+            retention: { keepLast: 1 },
+          },
         },
         definitions: { publicKeyFile: file('api.pub') },
       });
@@ -193,7 +200,7 @@ await describeWith(
       };
       const api = parseDefinitionKeys(signing.signingKey, signing.publicKey);
       const order =
-        task === 'prune' || task === 'check'
+        task === 'prune' || task === 'check' || task === 'locks'
           ? undefined
           : {
               cluster: 'prod',
@@ -206,17 +213,22 @@ await describeWith(
         attemptsStarted: 1,
         updateData: () => Promise.resolve(),
       };
-      return withWorker(bucket, keys, async (worker) => {
-        try {
-          const result = (await worker.process(
-            job as unknown as Job<MaintenanceJob>,
-            new AbortController().signal,
-          )) as { stopped?: unknown[] } | undefined;
-          return result?.stopped?.length ? JSON.stringify(result.stopped) : '';
-        } catch (error) {
-          return describeError(error);
-        }
-      });
+      return withWorker(
+        bucket,
+        keys,
+        async (worker) => {
+          try {
+            const result = (await worker.process(
+              job as unknown as Job<MaintenanceJob>,
+              new AbortController().signal,
+            )) as { stopped?: unknown[] } | undefined;
+            return result?.stopped?.length ? JSON.stringify(result.stopped) : '';
+          } catch (error) {
+            return describeError(error);
+          }
+        },
+        task === 'locks' ? '&lock=governance:1d' : '',
+      );
     }
 
     it.each(TASKS)(
@@ -252,20 +264,14 @@ await describeWith(
 
     it('worker frees a full store without waiting for its next daily prune', async () => {
       const bucket = await makeBucket();
-      await minio.setQuota(bucket, 1);
-      const run = await withWorker(bucket, minio.credentials, async (worker, { redis: handle }) => {
-        const time = new Date(Date.now() - DAY_MS / 24).toISOString();
-        const nothing = {
-          forgotten: 0,
-          removed: 0,
-          freed: { objects: 0, bytes: 0 },
-          waiting: [],
-          stopped: [],
-        };
-        await recordRun(handle, 'main', 'prune', { startedAt: time, finishedAt: time, ...nothing });
+      const run = await withWorker(bucket, minio.credentials, async (worker, { redis: handle, stores }) => {
+        const { store, ring } = await stores.open('main', 'keep');
+        for (const task of ['retention', 'prune'] as const)
+          await recordTaskResult(clusterByName(store, ring, 'prod'), task, {});
+        await minio.setQuota(bucket, 1);
         await new FullStores(handle).markFull('main', new StorageError('storage.full', 'The store is full.'));
         worker.onApplicationBootstrap();
-        await pollUntil(async () => (await lastRuns(handle, 'main')).prune?.startedAt !== time);
+        await pollUntil(async () => (await lastRuns(handle, 'main')).prune !== undefined);
         return (await lastRuns(handle, 'main')).prune;
       });
       expect(run).toMatchObject({ removed: 1, freed: { objects: 2 }, stopped: [] });

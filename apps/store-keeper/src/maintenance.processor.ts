@@ -1,13 +1,9 @@
 import {
-  type JobQueue,
-  type LastRuns,
   type MaintenanceJob,
-  type MaintenanceQueue,
   QUEUE_POLICIES,
   STORE_TASKS,
   type StoreTask,
   addUniqueJob,
-  lastRuns,
   maintenanceQueue,
   parseJobFailure,
   recordFailedRun,
@@ -26,10 +22,13 @@ import {
   openPerStoreQueues,
   startQueueWorker,
 } from '@etcd-kloset/platform';
+import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
+import { type Executor } from '@etcd-kloset/tasks';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
 import { runScheduledCheck } from './check-store.ts';
 import { executePinOrAcceptOrder } from './execute-pin-or-accept-order.ts';
+import { extendDueLocks } from './extend-locks.ts';
 import { applyRetentionAndPrune } from './prune-store.ts';
 
 const SCHEDULE_INTERVAL_MS = 60_000;
@@ -39,12 +38,14 @@ const RETRY_FAILED_AFTER_MS = 3_600_000;
 /** A full store is pruned this often, because its backups wait for the space. */
 const FULL_STORE_PRUNE_MS = 15 * 60_000;
 
-/** Processes the `keeping.<store>` queues, and queues the prunes and checks that are due. Each task has a fixed job id, so any number of replicas run it once. */
+/** Processes the `keeping.<store>` queues, and queues the jobs that run the due tasks. Each has a fixed job id, so any number of replicas run it once. */
 @Injectable()
 export class MaintenanceProcessor extends QueueProcessor {
   readonly #queues = openPerStoreQueues(this.boot, ({ store }) => maintenanceQueue(store));
   /** The stores whose missing key file has been logged. */
   readonly #storesWarnedOfMissingKey = new Set<string>();
+  readonly #locksExtendedAtMs = new Map<string, number>();
+  readonly #startedAtMs = Date.now();
   #scheduler: Background | undefined;
 
   constructor(@Inject(BOOT) boot: Boot) {
@@ -54,9 +55,19 @@ export class MaintenanceProcessor extends QueueProcessor {
   async process(job: Job<MaintenanceJob, unknown>, signal: AbortSignal): Promise<unknown> {
     const { store, task, order: signedPinOrAcceptOrder } = job.data;
     try {
-      if (task === 'prune') return await applyRetentionAndPrune(this.boot, store, signal);
-      if (task === 'check') return await runScheduledCheck(this.boot, job, signal);
-      await executePinOrAcceptOrder(this.boot, store, task, signedPinOrAcceptOrder!, signal);
+      if (task === 'prune')
+        return await applyRetentionAndPrune(this.boot, store, this.#describeExecutor(job, task), signal);
+      if (task === 'check')
+        return await runScheduledCheck(this.boot, job, this.#describeExecutor(job, task), signal);
+      if (task === 'locks')
+        await extendDueLocks(
+          this.boot,
+          store,
+          this.#describeExecutor(job, task),
+          this.#locksExtendedAtMs,
+          signal,
+        );
+      else await executePinOrAcceptOrder(this.boot, store, task, signedPinOrAcceptOrder!, signal);
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
       throw makeOutageRetryableUntil(
@@ -85,8 +96,7 @@ export class MaintenanceProcessor extends QueueProcessor {
     const scheduler = startBackgroundLoop(
       { name: 'maintenance schedule', log, everyMs: SCHEDULE_INTERVAL_MS },
       async () => {
-        for (const store of storesToServe)
-          if (!store.maintenance.paused) await this.#scheduleStoreMaintenance(store);
+        for (const store of storesToServe) await this.#scheduleStoreMaintenance(store);
       },
     );
     this.#scheduler = scheduler;
@@ -110,17 +120,41 @@ export class MaintenanceProcessor extends QueueProcessor {
     await this.#queues.close();
   }
 
+  #describeExecutor(
+    { data, timestamp, attemptsStarted }: Job<MaintenanceJob, unknown>,
+    task: ScheduledJob,
+  ): Executor {
+    const store = this.boot.stores.config(data.store);
+    const { pruneEvery, checkWithin } = store.maintenance;
+    // A requested job runs for every cluster, and its retry skips those that it has finished.
+    const requestedAtMs = attemptsStarted > 1 ? timestamp : Infinity;
+    const restartedAtMs = task === 'prune' ? this.#startedAtMs : 0;
+    return {
+      looksEveryMs: getJobIntervals(store)[task],
+      defaults: { pruneEveryMs: pruneEvery, checkWithinMs: checkWithin },
+      configuredAtMs: data.onlyDue === true ? restartedAtMs : requestedAtMs,
+    };
+  }
+
   async #scheduleStoreMaintenance(store: StoreConfig): Promise<void> {
     const { log, redis, stores } = this.boot;
     if (stores.hasKeyFor(store.name, 'keep')) {
       this.#storesWarnedOfMissingKey.delete(store.name);
       const isStoreFull = (await new FullStores(redis).get(store.name)) !== undefined;
-      await queueDueTasks(
-        this.#queues.getQueue(store.name),
-        store,
-        await lastRuns(redis, store.name),
-        isStoreFull,
-      );
+      for (const [task, intervalMs] of Object.entries(getJobIntervals(store)) as [ScheduledJob, number][]) {
+        // Locks are extended even while maintenance is paused, because they would otherwise expire.
+        if (task === 'locks' ? !STORAGE_BACKENDS[store.kind].isBucket : store.maintenance.paused) continue;
+        const isUrgent = task === 'prune' && isStoreFull;
+        const waitMs = Math.min(intervalMs, isUrgent ? FULL_STORE_PRUNE_MS : Infinity);
+        await addUniqueJob(
+          this.#queues.getQueue(store.name),
+          task,
+          { version: 1, store: store.name, task, onlyDue: !isUrgent },
+          ({ timestamp, finishedOn = 0 }, state) =>
+            Date.now() <
+            (state === 'failed' ? finishedOn + Math.min(waitMs, RETRY_FAILED_AFTER_MS) : timestamp + waitMs),
+        );
+      }
     } else if (!this.#storesWarnedOfMissingKey.has(store.name)) {
       this.#storesWarnedOfMissingKey.add(store.name);
       log.warn('A store is neither pruned nor checked, because its key file is missing.', {
@@ -131,22 +165,11 @@ export class MaintenanceProcessor extends QueueProcessor {
   }
 }
 
-async function queueDueTasks(
-  queue: JobQueue<MaintenanceQueue>,
-  { name: store, maintenance }: StoreConfig,
-  lastTaskRuns: LastRuns,
-  isStoreFull: boolean,
-): Promise<void> {
-  const pruneIntervalMs = Math.min(maintenance.pruneEvery, isStoreFull ? FULL_STORE_PRUNE_MS : Infinity);
-  const intervalByTask: Record<StoreTask, number> = { prune: pruneIntervalMs, check: DAY_MS };
-  const now = Date.now();
-  for (const task of STORE_TASKS) {
-    const [lastSuccess, lastFailure] = [lastTaskRuns[task], lastTaskRuns.failed[task]];
-    const dueAt = lastFailure
-      ? Date.parse(lastFailure.finishedAt) + Math.min(intervalByTask[task], RETRY_FAILED_AFTER_MS)
-      : Date.parse(lastSuccess?.startedAt ?? '1970-01-01') + intervalByTask[task];
-    if (now >= dueAt) await addUniqueJob(queue, task, { version: 1, store, task });
-  }
+type ScheduledJob = StoreTask | 'locks';
+
+/** How often each job looks for the clusters whose task is due, as the timers of `setup` do. */
+function getJobIntervals({ maintenance }: StoreConfig): Record<ScheduledJob, number> {
+  return { locks: DAY_MS / 4, prune: maintenance.pruneEvery, check: DAY_MS };
 }
 
 /** Logs a job's final failure, and records it if the job was a prune or a check. */

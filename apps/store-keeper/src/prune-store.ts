@@ -13,9 +13,7 @@ import {
   clusterById,
   withMarkersBufferedIfFull,
   listClusterIds,
-  applyForgetPlan,
   type ForgetPlan,
-  prune,
   type PrunedCluster,
   requireCurrentMaintenanceKey,
   type RetentionAnomaly,
@@ -27,6 +25,7 @@ import {
   type RegisteredCluster,
   selectRetentionRules,
 } from '@etcd-kloset/platform';
+import { type Executor, readTaskSchedule, runPruneTask, runRetentionTask } from '@etcd-kloset/tasks';
 
 type Context = Pick<Boot, 'config' | 'log' | 'metrics' | 'redis' | 'registry' | 'stores'>;
 type StoppedCluster = PruneRun['stopped'][number];
@@ -43,7 +42,7 @@ interface Forgotten {
 }
 
 /**
- * Applies retention to every cluster of a store, and then prunes the objects that no snapshot needs.
+ * Applies retention to the clusters of a store for which it is due, and then prunes the objects that no snapshot needs.
  *
  * Invariants:
  * - Without a retention policy, no snapshot is forgotten.
@@ -55,6 +54,7 @@ interface Forgotten {
 export async function applyRetentionAndPrune(
   context: Context,
   store: string,
+  executor: Executor,
   signal: AbortSignal,
 ): Promise<PruneRun> {
   const { config, redis, registry, stores } = context;
@@ -67,17 +67,17 @@ export async function applyRetentionAndPrune(
   const definitionsByClusterId = new Map(
     (await registry.list()).map((cluster) => [openedStore.ring.getClusterId(cluster.name), cluster]),
   );
-  const { retention, retentionFor: labelRetentionPolicies, maintenance } = config.stores[store]!;
-  const hasRetentionPolicy =
-    retention !== undefined ||
-    labelRetentionPolicies.length > 0 ||
-    Object.values(config.clusters).some((each) => each.store === store && each.retention !== undefined);
+  const { maintenance } = config.stores[store]!;
+  const dueClusterIds = new Set<string>();
   const forgetResults = await mapConcurrently(
-    hasRetentionPolicy ? await listClusterIds(openedStore.store) : [],
+    await listClusterIds(openedStore.store),
     CLUSTERS_AT_ONCE,
     async (clusterId) => {
       signal.throwIfAborted();
       const cluster = clusterById(markerBufferingStore, openedStore.ring, clusterId);
+      const { isDue } = await readTaskSchedule(cluster, executor);
+      if (!(await isDue('prune')) && !(await isDue('retention'))) return [clusterId, undefined] as const;
+      dueClusterIds.add(clusterId);
       return [
         clusterId,
         await applyRetention(context, store, cluster, definitionsByClusterId.get(clusterId), signal),
@@ -90,11 +90,17 @@ export async function applyRetentionAndPrune(
       clusterForgetResult === undefined ? [] : [[clusterId, clusterForgetResult.name] as const],
     ),
   ]);
-  const { clusters: clusterPruneResults } = await prune(markerBufferingStore, openedStore.ring, {
-    keepChangeLogMs: maintenance.keepFollowed,
-    massDeletion: config.stores[store]!.massDeletion,
-    signal,
-  });
+  const { clusters: clusterPruneResults } = await runPruneTask(
+    markerBufferingStore,
+    openedStore.ring,
+    {
+      clusterIds: dueClusterIds,
+      keepChangeLogMs: maintenance.keepFollowed,
+      massDeletion: config.stores[store]!.massDeletion,
+      signal,
+    },
+    (sentence) => context.log.warn(sentence, { store }),
+  );
   const pruneRunSummary = {
     startedAt,
     finishedAt: new Date().toISOString(),
@@ -167,9 +173,13 @@ async function applyRetention(
     });
     return { name, snapshots: [], stopped: undefined };
   }
+  const forgottenSnapshotIds = await runRetentionTask(
+    confirmedForgetPlan,
+    (sentence) => log.warn(sentence, { store }),
+    signal,
+  );
   if (confirmedForgetPlan.anomaly !== undefined)
     return { name, snapshots: [], stopped: describeRetentionStop(name, confirmedForgetPlan.anomaly) };
-  const forgottenSnapshotIds = await applyForgetPlan(confirmedForgetPlan, new Date(), signal);
   await recordForgottenSnapshots(redis, store, cluster.id, forgottenSnapshotIds);
   return { name, snapshots: forgottenSnapshotIds, stopped: undefined };
 }

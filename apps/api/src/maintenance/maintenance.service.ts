@@ -35,9 +35,13 @@ export class MaintenanceService {
   /** Queues a prune or a check ahead of its schedule. */
   async queueTask(store: string, task: StoreTask, requestedBy: string): Promise<MaintenanceView> {
     const queue = requireQueue(this.queues.maintenance, store);
-    await this.redisMonitor.runIfAvailable(() =>
-      addUniqueJob(queue, task, { version: 1, store, task, requestedBy }),
-    );
+    const data = { version: 1, store, task, requestedBy } as const;
+    await this.redisMonitor.runIfAvailable(async () => {
+      if (await addUniqueJob(queue, task, data)) return;
+      // A scheduled job that is waiting would skip the clusters for which the task is not due.
+      const job = await queue.getJob(task);
+      if (job?.data.onlyDue === true) await job.updateData(data);
+    });
     return this.readStatus(store);
   }
 

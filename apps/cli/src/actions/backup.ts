@@ -62,7 +62,9 @@ async function findSqliteDatastoreError(
   return detection.findDatastoreProblem({ root: attachRoot }).catch(() => undefined);
 }
 
-type BackupInvocation = Invocation<Omit<typeof followOptions, 'interval' | 'hashInterval'>>;
+type BackupInvocation = Invocation<
+  Omit<typeof followOptions, 'interval' | 'hashInterval' | 'json' | 'quiet'>
+>;
 
 /** Takes one snapshot. Both `backup` and `follow` use this. */
 export async function takeSnapshot(

@@ -3,7 +3,6 @@ import {
   acceptSnapshotAnomalies,
   withMarkersBufferedIfFull,
   findSnapshot,
-  applyForgetPlan,
   forgetSnapshot,
   type ForgetPlan,
   type KeepReason,
@@ -17,6 +16,7 @@ import {
   selectClusters,
   type Store,
 } from '@etcd-kloset/kloset';
+import { runRetentionTask } from '@etcd-kloset/tasks';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { forgetOptions } from '../commands/forget.ts';
@@ -175,7 +175,7 @@ async function forgetByRules(
   for (const plan of plans) {
     forgottenIdsByPlan.set(
       plan,
-      options.dryRun === true ? [] : await applyForgetPlan(plan, new Date(), signal),
+      options.dryRun === true ? [] : await runRetentionTask(plan, report.warn, signal),
     );
     warnAboutPlan(plan, report);
   }

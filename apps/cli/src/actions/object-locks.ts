@@ -1,5 +1,4 @@
 import {
-  extendLocks,
   resolveClusterFolder,
   type LockSurvey,
   type CountedNames,
@@ -8,6 +7,7 @@ import {
   summarizeObjectLocks,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
+import { runLockTask } from '@etcd-kloset/tasks';
 import { type Action } from '../commands/command.ts';
 import { type locksExtendOptions, type locksListOptions } from '../commands/object-locks.ts';
 import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
@@ -58,7 +58,11 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
     const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'keep', keyOpeningContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const extensionResult = await extendLocks(store, { days: lockPeriodDays, cluster, ring, signal });
+    const extensionResult = await runLockTask(
+      store,
+      { days: lockPeriodDays, cluster, ring, signal },
+      report.warn,
+    );
     const {
       before: lockSummaryBeforeExtension,
       until: lockedUntil,

@@ -1,12 +1,12 @@
 import {
   type KeyRing,
   listClusters,
-  prune as pruneStore,
   type PrunedCluster,
   requireKnownClusterName,
   type Store,
   type DeferredDeletions,
 } from '@etcd-kloset/kloset';
+import { runPruneTask } from '@etcd-kloset/tasks';
 import type { Action, ExitCode } from '../commands/command.ts';
 import type { pruneOptions } from '../commands/forget.ts';
 import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
@@ -43,13 +43,18 @@ export async function runPrune(
   report: Report,
   signal?: AbortSignal,
 ) {
-  const { clusters } = await pruneStore(store, ring, {
-    cluster,
-    dryRun,
-    keepChangeLogMs,
-    routineKeys: toRoutineDeletions(routineOptions),
-    signal,
-  });
+  const { clusters } = await runPruneTask(
+    store,
+    ring,
+    {
+      cluster,
+      dryRun,
+      keepChangeLogMs,
+      routineKeys: toRoutineDeletions(routineOptions),
+      signal,
+    },
+    report.warn,
+  );
   const namedClusters = await listClusters(store, ring);
   const clusterNamesById = new Map(namedClusters.map((each) => [each.cluster.id, each.name]));
   const getClusterName = ({ cluster: id }: PrunedCluster): string => clusterNamesById.get(id) ?? id;

@@ -8,7 +8,7 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { backupOptions } from './backup.ts';
+import { backupOptions, labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 import { parseInterval } from './follow.ts';
 import { forgetOptions } from './forget.ts';
@@ -126,8 +126,11 @@ export const healthOptions = {
 } as const;
 
 export const runUnitOptions = {
-  attachPreset: backupOptions.attachPreset,
-  attachRoot: backupOptions.attachRoot,
+  ...labelAndAttachOptions,
+  proof: backupOptions.proof,
+  fullEvery: backupOptions.fullEvery,
+  verifyChangeLog: backupOptions.verifyChangeLog,
+  spoolDir: backupOptions.spoolDir,
   ...storeOption,
   ...clusterOption,
   ...healthOptions,

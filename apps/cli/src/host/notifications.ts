@@ -29,6 +29,8 @@ import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
 export async function runMonitoringRound(
   invocation: UnitInvocation,
   settings: HostSettings,
+  /** Reads more from the cluster, with the listings of this round. */
+  alsoRead: (cluster: Cluster) => Promise<void>,
 ): Promise<ExitCode> {
   const { options, report, signal } = invocation;
   const healthPolicy = toStatusPolicy(
@@ -43,6 +45,7 @@ export async function runMonitoringRound(
       cluster: name,
       previous: previousProblems,
     });
+    await alsoRead(cluster);
     for (const { cause } of problemList.problems) report.warn(cause);
     return sendNotifications(invocation, stateStore, problemList, settings.channels);
   };

@@ -96,7 +96,8 @@ function formatService(task: Task, { backupUnit, program, storeFolder }: UnitOpt
     '',
     '[Service]',
     ...(task === 'follow' ? ['Restart=always', 'RestartSec=30'] : ['Type=oneshot']),
-    ...(task === 'status' ? ['TimeoutStartSec=5min'] : []),
+    // The status unit also takes the backups that are requested through the store.
+    ...(task === 'status' ? ['TimeoutStartSec=30min'] : []),
     serviceDirectives,
     ...(quotedStoreFolder === undefined ? [] : formatStoreFolderDirectives(quotedStoreFolder)),
     ...(task === 'follow' ? ['', '[Install]', 'WantedBy=multi-user.target'] : []),

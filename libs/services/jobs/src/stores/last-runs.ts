@@ -60,8 +60,8 @@ export type RecordedMassDeletion = z.infer<typeof schemas.deletion>;
 export type FailedBackup = z.infer<typeof schemas.backup>;
 
 /**
- * The latest results of maintenance, drills and backups for a store. The full reports are in the store. If
- * Redis loses these results, the tasks only run earlier than scheduled.
+ * The statistics of the workers' latest jobs for a store. Only the results in the store decide whether maintenance and
+ * drills are due.
  */
 export interface LastRuns {
   readonly prune: PruneRun | undefined;

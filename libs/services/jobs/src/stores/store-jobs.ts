@@ -38,7 +38,9 @@ export const maintenanceJobSchema = z
   .strictObject({
     version: z.literal(1),
     store: storeName,
-    task: z.enum([...STORE_TASKS, ...ORDERS]),
+    task: z.enum([...STORE_TASKS, ...ORDERS, 'locks']),
+    /** Set by the worker's own schedule. The job then skips the clusters for which the task is not due. */
+    onlyDue: z.boolean().optional(),
     requestedBy,
     order: orderSchema.optional(),
     outageSince,

@@ -20,8 +20,8 @@ const resultSchema = z.object({
 export type TaskResult = z.infer<typeof resultSchema>;
 
 /**
- * The entry types. A `check` entry stands for a check that stored no report, and a `replication` entry is written to the
- * target store. Each describes only the store to which it was written, so a copy must omit these types.
+ * The entry types. A `check` entry stands for a check that stored no report. Each entry describes only the store
+ * to which it was written, so a copy must omit these types.
  */
 export const RECORDED_TASKS = ['locks', 'retention', 'prune', 'check', 'replication'] as const;
 

@@ -12,6 +12,8 @@ import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 export interface PruneOptions {
   /** The name of the only cluster to prune. Default: all clusters. */
   readonly cluster?: string | undefined;
+  /** Limits the prune to the clusters with these folder ids. */
+  readonly clusterIds?: ReadonlySet<string> | undefined;
   /** Report what would be deleted, without changing anything. Default: false. */
   readonly dryRun?: boolean | undefined;
   /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: one week. */
@@ -51,7 +53,9 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
   } = options;
   // This throws before anything is read if the ring has no maintenance key.
   ring.maintenancePrivateKey(ring.epoch);
-  const clusters = await selectClusters(store, ring, options.cluster);
+  const clusters = (await selectClusters(store, ring, options.cluster)).filter(
+    ({ id }) => options.clusterIds?.has(id) !== false,
+  );
   const clusterIdsWithChangeLog = await listClustersWithChangeLog(store);
   let isStoreFullPromise: Promise<boolean> | undefined;
   return {

@@ -1,14 +1,12 @@
 /* Decides whether this host takes the snapshot of this hour, or another host has done so. */
-import { readAttachedFiles } from '@etcd-kloset/backup';
 import {
+  type Cluster,
   findNewestSnapshot,
   hasHostFilePart,
   type HostFilePart,
   isExtraBaseSnapshot,
-  listHostFileParts,
   newTimestampedId,
 } from '@etcd-kloset/kloset';
-import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from './unit-context.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -25,8 +23,11 @@ const PERIOD_MS: Readonly<Record<HostFilePart, number>> = {
  * A recovered cluster has a new id, so the snapshots from before a recovery do not count. Extra base snapshots do not
  * count either, because retention expires them sooner than regular snapshots.
  */
-export async function findSufficientSnapshotId(invocation: UnitInvocation): Promise<string | undefined> {
-  const clusterId = await readEtcdClusterId(invocation);
+export async function findSufficientSnapshotId(
+  cluster: Cluster,
+  clusterId: string,
+  ownParts: readonly HostFilePart[],
+): Promise<string | undefined> {
   const nowMs = Date.now();
   const within = (periodMs: number): Record<'after' | 'before', string> => {
     const startMs = nowMs - (nowMs % periodMs);
@@ -35,18 +36,15 @@ export async function findSufficientSnapshotId(invocation: UnitInvocation): Prom
       before: newTimestampedId(new Date(startMs + periodMs)),
     };
   };
-  return withClusterInStore(invocation, async (cluster) => {
-    const summary = await findNewestSnapshot(cluster, (each) => !isExtraBaseSnapshot(each), within(HOUR_MS));
-    if (summary?.proof !== 'proven' || summary.etcd.clusterId !== clusterId) return undefined;
-    const ownParts = listHostFileParts({ attachments: await readAttachedFiles(invocation.options, {}) });
-    for (const part of ownParts.filter((each) => !hasHostFilePart(summary, each))) {
-      const withPart = await findNewestSnapshot(
-        cluster,
-        (each) => hasHostFilePart(each, part),
-        within(PERIOD_MS[part]),
-      );
-      if (withPart?.etcd.clusterId !== clusterId) return undefined;
-    }
-    return summary.id;
-  });
+  const summary = await findNewestSnapshot(cluster, (each) => !isExtraBaseSnapshot(each), within(HOUR_MS));
+  if (summary?.proof !== 'proven' || summary.etcd.clusterId !== clusterId) return undefined;
+  for (const part of ownParts.filter((each) => !hasHostFilePart(summary, each))) {
+    const withPart = await findNewestSnapshot(
+      cluster,
+      (each) => hasHostFilePart(each, part),
+      within(PERIOD_MS[part]),
+    );
+    if (withPart?.etcd.clusterId !== clusterId) return undefined;
+  }
+  return summary.id;
 }

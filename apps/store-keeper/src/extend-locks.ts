@@ -1,0 +1,50 @@
+import { KlosetStoreError, selectClusters } from '@etcd-kloset/kloset';
+import { type Boot } from '@etcd-kloset/platform';
+import {
+  type Executor,
+  readTaskSchedule,
+  runLockTask,
+  storeTaskResult,
+  toTaskFailure,
+} from '@etcd-kloset/tasks';
+
+/**
+ * Extends the object locks of each cluster for which that is due. A cluster that fails does not stop the others.
+ *
+ * @param extendedAtMs when this process last extended the locks, by store and cluster
+ * @throws the first error
+ */
+export async function extendDueLocks(
+  { stores }: Pick<Boot, 'stores'>,
+  storeName: string,
+  executor: Executor,
+  extendedAtMs: Map<string, number>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { store, ring } = await stores.open(storeName, 'keep');
+  const { lock } = store.storage;
+  if (lock === undefined) return;
+  const errors: unknown[] = [];
+  const warn = (reason: string): void => void errors.push(new KlosetStoreError('store.not-locked', reason));
+  const storeTerms = lock.requestedTerms ?? (await lock.verifyEnforcement({ signal })).byDefault;
+  for (const cluster of await selectClusters(store, ring)) {
+    const key = `${storeName} ${cluster.id}`;
+    try {
+      const { policy, isDue } = await readTaskSchedule(cluster, {
+        ...executor,
+        extendedLocksAtMs: extendedAtMs.get(key),
+      });
+      const days = (policy?.lock ?? storeTerms)?.days;
+      if (days === undefined || !(await isDue('locks'))) continue;
+      const { reason } = await runLockTask(store, { days, ring, cluster: cluster.id, signal }, warn);
+      extendedAtMs.set(key, Date.now());
+      if (reason !== undefined) warn(reason);
+    } catch (error) {
+      signal.throwIfAborted();
+      // If the store cannot take the failure either, the other clusters would only wait for the same outage.
+      if (!(await storeTaskResult(cluster, 'locks', { failure: toTaskFailure(error) }, warn))) throw error;
+      errors.push(error);
+    }
+  }
+  if (errors.length > 0) throw errors[0];
+}

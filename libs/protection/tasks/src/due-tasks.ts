@@ -1,0 +1,134 @@
+/*
+ * Decides from the stored policy, the stored results and the store's clock when a task is due. A task stores nothing
+ * when it starts, so one that was interrupted stays due.
+ */
+import { isDrillReport, readNewestReports } from '@etcd-kloset/drill';
+import {
+  type Cluster,
+  clusterPrefix,
+  DEFAULT_POLICY,
+  isAtLeastAsStrong,
+  JOURNAL_TOLERANCE_MS,
+  type JournalObject,
+  type KeyRole,
+  listJournal,
+  parseObjectName,
+  type ProtectionPolicy,
+  readLastCheckReport,
+  readPolicy,
+  readTaskResults,
+} from '@etcd-kloset/kloset';
+import { type TaskIntervals, type TaskName, TASKS } from './task-table.ts';
+
+/** The tasks whose result is a report or a journal entry. A snapshot is its own result. */
+export type MaintenanceTask = Exclude<TaskName, 'snapshot'>;
+
+/** A host or a worker that runs tasks. */
+export interface Executor {
+  /** How often it looks for due tasks. It runs a task at the look that is closest to the due time. */
+  readonly looksEveryMs: number;
+  /** Its strongest key. Default: the key with which the cluster was opened. */
+  readonly role?: KeyRole | undefined;
+  /** The intervals for a cluster without a stored policy. */
+  readonly defaults?: Partial<TaskIntervals> | undefined;
+  /** When its settings or credentials last changed. Earlier results do not show that they work. */
+  readonly configuredAtMs?: number | undefined;
+  /** When it last extended the cluster's locks itself. */
+  readonly extendedLocksAtMs?: number | undefined;
+}
+
+/**
+ * A compromised host can store results without doing the work. Each executor therefore extends the locks itself this
+ * often, whatever the journal says.
+ */
+const OWN_LOCK_EXTENSION_MS = 7 * 86_400_000;
+
+export interface TaskSchedule {
+  readonly policy: ProtectionPolicy | undefined;
+  readonly intervals: TaskIntervals;
+  /** How long until a task is due. It is infinite if the executor's key is too weak, or the policy omits the task. @throws StorageError */
+  readonly findDelayMs: (task: MaintenanceTask) => Promise<number>;
+  /** @throws StorageError */
+  readonly isDue: (task: MaintenanceTask) => Promise<boolean>;
+}
+
+/** @throws StorageError */
+export async function readTaskSchedule(cluster: Cluster, executor: Executor): Promise<TaskSchedule> {
+  const {
+    looksEveryMs,
+    role = cluster.ring.role,
+    defaults,
+    configuredAtMs = 0,
+    extendedLocksAtMs,
+  } = executor;
+  const journal = await listJournal(cluster);
+  const stored = await readPolicy(cluster, journal);
+  // A writer key must not postpone, or multiply, the work that a stronger key does for its cluster.
+  const policy = stored.signer === 'writer' && role !== 'writer' ? undefined : stored.policy;
+  const intervals = { ...DEFAULT_POLICY, ...defaults, ...policy };
+  const nowMs = await readClockMs(cluster);
+  const findDelayMs = async (task: MaintenanceTask): Promise<number> => {
+    const { key, intervalMs, retryMs } = TASKS[task];
+    if (!isAtLeastAsStrong(role, key)) return Infinity;
+    if (task === 'retention' && policy !== undefined && policy.retention === undefined) return Infinity;
+    const last = await readLastResult(cluster, journal, task);
+    // A result that is dated in the future comes from a wrong clock.
+    if (last === undefined || last.timeMs > nowMs + JOURNAL_TOLERANCE_MS) return -Infinity;
+    const ranAtMs = task === 'locks' ? Math.max(last.timeMs, extendedLocksAtMs ?? 0) : last.timeMs;
+    const policyChangedAtMs = task === 'check' || task === 'drill' ? 0 : +(stored.history.at(-1)?.time ?? 0);
+    if (ranAtMs < Math.max(configuredAtMs, policyChangedAtMs)) return -Infinity;
+    const dueAtMs = Math.min(
+      ranAtMs + intervalMs(intervals),
+      last.hasFailed ? ranAtMs + retryMs : Infinity,
+      task === 'locks' ? (extendedLocksAtMs ?? configuredAtMs) + OWN_LOCK_EXTENSION_MS : Infinity,
+    );
+    return dueAtMs - nowMs;
+  };
+  return {
+    policy,
+    intervals,
+    findDelayMs,
+    isDue: async (task) => (await findDelayMs(task)) <= looksEveryMs / 2,
+  };
+}
+
+/** A folder's clock is read by writing a file, which fails exactly when a prune is needed most. */
+function readClockMs({ store }: Cluster): Promise<number> {
+  return store.storage.now().then(Number, () => Date.now());
+}
+
+interface LastResult {
+  readonly timeMs: number;
+  readonly hasFailed: boolean;
+}
+
+/** @throws StorageError */
+export async function readLastResult(
+  cluster: Cluster,
+  journal: readonly JournalObject[],
+  task: MaintenanceTask,
+): Promise<LastResult | undefined> {
+  if (task === 'drill') {
+    const { drill } = await readNewestReports(
+      cluster,
+      await listReportIds(cluster),
+      ['drill'],
+      isDrillReport,
+    );
+    return drill && { timeMs: Date.parse(drill.time), hasFailed: drill['passed'] !== true };
+  }
+  const entry = (await readTaskResults(cluster, journal, [task]))[task];
+  const report =
+    task === 'check' ? await readLastCheckReport(cluster, await listReportIds(cluster)) : undefined;
+  if (report === undefined || (entry !== undefined && +entry.time > Date.parse(report.time)))
+    return entry && { timeMs: +entry.time, hasFailed: entry.body.failure !== undefined };
+  // A quick check reads no data, so it does not postpone the scheduled one.
+  return { timeMs: +new Date(report.share?.runs[0]?.time ?? 0), hasFailed: report.problems > 0 };
+}
+
+async function listReportIds({ store, id }: Cluster): Promise<string[]> {
+  const ids: string[] = [];
+  for await (const { name } of store.storage.list(`${clusterPrefix(id)}reports/`))
+    ids.push(parseObjectName(name).id);
+  return ids;
+}

@@ -1,0 +1,95 @@
+/* Runs the tasks that store no report of their own, and stores their results. Commands and workers both use this. */
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import {
+  applyForgetPlan,
+  type Cluster,
+  clusterById,
+  extendLocks,
+  type ForgetPlan,
+  type KeyRing,
+  prune,
+  type RecordedTask,
+  recordTaskResult,
+  type Store,
+  type TaskResult,
+} from '@etcd-kloset/kloset';
+import { isStorageError } from '@etcd-kloset/storage';
+import { TASKS } from './task-table.ts';
+
+type Warn = (sentence: string) => void;
+export type TaskFailure = NonNullable<TaskResult['failure']>;
+
+export function toTaskFailure(error: unknown): TaskFailure {
+  const { code = 'internal', advice } = isKlosetError(error) ? error : {};
+  const description = describeError(error);
+  return {
+    code,
+    message: advice === undefined ? description : description.slice(0, -advice.length - 1),
+    advice,
+  };
+}
+
+/**
+ * A result that cannot be stored does not undo the work, so that is only a warning. The task then stays due.
+ *
+ * @returns whether the store has the result
+ */
+export async function storeTaskResult(
+  cluster: Cluster,
+  task: RecordedTask,
+  result: TaskResult,
+  warn: Warn,
+): Promise<boolean> {
+  try {
+    await recordTaskResult(cluster, task, result);
+    return true;
+  } catch (error) {
+    if (!isStorageError(error)) throw error;
+    warn(`the result of the ${TASKS[task].label} was not stored: ${error.message}`);
+    return false;
+  }
+}
+
+/** @returns the ids of the forgotten snapshots */
+export async function runRetentionTask(plan: ForgetPlan, warn: Warn, signal: AbortSignal): Promise<string[]> {
+  const forgottenIds = await applyForgetPlan(plan, new Date(), signal);
+  await storeTaskResult(plan.cluster, 'retention', { failure: plan.anomaly }, warn);
+  return forgottenIds;
+}
+
+export async function runPruneTask(
+  store: Store,
+  ring: KeyRing,
+  options: NonNullable<Parameters<typeof prune>[2]>,
+  warn: Warn,
+): ReturnType<typeof prune> {
+  const result = await prune(store, ring, options);
+  for (const { cluster, stopped } of options.dryRun === true ? [] : result.clusters) {
+    const failure = stopped && toTaskFailure(stopped);
+    await storeTaskResult(clusterById(store, ring, cluster), 'prune', { failure }, warn);
+  }
+  return result;
+}
+
+/** Stores the result only if the options name one cluster and have a key, because no other run can describe a cluster. */
+export async function runLockTask(
+  store: Store,
+  options: Parameters<typeof extendLocks>[1],
+  warn: Warn,
+): ReturnType<typeof extendLocks> {
+  const result = await extendLocks(store, options);
+  const { ring, cluster } = options;
+  const { failed, reason, before } = result;
+  const count = failed.count + before.missing.count + before.unreadable.count;
+  const failure =
+    count === 0
+      ? undefined
+      : {
+          code: 'store.not-locked',
+          message: `${count} of the needed objects could not be locked: ${reason ?? 'they are missing or unreadable'}`,
+          advice: 'Run `etcd-kloset locks extend`, which names them.',
+        };
+  if (ring !== undefined && cluster !== undefined)
+    await storeTaskResult(clusterById(store, ring, cluster), 'locks', { failure }, warn);
+  return result;
+}
