@@ -16,6 +16,7 @@ import {
   type Replacement,
   findStillLostChunks,
   type Store,
+  replaceObject,
 } from '@etcd-kloset/kloset';
 import { copyObjects, createTargetObjectIndex, type TargetObjects } from './target-objects.ts';
 
@@ -224,9 +225,8 @@ export async function copyRequiredObjects(
   const { markers: targetMarkers } = targetObjects.listing;
   for (const { digest } of lostObjectsWithReplacement) {
     const name = markerName(cluster, 'replaced', digest);
-    // Delete the target's existing marker first, because it refers to a less complete replacement object.
-    if (targetMarkers.replaced.includes(digest)) await tryDeleteMarker(to, name);
-    await copyMarker(from, to, name);
+    // The target's existing marker refers to a less complete replacement object.
+    await copyMarker(from, to, name, targetMarkers.replaced.includes(digest) ? tryReplaceMarker : putObject);
   }
   for (const { digest } of lostObjects) {
     const needsMarker = lossMarkers.replaced.includes(digest) && !targetMarkers.replaced.includes(digest);
@@ -240,20 +240,25 @@ export async function copyRequiredObjects(
   return lostObjects;
 }
 
-/** Deletes a marker. If the storage refuses, the old marker stays. */
-async function tryDeleteMarker({ storage }: Store, name: string): Promise<void> {
+/** If the storage refuses, the old marker stays. */
+async function tryReplaceMarker(store: Store, name: string, bytes: Buffer): Promise<void> {
   try {
-    await storage.delete(name);
+    await replaceObject(store, name, bytes);
   } catch (error) {
-    if (!isObjectError(error)) throw error;
+    if (!isObjectError(error) || (await store.storage.stat(name)) === undefined) throw error;
   }
 }
 
 /** Copies a marker unchanged. Its signature is valid in every store with the same keys. */
-async function copyMarker(from: Store, to: Store, name: string): Promise<void> {
+async function copyMarker(
+  from: Store,
+  to: Store,
+  name: string,
+  write: (store: Store, name: string, bytes: Buffer) => Promise<unknown> = putObject,
+): Promise<void> {
   const bytes = await readObject(from, name, MAX_MARKER_BYTES, (read) => {
     requireIntactMarker(read, name);
     return read;
   });
-  await putObject(to, name, bytes);
+  await write(to, name, bytes);
 }

@@ -10,6 +10,7 @@ import {
   putObject,
   type Store,
   tableName,
+  replaceObject,
 } from '@etcd-kloset/kloset';
 import { corruptTargetError } from './copy-record.ts';
 
@@ -25,11 +26,8 @@ export interface TargetObjects {
    * @throws SnapshotOperationError `copy.target-damaged` if the object has the wrong size and is not marked as lost
    */
   has(need: NeededObject): boolean;
-  /**
-   * Deletes the object if it was found corrupt, so that the intact one can be stored. @returns false if that
-   * is refused
-   */
-  deleteIfCorrupt(need: NeededObject): Promise<boolean>;
+  /** Stores an object, in place of a corrupt one if necessary. @returns false if the storage refuses to replace it */
+  putIntactObject(need: NeededObject, bytes: Buffer): Promise<boolean>;
   recordCopiedObject(need: NeededObject): void;
 }
 
@@ -68,15 +66,19 @@ export function createTargetObjectIndex(
         throw corruptTargetError(getNeededObjectName(cluster, need), to);
       return size !== undefined;
     },
-    async deleteIfCorrupt(need) {
+    async putIntactObject(need, bytes) {
+      const name = getNeededObjectName(cluster, need);
       // Check again, because another process may have stored the intact object in the meantime.
       if (
         isDamagedByDigest.get(need.digest) !== true ||
         (await isMissingOrCorrupt(clusterLocation, need)) === false
-      )
+      ) {
+        // If the object exists by now, its name is its digest, and the final listing checks its size.
+        await putObject(to, name, bytes);
         return true;
+      }
       try {
-        await to.storage.delete(getNeededObjectName(cluster, need));
+        await replaceObject(to, name, bytes);
         return true;
       } catch (error) {
         if (!isObjectError(error)) throw error;
@@ -131,14 +133,11 @@ export async function copyObjects(
       return;
     }
     if (bytes.length !== need.size) throw wrongSizeError(name, bytes.length, need.size);
-    if (!(await targetObjects.deleteIfCorrupt(need))) {
+    if (!(await targetObjects.putIntactObject(need, bytes))) {
       if (!isDispensable(need)) throw corruptTargetError(name, to);
       skippedLostObjects.add(need);
       return;
     }
-    // Another process may have stored it in the meantime. That is fine: the name is its digest, and the final
-    // listing checks its size.
-    await putObject(to, name, bytes);
     targetObjects.recordCopiedObject(need);
     onCopied(need.size);
   });

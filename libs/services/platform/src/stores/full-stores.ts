@@ -75,7 +75,7 @@ export class FullStores {
 export async function probeWrite(storage: Storage, prefix: string, bytes = 0): Promise<void> {
   const name = `${prefix}write-probe-${randomBytes(8).toString('hex')}`;
   await storage.put(name, randomBytes(Math.max(bytes, MIN_PROBE_BYTES)));
-  // Writers may lack the permission to delete. `check` then lists the object as unknown.
+  // If the object is locked, or a writer may not delete it, a later prune does.
   await storage.delete(name).catch(() => undefined);
 }
 

@@ -16,9 +16,9 @@ import { type PlainRecord } from '../objects/snapshot-record.ts';
 import { type Cluster, listClusterObjects, MAX_DELETION_LIST_BYTES } from '../cluster/cluster-folder.ts';
 import { decryptClusterName } from '../cluster/cluster-config.ts';
 import { classifyRetiredKeyWrite } from '../keys/late-writes-with-retired-keys.ts';
-import { parseIncompleteMarker } from '../damage/snapshot-losses.ts';
+import { parseIncompleteMarker, isClearedMarker } from '../damage/snapshot-losses.ts';
 import { verifyAndDecryptMarker } from '../markers/markers.ts';
-import { decryptDamageNote } from '../damage/damage-notes.ts';
+import { decryptDamageNote, collectDamagedDigests, type Note } from '../damage/damage-notes.ts';
 import {
   readUnverifiedReplacements,
   readActiveReplacements,
@@ -62,6 +62,7 @@ import { createNeededObjectIndex } from './needed-objects.ts';
 import { warnAboutUnconfirmedDamageNotes, writeDamageNotes } from './note-damage.ts';
 import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
+import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 
 /**
  * Checks one cluster's folder. Clusters share no objects, so each is checked independently.
@@ -145,7 +146,13 @@ export async function checkCluster(
     clusterCheckState,
     collectProblems(clusterCheckState),
   );
-  const knownLosses = new Set(allProblems.filter((problem) => isKnownLoss(clusterCheckState, problem)));
+  const discardedNames =
+    cluster !== undefined && allProblems.length > 0 ? await readDiscardedObjects(cluster) : undefined;
+  const isDiscarded = ({ object, neededBy }: CheckProblem): boolean =>
+    neededBy.length === 0 && discardedNames?.has(object) === true;
+  const knownLosses = new Set(
+    allProblems.filter((problem) => isDiscarded(problem) || isKnownLoss(clusterCheckState, problem)),
+  );
   const problemsExceptKnownLosses = allProblems.filter((problem) => !knownLosses.has(problem));
   const incompleteSnapshotIds = [...knownDamage.incomplete.keys()].filter((snapshotId) =>
     listing.snapshots.includes(snapshotId),
@@ -208,11 +215,13 @@ function subtractObjectAndByteCounts<Of extends { readonly objects: number; read
 async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamage): Promise<void> {
   const { id, listing, cluster, options } = check;
   const damageNoteNamesById = new Map(listing.notes.map((each) => [each, damageNoteName(id, each)]));
+  const notesById = new Map<string, Note>();
   await checkSmallObjects(check, 'KLN', damageNoteNamesById, (each, bytes) => {
     const decryptedNote =
       cluster && decryptUnlessKeyTooOld(check, () => decryptDamageNote(cluster, each, bytes));
-    for (const digest of decryptedNote?.objects ?? []) knownDamage.damaged.add(digest);
+    if (decryptedNote !== undefined) notesById.set(each, decryptedNote);
   });
+  for (const digest of collectDamagedDigests(notesById)) knownDamage.damaged.add(digest);
   const configNamesById = new Map(
     listing.configs.map((each) => [each, clusterConfigObjectName(id, Number(each))]),
   );
@@ -233,7 +242,7 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
         cluster !== undefined
           ? decryptUnlessKeyTooOld(check, () => verifyAndDecryptMarker(cluster, kind, each, bytes))
           : undefined;
-      if (marker !== undefined && kind === 'incomplete')
+      if (marker !== undefined && kind === 'incomplete' && !isClearedMarker(marker))
         knownDamage.incomplete.set(each, new Set(parseIncompleteMarker(marker)?.objects));
     });
   }

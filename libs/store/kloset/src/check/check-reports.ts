@@ -11,6 +11,8 @@ import { type CheckProblem } from './check-types.ts';
  * so that old ones can be deleted without being read.
  */
 
+/** Limits the size of a report where the credentials can never delete the earlier ones. */
+const MAX_LISTED = 2000;
 /** The number of earlier check reports that are kept. */
 const MAX_KEPT = 60;
 
@@ -132,6 +134,15 @@ export async function putCheckReport(
     previousReport === undefined
       ? []
       : [previousReport.id, ...previousReport.earlier.filter((id) => existingReportIds.has(id))];
+  try {
+    while (earlierReportIds.length > MAX_KEPT) {
+      await cluster.store.storage.delete(markerName(cluster.id, 'report', earlierReportIds.at(-1)!));
+      earlierReportIds.pop();
+    }
+  } catch (error) {
+    // A report that cannot be deleted yet stays on the list, so that a later check tries again.
+    if (!isObjectError(error)) throw error;
+  }
   const reportFields: Omit<CheckReport, 'id' | 'time' | 'allReadSince'> = {
     type: 'check',
     sound: problems.length === 0,
@@ -142,17 +153,9 @@ export async function putCheckReport(
     ...clusterResult,
     share: clusterResult.share ?? previousReport?.share,
     changeLog: clusterResult.changeLog ?? previousReport?.changeLog,
-    earlier: earlierReportIds.slice(0, MAX_KEPT),
+    earlier: earlierReportIds.slice(0, MAX_LISTED),
   };
-  const id = await putReport(cluster, reportFields, now);
-  try {
-    for (const oldReportId of earlierReportIds.slice(MAX_KEPT))
-      await cluster.store.storage.delete(markerName(cluster.id, 'report', oldReportId));
-  } catch (error) {
-    // A report that cannot be deleted takes only a few hundred bytes, so leave it.
-    if (!isObjectError(error)) throw error;
-  }
-  return id;
+  return putReport(cluster, reportFields, now);
 }
 
 /**

@@ -6,6 +6,7 @@ import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { putObject, readObject } from '../store/read-object.ts';
+import { deleteUnlessLocked } from '../store/replace-object.ts';
 
 /** A damage note lists objects that were found to be corrupt. The next backup stores their rows again. */
 const schema = z.object({
@@ -14,6 +15,8 @@ const schema = z.object({
   time: z.string(),
   /** Digests of chunks and tables, and of the chunks inside change-log segments. */
   objects: z.array(z.string()),
+  /** The ids of the notes that this one replaces. A lock may keep them in the store. */
+  supersedes: z.array(z.string()).optional(),
 });
 
 const kindSchema = z.object({ format: z.number(), type: z.string() });
@@ -24,7 +27,7 @@ const MAX_NOTE_BYTES = 1024 * 1024;
 /** The most objects in one note. Their digests take 670 kB. */
 export const MAX_NOTED_OBJECTS = 10_000;
 
-type Note = z.infer<typeof schema>;
+export type Note = z.infer<typeof schema>;
 
 export async function putDamageNote(
   cluster: Cluster,
@@ -80,16 +83,34 @@ export async function readDamagedDigests(
   noteIds: readonly string[],
   onUnreadable: (note: string, error: unknown) => void,
 ): Promise<Set<string>> {
-  const damagedDigests = new Set<string>();
+  return collectDamagedDigests(await readNotes(cluster, noteIds, onUnreadable));
+}
+
+/** Returns the digests in the notes that no other note supersedes. */
+export function collectDamagedDigests(notesById: ReadonlyMap<string, Note>): Set<string> {
+  const supersededIds = listSupersededIds(notesById);
+  return new Set([...notesById].flatMap(([id, { objects }]) => (supersededIds.has(id) ? [] : objects)));
+}
+
+function listSupersededIds(notesById: ReadonlyMap<string, Note>): Set<string> {
+  return new Set([...notesById.values()].flatMap(({ supersedes = [] }) => supersedes));
+}
+
+async function readNotes(
+  cluster: Cluster,
+  noteIds: readonly string[],
+  onUnreadable: (note: string, error: unknown) => void,
+): Promise<Map<string, Note>> {
+  const notesById = new Map<string, Note>();
   for (const id of noteIds) {
     try {
-      for (const digest of (await readDamageNote(cluster, id)).objects) damagedDigests.add(digest);
+      notesById.set(id, await readDamageNote(cluster, id));
     } catch (error) {
       if (!isObjectError(error)) throw error;
       onUnreadable(id, error);
     }
   }
-  return damagedDigests;
+  return notesById;
 }
 
 /**
@@ -104,15 +125,21 @@ export async function removeRepairedFromDamageNotes(
   isDamaged: (digest: string) => boolean,
   now: Date,
 ): Promise<void> {
-  for (const id of noteIds) {
+  const notesById = await readNotes(cluster, noteIds, () => undefined);
+  const supersededIds = listSupersededIds(notesById);
+  for (const [id, note] of notesById) {
     try {
-      const { objects: notedDigests } = await readDamageNote(cluster, id);
-      const stillDamagedDigests = notedDigests.filter(isDamaged);
-      if (stillDamagedDigests.length === notedDigests.length) continue;
-      if (stillDamagedDigests.length > 0)
-        await putDamageNote(cluster, { type: 'damaged', objects: stillDamagedDigests }, now);
-      await cluster.store.storage.delete(damageNoteName(cluster.id, id));
-      await cluster.store.cache?.evict(damageNoteName(cluster.id, id));
+      const objects = note.objects.filter(isDamaged);
+      const hasRepairedObjects = !supersededIds.has(id) && objects.length < note.objects.length;
+      if (!supersededIds.has(id) && !hasRepairedObjects && objects.length > 0) continue;
+      const supersede = (): Promise<string> =>
+        putDamageNote(cluster, { type: 'damaged', objects, supersedes: [id] }, now);
+      if (hasRepairedObjects && objects.length > 0) await supersede();
+      // Deleting a note would revive the notes that it supersedes, so those go first.
+      const isDeletable = note.supersedes?.some((each) => notesById.has(each)) !== true;
+      if (isDeletable && (await deleteUnlessLocked(cluster.store, damageNoteName(cluster.id, id))))
+        notesById.delete(id);
+      else if (hasRepairedObjects && objects.length === 0) await supersede();
     } catch (error) {
       // Ignore object and storage errors, because an outdated note only makes the next backup store some data again.
       if (!isObjectError(error) && !isStorageError(error)) throw error;

@@ -9,6 +9,8 @@ import { type ObjectContext } from '../crypto/object-context.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { joinWithAnd, ignoreObjectError } from '../errors.ts';
 import { type Marker, readMarker, replaceMarker } from '../markers/markers.ts';
+import { deleteUnlessLocked } from '../store/replace-object.ts';
+import { markerName } from '../format/object-names.ts';
 
 /**
  * An `incomplete` marker records what a snapshot has permanently lost. Every role can read the counts. The
@@ -75,6 +77,19 @@ export async function putIncompleteMarker(
     ...(names.length > 0 && { names: encryptLostEtcdKeyNames(cluster, snapshot, names) }),
   };
   await replaceMarker(cluster, 'incomplete', snapshot, fields, now);
+}
+
+const NO_LOSS = { objects: [], rows: 0, ofRows: 0, buckets: false, files: [] };
+
+/** Deletes the `incomplete` marker of a snapshot, or replaces a locked marker with one that records no loss. */
+export async function clearIncompleteMarker(cluster: Cluster, snapshot: string, now: Date): Promise<void> {
+  if (!(await deleteUnlessLocked(cluster.store, markerName(cluster.id, 'incomplete', snapshot))))
+    await putIncompleteMarker(cluster, snapshot, NO_LOSS, [], now);
+}
+
+export function isClearedMarker(marker: Marker): boolean {
+  const loss = parseIncompleteMarker(marker);
+  return loss?.rows === 0 && loss.objects.length === 0;
 }
 
 export function withoutChunks(map: SnapshotMap, lostChunks: ReadonlySet<string>): SnapshotMap {

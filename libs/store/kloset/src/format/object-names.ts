@@ -220,6 +220,8 @@ const PATTERNS: readonly (readonly [ObjectKind, RegExp])[] = [
   ['epoch', /^(epochs)\/([0-9]{8})$/],
   ['monitoring', /^(monitoring)\/[0-9a-f]{32}\/([a-z]+-[0-9]{8})$/],
   ['journal', /^journal\/([0-9a-f]{32})\/(\d{8}t\d{9}z-[a-z]+-[0-9a-f]{32})$/],
+  ['probe', /^clusters\/([0-9a-f]{32})\/(write-probe-[0-9a-f]{16})$/],
+  ['probe', /^(clusters\/write-probe|same-place)-([0-9a-f]{16})$/],
   ['key', /^(keys)\/([a-z0-9._-]+-[0-9a-f]{16})\.age$/],
 ];
 

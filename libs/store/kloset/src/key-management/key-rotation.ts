@@ -7,7 +7,7 @@ import { KEY_FOLDER, keyFileName, formatEpochLabel, createEpochKeyFile } from '.
 import { clusterById } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { writeRootCopies } from '../open/root-file-copies.ts';
-import { putMarkerUnlessValidExists, readValidMarkers } from '../markers/markers.ts';
+import { putMarkerUnlessValidExists, readValidMarkers, replaceMarker } from '../markers/markers.ts';
 import { putObject } from '../store/read-object.ts';
 import { type KeyFile } from '../open/open-store.ts';
 import { type Store } from '../store/store.ts';
@@ -19,6 +19,7 @@ import {
   createKeyRingAtEpoch,
 } from './epoch-announcements.ts';
 import { requireNewestEpoch } from './epoch-checks.ts';
+import { deleteUnlessLocked, replaceObject } from '../store/replace-object.ts';
 
 /**
  * Key rotation starts a new key epoch and retires the keys of the previous one.
@@ -57,7 +58,7 @@ interface RotateOptions {
  * Starts a new key epoch. If the call is interrupted, it is safe to call it again.
  *
  * @returns the master keys, including the new epoch
- * @throws `store.conflict` if another owner rotated first, in which case this call leaves nothing behind;
+ * @throws `store.conflict` if another owner rotated first, in which case this call leaves only locked key files behind;
  * StorageError
  */
 export async function rotateKeys(
@@ -86,7 +87,7 @@ export async function rotateKeys(
     !didOwnAnnouncementWin ||
     !(await hasNoConflictingAnnouncement(store, rotatedBundle, rotatedBundle.current))
   ) {
-    for (const { name } of keyFiles) await storage.delete(name, { signal });
+    for (const { name } of keyFiles) await deleteUnlessLocked(store, name, signal);
     throw new KlosetStoreError(
       'store.conflict',
       `another owner rotated the keys at the same time, and their key epoch ${rotatedBundle.current} is now in use`,
@@ -126,14 +127,13 @@ async function writeMissingAnnouncements(store: Store, bundle: MasterBundle): Pr
       if (announcesDifferentKeys || storedAnnouncement.begins === expectedAnnouncement.begins) continue;
     }
     try {
-      await store.storage.delete(epochAnnouncementName(epoch));
+      await replaceObject(store, epochAnnouncementName(epoch), signedAnnouncement);
     } catch (error) {
       if (!isObjectError(error)) throw error;
       // An announcement from an earlier release is acceptable if it names the same keys.
       if (await hasNoConflictingAnnouncement(store, bundle, epoch)) continue;
       throw undeletableAnnouncementError(epochAnnouncementName(epoch), error);
     }
-    await putObject(store, epochAnnouncementName(epoch), signedAnnouncement);
   }
   return hasNoConflictingAnnouncement(store, bundle, bundle.current);
 }
@@ -181,8 +181,7 @@ async function writeEpochMarkersToClusters(
       if (existingEpochMarker?.['ownerSignature'] === announcementFields.ownerSignature) continue;
       const name = markerName(clusterId, 'epoch', id);
       try {
-        await store.storage.delete(name, { signal });
-        await putMarkerUnlessValidExists(cluster, 'epoch', id, { ...announcementFields }, now);
+        await replaceMarker(cluster, 'epoch', id, { ...announcementFields }, now);
       } catch (error) {
         if (!isObjectError(error)) throw error;
         // Continue, so that the other clusters still get their markers.

@@ -11,6 +11,7 @@ import { type ObjectContext } from '../crypto/object-context.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { putObject, readObject } from '../store/read-object.ts';
+import { replaceObject } from '../store/replace-object.ts';
 
 /**
  * Snapshots and objects are immutable, so later decisions about them are stored as markers (see
@@ -55,15 +56,9 @@ export async function putMarkerUnlessValidExists(
   fields: Readonly<Record<string, unknown>>,
   now: Date,
 ): Promise<'created' | 'exists'> {
-  const { ring, store } = cluster;
-  const plaintext = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
-  const context = buildMarkerEncryptionContext(cluster, kind, id, ring.epoch);
-  const compressedBytes = compressWithSizePrefix([plaintext]);
-  const body = UNENCRYPTED_KINDS.has(kind)
-    ? compressedBytes
-    : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, compressedBytes);
+  const { store } = cluster;
   const name = markerName(cluster.id, kind, id);
-  const signedMarker = signObject(ring, cluster.id, { magic: 'KLM', kind, id }, body);
+  const signedMarker = encodeMarker(cluster, kind, id, fields, now);
   if ((await putObject(store, name, signedMarker)) === 'created') return 'created';
   // An invalid marker, such as one signed with a retired key, must not block a valid one.
   const existingMarkerErrors: Error[] = [];
@@ -74,16 +69,32 @@ export async function putMarkerUnlessValidExists(
     )
   )
     return 'exists';
-  await deleteMarker(cluster, kind, id);
-  return putObject(store, name, signedMarker);
+  await replaceObject(store, name, signedMarker);
+  return 'created';
+}
+
+function encodeMarker(
+  cluster: Cluster,
+  kind: MarkerKind,
+  id: string,
+  fields: Readonly<Record<string, unknown>>,
+  now: Date,
+): Uint8Array[] {
+  const { ring } = cluster;
+  const plaintext = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
+  const context = buildMarkerEncryptionContext(cluster, kind, id, ring.epoch);
+  const compressedBytes = compressWithSizePrefix([plaintext]);
+  const body = UNENCRYPTED_KINDS.has(kind)
+    ? compressedBytes
+    : encryptMetadata({ key: ring.metadataKey(cluster.id, ring.epoch), context }, compressedBytes);
+  return signObject(ring, cluster.id, { magic: 'KLM', kind, id }, body);
 }
 
 /** Like {@link putMarkerUnlessValidExists}, but replaces an existing marker. */
 export async function replaceMarker(...args: Parameters<typeof putMarkerUnlessValidExists>): Promise<void> {
   if ((await putMarkerUnlessValidExists(...args)) === 'created') return;
   const [cluster, kind, id] = args;
-  await deleteMarker(cluster, kind, id);
-  await putMarkerUnlessValidExists(...args);
+  await replaceObject(cluster.store, markerName(cluster.id, kind, id), encodeMarker(...args));
 }
 
 /** @throws StorageError */

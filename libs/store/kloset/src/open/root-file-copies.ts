@@ -16,9 +16,9 @@ import {
   parseRemovedKeyFileDigest,
   withoutRemovedKeyFiles,
 } from '../keys/key-removal-marker.ts';
-import { type MasterBundle } from '../keys/master-bundle.ts';
+import { type MasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { FORMAT_VERSION, SUITE } from '../objects/header.ts';
-import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing, clusterById } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
@@ -35,6 +35,8 @@ import {
   type StoreFile,
 } from './root-files.ts';
 import { type Store } from '../store/store.ts';
+import { deleteUnlessLocked } from '../store/replace-object.ts';
+import { discardObjects } from '../pending-deletion/discarded-objects.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
@@ -262,8 +264,8 @@ export async function findObsoleteRootCopies(
  * that a removed file is not accepted if it reappears.
  *
  * @param names the file names without their folder
- * @returns a message for each old copy that could not be deleted
- * @throws StorageError if a key file could not be deleted. Its marker has been written by then
+ * @returns a message for each locked key file, and for each old copy that could not be deleted
+ * @throws StorageError if an unlocked key file could not be deleted. Its marker has been written by then
  */
 export async function removeKeyFiles(
   store: Store,
@@ -286,14 +288,16 @@ export async function removeKeyFiles(
     ({ name }) => !names.includes(stripKeysPrefix(name)),
   );
   const intactRootFiles = await readIntactRootFiles(storage, remainingFiles, new Map(), signal);
-  const failureMessagesPerCluster = await mapConcurrently(
-    await listClusterIds(store),
-    CLUSTER_CONCURRENCY,
-    (cluster) => replaceRootCopiesOfCluster(store, cluster, intactRootFiles, now, signal),
+  const ring = createOwnerRing(bundle);
+  const clusters = (await listClusterIds(store)).map((id) => clusterById(store, ring, id));
+  const failureMessagesPerCluster = await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) =>
+    replaceRootCopiesOfCluster(cluster, intactRootFiles, now, signal),
   );
+  const lockedNames: string[] = [];
   for (const name of names) {
     try {
-      await storage.delete(KEYS_PREFIX + name, { signal });
+      if (!(await deleteUnlessLocked(store, KEYS_PREFIX + name, signal)))
+        lockedNames.push(KEYS_PREFIX + name);
     } catch (error) {
       store.warn?.(
         `${KEYS_PREFIX}${name} could not be removed. It no longer opens the store, except with older versions of etcd-kloset.`,
@@ -301,38 +305,49 @@ export async function removeKeyFiles(
       throw error;
     }
   }
-  return failureMessagesPerCluster.flat();
+  await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => discardObjects(cluster, lockedNames));
+  return [
+    ...failureMessagesPerCluster.flat(),
+    ...lockedNames.map(
+      (name) =>
+        `${name} is no longer accepted, but it is locked. Its owner can still decrypt it with other tools, until its lock expires and \`prune\` deletes it.`,
+    ),
+  ];
 }
 
 /** Writes the new copy before deleting the old ones, so that a cluster always has one. */
 async function replaceRootCopiesOfCluster(
-  store: Store,
-  cluster: string,
+  cluster: Cluster,
   files: ReadonlyMap<string, Uint8Array>,
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
+  const { store } = cluster;
   const { storage } = store;
   const oldCopyNames: string[] = [];
-  for await (const { name } of listWithinMemoryLimit(storage, `${clusterPrefix(cluster)}roots/`, { signal }))
+  for await (const { name } of listWithinMemoryLimit(storage, `${clusterPrefix(cluster.id)}roots/`, {
+    signal,
+  }))
     oldCopyNames.push(name);
   if (oldCopyNames.length === 0) return [];
   await storage.put(
-    rootCopyName(cluster, newTimestampedId(now)),
+    rootCopyName(cluster.id, newTimestampedId(now)),
     encodeRootCopy(buildStoreFile(store), files, now),
     {
       signal,
     },
   );
   const failureMessages: string[] = [];
+  const lockedNames: string[] = [];
   for (const name of oldCopyNames) {
     try {
-      await storage.delete(name, { signal });
+      if (!(await deleteUnlessLocked(store, name, signal))) lockedNames.push(name);
     } catch (error) {
       if (!isObjectError(error)) throw error;
       failureMessages.push(`${name} could not be deleted: ${describeError(error)}`);
     }
   }
+  await discardObjects(cluster, lockedNames);
   return failureMessages;
 }
 

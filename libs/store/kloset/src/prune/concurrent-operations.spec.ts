@@ -171,8 +171,14 @@ describe('operations that overlap with a prune', () => {
   });
 
   it.each([
-    ['restored with undo', ({ summary }: SnapshotParts) => unforget(cluster, summary.id)],
-    ['pinned', ({ summary }: SnapshotParts) => pinSnapshot(cluster, summary.id)],
+    [
+      'restored with undo',
+      ({ summary }: SnapshotParts, onWait: () => void) => unforget(cluster, summary.id, { onWait }),
+    ],
+    [
+      'pinned',
+      ({ summary }: SnapshotParts, onWait: () => void) => pinSnapshot(cluster, summary.id, { onWait }),
+    ],
   ])('either keep a snapshot that is %s or report that it is gone', async (_, keep) => {
     const [first, second] = [await backUp(), await backUp()];
     await backUp();
@@ -181,8 +187,9 @@ describe('operations that overlap with a prune', () => {
     const beginToKeep = (snapshot: SnapshotParts) => async (): Promise<void> => {
       // Advance the clock so that the caller has to wait for only 20 ms.
       clock.now = new Date(clock.now.getTime() + PACE.deletionWindowMs - 20);
-      keepOutcome = captureErrorCode(() => keep(snapshot));
-      await new Promise((resolve) => setTimeout(resolve, 10));
+      await new Promise<void>((resolve) => {
+        keepOutcome = captureErrorCode(() => keep(snapshot, resolve)).finally(resolve);
+      });
     };
     // This happens before the prune reads the markers again.
     meanwhile = { when: isList, what: beginToKeep(first) };

@@ -44,7 +44,8 @@ export async function deleteForgottenRecords(
     if (reasons.length > 0) run.kept.push({ snapshot: id, reasons });
     return reasons.length === 0;
   });
-  let remainingIds = removableIds;
+  // A locked record is not announced, or every `pin` and undo would have to wait for this prune.
+  let remainingIds = await run.deleter.withoutLocked(removableIds, (id) => listing.record.get(id)!);
   while (remainingIds.length > 0) {
     const remainingIdSet = new Set(remainingIds);
     const isNeededByOtherRecords = run.needs.createIsNeededPredicate(

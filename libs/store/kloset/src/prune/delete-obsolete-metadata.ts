@@ -8,6 +8,7 @@ import { getDeletionTimings } from '../store/store.ts';
 import { findRestoredOriginals } from '../damage/replaced-object-markers.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
+import { deleteDiscardedObjects } from './delete-leftovers.ts';
 
 /**
  * Deletes the markers and notes of objects that are gone, old root file copies, and obsolete deletion
@@ -41,13 +42,21 @@ export async function deleteObsoleteMetadata(
   const deletableListNames = canDeleteLists
     ? obsoleteDeletionListIds.map((id) => deletionListName(run.cluster.id, id))
     : [];
+  const obsoleteNames = [
+    ...orphanedMarkerNames,
+    ...obsoleteReplacementMarkers,
+    ...obsoleteRootCopyNames,
+    ...deletableListNames,
+    ...listing.probes,
+  ];
   await forEachConcurrently(
-    [...orphanedMarkerNames, ...obsoleteReplacementMarkers, ...obsoleteRootCopyNames, ...deletableListNames],
+    await run.deleter.withoutLocked(obsoleteNames, (name) => ({ name, size: 0 })),
     { atOnce: DELETE_CONCURRENCY },
     async (name) => {
       await run.deleter.tryDelete(name, undefined);
     },
   );
+  await deleteDiscardedObjects(run);
   if (!run.options.dryRun && listing.notes.length > 0) await removeDeletedFromDamageNotes(run, listing);
 }
 

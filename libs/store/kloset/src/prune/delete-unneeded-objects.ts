@@ -26,6 +26,10 @@ export async function deleteDueObjects(run: PruneRun, listing: PruneListing, now
       run.deleter.recordPostponed('minimum-storage', [object], minimumStorageEnd);
     else objectsLeftToDelete.push(object);
   }
+  objectsLeftToDelete = await run.deleter.withoutLocked(objectsLeftToDelete, (object) => ({
+    name: getObjectName(run, object),
+    size: object.size,
+  }));
   while (objectsLeftToDelete.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
     const refreshedAt = await readStoreClock(run.cluster.store);
@@ -55,8 +59,12 @@ export async function deleteDueObjects(run: PruneRun, listing: PruneListing, now
 }
 
 export async function deleteChunkOrTable(run: PruneRun, object: NeededObject): Promise<void> {
-  const name = (object.kind === 'chunk' ? chunkName : tableName)(run.cluster.id, object.digest);
-  if (await run.deleter.tryDelete(name, object)) run.deleter.addToFreedTotals(object.size);
+  if (await run.deleter.tryDelete(getObjectName(run, object), object))
+    run.deleter.addToFreedTotals(object.size);
+}
+
+function getObjectName(run: PruneRun, { kind, digest }: NeededObject): string {
+  return (kind === 'chunk' ? chunkName : tableName)(run.cluster.id, digest);
 }
 
 export function isDueForDeletion(

@@ -10,6 +10,8 @@ export interface PruneListing extends Pick<ClusterListing, 'snapshots' | 'arriva
   readonly record: ReadonlyMap<string, ObjectInfo>;
   readonly deletionLists: ReadonlyMap<string, ObjectInfo>;
   readonly notes: readonly string[];
+  /** The names of the objects with which a worker tested its write access. */
+  readonly probes: readonly string[];
   /** Names that this version does not know. */
   readonly unknown: readonly string[];
 }
@@ -25,6 +27,7 @@ export async function listForPrune(
   const rootCopyTimes = new Map<string, Date>();
   const markerIdsByKind = createEmptyMarkerIds();
   const damageNoteIds: string[] = [];
+  const probes: string[] = [];
   const unknownNames: string[] = [];
   for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
     const parsedName = parseObjectName(info.name);
@@ -36,6 +39,7 @@ export async function listForPrune(
     else if (parsedName.kind in markerIdsByKind)
       markerIdsByKind[parsedName.kind as MarkerKind].push(parsedName.id);
     else if (parsedName.kind === 'note') damageNoteIds.push(parsedName.id);
+    else if (parsedName.kind === 'probe') probes.push(info.name);
     else if (parsedName.kind === 'unknown') unknownNames.push(info.name);
   }
   const recordWriteTimes = new Map([...recordsById].map(([snapshot, { modified }]) => [snapshot, modified]));
@@ -47,6 +51,7 @@ export async function listForPrune(
     notes: damageNoteIds,
     markers: markerIdsByKind,
     roots: rootCopyTimes,
+    probes,
     unknown: unknownNames,
     arrivals: recordWriteTimes,
     snapshots: [...recordsById.keys()].sort(),

@@ -1,7 +1,11 @@
-import { isStorageError } from '@etcd-kloset/storage';
+import { isStorageError, type LockState, type ObjectInfo } from '@etcd-kloset/storage';
 import { isObjectError, type KlosetStoreError } from '../errors.ts';
 import { getDeletionTimings, type Store } from '../store/store.ts';
 import { notDeletedError } from './prune-errors.ts';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { tryReadLock, usesObjectLocks } from '../locks/lock-schedule.ts';
+
+const READ_CONCURRENCY = 16;
 
 export interface Amount {
   readonly objects: number;
@@ -30,6 +34,7 @@ export class ObjectDeleter {
   readonly #options: RemovalOptions;
   readonly #onFailure: (error: KlosetStoreError) => void;
   readonly #postponedByReason = new Map<DeferredDeletions['why'], Omit<DeferredDeletions, 'why'>>();
+  #usesLocks: Promise<boolean> | undefined;
   #freed: Amount = { objects: 0, bytes: 0 };
 
   constructor(store: Store, options: RemovalOptions, onFailure: (error: KlosetStoreError) => void) {
@@ -49,6 +54,25 @@ export class ObjectDeleter {
   /** Adds a deleted object to the total of freed space. */
   addToFreedTotals(size: number): void {
     this.#freed = { objects: this.#freed.objects + 1, bytes: this.#freed.bytes + size };
+  }
+
+  /** Reads an object's lock if the store uses locks. On S3, that costs a twelfth of a refused deletion. */
+  async readLock(name: string): Promise<LockState | undefined> {
+    this.#usesLocks ??= usesObjectLocks(this.#store);
+    return (await this.#usesLocks) ? tryReadLock(this.#store, name, this.#options.signal) : undefined;
+  }
+
+  /** Returns the items whose objects are not known to be locked, and counts the others as waiting. */
+  async withoutLocked<Item>(
+    items: readonly Item[],
+    getObject: (item: Item) => Pick<ObjectInfo, 'name' | 'size'>,
+  ): Promise<Item[]> {
+    const locks = await mapConcurrently(items, READ_CONCURRENCY, (item) =>
+      this.readLock(getObject(item).name),
+    );
+    for (const [index, lock] of locks.entries())
+      if (lock !== undefined) this.recordPostponed('locked', [getObject(items[index]!)], lock.until);
+    return items.filter((_, index) => locks[index] === undefined);
   }
 
   /** @returns false if the storage refused the deletion or did not finish it in time */

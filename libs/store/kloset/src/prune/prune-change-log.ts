@@ -1,7 +1,7 @@
-import { forEachConcurrently } from '@etcd-kloset/timing';
+import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { findChangeLogRetentionStart } from '../change-log/segment-header-summaries.ts';
 import { isObjectError } from '../errors.ts';
-import { changeLogObjectName, parseIdTime } from '../format/object-names.ts';
+import { changeLogObjectName, parseIdTime, STORE_FILE } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { withoutSupersededIndexes } from '../change-log/header-index.ts';
 import {
@@ -26,6 +26,8 @@ import {
   type MassDeletionPolicy,
   readMassDeletions,
 } from '../change-log/mass-deletions.ts';
+import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
+import { computeFirstLockEnd } from '@etcd-kloset/storage';
 
 const DAY_MS = 86_400_000;
 
@@ -96,7 +98,13 @@ export async function pruneChangeLog(
   const segmentObjects = sortBySegmentId(allObjects.filter(({ id }) => !isIndexId(id)));
   const isExpired = createExpiryPredicate(window, segmentObjects);
   let removedCount = 0;
-  await tryDeleteInBatches(cluster, segmentObjects.filter(isExpired), deleter, ({ size }) => {
+  const deletableObjects = await takeUntilFirstLock(
+    cluster,
+    segmentObjects.filter(isExpired),
+    deleter,
+    window.now,
+  );
+  await tryDeleteInBatches(cluster, deletableObjects, deleter, ({ size }) => {
     deleter.addToFreedTotals(size);
     removedCount++;
   });
@@ -136,6 +144,41 @@ export async function pruneChangeLog(
     warn(`the change-log segments could not be merged: ${error.message}`);
   }
   return removedCount;
+}
+
+/**
+ * Returns the objects before the first locked one, because deleting later ones would leave a hole in the change log. A
+ * hold, or a lock that is far longer than the store's own, is skipped, or it would stop all deletions.
+ */
+async function takeUntilFirstLock(
+  cluster: Cluster,
+  oldestFirst: readonly ListedSegment[],
+  deleter: ObjectDeleter,
+  now: Date,
+): Promise<ListedSegment[]> {
+  if (oldestFirst.length === 0) return [];
+  const terms = cluster.store.storage.lock?.requestedTerms;
+  const storeLockEndMs = Math.max(
+    +((await deleter.readLock(STORE_FILE))?.until ?? now),
+    +(terms ? computeFirstLockEnd(terms, +now) : now),
+  );
+  const unlocked: ListedSegment[] = [];
+  for (let offset = 0; offset < oldestFirst.length; offset += DELETE_CONCURRENCY) {
+    const batch = oldestFirst.slice(offset, offset + DELETE_CONCURRENCY);
+    const locks = await mapConcurrently(batch, DELETE_CONCURRENCY, ({ id }) =>
+      deleter.readLock(changeLogObjectName(cluster.id, id)),
+    );
+    for (const [index, lock] of locks.entries()) {
+      if (lock === undefined) unlocked.push(batch[index]!);
+      else if (+(lock.until ?? Infinity) > storeLockEndMs + 2 * MAX_RENEWAL_MS)
+        deleter.recordPostponed('locked', [batch[index]!], lock.until);
+      else {
+        deleter.recordPostponed('locked', oldestFirst.slice(offset + index), lock.until);
+        return unlocked;
+      }
+    }
+  }
+  return unlocked;
 }
 
 /** An index is obsolete if its period has no segments, or if an index that is an hour old has superseded it. */

@@ -8,6 +8,7 @@ import { type PrunedCluster } from './prune-run.ts';
 import { type Store } from '../store/store.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
+import { deleteStoreProbes } from './delete-leftovers.ts';
 
 export interface PruneOptions {
   /** The name of the only cluster to prune. Default: all clusters. */
@@ -57,6 +58,7 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
     ({ id }) => options.clusterIds?.has(id) !== false,
   );
   const clusterIdsWithChangeLog = await listClustersWithChangeLog(store);
+  if (!dryRun && ring.clusterOnly === undefined) await deleteStoreProbes(store, signal);
   let isStoreFullPromise: Promise<boolean> | undefined;
   return {
     clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => {

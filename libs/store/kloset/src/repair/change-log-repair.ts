@@ -108,26 +108,27 @@ export async function recordRevisionsAsLost(
 }
 
 /**
- * Writes the copy of a change-log object. Readers ignore an object that arrives after its key was rotated, so its segments are then
- * signed with the current maintenance key, together with the time at which the other store received them.
+ * Readers ignore a change-log object that arrives after its key was rotated. This writes the segments of such a copy under
+ * a new name, signed with the current maintenance key, together with the time at which the other store received them.
+ *
+ * @returns false if the copy needs no new signature, in which case nothing is written
  */
-export async function putChangeLogCopy(
+export async function putWithCurrentSignature(
   cluster: Cluster,
   name: string,
   bytes: Buffer,
   otherStore: Store | undefined,
-): Promise<void> {
+): Promise<boolean> {
   const { id } = parseObjectName(name);
   const epoch = decodeHeader(getObjectMagic(id), bytes, name);
   const arrivedAt =
     epoch === cluster.ring.epoch ? undefined : (await otherStore?.storage.stat(name))?.modified;
-  if (arrivedAt === undefined || isIndexId(id)) {
-    await putObject(cluster.store, name, bytes);
-    return;
+  if (arrivedAt === undefined || isIndexId(id)) return false;
+  if (isMergedObjectId(id)) {
+    await rejoinIntactSegmentsFromBytes(cluster, { id, modified: arrivedAt }, bytes, undefined);
+    return true;
   }
-  if (isMergedObjectId(id))
-    return rejoinIntactSegmentsFromBytes(cluster, { id, modified: arrivedAt }, bytes, undefined);
-  if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return;
+  if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return true;
   const { head, chunkAt: chunkOffset } = splitSegmentObject(bytes, name);
   const joinedObject = buildMergedObject(cluster, [
     {
@@ -139,4 +140,5 @@ export async function putChangeLogCopy(
     },
   ]);
   await putObject(cluster.store, changeLogObjectName(cluster.id, joinedObject.id), joinedObject.parts);
+  return true;
 }

@@ -21,6 +21,8 @@ import { type CopyPlace } from './repair-types.ts';
 import { type Store } from '../store/store.ts';
 import { decryptHeaderIndex } from '../change-log/header-index.ts';
 import { isIndexId } from '../format/change-log-names.ts';
+import { deleteUnlessLocked } from '../store/replace-object.ts';
+import { discardObjects } from '../pending-deletion/discarded-objects.ts';
 
 /** The size limit for small objects is that of deletion lists, because they are the largest of the small objects. */
 const MAX_SMALL_BYTES = MAX_DELETION_LIST_BYTES;
@@ -99,23 +101,23 @@ export async function findIntactCopy(
   return isFrozen ? 'frozen' : undefined;
 }
 
-/**
- * Deletes an object only if it is confirmed to be damaged. An intact or unreadable object is kept.
- *
- * @returns whether the name is free now
- */
-export async function deleteIfDamaged(cluster: Cluster, name: string, maxBytes: number): Promise<boolean> {
-  const { storage } = cluster.store;
-  const info = await storage.stat(name);
-  if (info === undefined) return true;
-  if (
-    info.size <= maxBytes &&
-    isIntact(cluster, name, await readUnverifiedObject(cluster.store, name, maxBytes))
-  ) {
-    return false;
-  }
-  await storage.delete(name);
-  return true;
+/** Whether an object exists and is damaged. @throws StorageError if it cannot be read */
+export async function isConfirmedDamaged(cluster: Cluster, name: string, maxBytes: number): Promise<boolean> {
+  const info = await cluster.store.storage.stat(name);
+  if (info === undefined) return false;
+  return (
+    info.size > maxBytes ||
+    !isIntact(cluster, name, await readUnverifiedObject(cluster.store, name, maxBytes))
+  );
+}
+
+/** Deletes a damaged object, or discards it if it is locked. */
+export async function removeDamagedObject(cluster: Cluster, name: string): Promise<void> {
+  if (await deleteUnlessLocked(cluster.store, name)) return;
+  await discardObjects(cluster, [name]);
+  cluster.store.warn?.(
+    `${name} is locked, so \`prune\` deletes it later. Until then, checks list it as known damage.`,
+  );
 }
 
 function isIntact(cluster: Cluster, name: string, bytes: Buffer): boolean {

@@ -16,7 +16,7 @@ import {
   type SnapshotContent,
 } from '../cluster/cluster-folder.ts';
 import { listAccessibleClusterIds } from '../cluster/cluster-config.ts';
-import { parseIncompleteMarker } from '../damage/snapshot-losses.ts';
+import { parseIncompleteMarker, isClearedMarker } from '../damage/snapshot-losses.ts';
 import { type Marker, readValidMarkers } from '../markers/markers.ts';
 import {
   listReplacementObjects,
@@ -46,6 +46,7 @@ import {
 import { getMaxObjectBytes, findIntactCopy } from './intact-copy.ts';
 import { type Store } from '../store/store.ts';
 import { isIndexId } from '../format/change-log-names.ts';
+import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 
 /**
  * Finds the damaged and missing objects in a store and plans how to repair each. It changes nothing, except
@@ -181,12 +182,15 @@ async function planClusterRepair(
   const replacementsToRepair = options.from === undefined ? partialReplacements : replacements;
   const rebuiltTablesByLostDigest = await readRebuiltTables(cluster, replacements);
   if (problems.length + listing.markers.incomplete.length + replacements.size === 0) return planningState;
+  const discardedNames = await readDiscardedObjects(cluster);
   const neededObjectProblems: CheckProblem[] = [];
   for (const problem of problems) {
     const isNeededChunkOrTable =
       problem.neededBy.length > 0 && (problem.kind === 'chunk' || problem.kind === 'table');
     if (isNeededChunkOrTable) neededObjectProblems.push(problem);
-    else await planStandaloneObjectRepair(planningState, problem);
+    else if (!discardedNames.has(problem.object)) await planStandaloneObjectRepair(planningState, problem);
+    else if (problem.kind === 'followed')
+      await tryPlanRestoreFromCopy(planningState, problem, getMaxObjectBytes(problem.object));
   }
   neededObjectProblems.push(
     ...[...replacementsToRepair].map(([digest, { kind }]) =>
@@ -495,7 +499,8 @@ async function planIncompleteMarkers(
     const previousLoss = marker && parseIncompleteMarker(marker);
     const loss = computeLossAfterRepair(content.summary, content.snapshotMap, lostChunks);
     if (loss === undefined) {
-      if (marker !== undefined) steps.push({ cluster, object: recordName, do: 'mark whole', snapshot });
+      if (marker !== undefined && !isClearedMarker(marker))
+        steps.push({ cluster, object: recordName, do: 'mark whole', snapshot });
     } else if (
       previousLoss === undefined ||
       JSON.stringify(toComparableLoss(previousLoss)) !== JSON.stringify(toComparableLoss(loss))

@@ -1,9 +1,17 @@
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { SEGMENT_BYTES, decryptSegmentHeader, requireChunkMatchesHeader } from '../change-log/segment.ts';
+import {
+  SEGMENT_BYTES,
+  decryptSegmentHeader,
+  requireChunkMatchesHeader,
+  decodeAndVerifySegment,
+} from '../change-log/segment.ts';
 import { buildMergedObject, verifyAndListSegmentsUnlessRevoked } from '../change-log/joined-segments.ts';
-import { readUnverifiedObject } from '../store/read-object.ts';
+import { readUnverifiedObject, readObject } from '../store/read-object.ts';
+import { tryReadLock } from '../locks/lock-schedule.ts';
+import { replaceObject } from '../store/replace-object.ts';
+import { decodeAndVerifySegments } from '../change-log/segment-rows.ts';
 
 /**
  * Writes the intact segments of a joined object into a new joined object. The segment headers must be
@@ -52,4 +60,45 @@ export async function rejoinIntactSegmentsFromBytes(
   if (intactSegments.length === 0) return;
   const { id, parts } = buildMergedObject(cluster, intactSegments, object.id);
   await cluster.store.storage.put(changeLogObjectName(cluster.id, id), parts, { signal });
+}
+
+/**
+ * Readers prefer a merged object to its single segments, so a corrupt one that cannot be deleted would hide their intact
+ * rows. This copies those rows into a new version of the merged object.
+ *
+ * @returns false if the object is not locked, or if the single segments do not make it intact
+ */
+export async function rebuildLockedMergedObject(
+  cluster: Cluster,
+  id: string,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const { store } = cluster;
+  const name = changeLogObjectName(cluster.id, id);
+  const info = (await tryReadLock(store, name, signal)) && (await store.storage.stat(name, { signal }));
+  if (info === undefined) return false;
+  const rebuild = async (): Promise<Buffer> => {
+    const bytes = await readUnverifiedObject(store, name, SEGMENT_BYTES.most, signal);
+    for (const segment of verifyAndListSegmentsUnlessRevoked(
+      cluster,
+      { id, modified: info.modified },
+      bytes,
+    )) {
+      const pendingRead = readObject(
+        store,
+        changeLogObjectName(cluster.id, segment.id),
+        SEGMENT_BYTES,
+        (single) => decodeAndVerifySegment(cluster, segment.id, single).chunk,
+        signal,
+      );
+      const chunk = await ignoreObjectError(pendingRead, signal);
+      if (chunk !== undefined && segment.offset + chunk.length <= bytes.length)
+        bytes.set(chunk, segment.offset);
+    }
+    decodeAndVerifySegments(cluster, id, bytes);
+    return bytes;
+  };
+  const bytes = await ignoreObjectError(rebuild(), signal);
+  if (bytes !== undefined) await replaceObject(store, name, bytes);
+  return bytes !== undefined;
 }

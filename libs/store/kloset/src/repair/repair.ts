@@ -2,17 +2,18 @@ import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { ignoreObjectError, isObjectError, KlosetStoreError } from '../errors.ts';
 import { changeLogObjectName, isMergedObjectId, parseObjectName } from '../format/object-names.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { putIncompleteMarker } from '../damage/snapshot-losses.ts';
-import { deleteMarker } from '../markers/markers.ts';
+import { putIncompleteMarker, clearIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { putObject } from '../store/read-object.ts';
 import { recordNoReplacement } from '../damage/replaced-object-markers.ts';
-import { putChangeLogCopy, recordRevisionsAsLost } from './change-log-repair.ts';
-import { rejoinIntactSegments } from './rejoin-segments.ts';
+import { recordRevisionsAsLost, putWithCurrentSignature } from './change-log-repair.ts';
+import { rejoinIntactSegments, rebuildLockedMergedObject } from './rejoin-segments.ts';
 import { rebuildChunk, rebuildTable } from './rebuild-objects.ts';
 import { type RepairOptions, type RepairPlan, type RepairResult, type RepairStep } from './repair-types.ts';
-import { getMaxObjectBytes, deleteIfDamaged, findIntactCopy } from './intact-copy.ts';
+import { getMaxObjectBytes, findIntactCopy, isConfirmedDamaged, removeDamagedObject } from './intact-copy.ts';
 import { isIndexId } from '../format/change-log-names.ts';
+import { replaceObject, deleteUnlessLocked } from '../store/replace-object.ts';
+import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 
 /**
  * Executes a repair plan step by step. It is safe to interrupt, to repeat, and to run alongside backups and
@@ -54,7 +55,7 @@ export async function repair(
     if (damageNoteIds.length === 0) continue;
     const unrepairedSegmentDigests = await readSegmentDigestsInObjects(
       cluster,
-      unrepairedObjectNames,
+      new Set([...unrepairedObjectNames, ...(await readDiscardedObjects(cluster))]),
       options.signal,
     );
     if (unrepairedSegmentDigests === undefined) continue;
@@ -107,19 +108,22 @@ async function executeRepairStep(
       }
       return putIncompleteMarker(cluster, step.snapshot, step.loss, step.keys, now);
     case 'mark whole':
-      return deleteMarker(cluster, 'incomplete', step.snapshot);
+      return clearIncompleteMarker(cluster, step.snapshot, now);
     case 'mark lost':
       return recordRevisionsAsLost(cluster, step.revisions, step.next);
     case 'remove':
-      if (isMergedObjectId(digestOrId)) await rejoinIntactSegments(cluster, digestOrId, options.signal);
+      if (isMergedObjectId(digestOrId)) {
+        if (await rebuildLockedMergedObject(cluster, digestOrId, options.signal)) return;
+        await rejoinIntactSegments(cluster, digestOrId, options.signal);
+      }
       // Delete a header index without confirming the damage. An index that decrypts may still differ from the segment
       // headers, and nothing depends on it.
-      if (isIndexId(digestOrId)) await cluster.store.storage.delete(object);
-      else await deleteIfDamaged(cluster, object, getMaxObjectBytes(object));
+      if (isIndexId(digestOrId) || (await isConfirmedDamaged(cluster, object, getMaxObjectBytes(object))))
+        await removeDamagedObject(cluster, object);
   }
 }
 
-/** Reads the intact copy before it deletes the damaged object. The source of the copy is not changed. */
+/** Reads the intact copy before it replaces the damaged object. The source of the copy is not changed. */
 async function restoreFromCopy(
   cluster: Cluster,
   name: string,
@@ -134,8 +138,11 @@ async function restoreFromCopy(
       context: { object: name },
     });
   }
-  if (!isMissing && !(await deleteIfDamaged(cluster, name, size))) return;
-  if (parseObjectName(name).kind === 'followed')
-    await putChangeLogCopy(cluster, name, intactCopy.bytes, otherStore);
-  else await putObject(cluster.store, name, intactCopy.bytes);
+  if (!isMissing && !(await isConfirmedDamaged(cluster, name, size))) return;
+  const hasNewName =
+    parseObjectName(name).kind === 'followed' &&
+    (await putWithCurrentSignature(cluster, name, intactCopy.bytes, otherStore));
+  // A locked object is replaced even then, because readers might otherwise prefer its corrupt rows.
+  if (hasNewName && (isMissing || (await deleteUnlessLocked(cluster.store, name, signal)))) return;
+  await (isMissing ? putObject : replaceObject)(cluster.store, name, intactCopy.bytes);
 }

@@ -7,13 +7,13 @@ import {
   type Storage,
   StorageError,
   type StorageErrorCode,
+  computeFirstLockEnd,
 } from '@etcd-kloset/storage';
 import { type TestClock } from './clocked-storage.ts';
 import { SortedNames } from './sorted-names.ts';
 
 /** S3 returns this many names for each request. */
 const PAGE_SIZE = 1000;
-const DAY_MS = 86_400_000;
 
 /** One version of an object, or a delete marker. */
 export interface MemoryVersion {
@@ -138,7 +138,7 @@ export function createMemoryStorage({
   }
 
   function putVersion(name: string, bytes: Buffer): void {
-    const lockedUntil = lockDays === undefined ? undefined : new Date(now().getTime() + lockDays * DAY_MS);
+    const lockedUntil = lockDays === undefined ? undefined : computeFirstLockEnd({ days: lockDays }, +now());
     const version = addVersion(name, { bytes, lockedUntil });
     onPut?.(version);
   }

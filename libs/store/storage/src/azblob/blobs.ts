@@ -5,6 +5,7 @@ import { type ByteRange, type GetOptions, type ObjectInfo } from '../storage.ts'
 import { StorageError } from '../storage-error.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
 import { getErrorCode, getHttpStatus } from './azblob-error.ts';
+import { computeFirstLockEnd } from '../lock-period.ts';
 
 /** Returns the properties of a blob or version, or undefined if it does not exist. */
 export async function readBlobProperties(
@@ -46,7 +47,7 @@ export async function putBlob(
   const body = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
   const { chunkClass, lock, prefix } = azure.address;
   const immutabilityOptions = lock && {
-    expiriesOn: new Date(azure.clock.now() + lock.days * 86_400_000),
+    expiriesOn: computeFirstLockEnd(lock, azure.clock.now()),
     policyMode: lock.mode === 'compliance' ? ('Locked' as const) : ('Unlocked' as const),
   };
   // If the upload does not lock the policy, a second request does. A retried put must still make that

@@ -86,7 +86,7 @@ describe('an immutability policy', () => {
       await locked.put('a', Buffer.from('bytes'));
       const lock = await locked.lock!.getLock('a');
       expect(lock!.mode).toBe(mode);
-      expect(Math.abs(lock!.until!.getTime() - Date.now() - 3 * DAY)).toBeLessThan(60_000);
+      expect(Math.abs(lock!.until!.getTime() - Date.now() - 5 * DAY)).toBeLessThan(60_000);
       await expect(locked.delete('a')).rejects.toMatchObject({
         code: 'storage.locked',
         message: expect.stringContaining(`in ${mode} mode until ${lock!.until!.toISOString()}`) as string,

@@ -165,7 +165,7 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
           await storage.put('a', Buffer.from('bytes'));
           const lock = await storage.lock!.getLock('a');
           expect(lock!.mode).toBe(mode);
-          expect(Math.abs(lock!.until!.getTime() - Date.now() - 3 * DAY)).toBeLessThan(60_000);
+          expect(Math.abs(lock!.until!.getTime() - Date.now() - 5 * DAY)).toBeLessThan(60_000);
           await expect(storage.delete('a')).rejects.toMatchObject({
             code: 'storage.locked',
             message: expect.stringContaining(

@@ -1,12 +1,17 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PutObjectCommand, type PutObjectCommandInput } from '@aws-sdk/client-s3';
+import {
+  PutObjectCommand,
+  type PutObjectCommandInput,
+  type PutObjectCommandOutput,
+} from '@aws-sdk/client-s3';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { isStorageError } from '../storage-error.ts';
 import { headObject } from './objects.ts';
 import { LOCK_MODES } from './s3-address.ts';
 import { type S3Connection } from './s3-connection.ts';
 import { mayBeHeaderRejection, getHttpStatus } from './s3-error.ts';
+import { computeFirstLockEnd, LOCK_MARGIN_MS } from '../lock-period.ts';
 
 /** Properties of a server and bucket that are detected during use. Each is undefined until then. */
 export interface ServerTraits {
@@ -64,7 +69,7 @@ export async function putObject(
   return s3.request(`put ${name}`, signal, body.length, async (abortSignal) => {
     if ((await headObject(s3, s3.address.prefix + name, undefined, abortSignal)) !== undefined)
       return 'exists';
-    await s3.client.send(new PutObjectCommand(putInput), { abortSignal });
+    await sendPut(s3, putInput, abortSignal);
     // The put succeeded once If-None-Match was omitted, so the server does not support that header.
     if (wasIfNoneMatchUnsupported) traits.putsIfAbsent = false;
     return 'created';
@@ -78,10 +83,7 @@ async function sendConditionalPut(
   abortSignal: AbortSignal,
 ): Promise<'created' | 'exists' | 'not-heeded'> {
   try {
-    const { VersionId: version } = await s3.client.send(
-      new PutObjectCommand({ ...input, IfNoneMatch: '*' }),
-      { abortSignal },
-    );
+    const { VersionId: version } = await sendPut(s3, { ...input, IfNoneMatch: '*' }, abortSignal);
     traits.keepsVersions ??= version !== undefined;
     return 'created';
   } catch (error) {
@@ -99,8 +101,27 @@ export async function putNewVersion(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   await s3.request(`put ${name}`, signal, body.length, (abortSignal) =>
-    s3.client.send(new PutObjectCommand(buildPutInput(s3, name, body)), { abortSignal }),
+    sendPut(s3, buildPutInput(s3, name, body), abortSignal),
   );
+}
+
+/**
+ * A bucket policy may limit locks to the period in the address. Backups then continue without the margin, and lock
+ * extension reports the refusal.
+ */
+async function sendPut(
+  s3: S3Connection,
+  input: PutObjectCommandInput,
+  abortSignal: AbortSignal,
+): Promise<PutObjectCommandOutput> {
+  try {
+    return await s3.client.send(new PutObjectCommand(input), { abortSignal });
+  } catch (error) {
+    if (input.ObjectLockRetainUntilDate === undefined || (error as Error).name !== 'AccessDenied')
+      throw error;
+    const ObjectLockRetainUntilDate = new Date(+input.ObjectLockRetainUntilDate - LOCK_MARGIN_MS);
+    return s3.client.send(new PutObjectCommand({ ...input, ObjectLockRetainUntilDate }), { abortSignal });
+  }
 }
 
 function buildPutInput(s3: S3Connection, name: string, body: Uint8Array): PutObjectCommandInput {
@@ -120,7 +141,7 @@ function buildPutInput(s3: S3Connection, name: string, body: Uint8Array): PutObj
     ...(chunkClass !== undefined && name.includes('/chunks/') && { StorageClass: chunkClass as never }),
     ...(lock && {
       ObjectLockMode: LOCK_MODES[lock.mode],
-      ObjectLockRetainUntilDate: new Date(s3.clock.now() + lock.days * 86_400_000),
+      ObjectLockRetainUntilDate: computeFirstLockEnd(lock, s3.clock.now()),
     }),
   };
 }
@@ -133,12 +154,12 @@ const MAX_ATTEMPTS = 3;
  */
 export async function retryTestPutWhenThrottled<T>(
   { limits }: Pick<S3Connection, 'limits'>,
-  sendPut: () => Promise<T>,
+  put: () => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
   for (let attempts = 1; ; attempts += 1) {
     try {
-      return await sendPut();
+      return await put();
     } catch (error) {
       if (attempts === MAX_ATTEMPTS || !isThrottled(error)) throw error;
       await sleep(limits.sameNameMs, undefined, { signal });
