@@ -2,7 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { findNewestWriteAfterSnapshot, resolveRestorePoint } from '@etcd-kloset/catalog';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { withRestoreMemo } from '@etcd-kloset/kloset';
+import { withReadMemo } from '@etcd-kloset/kloset';
 import { deriveSnapshotAtRevision, openSnapshot, streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { type RawRow, readKeyBucket } from '../model/encoding.ts';
 import { type State, statesAfter } from '../model/etcd-model.ts';
@@ -34,7 +34,7 @@ export async function restore(
   question: Question,
 ): Promise<Restored | Refused> {
   const { snapshot: reference = 'latest', time, revision } = question;
-  const [store, ring] = [withRestoreMemo(plainStore), keys.owner];
+  const { store, ring } = withReadMemo({ store: plainStore, ring: keys.owner });
   try {
     const point = await resolveRestorePoint(
       { store, ring },

@@ -16,7 +16,12 @@ import {
 } from '@etcd-kloset/health';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { DRILL_REMINDER_MS, readOptionalFile } from '@etcd-kloset/hosts';
-import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  monitorCluster,
+  readMonitoringRecord,
+  writeMonitoringRecord,
+} from '@etcd-kloset/kloset';
 import { Notifier, type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
 import { type HostChannel, type HostSettings, toChannelSettings } from '@etcd-kloset/setup';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
@@ -51,7 +56,9 @@ export async function runMonitoringRound(
   };
   let areChannelsUpToDate: boolean;
   try {
-    areChannelsUpToDate = await withClusterInStore(invocation, notifyOfProblems);
+    areChannelsUpToDate = await withClusterInStore(invocation, (opened, name) =>
+      monitorCluster(opened, (cluster) => notifyOfProblems(cluster, name)),
+    );
   } catch (error) {
     if (!isKlosetError(error) || signal.aborted) throw error;
     const storeAccessFailure = {

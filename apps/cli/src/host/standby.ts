@@ -9,6 +9,8 @@ import { findFollowerLiveness } from '@etcd-kloset/catalog';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
   type Cluster,
+  createMonitoringRecordPoller,
+  readLastSegmentHeader,
   readMonitoringRecord,
   readNewestSegments,
   writeMonitoringRecord,
@@ -23,6 +25,8 @@ const STANDBY_POLL_MS = 10_000;
 const ACTIVE_POLL_MS = 60_000;
 /** How long a change-log segment counts as recent. Even an idle follower stores several segments in this time. */
 const RECENT_SEGMENT_WINDOW_MS = 15 * 60_000;
+/** A running follower stores at least one segment in this time. */
+const LAST_SEGMENT_WINDOW_MS = 6 * 60_000;
 
 export interface FollowerEvidence {
   readonly claim: { readonly host: string; readonly atMs: number } | undefined;
@@ -64,13 +68,10 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
     report.note(`${host} runs continuous backup`);
     const stopController = new AbortController();
     const stopSignal = AbortSignal.any([signal, stopController.signal]);
+    const isReplaced = createReplacementProbe(host);
     const wasTakenOverPromise = pollUntil(
-      wrapProbeToTolerateOutages(invocation, async () =>
-        hasOtherHostTakenOver(
-          await withClusterInStore({ ...invocation, signal: stopSignal }, readFollowerClaimAndDueTime),
-          host,
-          Date.now(),
-        ),
+      wrapProbeToTolerateOutages(invocation, () =>
+        withClusterInStore({ ...invocation, signal: stopSignal }, isReplaced),
       ),
       { intervalMs: ACTIVE_POLL_MS, signal: stopSignal },
     )
@@ -91,6 +92,11 @@ async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: stri
   let takeoverTimeMs = 0;
   let activeHost: string | undefined;
   const takeOverIfDue = async (cluster: Cluster): Promise<boolean> => {
+    const dueAtMs = activeHost === undefined ? undefined : await readLiveFollowerDueTime(cluster);
+    if (dueAtMs !== undefined) {
+      takeoverTimeMs = dueAtMs;
+      return false;
+    }
     const claimAndDueTime = await readFollowerClaimAndDueTime(cluster);
     if (claimAndDueTime.claim?.host === host) return true;
     if (claimAndDueTime.claim?.host !== activeHost)
@@ -116,6 +122,22 @@ async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: stri
   );
 }
 
+/** Returns the check that the active host makes every minute. It lists nothing while the host's own claim is the newest. */
+export function createReplacementProbe(host: string): (cluster: Cluster) => Promise<boolean> {
+  const pollClaim = createMonitoringRecordPoller('follower');
+  return async (cluster) =>
+    parseFollowerClaim(await pollClaim(cluster))?.host !== host &&
+    hasOtherHostTakenOver(await readFollowerClaimAndDueTime(cluster), host, Date.now());
+}
+
+/** Returns when the next segment is due, if the last one shows that a follower is alive. This takes one listing. */
+export async function readLiveFollowerDueTime(cluster: Cluster): Promise<number | undefined> {
+  const nowMs = Date.now();
+  const { nextRecordBy = 0 } =
+    (await readLastSegmentHeader(cluster, new Date(nowMs - LAST_SEGMENT_WINDOW_MS))) ?? {};
+  return nowMs < nextRecordBy && nextRecordBy < nowMs + RECENT_SEGMENT_WINDOW_MS ? nextRecordBy : undefined;
+}
+
 async function readFollowerClaimAndDueTime(cluster: Cluster): Promise<FollowerEvidence> {
   const followerClaim = await readFollowerClaim(cluster);
   const newestSegments = await readNewestSegments(
@@ -134,13 +156,12 @@ async function readFollowerClaimAndDueTime(cluster: Cluster): Promise<FollowerEv
 }
 
 async function readFollowerClaim(cluster: Cluster): Promise<FollowerEvidence['claim']> {
-  const { host, atMs: claimedAtMs } = ((await readMonitoringRecord(cluster, 'follower')) ?? {}) as Record<
-    string,
-    unknown
-  >;
-  return typeof host === 'string' && typeof claimedAtMs === 'number'
-    ? { host, atMs: claimedAtMs }
-    : undefined;
+  return parseFollowerClaim(await readMonitoringRecord(cluster, 'follower'));
+}
+
+function parseFollowerClaim(record: unknown): FollowerEvidence['claim'] {
+  const { host, atMs } = (record ?? {}) as Record<string, unknown>;
+  return typeof host === 'string' && typeof atMs === 'number' ? { host, atMs } : undefined;
 }
 
 /**

@@ -19,7 +19,7 @@ import {
   requireKnownClusterName,
   type SnapshotSummary,
   type Store,
-  withRestoreMemo,
+  withReadMemo,
 } from '@etcd-kloset/kloset';
 import {
   describeSnapshotOrigin,
@@ -84,7 +84,7 @@ export async function resolveRestorePoint(
   request: RestorePointRequest,
   signal?: AbortSignal,
 ): Promise<RestorePoint> {
-  const store = withRestoreMemo(opened.store);
+  const { store } = withReadMemo(opened);
   const resolvePoint = () => resolveUnconfirmedRestorePoint({ store, ring: opened.ring }, request, signal);
   const point = await chooseAndConfirmRestorePoint(store, request.time, resolvePoint, signal);
   // The caller may write through the cluster, or keep it for long, so the result has the caller's original store handle

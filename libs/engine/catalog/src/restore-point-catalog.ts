@@ -87,7 +87,7 @@ export async function readRestorePoints(
   uncachedCluster: Cluster,
   signal?: AbortSignal,
 ): Promise<RestorePointCatalog> {
-  const cluster = { ...uncachedCluster, store: withReadMemo(uncachedCluster.store) };
+  const cluster = withReadMemo(uncachedCluster);
   const catalog = await readSnapshotCatalog(cluster);
   const latestSnapshot = catalog.intactSnapshots.at(-1);
   const history = await readTimelinesAndAllSegments(cluster, catalog.intactSnapshots, signal);

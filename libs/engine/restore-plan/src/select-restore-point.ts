@@ -16,7 +16,7 @@ import {
   readSegmentsAfterSnapshot,
   readSummary,
   type Store,
-  withRestoreMemo,
+  withReadMemo,
   chooseAndConfirmRestorePoint,
 } from '@etcd-kloset/kloset';
 import { type EarlierSources, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
@@ -82,7 +82,7 @@ export async function selectRestorePoint(
   signal?: AbortSignal,
 ): Promise<SelectedPoint> {
   const { reference, cluster, time } = request;
-  const openedStore = { store: withRestoreMemo(store), ring };
+  const openedStore = withReadMemo({ store, ring });
   const isLatest = reference === 'latest';
   const isPointInTime = (time ?? request.revision) !== undefined;
   const resolvedPoint =

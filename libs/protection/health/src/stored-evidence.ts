@@ -95,14 +95,13 @@ export async function readStoredEvidence(
   hasChangeLog: boolean,
   { now, routineDeletions }: { readonly now: Date; readonly routineDeletions?: RoutineDeletions | undefined },
 ): Promise<StoredEvidence> {
-  const cluster = { ...uncachedCluster, store: withReadMemo(uncachedCluster.store) };
+  const cluster = withReadMemo(uncachedCluster);
   const {
     validSnapshots,
     intactSnapshots,
     revoked: revokedKeySnapshotIds,
     unreadable,
   } = await readSnapshotCatalog(cluster);
-  // The objects are listed after the records were read, because a backup stores its record last.
   const listing = await listClusterObjects(cluster);
   const restorableEvidence = await findNewestRestorable(cluster, listing, validSnapshots);
   // The follower's snapshots must not hide that the scheduled backups have stopped.

@@ -127,6 +127,7 @@ export {
   readAcknowledgements,
 } from './cluster/acknowledgements.ts';
 export {
+  createMonitoringRecordPoller,
   readMonitoringRecord,
   updateMonitoringRecord,
   writeMonitoringRecord,
@@ -200,7 +201,10 @@ export { withoutSupersededIndexes } from './change-log/header-index.ts';
 export { indexAllPeriods } from './change-log/update-header-indexes.ts';
 export { SegmentWriter } from './change-log/segment-writer.ts';
 export { chooseAndConfirmRestorePoint, LEASE_LOOKBACK_MS } from './readers/confirm-restore-point.ts';
-export { withReadMemo, withRestoreMemo } from './readers/reader-handles.ts';
+export { withReadMemo } from './readers/reader-handles.ts';
+export { listForBackup, withNeededObjects } from './cluster/partial-listings.ts';
+export { monitorCluster } from './monitor/monitor-cluster.ts';
+export { announceChange } from './journal/change-notices.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
 export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-headers.ts';
 export {
@@ -243,7 +247,7 @@ export {
   getObservationTimeMs,
   getWriteTimeUpperBoundMs,
 } from './change-log/history-evidence.ts';
-export { readNewestSegments } from './change-log/newest-segments.ts';
+export { readLastSegmentHeader, readNewestSegments } from './change-log/newest-segments.ts';
 export { type SkippedObject } from './change-log/segment-headers.ts';
 export { readCheckpoints, readFirstRowChecksums } from './change-log/row-checksums.ts';
 export {

@@ -9,7 +9,8 @@ import {
   classifyRetiredKeyWrite,
   findLatestSnapshot,
   type LatestOfCluster,
-  listClusterObjects,
+  listForBackup,
+  withNeededObjects,
   applyReplacementsToMap,
   type NeededObject,
   applyReplacementsToNeededObjects,
@@ -65,7 +66,7 @@ export async function readParent(
   importedFileTime?: Date,
 ): Promise<ReadParent> {
   const startTime = new Date();
-  const listing = await listClusterObjects(cluster);
+  const listing = await listForBackup(cluster);
   const candidates = await listParentCandidatesInOrder(cluster, listing, importedFileTime);
   await requireCurrentEpoch(cluster, {
     epochs: listing.markers.epoch,
@@ -127,10 +128,12 @@ export async function readFirstReadableParent(
         warn(`the keys were rotated since snapshot ${id}: everything is stored again under the new ones`);
         return { ...emptyParent, snapshot, hasCurrentKeyEpoch: false };
       }
+      const parentListing = await withNeededObjects(cluster, listing, snapshot.record.neededObjects);
       const findIntactObjectsOfKind = (kind: NeededObject['kind']) =>
-        findIntactObjects(snapshot.record.neededObjects, kind, listing, corruptDigests);
+        findIntactObjects(snapshot.record.neededObjects, kind, parentListing, corruptDigests);
       return {
         ...emptyParent,
+        listing: parentListing,
         snapshot,
         hasCurrentKeyEpoch: true,
         intactChunks: findIntactObjectsOfKind('chunk'),

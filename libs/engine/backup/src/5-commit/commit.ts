@@ -1,4 +1,6 @@
 import {
+  announceChange,
+  getIdHourPrefix,
   KlosetStoreError,
   waitForPrunesAndListObjects,
   getDeletionTimings,
@@ -74,10 +76,13 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
   }
   // Convert the start to the store's clock conservatively, by adding the largest permitted skew.
   const startTimeWithMaxSkew = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
-  await requireRecordAndObjectsStored(cluster, summary.id, neededObjects, {
+  const snapshotIds = await requireRecordAndObjectsStored(cluster, summary.id, neededObjects, {
     since: startTimeWithMaxSkew,
-    backup: { parent: summary.parent },
+    backup: { parent: summary.parent, needs: neededObjects },
   });
+  // Monitors look for the first snapshot of each hour by themselves.
+  if (snapshotIds.some((id) => id !== summary.id && id > getIdHourPrefix(summary.id)))
+    await announceChange(cluster, 'stored');
   return finalSummary;
 }
 
@@ -152,8 +157,9 @@ interface CompleteOptions extends ListAfterCommitOptions {
 }
 
 /**
- * Checks with one listing that the store has the record and every object that it needs.
+ * Checks that the store has the record and every object that it needs.
  *
+ * @returns the ids of the listed snapshots, which include all since the record's parent
  * @throws KlosetStoreError `store.incomplete`
  */
 export async function requireRecordAndObjectsStored(
@@ -165,7 +171,7 @@ export async function requireRecordAndObjectsStored(
     again: retryAdvice = 'Run the backup again',
     ...options
   }: CompleteOptions = {},
-): Promise<void> {
+): Promise<readonly string[]> {
   const {
     chunks: chunkSizeByDigest,
     tables: tableSizeByDigest,
@@ -175,7 +181,7 @@ export async function requireRecordAndObjectsStored(
     ({ kind, digest, size }) =>
       (kind === 'chunk' ? chunkSizeByDigest : tableSizeByDigest).get(digest) !== size,
   );
-  if (missingObjects.length === 0 && snapshots.includes(id)) return;
+  if (missingObjects.length === 0 && snapshots.includes(id)) return snapshots;
   const missingObjectExamples = missingObjects.slice(0, 3).map(({ kind, digest }) => `${kind} ${digest}`);
   throw new KlosetStoreError(
     'store.incomplete',

@@ -234,7 +234,13 @@ function readHeaderIndex(
   const decryptIndex = (bytes: Buffer): HeaderIndex => decryptHeaderIndex(cluster, id, bytes);
   return readThroughMemo(cluster.store, name, async () => {
     const index = await ignoreObjectError(
-      readObject({ storage: cluster.store.storage }, name, INDEX_BYTES, decryptIndex, signal),
+      readObject(
+        { storage: cluster.store.storage, cache: cluster.store.memo?.copies },
+        name,
+        INDEX_BYTES,
+        decryptIndex,
+        signal,
+      ),
       signal,
     );
     return index && !arrivedAfterEpochEnd(cluster.ring, index.epoch, modified) ? index : undefined;
@@ -301,16 +307,9 @@ export async function readIndexesSince(
   sinceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<HeaderIndex[]> {
-  const { store, id } = cluster;
-  const { memo } = store;
+  const { memo } = cluster.store;
   if (memo?.usesIndexes !== true) return [];
-  const listedIndexes = await readThroughMemo(store, `indexes ${id}`, async () => {
-    const allIndexes = (await ignoreObjectError(listHeaderIndexes(cluster, 0, signal), signal)) ?? [];
-    return allIndexes.length === 0 || (await memo.hasKnownCorruption(cluster, signal)) ? [] : allIndexes;
-  });
-  return readCurrentIndexes(
-    cluster,
-    listedIndexes.filter((each) => parseIndexPeriod(each.id).untilMs > sinceMs),
-    signal,
-  );
+  const listedIndexes = (await ignoreObjectError(listHeaderIndexes(cluster, sinceMs, signal), signal)) ?? [];
+  if (listedIndexes.length === 0 || (await memo.hasKnownCorruption(cluster, signal))) return [];
+  return readCurrentIndexes(cluster, listedIndexes, signal);
 }

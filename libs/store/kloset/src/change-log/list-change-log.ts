@@ -35,8 +35,6 @@ export interface ListedSegment {
   readonly size: number;
 }
 
-/** When an operation lists the change log again, the new listing overlaps the end of the previous one by this much time. */
-const RELISTED_MS = 10 * 60_000;
 const SERIES_AT_ONCE = 16;
 
 /** Lists a folder of the change log. `after` and `before` are object ids, and both bounds are exclusive. */
@@ -81,6 +79,15 @@ export function listHeaderIndexes(
   });
 }
 
+/** Lists the ordinary segments and merged objects since a time. */
+export function listOrdinaryObjects(
+  cluster: Place,
+  sinceMs: number,
+  signal?: AbortSignal,
+): Promise<ListedSegment[]> {
+  return listFolder(cluster, '', { after: buildIdLowerBound(sinceMs), signal });
+}
+
 /** Lists the ordinary objects of the hour in which the segment with this id lies. */
 export function listObjectsOfHour(
   cluster: Place,
@@ -110,11 +117,13 @@ export async function listChangeLog(
   sinceMs: number,
   signal: AbortSignal | undefined,
 ): Promise<{ readonly objects: readonly ListedSegment[]; readonly series: readonly string[] }> {
-  // List the recent segments last, so that a roll-up written between the two listings cannot hide any segment.
-  const nonRecentObjects = await listSegmentAndMergedObjects(cluster, sinceMs - SERIES_MS, signal);
   const recentSeriesIds = (await listRecentSegmentSeries(cluster, signal)).filter(
     (each) => +parseIdTime(each) + SERIES_MS > sinceMs,
   );
+  // The roll-ups since the start of a series show which of its segments are needed.
+  const firstTimeMs = recentSeriesIds.length === 0 ? sinceMs : sinceMs - SERIES_MS;
+  const nonRecentObjects = await listOrdinaryObjects(cluster, firstTimeMs, signal);
+  // List the recent segments last, so that a roll-up written between the two listings cannot hide any segment.
   const recentSegments =
     recentSeriesIds.length === 0
       ? []
@@ -132,55 +141,6 @@ export async function listChangeLog(
 
 export function sortBySegmentId(objects: readonly ListedSegment[]): ListedSegment[] {
   return objects.toSorted((a, b) => (getSegmentId(a.id) < getSegmentId(b.id) ? -1 : 1));
-}
-
-interface EarlierListing {
-  readonly after: string;
-  readonly listedAtMs: number;
-  readonly objects: readonly ListedSegment[];
-}
-
-/**
- * A week has thousands of objects, so a store handle with a memo reuses its earlier listing, and lists only the newest
- * objects and any older ones that it lacks. The result may include objects from before `sinceMs`.
- */
-async function listSegmentAndMergedObjects(
-  cluster: Place,
-  sinceMs: number,
-  signal: AbortSignal | undefined,
-): Promise<readonly ListedSegment[]> {
-  const cachedListings = cluster.store.memo?.listings;
-  const [clusterId, afterId, listedAtMs] = [cluster.id, buildIdLowerBound(sinceMs), Date.now()];
-  const earlierListing = cachedListings?.get(clusterId) as EarlierListing | undefined;
-  if (earlierListing === undefined) {
-    const objects = await listFolder(cluster, '', { after: afterId, signal });
-    cachedListings?.set(clusterId, { after: afterId, listedAtMs, objects } satisfies EarlierListing);
-    return objects;
-  }
-  // Start the new listing before the newest known object, because this host's clock may be ahead of the follower's.
-  const newestObject = earlierListing.objects.at(-1);
-  const relistSinceMs =
-    newestObject === undefined
-      ? 0
-      : Math.min(earlierListing.listedAtMs, +parseIdTime(newestObject.id)) - RELISTED_MS;
-  const relistAfterId = [earlierListing.after, buildIdLowerBound(relistSinceMs)].sort()[1]!;
-  const [olderObjects, newerObjects] = await Promise.all([
-    afterId < earlierListing.after
-      ? listFolder(cluster, '', { after: afterId, before: earlierListing.after, signal })
-      : [],
-    listFolder(cluster, '', { after: relistAfterId, signal }),
-  ]);
-  const objects = [
-    ...olderObjects,
-    ...earlierListing.objects.filter(({ id }) => id < relistAfterId),
-    ...newerObjects,
-  ];
-  cachedListings!.set(clusterId, {
-    after: [afterId, earlierListing.after].sort()[0]!,
-    listedAtMs,
-    objects,
-  } satisfies EarlierListing);
-  return objects;
 }
 
 /** Returns the ids of all series. A series is a folder of recent segments from one follower, and may be empty. */

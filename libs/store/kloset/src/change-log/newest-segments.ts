@@ -3,7 +3,8 @@ import { ignoreObjectError } from '../errors.ts';
 import { recordsEtcdHistory } from './history-evidence.ts';
 import { toSegmentOutline, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 import { readHeadersOfObject } from './object-headers.ts';
-import { listSegmentObjects } from './list-change-log.ts';
+import { listOrdinaryObjects, listSegmentObjects } from './list-change-log.ts';
+import { type StoredSegment } from './segment.ts';
 
 /**
  * How many of the newest objects are read. Several followers may store the same revisions, so the newest object does
@@ -41,4 +42,18 @@ export async function readNewestSegments(
     ),
   );
   return headers.flat().filter(recordsEtcdHistory).map(toSegmentOutline);
+}
+
+/**
+ * Reads the header of the last ordinary segment with two requests. Unlike {@link readNewestSegments}, it may miss newer
+ * segments, so it can only prove that a follower is alive.
+ *
+ * @throws StorageError
+ */
+export async function readLastSegmentHeader(
+  cluster: Cluster,
+  since: Date,
+): Promise<StoredSegment | undefined> {
+  const object = (await ignoreObjectError(listOrdinaryObjects(cluster, since.getTime())))?.at(-1);
+  return object && (await ignoreObjectError(readHeadersOfObject(cluster, object)))?.at(-1);
 }

@@ -9,7 +9,13 @@ import { readObject } from '../store/read-object.ts';
 import { findHeadersEnd, verifyAndListSegmentsUnlessRevoked } from './joined-segments.ts';
 import { type ListedSegment } from './list-change-log.ts';
 import { getObjectMagic, readHeaderBytes } from './segment-objects.ts';
-import { decryptSegmentHeader, SEGMENT_BYTES, splitSegmentObject, type StoredSegment } from './segment.ts';
+import {
+  decryptSegmentHeader,
+  findHeaderEnd,
+  SEGMENT_BYTES,
+  splitSegmentObject,
+  type StoredSegment,
+} from './segment.ts';
 
 export interface ObjectHeaders {
   readonly object: ListedSegment;
@@ -76,9 +82,9 @@ export async function readObjectHeaders(
     headers: (isMergedObject ? decodeMergedHeaders : decodeSingleHeader)(cluster, object, bytes),
     epoch: decodeHeader(getObjectMagic(object.id), bytes, name),
   });
-  // A single segment is not cached, because it will soon be merged.
-  const cache = isMergedObject ? cluster.store.cache : undefined;
-  const cacheEntryName = segmentHeadersCacheName(cluster.id, object.id);
+  // A single segment is not cached on disk, because it will soon be merged.
+  const cache = isMergedObject ? cluster.store.cache : cluster.store.memo?.copies;
+  const cacheEntryName = isMergedObject ? segmentHeadersCacheName(cluster.id, object.id) : name;
   const cachedBytes = await cache?.get(cacheEntryName);
   if (cachedBytes !== undefined) {
     try {
@@ -91,8 +97,8 @@ export async function readObjectHeaders(
   try {
     const headerBytes = await readHeaderBytes(cluster, object, signal);
     const decodedHeaders = decodeHeaders(headerBytes);
-    if (isMergedObject)
-      await cache?.put(cacheEntryName, headerBytes.subarray(0, findHeadersEnd(headerBytes, name)));
+    const headersEnd = (isMergedObject ? findHeadersEnd : findHeaderEnd)(headerBytes, name);
+    await cache?.put(cacheEntryName, headerBytes.subarray(0, headersEnd));
     return decodedHeaders;
   } catch (error) {
     if (!isObjectError(error) || cluster.store.onRecovered === undefined) throw error;

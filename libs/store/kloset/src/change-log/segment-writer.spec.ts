@@ -87,7 +87,7 @@ class Follower {
 const readOutlines = (reader = cluster) => readSegmentOutlines(reader, new Date(0));
 const readSpans = async (reader = cluster): Promise<string> =>
   (await readOutlines(reader)).map(({ after, to }) => `${after}-${to}`).join(' ');
-const withMemo = (reader = cluster): Cluster => ({ ...reader, store: withReadMemo(reader.store) });
+const withMemo = (reader = cluster): Cluster => withReadMemo(reader);
 const listIds = async (isWanted: (id: string) => boolean): Promise<string[]> =>
   (await listAllChangeLogObjects(cluster)).map(({ id }) => id).filter(isWanted);
 const nameOfFirstObject = async (): Promise<string> =>

@@ -62,21 +62,32 @@ export const SEGMENT_BYTES: SizeRange = { usual: SMALL_BYTES, most: 256 * 1024 *
  * @returns that id
  */
 export async function putSegment(
-  { ring, id: clusterId, store }: Cluster,
+  cluster: Cluster,
   description: SegmentDescription,
   rows: RawRows,
   now: Date,
   id = newTimestampedId(now),
 ): Promise<string> {
+  const parts = encodeSegmentObject(cluster, id, description, rows, encryptSegmentRows(cluster, rows));
+  // A segment is kept for only about a week, so it never goes to a cold storage class.
+  await cluster.store.storage.put(changeLogObjectName(cluster.id, id), parts);
+  return id;
+}
+
+export function encryptSegmentRows({ ring, id }: Cluster, rows: RawRows): Buffer {
+  const { store, epoch } = ring;
+  return Buffer.concat(encryptChunk(ring.dataPublicKey(epoch), { store, cluster: id, epoch }, 'rows', encodeRowsPayload(rows)));
+}
+
+/** @param chunk the result of {@link encryptSegmentRows} for these rows */
+export function encodeSegmentObject(
+  { ring, id: clusterId }: Cluster,
+  id: string,
+  description: SegmentDescription,
+  rows: RawRows,
+  chunk: Uint8Array,
+): readonly Uint8Array[] {
   const { epoch } = ring;
-  const chunk = Buffer.concat(
-    encryptChunk(
-      ring.dataPublicKey(epoch),
-      { store: ring.store, cluster: clusterId, epoch },
-      'rows',
-      encodeRowsPayload(rows),
-    ),
-  );
   const firstRowOfLastRevision = findFirstRowOfRevision(rows, description.to);
   const revisionAndCrcLists = listRowChecksums(rows);
   const multiRowRevisionCrcLists = revisionAndCrcLists.filter((each) => each.length > 2);
@@ -101,15 +112,7 @@ export async function putSegment(
   );
   const headerLengthField = Buffer.alloc(4);
   headerLengthField.writeUInt32LE(encryptedHeader.length);
-  // A segment is kept for only about a week, so it never goes to a cold storage class.
-  const objectParts = appendChecksumTrailer([
-    encodeHeader('KLF', epoch),
-    headerLengthField,
-    encryptedHeader,
-    chunk,
-  ]);
-  await store.storage.put(changeLogObjectName(clusterId, id), objectParts);
-  return id;
+  return appendChecksumTrailer([encodeHeader('KLF', epoch), headerLengthField, encryptedHeader, chunk]);
 }
 
 export const NO_ROWS: RawRows = {

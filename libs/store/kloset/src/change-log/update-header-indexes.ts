@@ -3,7 +3,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readRecordWithoutDecrypting } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type IndexPeriod, parseIndexPeriod } from '../format/change-log-names.ts';
-import { isMergedObjectId, snapshotRecordName, parseIdTime } from '../format/object-names.ts';
+import { formatIdTime, isMergedObjectId, snapshotRecordName, parseIdTime } from '../format/object-names.ts';
 import {
   containsPeriod,
   type HeaderIndex,
@@ -88,7 +88,12 @@ async function writeIndexes(
     )
       continue;
     const period = findLongestEndedPeriod(fromMs, nowMs)!;
-    allSnapshotIds ??= await listIds(cluster.store, snapshotRecordName(cluster.id, ''), signal);
+    allSnapshotIds ??= await listIds(
+      cluster.store,
+      snapshotRecordName(cluster.id, ''),
+      signal,
+      formatIdTime(new Date(sinceMs)),
+    );
     const periodSnapshotIds = allSnapshotIds.filter(
       (id) => fromMs <= +parseIdTime(id) && +parseIdTime(id) < period.untilMs,
     );

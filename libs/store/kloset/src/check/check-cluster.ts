@@ -63,6 +63,7 @@ import { warnAboutUnconfirmedDamageNotes, writeDamageNotes } from './note-damage
 import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
+import { checkNewestCheckpoint } from './check-checkpoint.ts';
 
 /**
  * Checks one cluster's folder. Clusters share no objects, so each is checked independently.
@@ -141,6 +142,7 @@ export async function checkCluster(
     changeLogObjectsByCluster && (changeLogObjectsByCluster.get(id) ?? []),
     snapshotExtents,
   );
+  if (cluster !== undefined) await checkNewestCheckpoint(clusterCheckState, cluster);
 
   const allProblems = await dropProblemsOfPrunedSnapshots(
     clusterCheckState,

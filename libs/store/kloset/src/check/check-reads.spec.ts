@@ -58,12 +58,12 @@ const day = (number: number) => () => new Date(Date.UTC(2026, 1, 1) + number * D
 const reports = async (): Promise<readonly string[]> => (await listClusterObjects(one)).markers.report;
 
 describe('a check that reads no data', () => {
-  it('makes one listing and reads only the records and root files', async () => {
+  it('lists the store and each journal once, and reads only the records and root files', async () => {
     const before = { ...test.storage.counts };
     const result = await check({ ring: keeper, reads: 'none' });
     expect(result).toMatchObject({ sound: true, snapshots: 7 });
     const { list, get, stat } = test.storage.counts;
-    expect([list - before.list, stat - before.stat]).toEqual([1, 0]);
+    expect([list - before.list, stat - before.stat]).toEqual([3, 0]);
     // The other four are kloset.json, a key file and two configurations.
     expect(get - before.get).toBe(7 + 4);
     // Each snapshot has a row chunk, a bucket chunk and a table.

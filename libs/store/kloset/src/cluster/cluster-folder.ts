@@ -94,6 +94,8 @@ export interface ClusterListing {
   readonly roots: ReadonlyMap<string, Date>;
   /** The total size of all objects. */
   readonly bytes: number;
+  /** Set if the chunks and tables were not listed. See `withNeededObjects`. */
+  readonly omitsData?: boolean;
 }
 
 /** @throws `store.too-many-objects`; StorageError */

@@ -2,7 +2,7 @@
  * Small encrypted documents that monitoring must not lose, such as acknowledgements. Each change is stored as the next numbered object,
  * so a writer key and credentials that cannot delete are enough. No restore, check or copy needs these records.
  */
-import { type Cluster, withoutCacheOrOlderVersions } from './cluster-folder.ts';
+import { type Cluster } from './cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { monitoringPrefix } from '../format/object-names.ts';
 import { parseJson } from '../format/parse-json.ts';
@@ -32,6 +32,42 @@ const KEPT_RECORDS = 3;
  */
 export async function readMonitoringRecord(cluster: Cluster, topic: MonitoringTopic): Promise<unknown> {
   return readNewestIntactRecord(cluster, await listRecordIds(cluster, topic));
+}
+
+/**
+ * Whether an earlier listing certainly still has the newest record of a topic. This is much cheaper than a new listing.
+ *
+ * @param listedIds sorted. They may include other topics
+ * @throws StorageError
+ */
+export async function isNewestMonitoringRecord(
+  { store: { storage }, id: clusterId }: Cluster,
+  topic: MonitoringTopic,
+  listedIds: readonly string[],
+): Promise<boolean> {
+  const nextNumber = computeNextNumber(listedIds.filter((id) => id.startsWith(`${topic}-`)));
+  const exists = async (number: number): Promise<boolean> =>
+    (await storage.stat(monitoringPrefix(clusterId) + formatRecordId(topic, number))) !== undefined;
+  try {
+    if (await exists(nextNumber)) return false;
+    // Without a lock, the next record may have been deleted already. Its predecessor is then gone too.
+    return nextNumber === 1 || storage.lock?.requestedTerms !== undefined || (await exists(nextNumber - 1));
+  } catch (error) {
+    if (!isObjectError(error)) throw error;
+    return false;
+  }
+}
+
+/** Returns a function that reads a topic like {@link readMonitoringRecord}, but lists it only after a change. */
+export function createMonitoringRecordPoller(topic: MonitoringTopic): (cluster: Cluster) => Promise<unknown> {
+  let known: { readonly ids: readonly string[]; readonly content: unknown } | undefined;
+  return async (cluster) => {
+    if (known?.content === undefined || !(await isNewestMonitoringRecord(cluster, topic, known.ids))) {
+      const ids = await listRecordIds(cluster, topic);
+      known = { ids, content: await readNewestIntactRecord(cluster, ids) };
+    }
+    return known.content;
+  };
 }
 
 /** Replaces the record of a topic without reading it, so the last writer wins. @throws StorageError */
@@ -73,7 +109,8 @@ export async function updateMonitoringRecord(
 }
 
 async function readNewestIntactRecord(cluster: Cluster, recordIds: readonly string[]): Promise<unknown> {
-  const { store, ring, id: clusterId } = withoutCacheOrOlderVersions(cluster);
+  const { ring, id: clusterId } = cluster;
+  const store = { storage: cluster.store.storage, cache: cluster.store.memo?.copies };
   for (const id of recordIds.slice(-KEPT_RECORDS).reverse()) {
     const name = monitoringPrefix(clusterId) + id;
     try {

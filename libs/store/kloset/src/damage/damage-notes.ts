@@ -7,6 +7,7 @@ import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadat
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 import { deleteUnlessLocked } from '../store/replace-object.ts';
+import { announceChange } from '../journal/change-notices.ts';
 
 /** A damage note lists objects that were found to be corrupt. The next backup stores their rows again. */
 const schema = z.object({
@@ -41,6 +42,7 @@ export async function putDamageNote(
     damageNoteName(cluster.id, id),
     encryptMetadataObject(cluster.ring, cluster.id, { magic: 'KLN', kind: 'note', id }, [plaintext]),
   );
+  await announceChange(cluster, 'changed');
   return id;
 }
 

@@ -165,6 +165,11 @@ export function summariesCacheName(cluster: string): string {
   return `${clusterPrefix(cluster)}summaries`;
 }
 
+/** The cache entry for a monitor's previous round. It exists only in the local cache. */
+export function monitorCacheName(cluster: string): string {
+  return `${clusterPrefix(cluster)}monitor`;
+}
+
 /**
  * The cache entry for a chunk's bytes up to the end of its index section. It exists only in the local cache.
  */

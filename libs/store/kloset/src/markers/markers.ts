@@ -12,6 +12,8 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 import { replaceObject } from '../store/replace-object.ts';
+import { announceChange } from '../journal/change-notices.ts';
+import { readThroughMemo } from '../store/read-memo.ts';
 
 /**
  * Snapshots and objects are immutable, so later decisions about them are stored as markers (see
@@ -128,6 +130,7 @@ export async function putReport(
 ): Promise<string> {
   const id = newTimestampedId(now);
   await putMarkerUnlessValidExists(cluster, 'report', id, fields, now);
+  await announceChange(cluster, 'stored');
   return id;
 }
 
@@ -137,8 +140,10 @@ export async function putReport(
  */
 export async function readMarker(cluster: Cluster, kind: MarkerKind, id: string): Promise<Marker> {
   const name = markerName(cluster.id, kind, id);
-  return readObject(cluster.store, name, MAX_MARKER_BYTES, (bytes) =>
-    verifyAndDecryptMarker(cluster, kind, id, bytes),
+  return readThroughMemo(cluster.store, `marker ${name}`, () =>
+    readObject(cluster.store, name, MAX_MARKER_BYTES, (bytes) =>
+      verifyAndDecryptMarker(cluster, kind, id, bytes),
+    ),
   );
 }
 

@@ -1,7 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { snapshotRecordName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
-import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
+import {
+  type Cluster,
+  type ClusterListing,
+  createListingBuilder,
+  listClusterObjects,
+} from '../cluster/cluster-folder.ts';
 import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import { getDeletionTimings, readStoreClock } from '../store/store.ts';
 import {
@@ -11,6 +15,14 @@ import {
   readUnverifiedDeletionList,
 } from './deletion-lists.ts';
 import { findLastFlagDeletionTime, isIdleFlagId } from './idle-flags.ts';
+import { hasLockedBacklog, withNeededObjects } from '../cluster/partial-listings.ts';
+import { listWithinMemoryLimit } from '../store/read-object.ts';
+import {
+  deletionListName,
+  getIdHourPrefix,
+  parseObjectName,
+  snapshotRecordName,
+} from '../format/object-names.ts';
 
 /**
  * Prune holds no lock, so `copy`, `pin` and `forget --undo` use these functions to stay safe while one may be
@@ -167,7 +179,8 @@ export async function protectFromPrune(
 
 export interface ListAfterCommitOptions extends PruneWaitOptions {
   /** Set for a backup, which reuses only the objects of its parent. A copy may reuse any object. */
-  readonly backup?: { readonly parent?: string | undefined } | undefined;
+  readonly backup?:
+    { readonly parent?: string | undefined; readonly needs?: readonly NeededObject[] } | undefined;
 }
 
 /**
@@ -182,7 +195,7 @@ export async function waitForPrunesAndListObjects(
   startTimesBySnapshot: ReadonlyMap<string, Date | undefined>,
   options: ListAfterCommitOptions = {},
 ): Promise<ClusterListing> {
-  const listing = await listClusterObjects(folder, options.signal);
+  const listing = await listAfterCommit(folder, [...startTimesBySnapshot.keys()], options);
   const { maxBackupMs, deletionWindowMs } = getDeletionTimings(folder.store);
   const getRecordWrittenAtMs = (id: string): number => +(listing.arrivals.get(id) ?? NaN);
   const getStartToCommitMs = (id: string): number =>
@@ -214,6 +227,27 @@ export async function waitForPrunesAndListObjects(
     options,
   );
   return listClusterObjects(folder, options.signal);
+}
+
+/** For a backup, the result may have only its own objects, the deletion lists and the records since its parent. */
+async function listAfterCommit(
+  folder: Folder,
+  snapshotIds: readonly string[],
+  { backup: { parent, needs } = {}, signal }: ListAfterCommitOptions,
+): Promise<ClusterListing> {
+  if (parent === undefined || needs === undefined || !hasLockedBacklog(folder.store))
+    return listClusterObjects(folder, signal);
+  const { add, buildListing } = createListingBuilder();
+  const addFolder = async (prefix: string, after?: string): Promise<void> => {
+    for await (const object of listWithinMemoryLimit(folder.store.storage, prefix, { after, signal }))
+      add(object, parseObjectName(object.name));
+  };
+  const recordPrefix = snapshotRecordName(folder.id, '');
+  await Promise.all([
+    addFolder(recordPrefix, recordPrefix + getIdHourPrefix([parent, ...snapshotIds].sort()[0]!)),
+    addFolder(deletionListName(folder.id, '')),
+  ]);
+  return withNeededObjects(folder, { ...buildListing(), omitsData: true }, needs, signal);
 }
 
 async function tryReadDeletionList(folder: Folder, id: string): Promise<readonly NeededObject[]> {

@@ -12,6 +12,7 @@ export interface PruneListing extends Pick<ClusterListing, 'snapshots' | 'arriva
   readonly notes: readonly string[];
   /** The names of the objects with which a worker tested its write access. */
   readonly probes: readonly string[];
+  readonly objects: readonly ObjectInfo[];
   /** Names that this version does not know. */
   readonly unknown: readonly string[];
 }
@@ -29,7 +30,9 @@ export async function listForPrune(
   const damageNoteIds: string[] = [];
   const probes: string[] = [];
   const unknownNames: string[] = [];
+  const objects: ObjectInfo[] = [];
   for await (const info of listWithinMemoryLimit(store.storage, clusterPrefix(id), { signal })) {
+    objects.push(info);
     const parsedName = parseObjectName(info.name);
     if (parsedName.kind === 'chunk') chunksByDigest.set(parsedName.id, info);
     else if (parsedName.kind === 'table') tablesByDigest.set(parsedName.id, info);
@@ -52,6 +55,7 @@ export async function listForPrune(
     markers: markerIdsByKind,
     roots: rootCopyTimes,
     probes,
+    objects,
     unknown: unknownNames,
     arrivals: recordWriteTimes,
     snapshots: [...recordsById.keys()].sort(),

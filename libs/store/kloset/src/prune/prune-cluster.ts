@@ -1,3 +1,4 @@
+import { isStorageError } from '@etcd-kloset/storage';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { readDamagedDigests } from '../damage/damage-notes.ts';
@@ -22,6 +23,8 @@ import {
 import { deleteFreeableObjects, listFreeableObjects } from './full-store.ts';
 import { type PruneClusterOptions, type PrunedCluster, PruneRun } from './prune-run.ts';
 import { loadHistoryAndNeededObjects, requireNeededObjectsPresent } from './read-records.ts';
+import { writeCheckpointIfDue } from './write-checkpoint.ts';
+import { parseObjectName } from '../format/object-names.ts';
 
 /**
  * Prune deletes the records of forgotten snapshots and, two days later, the chunks and tables that no record
@@ -78,7 +81,20 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
     await pruneObjectsOfFullStore(run, listing, startedAt);
   await run.runStepCatchingStoreFull(() => deleteObsoleteMetadata(run, listing, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
+  if (!run.options.dryRun && !run.isStoreFull) await tryWriteCheckpoint(run, listing);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
+}
+
+/** A checkpoint only saves requests, so the prune succeeds without one. */
+async function tryWriteCheckpoint(run: PruneRun, { objects }: PruneListing): Promise<void> {
+  const deletedIds = new Set(run.deletedSnapshotIds);
+  const remainingObjects = objects.filter(({ name }) => !deletedIds.has(parseObjectName(name).id));
+  try {
+    await writeCheckpointIfDue(run.cluster, remainingObjects, run.options.signal);
+  } catch (error) {
+    if (!isStorageError(error)) throw error;
+    run.warnings.add(`no checkpoint was written, so commands may need more requests: ${error.message}`);
+  }
 }
 
 async function deleteDueAndScheduleUnneeded(run: PruneRun, listing: PruneListing, now: Date): Promise<void> {

@@ -34,7 +34,7 @@ interface ChosenPoint {
  * differs from the objects, or `choose` rejects the request, it chooses again without indexes. It also chooses again if
  * a roll-up is corrupt, so that its recent segments take its place.
  *
- * @param store from `withRestoreMemo`. `choose` must read through it.
+ * @param store from `withReadMemo`. `choose` must read through it.
  * @param time the requested time, if there is one
  */
 export async function chooseAndConfirmRestorePoint<Point extends ChosenPoint>(

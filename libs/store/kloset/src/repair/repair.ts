@@ -14,6 +14,7 @@ import { getMaxObjectBytes, findIntactCopy, isConfirmedDamaged, removeDamagedObj
 import { isIndexId } from '../format/change-log-names.ts';
 import { replaceObject, deleteUnlessLocked } from '../store/replace-object.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
+import { announceChange } from '../journal/change-notices.ts';
 
 /**
  * Executes a repair plan step by step. It is safe to interrupt, to repeat, and to run alongside backups and
@@ -63,6 +64,8 @@ export async function repair(
       stillDamagedDigests.has(digest) || failedObjectIds.has(digest) || unrepairedSegmentDigests.has(digest);
     await removeRepairedFromDamageNotes(cluster, damageNoteIds, isDamaged, options.now?.() ?? new Date());
   }
+  if (completedSteps.length > 0)
+    for (const { cluster } of remainingDamagePerCluster) await announceChange(cluster, 'changed');
   return { done: completedSteps, failed: failedSteps };
 }
 

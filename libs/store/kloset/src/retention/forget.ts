@@ -23,6 +23,7 @@ import {
   readSnapshotHistory,
 } from './snapshot-history.ts';
 import { recordForgetting } from '../markers/record-decisions.ts';
+import { announceChange } from '../journal/change-notices.ts';
 
 /**
  * Retention decides which snapshots to keep and writes a `forgotten` marker for each of the others. It
@@ -241,6 +242,7 @@ export async function applyForgetPlan(
   if (shouldAcceptCurrent && historyToAccept !== undefined)
     await acceptSnapshotAnomalies(cluster, historyToAccept, now);
   await recordForgetting(cluster, expiredIds, 'retention', now, signal);
+  if (expiredIds.length > 0) await announceChange(cluster, 'changed');
   return expiredIds;
 }
 
@@ -260,4 +262,5 @@ export async function acceptSnapshotAnomalies(
   };
   // Replace an existing marker, because it may record another backup interval.
   await replaceMarker(cluster, 'accepted', lastAcceptedId, markerFields, now);
+  await announceChange(cluster, 'changed');
 }

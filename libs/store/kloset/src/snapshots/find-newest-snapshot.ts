@@ -1,8 +1,9 @@
 import { mapConcurrentlyInOrder } from '@etcd-kloset/timing';
-import { type Cluster, listClusterObjects, readSummary } from '../cluster/cluster-folder.ts';
+import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
-import { isBackdatedId } from '../format/object-names.ts';
+import { isBackdatedId, snapshotRecordName } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { listIds } from '../store/list-ids.ts';
 
 export interface SnapshotSearch {
   /** A snapshot id. Only older snapshots are searched. */
@@ -19,14 +20,14 @@ export async function findNewestSnapshot(
   matches: (summary: SnapshotSummary) => boolean,
   { before: beforeSnapshotId, after: afterSnapshotId = '', limit = 100 }: SnapshotSearch = {},
 ): Promise<SnapshotSummary | undefined> {
-  const { snapshots } = await listClusterObjects(cluster);
+  const snapshots = await listIds(
+    cluster.store,
+    snapshotRecordName(cluster.id, ''),
+    undefined,
+    afterSnapshotId,
+  );
   const idsNewestFirst = snapshots
-    .filter(
-      (id) =>
-        id > afterSnapshotId &&
-        (beforeSnapshotId === undefined || id < beforeSnapshotId) &&
-        !isBackdatedId(id),
-    )
+    .filter((id) => (beforeSnapshotId === undefined || id < beforeSnapshotId) && !isBackdatedId(id))
     .slice(-limit)
     .reverse();
   for await (const { result } of mapConcurrentlyInOrder(idsNewestFirst, 4, (id) =>

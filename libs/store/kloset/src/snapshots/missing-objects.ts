@@ -13,7 +13,6 @@ type ObjectSizes = Pick<ClusterListing, 'markers' | 'chunks' | 'tables'>;
  * Names the objects that a snapshot needs and that are missing or truncated, or the marker that records a permanent loss. It does not
  * detect corruption.
  *
- * @param listing must have begun after the snapshot was committed
  * @param corruptDigests digests of objects that count as missing, because a check found them corrupt
  * @throws StorageError
  */
@@ -30,15 +29,18 @@ export async function listMissingObjects(
   )
     return [markerName(cluster.id, 'incomplete', id)];
   const { neededObjects } = await readRecordWithoutDecrypting(cluster, id);
-  return applyReplacementsToNeededObjects(
-    neededObjects,
-    await readActiveReplacements(cluster, markers.replaced, { needs: neededObjects }),
-  )
-    .neededObjects.filter(
-      ({ kind, digest, size }) =>
-        listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest) !== size || corruptDigests.has(digest),
-    )
-    .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest));
+  const replacements = await readActiveReplacements(cluster, markers.replaced, { needs: neededObjects });
+  const missingNames: string[] = [];
+  for (const { kind, digest, size } of applyReplacementsToNeededObjects(neededObjects, replacements)
+    .neededObjects) {
+    const name = (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
+    let storedSize = listing[kind === 'chunk' ? 'chunks' : 'tables'].get(digest);
+    // A listing that began before a backup's commit can show its record without its chunks. One confirmed loss decides.
+    if (storedSize === undefined && missingNames.length === 0)
+      storedSize = (await ignoreObjectError(cluster.store.storage.stat(name)))?.size;
+    if (storedSize !== size || corruptDigests.has(digest)) missingNames.push(name);
+  }
+  return missingNames;
 }
 
 /** Whether a restore can do without these objects, because it reads the older version of one that was overwritten or deleted. */

@@ -33,7 +33,7 @@ const MAX_CACHE_FILE_BYTES = 256 * 1024 * 1024;
 /** Calls `work` with a summary reader that uses the cache, and updates the cache afterwards. */
 export async function withSummaryCache<T>(
   cluster: Cluster,
-  { arrivals }: Pick<ClusterListing, 'arrivals'>,
+  { arrivals, markers }: Pick<ClusterListing, 'arrivals' | 'markers'>,
   work: (loadSummary: ReadSummary) => Promise<T>,
 ): Promise<T> {
   const { store, ring, id: clusterId } = cluster;
@@ -44,9 +44,10 @@ export async function withSummaryCache<T>(
   );
   const summariesToCacheById = new Map<string, CachedSummary>();
   let cacheMissCount = 0;
+  const forgottenIds = new Set(markers.forgotten);
   const indexedSummaries = await store.memo?.readIndexedSummaries?.(
     cluster,
-    [...arrivals.keys()].filter((id) => !cachedSummaries.has(id)).sort(),
+    [...arrivals.keys()].filter((id) => !cachedSummaries.has(id) && !forgottenIds.has(id)).sort(),
   );
   const loadSummary: ReadSummary = async (id) => {
     const name = snapshotRecordName(clusterId, id);

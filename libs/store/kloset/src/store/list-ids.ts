@@ -6,9 +6,13 @@ export async function listIds(
   { storage }: Store,
   prefix: string,
   signal: AbortSignal | undefined,
+  afterId = '',
 ): Promise<string[]> {
   const ids: string[] = [];
-  for await (const { name } of storage.list(prefix, { signal })) {
+  for await (const { name } of storage.list(prefix, {
+    signal,
+    after: afterId === '' ? undefined : prefix + afterId,
+  })) {
     const { kind, id } = parseObjectName(name);
     if (kind !== 'unknown') ids.push(id);
   }

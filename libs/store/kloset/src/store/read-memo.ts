@@ -2,6 +2,8 @@ import { withMemoryBudget } from './read-object.ts';
 import { type Store } from './store.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
+import { ListingMirror } from './listing-mirror.ts';
+import { ObjectCopies } from './object-copies.ts';
 
 /** The memo keeps at most this many bytes of objects, which is several hours of a busy cluster's change log. */
 export const MAX_HELD_OBJECT_BYTES = 32 * 1024 * 1024;
@@ -37,10 +39,13 @@ export class ReadMemo {
   readonly unverifiedIndexEntries = new Map<string, IndexClaim>();
   /** The digests of the segments whose rows could not be read. */
   readonly corruptDigests = new Set<string>();
-  /** The change-log listing of each cluster so far. */
-  readonly listings = new Map<string, unknown>();
+  readonly mirror: ListingMirror;
+  readonly copies: ObjectCopies;
   usesIndexes = true;
-  /** Reads snapshot summaries from header indexes. It is set only for a restore. See `withRestoreMemo`. */
+  usesCheckpoints = true;
+  /** Whether the listings continue those of a monitor's previous round, which means that nothing unusual has changed. */
+  isContinued = false;
+  /** Reads snapshot summaries from a checkpoint and from header indexes. */
   readIndexedSummaries:
     | ((cluster: ClusterHandle, ids: readonly string[]) => Promise<ReadonlyMap<string, SummaryWithEpoch>>)
     | undefined;
@@ -49,7 +54,9 @@ export class ReadMemo {
   hasSeenRecentSegments = false;
   heldBytes = 0;
 
-  constructor(hasKnownCorruption: ReadMemo['hasKnownCorruption']) {
+  constructor(storage: Store['storage'], hasKnownCorruption: ReadMemo['hasKnownCorruption']) {
+    this.mirror = new ListingMirror(storage);
+    this.copies = new ObjectCopies(this.mirror);
     this.hasKnownCorruption = hasKnownCorruption;
   }
 }

@@ -14,6 +14,8 @@ import { SortedNames } from './sorted-names.ts';
 
 /** S3 returns this many names for each request. */
 const PAGE_SIZE = 1000;
+/** The XML of a listed name with its size, time and version. Servers add optional fields, such as the ETag. */
+const ENTRY_BYTES = { list: 105, 'list-versions': 152 };
 
 /** One version of an object, or a delete marker. */
 export interface MemoryVersion {
@@ -51,6 +53,8 @@ export interface MemoryStorage extends Storage {
    * `list-versions` and `lock` as writes, and `get`, `get-version` and `stat` as reads. A `delete` is free.
    */
   readonly requests: string[];
+  /** The size of the objects and listings that were returned. */
+  readonly download: { bytes: number };
   /** Adds an unlocked version, as another client would. */
   overwrite(name: string, bytes: Uint8Array, readError?: StorageErrorCode): MemoryVersion;
   /** Adds a delete marker, as another client would. */
@@ -76,6 +80,7 @@ export function createMemoryStorage({
   const visibleNames = new SortedNames();
   const allNames = new SortedNames();
   const requests: string[] = [];
+  const download = { bytes: 0 };
   let versionCount = 0;
 
   const now = (): Date => new Date(clock?.now ?? Date.now());
@@ -86,7 +91,11 @@ export function createMemoryStorage({
 
   function request<T>(description: string, options: RequestOptions | undefined, handle: () => T): Promise<T> {
     requests.push(description);
-    return send(handle, options);
+    return send(() => {
+const response = handle();
+if (response instanceof Uint8Array) download.bytes += response.length;
+return response;
+}, options);
   }
 
   function setHistory(name: string, versions: readonly MemoryVersion[]): void {
@@ -132,6 +141,7 @@ export function createMemoryStorage({
       yield* await request(`${operation} ${prefix}`, options, () => {
         const names = (operation === 'list' ? visibleNames : allNames).page(prefix, after!, PAGE_SIZE + 1);
         after = names.length > PAGE_SIZE ? names[PAGE_SIZE - 1] : undefined;
+        for (const name of names.slice(0, PAGE_SIZE)) download.bytes += name.length + ENTRY_BYTES[operation];
         return names.slice(0, PAGE_SIZE).flatMap(describeName);
       });
     }
@@ -263,6 +273,7 @@ export function createMemoryStorage({
     objects,
     history,
     requests,
+    download,
     overwrite: (name, bytes, readError) => addVersion(name, { bytes: Buffer.from(bytes), readError }),
     hide: (name) => void addVersion(name, { isDeleteMarker: true }),
     lose: (name) => setHistory(name, []),

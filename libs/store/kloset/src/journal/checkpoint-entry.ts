@@ -1,0 +1,67 @@
+/*
+ * A checkpoint repeats a cluster's markers, journal entries and snapshot summaries, so that a reader without a cache
+ * needs one request for them.
+ *
+ * Invariants:
+ * - The listing decides which objects exist. A copy applies only to a listed object with the same name, size and time.
+ * - A marker is signed and a journal entry is named by its digest, so readers verify a copy like its original.
+ * - A restore compares the summaries that its choice depends on with their records (see confirm-restore-point.ts).
+ * - Monitors, and commands that change a store, use no checkpoint.
+ */
+import * as z from 'zod';
+import { type Cluster } from '../cluster/cluster-folder.ts';
+import { ignoreObjectError } from '../errors.ts';
+import { journalPrefix, type ObjectKind, parseObjectName } from '../format/object-names.ts';
+import { type JournalEntryType, listJournal, readJournalEntries } from './journal.ts';
+import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
+import { readThroughMemo } from '../store/read-memo.ts';
+
+const count = z.int().nonnegative();
+
+const copySchema = z.object({
+  name: z.string(),
+  size: count,
+  /** The storage's timestamp, in milliseconds since 1970. */
+  modified: count,
+  /** The whole object in Base64. For a snapshot record, it is only the encrypted summary. */
+  content: z.string(),
+  /** The key epoch of a snapshot record. */
+  epoch: count.optional(),
+});
+
+export type CheckpointCopy = z.infer<typeof copySchema>;
+
+export const CHECKPOINT_ENTRY: JournalEntryType<{ objects: CheckpointCopy[] }> = {
+  name: 'checkpoint',
+  schema: z.object({ objects: z.array(copySchema) }),
+};
+
+/** The kinds of object that a checkpoint repeats as a whole. */
+export const COPIED_KINDS: ReadonlySet<ObjectKind> = new Set(['forgotten', 'accepted', 'report', 'journal']);
+
+export interface StoredCheckpoint {
+  readonly name: string;
+  /** By the name of the original. */
+  readonly copies: ReadonlyMap<string, CheckpointCopy>;
+}
+
+/** @throws KlosetStoreError if the bytes of a snapshot record are corrupt */
+export function toCopiedContent(name: string, bytes: Buffer): Pick<CheckpointCopy, 'content' | 'epoch'> {
+  if (parseObjectName(name).kind !== 'snapshot') return { content: bytes.toString('base64') };
+  const { epoch, encryptedSummary } = parseSnapshotRecord(bytes, name);
+  return { content: Buffer.from(encryptedSummary).toString('base64'), epoch };
+}
+
+/** Returns undefined if there is no checkpoint, or if the newest is unusable. @throws StorageError */
+export function readNewestCheckpoint(cluster: Cluster): Promise<StoredCheckpoint | undefined> {
+  return readThroughMemo(cluster.store, `checkpoint ${cluster.id}`, async () => {
+    const journal = (await ignoreObjectError(listJournal(cluster))) ?? [];
+    const newest = journal.filter(({ type }) => type === CHECKPOINT_ENTRY.name).slice(-1);
+    const [entry] = (await readJournalEntries(cluster, CHECKPOINT_ENTRY, newest)).entries;
+    if (entry === undefined || entry.signer === 'writer') return undefined;
+    return {
+      name: journalPrefix(cluster.id) + entry.id,
+      copies: new Map(entry.body.objects.map((copy) => [copy.name, copy])),
+    };
+  });
+}
