@@ -2,7 +2,7 @@
  * An Nx plugin that gives every workspace package the targets `build`, `lint`, `test` and `typecheck`.
  * It also defines one project for each suite of end-to-end tests. The named inputs are defined in nx.json.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { listE2eSuites } from './e2e-suites.mjs';
 
@@ -13,19 +13,18 @@ export const createNodes = [
   (manifests, _options, { workspaceRoot }) =>
     manifests.map((manifest) => {
       const root = path.posix.dirname(manifest);
-      const suites = root === 'test' ? defineE2eProjects(workspaceRoot) : {};
+      const suites =
+        root === 'test'
+          ? { ...defineE2eProjects(workspaceRoot), ...defineDocumentsProject(workspaceRoot) }
+          : {};
       return [manifest, { projects: { [root]: { targets: defineTargets(root, workspaceRoot) }, ...suites } }];
     }),
 ];
 
-/** What the tests of a project read outside its dependencies. nx-targets.spec.ts checks the `documents` entries. */
+/** What the tests of a project read outside its dependencies. For the manual and the chart, see `defineDocumentsProject`. */
 const EXTRA_TEST_INPUTS = {
-  'apps/api': ['documents', '{workspaceRoot}/libs/services/client/src/api-types.ts'],
-  'apps/cli': ['documents'],
-  'apps/controller': ['documents'],
-  'libs/services/jobs': ['documents'],
-  'libs/services/platform': ['documents'],
-  'libs/store/storage': ['documents'],
+  'apps/api': ['{workspaceRoot}/libs/services/client/src/api-types.ts'],
+  'apps/controller': ['{workspaceRoot}/charts/etcd-kloset/files/*'],
 };
 
 function defineTargets(root, workspaceRoot) {
@@ -77,6 +76,23 @@ function defineE2eProjects(workspaceRoot) {
     ];
   });
   return Object.fromEntries(projects);
+}
+
+/**
+ * Repeats those tests of the apps and libraries that mention the manual or the chart. If a library had the manual as an
+ * input itself, a changed page would affect every project that depends on that library.
+ */
+function defineDocumentsProject(workspaceRoot) {
+  const files = globSync('{apps,libs/*}/*/src/**/*.{spec,int-spec}.ts', { cwd: workspaceRoot })
+    .filter((file) =>
+      /\b(docs|charts)[/']|helmTemplate/.test(readFileSync(path.join(workspaceRoot, file), 'utf8')),
+    )
+    .sort();
+  const command = `node tools/jest.ts --selectProjects unit int --runTestsByPath ${files.join(' ')}`;
+  // The result also depends on the code, so it is not cached.
+  return {
+    'test/suites/documents': { name: 'documents', targets: { test: { command, inputs: ['documents'] } } },
+  };
 }
 
 function defineBuild(root, workspaceRoot) {

@@ -41,7 +41,7 @@ describe('the Nx project graph', () => {
       rmSync(folder, { recursive: true });
     }
     projects = Object.values(graph.nodes)
-      .filter(({ name }) => !name.startsWith('e2e-'))
+      .filter(({ data }) => !data.root.startsWith('test/suites/'))
       .map((project) => ({
         project,
         source: globSync(`${project.data.root}/**/*.{ts,tsx}`, {
@@ -91,17 +91,15 @@ describe('the Nx project graph', () => {
     expect(missing).toEqual([]);
   });
 
-  it('repeats the tests of exactly those apps and libraries that read the manual or the chart', () => {
-    const select = (predicate: (each: (typeof projects)[number]) => boolean): string[] =>
-      projects
-        .filter((each) => each.project.data.root !== 'test' && predicate(each))
-        .map(({ project }) => project.name);
-    // The testing library names the chart's folder for other projects, and its own tests do not read it.
-    const readers = select(({ source }) => /['`](\.\.\/)*(docs|charts)[/']/.test(source)).filter(
-      (name) => name !== '@etcd-kloset/testing',
-    );
-    expect(select(({ project }) => project.data.targets['test']!.inputs!.includes('documents'))).toEqual(
-      readers,
-    );
+  it('repeats a test of every app and library that reads the manual or the chart when those change', () => {
+    const { inputs, options } = graph.nodes['documents']!.data.targets['test']!;
+    const readers = projects
+      .filter(({ source }) => /['`](\.\.\/)+(docs|charts)[/']/.test(source))
+      .map(({ project }) => project.data.root)
+      // The testing library names the chart's folder for other projects, and its own tests do not read it.
+      .filter((root) => !['test', 'libs/base/testing'].includes(root));
+    expect(inputs).toContain('documents');
+    expect(readers).toContain('apps/cli');
+    expect(readers.filter((root) => !options.command!.includes(` ${root}/`))).toEqual([]);
   });
 });
