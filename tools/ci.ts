@@ -24,7 +24,7 @@ async function runBrowserTests(jestArgs: readonly string[]): Promise<Counts> {
 }
 
 /** The npm scripts that pass or fail as a whole. */
-const CHECKS = ['lint', 'typecheck'];
+const CHECKS = ['lint', 'typecheck', 'site'];
 const SUITES: Readonly<Record<string, (jestArgs: readonly string[]) => Promise<Counts>>> = {
   quick: runTests,
   slow: (jestArgs) => runTests(['--slow', ...jestArgs]),

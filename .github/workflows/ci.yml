@@ -27,7 +27,7 @@ jobs:
       fail-fast: false
       matrix:
         steps:
-          - lint typecheck
+          - lint typecheck site
           - quick slow --shard=1/4
           - quick slow --shard=2/4
           - quick slow --shard=3/4

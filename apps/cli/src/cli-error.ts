@@ -37,7 +37,7 @@ type CliErrorCode =
   | 'keys.ambiguous'
   /** The revision was compacted between two backups, or never existed. */
   | 'moment.none'
-  /** The user did not confirm the plan of a recovery. */
+  /** The user did not confirm the plan. */
   | 'recover.not-agreed'
   /** There is no store at this address. */
   | 'setup.no-store'

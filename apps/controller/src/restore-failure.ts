@@ -2,12 +2,32 @@ import { isPermanentApiError } from './api/kloset-api.ts';
 import { formatWithAdvice, KubeApiError } from './errors.ts';
 import { TargetProblem } from './target-problem.ts';
 
+type RestoreRunErrorCode =
+  /** The controller's rules do not allow this restore. */
+  | 'restore-run.not-allowed'
+  /** The destination is missing, or cannot be restored safely. */
+  | 'restore-run.unsupported'
+  /** The run needs a choice of which etcd users to keep, or cannot follow the given choice. */
+  | 'restore-run.authentication'
+  /** The RestoreRun was deleted before it had finished. */
+  | 'restore-run.cancelled'
+  /** A step did not finish in time. */
+  | 'restore-run.timeout'
+  /** The destination or one of its volumes changed after the plan was approved. */
+  | 'restore-run.changed'
+  /** There is no verified backup of the current data to roll back to. */
+  | 'restore-run.no-backup'
+  /** A Job of the run failed. */
+  | 'restore-run.job-failed'
+  /** The new volumes are not where the members can run. */
+  | 'restore-run.wrong-zone';
+
 /** Ends a RestoreRun, because trying again would not help. The message says what to do. */
 export class RestoreFailure extends Error {
   override readonly name = 'RestoreFailure';
-  readonly code: string;
+  readonly code: RestoreRunErrorCode;
 
-  constructor(code: string, message: string) {
+  constructor(code: RestoreRunErrorCode, message: string) {
     super(message);
     this.code = code;
   }

@@ -1,7 +1,10 @@
 import { KlosetError } from './kloset-error.ts';
 
-/** The command line is invalid. The exit code is 2. */
-export class UsageError extends KlosetError<'usage'> {
+type UsageErrorCode =
+  /** The command line is invalid. The exit code is 2. */
+  'usage';
+
+export class UsageError extends KlosetError<UsageErrorCode> {
   constructor(message: string, advice?: string) {
     super('usage', message, { advice });
   }

@@ -1,7 +1,7 @@
 import { KlosetError, type ErrorContext } from '@etcd-kloset/errors';
 
 /** Error codes for a damaged or unsupported file. A caller can still back up such a file as opaque bytes. */
-type DamageCode =
+type DamageErrorCode =
   /** The file ends before data that it refers to. */
   | 'bbolt.truncated'
   /** Neither meta page begins with bbolt's magic number. */
@@ -36,7 +36,7 @@ type DamageCode =
   | 'bbolt.nested-bucket';
 
 export type BoltErrorCode =
-  | DamageCode
+  | DamageErrorCode
   /** The operating system could not read the file. */
   | 'bbolt.read'
   /** The writer was given a row, bucket or page size that the bbolt format does not allow. */
@@ -49,7 +49,11 @@ export type BoltErrorCode =
 export class BoltError extends KlosetError<BoltErrorCode> {}
 
 /** Creates the error for a damaged file. Reading the file again would give the same result. */
-export function damagedFileError(code: DamageCode, message: string, context: ErrorContext = {}): BoltError {
+export function damagedFileError(
+  code: DamageErrorCode,
+  message: string,
+  context: ErrorContext = {},
+): BoltError {
   return new BoltError(code, message, {
     advice: 'Use another copy of this file, or take a new snapshot.',
     context,

@@ -13,7 +13,7 @@ export type PlatformErrorCode =
   | 'api.cannot-listen'
   /** A store that the configuration does not name. */
   | 'store.unknown'
-  /** The URL now leads to a different store. */
+  /** The store at this URL is not the expected one. */
   | 'store.changed'
   /** A copy from one store to another that the configuration does not ask for. */
   | 'copy.not-wanted'
@@ -23,6 +23,8 @@ export type PlatformErrorCode =
   | 'store.other-keys'
   /** The store did not answer in time. */
   | 'store.hangs'
+  /** The store failed its health check, so the service is not ready. */
+  | 'store.unhealthy'
   /** No configured key of the store allows this operation. */
   | 'store.no-key'
   /** A cluster that neither the configuration nor any store knows. */
@@ -51,7 +53,7 @@ export type PlatformErrorCode =
   | 'secret.unreadable'
   /** A cluster definition names a file outside the folder for secrets. */
   | 'secret.outside-folder'
-  /** A webhook that the configuration does not name. */
+  /** The configuration has no webhook of that name. */
   | 'webhook.unknown'
   /** The API key is missing or unknown. */
   | 'auth.unauthenticated'

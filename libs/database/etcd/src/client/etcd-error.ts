@@ -11,9 +11,9 @@ export type EtcdErrorCode =
   | 'etcd.unreachable'
   /** The connection or the call timed out. */
   | 'etcd.timeout'
-  /** The TLS connection failed. `context.reason` is a {@link TlsFailure}. */
+  /** The TLS connection failed. `context.reason` names the cause. */
   | 'etcd.tls'
-  /** Authentication failed. `context.reason` is an {@link AuthFailure}. */
+  /** Authentication failed. `context.reason` names the cause. */
   | 'etcd.auth'
   /** The etcd user lacks a permission. A backup needs the root role. */
   | 'etcd.permission-denied'

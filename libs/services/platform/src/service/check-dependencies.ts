@@ -112,8 +112,14 @@ function warnIfDefaultRedisUnreachable(
   return true;
 }
 
+type DependencyErrorCode =
+  /** A server that the services depend on did not answer the configuration check in time. */
+  | 'hangs'
+  /** The identity provider reports another issuer than `api.openid.issuer`. */
+  | 'openid.other-issuer';
+
 function noAnswerError(ms: number): KlosetError {
-  return new KlosetError('hangs', `There is no answer within ${ms / 1000} s.`, {
+  return new KlosetError<DependencyErrorCode>('hangs', `There is no answer within ${ms / 1000} s.`, {
     advice: 'Check that it is running and that no firewall blocks it.',
     retryable: true,
   });
@@ -189,7 +195,7 @@ async function checkOpenId({
     typeof discoveryDocument?.issuer === 'string'
       ? `The provider calls itself ${discoveryDocument.issuer}.`
       : `${discoveryUrl} is not an OpenID Connect discovery document.`;
-  throw new KlosetError('openid.other-issuer', errorMessage, {
+  throw new KlosetError<DependencyErrorCode>('openid.other-issuer', errorMessage, {
     advice: 'Set api.openid.issuer to exactly the issuer that the provider reports.',
   });
 }
