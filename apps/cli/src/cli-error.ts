@@ -39,6 +39,8 @@ type CliErrorCode =
   | 'moment.none'
   /** The user did not confirm the plan. */
   | 'recover.not-agreed'
+  /** The user did not confirm the plan of a `policy` command. */
+  | 'policy.not-agreed'
   /** There is no store at this address. */
   | 'setup.no-store'
   /** The operator did not confirm the plan, or a risk that it has. */

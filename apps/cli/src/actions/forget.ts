@@ -1,4 +1,3 @@
-import { isKlosetError } from '@etcd-kloset/errors';
 import {
   acceptSnapshotAnomalies,
   withMarkersBufferedIfFull,
@@ -11,10 +10,13 @@ import {
   unforget,
   requireKnownClusterName,
   requireForgettable,
-  validateRetentionRules,
   type RetentionRules,
   selectClusters,
   type Store,
+  type Cluster,
+  readPolicy,
+  reviewHistory,
+  VIOLATION_ADVICE,
 } from '@etcd-kloset/kloset';
 import { runRetentionTask } from '@etcd-kloset/tasks';
 import { CliError } from '../cli-error.ts';
@@ -28,6 +30,7 @@ import { UsageError } from '../usage-error.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { type PruneDocument, runPrune } from './prune.ts';
 import { formatLabels } from './snapshots.ts';
+import { parseRetentionRules } from '../store/retention-rules.ts';
 
 type ForgetInvocation = Invocation<typeof forgetOptions>;
 
@@ -37,48 +40,44 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
   if (snapshotReferences.length > 0 && rules !== undefined) {
     throw new UsageError('Snapshot ids and --keep options exclude each other.', 'Give either ids or rules.');
   }
-  if (snapshotReferences.length === 0 && (rules === undefined || options.undo === true)) {
+  if (snapshotReferences.length === 0 && options.undo === true)
     throw new UsageError(
-      options.undo === true
-        ? '--undo needs the ids of the snapshots.'
-        : 'No rule says which snapshots to keep.',
-      options.undo === true
-        ? 'See `etcd-kloset snapshots --forgotten`.'
-        : 'Give a retention rule, such as --keep-daily 14.',
+      '--undo needs the ids of the snapshots.',
+      'See `etcd-kloset snapshots --forgotten`.',
     );
-  }
   return withStore<ExitCode>(invocation, 'keep', async (openedStore, ring) => {
     const store = options.prune === true ? withMarkersBufferedIfFull(openedStore) : openedStore;
     // Fails early with a writer key.
     ring.maintenancePrivateKey(ring.epoch);
     await requireKnownClusterName(store, ring, options.cluster);
-    return rules === undefined
+    return snapshotReferences.length > 0
       ? forgetById(invocation, store, ring)
       : forgetByRules(invocation, store, ring, rules);
   });
 };
 
-function parseRetentionRules(options: ForgetInvocation['options']): RetentionRules | undefined {
-  const { keepLast, keepHourly, keepDaily, keepWeekly, keepMonthly, keepYearly, keepWithin, timeZone } =
-    options;
-  const keepSettings = {
-    last: keepLast,
-    hourly: keepHourly,
-    daily: keepDaily,
-    weekly: keepWeekly,
-    monthly: keepMonthly,
-    yearly: keepYearly,
-    within: keepWithin,
-  };
-  if (Object.values(keepSettings).every((each) => each === undefined)) return undefined;
-  const rules = { ...keepSettings, timeZone };
-  try {
-    validateRetentionRules(rules);
-  } catch (error) {
-    if (isKlosetError(error)) throw new UsageError(error.message, error.advice);
-    throw error;
-  }
-  return rules;
+async function requireStoredPolicy(clusters: readonly Cluster[]): Promise<void> {
+  for (const cluster of clusters) if ((await readPolicy(cluster)).policy !== undefined) return;
+  throw new UsageError(
+    'No rule says which snapshots to keep.',
+    'Give a retention rule, such as --keep-daily 14, or store one with `etcd-kloset policy set`.',
+  );
+}
+
+/** @returns whether one of the clusters has an open violation */
+async function warnAboutViolations(
+  clusters: readonly Cluster[],
+  report: ForgetInvocation['report'],
+): Promise<boolean> {
+  let isViolated = false;
+  for (const cluster of new Map(clusters.map((each) => [each.id, each])).values())
+    for (const { message } of (await reviewHistory(cluster)).violations) {
+      report.warn(
+        `nothing is deleted until the owner has settled a violation of the policy. ${message} ${VIOLATION_ADVICE}`,
+      );
+      isViolated = true;
+    }
+  return isViolated;
 }
 
 async function forgetById(
@@ -110,6 +109,12 @@ async function forgetById(
     else for (const { id } of snapshots) await forgetSnapshot(cluster, id);
   }
   const ids = foundSnapshots.map(({ id }) => id);
+  const isViolated =
+    !isUndo &&
+    (await warnAboutViolations(
+      foundSnapshots.map(({ cluster }) => cluster),
+      report,
+    ));
   const pruneResult = isUndo ? undefined : await pruneIfRequested(options, store, ring, report, signal);
   // --json: with snapshot ids
   report.done(
@@ -127,7 +132,7 @@ async function forgetById(
         ...(pruneResult?.lines ?? []),
       ].join('\n'),
   );
-  return pruneResult?.exitCode ?? 0;
+  return isViolated ? 1 : (pruneResult?.exitCode ?? 0);
 }
 
 function formatForgetVerb(isUndo: boolean, dryRun: boolean): string {
@@ -139,11 +144,13 @@ async function forgetByRules(
   { options, report, signal }: ForgetInvocation,
   store: Store,
   ring: KeyRing,
-  rules: RetentionRules,
+  rules: RetentionRules | undefined,
 ): Promise<ExitCode> {
   const labels = Object.fromEntries(options.label);
   const plans: ForgetPlan[] = [];
-  for (const cluster of await selectClusters(store, ring, options.cluster)) {
+  const clusters = await selectClusters(store, ring, options.cluster);
+  if (rules === undefined) await requireStoredPolicy(clusters);
+  for (const cluster of clusters) {
     const forgetOptions = {
       rules,
       every: options.backupInterval,
@@ -179,6 +186,15 @@ async function forgetByRules(
     );
     warnAboutPlan(plan, report);
   }
+  const plansAgainstPolicy = plans.filter(
+    ({ review, decisions }) =>
+      review.isSuspended ||
+      decisions.some(({ snapshot, keep }) => !keep && review.protectedIds.has(snapshot.id)),
+  );
+  const isViolated = await warnAboutViolations(
+    plansAgainstPolicy.map(({ cluster }) => cluster),
+    report,
+  );
   const pruneResult = await pruneIfRequested(options, store, ring, report, signal);
   // --json: with --keep options
   report.answer(
@@ -195,7 +211,7 @@ async function forgetByRules(
       ].join('\n'),
     () => (pruneResult?.lines ?? []).join('\n'),
   );
-  return areAllPlansUnobstructed ? (pruneResult?.exitCode ?? 0) : 1;
+  return areAllPlansUnobstructed && !isViolated ? (pruneResult?.exitCode ?? 0) : 1;
 }
 
 async function pruneIfRequested(
@@ -256,6 +272,7 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   followed: 'base of the change log',
   'host-files': 'newest host files',
   'ended-keys': 'made with a replaced key',
+  policy: "the owner's policy",
   unreadable: 'unreadable',
 };
 

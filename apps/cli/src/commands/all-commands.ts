@@ -31,6 +31,7 @@ import { snapshots } from './snapshots.ts';
 import { stats } from './stats.ts';
 import { status } from './status.ts';
 import { writeBack } from './write-back.ts';
+import { policyAgree, policyReverse, policySet, policyShow } from './policy.ts';
 
 /** The commands that the help lists, by section and in display order. */
 export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>> = {
@@ -38,6 +39,7 @@ export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>
   'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, restorePoints],
   'Maintain the store': [
     ...[status, check, repair, copy, forget, prune, pin],
+    ...[policyShow, policySet, policyAgree, policyReverse],
     ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysMaintenance],
     ...[locksList, locksExtend],
   ],
@@ -75,6 +77,7 @@ export function getFailureExitCode([name]: readonly string[]): number {
 /** Summaries of the commands that only contain subcommands. */
 export const commandGroups: Readonly<Record<string, string>> = {
   keys: 'manage the owner, writer and maintenance keys of a store',
+  policy: 'show and change how a cluster is protected, and settle what was done against that',
   locks: 'show and extend the object locks that protect snapshots from deletion',
   services: 'set up the services: check their configuration, create API keys, sign cluster definitions',
 };

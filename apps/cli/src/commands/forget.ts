@@ -24,16 +24,13 @@ const keepChangeLogOption = {
     'keepFollowed',
     valueOption(
       'TIME',
-      'how long `prune` keeps the change log for point-in-time recovery; 0 deletes all of it (default: 7d)',
+      'how long `prune` keeps the change log for point-in-time recovery; 0 deletes all of it (default: the stored policy, or 7d)',
       (text) => (text === '0' ? 0 : duration(text)),
     ),
   ),
 } as const;
 
-export const forgetOptions = {
-  ...storeOption,
-  ...clusterOption,
-  label: listOption('KEY=VALUE', 'only consider snapshots with this label', parseLabel),
+export const keepOptions = {
   keepLast: valueOption(
     'N',
     'keep the last N snapshots; -1 means unlimited, in all --keep options that take N',
@@ -52,11 +49,18 @@ export const forgetOptions = {
     'ZONE',
     'time zone for hours, days, weeks, months and years, such as Europe/Berlin (default: UTC)',
   ),
+} as const;
+
+export const forgetOptions = {
+  ...storeOption,
+  ...clusterOption,
+  label: listOption('KEY=VALUE', 'only consider snapshots with this label', parseLabel),
+  ...keepOptions,
   backupInterval: withFormerName(
     'every',
     valueOption(
       'TIME',
-      'expected time between backups, used to detect a flood of snapshots (default: the past average)',
+      'expected time between backups, used to detect a flood of snapshots (default: the stored policy, or the past average)',
       parseTimeout,
     ),
   ),
@@ -85,7 +89,8 @@ than its schedule explains. The exit code is then 1. Needs a maintenance key or 
   arguments: [
     {
       name: '[SNAPSHOT...]',
-      about: 'ids of the snapshots to forget; without ids, give at least one --keep option',
+      about:
+        'ids of the snapshots to forget; without ids, the --keep options or else the stored policy apply',
       completes: 'nothing',
     },
   ],

@@ -9,6 +9,7 @@ const REASONS: Readonly<Record<string, string>> = {
   'host-files': 'newest host files',
   'close-together': 'frequent backups',
   'ended-keys': 'retired key',
+  policy: 'the owner’s policy',
   within: 'within the keep period',
 };
 

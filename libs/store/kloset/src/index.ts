@@ -441,16 +441,32 @@ export {
   MIN_REPLAY_LIMIT_BYTES,
 } from './change-log/replay-limit.ts';
 export { type RetentionAnomaly } from './retention/anomalies.ts';
+export { KEY_NAMES, VIOLATION_ADVICE } from './policy/violations.ts';
+export { applySettlement, planSettlement, type Settlement } from './policy/settle-violations.ts';
+export { type HistoryReview, reviewHistory } from './policy/review-history.ts';
+export { recordPolicyOverride } from './policy/overrides.ts';
+export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './policy/preview-policy.ts';
 export { recordPolicy } from './policy/record-policy.ts';
-export { POLICY_ENTRY, readPolicy, REPLICA_POLICY_ENTRY, type StoredPolicy } from './policy/read-policy.ts';
-export { ensurePruneFence } from './policy/prune-fence.ts';
+export {
+  POLICY_ENTRY,
+  readPolicy,
+  REPLICA_POLICY_ENTRY,
+  type StoredPolicy,
+  getDeletionPolicy,
+} from './policy/read-policy.ts';
+export { ensurePruneFence, hasPruneFence } from './policy/prune-fence.ts';
 export {
   describePolicy,
   formatPolicyChanges,
   formatPolicyDuration,
   listPolicyChanges,
 } from './policy/compare-policies.ts';
-export { DEFAULT_POLICY, DEFAULT_SETUP_POLICY, type ProtectionPolicy } from './policy/protection-policy.ts';
+export {
+  DEFAULT_POLICY,
+  DEFAULT_SETUP_POLICY,
+  type ProtectionPolicy,
+  withRoutineDeletions,
+} from './policy/protection-policy.ts';
 export {
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findMassDeletions,

@@ -26,6 +26,7 @@ import {
   parseObjectName,
   readEpochStartTimes,
   wouldBeIgnoredForRevokedKey,
+  hasPruneFence,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
@@ -62,10 +63,11 @@ type Place = Parameters<typeof listSegmentsInObject>[0];
  * timestamp when the upload ends.
  */
 const UPLOAD_ALLOWANCE_MS = 60_000;
+const FIRST_COPY_MS = 86_400_000;
 const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSegment) => size };
 
 /**
- * Copies, unchanged, the change-log objects that the target lacks for the restore points of the last week. It
+ * Copies, unchanged, the change-log objects that the target lacks for the restore points of the recovery window. It
  * starts at the oldest snapshot in the target, so call it after the snapshots are copied. A problem with an
  * object causes a warning and does not affect the snapshots.
  *
@@ -115,14 +117,18 @@ export async function copyChangeLog(
     if (!dryRun) onCopied?.(size);
   };
   try {
-    const copyCutoffTimes = await findChangeLogCopyStart(from.storage, snapshots);
+    const listedInTarget = (await hasPruneFence(sourceCluster))
+      ? await listSegmentObjects(targetCluster)
+      : undefined;
+    const windowMs = listedInTarget && estimateRecoveryWindowMs(listedInTarget, await to.storage.now());
+    const copyCutoffTimes = await findChangeLogCopyStart(from.storage, snapshots, windowMs);
     if (copyCutoffTimes === undefined) return totals;
     neededObjects = (await listSegmentObjects(sourceCluster)).filter(
       ({ id, modified }) =>
         +modified > copyCutoffTimes.modifiedAfterMs && +parseIdTime(id) >= copyCutoffTimes.minIdTimeMs,
     );
     if (neededObjects.length === 0) return totals;
-    const targetSegments = await listSegmentObjects(targetCluster);
+    const targetSegments = listedInTarget ?? (await listSegmentObjects(targetCluster));
     const idsInTarget = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
     const missingObjects = neededObjects.filter(({ id }) => !idsInTarget.has(id));
     if (missingObjects.length > 0) keyEpochStarts = await readKeyEpochStarts(sourceCluster.store);
@@ -183,6 +189,16 @@ export async function copyChangeLog(
   return totals;
 }
 
+/**
+ * A copy without a key cannot read the policy. A new target therefore gets the whole change log that the source has kept,
+ * also if the first copy is interrupted. Later copies go back to the target's oldest segment, and at least a week, so
+ * that they do not repeat what the target has pruned.
+ */
+function estimateRecoveryWindowMs(inTarget: readonly ListedSegment[], now: Date): number {
+  if (inTarget.every(({ modified }) => +now - +modified < FIRST_COPY_MS)) return Infinity;
+  return inTarget.reduce((longest, { id }) => Math.max(longest, +now - +parseIdTime(id)), KEEP_CHANGE_LOG_MS);
+}
+
 /** An index only saves requests, so one that is unreadable or that the target would ignore is left out without a warning. */
 async function copyHeaderIndexes(source: Place, target: Place, sinceMs: number): Promise<void> {
   const currentIndexes = withoutSupersededIndexes(await listHeaderIndexes(source, sinceMs));
@@ -238,7 +254,7 @@ async function listSegmentIdsInMergedObjects(
 }
 
 /**
- * Determines where a copy of the change log starts: at the segments that the last week's restore points need,
+ * Determines where a copy of the change log starts: at the segments that the recovery window needs,
  * but not before the target's oldest snapshot.
  *
  * @param snapshots the snapshot ids in the target
@@ -247,6 +263,7 @@ async function listSegmentIdsInMergedObjects(
 export async function findChangeLogCopyStart(
   source: Storage,
   snapshots: readonly string[],
+  recoveryWindowMs = KEEP_CHANGE_LOG_MS,
 ): Promise<{ readonly modifiedAfterMs: number; readonly minIdTimeMs: number } | undefined> {
   const snapshotTimes = snapshots
     .filter((id) => !isBackdatedId(id))
@@ -255,7 +272,7 @@ export async function findChangeLogCopyStart(
   if (snapshotTimes.length === 0) return undefined;
   const now = await source.now().catch(() => new Date());
   return {
-    modifiedAfterMs: findChangeLogRetentionStart(snapshotTimes, +now - KEEP_CHANGE_LOG_MS),
+    modifiedAfterMs: findChangeLogRetentionStart(snapshotTimes, +now - recoveryWindowMs),
     minIdTimeMs: +snapshotTimes[0]! - SKEW_MS,
   };
 }

@@ -17,6 +17,7 @@ import {
   readSegmentChunk,
   parseIdTime,
   ignoreObjectError,
+  readPolicy,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { type ChangeLogCopy, type ChangeLogCopyOptions, findChangeLogCopyStart } from './copy-change-log.ts';
@@ -28,7 +29,7 @@ const LIMITS = {
 };
 
 /**
- * Copies the change log for the last week's restore points to a store with other keys. Each segment is
+ * Copies the change log of the recovery window to a store with other keys. Each segment is
  * decrypted and encrypted again under the same id. A problem with a segment causes a warning and does not
  * affect the snapshots.
  *
@@ -44,7 +45,12 @@ export async function reencryptChangeLog(
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
-  const copyCutoffTimes = await findChangeLogCopyStart(from.store.storage, snapshots);
+  const { policy } = await readPolicy(from);
+  const copyCutoffTimes = await findChangeLogCopyStart(
+    from.store.storage,
+    snapshots,
+    policy?.recoveryWindowMs,
+  );
   if (copyCutoffTimes === undefined) return totals;
   const [sourceCluster, targetCluster] = [abortableCluster(from, signal), abortableCluster(to, signal)];
   const reportCorruption = (id: string): void => {

@@ -1,4 +1,5 @@
 import { hasRevisionBumpAfter, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
+import { recordPolicyOverride } from '@etcd-kloset/kloset';
 import {
   findAmbiguityWithConcurrentBackup,
   findConcurrentFirstBackup,
@@ -26,12 +27,7 @@ export async function findLastUnambiguousIdIfAmbiguous(
   // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
   // the name refers to.
   const previousSnapshot = storedHistoryEnd?.snapshot ?? parent.summary;
-  if (
-    isAlreadyCompared === true ||
-    isNewCluster === true ||
-    snapshotMetadata.isDoubted === true ||
-    previousSnapshot === undefined
-  )
+  if (isAlreadyCompared === true || snapshotMetadata.isDoubted === true || previousSnapshot === undefined)
     return undefined;
   // Every etcd starts empty at revision 1. If two clusters may share this name, a match at only that revision does not
   // show that this backup and the previous snapshot come from the same cluster.
@@ -85,7 +81,8 @@ export async function findLastUnambiguousIdIfAmbiguous(
         concurrentBackup,
         parent.listing,
       )));
-  return unambiguousId === undefined || (await isNewClusterConfirmed(cluster, unambiguousId))
-    ? undefined
-    : unambiguousId;
+  if (unambiguousId === undefined) return undefined;
+  if (isNewCluster !== true && !(await isNewClusterConfirmed(cluster, unambiguousId))) return unambiguousId;
+  await recordPolicyOverride(cluster, 'new-cluster');
+  return undefined;
 }

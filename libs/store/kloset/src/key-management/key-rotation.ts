@@ -2,7 +2,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { formatEpochId, epochAnnouncementName, markerName } from '../format/object-names.ts';
 import { signObject } from '../objects/signed-object.ts';
-import { addEpoch, type MasterBundle } from '../keys/master-bundle.ts';
+import { addEpoch, type MasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { KEY_FOLDER, keyFileName, formatEpochLabel, createEpochKeyFile } from '../keys/key-file.ts';
 import { clusterById } from '../cluster/cluster-folder.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
@@ -20,6 +20,7 @@ import {
 } from './epoch-announcements.ts';
 import { requireNewestEpoch } from './epoch-checks.ts';
 import { deleteUnlessLocked, replaceObject } from '../store/replace-object.ts';
+import { carryPoliciesIntoEpoch } from '../policy/record-policy.ts';
 
 /**
  * Key rotation starts a new key epoch and retires the keys of the previous one.
@@ -98,6 +99,7 @@ export async function rotateKeys(
     );
   }
   await writeRootCopies(store, now);
+  await carryPoliciesIntoEpoch(store, createOwnerRing(rotatedBundle));
   return rotatedBundle;
 }
 

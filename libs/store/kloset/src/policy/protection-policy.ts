@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { DEFAULT_MASS_DELETION_THRESHOLDS } from '../change-log/mass-deletions.ts';
 import { areRetentionRulesValid, type RetentionRules } from '../retention/rules.ts';
+import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -97,3 +98,15 @@ export const DEFAULT_SETUP_POLICY = {
   followIntervalMs: MINUTE_MS,
   retention: { hourly: 48, daily: 14, weekly: 8, monthly: 12 },
 } as const satisfies ProtectionPolicy;
+
+/** Replaces those lists of routine deletions that the user's options give. */
+export function withRoutineDeletions<Stored extends RoutineDeletions>(
+  stored: Stored,
+  given: RoutineDeletions = {},
+): Stored {
+  return {
+    ...stored,
+    ...(given.ignoreNamespaces?.length && { ignoreNamespaces: given.ignoreNamespaces }),
+    ...(given.ignorePrefixes?.length && { ignorePrefixes: given.ignorePrefixes }),
+  };
+}

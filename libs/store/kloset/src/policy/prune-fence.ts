@@ -11,9 +11,10 @@ const CONTENT = Buffer.from(
  *
  * @throws StorageError
  */
-export async function ensurePruneFence({
-  store: { storage },
-  id,
-}: Pick<Cluster, 'store' | 'id'>): Promise<void> {
-  if ((await storage.stat(pruneFenceName(id))) === undefined) await storage.put(pruneFenceName(id), CONTENT);
+export async function ensurePruneFence(cluster: Pick<Cluster, 'store' | 'id'>): Promise<void> {
+  if (!(await hasPruneFence(cluster))) await cluster.store.storage.put(pruneFenceName(cluster.id), CONTENT);
+}
+
+export async function hasPruneFence({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<boolean> {
+  return (await store.storage.stat(pruneFenceName(id))) !== undefined;
 }

@@ -2,6 +2,7 @@
  * Folds a journal's policy entries. Each role has its own layer, and an entry replaces the layers of its signer's role
  * and of all weaker roles. The strongest layer is the policy, and the weaker layers can only strengthen it.
  */
+import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
@@ -17,6 +18,7 @@ import {
 import { type KeyRole } from '../keys/key-ring.ts';
 import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
 import { DEFAULT_POLICY, type ProtectionPolicy, protectionPolicySchema } from './protection-policy.ts';
+import { hasPruneFence } from './prune-fence.ts';
 
 export type PolicyLayers = Readonly<Partial<Record<KeyRole, ProtectionPolicy>>>;
 
@@ -35,6 +37,8 @@ export interface StoredPolicy {
   /** The role that a key needs to weaken the policy. */
   readonly signer: KeyRole | undefined;
   readonly layers: PolicyLayers;
+  /** Whether this store has a policy of its own as a replication target. */
+  readonly isReplica: boolean;
   /** The valid entries, oldest first, each with the policy that applied from then on. */
   readonly history: readonly (PolicyEntry & { readonly policy: ProtectionPolicy | undefined })[];
   /** The attempts to weaken the policy since its signer's role last recorded it. They had no effect. */
@@ -51,7 +55,7 @@ export async function readPolicy(
   cluster: Cluster,
   journal?: readonly JournalObject[],
 ): Promise<StoredPolicy> {
-  const objects = journal ?? (await listJournal(cluster, { includeHidden: true }));
+  const objects = journal ?? (await listJournalForPolicy(cluster));
   const results = await Promise.all(
     [POLICY_ENTRY, REPLICA_POLICY_ENTRY].map((type) => readJournalEntries(cluster, type, objects)),
   );
@@ -77,7 +81,13 @@ export async function readPolicy(
       ({ id, error, time, storedAt }) =>
         id > lastOwnerId && error.code !== 'key.ended' && +time <= +storedAt + JOURNAL_TOLERANCE_MS,
     );
-  return { ...resolveLayers(state), history, refused, rejected };
+  return {
+    ...resolveLayers(state),
+    isReplica: findStrongestRole(state.replica) !== undefined,
+    history,
+    refused,
+    rejected,
+  };
 }
 
 type LayerChange = Pick<PolicyEntry, 'type' | 'signer' | 'body'>;
@@ -122,4 +132,32 @@ export function selectLayersAbove(layers: PolicyLayers, role: KeyRole): PolicyLa
 export function combineLayers(layers: PolicyLayers): ProtectionPolicy | undefined {
   const policies = STRONGEST_FIRST.flatMap((role) => layers[role] ?? []);
   return policies.length === 0 ? undefined : policies.reduce(strengthenPolicy);
+}
+
+/** Lists the journal with its hidden entries. Credentials from before the journal may be denied that, unless the cluster uses it. */
+export async function listJournalForPolicy(cluster: Cluster): Promise<JournalObject[]> {
+  try {
+    return await listJournal(cluster, { includeHidden: true });
+  } catch (error) {
+    if (isStorageError(error) && error.code === 'storage.denied' && !(await hasPruneFence(cluster)))
+      return [];
+    throw error;
+  }
+}
+
+/** The policy by which data may be deleted. A writer key cannot sign it. */
+export function getDeletionPolicy({ policy, signer }: StoredPolicy): ProtectionPolicy | undefined {
+  return signer === 'writer' ? undefined : policy;
+}
+
+/** The shortest snapshot interval that a maintenance key or the owner has had in force since a time. */
+export function findShortestIntervalSince(
+  { history }: StoredPolicy,
+  since = new Date(0),
+): number | undefined {
+  const intervalsMs = history
+    .filter(({ signer }) => signer !== 'writer')
+    .filter((_, index, entries) => +(entries[index + 1]?.time ?? Infinity) >= +since)
+    .flatMap(({ policy }) => policy?.snapshotIntervalMs ?? []);
+  return intervalsMs.length === 0 ? undefined : Math.min(...intervalsMs);
 }

@@ -1,4 +1,8 @@
-import { type Cluster } from '../cluster/cluster-folder.ts';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { listClusterIds } from '../cluster/cluster-config.ts';
+import { type KeyRing } from '../keys/key-ring.ts';
+import { type Store } from '../store/store.ts';
+import { clusterById, type Cluster } from '../cluster/cluster-folder.ts';
 import { appendJournalEntry, type JournalObject } from '../journal/journal.ts';
 import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
 import { type ProtectionPolicy } from './protection-policy.ts';
@@ -11,7 +15,11 @@ import {
   REPLICA_POLICY_ENTRY,
   resolveLayers,
   selectLayersAbove,
+  type PolicyLayers,
+  type StoredPolicy,
 } from './read-policy.ts';
+
+const CLUSTER_CONCURRENCY = 16;
 
 interface RecordPolicyOptions {
   /** Records the policy for this store alone, which is a replication target. */
@@ -46,12 +54,12 @@ export async function recordPolicy(
   const before = await readPolicy(cluster, journal);
   const signed = combineLayers(selectLayersAbove(before.layers, role));
   const permitted = signed ? strengthenPolicy(signed, requested) : requested;
-  const hasReplicaPolicy = combineLayers(foldLayers(before.history).replica) !== undefined;
+
   const body = { [isDelegated && role === 'owner' ? 'keeper' : role]: permitted };
   const entries = [
     { type: isReplica ? REPLICA_POLICY_ENTRY : POLICY_ENTRY, body },
     // A former replication target's own policy would hide the new one.
-    ...(hasReplicaPolicy && !isReplica ? [{ type: REPLICA_POLICY_ENTRY, body: {} }] : []),
+    ...(before.isReplica && !isReplica ? [{ type: REPLICA_POLICY_ENTRY, body: {} }] : []),
   ];
   const after = resolveLayers(
     foldLayers([
@@ -61,7 +69,7 @@ export async function recordPolicy(
   );
   const isChanged =
     before.signer !== after.signer ||
-    (isReplica && !hasReplicaPolicy) ||
+    (isReplica && !before.isReplica) ||
     listPolicyChanges(before.policy!, after.policy!).length > 0 ||
     listPolicyChanges(before.layers[before.signer!]!, after.layers[after.signer!]!).length > 0 ||
     (signed === undefined && before.refused.length > 0) ||
@@ -72,4 +80,36 @@ export async function recordPolicy(
       await appendJournalEntry(cluster, entry.type, entry.body, actor);
   }
   return { policy: after.policy!, isChanged, refused: listPolicyChanges(permitted, requested) };
+}
+
+/** Repeats the policy in entries of the owner's current key epoch. Each layer keeps its role. @throws StorageError */
+export async function signPolicyAgain(
+  cluster: Cluster,
+  { history }: StoredPolicy,
+  { dropsWeakerLayers = false } = {},
+): Promise<void> {
+  const { shared, replica } = foldLayers(history);
+  const toBody = (layers: PolicyLayers): PolicyLayers =>
+    dropsWeakerLayers && layers.owner ? { owner: layers.owner } : layers;
+  await appendJournalEntry(cluster, POLICY_ENTRY, toBody(shared));
+  if (combineLayers(replica) === undefined) return;
+  await appendJournalEntry(
+    cluster,
+    REPLICA_POLICY_ENTRY,
+    dropsWeakerLayers && shared.owner && !replica.owner ? {} : toBody(replica),
+  );
+}
+
+/**
+ * Carries each cluster's policy into a new key epoch. Otherwise a revoked owner could backdate a newer policy, and a
+ * policy of the retired maintenance key would lose its authority in a later copy.
+ */
+export async function carryPoliciesIntoEpoch(store: Store, ring: KeyRing): Promise<void> {
+  await mapConcurrently(await listClusterIds(store), CLUSTER_CONCURRENCY, async (id) => {
+    const cluster = clusterById(store, ring, id);
+    const stored = await readPolicy(cluster);
+    // A new entry would close these violations, which the owner may not have seen.
+    if (stored.policy !== undefined && stored.rejected.length + stored.refused.length === 0)
+      await signPolicyAgain(cluster, stored);
+  });
 }

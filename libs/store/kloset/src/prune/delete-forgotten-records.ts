@@ -1,31 +1,43 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { markerName, snapshotRecordName } from '../format/object-names.ts';
 import { type History, findAlwaysKeptSnapshots } from '../retention/snapshot-history.ts';
-import { findAnomaly } from '../retention/anomalies.ts';
+import { findAnomaly, chooseBackupInterval } from '../retention/anomalies.ts';
 import { buildDeletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
 import { announceByDeletingIdleFlag, filterDeletableWithoutNewList } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { deletionNeedsWritableStoreError, notDeletedError, pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { readSnapshotDecisions, type SnapshotDecisions } from '../markers/snapshot-decisions.ts';
+import { type PruneSettings } from '../policy/prune-settings.ts';
+import { findShortestIntervalSince } from '../policy/read-policy.ts';
 
 export async function deleteForgottenRecords(
   run: PruneRun,
   listing: PruneListing,
   history: History,
+  { review, routineKeys }: PruneSettings,
 ): Promise<void> {
   const { forgotten: forgottenSnapshots, decisions, present: presentSnapshots } = history;
   reportKeptSnapshots(run, decisions);
   // A forgotten record is deleted even if it cannot be decrypted.
-  const forgottenRecordIds = listing.snapshots.filter((id) => decisions.releasedIds.has(id));
+  const forgottenRecordIds = listing.snapshots.filter(
+    (id) => decisions.releasedIds.has(id) && review.isReleased(id),
+  );
+  for (const snapshot of decisions.releasedIds)
+    if (!review.isReleased(snapshot)) run.kept.push({ snapshot, reasons: ['policy'] });
   if (forgottenRecordIds.length === 0) return;
   const anomaly = findAnomaly(
     presentSnapshots,
     {
       accepted: history.lastAccepted?.arrived,
-      every: history.lastAccepted?.every,
+      every: chooseBackupInterval(
+        [],
+        undefined,
+        history.lastAccepted,
+        findShortestIntervalSince(review.stored, history.lastAccepted?.arrived),
+      ),
     },
-    run.options.routineKeys,
+    routineKeys,
   );
   if (anomaly !== undefined) {
     const advice = 'Review the snapshots. If they are as expected, run `forget` with --accept.';

@@ -28,11 +28,12 @@ import {
 } from '../change-log/mass-deletions.ts';
 import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
 import { computeFirstLockEnd } from '@etcd-kloset/storage';
+import { DEFAULT_POLICY } from '../policy/protection-policy.ts';
 
 const DAY_MS = 86_400_000;
 
 /** The default retention period of the change log. */
-export const KEEP_CHANGE_LOG_MS = 7 * DAY_MS;
+export const KEEP_CHANGE_LOG_MS = DEFAULT_POLICY.recoveryWindowMs;
 
 const DELETE_CONCURRENCY = 16;
 

@@ -9,7 +9,7 @@ import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
 import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/snapshot-history.ts';
 import { getDeletionTimings } from '../store/store.ts';
-import { KEEP_CHANGE_LOG_MS, pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
+import { pruneChangeLog, extendWindowForMassDeletions } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { notDeletedError, retiredKeyError, unknownNamesError } from './prune-errors.ts';
 import { deleteForgottenRecords } from './delete-forgotten-records.ts';
@@ -25,6 +25,8 @@ import { type PruneClusterOptions, type PrunedCluster, PruneRun } from './prune-
 import { loadHistoryAndNeededObjects, requireNeededObjectsPresent } from './read-records.ts';
 import { writeCheckpointIfDue } from './write-checkpoint.ts';
 import { parseObjectName } from '../format/object-names.ts';
+import { choosePruneSettings, type PruneSettings } from '../policy/prune-settings.ts';
+import { reviewHistory } from '../policy/review-history.ts';
 
 /**
  * Prune deletes the records of forgotten snapshots and, two days later, the chunks and tables that no record
@@ -71,9 +73,14 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   if (listing.unknown.length > 0) throw unknownNamesError(listing.unknown);
   const history = await loadHistoryAndNeededObjects(run, listing);
   await run.deletionLists.refresh(getModificationTimes(listing.deletionLists));
-  await deleteForgottenRecords(run, listing, history);
+  const settings = await choosePruneSettings(
+    run,
+    await reviewHistory(run.cluster, { listing, isForRemoval: true }),
+    startedAt,
+  );
+  await deleteForgottenRecords(run, listing, history, settings);
   if (run.options.hasChangeLog)
-    await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, history, startedAt));
+    await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, history, settings, startedAt));
   await requireNeededObjectsPresent(run, listing, history);
   if (!run.isStoreFull)
     await run.runStepCatchingStoreFull(() => deleteDueAndScheduleUnneeded(run, listing, startedAt));
@@ -155,19 +162,15 @@ async function runChangeLogPrune(
   run: PruneRun,
   listing: PruneListing,
   history: History,
+  { keepChangeLogMs, massDeletion }: PruneSettings,
   now: Date,
 ): Promise<void> {
-  const {
-    keepChangeLogMs: keepMs = KEEP_CHANGE_LOG_MS,
-    massDeletion: massDeletionPolicy,
-    dryRun,
-    signal,
-  } = run.options;
+  const { dryRun, signal } = run.options;
   const baseSnapshots = history.present.filter(canBeBaseSnapshot);
   const snapshotTimes = baseSnapshots.map(({ time }) => time);
   const recoveryWindow = {
     now,
-    keepMs,
+    keepMs: keepChangeLogMs,
     baseSnapshotTimes: snapshotTimes,
     oldestSnapshotTime: findOldestSnapshotTime(run, listing, history),
   };
@@ -177,7 +180,7 @@ async function runChangeLogPrune(
     const extendedWindow = await extendWindowForMassDeletions(
       run.cluster,
       recoveryWindow,
-      massDeletionPolicy,
+      massDeletion,
       signal,
     );
     const snapshotsBeforeWindow = baseSnapshots.filter(({ time }) => +time <= +now - extendedWindow.keepMs);

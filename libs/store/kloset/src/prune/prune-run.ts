@@ -10,6 +10,7 @@ import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lis
 import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-deleter.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
+import { type ProtectionPolicy } from '../policy/protection-policy.ts';
 
 export interface PrunedCluster {
   /** The cluster's folder id. */
@@ -35,6 +36,8 @@ export interface PruneClusterOptions {
   readonly hasChangeLog: boolean;
   readonly keepChangeLogMs: number | undefined;
   readonly massDeletion?: MassDeletionPolicy | undefined;
+  /** Applies to a cluster without a stored policy. */
+  readonly defaultPolicy?: ProtectionPolicy | undefined;
   /** The loss of these keys does not stop the deletion of forgotten snapshots. */
   readonly routineKeys?: RoutineDeletions | undefined;
   readonly signal: AbortSignal | undefined;

@@ -9,6 +9,7 @@ import { type Store } from '../store/store.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { deleteStoreProbes } from './delete-leftovers.ts';
+import { type ProtectionPolicy } from '../policy/protection-policy.ts';
 
 export interface PruneOptions {
   /** The name of the only cluster to prune. Default: all clusters. */
@@ -17,13 +18,15 @@ export interface PruneOptions {
   readonly clusterIds?: ReadonlySet<string> | undefined;
   /** Report what would be deleted, without changing anything. Default: false. */
   readonly dryRun?: boolean | undefined;
-  /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: one week. */
+  /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: the policy's, or one week. */
   readonly keepChangeLogMs?: number | undefined;
   /**
    * Extends the change log's retention period (`keepChangeLogMs`) while the restore point before a mass deletion is on
-   * hold. Default: no hold.
+   * hold. Default: the policy's, or no hold.
    */
   readonly massDeletion?: MassDeletionPolicy | undefined;
+  /** Applies to a cluster without a stored policy. */
+  readonly defaultPolicy?: ProtectionPolicy | undefined;
   /** The loss of these keys does not stop the deletion of forgotten snapshots. */
   readonly routineKeys?: RoutineDeletions | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -69,6 +72,7 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
         isStoreTooFullForChunk: () => (isStoreFullPromise ??= isStoreTooFullForChunk(store, signal)),
         hasChangeLog,
         keepChangeLogMs,
+        defaultPolicy: options.defaultPolicy,
         massDeletion: massDeletionPolicy,
         routineKeys,
         signal,

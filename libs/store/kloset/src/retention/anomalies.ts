@@ -40,9 +40,7 @@ export function findAnomaly(
 ): RetentionAnomaly | undefined {
   const isNotYetAccepted = ({ arrived }: Candidate): boolean =>
     schedule.accepted === undefined || arrived > schedule.accepted;
-  const futureDatedSnapshot = oldestFirst.find(
-    (each) => isNotYetAccepted(each) && +each.time - +each.arrived > MAX_SKEW_MS,
-  );
+  const futureDatedSnapshot = oldestFirst.find((each) => isNotYetAccepted(each) && isDatedInFuture(each));
   if (futureDatedSnapshot !== undefined) {
     const message = `${futureDatedSnapshot.id} is dated in the future: it was stored at ${futureDatedSnapshot.arrived.toISOString()}`;
     return { code: 'retention.wrong-time', message, snapshot: futureDatedSnapshot.id };
@@ -59,6 +57,10 @@ export function findAnomaly(
   // The extra base snapshots that the follower takes follow no schedule.
   const scheduledSnapshots = oldestFirst.filter(({ summary }) => !isExtraBaseSnapshot(summary));
   return findTooManySnapshotsAnomaly(scheduledSnapshots, schedule);
+}
+
+export function isDatedInFuture({ time, arrived }: Pick<Candidate, 'time' | 'arrived'>): boolean {
+  return +time - +arrived > MAX_SKEW_MS;
 }
 
 function findTooManySnapshotsAnomaly(
@@ -99,11 +101,14 @@ const MIN_SAMPLES = 4;
 /**
  * Returns the interval by which the snapshots since the last acceptance are judged. If backups have become less frequent, the earlier
  * interval applies until retention has recorded the new one. Otherwise the older snapshots would look like a flood.
+ *
+ * @param policyMs the shortest interval that the stored policy has had since the last acceptance
  */
 export function chooseBackupInterval(
   oldestFirst: readonly SummarizedCandidate[],
   scheduledMs: number | undefined,
   accepted: Pick<BackupSchedule, 'every'> | undefined,
+  policyMs: number | undefined,
 ): number | undefined {
   const known = [scheduledMs, accepted?.every].filter((each) => each !== undefined);
   const intervalsMs =
@@ -112,7 +117,7 @@ export function chooseBackupInterval(
       : [oldestFirst.slice(0, MAX_SAMPLES), oldestFirst].flatMap(
           (each) => estimateBackupInterval(each) ?? [],
         );
-  return intervalsMs.length === 0 ? undefined : Math.min(...intervalsMs);
+  return intervalsMs.length === 0 ? undefined : Math.min(...intervalsMs, policyMs ?? Infinity);
 }
 
 /**

@@ -35,6 +35,7 @@ export function canBeBaseSnapshot({
  * @param oldestFirst the snapshots that can be a base
  * @param isKeptByPolicy whether the retention policy keeps a snapshot anyway
  * @param minReplayLimitBytes see `computeMaxReplayCost`
+ * @param isOnlyForCoverage omits the snapshots that only shorten a replay
  * @returns the ids of the additional snapshots to keep
  * @throws StorageError; the signal's reason
  */
@@ -46,7 +47,12 @@ export async function findRequiredBaseSnapshots(
   {
     signal,
     minReplayLimitBytes,
-  }: { readonly signal?: AbortSignal | undefined; readonly minReplayLimitBytes?: number | undefined },
+    isOnlyForCoverage = false,
+  }: {
+    readonly isOnlyForCoverage?: boolean;
+    readonly signal?: AbortSignal | undefined;
+    readonly minReplayLimitBytes?: number | undefined;
+  },
 ): Promise<ReadonlySet<string>> {
   const requiredBaseIds = new Set<string>();
   if (oldestFirst.every(({ id }) => isKeptByPolicy(id))) return requiredBaseIds;
@@ -82,7 +88,7 @@ export async function findRequiredBaseSnapshots(
         if (lastKeptBase !== undefined) lastKeptBase.isDamaged ??= await isDamaged(lastKeptBase.summary);
         if (lastKeptBase === undefined || lastKeptBase.isDamaged === true) {
           if (coversLoggedRevisions || (await isDamaged(nextInTimeline!))) requiredBaseIds.add(summary.id);
-        } else if (hasSegmentsToReplay) {
+        } else if (hasSegmentsToReplay && !isOnlyForCoverage) {
           const isBaseTooOld = nextSnapshotTimeMs - Date.parse(lastKeptBase.summary.time) > MAX_REPLAY_MS;
           if (
             isBaseTooOld ||

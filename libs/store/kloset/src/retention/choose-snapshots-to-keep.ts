@@ -49,6 +49,8 @@ export type KeepReason =
   | 'host-files'
   /** The snapshot was written with retired keys and needs an operator's review. */
   | 'ended-keys'
+  /** The owner's policy keeps the snapshot, or a violation of that policy is open. */
+  | 'policy'
   | 'unreadable';
 
 /** The longest normal delay between taking a snapshot and committing it: one day, plus clock skew. */

@@ -9,7 +9,7 @@ import { replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
-import { validateRetentionRules, type RetentionRules } from './rules.ts';
+import { validateRetentionRules, type RetentionRules, keepsAtLeastAsMuch } from './rules.ts';
 import {
   type SummarizedCandidate,
   chooseBackupInterval,
@@ -22,8 +22,11 @@ import {
   findAlwaysKeptSnapshots,
   readSnapshotHistory,
 } from './snapshot-history.ts';
-import { recordForgetting } from '../markers/record-decisions.ts';
 import { announceChange } from '../journal/change-notices.ts';
+import { withRoutineDeletions } from '../policy/protection-policy.ts';
+import { findShortestIntervalSince, getDeletionPolicy, listJournalForPolicy } from '../policy/read-policy.ts';
+import { type HistoryReview, reviewHistory } from '../policy/review-history.ts';
+import { forgetUnderPolicy } from '../policy/settle-violations.ts';
 
 /**
  * Retention decides which snapshots to keep and writes a `forgotten` marker for each of the others. It
@@ -43,7 +46,8 @@ import { announceChange } from '../journal/change-notices.ts';
  */
 
 export interface ForgetOptions {
-  readonly rules: RetentionRules;
+  /** Default: the rules of the stored policy. Without those, every snapshot is kept. */
+  readonly rules?: RetentionRules | undefined;
   /**
    * The scheduled backup interval in milliseconds. Default: the last accepted interval, or else the observed
    * one.
@@ -72,6 +76,7 @@ interface ForgetDecision {
 /** Which of a cluster's snapshots would be forgotten, and why the others are kept. */
 export interface ForgetPlan {
   readonly cluster: Cluster;
+  readonly review: HistoryReview;
   /** Oldest first. Snapshots that are already forgotten are omitted. */
   readonly decisions: readonly ForgetDecision[];
   /** If set, nothing is forgotten until an operator has reviewed this anomaly; see {@link acceptSnapshotAnomalies}. */
@@ -83,14 +88,15 @@ export interface ForgetPlan {
   /** The current state, to pass to {@link acceptSnapshotAnomalies}. Undefined if there are no snapshots. */
   readonly current: AcceptedHistory | undefined;
   /**
-   * Whether `applyForgetPlan` should store `current`, because nothing was accepted yet or backups have become less
-   * frequent.
+   * Whether `applyForgetPlan` should store `current`, because nothing was accepted yet or the schedule has changed.
    */
   readonly shouldAcceptCurrent: boolean;
 }
 
 /** The observed backup interval must grow by this factor to be recorded as a new schedule. */
 const NEW_SCHEDULE_FACTOR = 1.5;
+const QUICKER_SCHEDULE_FRACTION = 0.75;
+const KEEP_ALL: RetentionRules = { last: -1 };
 
 /**
  * Applies the retention rules to a cluster without changing anything.
@@ -98,9 +104,13 @@ const NEW_SCHEDULE_FACTOR = 1.5;
  * @throws KlosetStoreError `retention.bad-rules`; StorageError
  */
 export async function planForget(cluster: Cluster, options: ForgetOptions): Promise<ForgetPlan> {
-  const { rules, signal, labels = {}, wantedElsewhere: notYetCopiedIds } = options;
-  validateRetentionRules(rules);
+  const { signal, labels = {}, wantedElsewhere: notYetCopiedIds } = options;
+  if (options.rules !== undefined) validateRetentionRules(options.rules);
   const listing = await listClusterObjects(cluster, signal);
+  const journal = await listJournalForPolicy(cluster);
+  const review = await reviewHistory(cluster, { listing, journal });
+  const policy = getDeletionPolicy(review.stored);
+  const rules = options.rules ?? policy?.retention ?? KEEP_ALL;
   const {
     present: presentSnapshots,
     retiredKeySnapshots,
@@ -109,15 +119,25 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     lastAccepted: storedAcceptedHistory,
     observedIntervalMs,
   } = await withSummaryCache(cluster, listing, (read) =>
-    readSnapshotHistory(cluster, listing, (id) => {
-      signal?.throwIfAborted();
-      return read(id);
-    }),
+    readSnapshotHistory(
+      cluster,
+      listing,
+      (id) => {
+        signal?.throwIfAborted();
+        return read(id);
+      },
+      { journal },
+    ),
   );
   const lastAcceptedHistory = options.assumeAccepted ?? storedAcceptedHistory;
   const backupSchedule = {
     accepted: lastAcceptedHistory?.arrived,
-    every: chooseBackupInterval(presentSnapshots, options.every, lastAcceptedHistory),
+    every: chooseBackupInterval(
+      presentSnapshots,
+      options.every,
+      lastAcceptedHistory,
+      findShortestIntervalSince(review.stored, lastAcceptedHistory?.arrived),
+    ),
   };
 
   const matchesLabelFilter = ({ summary }: SummarizedCandidate): boolean =>
@@ -143,6 +163,11 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
       ],
     ]),
   );
+  // Rules that keep less than the owner's are an explicit decision against the policy, which the review will judge.
+  const followsPolicy = keepsAtLeastAsMuch(rules, review.stored.layers.owner?.retention ?? KEEP_ALL);
+  for (const [id, reasons] of keepReasonsById)
+    if (reasons.length === 0 && (review.isSuspended || (followsPolicy && review.protectedIds.has(id))))
+      reasons.push('policy');
   const possibleBases = presentSnapshots.filter(canBeBaseSnapshot);
   const isKept = (id: string): boolean => keepReasonsById.get(id)?.length !== 0;
   const rankedSummaries = presentSnapshots.flatMap(({ retentionRank, summary }) =>
@@ -167,13 +192,22 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
     keep: isKept(id),
     reasons: keepReasonsById.get(id)!,
   }));
-  const anomaly = findAnomaly(presentSnapshots, backupSchedule, options.routineKeys);
+  const anomaly = findAnomaly(
+    presentSnapshots,
+    backupSchedule,
+    withRoutineDeletions(policy?.massDeletion ?? {}, options.routineKeys),
+  );
   const lastWrittenSnapshot = presentSnapshots.toSorted((a, b) => +a.arrived - +b.arrived).at(-1);
   const hasBackupIntervalGrown =
     observedIntervalMs !== undefined &&
     observedIntervalMs > (lastAcceptedHistory?.every ?? 0) * NEW_SCHEDULE_FACTOR;
+  // Prune and `status` do not get the option `every`, so they must learn a faster schedule from the acceptance.
+  const hasScheduleQuickened =
+    (options.every ?? Infinity) < (lastAcceptedHistory?.every ?? 0) &&
+    (observedIntervalMs ?? Infinity) < lastAcceptedHistory!.every! * QUICKER_SCHEDULE_FRACTION;
   return {
     cluster,
+    review,
     decisions,
     anomaly,
     unreadable,
@@ -183,7 +217,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions): Prom
       arrived: lastWrittenSnapshot.arrived,
       every: observedIntervalMs,
     },
-    shouldAcceptCurrent: lastAcceptedHistory === undefined || hasBackupIntervalGrown,
+    shouldAcceptCurrent: lastAcceptedHistory === undefined || hasBackupIntervalGrown || hasScheduleQuickened,
   };
 }
 
@@ -241,7 +275,7 @@ export async function applyForgetPlan(
   const expiredIds = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
   if (shouldAcceptCurrent && historyToAccept !== undefined)
     await acceptSnapshotAnomalies(cluster, historyToAccept, now);
-  await recordForgetting(cluster, expiredIds, 'retention', now, signal);
+  await forgetUnderPolicy(cluster, expiredIds, plan.review, { cause: 'retention', now, signal });
   if (expiredIds.length > 0) await announceChange(cluster, 'changed');
   return expiredIds;
 }

@@ -4,7 +4,9 @@ import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { type PruneWaitOptions, requireSnapshotSurvivesPrune } from '../pending-deletion/concurrent-prune.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history.ts';
-import { recordForgetting, recordPin, recordUndoOfForgetting } from '../markers/record-decisions.ts';
+import { recordPin, recordUndoOfForgetting } from '../markers/record-decisions.ts';
+import { reviewHistory } from '../policy/review-history.ts';
+import { forgetUnderPolicy } from '../policy/settle-violations.ts';
 
 /**
  * Forgets one snapshot, regardless of the retention rules.
@@ -14,7 +16,7 @@ import { recordForgetting, recordPin, recordUndoOfForgetting } from '../markers/
  */
 export async function forgetSnapshot(cluster: Cluster, snapshotId: string, now = new Date()): Promise<void> {
   await requireForgettable(cluster, snapshotId);
-  await recordForgetting(cluster, [snapshotId], 'operator', now);
+  await forgetUnderPolicy(cluster, [snapshotId], await reviewHistory(cluster), { cause: 'operator', now });
 }
 
 /** @throws KlosetStoreError `snapshot.stays` */

@@ -170,3 +170,9 @@ function toHours(duration = ''): number {
   const [years, months, days, hours] = amountsPerUnit as [number, number, number, number];
   return (years * 365.25 + months * 30.5 + days) * 24 + hours;
 }
+
+export function keepsAtLeastAsMuch(rules: RetentionRules, other: RetentionRules): boolean {
+  return (
+    formatRetentionRules(mergeRulesKeepingMost(other, rules)).join() === formatRetentionRules(rules).join()
+  );
+}

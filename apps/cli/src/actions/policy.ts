@@ -1,0 +1,203 @@
+import { formatFields } from '@etcd-kloset/errors';
+import {
+  applySettlement,
+  type Cluster,
+  DEFAULT_POLICY,
+  describePolicy,
+  formatPolicyChanges,
+  formatPolicyPreview,
+  type HistoryReview,
+  KEY_NAMES,
+  type KeyRing,
+  KlosetStoreError,
+  listClusters,
+  planSettlement,
+  previewPolicy,
+  type ProtectionPolicy,
+  readPolicy,
+  recordPolicy,
+  requireKnownClusterName,
+  reviewHistory,
+  selectClusters,
+  type Settlement,
+  type Store,
+  withRoutineDeletions,
+} from '@etcd-kloset/kloset';
+import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
+import type { policySetOptions, policySettleOptions, policyShowOptions } from '../commands/policy.ts';
+import { requireUserConfirmation } from '../output/confirmation.ts';
+import { formatCountWithNoun, formatTime } from '../output/format.ts';
+import { parseRetentionRules } from '../store/retention-rules.ts';
+import { toRoutineDeletions } from '../store/routine-deletions.ts';
+import { withStore } from '../store/with-store.ts';
+import { UsageError } from '../usage-error.ts';
+
+interface NamedCluster {
+  readonly cluster: Cluster;
+  readonly name: string;
+}
+
+async function findClusters(store: Store, ring: KeyRing, name: string | undefined): Promise<NamedCluster[]> {
+  if (name === undefined) return listClusters(store, ring);
+  await requireKnownClusterName(store, ring, name);
+  return (await selectClusters(store, ring, name)).map((cluster) => ({ cluster, name }));
+}
+
+async function findOneCluster(store: Store, ring: KeyRing, name: string | undefined): Promise<NamedCluster> {
+  const clusters = await findClusters(store, ring, name);
+  if (clusters.length === 1) return clusters[0]!;
+  throw new UsageError(
+    `The store has ${formatCountWithNoun(clusters.length, 'cluster')}.`,
+    'Give --cluster NAME.',
+  );
+}
+
+export const showPolicy: Action<typeof policyShowOptions> = (invocation) =>
+  withStore<ExitCode>(invocation, 'read', async (store, ring) => {
+    const { options, report } = invocation;
+    const reviews: (HistoryReview & { name: string })[] = [];
+    for (const { cluster, name } of await findClusters(store, ring, options.cluster))
+      reviews.push({ ...(await reviewHistory(cluster)), name });
+    report.answer(
+      {
+        clusters: reviews.map(({ name, stored, violations }) => ({
+          cluster: name,
+          policy: stored.policy ?? null,
+          signer: stored.signer ?? null,
+          violations: violations.map((each) => ({ ...each, time: each.time.toISOString() })),
+        })),
+      },
+      () => reviews.map((each) => formatReview(each.name, each)).join('\n\n') || 'the store has no clusters',
+    );
+    return reviews.some(({ violations }) => violations.length > 0) ? 1 : 0;
+  });
+
+function formatReview(
+  name: string,
+  { stored: { policy, signer, history }, violations }: HistoryReview,
+): string {
+  const lines =
+    policy === undefined
+      ? [`${name} has no policy. Store one with \`etcd-kloset policy set\`.`]
+      : [
+          `${name}: recorded ${formatTime(history.at(-1)!.time.toISOString())}; weakening it needs ${KEY_NAMES[signer!]}`,
+          formatSettings(policy),
+        ];
+  return [...lines, ...violations.map(({ message }) => `VIOLATION: ${message}`)].join('\n');
+}
+
+function formatSettings(policy: ProtectionPolicy): string {
+  return formatFields(describePolicy(policy).filter(([, text]) => text !== 'none'));
+}
+
+export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
+  withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
+    const { options, report } = invocation;
+    // These calls throw if the key is too weak.
+    ring.maintenancePrivateKey(ring.epoch);
+    if (options.delegate === true) ring.ownerPrivateKey(ring.epoch);
+    const { cluster, name } = await findOneCluster(store, ring, options.cluster);
+    const stored = await readPolicy(cluster);
+    const base = (options.reset === true ? undefined : stored.policy) ?? DEFAULT_POLICY;
+    const requested = applyOptions(
+      { ...base, lock: store.storage.lock?.requestedTerms ?? base.lock },
+      options,
+    );
+    const scope = { isReplica: options.replica ?? stored.isReplica, isDelegated: options.delegate };
+    const { policy, isChanged, refused } = await recordPolicy(cluster, requested, { ...scope, dryRun: true });
+    if (refused.length > 0)
+      throw new KlosetStoreError(
+        'key.needs-owner',
+        `the owner signed the policy of ${name}, so this key cannot change ${formatPolicyChanges(refused)}`,
+        {
+          advice: 'Nothing was changed. Run the command with the owner key.',
+        },
+      );
+    if (policy.managedBy === 'services')
+      report.warn(`the services record the policy of ${name} from their configuration, so change that too`);
+    if (policy.retention === undefined && ring.role === 'owner' && options.delegate !== true)
+      report.warn('this policy has no --keep rules, so any `forget` with a maintenance key violates it');
+    const preview = await previewPolicy(cluster, stored.policy, policy);
+    if (isChanged) {
+      const plan = [
+        `Plan for ${name}:`,
+        ...(stored.policy === undefined ? [formatSettings(policy)] : []),
+        ...formatPolicyPreview(preview).map((line) => `  ${line}`),
+      ];
+      await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
+    }
+    await recordPolicy(cluster, requested, scope);
+    report.done({ cluster: name, changed: isChanged, policy, ...preview }, () =>
+      isChanged ? `recorded the policy of ${name}` : `the policy of ${name} is unchanged`,
+    );
+    return 0;
+  });
+
+function applyOptions(
+  base: ProtectionPolicy,
+  options: Invocation<typeof policySetOptions>['options'],
+): ProtectionPolicy {
+  const choose = (given: number | undefined, stored: number | undefined): number | undefined =>
+    given === Infinity ? undefined : (given ?? stored);
+  const rules = parseRetentionRules(options);
+  if (rules === undefined && options.timeZone !== undefined)
+    throw new UsageError(
+      '--time-zone is part of the retention rules.',
+      'Give it together with all --keep options.',
+    );
+  return {
+    ...base,
+    retention: rules ?? base.retention,
+    recoveryWindowMs: options.keepChangeLog ?? base.recoveryWindowMs,
+    snapshotIntervalMs: choose(options.backupInterval, base.snapshotIntervalMs),
+    rpoMs: choose(options.maxAge, base.rpoMs),
+    warnAgeMs: choose(options.warnAge, base.warnAgeMs),
+    maxLagMs: choose(options.maxLag, base.maxLagMs),
+    maxDrillAgeMs: choose(options.requireDrill, base.maxDrillAgeMs),
+    warnDrillAgeMs: choose(options.warnDrill, base.warnDrillAgeMs),
+    massDeletion: withRoutineDeletions(base.massDeletion, toRoutineDeletions(options)),
+  };
+}
+
+export const agreeToViolations: Action<typeof policySettleOptions> = (invocation) =>
+  settle(invocation, 'agree');
+export const reverseViolations: Action<typeof policySettleOptions> = (invocation) =>
+  settle(invocation, 'reverse');
+
+function settle(
+  invocation: Invocation<typeof policySettleOptions>,
+  verdict: Settlement['verdict'],
+): Promise<ExitCode> {
+  const { options, report, signal } = invocation;
+  return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
+    const { cluster, name } = await findOneCluster(store, ring, options.cluster);
+    const settlement = await planSettlement(cluster, verdict);
+    const { review, forget, unforget, unpin } = settlement;
+    const settled = review.violations.map(({ message }) => message);
+    if (settled.length > 0) {
+      const listSteps = (verb: string, ids: readonly string[]): string[] =>
+        ids.map((id) => `  ${verb} ${id}`);
+      const plan = [
+        ...settled,
+        `Plan for ${name}:`,
+        ...listSteps('restore', unforget),
+        ...listSteps('unpin', unpin),
+        ...listSteps('release for deletion', forget),
+        '  resume retention',
+      ];
+      await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
+      await applySettlement(settlement, { signal, onWait: report.note });
+    }
+    const open = (await reviewHistory(cluster)).violations.map(({ message }) => message);
+    for (const message of open)
+      report.warn(`this violation was not in the plan, and is still open: ${message}`);
+    report.done(
+      { cluster: name, settled, forgotten: forget, remembered: unforget, unpinned: unpin, open },
+      () =>
+        settled.length === 0
+          ? `nothing was done against the policy of ${name}`
+          : `${verdict === 'agree' ? 'agreed to' : 'reversed'} ${formatCountWithNoun(settled.length, 'violation')}`,
+    );
+    return open.length === 0 ? 0 : 1;
+  });
+}

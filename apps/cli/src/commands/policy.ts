@@ -1,0 +1,112 @@
+import { confirmationFlag, flagOption, valueOption } from '../options/option.ts';
+import {
+  cacheOptions,
+  clusterOption,
+  keyOptions,
+  outputOptions,
+  routineDeletionOptions,
+  storeOption,
+} from '../options/shared-options.ts';
+import { duration } from '../options/value-parsers.ts';
+import { defineCommand } from './command.ts';
+import { forgetOptions, keepOptions } from './forget.ts';
+
+export const policyShowOptions = {
+  ...storeOption,
+  ...clusterOption,
+  ...cacheOptions,
+  ...keyOptions,
+  ...outputOptions,
+} as const;
+
+export const policyShow = defineCommand({
+  name: 'policy show',
+  about: 'show the stored policy of each cluster, who signed it, and what was done against it',
+  details: 'The exit code is 1 if a violation of the policy is open.',
+  arguments: [],
+  options: policyShowOptions,
+  examples: [{ what: 'for all clusters', line: 'policy show --store /srv/backups/etcd --key-file w.key' }],
+  load: async () => (await import('../actions/policy.ts')).showPolicy,
+});
+
+export const policySettleOptions = {
+  ...policyShowOptions,
+  yes: confirmationFlag('carry out the plan without asking'),
+} as const;
+
+const defineLimitOption = (about: string) =>
+  valueOption('TIME', `${about}, or \`none\``, (text) => (text === 'none' ? Infinity : duration(text)), {
+    commandLineOnly: true,
+  });
+
+export const policySetOptions = {
+  ...policySettleOptions,
+  ...keepOptions,
+  keepChangeLog: forgetOptions.keepChangeLog,
+  backupInterval: defineLimitOption('the time between your scheduled backups'),
+  maxAge: defineLimitOption('the RPO: the greatest age of the newest verified backup'),
+  warnAge: defineLimitOption('the age from which the next backup is late'),
+  maxLag: defineLimitOption('how far continuous backup may be behind'),
+  requireDrill: defineLimitOption('the time within which a drill must have passed'),
+  warnDrill: defineLimitOption('the time after which a missing drill causes a warning'),
+  ...routineDeletionOptions,
+  reset: confirmationFlag('start from the defaults instead of the stored policy'),
+  replica: flagOption('set the policy of this store alone, which `copy` writes to', {
+    commandLineOnly: true,
+  }),
+  delegate: confirmationFlag(
+    'with the owner key: let a maintenance key, such as that of the services, weaken the policy',
+  ),
+} as const;
+
+export const policySet = defineCommand({
+  name: 'policy set',
+  about: "store a cluster's retention rules, recovery window and alert limits",
+  details: `\`forget\`, \`prune\` and \`status\` use the stored policy unless their options say otherwise. Settings that you
+leave out stay as they are, but the retention rules are replaced together. The lock period is taken from the store's
+address, if that has one. The command shows what changes and how many snapshots that removes, and asks first.
+
+Needs a maintenance key or the owner key. If the owner key signs the policy, no other key can weaken it or remove
+what it keeps.`,
+  arguments: [],
+  options: policySetOptions,
+  examples: [
+    {
+      what: 'hourly backups, and a year of daily snapshots',
+      line: 'policy set --store /srv/backups/etcd --cluster prod --key-file identity.txt --backup-interval 1h --max-age 2h --keep-hourly 48 --keep-daily 365',
+    },
+  ],
+  load: async () => (await import('../actions/policy.ts')).setPolicy,
+});
+
+export const policyAgree = defineCommand({
+  name: 'policy agree',
+  about: "agree to what other keys have done against the owner's policy",
+  details: `The snapshots that they have forgotten are released for deletion, and those that they have added stay. The
+policy does not change. Shows a plan and asks first. Needs the owner key.`,
+  arguments: [],
+  options: policySettleOptions,
+  examples: [
+    {
+      what: 'after a cluster was rebuilt',
+      line: 'policy agree --store /srv/backups/etcd --cluster prod --key-file identity.txt',
+    },
+  ],
+  load: async () => (await import('../actions/policy.ts')).agreeToViolations,
+});
+
+export const policyReverse = defineCommand({
+  name: 'policy reverse',
+  about: "undo what other keys have done against the owner's policy",
+  details: `Restores the forgotten snapshots that the policy keeps. Forgets the snapshots of a flood, those with a future date,
+and those of a newly declared cluster. Shows a plan and asks first. Needs the owner key.`,
+  arguments: [],
+  options: policySettleOptions,
+  examples: [
+    {
+      what: 'after a mistake or an intrusion',
+      line: 'policy reverse --store /srv/backups/etcd --cluster prod --key-file identity.txt',
+    },
+  ],
+  load: async () => (await import('../actions/policy.ts')).reverseViolations,
+});
