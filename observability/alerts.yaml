@@ -127,6 +127,14 @@ groups:
           description: *details
           runbook: docs/runbook.md#klosetfollowedgap
 
+      - alert: KlosetPolicyViolated
+        expr: max by (code, severity, store, cluster) (kloset_problem{code="policy.violated"})
+        labels: *severity
+        annotations:
+          summary: 'A key has acted against the policy of {{ $labels.cluster }}'
+          description: *details
+          runbook: docs/runbook.md#klosetpolicyviolated
+
       - alert: KlosetHostFilesMissing
         expr: max by (code, severity, store, cluster) (kloset_problem{code="host-files.missing"})
         labels: *severity

@@ -30,6 +30,7 @@ import {
   type UnreadableSnapshot,
   listMissingObjects,
   withReadMemo,
+  reviewHistory,
 } from '@etcd-kloset/kloset';
 import { findExpiringLock } from './expiring-locks.ts';
 import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
@@ -82,7 +83,7 @@ export interface StoredEvidence {
   readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
   readonly operations?: Pick<
     ClusterEvidence,
-    'massDeletions' | 'acknowledged' | 'retentionStop' | 'hostFilesProblem'
+    'massDeletions' | 'acknowledged' | 'retentionStop' | 'policyViolations' | 'hostFilesProblem'
   >;
 }
 
@@ -146,6 +147,7 @@ export async function readStoredEvidence(
     expiringLock: newestSnapshot && (await findExpiringLock(cluster, listing, newestSnapshot.id, now)),
     operations: {
       retentionStop: await findAnomalyBlockingRetention(cluster, routineDeletions),
+      policyViolations: (await reviewHistory(cluster, { listing })).violations.map(({ message }) => message),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       massDeletions,
       acknowledged:

@@ -32,6 +32,10 @@ export interface CommandArguments {
   forget: readonly [...string[]];
   prune: readonly [];
   pin: readonly [string];
+  'policy show': readonly [];
+  'policy set': readonly [];
+  'policy agree': readonly [];
+  'policy reverse': readonly [];
   'keys generate': readonly [];
   'keys list': readonly [];
   'keys add': readonly [];
@@ -150,6 +154,22 @@ export interface CommandOptions {
   'pin':
     & Flags<'undo' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'policy show':
+    & Flags<'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'policy set':
+    & Flags<'cache' | 'json' | 'quiet' | 'yes' | 'reset' | 'replica' | 'delegate'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'keepChangeLog' | 'backupInterval' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill'>
+    & Lists<'keyFile' | 'passphraseFile' | 'ignoreNamespace' | 'ignorePrefix'>;
+  'policy agree':
+    & Flags<'cache' | 'json' | 'quiet' | 'yes'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'policy reverse':
+    & Flags<'cache' | 'json' | 'quiet' | 'yes'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'keys generate':
     & Flags<'json' | 'quiet'>

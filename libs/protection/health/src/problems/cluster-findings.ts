@@ -12,6 +12,7 @@ import {
 } from './evidence.ts';
 import { buildHostFilesFinding } from './host-files.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
+import { findPolicyProblems } from './policy-violations.ts';
 
 const DAY_MS = 86_400_000;
 /** A mass deletion that no operator has acknowledged is reported for this long. */
@@ -37,6 +38,7 @@ export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Gener
   yield* massDeletions.map(buildMassDeletionFinding);
   yield* findChangeLogProblems(cluster, now);
   yield* findMaintenanceProblems(cluster, cluster.policy, now);
+  yield* findPolicyProblems(cluster.policyViolations);
   yield* findSetupProblems(cluster, now);
 }
 

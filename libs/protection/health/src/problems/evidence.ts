@@ -41,6 +41,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly policy: HealthPolicy;
   /** Undefined if the store has not been read. */
   readonly backups: BackupEvidence | undefined;
+  /** What other keys have done against the owner's policy, as sentences. */
+  readonly policyViolations?: readonly string[] | undefined;
   /** The last backup, if it failed. */
   readonly lastFailure?: (Failure & { readonly at: string }) | undefined;
   readonly changeLog?:

@@ -14,6 +14,7 @@ import { clusterById, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { type ReadForgottenIds, type NeededName, listNeededObjects } from './list-needed-objects.ts';
 import { type Store } from '../store/store.ts';
 import { readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
+import { reviewHistory } from '../policy/review-history.ts';
 
 /** Lock requests run concurrently, because they are small and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;
@@ -107,8 +108,10 @@ async function surveyAndVisitObjectLocks(
 function createForgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds {
   return async (id) => {
     const cluster = clusterById(store, ring, id);
-    return (await readSnapshotDecisions(cluster, await listClusterObjects(cluster), { isForRemoval: true }))
-      .releasedIds;
+    const listing = await listClusterObjects(cluster);
+    const { isReleased } = await reviewHistory(cluster, { listing, isForRemoval: true });
+    const { releasedIds } = await readSnapshotDecisions(cluster, listing, { isForRemoval: true });
+    return new Set([...releasedIds].filter(isReleased));
   };
 }
 

@@ -166,6 +166,6 @@ export function findUnexpiredPins(
   return pins.filter(({ untilMs }) => untilMs > Date.now());
 }
 
-function parsePinExpiry(until: unknown): number {
+export function parsePinExpiry(until: unknown): number {
   return typeof until === 'string' ? Date.parse(until) : Infinity;
 }
