@@ -159,6 +159,7 @@ await describeWith(
       process.env = { ...env, ...keys };
       const config = buildConfigurationFromObject({
         redis: { url: redis.url, allowNoPersistence: true },
+        clusters: { prod: { store: 'main' } },
         stores: {
           main: {
             url: minio.url(bucket) + urlParameters,

@@ -49,6 +49,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
   let server: RedisServer;
   let storage: Storage;
   let made: NewStore;
+  const clusters: Record<string, { store: string }> = {};
   let boot: Boot;
   let processor: MaintenanceProcessor;
   const at = (name: string): string => path.join(folder, name);
@@ -93,6 +94,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
           ...offsite,
         },
       },
+      clusters,
       definitions: { publicKeyFile: at('api.pub') },
     });
     const log = createLogger({ service: 'store-keeper', level: 'error', destination: { write: () => true } });
@@ -109,6 +111,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     changes: (at: number) => Partial<SnapshotSummary> = () => ({}),
   ): Promise<string[]> {
     const ids: string[] = [];
+    clusters[cluster] = { store: 'main' };
     const id = made.ring.getClusterId(cluster);
     for (let ago = count - 1; ago >= 0; ago--) {
       const time = new Date(Date.now() - ago * HOUR_MS - 60_000);

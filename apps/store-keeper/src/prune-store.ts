@@ -23,7 +23,8 @@ import {
   isStoreOutage,
   planRetention,
   type RegisteredCluster,
-  selectRetentionRules,
+  recordConfiguredPolicy,
+  selectAppliedPolicy,
 } from '@etcd-kloset/platform';
 import { type Executor, readTaskSchedule, runPruneTask, runRetentionTask } from '@etcd-kloset/tasks';
 
@@ -67,7 +68,7 @@ export async function applyRetentionAndPrune(
   const definitionsByClusterId = new Map(
     (await registry.list()).map((cluster) => [openedStore.ring.getClusterId(cluster.name), cluster]),
   );
-  const { maintenance } = config.stores[store]!;
+
   const dueClusterIds = new Set<string>();
   const forgetResults = await mapConcurrently(
     await listClusterIds(openedStore.store),
@@ -75,13 +76,16 @@ export async function applyRetentionAndPrune(
     async (clusterId) => {
       signal.throwIfAborted();
       const cluster = clusterById(markerBufferingStore, openedStore.ring, clusterId);
+      const definition = definitionsByClusterId.get(clusterId);
+      if (definition !== undefined)
+        await recordConfiguredPolicy(context, store, cluster, definition).catch((error: unknown) => {
+          // The definition may be in another store, whose outage must not stop the prune of this one.
+          if (!isStoreOutage(error)) throw error;
+        });
       const { isDue } = await readTaskSchedule(cluster, executor);
       if (!(await isDue('prune')) && !(await isDue('retention'))) return [clusterId, undefined] as const;
       dueClusterIds.add(clusterId);
-      return [
-        clusterId,
-        await applyRetention(context, store, cluster, definitionsByClusterId.get(clusterId), signal),
-      ] as const;
+      return [clusterId, await applyRetention(context, store, cluster, definition, signal)] as const;
     },
   );
   const clusterNamesById = new Map([
@@ -95,8 +99,8 @@ export async function applyRetentionAndPrune(
     openedStore.ring,
     {
       clusterIds: dueClusterIds,
-      keepChangeLogMs: maintenance.keepFollowed,
-      massDeletion: config.stores[store]!.massDeletion,
+      choosePolicy: (id, stored) =>
+        selectAppliedPolicy(config, store, definitionsByClusterId.get(id), stored),
       signal,
     },
     (sentence) => context.log.warn(sentence, { store }),
@@ -159,7 +163,13 @@ async function applyRetention(
     if (rulesAndForgetPlan.plan.decisions.some(({ keep }) => !keep)) {
       // Redis may have an outdated definition, whose labels select another policy.
       const storedDefinition = await registry.getFromStore(name);
-      if (!isDeepStrictEqual(selectRetentionRules(config, store, storedDefinition), rulesAndForgetPlan.rules))
+      if (
+        !isDeepStrictEqual(
+          selectAppliedPolicy(config, store, storedDefinition, rulesAndForgetPlan.plan.review.stored)
+            .retention,
+          rulesAndForgetPlan.rules,
+        )
+      )
         rulesAndForgetPlan = await planRetention(context, store, cluster, storedDefinition, signal);
       if (rulesAndForgetPlan === undefined) return undefined;
     }

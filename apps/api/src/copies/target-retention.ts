@@ -1,15 +1,8 @@
 import { findForgottenSnapshots, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import {
-  type Candidate,
-  chooseSnapshotsToKeep,
-  rankCompleteSnapshot,
-  type RetentionRules,
-  parseIdTime,
-} from '@etcd-kloset/kloset';
-import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform';
+import { type RetentionRules } from '@etcd-kloset/kloset';
+import { type Configuration, selectRetentionRules, predictTargetRetention } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { type ClusterSnapshots } from '../store-index/store-state.ts';
 import { type Replication, type SourceSnapshot } from './replication-targets.ts';
 
 /** Whether the target's retention policy would keep a snapshot. If not, copying it would be wasted work. */
@@ -49,7 +42,16 @@ export function createTargetRetentionCheck(
     ) {
       return cacheEntry.kept.has(snapshot);
     }
-    const retainedIds = chooseRetainedIds(indexedCluster, targetSnapshots, rules);
+    const retainedIds = predictTargetRetention(
+      [...indexedCluster.ids, ...(targetSnapshots?.ids ?? [])],
+      rules,
+      (id) => {
+        const indexed = indexedCluster.newest.get(id) ?? targetSnapshots?.newest.get(id);
+        return indexed && { proof: indexed.proof, lastUnambiguousId: indexed.insteadOf };
+      },
+    );
+    for (const each of [indexedCluster.latest, indexedCluster.lastVerified])
+      if (each) retainedIds.add(each.id);
     const retainedIdsByTarget =
       retentionCacheBySourceIds.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
     retentionCacheBySourceIds.set(
@@ -58,30 +60,6 @@ export function createTargetRetentionCheck(
     );
     return retainedIds.has(snapshot);
   };
-}
-
-/** The snapshots that the target's retention policy would keep if the target had all of them. */
-function chooseRetainedIds(
-  source: ClusterSnapshots,
-  target: ClusterSnapshots | undefined,
-  rules: RetentionRules,
-): ReadonlySet<string> {
-  const idsInEitherStore = [...new Set([...source.ids, ...(target?.ids ?? [])])].sort();
-  const candidates = idsInEitherStore.map((id): Candidate => {
-    const time = parseIdTime(id);
-    // The index has no proof for older snapshots, so they are assumed to be verified.
-    const { proof = 'proven', insteadOf } = source.newest.get(id) ?? target?.newest.get(id) ?? {};
-    return {
-      id,
-      time,
-      arrived: time,
-      retentionRank: rankCompleteSnapshot({ proof, lastUnambiguousId: insteadOf }),
-    };
-  });
-  const alwaysKeptIds = [idsInEitherStore.at(-1), source.latest?.id, source.lastVerified?.id].filter(
-    (id) => id !== undefined,
-  );
-  return new Set([...chooseSnapshotsToKeep(candidates, rules).keys(), ...alwaysKeptIds]);
 }
 
 /** Drops the snapshots that the target's retention has already removed. */

@@ -5,20 +5,22 @@ import { findIgnoredSettings } from '../host/host-variables.ts';
 import { toFlagName } from '../options/option.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { BACKUP_UNIT, LAUNCHER } from '../setup/archive-files.ts';
-import { buildConnection, parseStatusPolicy } from '../setup/host-options.ts';
+import { buildConnection, parseStatusPolicy, parsePolicyVariables } from '../setup/host-options.ts';
 import { openGivenKeys, surveyStore } from '../setup/owner-store.ts';
 import { UsageError } from '../usage-error.ts';
+import { parseRetentionRules } from '../store/retention-rules.ts';
 
 /** Hands the command line, the owner key and the terminal to `libs/control-plane/setup`. */
 export const setup: Action<typeof setupOptions> = (invocation) => {
   requireCompatibleSetupOptions(invocation);
   const { options, environment, report, ask, signal } = invocation;
   return runSetup({
-    options: { ...options, retention: listRetentionArguments(invocation) },
+    options: { ...options, retention: parseRetentionRules(options) },
     environment,
     archive: { launcher: LAUNCHER, backupUnit: BACKUP_UNIT },
     surveyStore: (address, { mayCreate }) => surveyStore(invocation, address, mayCreate),
     openGivenKeys: (address) => openGivenKeys(invocation, address),
+    parsePolicyVariables,
     parseStatusPolicy,
     findIgnoredSettings,
     buildConnection,
@@ -52,17 +54,4 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
     installOnlyOptions.find((name) => sourceOf(name as keyof typeof options) === 'command line');
   if (checkOrRemoveOption !== undefined && conflictingOption !== undefined)
     throw new UsageError(`--${checkOrRemoveOption} and ${toFlagName(conflictingOption)} cannot be combined.`);
-}
-
-function listRetentionArguments({ options }: Invocation<typeof setupOptions>): string[] | undefined {
-  const keepOptionNames = Object.keys(retentionOptions) as (keyof typeof retentionOptions)[];
-  const retentionArguments = keepOptionNames.flatMap((name) =>
-    options[name] === undefined
-      ? []
-      : [toFlagName(name), options[name] < 0 ? 'unlimited' : String(options[name])],
-  );
-  if (retentionArguments.length === 0) return undefined;
-  if (keepOptionNames.every((name) => !options[name]))
-    throw new UsageError('These --keep options keep no snapshot.', 'Give a rule such as --keep-daily 14.');
-  return retentionArguments;
 }

@@ -91,7 +91,8 @@ daily, 8 weekly and 12 monthly snapshots, unless you give --keep options.
 To add a cluster to an existing store, a writer key is enough. The hosts then leave retention to the services, unless you
 also give a maintenance key. The hosts' keys are always valid only for their own cluster.
 
-Run it again to upgrade the program, add a host or change a setting. Settings that you leave out stay as they are.
+Run it again to upgrade the program, add a host or change a setting. Settings that you leave out stay as they are, also on
+new hosts, because the store has the policy.
 If the backups fail with the new settings, the hosts keep their earlier installation.`,
   arguments: [],
   options: setupOptions,

@@ -7,12 +7,28 @@ import { resolveOptions } from '../options/resolve-options.ts';
 import { etcdOptions } from '../options/shared-options.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
+import { forgetOptions, keepOptions } from '../commands/forget.ts';
+import { followOptions } from '../commands/follow.ts';
+import { parseRetentionRules } from '../store/retention-rules.ts';
 
 const EMPTY_COMMAND_LINE = { getOptionValue: (): undefined => undefined };
 
 export function parseStatusPolicy(variables: Variables): StatusOptions {
   const { values } = resolveOptions(healthOptions, EMPTY_COMMAND_LINE, variables);
   return toStatusPolicy({ ...values, cluster: undefined }, new Date());
+}
+
+export function parsePolicyVariables(variables: Variables) {
+  const { values } = resolveOptions(
+    { ...keepOptions, keepChangeLog: forgetOptions.keepChangeLog, interval: followOptions.interval },
+    EMPTY_COMMAND_LINE,
+    variables,
+  );
+  return {
+    retention: { ...parseRetentionRules(values), timeZone: values.timeZone },
+    recoveryWindowMs: values.keepChangeLog,
+    followIntervalMs: values.interval,
+  };
 }
 
 export const buildConnection: ConnectionBuilder = (environment, report) => {

@@ -13,6 +13,7 @@ import {
   needsConsentToDelete,
 } from './protection.ts';
 import { type Session } from './session.ts';
+import { describePlannedPolicies } from './plan-policy.ts';
 
 /**
  * @returns the plan with the operator's answers
@@ -73,15 +74,10 @@ export function buildHostS3Policy({
 }
 
 /** The command that installs retention on another machine, if the hosts do not apply it. */
-export function suggestRetentionSetupCommand({
-  address,
-  cluster,
-  protection,
-  retention: retentionArguments,
-}: Plan): string | undefined {
+export function suggestRetentionSetupCommand({ address, cluster, protection }: Plan): string | undefined {
   if (mayHostsPrune(protection)) return undefined;
   const options = { retentionOnly: true, ssh: 'MACHINE', store: toPortableAddress(address), cluster };
-  return `${suggestCommand('setup', [], options)} ${retentionArguments.join(' ')}`;
+  return suggestCommand('setup', [], options);
 }
 
 function formatPlan(plan: Plan): string {
@@ -129,8 +125,9 @@ function formatPlan(plan: Plan): string {
         'retention',
         mayHostsPrune(protection)
           ? `now and every day: forget ${retentionArguments.join(' ')} --prune`
-          : 'not on these hosts',
+          : `not on these hosts; the policy is ${retentionArguments.join(' ')}`,
       ],
+      ...describePlannedPolicies(plan.policies),
       ['protection', describeLock(protection)],
       ['credentials', credentialOriginLabels[hosts[0]!.access.origin]],
       ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],

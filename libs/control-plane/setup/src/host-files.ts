@@ -23,6 +23,8 @@ export const DEFAULT_VARIABLES = {
   ETCD_KLOSET_VERIFY_CHANGE_LOG: 'true',
 } as const;
 
+const RETENTION_VARIABLE = /^ETCD_KLOSET_(KEEP_(LAST|WITHIN|\w+LY)|TIME_ZONE)$/;
+
 export function buildHostFiles(
   plan: Plan,
   host: PlannedHost,
@@ -40,6 +42,7 @@ export function buildHostFiles(
     ...(apiServers.length > 0 && { apiServers }),
     program: program.path,
     retention,
+    usesStoredPolicy: true,
     prunes: mayHostsPrune(protection),
     mayDeleteFrom: protection.isDeleteAllowed ? keys.ring.store : undefined,
     extendsLocks: protection.lock !== undefined,
@@ -50,6 +53,12 @@ export function buildHostFiles(
     ETCD_KLOSET_STORE_ID: keys.ring.store,
     ETCD_KLOSET_CLUSTER: cluster,
     ...(host.interval !== undefined && { ETCD_KLOSET_INTERVAL: host.interval }),
+    // The policy includes these rules. As options of `forget`, they would replace all of its other rules.
+    ...Object.fromEntries(
+      Object.keys(host.variables)
+        .filter((name) => RETENTION_VARIABLE.test(name))
+        .map((name) => [name, undefined]),
+    ),
     ...storeAccess.variables,
     ...member?.variables,
     ...Object.fromEntries(Object.entries(DEFAULT_VARIABLES).filter(([name]) => !(name in host.variables))),

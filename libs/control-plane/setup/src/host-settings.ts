@@ -20,8 +20,10 @@ export interface HostSettings {
   readonly apiServers?: readonly string[] | undefined;
   /** The path of the program that the units run. */
   readonly program: string;
-  /** The `--keep-…` arguments of `forget`. */
+  /** The `--keep-…` arguments of `forget`, for a cluster without a stored policy. */
   readonly retention: readonly string[];
+  /** Absent in the files of release 0.3, whose hosts always apply `retention`. */
+  readonly usesStoredPolicy?: true;
   /** Whether this host applies the retention rules. */
   readonly prunes: boolean;
   /** The id of the store from which the operator has allowed this host to delete. */

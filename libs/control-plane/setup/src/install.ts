@@ -1,6 +1,6 @@
 /* Installs a tested plan on the hosts, and restores their earlier installation unless the backups work. */
 import { describeError, formatNameList } from '@etcd-kloset/errors';
-import { type Cluster } from '@etcd-kloset/kloset';
+import { type Cluster, type Store } from '@etcd-kloset/kloset';
 import { runOnAll } from '@etcd-kloset/recover';
 import { type SetupCheck } from './check-hosts.ts';
 import { buildHostFiles } from './host-files.ts';
@@ -10,6 +10,7 @@ import { type Session } from './session.ts';
 import { startAndTestUnits } from './start-and-test.ts';
 import { testChannelsOnHosts } from './trial.ts';
 import { type SetupKeys } from './setup-keys.ts';
+import { recordPlannedPolicies } from './plan-policy.ts';
 
 export const RUN_AGAIN = 'Correct the cause, and run the same command again.';
 
@@ -24,6 +25,7 @@ export async function installOrRollBack(
   session: Session,
   plan: Plan,
   keys: SetupKeys,
+  store: Store,
   cluster: Cluster | undefined,
 ): Promise<InstallationResult> {
   const { report, archive } = session;
@@ -32,6 +34,7 @@ export async function installOrRollBack(
   const channelCheck = await testChannelsOnHosts(session, plan, keys, pace);
   let isCommitted = false;
   const commit = async (): Promise<void> => {
+    await recordPlannedPolicies({ store, ring: keys.ring }, plan.policies);
     isCommitted = true;
     report.adviseOnFailure(() => `The setup is not complete. ${RUN_AGAIN}`);
     await runOnAll(session, hosts, ({ operations }) => operations.commit());

@@ -46,6 +46,7 @@ const PLAN: Plan = {
   },
   cluster: 'prod',
   protection: EXPOSED,
+  policies: [],
   retention: ['--keep-daily', '7'],
   channels: [],
 };
@@ -157,6 +158,7 @@ it('the store is asked for again after a typo', async () => {
   const session: Session = {
     ...createSession({ retentionOnly: true, ssh: [] }, '/bakups', '/backups'),
     findIgnoredSettings: () => [],
+    parsePolicyVariables: () => ({}),
     surveyStore: (address) =>
       address === '/backups'
         ? Promise.resolve(PLAN.survey)

@@ -1,10 +1,11 @@
-/* Decides what `setup` installs. An option that is left out keeps the value that the hosts have. */
+/* Decides what `setup` installs. An option that is left out keeps the value that the hosts or the stored policy have. */
 import { askUntilAccepted, formatNameList, type Probe, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES } from '@etcd-kloset/hosts';
 import { runOnAll } from '@etcd-kloset/recover';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind, REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { type BucketFacts, readBucketFacts } from '@etcd-kloset/storage/s3-access';
+import { DEFAULT_SETUP_POLICY, formatRetentionRules, type ProtectionPolicy } from '@etcd-kloset/kloset';
 import { planNotificationChannels } from './channels.ts';
 import { SetupError } from './errors.ts';
 import { rethrowWithPolicy } from './host-policy.ts';
@@ -17,8 +18,8 @@ import { type Session, type StoreSurvey } from './session.ts';
 import { planStoreAccess, type StoreAccess } from './store-access.ts';
 import { getLastPathComponent, findParameter, withObjectLockParameter } from './store-address.ts';
 import { hasOtherMaintainer, lacksMaintenanceKey, requireSufficientKeys } from './shared-store.ts';
-
-const DEFAULT_RETENTION = '--keep-hourly 48 --keep-daily 14 --keep-weekly 8 --keep-monthly 12'.split(' ');
+import { type PlannedPolicy, planPolicies, readEarlierPolicy } from './plan-policy.ts';
+import { chooseDefaultRetention } from './plan-retention.ts';
 
 export interface PlannedHost extends Host {
   /** Undefined with `--retention-only`. */
@@ -39,6 +40,8 @@ export interface Plan {
   /** Undefined if `--retention-only` applies to all clusters of the store. */
   readonly cluster: string | undefined;
   readonly protection: Protection;
+  readonly policies: readonly PlannedPolicy[];
+  /** The rules as arguments of `forget`. The hosts use them only for a cluster without a stored policy. */
   readonly retention: readonly string[];
   readonly channels: readonly HostChannel[];
 }
@@ -52,15 +55,21 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
       session.report.warn(`${CONFIG_FILES.variables} on ${name}: ${mistake}`);
   const members = role === 'member' ? await inspectMembers(session, hosts) : [];
   const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
-  const retentionArguments = options.retention ?? installedSettings?.retention ?? DEFAULT_RETENTION;
+
   const { sessionWithStore, givenAddress, storeSurvey } = await chooseAndSurveyStore(session, hosts);
-  const objectLockTerms = chooseObjectLockTerms(storeSurvey.locks, storeSurvey.requestedLock);
+  const cluster = chooseClusterName(session, role, hosts, givenAddress, storeSurvey);
+  requireSufficientKeys(storeSurvey, role, cluster, hosts);
+  const earlierPolicy = await readEarlierPolicy(storeSurvey, givenAddress, cluster);
+  const objectLockTerms = chooseObjectLockTerms(
+    storeSurvey.locks,
+    storeSurvey.requestedLock,
+    earlierPolicy?.lock,
+  );
   const addressWithLockTerms =
     objectLockTerms?.isInAddress === true
       ? withObjectLockParameter(givenAddress, `${objectLockTerms.terms.mode}:${objectLockTerms.terms.days}d`)
       : givenAddress;
-  const cluster = chooseClusterName(session, role, hosts, addressWithLockTerms, storeSurvey);
-  requireSufficientKeys(storeSurvey, role, cluster, hosts);
+
   const wasDeleteAllowed =
     storeSurvey.keys !== undefined && installedSettings?.mayDeleteFrom === storeSurvey.keys.ring.store;
   const isDeleteAllowed = role === 'retention' || (options.allowDelete ?? wasDeleteAllowed);
@@ -82,13 +91,14 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
     return rethrowWithPolicy(session, givenAddress, error);
   }
   const channels = await planNotificationChannels(session, installedSettings?.channels);
-  return {
+  const installation: Omit<Plan, 'policies' | 'retention'> = {
     role,
     hosts: hosts.map((host, index) => ({
       ...host,
       member: members[index],
       access: storeAccessPerHost[index]!,
-      interval: role === 'member' ? chooseFollowInterval(session, [host, ...hosts]) : undefined,
+      interval:
+        role === 'member' ? chooseFollowInterval(session, [host, ...hosts], earlierPolicy) : undefined,
     })),
     address: addressWithLockTerms,
     survey: storeSurvey,
@@ -107,9 +117,12 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
         lacksMaintenanceKey(storeSurvey) ||
         (!isDeleteAllowed && hasOtherMaintainer(storeSurvey, cluster, installedSettings)),
     },
-    retention: retentionArguments,
     channels,
   };
+  const policies = await planPolicies(session, installation);
+  const rules =
+    cluster === undefined ? chooseDefaultRetention(session, hosts) : policies[0]!.policy.retention;
+  return { ...installation, policies, retention: formatRetentionRules(rules ?? { last: -1 }) };
 }
 
 function requireKnownLock(isLockEnforced: Probe): void {
@@ -137,9 +150,17 @@ export function hasStoreConfigured({ variables }: Host): boolean {
 }
 
 /** @param hosts the host itself first. A new host takes the interval of the others. */
-function chooseFollowInterval({ options }: Session, hosts: readonly Host[]): string | undefined {
+function chooseFollowInterval(
+  { options }: Session,
+  hosts: readonly Host[],
+  earlier: ProtectionPolicy | undefined,
+): string | undefined {
   if (options.interval !== undefined) return `${options.interval / 1000}s`;
-  return hosts.flatMap(({ variables }) => variables['ETCD_KLOSET_INTERVAL'] || [])[0];
+  const earlierMs = earlier?.followIntervalMs ?? Infinity;
+  return (
+    hosts.flatMap(({ variables }) => variables['ETCD_KLOSET_INTERVAL'] || [])[0] ??
+    (earlierMs < DEFAULT_SETUP_POLICY.followIntervalMs ? `${Math.max(1, earlierMs / 1000)}s` : undefined)
+  );
 }
 
 function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {

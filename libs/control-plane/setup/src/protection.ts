@@ -1,4 +1,5 @@
 /* Decides what protects the backups from an intruder on a host, and what the hosts may therefore do. It has no side effects. */
+import { isDeepStrictEqual } from 'node:util';
 import { formatCountWithNoun, type Probe } from '@etcd-kloset/errors';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
@@ -25,14 +26,18 @@ export interface Protection {
 
 /**
  * @param requested the terms in the store's address
+ * @param stored the terms of the stored policy
  * @returns the terms for new objects, and whether the address must set them
  */
 export function chooseObjectLockTerms(
   report: LockReport | undefined,
   requested: LockTerms | undefined,
+  stored?: LockTerms,
 ): { readonly terms: LockTerms; readonly isInAddress: boolean } | undefined {
   if (requested !== undefined) return { terms: requested, isInAddress: true };
   if (report?.enabled.answer !== 'yes' || report.enforced === false) return undefined;
+  if (stored !== undefined && !isDeepStrictEqual(stored, report.byDefault))
+    return { terms: stored, isInAddress: true };
   return { terms: report.byDefault ?? DEFAULT_LOCK, isInAddress: report.byDefault === undefined };
 }
 

@@ -1,6 +1,6 @@
 import { type StatusOptions } from '@etcd-kloset/health';
 import { type Variables } from '@etcd-kloset/hosts';
-import { type Store } from '@etcd-kloset/kloset';
+import { type Store, type ProtectionPolicy, type RetentionRules } from '@etcd-kloset/kloset';
 import { type ConnectionBuilder, WaitNotices } from '@etcd-kloset/recover';
 import { type SheetFacts } from '@etcd-kloset/restore';
 import { type Progress } from '@etcd-kloset/snapshot-io';
@@ -18,8 +18,8 @@ interface SetupOptions {
   readonly hostCredentials: string | undefined;
   readonly allowDelete: boolean | undefined;
   readonly retentionOnly: boolean | undefined;
-  /** The `--keep-…` options, as arguments of `forget`. */
-  readonly retention: readonly string[] | undefined;
+  /** The `--keep-…` options. */
+  readonly retention: RetentionRules | undefined;
   readonly printPolicy: boolean | undefined;
   readonly check: boolean | undefined;
   readonly remove: boolean | undefined;
@@ -77,6 +77,10 @@ export interface SetupRequest {
   readonly openGivenKeys: (address: string) => Promise<SetupKeys | undefined>;
   /** Returns the limits that `status` applies on a host with these variables. */
   readonly parseStatusPolicy: (variables: Variables) => StatusOptions;
+  /** Returns the settings that `forget`, `prune` and `follow` take from these variables. */
+  readonly parsePolicyVariables: (
+    variables: Variables,
+  ) => Pick<ProtectionPolicy, 'retention' | 'followIntervalMs'> & { recoveryWindowMs?: number | undefined };
   /** Describes the lines of a backup.env that have no effect. */
   readonly findIgnoredSettings: (text: string) => string[];
   /** Shows the plan, and rejects unless the operator confirms it. */

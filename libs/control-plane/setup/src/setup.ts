@@ -52,7 +52,13 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
   return survey.withStore<ExitCode>(address, async (store, keys) => {
     const plan = await testAccessOnHosts(session, { ...confirmedPlan, survey: { ...survey, keys } }, keys);
     const clusterInStore = role === 'member' ? clusterByName(store, keys.ring, cluster!) : undefined;
-    const { checks: hostChecks, rollback } = await installOrRollBack(session, plan, keys, clusterInStore);
+    const { checks: hostChecks, rollback } = await installOrRollBack(
+      session,
+      plan,
+      keys,
+      store,
+      clusterInStore,
+    );
     const isInstalled = rollback === undefined;
     // After a rollback, the earlier recovery sheet still applies.
     const recoverySheetFile =

@@ -69,7 +69,13 @@ export {
 } from './registry/definition-signing-keys.ts';
 export { mergeCredentials } from './registry/merge-credentials.ts';
 export { toEditableDefinition, parseDefinitionFromRequest } from './registry/parse-definition.ts';
-export { planRetention, selectRetentionRules } from './retention/plan-retention.ts';
+export {
+  recordConfiguredPolicy,
+  selectAppliedPolicy,
+  selectRetentionRules,
+} from './retention/configured-policy.ts';
+export { predictTargetRetention } from './retention/target-retention.ts';
+export { planRetention } from './retention/plan-retention.ts';
 export {
   type Boot,
   createShutdownController,

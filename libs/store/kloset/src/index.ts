@@ -453,6 +453,7 @@ export {
   REPLICA_POLICY_ENTRY,
   type StoredPolicy,
   getDeletionPolicy,
+  listJournalForPolicy,
 } from './policy/read-policy.ts';
 export { ensurePruneFence, hasPruneFence } from './policy/prune-fence.ts';
 export {
@@ -460,6 +461,7 @@ export {
   formatPolicyChanges,
   formatPolicyDuration,
   listPolicyChanges,
+  strengthenPolicy,
 } from './policy/compare-policies.ts';
 export {
   DEFAULT_POLICY,

@@ -38,6 +38,20 @@ const WITH_COPY = {
 
 export const STORE_FAILURES: readonly FailureRow[] = [
   {
+    title: "a host forgets a snapshot that the owner's policy keeps",
+    code: 'policy.violated',
+    async cause(site) {
+      const key = path.join(site.folder, 'host.key');
+      await site.command(['keys', 'maintenance', '--output', key]);
+      await site.command(['policy', 'set', '--cluster', 'prod', '--keep-last', '9', '--yes']);
+      const snapshot = await site.backUp();
+      await site.backUp();
+      await site.command(['forget', snapshot, '--key-file', key], 1);
+    },
+    says: /a maintenance key/,
+    remedy: (site) => site.command(['policy', 'reverse', '--cluster', 'prod', '--yes']),
+  },
+  {
     title: 'the store is down',
     code: 'store.unavailable',
     cause: ({ store }) => rename(store.folder, `${store.folder}-away`),

@@ -6,7 +6,8 @@ import { newStore, putRecord, withTestClock } from '@etcd-kloset/kloset/testing'
 import { openStorage } from '@etcd-kloset/storage';
 import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { type StorePool } from '../stores/store-pool.ts';
-import { planRetention, selectRetentionRules } from './plan-retention.ts';
+import { selectRetentionRules } from './configured-policy.ts';
+import { planRetention } from './plan-retention.ts';
 
 describe('the retention rules of a cluster', () => {
   const config = buildConfigurationFromObject({
@@ -79,9 +80,12 @@ describe('retention in a store with an empty replication target', () => {
     await backUp('2026-06-02T06:00:00.000Z');
     const target = { storage: await openStorage(offsite.url) };
     const stores = { openWithoutKey: () => Promise.resolve(target) } as unknown as StorePool;
-    const config = buildConfigurationFromObject({ stores: { main, offsite } });
+    const config = buildConfigurationFromObject({
+      stores: { main, offsite },
+      clusters: { prod: { store: 'main' } },
+    });
 
-    const { plan } = (await planRetention({ config, stores }, 'main', cluster, undefined))!;
+    const { plan } = (await planRetention({ config, stores }, 'main', cluster, config.clusters['prod']))!;
     const awaitingReplication = plan.decisions.filter(({ reasons }) => reasons.includes('not-copied'));
     expect(awaitingReplication.map(({ snapshot }) => snapshot.id)).toEqual([oldest, beforeLoss]);
   });

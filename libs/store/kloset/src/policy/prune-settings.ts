@@ -25,11 +25,9 @@ export async function choosePruneSettings(
 ): Promise<PruneSettings> {
   const { cluster, options } = run;
   const { stored, violations, isSuspended } = review;
-  const policy = getDeletionPolicy(stored) ?? options.defaultPolicy;
+  const policy = options.choosePolicy?.(cluster.id, stored) ?? getDeletionPolicy(stored);
   const massDeletion = options.massDeletion ?? policy?.massDeletion;
-  const requestedMs =
-    options.keepChangeLogMs ??
-    Math.max((policy ?? DEFAULT_POLICY).recoveryWindowMs, stored.layers.writer?.recoveryWindowMs ?? 0);
+  const requestedMs = options.keepChangeLogMs ?? (policy ?? stored.policy ?? DEFAULT_POLICY).recoveryWindowMs;
   const minimumMs = cluster.ring.role === 'owner' ? 0 : (stored.layers.owner?.recoveryWindowMs ?? 0);
   if (violations.length > 0)
     run.recordFailure(

@@ -11,6 +11,7 @@ import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-del
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { type ProtectionPolicy } from '../policy/protection-policy.ts';
+import { type StoredPolicy } from '../policy/read-policy.ts';
 
 export interface PrunedCluster {
   /** The cluster's folder id. */
@@ -36,8 +37,8 @@ export interface PruneClusterOptions {
   readonly hasChangeLog: boolean;
   readonly keepChangeLogMs: number | undefined;
   readonly massDeletion?: MassDeletionPolicy | undefined;
-  /** Applies to a cluster without a stored policy. */
-  readonly defaultPolicy?: ProtectionPolicy | undefined;
+  /** Replaces a cluster's stored policy, as far as the owner's allows. */
+  readonly choosePolicy?: ((clusterId: string, stored: StoredPolicy) => ProtectionPolicy) | undefined;
   /** The loss of these keys does not stop the deletion of forgotten snapshots. */
   readonly routineKeys?: RoutineDeletions | undefined;
   readonly signal: AbortSignal | undefined;

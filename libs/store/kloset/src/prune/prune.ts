@@ -10,6 +10,7 @@ import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { deleteStoreProbes } from './delete-leftovers.ts';
 import { type ProtectionPolicy } from '../policy/protection-policy.ts';
+import { type StoredPolicy } from '../policy/read-policy.ts';
 
 export interface PruneOptions {
   /** The name of the only cluster to prune. Default: all clusters. */
@@ -25,8 +26,8 @@ export interface PruneOptions {
    * hold. Default: the policy's, or no hold.
    */
   readonly massDeletion?: MassDeletionPolicy | undefined;
-  /** Applies to a cluster without a stored policy. */
-  readonly defaultPolicy?: ProtectionPolicy | undefined;
+  /** Replaces a cluster's stored policy, as far as the owner's allows. */
+  readonly choosePolicy?: ((clusterId: string, stored: StoredPolicy) => ProtectionPolicy) | undefined;
   /** The loss of these keys does not stop the deletion of forgotten snapshots. */
   readonly routineKeys?: RoutineDeletions | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -72,7 +73,7 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
         isStoreTooFullForChunk: () => (isStoreFullPromise ??= isStoreTooFullForChunk(store, signal)),
         hasChangeLog,
         keepChangeLogMs,
-        defaultPolicy: options.defaultPolicy,
+        choosePolicy: options.choosePolicy,
         massDeletion: massDeletionPolicy,
         routineKeys,
         signal,

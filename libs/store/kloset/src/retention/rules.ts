@@ -142,7 +142,7 @@ export function areRetentionRulesValid(rules: RetentionRules): boolean {
 export function formatRetentionRules(rules: RetentionRules): string[] {
   return [
     ...(['last', ...PERIODS, 'within'] as const).flatMap((rule) =>
-      rules[rule] ? [`--keep-${rule}`, String(rules[rule])] : [],
+      rules[rule] ? [`--keep-${rule}`, rules[rule] === -1 ? 'unlimited' : String(rules[rule])] : [],
     ),
     ...(rules.timeZone === undefined || rules.timeZone === 'UTC' ? [] : ['--time-zone', rules.timeZone]),
   ];

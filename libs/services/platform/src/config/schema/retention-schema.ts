@@ -38,7 +38,7 @@ export type RetentionInFile = z.output<typeof retentionSchema>;
 
 export const storeRetentionSchema = retentionSchema.optional().meta({
   description:
-    'The retention policy that the maintenance worker applies to each cluster. Default: keep everything.',
+    'The retention policy that the maintenance worker applies to each defined cluster. Default: keep everything.',
 });
 
 export const retentionForSchema = z
@@ -54,7 +54,7 @@ export const retentionForSchema = z
   .optional()
   .meta({
     description:
-      'Retention policies by cluster label. The first match overrides `retention`. A cluster without a definition gets the most generous combination of all policies.',
+      'Retention policies by cluster label. The first match overrides `retention`. A cluster without a definition follows its stored policy.',
   });
 
 export const maintenanceSchema = z

@@ -1,0 +1,82 @@
+import {
+  clusterByName,
+  createCredentialRing,
+  DEFAULT_SETUP_POLICY,
+  issueMaintenanceCredential,
+  issueWriterCredential,
+  listJournal,
+  readPolicy,
+  recordPolicy,
+} from '@etcd-kloset/kloset';
+import { createMemoryStorage, newStore } from '@etcd-kloset/kloset/testing';
+import { type ClusterDefinition } from '../config/cluster-definition.ts';
+import { buildConfigurationFromObject } from '../config/load-configuration.ts';
+import { type Logger } from '../logs/logger.ts';
+import { recordConfiguredPolicy, selectAppliedPolicy } from './configured-policy.ts';
+
+const config = buildConfigurationFromObject({
+  stores: {
+    main: { url: '/srv/main', retention: { keepDaily: 2 }, replicateTo: ['offsite'] },
+    offsite: { url: '/srv/offsite' },
+  },
+  clusters: {
+    prod: {
+      store: 'main',
+      endpoints: ['http://127.0.0.1:1'],
+      objective: '3h',
+      schedule: { cron: '0 * * * *' },
+      retention: { keepDaily: 9 },
+    },
+  },
+});
+const prod = config.clusters['prod']!;
+const context = {
+  config,
+  log: { warn: jest.fn() } as unknown as Logger,
+  registry: { getFromStore: () => Promise.resolve(prod) },
+};
+
+async function createCluster() {
+  const { store, ring, bundle } = await newStore(createMemoryStorage());
+  const owner = clusterByName(store, ring, 'prod');
+  return {
+    owner,
+    worker: { ...owner, ring: createCredentialRing(issueMaintenanceCredential(bundle)) },
+    writer: { ...owner, ring: createCredentialRing(issueWriterCredential(bundle)) },
+    readRules: async (name: string, definition?: ClusterDefinition) =>
+      selectAppliedPolicy(config, name, definition, await readPolicy(owner)).retention,
+  };
+}
+
+describe('the services', () => {
+  it('keep all snapshots of an unknown cluster, until its hosts record a policy', async () => {
+    const { owner, writer, readRules } = await createCluster();
+    expect(await readRules('main')).toBeUndefined();
+    await recordPolicy(writer, { ...DEFAULT_SETUP_POLICY, retention: { hourly: 5, daily: 1 } });
+    expect(await readRules('main')).toMatchObject({ hourly: 5, daily: 2 });
+    await recordPolicy(owner, DEFAULT_SETUP_POLICY);
+    expect(await readRules('main')).toEqual(DEFAULT_SETUP_POLICY.retention);
+    expect(await readRules('offsite')).toBeUndefined();
+  });
+
+  it('record a policy once, and still apply it after the cluster has left the configuration', async () => {
+    const { worker, writer, readRules } = await createCluster();
+    for (const cluster of [worker, writer, worker])
+      await recordConfiguredPolicy(context, 'main', cluster, prod);
+    await recordConfiguredPolicy(context, 'main', worker, { ...prod, retention: { last: 1 } });
+    expect(await listJournal(worker)).toHaveLength(1);
+    expect((await readPolicy(worker)).policy).toMatchObject({
+      rpoMs: 10_800_000,
+      snapshotIntervalMs: 3_600_000,
+    });
+    expect(await readRules('main')).toEqual({ daily: 9 });
+  });
+
+  it("never undercut the owner's policy, even with the owner key", async () => {
+    const { owner, worker, readRules } = await createCluster();
+    await recordPolicy(owner, DEFAULT_SETUP_POLICY);
+    for (const cluster of [worker, owner]) await recordConfiguredPolicy(context, 'main', cluster, prod);
+    expect(await readPolicy(worker)).toMatchObject({ signer: 'owner', refused: [] });
+    expect(await readRules('main', prod)).toMatchObject({ daily: 14 });
+  });
+});

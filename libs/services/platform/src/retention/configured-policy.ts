@@ -1,0 +1,163 @@
+/* Turns the services' configuration and a cluster's definition into its policy, and records that in the store. */
+import {
+  type Cluster,
+  DEFAULT_POLICY,
+  formatPolicyChanges,
+  getDeletionPolicy,
+  listJournalForPolicy,
+  mergeRulesKeepingMost,
+  type ProtectionPolicy,
+  readPolicy,
+  recordPolicy,
+  type RetentionRules,
+  type StoredPolicy,
+  strengthenPolicy,
+} from '@etcd-kloset/kloset';
+import { isStorageError } from '@etcd-kloset/storage';
+import { hasLabels } from '../auth/authorize.ts';
+import { backsItselfUp, type ClusterDefinition } from '../config/cluster-definition.ts';
+import { type Configuration } from '../config/configuration.ts';
+import { computeShortestIntervalMs } from '../config/definition-schema.ts';
+import { type Logger } from '../logs/logger.ts';
+
+type Stores = Pick<Configuration, 'stores'>;
+
+function buildConfiguredPolicy(
+  config: Stores,
+  store: string,
+  definition: ClusterDefinition | undefined,
+): ProtectionPolicy {
+  const { maintenance, massDeletion } = config.stores[store]!;
+  const { schedule, objectiveSeconds, followSeconds } = definition ?? {};
+  return {
+    ...DEFAULT_POLICY,
+    managedBy: 'services',
+    rpoMs: objectiveSeconds && objectiveSeconds * 1000,
+    snapshotIntervalMs: schedule && computeShortestIntervalMs(schedule),
+    schedule: schedule && { cron: schedule.cron, timeZone: schedule.timeZone, paused: schedule.paused },
+    followIntervalMs: followSeconds && followSeconds * 1000,
+    retention: selectRetentionRules(config, store, definition),
+    recoveryWindowMs: maintenance.keepFollowed,
+    massDeletion,
+    pruneEveryMs: maintenance.pruneEvery,
+    checkWithinMs: maintenance.checkWithin,
+    drillEveryMs: maintenance.drillEvery,
+  };
+}
+
+/** Whether the configuration is the source of a cluster's policy in this store. Otherwise its hosts or a user record it. */
+function isConfigured(
+  store: string,
+  definition: ClusterDefinition | undefined,
+  { policy }: StoredPolicy,
+): boolean {
+  if (definition === undefined || definition.origin === 'discovered') return false;
+  if (definition.store !== store || definition.schedule !== undefined) return true;
+  return !backsItselfUp(definition) && policy?.managedBy !== 'setup';
+}
+
+/**
+ * The policy by which the services delete a cluster's data from a store. It never keeps less than the owner's. A cluster
+ * with neither a definition nor a stored policy keeps all snapshots, because nobody has reviewed the store's rules for it.
+ */
+export function selectAppliedPolicy(
+  config: Stores,
+  store: string,
+  definition: ClusterDefinition | undefined,
+  stored: StoredPolicy,
+): ProtectionPolicy {
+  const configured = buildConfiguredPolicy(config, store, definition);
+  const { owner, writer } = stored.layers;
+  if (isConfigured(store, definition, stored) || definition?.retention !== undefined)
+    return owner ? strengthenPolicy(owner, configured) : configured;
+  const signed = getDeletionPolicy(stored);
+  if (signed !== undefined) {
+    // The source's policy must not shorten the retention of a replication target.
+    const isTarget = Object.values(config.stores).some(({ replicateTo }) => replicateTo.includes(store));
+    return isTarget && !stored.isReplica ? strengthenPolicy(signed, configured) : signed;
+  }
+  if (writer !== undefined) return strengthenPolicy(configured, writer);
+  return definition === undefined || definition.origin === 'discovered'
+    ? { ...configured, retention: undefined }
+    : configured;
+}
+
+interface Context {
+  readonly config: Pick<Configuration, 'stores' | 'webhooks'>;
+  readonly log: Logger;
+  readonly registry: { getFromStore(name: string): Promise<ClusterDefinition | undefined> };
+}
+
+/**
+ * Records the policy of a configured cluster, at most with the authority of a maintenance key. A store that rejects the
+ * entry causes only a warning, because a full store must still be pruned.
+ *
+ * @throws StorageError
+ */
+export async function recordConfiguredPolicy(
+  { config, log, registry }: Context,
+  store: string,
+  cluster: Cluster,
+  definition: ClusterDefinition,
+): Promise<void> {
+  const journal = await listJournalForPolicy(cluster);
+  const stored = await readPolicy(cluster, journal);
+  const wouldOverruleOwner = cluster.ring.role === 'owner' && stored.signer === 'owner';
+  if (!isConfigured(store, definition, stored) || wouldOverruleOwner || stored.rejected.length > 0) return;
+  const record = (from: ClusterDefinition, dryRun: boolean) =>
+    recordPolicy(
+      cluster,
+      {
+        ...buildConfiguredPolicy(config, store, from),
+        lock: cluster.store.storage.lock?.requestedTerms,
+        channels: config.webhooks.map(({ name }) => name),
+      },
+      { isReplica: from.store !== store, isDelegated: true, actor: 'services', journal, dryRun },
+    );
+  const { isChanged, refused } = await record(definition, true);
+  const fields = { store, cluster: definition.name };
+  if (refused.length > 0 && stored.signer === 'owner' && definition.store === store)
+    log.warn("The owner's policy overrules the configuration of a cluster.", {
+      ...fields,
+      reason: formatPolicyChanges(refused),
+    });
+  // Redis is not trusted, so a change is recorded only from the definition in the store.
+  const confirmed = isChanged ? await registry.getFromStore(definition.name) : undefined;
+  try {
+    if (confirmed !== undefined) await record(confirmed, false);
+  } catch (error) {
+    if (!isStorageError(error) || !['storage.full', 'storage.denied'].includes(error.code)) throw error;
+    log.warn('The policy of a cluster could not be recorded.', { ...fields, error });
+  }
+}
+
+/**
+ * The retention policy of a cluster in a store, or undefined to keep everything. A cluster's own policy
+ * applies only in its own store, and replication targets use theirs.
+ *
+ * Snapshot labels are ignored, because any writer can choose them. A cluster without a definition gets the
+ * most generous of the store's policies, because its definition may have been removed or be unreadable.
+ *
+ * @param cluster undefined for a cluster without a definition
+ */
+export function selectRetentionRules(
+  { stores }: Pick<Configuration, 'stores'>,
+  store: string,
+  cluster:
+    | (Pick<ClusterDefinition, 'store' | 'labels' | 'retention'> & Partial<Pick<ClusterDefinition, 'origin'>>)
+    | undefined,
+): RetentionRules | undefined {
+  if (cluster?.store === store && cluster.retention !== undefined) return cluster.retention;
+  const { retention, retentionFor } = stores[store]!;
+  if (
+    retention === undefined ||
+    retentionFor.length === 0 ||
+    (cluster !== undefined && cluster.origin !== 'discovered')
+  ) {
+    return retentionFor.find(({ labels }) => hasLabels(cluster?.labels ?? {}, labels))?.rules ?? retention;
+  }
+  return retentionFor.reduce(
+    (mergedRules, { rules }) => mergeRulesKeepingMost(mergedRules, rules),
+    retention,
+  );
+}
