@@ -50,6 +50,7 @@ COPY libs/services/jobs/package.json libs/services/jobs/
 COPY libs/store/kloset/package.json libs/store/kloset/
 COPY libs/database/kubernetes/package.json libs/database/kubernetes/
 COPY libs/database/mvcc/package.json libs/database/mvcc/
+COPY libs/protection/audit/package.json libs/protection/audit/
 COPY libs/protection/health/package.json libs/protection/health/
 COPY libs/protection/notify/package.json libs/protection/notify/
 COPY libs/protection/tasks/package.json libs/protection/tasks/

@@ -38,6 +38,7 @@ const features = [
   'inspect',
   'drill',
   'catalog',
+  'audit',
   'restore-plan',
   'replication',
   'tasks',

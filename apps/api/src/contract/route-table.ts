@@ -1,4 +1,5 @@
 import { type NamedRoute, type Route } from './route.ts';
+import * as audit from './routes/audit.ts';
 import * as backups from './routes/backups.ts';
 import * as clusters from './routes/clusters.ts';
 import * as events from './routes/events.ts';
@@ -30,6 +31,7 @@ const ROUTE_MODULE_EXPORTS = {
   ...stores,
   ...maintenance,
   ...schedules,
+  ...audit,
   ...events,
   ...session,
   ...service,

@@ -12,6 +12,7 @@ import { waitForDrain, createCloseSignal } from '../http/stream-response.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type EventFeed, type EventFilter, type FeedItem, openEventFeed } from './event-feed.ts';
 import { EventHubService } from './event-hub.service.ts';
+import { narrowIncidentEvent } from './narrow-incident-event.ts';
 
 const MAX_READERS = 200;
 
@@ -67,7 +68,14 @@ export class EventsService {
         isWanted,
         onTooSlow: disconnectSlowClient,
       });
-      await sendEvents(response, feed, (item) => this.fileNames.redactUnlessAdmin(caller, item));
+      const narrow = (item: FeedItem): FeedItem => {
+        if (!('streamed' in item)) return item;
+        const event = narrowIncidentEvent(item.streamed.event, (name) =>
+          this.clusterAccess.maySee(caller, name),
+        );
+        return { ...item, streamed: { ...item.streamed, event } };
+      };
+      await sendEvents(response, feed, (item) => this.fileNames.redactUnlessAdmin(caller, narrow(item)));
     } finally {
       releaseSlot();
     }
@@ -138,6 +146,14 @@ export function createEventFilter(
   return ({ type: eventType, data }) => {
     const clusterName = 'cluster' in data ? data.cluster : undefined;
     if (requestedTypes !== undefined && !requestedTypes.includes(eventType)) return false;
+    if ('problem' in data && data.clusters.length > 0) {
+      const names = data.clusters.filter((name) => name === (cluster ?? name));
+      const maySeeAny = (): boolean => names.some((name) => clusterAccess.maySee(principal, name));
+      // Reloading the list gives the current labels. If that fails, the last known labels apply.
+      return principal.clusters === undefined
+        ? maySeeAny()
+        : clusterAccess.listAll().then(maySeeAny, maySeeAny);
+    }
     if (cluster !== undefined && clusterName !== cluster) return false;
     if (eventType === ADMIN_ONLY_EVENT && !hasRole(principal, 'admin')) return false;
     if (clusterName === undefined || principal.clusters === undefined)

@@ -99,7 +99,7 @@ async function emitLagEvent(
 ): Promise<string | undefined> {
   if (follower === undefined)
     return undecidedProblemCodes?.includes('change-log.lagging') === true ? reportedState : undefined;
-  const { storedUntil, enabledAt = now } = follower;
+  const { storedUntil, enabledAt = storedUntil ?? now } = follower;
   if (problems.some(({ code }) => code === 'change-log.lagging')) {
     if (reportedState !== undefined) return reportedState;
     const lagStartMs = Math.max(Date.parse(storedUntil ?? enabledAt), Date.parse(enabledAt));

@@ -15,6 +15,7 @@ import { tryImportLegacyAlerts } from './legacy-incidents.ts';
 import { getRecoveryStoreAddresses } from './notified-address.ts';
 import { computeOutageGraceMs, NotifierElection, type RedisEvidence } from './notifier-election.ts';
 import { SharedState } from './shared-state.ts';
+import { createJournalRecorder, createStreamRecorder } from './incident-recorders.ts';
 
 export interface MonitorSource {
   /** Gathers the evidence, and derives the next list. */
@@ -22,6 +23,8 @@ export interface MonitorSource {
     redisEvidence: RedisEvidence,
     previous: ProblemList | undefined,
   ): Promise<Pick<Round, 'problemList' | 'labels'>>;
+  /** The name of a cluster's store. */
+  findStore?(cluster: string): string | undefined;
   /** Runs on the notifying replica after each round in which Redis works. */
   afterRound?(problemList: ProblemList): Promise<void>;
 }
@@ -92,7 +95,13 @@ export class ProblemMonitor {
       this.state.setProblemListInMemory(problemListAndLabels.problemList);
       return;
     }
-    await this.#notifier.runDeliveryRound(notificationRound, signal);
+    const recorders = {
+      stream: createStreamRecorder(this.#boot, isRedisUsable),
+      journal: createJournalRecorder(this.#boot, notificationRound.problemList, (name) =>
+        source.findStore?.(name),
+      ),
+    };
+    await this.#notifier.runDeliveryRound({ ...notificationRound, recorders }, signal);
     if (isRedisUsable) await source.afterRound?.(problemListAndLabels.problemList);
   }
 }

@@ -75,6 +75,7 @@ export class ProblemsService extends BackgroundService {
   protected start(): BackgroundTask[] {
     const monitorLoop = ProblemMonitor.getOrCreate(this.boot).startLoop({
       deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
+      findStore: (cluster) => this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store,
       afterRound: async (list) => {
         await emitRpoAndLagEvents(this.redis, list, this.#lastClusterEvidence);
         await this.#repeatBackupsLostToOutage(list);

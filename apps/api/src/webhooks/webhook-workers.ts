@@ -35,6 +35,7 @@ import { type Queues, startWorker } from '../queues/queues.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
 import { DeliveryLog } from '../problems/delivery-log.ts';
 import { configureQueueRateLimit } from './queue-upkeep.ts';
+import { narrowIncidentEvent } from '../events/narrow-incident-event.ts';
 
 /** Queues are polled, because other replicas add events and failed deliveries become due again. */
 const POLL_INTERVAL_MS = 1000;
@@ -234,14 +235,13 @@ export function startWebhookForwarder(
         const forwardResults = await Promise.allSettled([
           saveFailureEventAsProblem(redis, event),
           ...config.webhooks.map(async (webhook) => {
-            if (
-              !wantsEvent(webhook, event) ||
-              !(await matchesClusterSelector(webhook, event.data, clusterAccess))
-            )
-              return;
+            const selected = wantsEvent(webhook, event)
+              ? await applyClusterSelector(webhook, event, clusterAccess)
+              : undefined;
+            if (selected === undefined) return;
             const queue = queues.webhooks.getOrOpen(webhook.name);
             await configureQueueRateLimit(queue, webhook);
-            await queueWebhook(queue, webhook.name, secretPathRedactor.redact(event));
+            await queueWebhook(queue, webhook.name, secretPathRedactor.redact(selected));
             workers.wake(webhook.name);
           }),
         ]);
@@ -275,6 +275,8 @@ export function startWebhookForwarder(
  * from the notifier instead. Except for PagerDuty, they also receive the other events that they list.
  */
 function wantsEvent({ format, events: subscribedEventTypes }: WebhookConfig, event: CloudEvent): boolean {
+  // The notifier delivers incidents to a webhook that lists them, so that they arrive even without Redis.
+  if ('problem' in event.data && subscribedEventTypes?.includes('problem.opened') === true) return false;
   if (format === 'cloudevents') return isForWebhook(subscribedEventTypes, event);
   return (
     format !== 'pagerduty' &&
@@ -283,16 +285,21 @@ function wantsEvent({ format, events: subscribedEventTypes }: WebhookConfig, eve
   );
 }
 
-/**
- * Whether an event matches the webhook's cluster selector. It throws if the cluster's labels cannot be read.
- */
-async function matchesClusterSelector(
+/** Returns undefined if the event concerns none of the webhook's clusters. It throws if their labels cannot be read. */
+async function applyClusterSelector(
   { name, clusters }: WebhookConfig,
-  data: object,
+  event: CloudEvent,
   clusterAccess: ClusterAccessService,
-): Promise<boolean> {
-  if (clusters === undefined) return true;
-  if (!('cluster' in data) || typeof data.cluster !== 'string') return false;
+): Promise<CloudEvent | undefined> {
+  if (clusters === undefined) return event;
+  const { data } = event;
+  const maySee = (cluster: string): boolean =>
+    clusterAccess.maySee({ name, role: 'viewer', clusters }, cluster);
+  if ('problem' in data) {
+    await clusterAccess.listAll();
+    return data.clusters.some(maySee) ? narrowIncidentEvent(event, maySee) : undefined;
+  }
+  if (!('cluster' in data)) return undefined;
   await clusterAccess.refreshLabels(data.cluster);
-  return clusterAccess.maySee({ name, role: 'viewer', clusters }, data.cluster);
+  return maySee(data.cluster) ? event : undefined;
 }

@@ -1,4 +1,5 @@
 import { apiKey } from './api-key.ts';
+import { audit } from './audit.ts';
 import { backup } from './backup.ts';
 import { check } from './check.ts';
 import { type CommandDefinition } from './command.ts';
@@ -38,7 +39,7 @@ export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>
   'Back up and restore': [setup, init, backup, follow, importCommand, restore, recover, writeBack, drill],
   'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, restorePoints],
   'Maintain the store': [
-    ...[status, check, repair, copy, forget, prune, pin],
+    ...[status, audit, check, repair, copy, forget, prune, pin],
     ...[policyShow, policySet, policyAgree, policyReverse],
     ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysMaintenance],
     ...[locksList, locksExtend],

@@ -29,6 +29,7 @@ import { type ExitCode } from '../commands/command.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
 import { UsageError } from '../usage-error.ts';
 import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
+import { createJournalRecorder } from './record-incidents.ts';
 
 /** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */
 export async function runMonitoringRound(
@@ -100,11 +101,12 @@ export async function notifyChannelsOfUnitOutcome(
 }
 
 function sendNotifications(
-  { options, report, signal }: UnitInvocation,
+  invocation: UnitInvocation,
   state: NotifierStateStore,
   problemList: ProblemList,
   channels: readonly HostChannel[],
 ): Promise<boolean> {
+  const { options, report, signal } = invocation;
   const notifier = new Notifier(state, {
     onAttempt: (channel, failure) => {
       if (failure !== undefined) report.warn(`${channel} was not notified: ${describeError(failure.error)}`);
@@ -114,6 +116,7 @@ function sendNotifications(
     problemList,
     labels: new Map(options.cluster === undefined ? [] : [[options.cluster, {}]]),
     channels: channels.map(toChannelSettings),
+    recorders: { journal: createJournalRecorder(invocation, problemList) },
     findStoreAddress: () => toPortableAddress(options.store),
   };
   return notifier.runDeliveryRound(notificationRound, signal);

@@ -16,6 +16,8 @@ import { type ChannelSettings, type Labels } from './channel-settings.ts';
 import { buildDedupKey } from './payloads.ts';
 import { type NotifiedIncident } from './state.ts';
 
+type Subscription = Pick<ChannelSettings, 'name' | 'source' | 'format' | 'events' | 'selects'>;
+
 /** The open problems, and what is needed to address them to channels. */
 export interface Situation {
   readonly problemList: ProblemList;
@@ -34,7 +36,7 @@ export interface Change {
 /** The problems that concern a channel, each with only those of its clusters that the channel covers. */
 export function selectChannelProblems(
   { problemList, labels: labelsByCluster }: Situation,
-  { name, selects: coversCluster }: ChannelSettings,
+  { name, selects: coversCluster }: Subscription,
 ): readonly Problem[] {
   const problemsExceptOwnFailure = problemList.problems.filter(
     ({ id }) => id !== `channel.failing///${name}`,
@@ -48,7 +50,7 @@ export function selectChannelProblems(
 }
 
 /** The incidents that should be open in a channel. */
-export function listCurrentIncidents(situation: Situation, channel: ChannelSettings): NotifiedIncident[] {
+export function listCurrentIncidents(situation: Situation, channel: Subscription): NotifiedIncident[] {
   return listIncidents({ problems: selectChannelProblems(situation, channel) })
     .filter((incident) => isSubscribed(channel, incident))
     .map((incident) => buildIncidentNotification(incident, situation, channel));
@@ -57,7 +59,7 @@ export function listCurrentIncidents(situation: Situation, channel: ChannelSetti
 /** Lists the changes to send. Resolutions come first, so that the end of an old occurrence cannot close a new one. */
 export function listIncidentChangesToSend(
   situation: Situation,
-  channel: ChannelSettings,
+  channel: Subscription,
   notifiedIncidents: readonly NotifiedIncident[],
 ): Change[] {
   const getOccurrenceKey = ({ data }: NotifiedIncident): string => `${data.problem} ${data.since}`;
@@ -96,13 +98,13 @@ function rankSeverity(severity: Severity): number {
 }
 
 function isSubscribed(
-  { format, events: subscribedEventTypes }: ChannelSettings,
+  { format, events: subscribedEventTypes }: Subscription,
   { problem, consequences, severity }: Incident,
 ): boolean {
   if (severity === 'info') return false;
   if (subscribedEventTypes?.includes('problem.opened') === true) return true;
-  // A CloudEvents receiver may not know the type `problem.opened`, so it gets incidents only if it subscribes to that
-  // type explicitly.
+  // Without that subscription, a CloudEvents receiver gets incidents from the event stream. If it rejects the type, the
+  // event then becomes a dead letter, and is not retried for ever.
   if (format === 'cloudevents') return false;
   if (subscribedEventTypes === undefined) return format !== 'pagerduty' || severity !== 'warning';
   return [problem, ...consequences].some(({ code }) =>
@@ -113,7 +115,7 @@ function isSubscribed(
 function buildIncidentNotification(
   { problem, consequences, severity, clusters }: Incident,
   { findStoreAddress = (store) => store }: Situation,
-  { source }: ChannelSettings,
+  { source }: Subscription,
 ): NotifiedIncident {
   const { id, code, store, since, cause, remedy } = problem;
   const data: EventData<'problem.opened'> = {

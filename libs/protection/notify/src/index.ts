@@ -1,7 +1,8 @@
 export { Channel } from './channel.ts';
 export { type ChannelSettings } from './channel-settings.ts';
 export { listCurrentIncidents } from './compare-incidents.ts';
-export { isReportedAsProblem } from './message.ts';
+export { isReportedAsProblem, truncate } from './message.ts';
 export { buildDedupKey } from './payloads.ts';
 export { countUndelivered, Notifier, type Round } from './notifier.ts';
 export { type NotifierState, type NotifierStateStore, type NotifiedIncident } from './state.ts';
+export { type IncidentRecorder } from './incident-recorders.ts';

@@ -100,6 +100,8 @@ const PROBLEM_EVENTS: ReadonlySet<string> = new Set([
   'store.writable',
   'retention.resumed',
   'copy.recovered',
+  'problem.opened',
+  'problem.resolved',
 ]);
 
 /** Whether an incident or its resolution already reports this event. Sending the event too would notify people twice. */

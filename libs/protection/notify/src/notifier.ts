@@ -7,6 +7,7 @@
  * - A failed delivery is retried in later rounds until its message is outdated, and delays no other channel.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { type ProblemList } from '@etcd-kloset/health';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { createLimiter } from '@etcd-kloset/timing';
@@ -15,9 +16,12 @@ import { type ChannelSettings } from './channel-settings.ts';
 import { type Change, listIncidentChangesToSend, type Situation } from './compare-incidents.ts';
 import { planHeartbeat } from './heartbeat.ts';
 import { type ChannelState, type NotifierState, type NotifierStateStore } from './state.ts';
+import { type IncidentRecorder, queueIncidentChanges } from './incident-recorders.ts';
 
 export interface Round extends Situation {
   readonly channels: readonly ChannelSettings[];
+  /** They run after the channels, so that a slow store delays no notification. */
+  readonly recorders?: Readonly<Record<string, IncidentRecorder>> | undefined;
 }
 
 export interface NotifierOptions {
@@ -53,7 +57,7 @@ export class Notifier {
    * @throws the errors of the state store
    */
   async runDeliveryRound(round: Round, signal = new AbortController().signal): Promise<boolean> {
-    const { problemList, channels } = round;
+    const { problemList, channels, recorders = {} } = round;
     const loadedState = await this.#store.load();
     let state: NotifierState = { revision: 0, channels: {}, ...loadedState, list: problemList };
     const runSerially = createLimiter(1);
@@ -63,11 +67,14 @@ export class Notifier {
       const stateRevision = isChanged
         ? Math.max(state.revision + 1, Date.parse(problemList.time))
         : state.revision;
-      state = { list: problemList, revision: stateRevision, channels: channelStates };
+      state = { ...state, revision: stateRevision, channels: channelStates };
       return runSerially(() => this.#store.save(state));
     };
+    const queued = queueIncidentChanges(round, Object.keys(recorders), state.recorders);
+    if (queued !== undefined) state = { ...state, recorders: queued };
     await saveState(
-      computeProblemListFingerprint(loadedState?.list) !== computeProblemListFingerprint(problemList),
+      queued !== undefined ||
+        computeProblemListFingerprint(loadedState?.list) !== computeProblemListFingerprint(problemList),
     );
     const isUpToDatePerChannel = await Promise.all(
       channels.map((settings) => {
@@ -79,6 +86,14 @@ export class Notifier {
           : this.#deliverChanges(round, settings, channelState, signal, save);
       }),
     );
+    for (const [name, record] of Object.entries(recorders)) {
+      const { open = [], pending = {} } = state.recorders ?? {};
+      const changes = pending[name] ?? [];
+      const remaining = changes.length === 0 || signal.aborted ? changes : await record(changes);
+      if (isDeepStrictEqual(remaining, changes)) continue;
+      state = { ...state, recorders: { open, pending: { ...pending, [name]: remaining } } };
+      await saveState(true);
+    }
     return isUpToDatePerChannel.every((isUpToDate) => isUpToDate);
   }
 

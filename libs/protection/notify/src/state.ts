@@ -16,6 +16,7 @@ export interface NotifierState {
   /** The problem list of the last notification round. The next list must be derived from it. */
   readonly list: ProblemList | undefined;
   readonly channels: Readonly<Record<string, ChannelState>>;
+  readonly recorders?: RecorderState | undefined;
 }
 
 export interface ChannelState {
@@ -41,4 +42,17 @@ export interface NotifiedIncident {
   readonly dedupKey: string;
   /** The delivery failed, but the receiver may still have received the message. */
   readonly isUnconfirmed?: boolean | undefined;
+}
+
+export interface IncidentChange {
+  readonly data: EventData<'problem.opened'>;
+  readonly isResolution: boolean;
+  /** When the change was noticed (RFC 3339). */
+  readonly time: string;
+}
+
+export interface RecorderState {
+  readonly open: readonly NotifiedIncident[];
+  /** The changes that each recorder still lacks, by its name. */
+  readonly pending: Readonly<Record<string, readonly IncidentChange[]>>;
 }

@@ -72,6 +72,50 @@ export interface paths {
     patch?: never;
     trace?: never;
   };
+  '/v1/audit': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Get the audit report of a period
+     * @description For each cluster: how long the RPO was met, the longest gap, test restores, lock coverage, incidents and access.
+     *
+     *     Any API key is sufficient.
+     */
+    get: operations['readAuditReport'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/audit/csv': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Get the audit report of a period as CSV
+     * @description If a store fails after the first cluster was sent, the connection is closed before the end of the response.
+     *
+     *     Any API key is sufficient.
+     */
+    get: operations['exportAuditReport'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
   '/v1/clusters': {
     parameters: {
       query?: never;
@@ -1407,6 +1451,11 @@ export interface components {
       time: string;
       writes: number;
     };
+    AuditPage: {
+      items: components['schemas']['ClusterAudit'][];
+      /** @description The cursor of the next page. */
+      next?: string;
+    };
     BackupRequest: {
       /** @description Labels to store with the snapshot. */
       labels?: {
@@ -1573,6 +1622,91 @@ export interface components {
       version: number;
       /** @description Likely mistakes in the definition. Only in the answer to a change. */
       warnings?: string[];
+    };
+    ClusterAudit: {
+      access: {
+        /** @description `download`, `read`, `restore`, `recover`, `policy`, `cluster` or `keys`. */
+        action: string;
+        /** @description The user or API key, as the program that wrote the entry named it. */
+        actor: string;
+        detail: string;
+        /** @description The role of the store key that wrote the entry. */
+        key: string;
+        revision: number | null;
+        snapshot: string | null;
+        /** Format: date-time */
+        time: string;
+      }[];
+      /** @description Access before this time is unknown. Null if the journal covers no part of the period. */
+      accessRecordedSince: string | null;
+      cluster: string;
+      days: {
+        backups: number;
+        /** Format: date */
+        day: string;
+        metSeconds: number;
+        missedSeconds: number;
+        /** @enum {string} */
+        rpo: 'met' | 'missed' | 'unknown';
+        /** @description The time without a stored RPO, or without evidence of the snapshots. */
+        unknownSeconds: number;
+      }[];
+      /** Format: date-time */
+      from: string;
+      incidents: {
+        cause: string;
+        code: string;
+        /** @description Null if the incident is open, or if its end was not recorded. */
+        endedAt: string | null;
+        severity: string;
+        /** Format: date-time */
+        since: string;
+        title: string;
+      }[];
+      /** @description Incidents before this time are unknown. Null if no monitor recorded any part of the period. */
+      incidentsRecordedSince: string | null;
+      locks: {
+        failedExtensions: number;
+        /** @description The time for which a lock extension had confirmed the locks of all restore points. */
+        lockedSeconds: number;
+        /** @description According to the last lock extension before the end of the period. */
+        protectedUntil: string | null;
+        unknownSeconds: number;
+      };
+      /** @description The longest time without a new backup. It may begin before the period. */
+      longestGap: {
+        /** Format: date-time */
+        from: string;
+        /** @description False if evidence is missing, so that the real gap may have been shorter. */
+        isExact: boolean;
+        seconds: number;
+        /** Format: date-time */
+        to: string;
+      } | null;
+      rpo: {
+        metSeconds: number;
+        missedSeconds: number;
+        /** @description The RPOs that applied during the period. */
+        objectivesSeconds: number[];
+        /** @description The time without a stored RPO, or without evidence of the snapshots. */
+        unknownSeconds: number;
+      };
+      testRestores: {
+        /** @description The error code of a failure. */
+        code: string | null;
+        /** @description `drill`, `rehearsal`, or `file` if no etcd was started. */
+        method: string;
+        recoverySeconds: number | null;
+        /** @enum {string} */
+        result: 'passed' | 'failed' | 'after-data-loss';
+        snapshot: string;
+        /** Format: date-time */
+        time: string;
+      }[];
+      /** Format: date-time */
+      to: string;
+      /** @description The journal entries and snapshot records that are corrupt, forged, or need a newer key. */
+      unreadable: number;
     };
     ClusterChange: {
       /** @description The only addresses that services connect to, advertised member URLs included: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`. Default: any address. */
@@ -7006,6 +7140,203 @@ export interface operations {
         };
         content: {
           'application/json': components['schemas']['Health'];
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  readAuditReport: {
+    parameters: {
+      query?: {
+        cluster?: string;
+        /** @description The `next` value of the previous page. */
+        cursor?: string;
+        /** @description The first day, in UTC. A report covers 30 days by default, and at most 400. */
+        from?: string;
+        limit?: number;
+        /** @description Only the clusters that are backed up to this store. */
+        store?: string;
+        /** @description The last day. Default: today. */
+        to?: string;
+      };
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description One page of clusters. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['AuditPage'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`, `store.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  exportAuditReport: {
+    parameters: {
+      query?: {
+        cluster?: string;
+        /** @description The first day, in UTC. A report covers 30 days by default, and at most 400. */
+        from?: string;
+        /** @description Only the clusters that are backed up to this store. */
+        store?: string;
+        /** @description The last day. Default: today. */
+        to?: string;
+      };
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description A row for each fact. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'text/csv': string;
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`, `store.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
           'application/problem+json': components['schemas']['Problem'];
         };
       };

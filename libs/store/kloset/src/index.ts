@@ -35,6 +35,7 @@ export {
   withAccessRecord,
 } from './audit/access-records.ts';
 export { appendWithDeadline } from './audit/append-with-deadline.ts';
+export { isIntactDecodedImport, readBackupEvidence, type SnapshotFact } from './audit/backup-evidence.ts';
 export { ByteReader, ByteWriter } from './format/byte-reader-writer.ts';
 export {
   compress,

@@ -26,6 +26,7 @@ export interface CommandArguments {
   log: readonly [string];
   'restore-points': readonly [string?];
   status: readonly [];
+  audit: readonly [];
   check: readonly [];
   repair: readonly [];
   copy: readonly [...string[]];
@@ -131,6 +132,10 @@ export interface CommandOptions {
     & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'warnDrill' | 'maxLag' | 'acknowledgeDeletion' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
+  'audit':
+    & Flags<'csv' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'to' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
   'check':
     & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>

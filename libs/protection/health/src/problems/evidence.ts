@@ -1,4 +1,4 @@
-import { type DatabaseUsage, isBackdatedId, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type HostFilesProblem, lacksRequiredHostFiles } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
@@ -155,11 +155,6 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     v2Data: etcd.v2Data,
     database: etcd.database,
   };
-}
-
-/** No cluster can verify an imported file, so it counts towards the RPO if it was intact and could be decoded. */
-function isIntactDecodedImport({ id, source, encoding, proof }: SnapshotSummary): boolean {
-  return source === 'file' && proof === 'unproven' && encoding === 'rows' && !isBackdatedId(id);
 }
 
 export function countsTowardsRpo({ proof, isImport }: Pick<SnapshotEvidence, 'proof' | 'isImport'>): boolean {

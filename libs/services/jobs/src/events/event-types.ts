@@ -338,8 +338,8 @@ export const eventSchemas = {
     ),
   }),
   /**
-   * A problem has opened, or its severity has risen. This event is sent directly to the webhooks that list its type, so
-   * that delivery does not depend on Redis. It never appears in the event stream.
+   * A problem has opened, or its severity has risen. A webhook that lists this type gets it directly, so that
+   * delivery does not depend on Redis. An incident with more clusters than one event can name is split over several events.
    */
   'problem.opened': incident,
   /** The problem of an earlier `problem.opened` is no longer open. */

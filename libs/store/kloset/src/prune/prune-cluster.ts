@@ -27,6 +27,7 @@ import { writeCheckpointIfDue } from './write-checkpoint.ts';
 import { parseObjectName } from '../format/object-names.ts';
 import { choosePruneSettings, type PruneSettings } from '../policy/prune-settings.ts';
 import { reviewHistory } from '../policy/review-history.ts';
+import { preserveBackupEvidence } from '../audit/backup-evidence.ts';
 
 /**
  * Prune deletes the records of forgotten snapshots and, two days later, the chunks and tables that no record
@@ -78,6 +79,7 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
     await reviewHistory(run.cluster, { listing, isForRemoval: true }),
     startedAt,
   );
+  if (!run.options.dryRun) await tryPreserveEvidence(run, listing, history, startedAt);
   await deleteForgottenRecords(run, listing, history, settings);
   if (run.options.hasChangeLog)
     await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, history, settings, startedAt));
@@ -101,6 +103,21 @@ async function tryWriteCheckpoint(run: PruneRun, { objects }: PruneListing): Pro
   } catch (error) {
     if (!isStorageError(error)) throw error;
     run.warnings.add(`no checkpoint was written, so commands may need more requests: ${error.message}`);
+  }
+}
+
+/** A full store must be pruned although it accepts no entry. The audit report then calls the period unknown. */
+async function tryPreserveEvidence(
+  run: PruneRun,
+  listing: PruneListing,
+  history: History,
+  now: Date,
+): Promise<void> {
+  try {
+    await preserveBackupEvidence(run.cluster, listing, history, now);
+  } catch (error) {
+    if (!isStorageError(error) || !['storage.full', 'storage.denied'].includes(error.code)) throw error;
+    run.warnings.add(`the audit report will lack the deleted snapshots: ${error.message}`);
   }
 }
 

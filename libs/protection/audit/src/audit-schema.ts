@@ -1,0 +1,86 @@
+/* The audit report of one cluster, as the CLI and the API give it. A null stands for "unknown" unless a field says otherwise. */
+import * as z from 'zod';
+
+const time = z.iso.datetime();
+const seconds = z.number().nonnegative();
+
+const rpoTimesSchema = z.object({
+  metSeconds: seconds,
+  missedSeconds: seconds,
+  unknownSeconds: seconds.describe('The time without a stored RPO, or without evidence of the snapshots.'),
+});
+
+export const clusterAuditSchema = z.object({
+  cluster: z.string(),
+  from: time,
+  to: time,
+  rpo: rpoTimesSchema.extend({
+    objectivesSeconds: z.array(seconds).describe('The RPOs that applied during the period.'),
+  }),
+  longestGap: z
+    .object({
+      from: time,
+      to: time,
+      seconds,
+      isExact: z
+        .boolean()
+        .describe('False if evidence is missing, so that the real gap may have been shorter.'),
+    })
+    .nullable()
+    .describe('The longest time without a new backup. It may begin before the period.'),
+  locks: z.object({
+    lockedSeconds: seconds.describe(
+      'The time for which a lock extension had confirmed the locks of all restore points.',
+    ),
+    unknownSeconds: seconds,
+    protectedUntil: time
+      .nullable()
+      .describe('According to the last lock extension before the end of the period.'),
+    failedExtensions: z.int(),
+  }),
+  days: z.array(
+    rpoTimesSchema.extend({ day: z.iso.date(), rpo: z.enum(['met', 'missed', 'unknown']), backups: z.int() }),
+  ),
+  testRestores: z.array(
+    z.object({
+      time,
+      method: z.string().describe('`drill`, `rehearsal`, or `file` if no etcd was started.'),
+      snapshot: z.string(),
+      result: z.enum(['passed', 'failed', 'after-data-loss']),
+      code: z.string().nullable().describe('The error code of a failure.'),
+      recoverySeconds: seconds.nullable(),
+    }),
+  ),
+  incidentsRecordedSince: time
+    .nullable()
+    .describe('Incidents before this time are unknown. Null if no monitor recorded any part of the period.'),
+  incidents: z.array(
+    z.object({
+      code: z.string(),
+      title: z.string(),
+      severity: z.string(),
+      cause: z.string(),
+      since: time,
+      endedAt: time.nullable().describe('Null if the incident is open, or if its end was not recorded.'),
+    }),
+  ),
+  accessRecordedSince: time
+    .nullable()
+    .describe('Access before this time is unknown. Null if the journal covers no part of the period.'),
+  access: z.array(
+    z.object({
+      time,
+      actor: z.string().describe('The user or API key, as the program that wrote the entry named it.'),
+      key: z.string().describe('The role of the store key that wrote the entry.'),
+      action: z.string().describe('`download`, `read`, `restore`, `recover`, `policy`, `cluster` or `keys`.'),
+      detail: z.string(),
+      snapshot: z.string().nullable(),
+      revision: z.number().nullable(),
+    }),
+  ),
+  unreadable: z
+    .int()
+    .describe('The journal entries and snapshot records that are corrupt, forged, or need a newer key.'),
+});
+
+export type ClusterAudit = z.infer<typeof clusterAuditSchema>;

@@ -1,0 +1,66 @@
+import { UsageError } from '@etcd-kloset/errors';
+import * as z from 'zod';
+
+/** Milliseconds since the Unix epoch. The end is not part of the period. */
+export interface Period {
+  readonly start: number;
+  readonly end: number;
+}
+
+const DAY_MS = 86_400_000;
+const DEFAULT_DAYS = 30;
+/** The journal keeps the audit trail for this long. */
+const MAX_DAYS = 400;
+export const AUDIT_RETENTION_MS = MAX_DAYS * DAY_MS;
+
+/** Converts the first and the last day (UTC) of a report to a period that ends now at the latest. @throws UsageError */
+export function resolveReportPeriod(
+  { from, to }: { readonly from?: string | undefined; readonly to?: string | undefined },
+  now: Date,
+): Period {
+  const end = Math.min(+now + 1, to === undefined ? Infinity : parseDay(to) + DAY_MS);
+  const start = from === undefined ? (Math.ceil(end / DAY_MS) - DEFAULT_DAYS) * DAY_MS : parseDay(from);
+  if (start >= end)
+    throw new UsageError(
+      'The first day of the report is in the future, or after its last day.',
+      'Choose an earlier first day. Days are in UTC.',
+    );
+  if (end - start > AUDIT_RETENTION_MS)
+    throw new UsageError(`A report covers at most ${MAX_DAYS} days.`, 'Choose a later first day.');
+  return { start, end };
+}
+
+function parseDay(text: string): number {
+  if (z.iso.date().safeParse(text).success && Date.parse(text) >= 0) return Date.parse(text);
+  throw new UsageError(`${JSON.stringify(text)} is not a day since 1970.`, 'Write a day as 2026-10-01.');
+}
+
+export function splitIntoDays({ start, end }: Period): Period[] {
+  return Array.from({ length: Math.ceil((end - start) / DAY_MS) }, (_, index) => ({
+    start: start + index * DAY_MS,
+    end: Math.min(end, start + (index + 1) * DAY_MS),
+  }));
+}
+
+/** Returns the parts of the periods that lie within `bounds`, in order and without overlaps. */
+export function mergeWithin(periods: readonly Period[], bounds: Period): Period[] {
+  const merged: Period[] = [];
+  for (const period of periods.toSorted((a, b) => a.start - b.start)) {
+    const start = Math.max(period.start, bounds.start);
+    const end = Math.min(period.end, bounds.end);
+    if (start >= end) continue;
+    const last = merged.at(-1);
+    if (last === undefined || last.end < start) merged.push({ start, end });
+    else merged[merged.length - 1] = { start: last.start, end: Math.max(last.end, end) };
+  }
+  return merged;
+}
+
+/** Returns how many milliseconds of `bounds` the periods cover. */
+export function measureWithin(periods: readonly Period[], bounds: Period): number {
+  return mergeWithin(periods, bounds).reduce((sum, { start, end }) => sum + end - start, 0);
+}
+
+export function toTimestamp(ms: number): string {
+  return new Date(ms).toISOString();
+}

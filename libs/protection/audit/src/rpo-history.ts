@@ -1,0 +1,86 @@
+/*
+ * Works out when a cluster met its RPO. The RPO was met while a known backup was young enough, and missed while no such
+ * backup can have existed. Everything else is unknown.
+ */
+import { parseIdTime, type SnapshotFact } from '@etcd-kloset/kloset';
+import { type ClusterAudit } from './audit-schema.ts';
+import { measureWithin, mergeWithin, type Period, splitIntoDays, toTimestamp } from './periods.ts';
+
+interface RpoEvidence {
+  /** Oldest first. */
+  readonly snapshots: readonly SnapshotFact[];
+  readonly objectives: readonly (Period & { readonly rpoMs: number })[];
+  /** The earliest time at which the store knew the cluster. */
+  readonly knownSinceMs: number;
+}
+
+export function assessRpo(
+  evidence: RpoEvidence,
+  period: Period,
+): Pick<ClusterAudit, 'rpo' | 'longestGap' | 'days'> {
+  const { snapshots, objectives, knownSinceMs } = evidence;
+  const backupTimes = snapshots.flatMap(({ time, countsTowardsRpo }) =>
+    countsTowardsRpo ? Date.parse(time) : [],
+  );
+  const unrecorded = listUnrecordedPeriods(evidence);
+  const extendByRpo = (periods: readonly Period[]): Period[] =>
+    objectives.flatMap((objective) =>
+      mergeWithin(
+        periods.map(({ start, end }) => ({ start, end: end + objective.rpoMs })),
+        objective,
+      ),
+    );
+  const met = extendByRpo(backupTimes.map((time) => ({ start: time, end: time })));
+  const possiblyMet = [...met, ...extendByRpo(unrecorded)];
+  const measure = (bounds: Period) => {
+    const metMs = measureWithin(met, bounds);
+    const missedMs = measureWithin(objectives, bounds) - measureWithin(possiblyMet, bounds);
+    const unknownMs = bounds.end - bounds.start - metMs - missedMs;
+    return { metSeconds: metMs / 1000, missedSeconds: missedMs / 1000, unknownSeconds: unknownMs / 1000 };
+  };
+  const applied = objectives.filter((objective) => measureWithin([objective], period) > 0);
+  return {
+    rpo: { ...measure(period), objectivesSeconds: [...new Set(applied.map(({ rpoMs }) => rpoMs / 1000))] },
+    longestGap: findLongestGap([knownSinceMs, ...backupTimes], unrecorded, period),
+    days: splitIntoDays(period).map((day) => {
+      const times = measure(day);
+      return {
+        day: toTimestamp(day.start).slice(0, 10),
+        rpo: times.missedSeconds > 0 ? 'missed' : times.unknownSeconds > 0 ? 'unknown' : 'met',
+        ...times,
+        backups: backupTimes.filter((time) => time >= day.start && time < day.end).length,
+      };
+    }),
+  };
+}
+
+/** Each snapshot names the one before it. Where that chain is broken, there may have been backups of which nothing is known. */
+function listUnrecordedPeriods({ snapshots, knownSinceMs }: RpoEvidence): Period[] {
+  const knownIds = new Set(snapshots.map(({ id }) => id));
+  const brokenLinks = snapshots.flatMap(({ time, parent }, index) => {
+    if (parent === undefined ? index === 0 : knownIds.has(parent)) return [];
+    const start = index === 0 ? 0 : Date.parse(snapshots[index - 1]!.time);
+    const parentTime = parent === undefined ? undefined : +parseIdTime(parent);
+    const isParentBetween = parentTime !== undefined && parentTime > start && parentTime < Date.parse(time);
+    return { start, end: isParentBetween ? parentTime : Date.parse(time) };
+  });
+  return [{ start: 0, end: knownSinceMs }, ...brokenLinks];
+}
+
+function findLongestGap(
+  times: readonly number[],
+  unrecorded: readonly Period[],
+  period: Period,
+): ClusterAudit['longestGap'] {
+  const [gap] = times
+    .map((start, index) => ({ start, end: Math.min(period.end, times[index + 1] ?? Infinity) }))
+    .filter(({ start, end }) => start < end && end > period.start)
+    .sort((a, b) => b.end - b.start - (a.end - a.start));
+  if (gap === undefined) return null;
+  return {
+    from: toTimestamp(gap.start),
+    to: toTimestamp(gap.end),
+    seconds: (gap.end - gap.start) / 1000,
+    isExact: measureWithin(unrecorded, gap) === 0,
+  };
+}
