@@ -32,7 +32,7 @@ import { publishCommitProgress } from './progress.ts';
  * repeat the commit.
  */
 export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise<BackupResult> {
-  const { copies: copyQueues, job, metrics, redis, registry, staging, stores, telemetry } = run;
+  const { job, metrics, redis, staging, stores, telemetry } = run;
   const { backup: backupId, attempt: attemptId, cluster: clusterName, store: storeName } = job.data;
   const startedAt = performance.now();
   const spanAttributes = { 'kloset.cluster': clusterName, 'kloset.store': storeName };
@@ -51,30 +51,41 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
       signal,
       warn: (sentence) => run.log.warn(sentence),
     });
-    const result = toBackupResult(summary, storeName);
-    const isProofRequired = (await registry.get(clusterName))?.requireProof ?? false;
-    const lacksRequiredProof = isProofRequired && result.proof !== 'proven';
-    await recordArrival(redis, result);
-    const events = outcomeEvents(backupId, result, {
-      source: redis.source,
-      traceparent: getActiveTraceparent(),
-    });
-    // A backup has one final event. If it fails for lack of proof, the API emits `backup.failed` instead.
-    await emitEventsOnce(
-      redis,
-      events.filter(({ type }) => !lacksRequiredProof || type !== 'backup.committed'),
-    );
-    await copyQueues.enqueueReplication({
-      store: storeName,
-      cluster: clusterName,
-      folder: cluster.id,
-      snapshot: result.snapshot,
-    });
     metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'commit' });
-    if (lacksRequiredProof) throw notVerifiedError(result);
+    const result = await announceSnapshot(run, cluster, summary);
     await deleteChildResults(redis, job);
     return result;
   });
+}
+
+/** Emits the final events of a stored snapshot, and queues its replication. @throws `backup.not-proven` */
+export async function announceSnapshot(
+  { copies, job, redis, registry }: BackupRun,
+  cluster: Cluster,
+  summary: SnapshotSummary,
+): Promise<BackupResult> {
+  const { backup: backupId, cluster: clusterName, store: storeName } = job.data;
+  const result = toBackupResult(summary, storeName);
+  const isProofRequired = (await registry.get(clusterName))?.requireProof ?? false;
+  const lacksRequiredProof = isProofRequired && result.proof !== 'proven';
+  await recordArrival(redis, result);
+  const events = outcomeEvents(backupId, result, {
+    source: redis.source,
+    traceparent: getActiveTraceparent(),
+  });
+  // A backup has one final event. If it fails for lack of proof, the API emits `backup.failed` instead.
+  await emitEventsOnce(
+    redis,
+    events.filter(({ type }) => !lacksRequiredProof || type !== 'backup.committed'),
+  );
+  await copies.enqueueReplication({
+    store: storeName,
+    cluster: clusterName,
+    folder: cluster.id,
+    snapshot: result.snapshot,
+  });
+  if (lacksRequiredProof) throw notVerifiedError(result);
+  return result;
 }
 
 function notVerifiedError({ snapshot, proof, proofReason }: BackupResult): SnapshotOperationError {

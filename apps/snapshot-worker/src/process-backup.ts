@@ -24,6 +24,7 @@ import { isKlosetError, type KlosetError } from '@etcd-kloset/errors';
 import { commitBackup } from './commit-backup.ts';
 import { type BackupContext, type BackupRun } from './context.ts';
 import { readClusterAndStageChunks } from './read-cluster.ts';
+import { requestThroughStore } from './request-through-store.ts';
 import { requireWritableStore } from './require-writable-store.ts';
 
 /**
@@ -64,6 +65,7 @@ export async function processBackup(
 ): Promise<BackupResult> {
   const backupJobContext: BackupRun = { ...context, job, token: jobLockToken };
   try {
+    if (job.data.throughStore === true) return await requestThroughStore(backupJobContext);
     if (job.data.step === 'read') await startAttempt(backupJobContext);
     return await runWithCancellationCheck(
       () => requireAttemptStillActive(backupJobContext),

@@ -1,1 +1,2 @@
 export { createMaintenanceModule } from './store-keeper.module.ts';
+export { MaintenanceProcessor } from './maintenance.processor.ts';

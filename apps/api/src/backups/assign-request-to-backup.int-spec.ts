@@ -16,7 +16,7 @@ import { ClusterBackupQueue, MAX_UNFINISHED_BACKUPS, startUnblockedBackups } fro
 import { assignRequestToBackup, type Dispatched } from './assign-request-to-backup.ts';
 import { describeJob } from './job-view.ts';
 
-const CLUSTER = { name: 'a', store: 'main' };
+const CLUSTER = { name: 'a', store: 'main', endpoints: ['127.0.0.1:1'] };
 const TOKEN = 'token';
 const HOUR_MS = 3_600_000;
 

@@ -7,6 +7,7 @@ import {
   writeRequestState,
 } from '@etcd-kloset/jobs/internal';
 import {
+  backsItselfUp,
   getActiveTraceparent,
   type ClusterDefinition,
   PlatformError,
@@ -36,7 +37,7 @@ export interface Dispatched {
 export async function assignRequestToBackup(
   redis: RedisHandle,
   queue: BackupsQueue,
-  cluster: Pick<ClusterDefinition, 'name' | 'store'>,
+  cluster: Pick<ClusterDefinition, 'name' | 'store' | 'endpoints'>,
   request: RequestJob,
   { delayMs = 0 }: { readonly delayMs?: number } = {},
 ): Promise<Dispatched> {
@@ -47,7 +48,7 @@ export async function assignRequestToBackup(
   const { backup: backupId, joined } = await new ClusterBackupQueue(redis, queue, {
     store,
     cluster: name,
-  }).enqueueOrJoin(request, delayMs);
+  }).enqueueOrJoin(request, delayMs, backsItselfUp(cluster) || undefined);
   await writeRequestState(redis, {
     state: 'accepted',
     request: request.request,

@@ -53,9 +53,14 @@ export class ClusterBackupQueue {
    * Adds the request to a backup that no worker has taken yet, or else queues a new backup with the id of the request.
    *
    * @param delayMs the jitter of a schedule; a request without a delay also ends the delay of the backup that it joins
+   * @param throughStore see `BackupJob`
    * @throws ApiError `job.too-many`
    */
-  async enqueueOrJoin(request: RequestJob, delayMs: number): Promise<{ backup: string; joined: boolean }> {
+  async enqueueOrJoin(
+    request: RequestJob,
+    delayMs: number,
+    throughStore?: true,
+  ): Promise<{ backup: string; joined: boolean }> {
     const backupId = await this.#withLock(async () => {
       if ((await this.#queue.getJob(request.request)) !== undefined) return request.request;
       const unfinishedJobs = await this.#listUnfinished();
@@ -68,7 +73,7 @@ export class ClusterBackupQueue {
       // it by at most one.
       if (unfinishedJobs.length >= MAX_UNFINISHED_BACKUPS && !isUnlabelledScheduledRequest(request))
         throw tooManyBackupsError(request);
-      await this.#enqueueBackup(request, delayMs, unfinishedJobs.at(-1));
+      await this.#enqueueBackup(request, delayMs, unfinishedJobs.at(-1), throughStore);
       return request.request;
     });
     await this.startNextIfReady();
@@ -104,7 +109,12 @@ export class ClusterBackupQueue {
     if (firstJob?.id === job.id) await scheduleFirstQueuedBackup(job, false);
   }
 
-  async #enqueueBackup(request: RequestJob, delayMs: number, previous: QueuedJob | undefined): Promise<void> {
+  async #enqueueBackup(
+    request: RequestJob,
+    delayMs: number,
+    previous: QueuedJob | undefined,
+    throughStore: true | undefined,
+  ): Promise<void> {
     const { request: backupId, trigger, labels, requestedBy, retryOf } = request;
     const now = Date.now();
     const data: BackupJob = {
@@ -119,6 +129,7 @@ export class ClusterBackupQueue {
       notBefore: delayMs > 0 ? new Date(now + delayMs).toISOString() : undefined,
       after: previous?.data.backup,
       step: 'read',
+      throughStore,
     };
     await this.#queue.add('backup', data, { jobId: backupId, delay: previous ? HOLD_MS : delayMs });
     await claimRunning(this.#redis, {

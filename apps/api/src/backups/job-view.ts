@@ -24,9 +24,11 @@ export async function describeJob(
   foundJob: FoundJob,
   knownState?: JobState,
 ): Promise<JobView | undefined> {
-  const state = knownState ?? (await foundJob.job.getState());
-  const job = await reloadIfFinished(state, foundJob);
-  if (state === 'unknown' || job === undefined) return undefined;
+  const queueState = knownState ?? (await foundJob.job.getState());
+  const job = await reloadIfFinished(queueState, foundJob);
+  if (queueState === 'unknown' || job === undefined) return undefined;
+  // A job that waits for an answer in the store is delayed between two looks, but its backup is under way.
+  const state = job.data.storeRequest !== undefined && !isFinished(queueState) ? 'active' : queueState;
   // The error of an earlier attempt is shown until the job completes, because it explains a delay.
   const error = state === 'completed' ? undefined : await readJobFailure(redis, job);
   const {

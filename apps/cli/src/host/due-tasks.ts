@@ -1,9 +1,9 @@
 /* Executes the due tasks on a host. Each runs as its command, so the variables of backup.env apply to it. */
-import { stat, writeFile } from 'node:fs/promises';
+import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { readAttachedFiles } from '@etcd-kloset/backup';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { CONFIG_FILES, findConfigFolder, readOptionalFile } from '@etcd-kloset/hosts';
+import { CONFIG_FILES, findConfigFolder } from '@etcd-kloset/hosts';
 import { DEFAULT_POLICY, listClusters, listHostFileParts, listJournal } from '@etcd-kloset/kloset';
 import { type HostSettings } from '@etcd-kloset/setup';
 import {
@@ -20,7 +20,8 @@ import { toErrorDocument } from '../output/failure.ts';
 import { withStore } from '../store/with-store.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from './unit-context.ts';
 
-const DAY_MS = 86_400_000;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 
 export interface FailedTask extends TaskFailure {
   readonly task: string;
@@ -39,16 +40,29 @@ export async function backUpIfDue(
       cluster,
       await readEtcdClusterId(invocation),
       listHostFileParts({ attachments: await readAttachedFiles({ ...options, attach: [] }, {}) }),
+      await readSnapshotIntervalMs(invocation, cluster),
     ),
   ).catch(ignoreLookupError(invocation));
   if (snapshotId !== undefined) {
-    report.note(`no backup is due: the snapshot of this hour is ${snapshotId}`);
+    report.note(`no backup is due: the snapshot of this interval is ${snapshotId}`);
     return undefined;
   }
   const failure = toFailure('backup', await runCommand(TASKS.snapshot.command, signal), settings);
   signal.throwIfAborted();
   if (failure === undefined && replicates(invocation)) await runTask(invocation, settings, 'replication', []);
   return failure;
+}
+
+/**
+ * The timer fires hourly, so the interval is a whole number of hours. Reading the policy lists the whole journal, so an
+ * hourly interval is remembered for a day. That can cause extra snapshots, but never a missing one.
+ */
+async function readSnapshotIntervalMs(invocation: UnitInvocation, cluster: Cluster): Promise<number> {
+  if (Date.now() - ((await readLocalTime(invocation, 'found-hourly')) ?? 0) < DAY_MS) return HOUR_MS;
+  const { intervals } = await readTaskSchedule(cluster, { looksEveryMs: HOUR_MS });
+  const hours = Math.max(1, Math.floor(TASKS.snapshot.intervalMs(intervals) / HOUR_MS));
+  if (hours === 1) await writeLocalTime(invocation, 'found-hourly');
+  return hours * HOUR_MS;
 }
 
 /** Maintains the host's cluster, or every cluster of the store on a machine that names none. */
@@ -83,15 +97,13 @@ async function maintainCluster(invocation: UnitInvocation, settings: HostSetting
   };
   const tasks = (Object.keys(TASKS) as MaintenanceTask[]).filter((task) => isEnabled[task]);
   const dueTasks = new Set(tasks);
-  // A machine outside the cluster keeps no such file, so it never relies on the hosts to extend the locks.
-  const stateFolder = settings.role === 'member' ? environment['STATE_DIRECTORY'] : undefined;
-  const lockTimeFile = stateFolder && path.join(stateFolder, 'locks-extended');
   const schedule = await withClusterInStore(invocation, async (cluster) => {
     const stored = await readTaskSchedule(cluster, {
       looksEveryMs: DAY_MS,
       role: isEnabled.drill ? 'owner' : settings.prunes ? 'keeper' : 'writer',
       configuredAtMs: await readConfigurationTime(invocation),
-      extendedLocksAtMs: lockTimeFile ? Number(await readOptionalFile(lockTimeFile)) || undefined : 0,
+      // A machine outside the cluster never relies on the hosts to extend the locks.
+      extendedLocksAtMs: settings.role === 'member' ? await readLocalTime(invocation, 'locks-extended') : 0,
     });
     for (const task of tasks) if (!(await stored.isDue(task))) dueTasks.delete(task);
     return stored;
@@ -111,10 +123,7 @@ async function maintainCluster(invocation: UnitInvocation, settings: HostSetting
     if (failure !== undefined) failedTasks.push(failure);
     if (task === 'replication' && failure !== undefined && dueTasks.delete('retention'))
       report.warn('retention is skipped, because replication has failed');
-    if (task === 'locks' && lockTimeFile)
-      await writeFile(lockTimeFile, String(Date.now())).catch((error: unknown) =>
-        report.warn(describeError(error)),
-      );
+    if (task === 'locks') await writeLocalTime(invocation, 'locks-extended');
   }
   return failedTasks;
 }
@@ -146,6 +155,21 @@ async function runTask(
 
 function replicates({ environment }: UnitInvocation): boolean {
   return Boolean(environment['ETCD_KLOSET_TO']);
+}
+
+/** Reads a time from the unit's state folder. A damaged file or a time in the future counts as missing. */
+async function readLocalTime({ environment }: UnitInvocation, name: string): Promise<number | undefined> {
+  const folder = environment['STATE_DIRECTORY'];
+  const timeMs = Number(folder && (await readFile(path.join(folder, name), 'utf8').catch(() => undefined)));
+  return timeMs <= Date.now() ? timeMs : undefined;
+}
+
+async function writeLocalTime({ environment, report }: UnitInvocation, name: string): Promise<void> {
+  const folder = environment['STATE_DIRECTORY'];
+  if (folder === undefined) return;
+  await writeFile(path.join(folder, name), String(Date.now())).catch((error: unknown) =>
+    report.warn(describeError(error)),
+  );
 }
 
 async function readConfigurationTime({ environment }: UnitInvocation): Promise<number> {

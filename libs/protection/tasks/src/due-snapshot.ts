@@ -1,4 +1,4 @@
-/* Decides whether this host takes the snapshot of this hour, or another host has done so. */
+/* Decides whether this host takes the snapshot of this interval, or another host has done so. */
 import {
   type Cluster,
   findNewestSnapshot,
@@ -18,7 +18,7 @@ const PERIOD_MS: Readonly<Record<HostFilePart, number>> = {
 };
 
 /**
- * Returns the id of this hour's verified snapshot, unless this host has files that recent snapshots lack.
+ * Returns the id of this interval's verified snapshot, unless this host has files that recent snapshots lack.
  *
  * A recovered cluster has a new id, so the snapshots from before a recovery do not count. Extra base snapshots do not
  * count either, because retention expires them sooner than regular snapshots.
@@ -27,6 +27,7 @@ export async function findSufficientSnapshotId(
   cluster: Cluster,
   clusterId: string,
   ownParts: readonly HostFilePart[],
+  intervalMs: number,
 ): Promise<string | undefined> {
   const nowMs = Date.now();
   const within = (periodMs: number): Record<'after' | 'before', string> => {
@@ -36,13 +37,13 @@ export async function findSufficientSnapshotId(
       before: newTimestampedId(new Date(startMs + periodMs)),
     };
   };
-  const summary = await findNewestSnapshot(cluster, (each) => !isExtraBaseSnapshot(each), within(HOUR_MS));
+  const summary = await findNewestSnapshot(cluster, (each) => !isExtraBaseSnapshot(each), within(intervalMs));
   if (summary?.proof !== 'proven' || summary.etcd.clusterId !== clusterId) return undefined;
   for (const part of ownParts.filter((each) => !hasHostFilePart(summary, each))) {
     const withPart = await findNewestSnapshot(
       cluster,
       (each) => hasHostFilePart(each, part),
-      within(PERIOD_MS[part]),
+      within(Math.max(intervalMs, PERIOD_MS[part])),
     );
     if (withPart?.etcd.clusterId !== clusterId) return undefined;
   }

@@ -68,6 +68,13 @@ export const backupJobSchema = z.strictObject({
    * stores the chunks itself.
    */
   sealsItself: z.boolean().optional(),
+  /** Set if the cluster backs itself up. The worker then stores a request in its journal, and waits for the answer. */
+  throughStore: z.boolean().optional(),
+  /** The id of that journal entry. */
+  storeRequest: z
+    .string()
+    .regex(/^\d{8}t\d{9}z-request-[0-9a-f]{32}$/)
+    .optional(),
   outageSince,
 });
 export type BackupJob = z.infer<typeof backupJobSchema>;
