@@ -7,7 +7,12 @@ import {
   readSnapshotWithRepairs,
   type Store,
 } from '@etcd-kloset/kloset';
-import { rethrowUnlessSnapshotError, reencryptChangeLog, reencryptSnapshot } from '@etcd-kloset/replication';
+import {
+  rethrowUnlessSnapshotError,
+  copyPolicyToOtherKeys,
+  reencryptChangeLog,
+  reencryptSnapshot,
+} from '@etcd-kloset/replication';
 import { listSnapshotChunks } from '@etcd-kloset/restore';
 import { type ExitCode } from '../commands/command.ts';
 import { type CopyOutcome, NO_KEY_FILES, type SnapshotOutcome } from './copy-outcome.ts';
@@ -80,8 +85,10 @@ export async function copyWithReencryption(
     }
     const successfulOutcomes = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
     const sourceClusterName = successfulOutcomes.at(-1)?.clusterName;
-    if (sourceClusterName === undefined || clusterIdsWithChangeLog?.has(cluster) !== true) continue;
+    if (sourceClusterName === undefined) continue;
     const targetCluster = clusterByName(to, rings.to, sourceClusterName);
+    if (!dryRun) await copyPolicyToOtherKeys(sourceCluster, targetCluster);
+    if (clusterIdsWithChangeLog?.has(cluster) !== true) continue;
     const { snapshots: targetSnapshotIds } = await listClusterObjects(targetCluster, signal);
     const targetSnapshotIdsAfterCopy = [
       ...targetSnapshotIds,

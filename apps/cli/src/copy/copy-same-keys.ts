@@ -1,6 +1,7 @@
 import { type Store } from '@etcd-kloset/kloset';
 import {
   copyChangeLog,
+  copyJournal,
   copyKeyFiles,
   copyPlannedSnapshots,
   planCopy,
@@ -70,6 +71,8 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
   const copyPlannedChangeLog = async (plan: CopyPlan): Promise<void> => {
     const { cluster, listing, missing: missingSnapshotIds } = plan;
     const targetSnapshotsAfterCopy = { cluster, snapshots: [...listing.snapshots, ...missingSnapshotIds] };
+    if (!dryRun && !(await copyJournal(from, to, cluster, { signal, warn: report.warn })))
+      changeLogTotals.isIncomplete = true;
     const changeLogCopyResult = await copyChangeLog(from, to, targetSnapshotsAfterCopy, {
       dryRun,
       signal,

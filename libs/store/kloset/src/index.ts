@@ -58,6 +58,7 @@ export {
   getSegmentId,
   generateIdBetween,
   isBackdatedId,
+  journalPrefix,
   KEYS_PREFIX,
   markerName,
   newBackdatedId,
@@ -513,5 +514,12 @@ export {
   type JournalObject,
   listJournal,
   readJournalEntries,
-  requireIntactJournalEntry,
+  isPostdated,
+  readEncryptedJournalEntry,
 } from './journal/journal.ts';
+export {
+  findExpiredEntries,
+  isCopiedEntry,
+  isDecisionEntry,
+  JOURNAL_RETENTION_MS,
+} from './journal/entry-lifetimes.ts';

@@ -15,6 +15,7 @@ import {
   readLossMarkers,
   findAndProtectRequiredObjects,
 } from './required-objects.ts';
+import { copyJournal } from './copy-journal.ts';
 
 interface CopyOptions {
   readonly signal?: AbortSignal | undefined;
@@ -140,6 +141,7 @@ async function copyObjectsAndRecord(
   }
   const alreadyPresentObjectCount = objectsExpectedInTarget.length + 1 - totals.objects;
   const clusterAndTargetSnapshotIds = { cluster, snapshots: [...listing.snapshots, snapshot] };
+  await copyJournal(from, to, cluster, { signal, warn });
   await copyChangeLog(from, to, clusterAndTargetSnapshotIds, { signal, warn, onCopied: reportCopiedBytes });
   return { ...totals, present: alreadyPresentObjectCount };
 }

@@ -5,3 +5,4 @@ export { copyKeyFiles, createStoreWithCopiedKeys, haveSameKeys, type StoreLike }
 export { type CopyPlan, type FailedCopy, planCopy, rethrowUnlessSnapshotError } from './plan-copy.ts';
 export { reencryptChangeLog } from './reencrypt-change-log.ts';
 export { reencryptSnapshot } from './reencrypt-snapshot.ts';
+export { copyJournal, copyPolicyToOtherKeys } from './copy-journal.ts';

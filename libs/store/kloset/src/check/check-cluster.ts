@@ -62,6 +62,7 @@ import { createNeededObjectIndex } from './needed-objects.ts';
 import { warnAboutUnconfirmedDamageNotes, writeDamageNotes } from './note-damage.ts';
 import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
+import { checkJournal } from './check-journal.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 import { checkNewestCheckpoint } from './check-checkpoint.ts';
 
@@ -142,6 +143,7 @@ export async function checkCluster(
     changeLogObjectsByCluster && (changeLogObjectsByCluster.get(id) ?? []),
     snapshotExtents,
   );
+  await checkJournal(clusterCheckState, lastReport?.found.map(({ object }) => object) ?? []);
   if (cluster !== undefined) await checkNewestCheckpoint(clusterCheckState, cluster);
 
   const allProblems = await dropProblemsOfPrunedSnapshots(

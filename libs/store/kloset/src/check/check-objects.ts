@@ -288,7 +288,8 @@ export async function checkSmallObjects(
   )) {
     const [id, name] = idAndName;
     const verifyObject = (each: Buffer): void => {
-      decodeHeader(magic, verifyAndStripChecksumTrailer(each, name), name);
+      // A journal entry has no trailer, because its name contains its digest.
+      if (magic !== 'KLE') decodeHeader(magic, verifyAndStripChecksumTrailer(each, name), name);
       onIntact(id, each);
     };
     const findingIfDamaged = isFinding(bytesOrFinding)

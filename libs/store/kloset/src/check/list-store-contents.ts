@@ -2,6 +2,7 @@ import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
 import {
   clusterPrefix,
   changeLogPrefix,
+  journalPrefix,
   type ParsedName,
   parseObjectName,
   ROOT_PREFIXES,
@@ -170,7 +171,9 @@ async function listDeletedObjects(
   signal: AbortSignal | undefined,
 ): Promise<Map<string, ObjectInfo>> {
   const prefixes =
-    clusterId === undefined ? [''] : [clusterPrefix(clusterId), changeLogPrefix(clusterId), ...ROOT_PREFIXES];
+    clusterId === undefined
+      ? ['']
+      : [clusterPrefix(clusterId), changeLogPrefix(clusterId), journalPrefix(clusterId), ...ROOT_PREFIXES];
   const deletedObjects = new Map<string, ObjectInfo>();
   for (const prefix of prefixes)
     for (const info of (await versions?.removed?.(prefix, { signal })) ?? [])

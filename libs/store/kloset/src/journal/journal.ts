@@ -47,7 +47,7 @@ export interface JournalEntry<Body> extends JournalObject {
  */
 export const JOURNAL_TOLERANCE_MS = 5 * 60_000;
 
-const ENTRY_BYTES = { usual: SMALL_BYTES, most: 16 * 1024 * 1024 };
+export const ENTRY_BYTES = { usual: SMALL_BYTES, most: 16 * 1024 * 1024 };
 const DIGEST_DIGITS = 32;
 const READ_CONCURRENCY = 16;
 const ROLES_BY_STRENGTH: readonly KeyRole[] = ['writer', 'keeper', 'owner'];
@@ -150,7 +150,7 @@ async function readEntry<Body>(
   const { store, ring } = cluster;
   const name = journalPrefix(cluster.id) + object.id;
   const context = { object: name };
-  if (object.time.getTime() > object.storedAt.getTime() + JOURNAL_TOLERANCE_MS)
+  if (isPostdated(object))
     throw new KlosetStoreError('object.malformed', `${name} is dated later than it was stored.`, { context });
   let storedAt = object.storedAt;
   // An overwritten or hidden decision still applies, so older versions are always read.
@@ -177,6 +177,28 @@ async function readEntry<Body>(
   // Such an entry is either a copy, or was backdated with a stolen key. It stays readable, but has no authority.
   const isRetired = signer === 'keeper' && arrivedAfterEpochEnd(ring, epoch, storedAt, 0);
   return { ...object, storedAt, epoch, signer: isRetired ? 'writer' : signer, actor, body: parsed.data };
+}
+
+/** A postdated entry is invalid, because it would override the decisions that are made until its time. */
+export function isPostdated({ time, storedAt }: JournalObject): boolean {
+  return +time > +storedAt + JOURNAL_TOLERANCE_MS;
+}
+
+/** Reads an entry's bytes without a key, if necessary from an older version. @throws `object.missing`, `object.rotten` */
+export function readEncryptedJournalEntry(
+  { store, id }: Pick<Cluster, 'store' | 'id'>,
+  entryId: string,
+): Promise<Buffer> {
+  const name = journalPrefix(id) + entryId;
+  return readObject(
+    { ...store, onRecovered: store.onRecovered ?? (() => undefined) },
+    name,
+    ENTRY_BYTES,
+    (bytes) => {
+      requireIntactJournalEntry(bytes, name);
+      return bytes;
+    },
+  );
 }
 
 /** Verifies an entry's bytes against its name. This needs no key. @throws `object.rotten` */

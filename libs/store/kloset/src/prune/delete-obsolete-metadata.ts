@@ -8,6 +8,7 @@ import { getDeletionTimings } from '../store/store.ts';
 import { findRestoredOriginals } from '../damage/replaced-object-markers.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
+import { pruneJournal } from './prune-journal.ts';
 import { deleteDiscardedObjects } from './delete-leftovers.ts';
 
 /**
@@ -56,6 +57,7 @@ export async function deleteObsoleteMetadata(
       await run.deleter.tryDelete(name, undefined);
     },
   );
+  await pruneJournal(run, pruneStartedAt);
   await deleteDiscardedObjects(run);
   if (!run.options.dryRun && listing.notes.length > 0) await removeDeletedFromDamageNotes(run, listing);
 }

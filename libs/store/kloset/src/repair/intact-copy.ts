@@ -21,6 +21,7 @@ import { type CopyPlace } from './repair-types.ts';
 import { type Store } from '../store/store.ts';
 import { decryptHeaderIndex } from '../change-log/header-index.ts';
 import { isIndexId } from '../format/change-log-names.ts';
+import { ENTRY_BYTES, requireIntactJournalEntry } from '../journal/journal.ts';
 import { deleteUnlessLocked } from '../store/replace-object.ts';
 import { discardObjects } from '../pending-deletion/discarded-objects.ts';
 
@@ -42,6 +43,7 @@ function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
   } else if (kind === 'config') decryptClusterName(cluster, id, bytes);
   else if (kind === 'note') decryptDamageNote(cluster, id, bytes);
   else if (kind === 'report') verifyAndDecryptMarker(cluster, kind, id, bytes);
+  else if (kind === 'journal') requireIntactJournalEntry(bytes, name);
   else if (kind === 'doomed') verifyAndStripChecksumTrailer(bytes, name);
   else if (kind === 'followed' && isIndexId(id)) decryptHeaderIndex(cluster, id, bytes);
   else if (kind === 'followed') decodeAndVerifySegments(cluster, id, bytes);
@@ -52,6 +54,7 @@ function requireIntact(cluster: Cluster, name: string, bytes: Buffer): void {
 export function getMaxObjectBytes(name: string): number {
   const { kind } = parseObjectName(name);
   if (kind === 'followed') return SEGMENT_BYTES.most;
+  if (kind === 'journal') return ENTRY_BYTES.most;
   return kind === 'snapshot' ? MAX_RECORD_BYTES : MAX_SMALL_BYTES;
 }
 

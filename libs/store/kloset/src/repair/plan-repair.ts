@@ -373,12 +373,13 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
     ['rotten', 'malformed', 'does-not-open'].includes(problem.problem)
   )
     return void steps.push({ cluster, object, do: 'remove' });
-  const isRestorableKind = kind === 'snapshot' || kind === 'config' || kind === 'followed';
+  const isRestorableKind = ['snapshot', 'config', 'followed', 'journal'].includes(kind);
   if (isRestorableKind && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
   const isSupersededConfig = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // A damaged object can be deleted if no snapshot needs it or a newer object supersedes it.
   const isDeletable =
-    isSupersededConfig || ['chunk', 'table', 'note', 'report', 'doomed', 'followed'].includes(kind);
+    isSupersededConfig ||
+    ['chunk', 'table', 'note', 'report', 'doomed', 'followed', 'journal'].includes(kind);
   if (isDeletable && (problem.problem === 'rotten' || problem.problem === 'malformed')) {
     steps.push({ cluster, object, do: 'remove' });
   } else remainingProblems.push({ object, why: explainUnrepaired(problem, message) });

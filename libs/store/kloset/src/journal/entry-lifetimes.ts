@@ -1,0 +1,76 @@
+/* Says how long each type of journal entry is kept, and whether `copy` takes it to another store. */
+import { type JournalObject } from './journal.ts';
+
+const DAY_MS = 86_400_000;
+
+/** How long results, incidents and access records are kept. It covers a yearly audit and the time to prepare it. */
+export const JOURNAL_RETENTION_MS = 400 * DAY_MS;
+
+interface Lifetime {
+  /** Infinity for a decision, which applies until a newer one reverses it. */
+  readonly keepMs: number;
+  /** False if the entry describes only the store to which it was written. */
+  readonly isCopied: boolean;
+}
+
+const DECISION: Lifetime = { keepMs: Infinity, isCopied: true };
+const LOCAL_DECISION: Lifetime = { keepMs: Infinity, isCopied: false };
+const RECORD: Lifetime = { keepMs: JOURNAL_RETENTION_MS, isCopied: true };
+const LOCAL_RECORD: Lifetime = { keepMs: JOURNAL_RETENTION_MS, isCopied: false };
+const TRANSIENT: Lifetime = { keepMs: 2 * DAY_MS, isCopied: false };
+
+const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
+  Object.entries({
+    access: RECORD,
+    agreement: DECISION,
+    answer: TRANSIENT,
+    changed: TRANSIENT,
+    check: LOCAL_RECORD,
+    checkpoint: TRANSIENT,
+    decision: LOCAL_DECISION,
+    discard: LOCAL_DECISION,
+    evidence: RECORD,
+    incident: RECORD,
+    locks: LOCAL_RECORD,
+    override: DECISION,
+    policy: DECISION,
+    prune: LOCAL_RECORD,
+    replicapolicy: LOCAL_DECISION,
+    replication: LOCAL_RECORD,
+    request: TRANSIENT,
+    retention: LOCAL_RECORD,
+    stored: TRANSIENT,
+  }),
+);
+
+/** A type of a later release may be a decision, so it is kept. */
+function getLifetime({ type }: JournalObject): Lifetime {
+  return LIFETIMES.get(type) ?? LOCAL_DECISION;
+}
+
+/** A decision is never pruned, and every check reads it. */
+export function isDecisionEntry(object: JournalObject): boolean {
+  return getLifetime(object).keepMs === Infinity;
+}
+
+export function isCopiedEntry(object: JournalObject): boolean {
+  return getLifetime(object).isCopied;
+}
+
+/** Returns the entries that a prune deletes, oldest first. The newest entry of each type always stays. */
+export function findExpiredEntries(journal: readonly JournalObject[], now: Date): JournalObject[] {
+  const newestByType = new Map(
+    journal.filter(({ time }) => time <= now).map((object) => [object.type, object]),
+  );
+  return journal.filter(
+    (object) => +now - +object.time > getLifetime(object).keepMs && object !== newestByType.get(object.type),
+  );
+}
+
+/** Returns the decisions and the unexpired audit trail, whose locks are extended. */
+export function findEntriesToLock(journal: readonly JournalObject[], now: Date): JournalObject[] {
+  return journal.filter(
+    (object) =>
+      isDecisionEntry(object) || (getLifetime(object) === RECORD && +now - +object.time < RECORD.keepMs),
+  );
+}
