@@ -24,7 +24,6 @@ import {
   selectRestorePoint,
 } from '@etcd-kloset/restore-plan';
 import { withAccessRecord } from '@etcd-kloset/kloset';
-import { allowYoungGenerationGrowth, limitYoungGeneration } from '../gc-tuning.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { formatBytes, formatCrcAsHex } from '../output/format.ts';
@@ -62,13 +61,11 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     ring.dataPrivateKey(ring.epoch);
     const [snapshotReference] = invocation.arguments as [string];
     const prefix = parsePrefixArgument(invocation, 1);
-    allowYoungGenerationGrowth();
     const restorePoint = await selectRestorePoint(
       { store, ring },
       { ...options, reference: snapshotReference },
       signal,
     );
-    limitYoungGeneration();
     restorePoint.notes.forEach(report.note);
     restorePoint.warnings.forEach(report.warn);
     const snapshot = await restorePoint.openState();

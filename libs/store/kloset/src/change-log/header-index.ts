@@ -23,6 +23,7 @@ import {
   encryptMetadataObject,
   MAX_UNPACKED_BYTES,
 } from '../objects/metadata-object.ts';
+import { releaseBuffer } from '../format/compress.ts';
 import { readThroughMemo } from '../store/read-memo.ts';
 import { readObject, type SizeRange } from '../store/read-object.ts';
 import { type ListedSegment, listHeaderIndexes } from './list-change-log.ts';
@@ -202,14 +203,18 @@ export function decryptHeaderIndex(
   bytes: Uint8Array,
 ): HeaderIndex {
   const name = changeLogObjectName(clusterId, id);
-  const plaintext = decryptMetadataObject(ring, clusterId, { magic: 'KLI', kind: 'index', id }, bytes, name);
+  const decrypt = (): Uint8Array =>
+    decryptMetadataObject(ring, clusterId, { magic: 'KLI', kind: 'index', id }, bytes, name);
+  const plaintext = decrypt();
   const reader = new ByteReader(plaintext, name);
   const { objects: indexEntries, snapshots } = parseJsonKeepingUnknownFields(
     (compiledIndexSchema ??= z.compile(indexSchema)),
     reader.readBytes(reader.varint()),
     name,
   );
-  const activityJson = plaintext.subarray(reader.position);
+  // The plaintext of a busy week takes 50 MB, so a reader of the activity counts decrypts the index again.
+  const activityOffset = reader.position;
+  releaseBuffer(plaintext);
   let activityBySegmentId: z.infer<typeof activitySchema> | undefined;
   return {
     epoch: decodeHeader('KLI', bytes, name),
@@ -218,7 +223,7 @@ export function decryptHeaderIndex(
     readActivity: (segment) =>
       (activityBySegmentId ??= parseJsonKeepingUnknownFields(
         (compiledActivitySchema ??= z.compile(activitySchema)),
-        activityJson,
+        decrypt().subarray(activityOffset),
         name,
       ))[segment],
   };
