@@ -182,8 +182,8 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
   it('removes the cluster and keeps its snapshots', async () => {
     const page = await install.open();
     await goTo(page, 'clusters/prod/settings');
-    await page.getByRole('button', { name: 'Remove cluster…' }).click();
-    await page.getByRole('button', { name: 'Yes, remove this cluster' }).click();
+    await page.getByRole('button', { name: 'Retire cluster…' }).click();
+    await page.getByRole('button', { name: 'Yes, retire this cluster' }).click();
     await page.getByText('No clusters yet').waitFor();
     await page.getByRole('link', { name: 'Snapshots' }).click();
     await page.getByRole('row').filter({ hasText: 'prod' }).first().waitFor();

@@ -6,14 +6,8 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import {
-  connectRedis,
-  emitEvent,
-  keys,
-  type RedisHandle,
-  recordDrill,
-  recordMassDeletion,
-} from '@etcd-kloset/jobs/internal';
+import { connectRedis, emitEvent, keys, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { putReport, putSegment } from '@etcd-kloset/kloset';
 import { buildDedupKey } from '@etcd-kloset/notify';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { sampleBackupResult } from './spec-support/backup-worker.ts';
@@ -79,7 +73,9 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     }).listen(0, '127.0.0.1');
     await once(server, 'listening');
     origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    await putRecords(store, 'fresh', [{ time: new Date() }]);
+    await putRecords(store, 'fresh', [
+      { time: new Date(), etcd: { clusterId: 'a1', members: [], alarms: [] } },
+    ]);
     await putRecords(store, 'late', [{ time: new Date(Date.now() - 86_400_000) }]);
     // Release 0.2 has left two alerts open. The problem of one of them is over.
     await admin.client.hset(
@@ -115,12 +111,9 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
   const status = async (name: string) =>
     (await call(api, 'listWebhooks', 200)).body.items.find((each) => each.name === name)!;
   const drill = (passed: boolean) =>
-    recordDrill(api.boot.redis, 'main', '0'.repeat(32), {
-      cluster: 'fresh',
-      snapshot: '20260101t000000000z-00000000',
-      at: new Date().toISOString(),
-      passed,
-    });
+    store.asOwner('fresh', (cluster) =>
+      putReport(cluster, { type: 'drill', snapshot: '20260101t000000000z-00000000', passed }, new Date()),
+    );
 
   it('send a heartbeat while their clusters are healthy, and a failure otherwise', async () => {
     expect((await take('beat-red', 1))[0]).toBe('Clusters checked: 1. None has a problem.');
@@ -192,17 +185,19 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
   });
 
   it('get a mass deletion until an operator of that cluster acknowledges it', async () => {
-    const now = new Date().toISOString();
-    const deletion = {
-      since: now,
-      until: now,
-      heldUntil: now,
-      deleted: 30,
-      kinds: { secrets: 30 },
-      revisionBefore: 7,
-      command: '',
-    };
-    await recordMassDeletion(api.boot.redis, 'main', { ...deletion, cluster: 'fresh' });
+    const now = new Date();
+    const activity = [
+      { minute: Math.floor(+now / 60_000), kind: 'secrets', written: 0, deleted: 30, firstDeletion: 8 },
+    ];
+    const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
+    await store.asOwner('fresh', (cluster) =>
+      putSegment(
+        cluster,
+        { etcdCluster: 'a1', after: 1, to: 8, times: [[8, Math.floor(+now / 1000)]], activity },
+        noRows,
+        now,
+      ),
+    );
     expect((await take('slack', 1))[0]).toContain(
       `etcd-kloset recover latest --store ${store.url} --cluster fresh --revision 7`,
     );

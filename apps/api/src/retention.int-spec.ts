@@ -6,12 +6,12 @@ import {
   type MaintenanceJob,
   maintenanceQueue,
   keys,
-  recordDrill,
   recordRun,
   openWorker,
 } from '@etcd-kloset/jobs/internal';
 import { snapshotRecordName } from '@etcd-kloset/kloset';
 import { parseDefinitionKeys, isOrderSignedAndUnexpired } from '@etcd-kloset/platform';
+import { putReport, recordTaskResult } from '@etcd-kloset/kloset';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { call, until, untilScanned } from './spec-support/call.ts';
 import { makeDefinitionFiles, type DefinitionFiles } from './spec-support/definition-files.ts';
@@ -152,9 +152,13 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       clusters: 1,
       damaged: [{ cluster: 'prod', problems: 1, snapshots: 5 }],
     });
+    await store.asOwner('prod', async (cluster) => {
+      await putReport(cluster, { type: 'check', sound: false }, new Date());
+      await recordTaskResult(cluster, 'prune', { failure: error });
+    });
     const metricsText = await until(
       () => api.boot.telemetry.renderPrometheusMetrics(),
-      (text) => text.includes('kloset_retention_stopped{'),
+      (text) => text.includes('kloset_retention_stopped{') && text.includes('kloset_check_sound{'),
     );
     expect(metricsText).toContain('kloset_check_sound{cluster="prod",store="main"} 0');
   });
@@ -163,15 +167,8 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     expect((await call(api, 'drillCluster', 202, { key: 'operator', params: CLUSTER })).body).toEqual({
       state: 'queued',
     });
-    const run = {
-      cluster: 'prod',
-      snapshot: ids[4]!,
-      at: new Date().toISOString(),
-      passed: true,
-      recoveryMs: 1500,
-    };
-    const { ring } = await api.boot.stores.open('main', 'read');
-    await recordDrill(api.boot.redis, 'main', ring.getClusterId('prod'), run);
+    const report = { type: 'drill', snapshot: ids[4]!, passed: true, recoveryMs: 1500 };
+    await store.asOwner('prod', (cluster) => putReport(cluster, report, new Date()));
     const { body } = await until(
       () => call(api, 'readCluster', 200, { params: CLUSTER }),
       ({ body: { status } }) => status.drill !== undefined,

@@ -15,10 +15,11 @@ describe('ClusterAccessService', () => {
     isAvailable: () => beats,
     runIfAvailable: (work: () => unknown) => work(),
   } as unknown as RedisMonitor;
+  const inventory = { listDiscovered: () => [], isRetired: () => false };
   const key = { name: 'reds', role: 'viewer', clusters: { team: 'red' } } as const;
 
   it('refreshes the labels of a cluster, and remembers those of a removed one', async () => {
-    const clusterAccess = new ClusterAccessService({ registry }, redisMonitor);
+    const clusterAccess = new ClusterAccessService({ registry }, redisMonitor, inventory);
     const seen = async (now: typeof labels): Promise<boolean> => {
       labels = now;
       await clusterAccess.refreshLabels('a');
@@ -34,7 +35,7 @@ describe('ClusterAccessService', () => {
   });
 
   it('filters events that follow a change by the new labels', async () => {
-    const clusterAccess = new ClusterAccessService({ registry }, redisMonitor);
+    const clusterAccess = new ClusterAccessService({ registry }, redisMonitor, inventory);
     [labels, beats] = [{ team: 'red' }, true];
     await clusterAccess.refreshLabels('a');
     labels = { team: 'blue' };
@@ -50,7 +51,7 @@ describe('ClusterAccessService', () => {
   it('does not treat a cluster as missing while Redis is unavailable', async () => {
     [labels, beats] = [undefined, false];
     await expect(
-      new ClusterAccessService({ registry }, redisMonitor).refreshLabels('a'),
+      new ClusterAccessService({ registry }, redisMonitor, inventory).refreshLabels('a'),
     ).rejects.toMatchObject({
       code: 'redis.unreachable',
       retryable: true,

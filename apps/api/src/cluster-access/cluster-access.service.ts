@@ -8,7 +8,10 @@ import {
   type Boot,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
+import { InventoryService } from '../inventory/inventory.service.ts';
 import { redisUnavailableError, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
+
+type Inventory = Pick<InventoryService, 'isRetired' | 'listDiscovered'>;
 
 /** Limits how many label sets are kept, including those of removed clusters. */
 const MAX_CACHED_LABEL_SETS = 10_000;
@@ -20,26 +23,42 @@ const MAX_CACHED_LABEL_SETS = 10_000;
 @Injectable()
 export class ClusterAccessService {
   #knownClusters: readonly RegisteredCluster[] = [];
+  #definedClusters: readonly RegisteredCluster[] = [];
+  #retiredClusters: readonly RegisteredCluster[] = [];
   #hasLoadedClusters = false;
   readonly #labelsByCluster = new Map<string, Readonly<Record<string, string>>>();
   readonly #boot: Pick<Boot, 'registry'>;
   readonly #redisMonitor: RedisMonitor;
+  readonly #inventory: Inventory;
 
-  constructor(@Inject(BOOT) boot: Pick<Boot, 'registry'>, @Inject(RedisMonitor) redisMonitor: RedisMonitor) {
+  constructor(
+    @Inject(BOOT) boot: Pick<Boot, 'registry'>,
+    @Inject(RedisMonitor) redisMonitor: RedisMonitor,
+    @Inject(InventoryService) inventory: Inventory,
+  ) {
+    this.#inventory = inventory;
     this.#boot = boot;
     this.#redisMonitor = redisMonitor;
   }
 
-  /** All clusters, sorted by name. */
+  /** All clusters that are not retired, with or without a definition, sorted by name. */
   async listAll(): Promise<readonly RegisteredCluster[]> {
     try {
-      this.#cacheClusters(
-        await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.list())),
+      this.#definedClusters = await this.#redisMonitor.runIfAvailable(() =>
+        withRedisTimeout(this.#boot.registry.list()),
       );
     } catch (error) {
       if (toRedisError(error) === undefined || !this.#hasLoadedClusters) throw error;
     }
+    const definedNames = new Set(this.#definedClusters.map(({ name }) => name));
+    const discovered = this.#inventory.listDiscovered((name) => !definedNames.has(name));
+    this.#cacheClusters([...this.#definedClusters, ...discovered].sort((a, b) => (a.name < b.name ? -1 : 1)));
     return this.#knownClusters;
+  }
+
+  /** The retired clusters as of the last call of `listAll`, sorted by name. */
+  listRetired(): readonly RegisteredCluster[] {
+    return this.#retiredClusters;
   }
 
   /** The clusters that the caller may see, sorted by name. */
@@ -64,7 +83,8 @@ export class ClusterAccessService {
    */
   async requireClusterFromStore(principal: Principal, name: string): Promise<RegisteredCluster> {
     // Check access first, so that an unauthorized caller causes no store request.
-    await this.requireCluster(principal, name);
+    const cluster = await this.requireCluster(principal, name);
+    if (cluster.origin === 'discovered') return cluster;
     return requireVisibleCluster(
       principal,
       name,
@@ -125,9 +145,10 @@ export class ClusterAccessService {
   }
 
   #cacheClusters(clusters: readonly RegisteredCluster[]): void {
-    this.#knownClusters = clusters;
+    this.#knownClusters = clusters.filter((each) => !this.#inventory.isRetired(each));
+    this.#retiredClusters = clusters.filter((each) => this.#inventory.isRetired(each));
     this.#hasLoadedClusters = true;
-    for (const cluster of clusters) {
+    for (const cluster of clusters.filter(hasAssignedLabels)) {
       // Reinserting moves the entry to the end, so the least recently seen clusters are evicted first.
       this.#labelsByCluster.delete(cluster.name);
       this.#labelsByCluster.set(cluster.name, cluster.labels);
@@ -138,14 +159,20 @@ export class ClusterAccessService {
     }
   }
 
-  /** Reads a cluster from the registry, and remembers its labels in case it is removed soon afterwards. */
+  /** Finds a cluster that is not retired, and remembers its labels in case it is removed soon afterwards. */
   async find(name: string): Promise<RegisteredCluster | undefined> {
-    const cluster = await this.#redisMonitor.runIfAvailable(() =>
-      withRedisTimeout(this.#boot.registry.get(name)),
-    );
-    if (cluster !== undefined) this.#labelsByCluster.set(name, cluster.labels);
+    const cluster =
+      (await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.get(name)))) ??
+      this.#inventory
+        .listDiscovered((each) => each === name)
+        .find((each) => !this.#inventory.isRetired(each));
+    if (cluster !== undefined && hasAssignedLabels(cluster)) this.#labelsByCluster.set(name, cluster.labels);
     return cluster;
   }
+}
+
+function hasAssignedLabels({ origin, labels }: RegisteredCluster): boolean {
+  return origin !== 'discovered' || Object.keys(labels).length > 0;
 }
 
 function requireVisibleCluster(

@@ -1,15 +1,11 @@
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
-import {
-  type Principal,
-  type RegisteredCluster,
-  hasRole,
-  getEffectiveRpoSeconds,
-} from '@etcd-kloset/platform';
+import { type Principal, type RegisteredCluster, hasRole } from '@etcd-kloset/platform';
+import { describePolicy, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { Inject, Injectable } from '@nestjs/common';
 import { findCurrentBackup, describeJob } from '../backups/job-view.ts';
 import { type JobView } from '../contract/routes/backups.ts';
 import { type ClusterView } from '../contract/routes/clusters.ts';
-import { type SnapshotView } from '../contract/routes/snapshots.ts';
+import { ReadingsService } from '../inventory/readings.service.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { listNextRuns } from '../schedules/due-times.ts';
@@ -22,6 +18,8 @@ import { ProblemsService } from '../problems/problems.service.ts';
 import {
   assessHealth,
   type ClusterEvidence,
+  type ClusterReading,
+  toSnapshotEvidence,
   getRpoState,
   hasProblem,
   isAwaitingFirstBackup,
@@ -39,10 +37,29 @@ export class ClusterViewService {
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ProblemsService) private readonly problems!: ProblemsService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
 
   /** The cluster as this caller may see it. */
   async describe(principal: Principal, cluster: RegisteredCluster, now = new Date()): Promise<ClusterView> {
+    return (await this.describeAll(principal, [cluster], now))[0]!;
+  }
+
+  async describeAll(
+    principal: Principal,
+    clusters: readonly RegisteredCluster[],
+    now = new Date(),
+  ): Promise<ClusterView[]> {
+    const assessment = await this.problems.assessOpenProblems(clusters, now);
+    return Promise.all(
+      clusters.map(async (cluster, index) => ({
+        ...this.#describeDefinition(principal, cluster),
+        status: await this.#readStatus(cluster, assessment.clusters[index]!, assessment.problemList, now),
+      })),
+    );
+  }
+
+  #describeDefinition(principal: Principal, cluster: RegisteredCluster): Omit<ClusterView, 'status'> {
     const { name, store, endpoints, onlyEndpoints, schedule, labels } = cluster;
     const { proof: proofScope, requireProof, fullEverySeconds } = cluster;
     return {
@@ -61,76 +78,84 @@ export class ClusterViewService {
       fullEverySeconds,
       origin: cluster.origin,
       version: cluster.version,
-      status: await this.#readStatus(cluster, now),
     };
   }
 
-  async #readStatus(registered: RegisteredCluster, now: Date): Promise<ClusterView['status']> {
-    const cluster = { ...registered, objectiveSeconds: getEffectiveRpoSeconds(registered) };
-    const { problemList, clusters: evidencePerCluster } = await this.problems.assessOpenProblems(
-      [registered],
-      now,
-    );
-    const evidence = evidencePerCluster[0]!;
-    // Read the store index after assessing the problems. Otherwise a scan of the store could finish in between, and the
-    // response would call the cluster healthy but list no snapshot.
+  async #readStatus(
+    cluster: RegisteredCluster,
+    evidence: ClusterEvidence,
+    problemList: ProblemList,
+    now: Date,
+  ): Promise<ClusterView['status']> {
     const storeState = this.storeIndex.get(cluster.store);
-    const {
-      newest: newestSnapshot,
-      newestProven: newestVerifiedSnapshot,
-      snapshots: snapshotCount,
-      findings: backupFindings,
-    } = findNewestClusterSnapshots(storeState, cluster.name);
+    const { reading } = this.readings.get(cluster);
+    const { newest, newestVerified, verifiedUpTo, lastDrill, lastLoggedDeletion, policy } =
+      reading?.stored ?? {};
+    const { rpoMs } = evidence.policy;
     const [nextRun] = listNextRuns(cluster, now, 1);
-    const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newestSnapshot);
+    const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newest);
     return {
       health: toHealthDocument(assessHealth(problemList, evidence), ({ remedy }) => remedy),
-      rpoSeconds: cluster.objectiveSeconds,
-      verifiedUpTo: backupFindings?.verifiedUpTo ?? newestVerifiedSnapshot?.revision,
-      newest: describeNewestSnapshot(newestSnapshot, now),
-      newestProven: describeNewestSnapshot(newestVerifiedSnapshot, now),
+      rpoSeconds: rpoMs && Math.ceil(rpoMs / 1000),
+      policy: policy && describePolicy(policy).map(([setting, value]) => ({ setting, value })),
+      verifiedUpTo,
+      newest: describeNewestSnapshot(newest, now),
+      newestProven: describeNewestSnapshot(newestVerified, now),
       ...describeRpo(problemList, evidence),
-      drill: await this.#readLastDrill(cluster),
+      drill: lastDrill && {
+        snapshot: lastDrill.snapshot,
+        at: lastDrill.time,
+        passed: lastDrill.passed,
+        recoverySeconds: lastDrill.recoveryMs && lastDrill.recoveryMs / 1000,
+        error: lastDrill.passed
+          ? undefined
+          : {
+              code: lastDrill.code ?? 'drill.failed',
+              message: lastDrill.message ?? 'No reason was recorded.',
+            },
+      },
       followed: await this.#readChangeLogStatus(
         cluster,
+        reading,
         hasProblem(problemList, cluster.name, 'change-log.lagging'),
         now,
       ),
       failed: lastFailure,
-      massDeletion: await this.#readRecentMassDeletion(cluster, now),
+      massDeletion:
+        lastLoggedDeletion && +now - Date.parse(lastLoggedDeletion.until) <= MASS_DELETION_SHOWN_MS
+          ? lastLoggedDeletion
+          : undefined,
       recentHours:
         storeState?.scannedAt &&
         summarizeRecentHours(
           findIndexedCluster(storeState.clustersByFolder, cluster.name),
-          lastFailure?.at,
+          evidence.lastFailure?.at,
           now,
         ),
-      snapshots: snapshotCount,
+      snapshots: evidence.backups && findNewestClusterSnapshots(storeState, cluster.name).snapshots,
       running: await this.#readUnfinishedJob(cluster),
       nextRun: nextRun?.toISOString(),
     };
   }
 
-  async #readLastDrill({ name, store }: RegisteredCluster): Promise<ClusterView['status']['drill']> {
-    const drills = (await this.runHistory.readCached(store))?.drills.values() ?? [];
-    const lastDrill = [...drills].find(({ cluster }) => cluster === name);
-    if (lastDrill === undefined) return undefined;
-    const { snapshot, at, passed, recoveryMs, error } = lastDrill;
-    return {
-      snapshot,
-      at,
-      passed,
-      ...(recoveryMs === undefined ? {} : { recoverySeconds: recoveryMs / 1000 }),
-      ...(error === undefined ? {} : { error }),
-    };
-  }
-
   async #readChangeLogStatus(
     { name, store, followSeconds }: RegisteredCluster,
+    reading: ClusterReading | undefined,
     isLate: boolean,
     now: Date,
   ): Promise<ClusterView['status']['followed']> {
-    if (followSeconds === undefined) return undefined;
+    if (followSeconds === undefined) {
+      const changeLog = reading?.stored.changeLog;
+      if (changeLog?.follower === undefined || (changeLog.follower.nextRecordBy === undefined && !isLate))
+        return undefined;
+      const until = changeLog.follower.upToDateAt.toISOString();
+      return {
+        revision: changeLog.revision,
+        until,
+        behindSeconds: getAgeSeconds(until, reading!.checkedAt),
+        late: isLate,
+      };
+    }
     const changeLogStatus = (await this.runHistory.readCached(store))?.followed.get(name);
     if (changeLogStatus === undefined) return undefined;
     const { revision, until: storedUntilTime } = changeLogStatus;
@@ -142,20 +167,9 @@ export class ClusterViewService {
     };
   }
 
-  async #readRecentMassDeletion(
-    { name, store }: RegisteredCluster,
-    now: Date,
-  ): Promise<ClusterView['status']['massDeletion']> {
-    const recordedDeletion = (await this.runHistory.readCached(store))?.massDeletions.get(name);
-    if (recordedDeletion === undefined || +now - Date.parse(recordedDeletion.until) > MASS_DELETION_SHOWN_MS)
-      return undefined;
-    const { cluster: _, earlier: _earlier, ...massDeletionView } = recordedDeletion;
-    return massDeletionView;
-  }
-
   async #readFailureSinceLastSnapshot(
     { name, store }: RegisteredCluster,
-    newest: SnapshotView | undefined,
+    newest: SnapshotSummary | undefined,
   ): Promise<ClusterView['status']['failed']> {
     const lastFailure = (await this.runHistory.readCached(store))?.failedBackups.get(name);
     if (
@@ -198,10 +212,20 @@ function describeCredentials(
   };
 }
 
-function describeNewestSnapshot(view: SnapshotView | undefined, now: Date): ClusterView['status']['newest'] {
-  if (view === undefined) return undefined;
-  const { id, time, revision, proof, alarms } = view;
-  return { id, time, revision, proof, alarms, ageSeconds: getAgeSeconds(time, now) };
+function describeNewestSnapshot(
+  summary: SnapshotSummary | undefined,
+  now: Date,
+): ClusterView['status']['newest'] {
+  if (summary === undefined) return undefined;
+  const { id, time, proof, alarms } = toSnapshotEvidence(summary);
+  return {
+    id,
+    time,
+    revision: summary.revision,
+    proof,
+    alarms: alarms.length > 0 ? [...alarms] : undefined,
+    ageSeconds: getAgeSeconds(time, now),
+  };
 }
 
 /** Clock skew must not produce a negative age. */
@@ -211,9 +235,9 @@ function getAgeSeconds(time: string, now: Date): number {
 
 function describeRpo(
   problemList: ProblemList,
-  { name, backups, policy: { rpoMs } }: ClusterEvidence,
+  { name, backups, isRetired, policy: { rpoMs } }: ClusterEvidence,
 ): Pick<ClusterView['status'], 'objective' | 'missedAt' | 'atRisk'> {
-  if (rpoMs === undefined) return { objective: 'none' };
+  if (rpoMs === undefined || isRetired === true) return { objective: 'none' };
   if (backups === undefined || isAwaitingFirstBackup(problemList, name)) return { objective: 'unknown' };
   const rpoState = getRpoState(problemList, name);
   if (rpoState === 'missing') return { objective: 'missed' };

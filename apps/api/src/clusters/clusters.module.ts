@@ -1,5 +1,6 @@
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
+import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { ClusterViewService } from './cluster-view.service.ts';
 import { ClustersController } from './clusters.controller.ts';
@@ -11,7 +12,7 @@ import { ProblemsModule } from '../problems/problems.module.ts';
 
 /** Cluster definitions, their schedules and their backup status. */
 @Module({
-  imports: [ClusterAccessModule, ProblemsModule, StoreIndexModule],
+  imports: [ClusterAccessModule, InventoryModule, ProblemsModule, StoreIndexModule],
   controllers: [ClustersController, SchedulesController],
   providers: [ClustersService, ClusterViewService, ProbeService, ClusterTasks],
   exports: [ClusterViewService],

@@ -22,6 +22,7 @@ import * as routes from '../contract/routes/clusters.ts';
 import { type ClusterView } from '../contract/routes/clusters.ts';
 import { type ScheduleView } from '../contract/routes/schedules.ts';
 import { type Page, type PageRequest, paginate } from '../http/pagination.ts';
+import { ReadingsService } from '../inventory/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { describeSchedule } from '../schedules/due-times.ts';
 import { resetScheduleState } from '../schedules/start-due-backups.ts';
@@ -48,6 +49,7 @@ export class ClustersService {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(ClusterEvidenceService) private readonly evidence!: ClusterEvidenceService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterViewService) private readonly clusterViews!: ClusterViewService;
@@ -57,18 +59,16 @@ export class ClustersService {
     query: InputOf<typeof routes.listClusters>['query'],
   ): Promise<Page<ClusterView>> {
     const labelFilter = parseLabelFilter(query.label);
-    const clusters = (await this.clusterAccess.listVisible(caller)).filter(
+    const active = await this.clusterAccess.listAll();
+    const clusters = (query.retired === 'true' ? this.clusterAccess.listRetired() : active).filter(
       ({ store, labels }) =>
+        maySeeCluster(caller, labels) &&
         (query.store === undefined || store === query.store) &&
         labelFilter.every(([name, value]) => Object.hasOwn(labels, name) && labels[name] === value),
     );
     const page = paginate(clusters, ({ name }) => name, query);
     await this.indexRefresh.indexReportedSnapshots({ store: query.store });
-    const now = new Date();
-    const items = await Promise.all(
-      page.items.map((cluster) => this.clusterViews.describe(caller, cluster, now)),
-    );
-    return { ...page, items };
+    return { ...page, items: await this.clusterViews.describeAll(caller, page.items) };
   }
 
   async read(caller: Principal, name: string): Promise<ClusterView> {
@@ -89,9 +89,11 @@ export class ClustersService {
   async save(
     principal: Principal,
     definition: ClusterRequest,
-    expectedVersion: Expected,
+    expected: Expected,
   ): Promise<{ readonly view: ClusterView; readonly isNew: boolean }> {
     const { name, store } = definition;
+    // A discovered cluster has the version 0, and no definition to replace.
+    const expectedVersion = expected === 0 ? 'new' : expected;
     requireVisibleLabels(principal, definition);
     requireUrlSafeName(name);
     if (!this.boot.stores.names.includes(store)) throw noSuchStoreError();
@@ -149,10 +151,20 @@ export class ClustersService {
     return (await this.save(caller, definition, expectedVersion ?? existingCluster.version)).view;
   }
 
-  /** Unregisters a cluster. Its backups are kept. */
+  /** Retires a cluster, which removes its definition and ends its alerts. Its backups are kept. */
   async remove(principal: Principal, name: string, expectedVersion: number | undefined): Promise<void> {
     const cluster = await this.clusterAccess.requireCluster(principal, name);
-    await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expectedVersion));
+    if (cluster.origin !== 'discovered')
+      await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expectedVersion));
+    else {
+      // The empty definition keeps the labels, and fails if another request has just registered the cluster.
+      const { version } = await this.redisMonitor.runIfAvailable(() =>
+        this.boot.registry.save(toEditableDefinition(cluster), expectedVersion || 'new'),
+      );
+      await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, version));
+    }
+    this.readings.markChanged(cluster);
+    await this.readings.catchUp([cluster], STORE_SCAN_TIMEOUT_MS);
     await this.#recordChange('cluster.removed', cluster, principal.name);
   }
 

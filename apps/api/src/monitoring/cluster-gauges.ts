@@ -56,7 +56,9 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
           .filter((time) => time !== undefined)
           .sort()
           .at(-1);
-        return lagStartTime === undefined ? undefined : Math.max(0, secondsSince(lagStartTime));
+        return lagStartTime === undefined
+          ? undefined
+          : Math.max(0, secondsSince(lagStartTime) - (follower?.readAt ? secondsSince(follower.readAt) : 0));
       }),
     ),
     metrics.changeLogLagLimit.observe(createClusterSampler(({ follower }) => toSeconds(follower?.maxLagMs))),

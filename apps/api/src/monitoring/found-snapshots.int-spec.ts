@@ -24,8 +24,8 @@ await describeWith(requireRedis(), 'a store scan', (program) => {
     const newest = new Map(
       times.map((time) => [idFor(time), { ...sampleView(time, cluster), ...overrides }]),
     );
-    const contents = new Map([['folder', { cluster, ids: [...newest.keys()], newest }]]);
-    const now = { name: 'main', contents, error: undefined } as unknown as StoreState;
+    const clustersByFolder = new Map([['folder', { cluster, ids: [...newest.keys()], newest }]]);
+    const now = { name: 'main', clustersByFolder, error: undefined } as unknown as StoreState;
     const queues = { backups: new Map([['main', queue]]) } as unknown as Queues;
     const isCopy = (): Promise<boolean> => Promise.resolve(false);
     await detectAndEmitExternalSnapshots({ redis, queues, isReplicatedSnapshot: isCopy }, now);

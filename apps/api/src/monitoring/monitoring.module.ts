@@ -3,6 +3,7 @@ import { BackupsModule } from '../backups/backups.module.ts';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { CopiesModule } from '../copies/copies.module.ts';
 import { EventsModule } from '../events/events.module.ts';
+import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { MetricsTasks } from './metrics.tasks.ts';
 import { StoreScanTasks } from './stores.tasks.ts';
@@ -10,7 +11,15 @@ import { ProblemsModule } from '../problems/problems.module.ts';
 
 /** Scans stores, emits events about what changed in them, and exports metrics. */
 @Module({
-  imports: [BackupsModule, ClusterAccessModule, CopiesModule, EventsModule, ProblemsModule, StoreIndexModule],
+  imports: [
+    BackupsModule,
+    ClusterAccessModule,
+    InventoryModule,
+    CopiesModule,
+    EventsModule,
+    ProblemsModule,
+    StoreIndexModule,
+  ],
   providers: [StoreScanTasks, MetricsTasks],
 })
 export class MonitoringModule {}

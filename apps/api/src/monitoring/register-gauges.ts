@@ -1,12 +1,9 @@
 import {
   backupsQueue,
-  type CheckRun,
   CHUNKS_QUEUE,
   copiesQueue,
-  type DrillRun,
   drillsQueue,
   maintenanceQueue,
-  type LastRuns,
   putsQueue,
   queueDepths,
   type QueueName,
@@ -18,13 +15,18 @@ import {
   webhookQueue,
   WEBHOOKS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
+import { type ClusterReading, toMaintenanceEvidence } from '@etcd-kloset/health';
 import { type Boot } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreComparison } from '../copies/reconcile-copies.ts';
 import { listReplications } from '../copies/replication-targets.ts';
+import { type ClusterPlace } from '../inventory/readings.service.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
 import { type RunHistoryService } from '../store-index/run-history.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
+
+/** The stored state of a cluster in one store. */
+export type StoredCluster = ClusterPlace & Pick<ClusterReading, 'stored'>;
 
 interface MetricSources {
   readonly redis: RedisHandle;
@@ -35,6 +37,7 @@ interface MetricSources {
   readonly staging: Staging;
   readonly listStoreComparisons: () => readonly StoreComparison[];
   readonly runs: RunHistoryService;
+  readonly listStored: () => readonly StoredCluster[];
 }
 
 /**
@@ -51,6 +54,7 @@ export function registerStoreAndQueueGauges(
     staging,
     listStoreComparisons,
     runs: runHistory,
+    listStored,
   }: MetricSources,
 ): () => void {
   const listQueueNames = (): readonly QueueName[] => [
@@ -105,7 +109,7 @@ export function registerStoreAndQueueGauges(
       ),
     ),
     ...registerReplicationGauges(metrics, config, listStoreComparisons),
-    ...registerMaintenanceGauges(metrics, stores.names, runHistory),
+    ...registerMaintenanceGauges(metrics, stores.names, runHistory, listStored),
     metrics.queueJobs.observe(async () =>
       (await readQueueDepths()).flatMap(({ queue, waiting, active, delayed, waitingChildren, failed }) =>
         // The labels use BullMQ's state names.
@@ -140,59 +144,28 @@ function registerMaintenanceGauges(
   metrics: Boot['metrics'],
   storeNames: readonly string[],
   runHistory: RunHistoryService,
+  listStored: MetricSources['listStored'],
 ): (() => void)[] {
-  type GaugeSamples = readonly {
-    readonly value: number;
-    readonly labels: { cluster: string; store: string };
-  }[];
-  const collectStoreSamples = async (
-    toSamples: (lastRuns: LastRuns, store: string) => GaugeSamples,
-  ): Promise<GaugeSamples> =>
-    (
-      await Promise.all(
-        storeNames.map(async (store) => {
-          const lastRuns = await runHistory.readCached(store);
-          return lastRuns === undefined ? [] : toSamples(lastRuns, store);
-        }),
-      )
-    ).flat();
-  const createDrillSampler = (valueOf: (drill: DrillRun) => number | undefined) => () =>
-    collectStoreSamples(({ drills }, store) =>
-      [...drills.values()].flatMap((drill) => {
-        const value = valueOf(drill);
-        return value === undefined ? [] : [{ value, labels: { cluster: drill.cluster, store } }];
-      }),
-    );
-  const createStoreCheckSampler = (valueOf: (clusterResult: CheckRun['clusters'][number]) => number) => () =>
-    collectStoreSamples(({ check: lastCheckRun }, store) =>
-      (lastCheckRun?.clusters ?? []).map((clusterResult) => ({
-        value: valueOf(clusterResult),
-        labels: { cluster: clusterResult.cluster, store },
-      })),
-    );
+  const sample = (readValue: (stored: StoredCluster['stored']) => number | boolean | undefined) => () =>
+    listStored().flatMap(({ name, store, stored }) => {
+      const value = readValue(stored);
+      return value === undefined ? [] : { value: Number(value), labels: { cluster: name, store } };
+    });
+  const toSeconds = (time: string | undefined): number | undefined =>
+    time === undefined ? undefined : Date.parse(time) / 1000;
   return [
-    metrics.drillTime.observe(createDrillSampler(({ at }) => Date.parse(at) / 1000)),
-    metrics.drillPassed.observe(createDrillSampler(({ passed }) => Number(passed))),
-    metrics.drillRecovery.observe(createDrillSampler(({ recoveryMs }) => recoveryMs && recoveryMs / 1000)),
-    metrics.checkTime.observe(createStoreCheckSampler(({ at }) => Date.parse(at) / 1000)),
-    metrics.checkIntact.observe(
-      createStoreCheckSampler(({ problems: problemCount }) => Number(problemCount === 0)),
+    metrics.drillTime.observe(sample(({ lastDrill }) => toSeconds(lastDrill?.time))),
+    metrics.drillPassed.observe(sample(({ lastDrill }) => lastDrill?.passed)),
+    metrics.drillRecovery.observe(
+      sample(({ lastDrill }) => lastDrill?.recoveryMs && lastDrill.recoveryMs / 1000),
     ),
-    metrics.massDeletionTime.observe(() =>
-      collectStoreSamples(({ massDeletions }, store) =>
-        Array.from(massDeletions.values(), ({ cluster, until: deletionEndedAt }) => ({
-          value: Date.parse(deletionEndedAt) / 1000,
-          labels: { cluster, store },
-        })),
-      ),
+    metrics.checkTime.observe(sample(({ lastCheck }) => toSeconds(lastCheck?.time))),
+    metrics.checkIntact.observe(sample(({ lastCheck }) => lastCheck?.sound)),
+    metrics.massDeletionTime.observe(
+      sample(({ lastLoggedDeletion }) => toSeconds(lastLoggedDeletion?.until)),
     ),
-    metrics.retentionStopped.observe(() =>
-      collectStoreSamples(({ prune: lastPruneRun }, store) =>
-        [...new Set((lastPruneRun?.stopped ?? []).map(({ cluster }) => cluster))].map((cluster) => ({
-          value: 1,
-          labels: { cluster, store },
-        })),
-      ),
+    metrics.retentionStopped.observe(
+      sample((stored) => toMaintenanceEvidence(stored, new Date()).retentionStop && 1),
     ),
     metrics.maintenanceTime.observe(async () =>
       (

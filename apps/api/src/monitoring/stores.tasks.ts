@@ -1,5 +1,6 @@
 import { type EventData } from '@etcd-kloset/jobs/internal';
 import { type Boot, type Rounds, startBackgroundLoop } from '@etcd-kloset/platform';
+import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { createIsReplicaCheck } from '../copies/copy-state.ts';
@@ -8,6 +9,10 @@ import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { createScanCoordinator } from '../store-index/scan-coordinator.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { InventoryService } from '../inventory/inventory.service.ts';
+import { ReadingsService } from '../inventory/readings.service.ts';
+import { updateReadings } from './update-readings.ts';
 import { watchStores } from './watch-stores.ts';
 
 const MINUTE_MS = 60_000;
@@ -16,18 +21,35 @@ const TRY_AGAIN_MS = 5 * MINUTE_MS;
 
 const REBUILD_INTERVAL_MS = 24 * 60 * MINUTE_MS;
 
-/** Keeps the store index and the cluster registry in step with the stores. */
+/** After these events, the stored state of their cluster is read again at once. */
+const STATE_CHANGES =
+  /^(drill\.|retention\.|cluster\.(gap|mass-deletion|registered|removed)$|store\.(checked|damaged)$)/;
+
+/** Keeps the store index, the clusters' readings and the cluster registry in step with the stores. */
 @Injectable()
 export class StoreScanTasks extends BackgroundService {
   @Inject(BACKGROUND_QUEUES) private readonly backgroundQueues!: Queues;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(EventHubService) private readonly eventHub!: EventHubService;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+  @Inject(InventoryService) private readonly inventory!: InventoryService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
 
   protected start(): BackgroundTask[] {
-    const { redis, config } = this.boot;
+    const { redis, config, log, stores } = this.boot;
     const registrySync = startClusterRegistrySync(this.boot);
+    const readingLoops = new Map(
+      stores.names.map((store) => [
+        store,
+        startBackgroundLoop(
+          { name: `clusters in store ${store}`, log, everyMs: config.api.storeScan },
+          (signal) => unlessAborted(this.#readClusters(store, signal), signal),
+        ),
+      ]),
+    );
     return [
+      ...readingLoops.values(),
       registrySync,
       watchStores(this.boot, {
         redis,
@@ -37,12 +59,32 @@ export class StoreScanTasks extends BackgroundService {
         coordinator: createScanCoordinator(redis),
         isReplicatedSnapshot: createIsReplicaCheck(config, this.storeIndex, this.backgroundQueues),
         onDefinitionsChanged: () => registrySync.wake(),
+        onScanned: (store) => readingLoops.get(store)!.wake(),
       }),
       this.eventHub.listen(({ event: { type, data } }) => {
         if (type === 'snapshots.forgotten')
           this.storeIndex.removeSnapshots(data as EventData<'snapshots.forgotten'>);
+        if (!STATE_CHANGES.test(type)) return;
+        const { store, cluster } = data as { readonly store: string; readonly cluster?: string };
+        for (const place of cluster === undefined
+          ? this.inventory.listInStore(store)
+          : [{ name: cluster, store }])
+          // A check of the whole store is urgent only where it may have closed a problem.
+          if (type !== 'store.checked' || this.readings.get(place).reading?.stored.lastCheck?.sound === false)
+            this.readings.markChanged(place);
+        readingLoops.get(store)?.wake();
       }),
     ];
+  }
+
+  async #readClusters(store: string, signal: AbortSignal): Promise<void> {
+    const { scannedAt, error } = this.storeIndex.get(store)!;
+    if (scannedAt === undefined || error !== undefined) return;
+    await this.inventory.update(store);
+    const active = (await this.clusterAccess.listAll()).filter((each) => each.store === store);
+    const activeNames = new Set(active.map(({ name }) => name));
+    const others = this.inventory.listInStore(store).filter(({ name }) => !activeNames.has(name));
+    await updateReadings(this.readings, this.boot.config.api, active, others, signal);
   }
 }
 

@@ -45,6 +45,7 @@ interface StoreWatch extends FoundSnapshotsContext {
   readonly coordinator: ScanCoordinator;
   /** Called when the cluster definitions in a store have changed. */
   readonly onDefinitionsChanged: () => void;
+  readonly onScanned?: (store: string) => void;
 }
 
 type WatchBoot = Pick<Boot, 'log' | 'config' | 'stores'>;
@@ -64,7 +65,9 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
         // The scan task below wakes this task.
         if (!isMeasurementDue(storeIndex.get(name)!)) return;
         try {
-          await measureStoreAndLogIncomplete(boot, redis, storeIndex, name, signal);
+          await storeIndex.measureAndCheckStore(name, signal);
+          const { asOf, ...sizes } = sumMeasuredStoreSizes(storeIndex.get(name)!)!;
+          await recordDailySizes(redis, name, { day: asOf.slice(0, 10), ...sizes });
           await emitLifecycleRuleWarning(context.redis, storeIndex.get(name)!);
         } catch (error) {
           measurementFailedAt = performance.now();
@@ -77,6 +80,7 @@ export function watchStores(boot: WatchBoot, context: StoreWatch): Background {
       { name: `store ${name}`, log, everyMs: config.api.storeScan },
       async (signal) => {
         const holdsLease = await runScanRound(boot, context, name, signal);
+        context.onScanned?.(name);
         const storeState = storeIndex.get(name)!;
         const measurementFailedRecently = performance.now() - measurementFailedAt < HOUR_MS;
         if (holdsLease && !measurementFailedRecently && isMeasurementDue(storeState)) measurementLoop.wake();
@@ -139,33 +143,6 @@ export async function runScanRound(
   await emitReachabilityOnChange(redis, storeState);
   await detectAndEmitExternalSnapshots(context, storeState);
   return true;
-}
-
-/** Measures the store, and repeats until each cluster's newest verified snapshot has all its objects. */
-async function measureStoreAndLogIncomplete(
-  { log }: Pick<Boot, 'log'>,
-  redis: RedisHandle,
-  storeIndex: StoreIndexService,
-  name: string,
-  signal: AbortSignal,
-): Promise<void> {
-  for (;;) {
-    const incompleteSnapshots = await storeIndex.measureAndCheckStore(name, signal);
-    if (incompleteSnapshots.length === 0) {
-      const { asOf: measuredAt, ...sizes } = sumMeasuredStoreSizes(storeIndex.get(name)!)!;
-      await recordDailySizes(redis, name, { day: measuredAt.slice(0, 10), ...sizes });
-      return;
-    }
-    for (const { folder, id } of incompleteSnapshots) {
-      log.error('A snapshot cannot be restored, because an object that it needs is missing from the store.', {
-        store: name,
-        snapshot: id,
-        folder,
-        advice:
-          'Run `etcd-kloset check` to find the object, and restore it. The next backup stores the missing data again.',
-      });
-    }
-  }
 }
 
 /** True if the last measurement is old, or if the snapshots changed and the store is small. */

@@ -1,23 +1,13 @@
 import {
   type ClusterEvidence,
-  buildStoppedFollowerAckToken,
-  type MaintenanceEvidence,
-  isAcknowledged,
-  listUnloggedDeletions,
-  buildMassDeletionAckToken,
-  type ProblemCode,
-  type ProblemList,
-  findDataLossBySnapshotId,
-  searchSnapshotsForHostFiles,
+  NOTHING_STORED,
+  recordBackupFailure,
+  toClusterEvidence,
 } from '@etcd-kloset/health';
-import { type LastRuns, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
+import { type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
+import { storeAcknowledgements, type Cluster, clusterByName } from '@etcd-kloset/kloset';
 import {
-  storeAcknowledgements,
-  type Cluster,
-  clusterByName,
-  readAcknowledgements,
-} from '@etcd-kloset/kloset';
-import {
+  backsItselfUp,
   BOOT,
   type Boot,
   getEffectiveRpoSeconds,
@@ -25,183 +15,170 @@ import {
   haveDifferentBackupTargets,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
-import { withTimeoutOr } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
+import { InventoryService } from '../inventory/inventory.service.ts';
+import { type ClusterPlace, ReadingsService } from '../inventory/readings.service.ts';
 import { listStoresExpectingDrills } from '../maintenance/drilled-stores.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
 import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
-import { findIndexedKeyLosses } from '../store-index/indexed-key-losses.ts';
-import { getSnapshotEvidence } from '../store-index/read-snapshot-list-entry.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type ClusterRecord, readClusterRecord, recordRegistration } from './cluster-records.ts';
-import { SnapshotSearches } from './snapshot-searches.ts';
 
 /** The timeout for store operations, so that a store that hangs does not block a request or a round of the problem monitor. */
 export const STORE_TIMEOUT_MS = 5000;
+/** How long a list of clusters waits for outdated readings. */
+const LIST_TIMEOUT_MS = 1000;
+/** If a reading is this much older than planned, the health of its cluster is unknown. */
+const STALE_MS = 15 * 60_000;
 /** The grace period before a drill is overdue, because the drill worker tests only one cluster of a store at a time. */
 const DRILL_DELAY_MS = 6 * 3_600_000;
-/** How soon an acknowledgement from another replica or from the command line takes effect. */
-const ACKNOWLEDGEMENTS_MS = 5000;
-/** The problems that only a measurement of the store finds. */
-const MEASUREMENT_PROBLEM_CODES: readonly ProblemCode[] = [
-  'backup.incomplete',
-  'change-log.unusable',
-  'change-log.mismatch',
-];
 
-/**
- * Gathers the evidence about one cluster from the store index and from Redis. It only collects facts, and does not
- * judge whether they are problems.
- */
+/** Adds a cluster's definition and the live facts in Redis to its stored state. It does not judge whether they are problems. */
 @Injectable()
 export class ClusterEvidenceService {
   @Inject(BOOT) private readonly boot!: Boot;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(InventoryService) private readonly inventory!: InventoryService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
 
   /** The last records that were read, for the time when Redis is unavailable. */
   readonly #lastKnownRegistrations = new LRUCache<string, ClusterRecord>({ max: 10_000 });
-  readonly #ackTokensByCluster = new LRUCache<string, { tokens: readonly string[]; readAt: number }>({
-    max: 10_000,
-  });
   /** Schedule warnings are cached, because finding the longest interval of a schedule is slow (several milliseconds). */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
-  readonly #hostFilesSearches = new SnapshotSearches(searchSnapshotsForHostFiles);
-  readonly #dataLossSearches = new SnapshotSearches(findDataLossBySnapshotId);
 
-  async read(
+  /** Returns the evidence of each cluster, in the same order. */
+  async read(clusters: readonly RegisteredCluster[], now: Date): Promise<ClusterEvidence[]> {
+    await this.readings.catchUp(clusters, clusters.length === 1 ? STORE_TIMEOUT_MS : LIST_TIMEOUT_MS);
+    // Drills are optional, so they are expected only in a store that has had one.
+    const drillLimits = new Map(
+      listStoresExpectingDrills(this.boot.config)
+        .filter(({ name }) =>
+          this.inventory
+            .listInStore(name)
+            .some((place) => this.readings.get(place).reading?.stored.lastDrill),
+        )
+        .map(({ name, maintenance }) => [name, maintenance.drillEvery + DRILL_DELAY_MS]),
+    );
+    return Promise.all(
+      clusters.map(async (cluster) => {
+        const evidence = this.#readStored(cluster, now);
+        return backsItselfUp(cluster)
+          ? evidence
+          : this.#addLiveFacts(cluster, evidence, drillLimits.get(cluster.store), now);
+      }),
+    );
+  }
+
+  #readStored(cluster: RegisteredCluster, now: Date): ClusterEvidence {
+    const { name, store } = cluster;
+    const { reading, error } = this.readings.get(cluster);
+    const { stored = NOTHING_STORED, checkedAt = now } = reading ?? {};
+    const rpoSeconds = getEffectiveRpoSeconds(cluster);
+    const evidence = toClusterEvidence(name, store, stored, {
+      now: checkedAt,
+      rpoMs: rpoSeconds && rpoSeconds * 1000,
+      registeredAt: stored.firstBackupAt ?? now.toISOString(),
+    });
+    const isEmpty = findNewestClusterSnapshots(this.storeIndex.get(store), name).snapshots === 0;
+    const isStale =
+      backsItselfUp(cluster) && +now - +checkedAt > STALE_MS + 3 * this.boot.config.api.storeScan;
+    return {
+      ...evidence,
+      ...(reading === undefined && !isEmpty && { backups: undefined }),
+      ...(!backsItselfUp(cluster) &&
+        this.boot.stores.config(store).maintenance.paused && { failedTasks: [] }),
+      backsItselfUp: backsItselfUp(cluster),
+      isRetired: this.inventory.isRetired(cluster),
+      droppedAt: this.inventory.findDropTime(cluster),
+      readError:
+        error ??
+        (isStale ? `The cluster's backups were last read at ${checkedAt.toISOString()}.` : undefined),
+    };
+  }
+
+  async #addLiveFacts(
     cluster: RegisteredCluster,
-    previous: ProblemList | undefined,
+    evidence: ClusterEvidence,
+    drillLimitMs: number | undefined,
     now: Date,
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
-    const [lastRuns, registrationRecord] = await Promise.all([
+    const { newest, restorable, policy } = this.readings.get(cluster).reading?.stored ?? {};
+    const [lastRuns, record] = await Promise.all([
       this.runHistory.readCached(store),
       this.#readRegistrationRecord(name, now),
     ]);
-    const storeState = this.storeIndex.get(store);
-    const {
-      newest: newestSnapshot,
-      restorable,
-      snapshots: snapshotCount,
-      incomplete = [],
-      revoked: revokedKeySnapshotIds = [],
-      findings: measurementFindings,
-      silentFollower,
-    } = findNewestClusterSnapshots(storeState, name);
-    const indexedCluster = storeState && findIndexedCluster(storeState.clustersByFolder, name);
+    // The services derive their stored policy from the definition, so a changed definition applies before it is recorded.
+    const isOwnPolicy = policy?.managedBy === 'services';
     const rpoSeconds = getEffectiveRpoSeconds(cluster);
-    const backupFailure = lastRuns?.failedBackups.get(name);
-    const maintenanceEvidence = toMaintenanceEvidence(lastRuns, name);
-    const { drill } = maintenanceEvidence;
-    const lastMassDeletion = lastRuns?.massDeletions.get(name);
-    const loggedDeletions =
-      lastMassDeletion === undefined ? [] : [...(lastMassDeletion.earlier ?? []), lastMassDeletion];
-    const keyLosses = findIndexedKeyLosses(
-      [...(indexedCluster?.newest.values() ?? [])],
-      this.boot.config.stores[store]?.massDeletion,
-    );
-    // Without Redis, it is unknown whether the follower has already reported a loss.
-    const massDeletions = [
-      ...loggedDeletions,
-      ...(lastRuns ? listUnloggedDeletions(keyLosses, loggedDeletions) : []),
-    ];
-    const acknowledgeableTokens = [
-      ...massDeletions.map(buildMassDeletionAckToken),
-      ...(silentFollower ? [buildStoppedFollowerAckToken(silentFollower)] : []),
-    ];
-    const acknowledgedTokens = await this.#readAcknowledgedTokens(cluster, acknowledgeableTokens, previous);
-    const newestSnapshotEvidence = newestSnapshot && getSnapshotEvidence(newestSnapshot);
-    const [searchCacheKey, openCluster] = [`${store} ${name}`, () => this.#openClusterInStore(cluster)];
-    const [hostFilesResult, dataLossResult] = await Promise.all([
-      newestSnapshotEvidence?.needsHostFiles === true
-        ? this.#hostFilesSearches.getCachedOrSearch(searchCacheKey, newestSnapshotEvidence.id, openCluster)
-        : { problem: undefined },
-      newestSnapshotEvidence?.lastUnambiguousId === undefined
-        ? { dataLoss: undefined }
-        : this.#dataLossSearches.getCachedOrSearch(searchCacheKey, newestSnapshotEvidence.id, openCluster),
-    ]);
-    const isFollowerUnknown =
-      lastRuns === undefined ||
-      (followSeconds === undefined &&
-        (storeState?.measures === undefined || acknowledgedTokens === undefined) &&
-        previous?.problems.some(
-          ({ acknowledgement, code, clusters }) =>
-            acknowledgement !== undefined && code === 'change-log.lagging' && clusters[0] === name,
-        ) === true);
+    const takenAtMs = restorable && Date.parse(restorable.time);
+    const indexedCluster = findIndexedCluster(this.storeIndex.get(store)!.clustersByFolder, name);
     // Also recognize a previous BackupTarget's snapshot by its labels. `inheritedSnapshot` can miss it: the backup can
     // finish after the new target was registered, and Redis can lose the record.
-    const previousBackupTargetSnapshot = [newestSnapshot, restorable].find(
-      (view) => view && haveDifferentBackupTargets(view.labels, cluster.labels),
+    const foreignSnapshot = [newest, restorable].find(
+      (each) => each && haveDifferentBackupTargets(each.labels, cluster.labels),
     );
-    const restorableSnapshotTimeMs = restorable && Date.parse(restorable.time);
+    const failure = lastRuns?.failedBackups.get(name);
     return {
-      name,
-      store,
+      ...evidence,
       policy: {
-        rpoMs: rpoSeconds && rpoSeconds * 1000,
-        warnAgeMs:
-          rpoSeconds &&
-          restorableSnapshotTimeMs &&
-          computeRpoDeadlines(cluster, rpoSeconds, restorableSnapshotTimeMs, indexedCluster).atRiskFrom -
-            restorableSnapshotTimeMs,
-        warnDrillAgeMs:
-          newestSnapshot &&
-          this.#findDrillAgeLimit(store, lastRuns, drill === undefined ? registrationRecord : undefined, now),
-        registeredAt: registrationRecord?.registeredAt ?? now.toISOString(),
-        inheritedSnapshot: [registrationRecord?.inheritedSnapshot, previousBackupTargetSnapshot?.id]
+        ...evidence.policy,
+        ...((isOwnPolicy || rpoSeconds !== undefined) && {
+          rpoMs: rpoSeconds && rpoSeconds * 1000,
+          warnAgeMs:
+            rpoSeconds &&
+            takenAtMs &&
+            computeRpoDeadlines(cluster, rpoSeconds, takenAtMs, indexedCluster).atRiskFrom - takenAtMs,
+        }),
+        warnDrillAgeMs: newest && (evidence.policy.warnDrillAgeMs ?? drillLimitMs),
+        registeredAt: record?.registeredAt ?? now.toISOString(),
+        inheritedSnapshot: [record?.inheritedSnapshot, foreignSnapshot?.id]
           .filter((id) => id !== undefined)
           .sort()
           .at(-1),
         isPaused: cluster.schedule?.paused,
         scheduleWarning: this.#findScheduleWarning(cluster),
       },
-      backups:
-        snapshotCount === undefined || dataLossResult === undefined
-          ? undefined
-          : {
-              latest: newestSnapshotEvidence,
-              restorable: restorable && getSnapshotEvidence(restorable),
-              incomplete,
-              revoked: revokedKeySnapshotIds,
-              dataLoss: dataLossResult.dataLoss,
-            },
-      lastFailure:
-        backupFailure !== undefined && backupFailure.at >= (newestSnapshot?.time ?? '')
-          ? { ...backupFailure.error, at: backupFailure.at }
-          : undefined,
-      changeLog: measurementFindings?.changeLog,
-      follower:
-        followSeconds === undefined
-          ? acknowledgedTokens && silentFollower
-          : lastRuns && {
-              storedUntil: lastRuns.followed.get(name)?.until,
-              maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
-              enabledAt: registrationRecord?.continuousSince,
-            },
-      massDeletions: acknowledgedTokens && massDeletions,
-      acknowledged: acknowledgedTokens,
-      ...maintenanceEvidence,
+      ...(failure !== undefined &&
+        failure.at >= (newest?.time ?? '') && { lastFailure: { ...failure.error, at: failure.at } }),
+      ...(isOwnPolicy && evidence.follower?.isOptional !== true && { follower: undefined }),
+      ...(followSeconds !== undefined && {
+        follower: lastRuns && {
+          storedUntil: lastRuns.followed.get(name)?.until,
+          maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
+          enabledAt: record?.continuousSince,
+        },
+        undecided: lastRuns === undefined ? ['change-log.lagging'] : [],
+      }),
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
-      hostFilesProblem: hostFilesResult?.problem,
-      undecided: [
-        ...(hostFilesResult === undefined ? (['host-files.missing'] as const) : []),
-        // Redis keeps only the most recent mass deletions, so the absence of one does not resolve its problem.
-        'etcd.mass-deletion',
-        ...(storeState?.measures === undefined ? MEASUREMENT_PROBLEM_CODES : []),
-        ...(lastRuns === undefined ? (['drill.overdue'] as const) : []),
-        ...(isFollowerUnknown ? (['change-log.lagging'] as const) : []),
-        ...(drill === undefined ? (['drill.failed'] as const) : []),
-        ...(lastRuns?.check === undefined ? (['store.damaged'] as const) : []),
-        ...(lastRuns?.prune === undefined ? (['retention.stopped'] as const) : []),
-      ],
     };
+  }
+
+  /** Stores the failed backups that only Redis knows of. A store that rejects one is tried again in the next round. */
+  async storeBackupFailures(clusters: readonly ClusterEvidence[]): Promise<void> {
+    for (const cluster of clusters) {
+      const { lastFailure } = cluster;
+      const { reading, error } = this.readings.get(cluster);
+      if (lastFailure === undefined || reading === undefined || error !== undefined) continue;
+      if (reading.stored.lastFailure !== undefined || lastFailure.at < (reading.stored.newest?.time ?? ''))
+        continue;
+      try {
+        await recordBackupFailure(await this.#openClusterInStore(cluster), lastFailure);
+        await this.readings.update(cluster);
+      } catch (error) {
+        this.boot.log.debug('A failed backup could not be recorded in the store.', {
+          cluster: cluster.name,
+          error,
+        });
+      }
+    }
   }
 
   /** Records which snapshot a name already has when a cluster is registered under it. That snapshot does not make the new cluster healthy. */
@@ -216,48 +193,11 @@ export class ClusterEvidenceService {
 
   /** Stores acknowledgements in the cluster's store. @throws StorageError */
   async acknowledge(cluster: RegisteredCluster, added: readonly string[]): Promise<void> {
-    const allAcknowledgedTokens = await storeAcknowledgements(await this.#openClusterInStore(cluster), added);
-    this.#ackTokensByCluster.set(cluster.name, { tokens: allAcknowledgedTokens, readAt: performance.now() });
+    await storeAcknowledgements(await this.#openClusterInStore(cluster), added);
+    await this.readings.update(cluster);
   }
 
-  /**
-   * Returns the tokens of the acknowledged problems. It reads the store only while a problem is still unacknowledged.
-   * @returns undefined if the store has never answered
-   */
-  async #readAcknowledgedTokens(
-    cluster: RegisteredCluster,
-    newTokens: readonly string[],
-    previous: ProblemList | undefined,
-  ): Promise<readonly string[] | undefined> {
-    const { name, store } = cluster;
-    const cachedAcknowledgements = this.#ackTokensByCluster.get(name);
-    const acknowledgeableProblems = previous?.problems.filter(
-      ({ acknowledgement, clusters }) => acknowledgement && clusters[0] === name,
-    );
-    const openProblemAckTokens = [
-      ...newTokens,
-      ...(acknowledgeableProblems?.map(({ acknowledgement }) => acknowledgement) ?? []),
-    ];
-    const hasUnacknowledgedProblem = openProblemAckTokens.some(
-      (token) => token !== undefined && !isAcknowledged(token, cachedAcknowledgements?.tokens),
-    );
-    const isCacheFresh =
-      cachedAcknowledgements !== undefined &&
-      performance.now() - cachedAcknowledgements.readAt < ACKNOWLEDGEMENTS_MS;
-    if (!hasUnacknowledgedProblem || isCacheFresh || this.storeIndex.get(store)?.error !== undefined)
-      return cachedAcknowledgements?.tokens;
-    const pendingRead = this.#openClusterInStore(cluster)
-      .then(readAcknowledgements)
-      .catch(() => undefined);
-    const storedTokens = await withTimeoutOr(pendingRead, STORE_TIMEOUT_MS, () => undefined);
-    if (storedTokens === undefined) return cachedAcknowledgements?.tokens;
-    // A request may have added a token in the meantime.
-    const allTokens = [...new Set([...storedTokens, ...(this.#ackTokensByCluster.get(name)?.tokens ?? [])])];
-    this.#ackTokensByCluster.set(name, { tokens: allTokens, readAt: performance.now() });
-    return allTokens;
-  }
-
-  async #openClusterInStore({ name, store }: RegisteredCluster): Promise<Cluster> {
+  async #openClusterInStore({ name, store }: ClusterPlace): Promise<Cluster> {
     const openedStore = await this.boot.stores.open(store, 'read');
     return clusterByName(openedStore.store, openedStore.ring, name);
   }
@@ -274,21 +214,6 @@ export class ClusterEvidenceService {
     return this.#lastKnownRegistrations.get(name);
   }
 
-  /** Drills are optional, so they are expected only in a store that has had one. @param undrilled the record of a cluster without a drill */
-  #findDrillAgeLimit(
-    store: string,
-    lastRuns: LastRuns | undefined,
-    undrilled: ClusterRecord | undefined,
-    now: Date,
-  ): number | undefined {
-    const config = listStoresExpectingDrills(this.boot.config).find(({ name }) => name === store);
-    if (config === undefined || lastRuns === undefined || lastRuns.drills.size === 0) return undefined;
-    const limitMs = config.maintenance.drillEvery + DRILL_DELAY_MS;
-    return undrilled !== undefined && +now - Date.parse(undrilled.registeredAt) < limitMs
-      ? undefined
-      : limitMs;
-  }
-
   #findScheduleWarning({ schedule, objectiveSeconds }: RegisteredCluster): string | undefined {
     if (schedule === undefined || schedule.paused) return undefined;
     const scheduleCacheKey = `${objectiveSeconds ?? ''} ${schedule.timeZone} ${schedule.cron}`;
@@ -298,16 +223,4 @@ export class ClusterEvidenceService {
     this.#scheduleWarnings.set(scheduleCacheKey, cachedWarning);
     return cachedWarning.warning;
   }
-}
-
-export function toMaintenanceEvidence(lastRuns: LastRuns | undefined, name: string): MaintenanceEvidence {
-  const isOfCluster = ({ cluster }: { readonly cluster: string }): boolean => cluster === name;
-  const drill = [...(lastRuns?.drills.values() ?? [])].find(isOfCluster);
-  const lastCheckResult = lastRuns?.check?.clusters.find(isOfCluster);
-  return {
-    drill: drill && { time: drill.at, passed: drill.passed, message: drill.error?.message },
-    damageFoundAt:
-      lastCheckResult !== undefined && lastCheckResult.problems > 0 ? lastCheckResult.at : undefined,
-    retentionStop: lastRuns?.prune?.stopped.find(isOfCluster)?.error,
-  };
 }

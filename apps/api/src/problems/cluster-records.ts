@@ -1,6 +1,6 @@
 /* What Redis remembers about each cluster for its health. If Redis loses it, the cluster counts as just added. */
 import { keys, orRedisError, type RedisHandle, unwrapReplies } from '@etcd-kloset/jobs/internal';
-import { type RegisteredCluster } from '@etcd-kloset/platform';
+import { backsItselfUp, type RegisteredCluster } from '@etcd-kloset/platform';
 
 export interface ClusterRecord {
   /** When the cluster was registered or first seen (RFC 3339). */
@@ -65,7 +65,7 @@ export async function recordClusterFirstSeenTimes(
   const seenClusters = new Set(await orRedisError(client.hkeys(firstSeenKey)));
   const clustersWithFollowStartTime = new Set(await orRedisError(client.hkeys(continuousSinceKey)));
   const redisPipeline = client.pipeline();
-  for (const { name, followSeconds } of clusters) {
+  for (const { name, followSeconds } of clusters.filter((each) => !backsItselfUp(each))) {
     if (!seenClusters.has(name)) redisPipeline.hsetnx(firstSeenKey, name, +now);
     if (followSeconds !== undefined && !clustersWithFollowStartTime.has(name))
       redisPipeline.hsetnx(continuousSinceKey, name, +now);

@@ -1,4 +1,9 @@
-import { type ProblemCode, type ServiceEvidence, type StoreEvidence } from '@etcd-kloset/health';
+import {
+  type ProblemCode,
+  type ServiceEvidence,
+  type StoreEvidence,
+  toMaintenanceEvidence,
+} from '@etcd-kloset/health';
 import {
   backupsQueue,
   CHUNKS_QUEUE,
@@ -19,10 +24,12 @@ import { BOOT, type Boot, FullStores } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { CopiesService } from '../copies/copies.service.ts';
 import { listReplications } from '../copies/replication-targets.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { InventoryService } from '../inventory/inventory.service.ts';
+import { ReadingsService } from '../inventory/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { toMaintenanceEvidence } from './cluster-evidence.service.ts';
 import { DeliveryLog } from './delivery-log.ts';
 import { readReportsAndDropExpired } from './reported-problems.ts';
 
@@ -34,6 +41,14 @@ const DRILL_RETRY_MS = 25 * 60 * MINUTE_MS;
 /** Only a failed backup shows these errors, because the API's probe only reads and may use other credentials than the workers. */
 const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
 const REPORTED_CODES: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
+const STORED_CODES: readonly ProblemCode[] = [
+  'cluster.left-out',
+  'drill.failed',
+  'lock.expiring',
+  'maintenance.failed',
+  'retention.stopped',
+  'store.damaged',
+];
 const REDIS_DEPENDENT_CODES: readonly ProblemCode[] = [
   ...REPORTED_CODES,
   'store.full',
@@ -52,6 +67,9 @@ export class InstallationEvidenceService {
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(InventoryService) private readonly inventory!: InventoryService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
   @Inject(CopiesService) private readonly copies!: CopiesService;
 
@@ -62,7 +80,9 @@ export class InstallationEvidenceService {
     const { config, registry, stores } = this.boot;
     const replicationTargetNames = listReplications(config).map(({ to }) => to);
     return stores.names.filter(
-      (name) => !replicationTargetNames.includes(name) && !registry.hasLoadedDefinitions(name),
+      (name) =>
+        !replicationTargetNames.includes(name) &&
+        !(registry.hasLoadedDefinitions(name) && this.inventory.isKnown(name)),
     );
   }
 
@@ -82,15 +102,19 @@ export class InstallationEvidenceService {
       this.#tryReadFromRedis(() => this.#readStoreQueueEvidence(name, maxWaitMs)),
       this.runHistory.readCached(name),
     ]);
-    const {
-      error,
-      endangeredBy: harmfulLifecycleRules,
-      measures,
-      clustersByFolder,
-      scannedAt,
-    } = this.storeIndex.get(name)!;
-    const canAssessOtherClusters =
-      storeByRegisteredCluster !== undefined && scannedAt !== undefined && lastRuns !== undefined;
+    const { error, endangeredBy: harmfulLifecycleRules } = this.storeIndex.get(name)!;
+    const retiredNames = new Set(this.clusterAccess.listRetired().map((each) => each.name));
+    const places = this.inventory.listInStore(name).filter((each) => !retiredNames.has(each.name));
+    const clusters = places.flatMap((place) => {
+      const stored = this.readings.get(place).reading?.stored;
+      return stored
+        ? { name: place.name, expiringLock: stored.expiringLock, ...toMaintenanceEvidence(stored, now) }
+        : [];
+    });
+    const hasReadAll =
+      storeByRegisteredCluster !== undefined &&
+      this.inventory.isKnown(name) &&
+      clusters.length === places.length;
     const hasMaintenanceHistory =
       lastRuns !== undefined &&
       ((lastRuns.prune ?? lastRuns.check) !== undefined || lastRuns.drills.size > 0);
@@ -102,12 +126,9 @@ export class InstallationEvidenceService {
       full: queueEvidence?.full,
       unservedQueues: queueEvidence?.unservedQueues,
       harmfulRules: harmfulLifecycleRules?.map(({ message }) => message),
-      locks: Object.entries(measures?.findings ?? {}).flatMap(([folder, { expiringLock }]) => {
-        const cluster = clustersByFolder.get(folder)?.cluster;
-        return expiringLock === undefined || cluster === undefined
-          ? []
-          : [{ cluster, until: expiringLock.until }];
-      }),
+      locks: clusters.flatMap(({ name, expiringLock }) =>
+        expiringLock ? { cluster: name, ...expiringLock } : [],
+      ),
       // A cluster that falls back to an older definition is not reported as left out, because it is still backed up.
       leftOut: registry
         .listProblems()
@@ -121,11 +142,18 @@ export class InstallationEvidenceService {
         ),
       otherClusters:
         storeByRegisteredCluster &&
-        [...clustersByFolder.values()]
-          .filter(({ cluster }) => storeByRegisteredCluster.get(cluster) !== name)
-          .map(({ cluster }) => ({ name: cluster, ...toMaintenanceEvidence(lastRuns, cluster) })),
+        clusters
+          .filter((each) => storeByRegisteredCluster.get(each.name) !== name)
+          // The comparison of the stores reports on replication.
+          .map((each) => ({
+            ...each,
+            failedTasks: each.failedTasks?.filter(({ task }) => task !== 'replication'),
+          })),
       failedTasks: [
-        ...this.#listFailedOrOverdueTasks(name, lastRuns, now),
+        // A job that failed before it could store a result is known only to Redis.
+        ...this.#listFailedOrOverdueTasks(name, lastRuns, now).filter(
+          ({ task }) => !clusters.some(({ failedTasks }) => failedTasks?.some((each) => each.task === task)),
+        ),
         ...(queueEvidence?.failedTasks ?? []),
       ],
       copies: replicationComparisons.map(({ from, late: lateCopies, failed: failedCopies }) => ({
@@ -138,12 +166,8 @@ export class InstallationEvidenceService {
         ...(queueEvidence?.awaitsWorkers !== false || !hasMaintenanceHistory
           ? (['maintenance.failed'] as const)
           : []),
-        ...(storeByRegisteredCluster === undefined ? (['cluster.left-out'] as const) : []),
-        ...(!canAssessOtherClusters || lastRuns.check === undefined ? (['store.damaged'] as const) : []),
-        ...(!canAssessOtherClusters || lastRuns.prune === undefined ? (['retention.stopped'] as const) : []),
-        ...(!canAssessOtherClusters || lastRuns.drills.size === 0 ? (['drill.failed'] as const) : []),
+        ...(hasReadAll ? [] : STORED_CODES),
         ...(harmfulLifecycleRules === undefined ? (['store.endangered'] as const) : []),
-        ...(measures === undefined ? (['lock.expiring', 'cluster.left-out'] as const) : []),
         ...(replicationComparisons.length < incomingReplications.length
           ? (['copy.lagging', 'copy.failed'] as const)
           : []),

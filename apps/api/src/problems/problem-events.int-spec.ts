@@ -95,7 +95,11 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
       storedUntil: number | undefined,
       followSeconds: number | null = 60,
     ) => {
-      const cluster = { name: 'prod', followSeconds: followSeconds ?? undefined } as RegisteredCluster;
+      const cluster = {
+        name: 'prod',
+        endpoints: ['h:1'],
+        followSeconds: followSeconds ?? undefined,
+      } as unknown as RegisteredCluster;
       await recordClusterFirstSeenTimes(redis, [cluster], minute(now));
       const follower = {
         storedUntil: storedUntil === undefined ? undefined : minute(storedUntil).toISOString(),

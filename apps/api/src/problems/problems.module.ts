@@ -1,6 +1,7 @@
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { CopiesModule } from '../copies/copies.module.ts';
+import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { ClusterEvidenceService } from './cluster-evidence.service.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
@@ -9,7 +10,7 @@ import { ProblemsService } from './problems.service.ts';
 
 /** The list of open problems, and the notifications and heartbeats that follow from it. */
 @Module({
-  imports: [ClusterAccessModule, CopiesModule, StoreIndexModule],
+  imports: [ClusterAccessModule, InventoryModule, CopiesModule, StoreIndexModule],
   controllers: [ProblemsController],
   providers: [ClusterEvidenceService, InstallationEvidenceService, ProblemsService],
   exports: [ClusterEvidenceService, ProblemsService],

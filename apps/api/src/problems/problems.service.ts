@@ -11,11 +11,11 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { ReadingsService } from '../inventory/readings.service.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { repeatFailedBackup } from '../schedules/start-due-backups.ts';
 import { IndexRefreshService, waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
-import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.service.ts';
 import { recordClusterFirstSeenTimes } from './cluster-records.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
@@ -39,7 +39,7 @@ export class ProblemsService extends BackgroundService {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
-  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
   @Inject(InstallationEvidenceService) private readonly installationEvidence!: InstallationEvidenceService;
@@ -47,6 +47,7 @@ export class ProblemsService extends BackgroundService {
   /** What the last round found out about the stores and the services. */
   #lastInstallationEvidence: Omit<Evidence, 'clusters'> | undefined;
   #lastClusterEvidence: readonly ClusterEvidence[] = [];
+  #storingFailures: Promise<void> | undefined;
   #wake: (() => void) | undefined;
 
   /** The open problems of some clusters, from their current evidence. Those of their stores and of the services are included. */
@@ -79,6 +80,10 @@ export class ProblemsService extends BackgroundService {
       afterRound: async (list) => {
         await emitRpoAndLagEvents(this.redis, list, this.#lastClusterEvidence);
         await this.#repeatBackupsLostToOutage(list);
+        // The round does not wait, because a store that hangs must not delay the notifications.
+        this.#storingFailures ??= this.clusterEvidence
+          .storeBackupFailures(this.#lastClusterEvidence)
+          .finally(() => (this.#storingFailures = undefined));
       },
     });
     this.#wake = () => monitorLoop.wake();
@@ -147,9 +152,7 @@ export class ProblemsService extends BackgroundService {
     previous: ProblemList | undefined,
     now: Date,
   ): Promise<Assessment> {
-    const evidencePerCluster = await Promise.all(
-      registered.map((cluster) => this.clusterEvidence.read(cluster, previous, now)),
-    );
+    const evidencePerCluster = await this.clusterEvidence.read(registered, now);
     const outageGraceMs = computeOutageGraceMs(this.boot.config);
     return {
       clusters: evidencePerCluster,
@@ -180,7 +183,7 @@ export class ProblemsService extends BackgroundService {
         availableStoreNames.has(store),
     );
     const rescansPromise = mapConcurrently(newRpoProblems, SCANS_AT_ONCE, ({ store, clusters }) =>
-      this.storeIndex.scanCluster(store!, clusters[0]!),
+      this.readings.update({ name: clusters[0]!, store: store! }),
     );
     await waitForAllWithTimeout([rescansPromise], STORE_TIMEOUT_MS);
     return newRpoProblems.length > 0;

@@ -4,10 +4,11 @@
  */
 import { type ProblemList } from '@etcd-kloset/health';
 import { keys, orRedisError, toRedisError } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterById, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
 import { type Boot } from '@etcd-kloset/platform';
 import { withTimeoutOr } from '@etcd-kloset/timing';
+import { openInstallationFolder } from '../inventory/configured-clusters.ts';
 
 export const STORE_TIMEOUT_MS = 5000;
 
@@ -127,10 +128,7 @@ export async function openNotifierStateFolder({
 }: NotifierBoot): Promise<Cluster | undefined> {
   const [name] = stores.names;
   if (name === undefined || config.webhooks.length === 0) return undefined;
-  const { store, ring } = await stores.open(name, 'read');
-  // The folder's name derives from the event source, because several installations can share a store. The name cannot
-  // collide with a cluster's, because it contains a control character.
-  return clusterById(store, ring, ring.clusterOnly?.id ?? ring.getClusterId(`\n${config.events.source}`));
+  return openInstallationFolder({ config, stores }, name);
 }
 
 function isNotifierState(value: unknown): value is NotifierState {

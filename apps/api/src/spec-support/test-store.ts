@@ -3,6 +3,7 @@ import { cp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
+  type Cluster,
   clusterByName,
   encodeCredential,
   generateIdentity,
@@ -32,6 +33,8 @@ export interface TestStore {
   ): Promise<string>;
   /** Stores the changes since the last backup in the change log, as `follow` does. */
   follow(cluster: string, endpoints: readonly string[]): Promise<void>;
+  /** Works on a cluster with the owner key. */
+  asOwner(name: string, work: (cluster: Cluster) => Promise<unknown>): Promise<void>;
   remove(): void;
 }
 
@@ -49,6 +52,7 @@ export async function makeStoreWithSameKeys(like: TestStore): Promise<TestStore>
     url,
     backUp,
     follow: backUp,
+    asOwner: backUp,
     remove: () => rmSync(folder, { recursive: true, force: true }),
   };
 }
@@ -85,6 +89,11 @@ export async function makeTestStore(elsewhere?: string, cluster?: string): Promi
       });
       await opened.close();
       return id;
+    },
+    async asOwner(name, work) {
+      const opened = await openStorage(url);
+      await work(clusterByName(await openStore(opened), ring, name));
+      await opened.close();
     },
     async follow(name, endpoints) {
       const opened = await openStorage(url);

@@ -1,4 +1,3 @@
-import { type SnapshotEvidence, toSnapshotEvidence } from '@etcd-kloset/health';
 import {
   arrivedAfterEpochEnd,
   type Cluster,
@@ -14,25 +13,12 @@ import {
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
-import { indexKeyCounts } from './indexed-key-losses.ts';
 
 /** For each view, the fields that order snapshots and that the API does not return. */
 const orderingFieldsByView = new WeakMap<SnapshotView, DatedSnapshot>();
 
 export function getOrderingFields(view: SnapshotView): DatedSnapshot | undefined {
   return orderingFieldsByView.get(view);
-}
-
-const evidence = new WeakMap<SnapshotView, SnapshotEvidence>();
-
-/**
- * The facts of a snapshot that problems are derived from. If they were too large to keep in memory, only the fields of
- * the view itself are returned.
- */
-export function getSnapshotEvidence(view: SnapshotView): SnapshotEvidence {
-  const { id, time, proof, insteadOf, alarms = [], endedKeys } = view;
-  const snapshotEvidence = endedKeys === true ? undefined : evidence.get(view);
-  return snapshotEvidence ?? { id, time, proof, lastUnambiguousId: insteadOf, alarms, isImport: false };
 }
 
 const ROTATED_KEY_VERDICT = {
@@ -77,11 +63,9 @@ export async function readSnapshotView(
       lastUnambiguousId,
       durationMs,
     };
-    const snapshotEvidence = toSnapshotEvidence(summary);
-    if (fitsSizeLimit([fullView, orderingFields, snapshotEvidence])) {
-      evidence.set(fullView, snapshotEvidence);
+
+    if (fitsSizeLimit([fullView, orderingFields])) {
       orderingFieldsByView.set(fullView, orderingFields);
-      if (!usedRotatedKey) indexKeyCounts(fullView, summary);
       return fullView;
     }
     const truncatedView = { ...fullView, proofReason: undefined, labels: {}, warnings: [TOO_LONG] };

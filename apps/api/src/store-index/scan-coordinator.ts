@@ -27,24 +27,6 @@ const scanReportSchema = z.object({
       at: z.coerce.date(),
       folders: z.record(z.string(), z.tuple([z.number(), z.number()])),
       configurations: z.string(),
-      incomplete: z.array(z.object({ folder: z.string(), id: z.string() })),
-      findings: z
-        .record(
-          z.string(),
-          z.object({
-            latest: z.string().optional(),
-            forgotten: z.array(z.string()).readonly(),
-            changeLog: z
-              .object({ unusable: z.string().optional(), mismatch: z.string().optional() })
-              .optional(),
-            silentFollower: z
-              .object({ storedUntil: z.string(), maxLagMs: z.number(), isOptional: z.boolean() })
-              .optional(),
-            verifiedUpTo: z.number().optional(),
-            expiringLock: z.object({ until: z.string().optional() }).optional(),
-          }),
-        )
-        .default({}),
     })
     .optional(),
 });
@@ -107,8 +89,6 @@ export function createScanCoordinator({ client, prefix }: RedisHandle): ScanCoor
             ]),
           ),
           configurations: measures.configurations,
-          incomplete: [...measures.incomplete],
-          findings: measures.findings,
         },
       };
       await orRedisError(client.set(buildReportKey(name), JSON.stringify(report), 'PX', forMs));

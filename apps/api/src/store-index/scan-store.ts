@@ -65,19 +65,12 @@ export async function scanFolder(
   const ids = [...knownOlderIds, ...arrivalTimeById.keys()];
   const newestViews = await readNewestRecords(openedStore, folder, ids, before?.newest, signal);
   const [firstView] = newestViews.values();
-  const lastVerifiedSnapshot = [before?.lastVerified, ...newestViews.values()].findLast(
-    (view) => view?.proof === 'proven',
-  );
   return {
     // Without a readable record the folder serves as the name, as in the CLI.
     cluster: firstView?.cluster ?? folder,
     ids,
     newest: newestViews,
     latest: await resolveLatestView(openedStore, folder, { ids, newest: newestViews }),
-    lastVerified:
-      lastVerifiedSnapshot !== undefined && includesSorted(ids, lastVerifiedSnapshot.id)
-        ? lastVerifiedSnapshot
-        : undefined,
     arrived: new Map([...arrivalTimeById].filter(([id]) => newestViews.has(id))),
     scanStartedAt,
     listedAt: knownOlderIds.length === 0 ? scanStartedAt : before!.listedAt,
@@ -123,9 +116,6 @@ export async function tryIndexReportedSnapshot(
     const arrivalTimeById = new Map(
       [...previousScan.arrived, [snapshot, arrivedAt] as const].filter(([id]) => newestViews.has(id)),
     );
-    const lastVerifiedSnapshot = [previousScan.lastVerified, ...newestViews.values()].findLast(
-      (each) => each?.proof === 'proven',
-    );
     // Start over if the folder's state changed during the await.
     if (getCurrentScan() !== previousScan) continue;
     saveScan({
@@ -134,7 +124,6 @@ export async function tryIndexReportedSnapshot(
       newest: newestViews,
       latest: latestSnapshot,
       arrived: arrivalTimeById,
-      lastVerified: lastVerifiedSnapshot,
     });
     return true;
   }

@@ -123,23 +123,6 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     expect(streamed(third.storeIndex)).toEqual([(ids.length + 1) * STREAMED]);
   });
 
-  it('finds the newest verified snapshot behind many unverified ones', async () => {
-    const unverifiedRecords = hourly(NEWEST_INDEXED, 2).map((each) => ({
-      ...each,
-      proof: 'unproven' as const,
-    }));
-    const [, verifiedSnapshot] = await putRecords(store, 'a', [...hourly(2), ...unverifiedRecords]);
-    const { storeIndex } = start();
-    await storeIndex.scan('main', NEVER);
-    // Until the older records are read, the count is unknown.
-    expect(known(storeIndex)).toMatchObject({ newestProven: undefined, snapshots: undefined });
-    await storeIndex.measureAndCheckStore('main', NEVER);
-    expect(known(storeIndex)).toMatchObject({
-      newestProven: { id: verifiedSnapshot },
-      snapshots: NEWEST_INDEXED + 2,
-    });
-  });
-
   it('tracks unreadable records, including old ones, until they become readable', async () => {
     const ids = await putRecords(store, 'a', hourly(2 * NEWEST_INDEXED));
     const damaged = [ids[1]!, ids.at(-1)!];
@@ -171,7 +154,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     await putRecords(store, 'mine', after);
     const { storeIndex } = start();
     await storeIndex.scan('main', NEVER);
-    expect(known(storeIndex, 'a')).toEqual({ newest: undefined, newestProven: undefined, snapshots: 0 });
+    expect(known(storeIndex, 'a')).toEqual({ newest: undefined, snapshots: 0 });
 
     const [[folder, held]] = [...storeIndex.get('main')!.clustersByFolder] as [[string, ClusterSnapshots]];
     const counts = [...before, ...forged];
@@ -185,7 +168,6 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     await redis.client.hset(keys.schedule(redis.prefix, 'older/main'), folder, JSON.stringify(counted));
     await storeIndex.measureAndCheckStore('main', NEVER);
     expect(known(storeIndex, 'mine')).toMatchObject({
-      newestProven: { id: before.at(-1), cluster: 'mine' },
       snapshots: before.length + NEWEST_INDEXED,
     });
     expect([...storeIndex.get('main')!.clustersByFolder.values()].flatMap(listUnreadableIds)).toEqual(forged);

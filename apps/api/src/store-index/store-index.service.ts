@@ -4,12 +4,10 @@ import { listClusterIds, findHarmfulRules, snapshotRecordName } from '@etcd-klos
 import { type Boot, BOOT } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
-import { digestOfIds, measureStore, type SnapshotLocation } from './measure-store.ts';
+import { digestOfIds, measureStore } from './measure-store.ts';
 import { type ScanReport } from './scan-coordinator.ts';
 import { tryIndexReportedSnapshot, scanFolder, scanStore, chooseFoldersToScan } from './scan-store.ts';
 import {
-  findNewestImport,
-  findNewestVerified,
   type StoreContents,
   type StoreState,
   listUnreadableIds,
@@ -39,6 +37,11 @@ export class StoreIndexService {
 
   get(name: string): StoreState | undefined {
     return this.#states.get(name);
+  }
+
+  /** The cluster folders of a store that have no snapshot. */
+  listEmptyFolders(name: string): string[] {
+    return [...(this.#emptyFolderScanTimes.get(name)?.keys() ?? [])];
   }
 
   listStoreStates(): readonly StoreState[] {
@@ -184,30 +187,20 @@ export class StoreIndexService {
           folders: new Map(folderSizeEntries),
           contents: indexedClustersByFolder,
         },
-        incomplete: groupIdsByFolder(measures.incomplete),
       });
     }
     // Keep the old digests during an outage, so that the differences are scanned when the store is back.
     this.#lastReports.set(name, error === undefined ? report : { ...report, ids: previousReport?.ids ?? {} });
   }
 
-  /**
-   * Lists the whole store, which is slow. It sums the sizes, checks that each cluster's newest verified
-   * snapshot has all its objects, and checks the bucket's lifecycle rules.
-   *
-   * @returns the snapshots that were newly found to be incomplete
-   */
-  async measureAndCheckStore(name: string, signal: AbortSignal): Promise<readonly SnapshotLocation[]> {
+  /** Lists the whole store, which is slow. It sums the sizes, and checks the bucket's lifecycle rules. */
+  async measureAndCheckStore(name: string, signal: AbortSignal): Promise<void> {
     const openedStore = await this.#boot.stores.open(name, 'read');
     if (this.#states.get(name)!.scannedAt === undefined) await this.scan(name, signal);
     await this.#refreshOlderSnapshotSummaries(name, signal);
-    const snapshotsToCheck = [
-      ...listNewestVerifiedOrImported(this.#states.get(name)!),
-      ...listIncompleteSnapshots(this.#states.get(name)!.incomplete),
-    ];
     const { ids: idDigestsByFolder, ...storeMeasurement } = await measureStore(
       openedStore,
-      snapshotsToCheck,
+
       signal,
     );
     const clustersWithUnreadableRecords = [...this.#states.get(name)!.clustersByFolder].filter(
@@ -222,16 +215,11 @@ export class StoreIndexService {
       foldersToScan.length === 0
         ? this.#states.get(name)!.clustersByFolder
         : await this.#refreshOlderSnapshotSummaries(name, signal);
-    const previousIncompleteIdsByFolder = this.#states.get(name)!.incomplete;
     this.#update(name, {
       measures: { ...storeMeasurement, contents: indexedClustersByFolder },
-      incomplete: groupIdsByFolder(storeMeasurement.incomplete),
     });
     const harmfulLifecycleRules = await findHarmfulRules(openedStore.storage, signal);
     this.#update(name, { endangeredBy: harmfulLifecycleRules?.filter(({ isFatal }) => isFatal) });
-    return storeMeasurement.incomplete.filter(
-      ({ folder, id }) => previousIncompleteIdsByFolder.get(folder)?.has(id) !== true,
-    );
   }
 
   #update(name: string, changes: Partial<StoreState>): StoreState {
@@ -338,7 +326,6 @@ function createEmptyStoreState(name: string): StoreState {
     checkedAt: undefined,
     error: undefined,
     measures: undefined,
-    incomplete: new Map(),
     lock: undefined,
     endangeredBy: undefined,
   };
@@ -351,28 +338,4 @@ function toPublicError(error: unknown): { code: string; message: string; advice?
   const { code, advice } = error;
   const [message = ''] = describeError(error).split('\n');
   return { code, message, ...(advice === undefined ? {} : { advice }) };
-}
-
-/** The newest verified or imported snapshot of each cluster. */
-function listNewestVerifiedOrImported({ clustersByFolder, incomplete }: StoreState): SnapshotLocation[] {
-  return [...clustersByFolder].flatMap(([folder, indexedCluster]) => {
-    const newestVerified = findNewestVerified(indexedCluster, incomplete.get(folder));
-    const newestSnapshot =
-      findNewestImport(indexedCluster, incomplete.get(folder), newestVerified) ?? newestVerified;
-    return newestSnapshot === undefined ? [] : [{ folder, id: newestSnapshot.id }];
-  });
-}
-
-function groupIdsByFolder(locations: readonly SnapshotLocation[]): Map<string, Set<string>> {
-  const locationsByFolder = Map.groupBy(locations, ({ folder }) => folder);
-  return new Map(
-    [...locationsByFolder].map(([folder, folderSnapshots]) => [
-      folder,
-      new Set(folderSnapshots.map(({ id }) => id)),
-    ]),
-  );
-}
-
-function listIncompleteSnapshots(incompleteIdsByFolder: StoreState['incomplete']): SnapshotLocation[] {
-  return [...incompleteIdsByFolder].flatMap(([folder, ids]) => Array.from(ids, (id) => ({ folder, id })));
 }

@@ -3,8 +3,6 @@ import { type LockTerms } from '@etcd-kloset/storage';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type StoreView } from '../contract/routes/stores.ts';
 import { type StoreMeasures } from './measure-store.ts';
-import { getSnapshotEvidence } from './read-snapshot-list-entry.ts';
-import { type CatalogFindings } from '@etcd-kloset/health';
 
 /** The result of scanning one cluster folder: the ids of all snapshots, and details of the newest. */
 export interface FolderScan {
@@ -19,8 +17,6 @@ export interface FolderScan {
   readonly latest: SnapshotView | undefined;
   /** When the newest records arrived, by the store's clock. */
   readonly arrived: ReadonlyMap<string, Date>;
-  /** The last verified snapshot that was seen, even if it is no longer among the newest. */
-  readonly lastVerified: SnapshotView | undefined;
   /** When this scan began, by `performance.now()`. `listedAt` is when the last complete listing began. */
   readonly scanStartedAt: number;
   readonly listedAt: number;
@@ -38,7 +34,6 @@ export interface OlderSnapshots {
   /** The total size of the streams of the summarized snapshots, in bytes. */
   readonly streamed: number;
   readonly unreadable: readonly string[];
-  readonly newestProven?: SnapshotView | undefined;
 }
 
 /** The ids of the snapshots that are older than those in `newest`. */
@@ -113,8 +108,6 @@ export interface StoreState {
   readonly error: { readonly code: string; readonly message: string; readonly advice?: string } | undefined;
   /** The last measurement, with the contents at that time so that the figures are consistent. */
   readonly measures: (Omit<StoreMeasures, 'ids'> & { readonly contents: StoreContents }) | undefined;
-  /** The ids of verified snapshots that cannot be restored because an object is missing, by folder. */
-  readonly incomplete: ReadonlyMap<string, ReadonlySet<string>>;
   /** The object lock that the store's URL requests for new objects. */
   readonly lock: LockTerms | undefined;
   /**
@@ -191,108 +184,18 @@ export function countSnapshots(contents: StoreContents): number {
 
 export interface Newest {
   readonly newest: SnapshotView | undefined;
-  readonly newestProven: SnapshotView | undefined;
-  /** The newest snapshot that counts towards the RPO: `newestProven`, or a newer import. */
-  readonly restorable?: SnapshotView | undefined;
-  /**
-   * The number of snapshots. Undefined until the store is scanned, or until older records are read if none of
-   * the newest is verified.
-   */
+  /** The number of snapshots. Undefined until the store is scanned. */
   readonly snapshots: number | undefined;
-  /** Ids of newer verified snapshots that lack objects. */
-  readonly incomplete?: readonly string[];
-  /** Ids of snapshots that were written with a revoked key. */
-  readonly revoked?: readonly string[];
-  /** What the catalog found at the last measurement, unless a newer snapshot has made that obsolete. */
-  readonly findings?: CatalogFindings | undefined;
-  /**
-   * Unlike `findings`, this is kept after a newer snapshot, because a snapshot does not show that the follower is
-   * running again.
-   */
-  readonly silentFollower?: CatalogFindings['silentFollower'];
 }
 
-const UNKNOWN: Newest = { newest: undefined, newestProven: undefined, snapshots: undefined };
-
-/**
- * A cluster's newest snapshot and newest verified snapshot. A verified snapshot counts only if the last
- * measurement did not find it incomplete.
- */
+/** A cluster's newest listed snapshot. Only the cluster's reading tells whether that snapshot counts. */
 export function findNewestClusterSnapshots(state: StoreState | undefined, cluster: string): Newest {
-  if (state?.scannedAt === undefined) return UNKNOWN;
-  const folder = findFolder(state.clustersByFolder, cluster);
-  if (folder === undefined) return { ...UNKNOWN, snapshots: 0 };
-  const indexedCluster = state.clustersByFolder.get(folder)!;
-  const incompleteSnapshotIds = [...(state.incomplete.get(folder) ?? [])];
-  const catalogFindings = state.measures?.findings[folder];
-  const incompleteOrForgottenIds = new Set([...incompleteSnapshotIds, ...(catalogFindings?.forgotten ?? [])]);
-  const newestVerifiedSnapshot = findNewestVerified(indexedCluster, incompleteOrForgottenIds);
-  // The listing does not show that a snapshot was forgotten or has lost data, so the catalog's choice applies then.
-  const isLatestExcluded =
-    catalogFindings !== undefined &&
-    indexedCluster.latest !== undefined &&
-    incompleteOrForgottenIds.has(indexedCluster.latest.id);
-  const newestSnapshot = isLatestExcluded
-    ? indexedCluster.newest.get(catalogFindings.latest ?? '')
-    : indexedCluster.latest;
-  const restorableSnapshot =
-    findNewestImport(indexedCluster, incompleteOrForgottenIds, newestVerifiedSnapshot) ??
-    newestVerifiedSnapshot;
-  const isRestorabilityKnown =
-    restorableSnapshot !== undefined ||
-    indexedCluster.older !== undefined ||
-    listOlderIds(indexedCluster).length === 0;
+  if (state?.scannedAt === undefined) return { newest: undefined, snapshots: undefined };
+  const indexedCluster = findIndexedCluster(state.clustersByFolder, cluster);
   return {
-    newest: newestSnapshot,
-    incomplete: incompleteSnapshotIds.filter(
-      (id) => id > (restorableSnapshot?.id ?? '') && catalogFindings?.forgotten.includes(id) !== true,
-    ),
-    revoked: [...indexedCluster.newest.values()]
-      .filter(({ id, endedKeys }) => endedKeys === true && !incompleteOrForgottenIds.has(id))
-      .map(({ id }) => id),
-    findings: catalogFindings?.latest === newestSnapshot?.id ? catalogFindings : undefined,
-    silentFollower: catalogFindings?.silentFollower,
-    newestProven: newestVerifiedSnapshot,
-    restorable: restorableSnapshot,
-    snapshots: isRestorabilityKnown ? countReadableSnapshots(indexedCluster) : undefined,
+    newest: indexedCluster?.latest,
+    snapshots: indexedCluster ? countReadableSnapshots(indexedCluster) : 0,
   };
-}
-
-/** The newest import that counts towards the RPO, if it is newer than the newest verified snapshot. */
-export function findNewestImport(
-  { newest: recentSnapshotsById, latest: latestSnapshot }: ClusterSnapshots,
-  excluded: ReadonlySet<string> | undefined,
-  verified: SnapshotView | undefined,
-): SnapshotView | undefined {
-  return [...recentSnapshotsById.values()].findLast(
-    (view) =>
-      view.id > (verified?.id ?? '') &&
-      view.id <= (latestSnapshot?.id ?? '') &&
-      excluded?.has(view.id) !== true &&
-      getSnapshotEvidence(view).isImport,
-  );
-}
-
-/** @param incomplete the ids of the snapshots to skip, because they cannot be restored */
-export function findNewestVerified(
-  {
-    newest: recentSnapshotsById,
-    latest: latestSnapshot,
-    older: olderSnapshotsSummary,
-    lastVerified,
-  }: ClusterSnapshots,
-  incomplete: ReadonlySet<string> | undefined,
-): SnapshotView | undefined {
-  const verifiedViews = [
-    olderSnapshotsSummary?.newestProven,
-    lastVerified,
-    ...recentSnapshotsById.values(),
-  ].filter((view) => view?.proof === 'proven' && incomplete?.has(view.id) !== true);
-  // A snapshot dated after the latest has a wrong date, and must not hide that backups have stopped.
-  return (
-    verifiedViews.findLast((view) => latestSnapshot === undefined || view!.id <= latestSnapshot.id) ??
-    verifiedViews.at(-1)
-  );
 }
 
 /**

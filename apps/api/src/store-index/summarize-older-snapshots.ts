@@ -3,7 +3,6 @@ import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal
 import { type OpenedStore } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import * as z from 'zod';
-import { snapshotSchema } from '../contract/routes/snapshots.ts';
 import { readSnapshotView } from './read-snapshot-list-entry.ts';
 import {
   type ClusterSnapshots,
@@ -21,7 +20,6 @@ const cachedSummarySchema = z.object({
   digest: z.string(),
   streamed: z.number(),
   unreadable: z.array(z.string()),
-  newestProven: snapshotSchema.omit({ copies: true }).optional(),
 });
 type CachedSummary = z.infer<typeof cachedSummarySchema>;
 
@@ -74,14 +72,13 @@ async function extendSummary(
   const baseSummary = digestCoveredIds(coveredIds) === cachedSummary.digest ? cachedSummary : EMPTY_SUMMARY;
   const allOlderIds = listOlderIds(indexedCluster);
   const uncoveredIds = allOlderIds.slice(countBefore(allOlderIds, (id) => id <= baseSummary.last));
-  let { streamed: streamedBytes, newestProven: newestVerifiedSnapshot } = baseSummary;
+  let { streamed: streamedBytes } = baseSummary;
   const unreadableIds: string[] = [];
   await mapConcurrently([...baseSummary.unreadable, ...uncoveredIds], READS_AT_ONCE, async (id) => {
     signal.throwIfAborted();
     const view = await readSnapshotView(openedStore, folder, id);
     if (view === undefined) unreadableIds.push(id);
     else streamedBytes += view.bytes.stream;
-    if (view?.proof === 'proven' && id > (newestVerifiedSnapshot?.id ?? '')) newestVerifiedSnapshot = view;
   });
   const lastId = uncoveredIds.at(-1);
   const lastIdAndDigest =
@@ -92,7 +89,6 @@ async function extendSummary(
     ...lastIdAndDigest,
     streamed: streamedBytes,
     unreadable: unreadableIds.sort(),
-    ...(newestVerifiedSnapshot && { newestProven: newestVerifiedSnapshot }),
   };
 }
 

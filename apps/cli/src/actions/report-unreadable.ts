@@ -6,7 +6,7 @@ import { type Report } from '../output/report.ts';
 
 /** Warns about each unreadable snapshot record, and returns exit code 1 if there are any. */
 export function warnOfUnreadableSnapshots(
-  unreadable: readonly UnreadableSnapshot[],
+  unreadable: readonly Pick<UnreadableSnapshot, 'id' | 'error'>[],
   report: Report,
 ): ExitCode {
   for (const { id, error } of unreadable)

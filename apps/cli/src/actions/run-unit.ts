@@ -2,7 +2,7 @@
  * The tasks of the systemd units that `setup` installs. Every host of a cluster has the same units, which read the
  * store to see what work is still due.
  */
-import { type Evidence } from '@etcd-kloset/health';
+import { type Evidence, recordBackupFailure } from '@etcd-kloset/health';
 import { findNewestSnapshot } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';
 import {
@@ -47,16 +47,29 @@ async function backUp(invocation: UnitInvocation, settings: HostSettings): Promi
     clusters: [{ name: cluster, store: redactUrl(store), policy: {}, backups: undefined, lastFailure }],
     stores: [],
   };
-  // An unreachable store is not reported here, because the status unit reports it.
-  if (failure?.code !== 'storage.unreachable')
-    await notifyChannelsOfUnitOutcome(invocation, settings, failure && evidence);
+  // The status unit reports an unreachable store and every stored failure, once for all hosts.
+  if (failure?.code === 'storage.unreachable') return 1;
+  const isStored =
+    lastFailure &&
+    (await withClusterInStore(invocation, (opened) => recordBackupFailure(opened, lastFailure)).then(
+      () => true,
+      () => false,
+    ));
+  await notifyChannelsOfUnitOutcome(invocation, settings, isStored === false ? evidence : undefined);
   return failure === undefined ? 0 : 1;
 }
 
 async function maintainStore(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
   const failedTasks = await runDueMaintenance(invocation, settings);
-  const evidence = { clusters: [], stores: [{ name: redactUrl(invocation.options.store), failedTasks }] };
-  await notifyChannelsOfUnitOutcome(invocation, settings, failedTasks.length === 0 ? undefined : evidence);
+  // The status unit reports these failures, but only an etcd member has one.
+  const unreported = failedTasks.filter(
+    ({ isStored, code }) => settings.role !== 'member' || (!isStored && code !== 'storage.unreachable'),
+  );
+  const evidence = {
+    clusters: [],
+    stores: [{ name: redactUrl(invocation.options.store), failedTasks: unreported }],
+  };
+  await notifyChannelsOfUnitOutcome(invocation, settings, unreported.length === 0 ? undefined : evidence);
   return failedTasks.length === 0 ? 0 : 1;
 }
 

@@ -48,7 +48,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_backup_objective_seconds',
     help: 'The age that the newest verified or imported snapshot of the cluster must not exceed.',
-    readClusterValue: (_, { rpoMs }) => rpoMs && rpoMs / 1000,
+    readClusterValue: (state, { rpoMs = state.rpoMs }) => rpoMs && rpoMs / 1000,
   },
   {
     name: 'kloset_backup_objective_met',

@@ -2,8 +2,8 @@
  * Sends notifications directly from a host's systemd units, without the etcd-kloset services.
  *
  * The problems that the store shows are the same for all hosts, so the hosts take turns and share one state in the
- * store. A unit's failure concerns only one host, and its cause may be an unreachable store, so each unit keeps the
- * notification state for its own failures in a local file.
+ * store. A failure that cannot be stored has its notification state in a local file. If the store itself has failed,
+ * the hosts' ranks decide which of them reports it.
  */
 import { rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -28,8 +28,12 @@ import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { type ExitCode } from '../commands/command.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
 import { UsageError } from '../usage-error.ts';
+import { readHostRank } from './host-rank.ts';
 import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
 import { createJournalRecorder } from './record-incidents.ts';
+
+/** For each host before it, a host waits this long before it also reports a failure of the store. Those hosts may not have the failure. */
+const RANK_DELAY_MS = 3_600_000;
 
 /** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */
 export async function runMonitoringRound(
@@ -73,7 +77,13 @@ export async function runMonitoringRound(
       ...healthPolicy,
       previous: previousProblems,
     });
-    await sendNotifications(invocation, stateStore, problemList, settings.channels);
+    const isSilent = await defersToOtherHost(invocation, settings, error.code, problemList);
+    await sendNotifications(
+      invocation,
+      stateStore,
+      problemList,
+      settings.channels.filter(({ format }) => !isSilent || format === 'heartbeat'),
+    );
     throw error;
   }
   return (await notifyChannelsOfUnitOutcome(invocation, settings, undefined)) && areChannelsUpToDate ? 0 : 1;
@@ -87,7 +97,7 @@ export async function runMonitoringRound(
  */
 export async function notifyChannelsOfUnitOutcome(
   invocation: UnitInvocation,
-  { channels }: HostSettings,
+  settings: HostSettings,
   failure: Evidence | undefined,
 ): Promise<boolean> {
   const stateStore = openLocalNotifierState(invocation, 'failure');
@@ -96,8 +106,27 @@ export async function notifyChannelsOfUnitOutcome(
     now: new Date(),
     previous: previousProblems,
   });
-  const nonHeartbeatChannels = channels.filter(({ format }) => format !== 'heartbeat');
-  return sendNotifications(invocation, stateStore, problemList, nonHeartbeatChannels);
+  const code = failure?.clusters[0]?.lastFailure?.code ?? '';
+  const channels = (await defersToOtherHost(invocation, settings, code, problemList))
+    ? []
+    : settings.channels;
+  return sendNotifications(
+    invocation,
+    stateStore,
+    problemList,
+    channels.filter(({ format }) => format !== 'heartbeat'),
+  );
+}
+
+async function defersToOtherHost(
+  invocation: UnitInvocation,
+  { name }: HostSettings,
+  errorCode: string,
+  { problems, time }: ProblemList,
+): Promise<boolean> {
+  if (!errorCode.startsWith('storage.')) return false;
+  const delayMs = RANK_DELAY_MS * (await readHostRank(invocation, name));
+  return delayMs > 0 && problems.every(({ since }) => Date.parse(time) - Date.parse(since) < delayMs);
 }
 
 function sendNotifications(

@@ -17,7 +17,7 @@ export const clustersQuery = queryOptions({
 /** Where a cluster is defined. Only a cluster whose source is `api` can be edited in the console. */
 export function getDefinitionSource({ origin, labels }: Cluster): 'configuration' | 'kubernetes' | 'api' {
   if (origin === 'configuration') return origin;
-  return labels['etcd-kloset.io/declared-by'] === 'controller' ? 'kubernetes' : 'api';
+  return origin === 'store' && labels['etcd-kloset.io/declared-by'] === 'controller' ? 'kubernetes' : 'api';
 }
 
 /**
@@ -26,4 +26,13 @@ export function getDefinitionSource({ origin, labels }: Cluster): 'configuration
  */
 export function isWaitingForRedis({ status }: Cluster): boolean {
   return status.health.problems.some(({ code }) => code.startsWith('redis.'));
+}
+
+/** Whether the cluster's own hosts take its backups, so that the services never connect to it. */
+export function backsItselfUp({ endpoints }: Cluster): boolean {
+  return endpoints.length === 0;
+}
+
+export function hasContinuousBackup({ followSeconds, status }: Cluster): boolean {
+  return followSeconds !== undefined || status.followed !== undefined;
 }

@@ -96,10 +96,13 @@ export function validateForm({ name, endpoints, rpo, interval, labels }: FormVal
     }),
     ...(isInvalidDuration(rpo) && { rpo: 'Enter a duration such as 90m, 4h or 1d.' }),
     ...(isInvalidDuration(interval) && { interval: 'Enter a duration such as 10s or 1m.' }),
-    ...(labels.split('\n').some((line) => line.trim() !== '' && !/^\s*[^=\s].*=/.test(line)) && {
-      labels: 'Enter one name=value pair per line.',
-    }),
+    ...validateLabels(labels),
   };
+}
+
+export function validateLabels(text: string): Pick<FormErrors, 'labels'> {
+  const hasInvalidLine = text.split('\n').some((line) => line.trim() !== '' && !/^\s*[^=\s].*=/.test(line));
+  return hasInvalidLine ? { labels: 'Enter one name=value pair per line.' } : {};
 }
 
 /** Builds the API's definition. Settings of an existing cluster that the form does not show are preserved. */

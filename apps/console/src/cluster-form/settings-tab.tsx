@@ -4,7 +4,7 @@ import { notifications } from '@mantine/notifications';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api } from '../api/client.ts';
-import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
+import { backsItselfUp, type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { retentionQuery } from '../cluster/cluster-queries.ts';
@@ -20,6 +20,7 @@ import { QueryResult } from '../ui/query-result.tsx';
 import { formatTime } from '../ui/time.ts';
 import { useMutationWithNotification } from '../ui/use-action.ts';
 import { ClusterForm } from './cluster-form.tsx';
+import { LabelsForm } from './labels-form.tsx';
 
 /** A form for clusters that were added through the API. Others are shown read-only, with their source. */
 export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) {
@@ -30,7 +31,7 @@ export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) 
     return (
       <Stack gap="md">
         <Finding tone="none" title="Read-only" message={READ_ONLY_REASONS[definitionSource]} />
-        <ReadOnlySettings cluster={cluster} />
+        {backsItselfUp(cluster) ? <StoredPolicy cluster={cluster} /> : <ReadOnlySettings cluster={cluster} />}
       </Stack>
     );
   }
@@ -40,10 +41,17 @@ export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) 
   };
   return (
     <Stack gap="xl">
-      <QueryResult query={stores}>
-        {(allStores) => <ClusterForm stores={allStores} cluster={cluster} onSaved={notifyAndOpenCluster} />}
-      </QueryResult>
-      <RemoveCluster cluster={cluster} />
+      {backsItselfUp(cluster) ? (
+        <>
+          <LabelsForm cluster={cluster} />
+          <StoredPolicy cluster={cluster} />
+        </>
+      ) : (
+        <QueryResult query={stores}>
+          {(allStores) => <ClusterForm stores={allStores} cluster={cluster} onSaved={notifyAndOpenCluster} />}
+        </QueryResult>
+      )}
+      <RetireCluster cluster={cluster} />
     </Stack>
   );
 }
@@ -103,27 +111,60 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
   );
 }
 
-function RemoveCluster({ cluster: { name } }: { readonly cluster: Cluster }) {
+function StoredPolicy({
+  cluster: {
+    status: { policy },
+  },
+}: {
+  readonly cluster: Cluster;
+}) {
+  return (
+    <Stack gap="xs" maw={920} component="section" aria-label="Stored policy">
+      <Title order={2}>Stored policy</Title>
+      <Text size="sm">
+        The services do not connect to this cluster.{' '}
+        {policy === undefined
+          ? 'Its store has no policy for it. To record one'
+          : 'They judge it by the policy in its store. To change the policy'}
+        , run <code>etcd-kloset setup</code> or <code>etcd-kloset policy set</code>.
+      </Text>
+      {policy && (
+        <dl className="facts">
+          {policy.map(({ setting, value }) => (
+            <Fact key={setting} name={setting.replace(/^./, (letter) => letter.toUpperCase())}>
+              {escapeInvisibleCharacters(value)}
+            </Fact>
+          ))}
+        </dl>
+      )}
+    </Stack>
+  );
+}
+
+function RetireCluster({ cluster }: { readonly cluster: Cluster }) {
+  const { name } = cluster;
   const [isConfirming, setConfirming] = useState(false);
-  const removeMutation = useMutationWithNotification(
+  const retireMutation = useMutationWithNotification(
     async () => {
       await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: { path: { cluster: name } } }));
       navigate('/');
     },
-    () => 'The cluster is removed. Its snapshots remain in the store.',
+    () => 'The cluster is retired. Its snapshots remain in the store.',
   );
   return (
-    <Stack gap="xs" maw={920} component="section" aria-label="Remove cluster">
-      <Title order={2}>Remove cluster</Title>
+    <Stack gap="xs" maw={920} component="section" aria-label="Retire cluster">
+      <Title order={2}>Retire cluster</Title>
       <Text size="sm">
-        Backups stop, and the cluster’s stored credentials are no longer used. Existing snapshots stay in the
-        store, subject to its retention rules.
+        {backsItselfUp(cluster)
+          ? 'Its alerts end. Stop the backups in the cluster first, because its next backup makes it active again.'
+          : 'Backups and alerts stop, and the cluster’s stored credentials are no longer used.'}{' '}
+        Existing snapshots stay in the store, subject to the retention rules.
       </Text>
       <Group gap="xs">
         {isConfirming ? (
           <>
-            <Button color="red.9" loading={removeMutation.isPending} onClick={() => removeMutation.mutate()}>
-              Yes, remove this cluster
+            <Button color="red.9" loading={retireMutation.isPending} onClick={() => retireMutation.mutate()}>
+              Yes, retire this cluster
             </Button>
             <Button variant="default" onClick={() => setConfirming(false)}>
               Cancel
@@ -131,7 +172,7 @@ function RemoveCluster({ cluster: { name } }: { readonly cluster: Cluster }) {
           </>
         ) : (
           <Button variant="default" onClick={() => setConfirming(true)}>
-            Remove cluster…
+            Retire cluster…
           </Button>
         )}
       </Group>

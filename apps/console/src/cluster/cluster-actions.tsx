@@ -3,7 +3,7 @@ import { Group, Button } from '@mantine/core';
 import { Link } from 'wouter';
 import { useBackUp, useSetSchedulePaused } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
-import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
+import { backsItselfUp, type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { useMutationWithNotification } from '../ui/use-action.ts';
@@ -33,13 +33,15 @@ export function ClusterActions({ cluster, onConnectionTestResult }: ClusterActio
           <Button loading={backupMutation.isPending} onClick={() => backupMutation.mutate()}>
             Back up now
           </Button>
-          <Button
-            variant="default"
-            loading={connectionTestMutation.isPending}
-            onClick={() => connectionTestMutation.mutate()}
-          >
-            Test connection
-          </Button>
+          {!backsItselfUp(cluster) && (
+            <Button
+              variant="default"
+              loading={connectionTestMutation.isPending}
+              onClick={() => connectionTestMutation.mutate()}
+            >
+              Test connection
+            </Button>
+          )}
           {schedule !== undefined && getDefinitionSource(cluster) === 'api' && (
             <Button
               variant="default"

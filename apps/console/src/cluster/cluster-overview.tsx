@@ -2,7 +2,7 @@ import { Stack, Text } from '@mantine/core';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
 import { Link } from 'wouter';
-import { type Cluster, isWaitingForRedis } from '../api/clusters.ts';
+import { backsItselfUp, hasContinuousBackup, type Cluster, isWaitingForRedis } from '../api/clusters.ts';
 import { listClusterProblems, problemsQuery } from '../api/problems.ts';
 import { RunningJob } from '../jobs/running-job.tsx';
 import { BackupAge, LastDrill } from '../overview/cluster-health.tsx';
@@ -88,7 +88,7 @@ function ClusterFacts({
   readonly cluster: Cluster;
   readonly retention: string | undefined;
 }) {
-  const { name, store, status, followSeconds } = cluster;
+  const { name, store, status } = cluster;
   const { followed: changeLogStatus, snapshots: snapshotCount } = status;
   const schedule = useQuery(scheduleQuery(name)).data;
   return (
@@ -97,7 +97,7 @@ function ClusterFacts({
         <BackupAge cluster={cluster} />
       </Fact>
       <Fact name="Continuous backup">
-        {followSeconds === undefined
+        {!hasContinuousBackup(cluster)
           ? 'off'
           : changeLogStatus === undefined
             ? status.health.status === 'starting'
@@ -109,7 +109,9 @@ function ClusterFacts({
         <LastDrill cluster={cluster} />
       </Fact>
       <Fact name="Schedule">
-        {cluster.schedule === undefined ? (
+        {backsItselfUp(cluster) ? (
+          'set in the cluster'
+        ) : cluster.schedule === undefined ? (
           'none'
         ) : (
           <>

@@ -5,7 +5,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
-import { type Cluster } from '../api/clusters.ts';
+import { hasContinuousBackup, type Cluster } from '../api/clusters.ts';
 import { CliCommands } from '../snapshot/cli-commands.tsx';
 import { ObjectView } from '../snapshot/keys/object-view.tsx';
 import { type RestoreSource, RestoreDialog, SelectionBar } from '../snapshot/restore-dialog.tsx';
@@ -107,7 +107,7 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
           mb={8}
         />
       </Group>
-      {cluster.followSeconds === undefined && (
+      {!hasContinuousBackup(cluster) && (
         <Finding
           tone="none"
           title="Continuous backup is off"

@@ -31,6 +31,7 @@ export const STATES = {
     test: ({ status: { health } }) => health.status === 'unscheduled',
   },
   healthy: { tone: 'good', title: 'Healthy', test: ({ status: { health } }) => health.status === 'healthy' },
+  retired: { tone: 'none', title: 'Retired', test: ({ status: { health } }) => health.status === 'retired' },
 } satisfies Record<string, { tone: Tone; title: string; test: (cluster: Cluster) => boolean }>;
 
 /** The alternatives to the default order, which is by urgency. */

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { type Cluster, isWaitingForRedis } from '../api/clusters.ts';
+import { backsItselfUp, hasContinuousBackup, type Cluster, isWaitingForRedis } from '../api/clusters.ts';
 import { listClusterProblems, type Problem } from '../api/problems.ts';
 import { ClusterProblems, getProblemTone } from '../problems/problem-finding.tsx';
 import { summarizeLabels } from '../ui/cluster-labels.ts';
@@ -99,7 +99,7 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
           <BackupAge cluster={cluster} />
         </td>
         <td className="dim">
-          {cluster.followSeconds === undefined
+          {!hasContinuousBackup(cluster)
             ? 'off'
             : changeLogStatus === undefined
               ? 'unknown'
@@ -116,6 +116,8 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
             <Status tone="busy">{runningJob.state === 'running' ? 'running' : 'queued'}</Status>
           ) : cluster.schedule?.paused === true ? (
             'paused'
+          ) : backsItselfUp(cluster) ? (
+            'by the cluster'
           ) : nextRun === undefined ? (
             'not scheduled'
           ) : isWaitingForRedis(cluster) ? (

@@ -14,6 +14,7 @@ import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { StatusIcon } from '../ui/status.tsx';
 import { type Order, STATES, ORDERS, sortClusters, matchesSearch } from './cluster-filters.ts';
 import { ClustersTable } from './clusters-table.tsx';
+import { RetiredClusters } from './retired-clusters.tsx';
 import { SharedProblems } from './shared-problems.tsx';
 
 const NO_PROBLEMS: readonly Problem[] = [];
@@ -52,6 +53,7 @@ export function OverviewView() {
           )
         }
       </QueryResult>
+      <RetiredClusters />
     </Stack>
   );
 }

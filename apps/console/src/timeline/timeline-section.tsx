@@ -3,7 +3,7 @@ import { Group, Button, Card, SegmentedControl, Stack, Text, Title } from '@mant
 import { useQuery, keepPreviousData } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
-import { type Cluster } from '../api/clusters.ts';
+import { hasContinuousBackup, type Cluster } from '../api/clusters.ts';
 import { type Snapshot } from '../cluster/cluster-queries.ts';
 import { PointPicker, RestorePointSummary } from '../snapshot/point-picker.tsx';
 import {
@@ -92,7 +92,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
         </QueryResult>
         {timelineQuery.data?.activity.length === 0 && (
           <Text size="sm" c="dimmed">
-            {cluster.followSeconds === undefined
+            {!hasContinuousBackup(cluster)
               ? 'Turn on continuous backup to see writes and deletions here, and to restore to any point in time.'
               : 'The change log has no writes in this period.'}
           </Text>

@@ -102,7 +102,9 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
         client.GET('/v1/clusters', {
           params: { query: { label: labelSelectors, limit: Number(PAGE_SIZE), cursor } },
         });
-      for await (const clusterView of itemsOf(fetchPage)) clusters.push(clusterView);
+      // A discovered cluster may still have the labels of its removed definition.
+      for await (const clusterView of itemsOf(fetchPage))
+        if (clusterView.origin !== 'discovered') clusters.push(clusterView);
       return clusters;
     },
     putClusterDefinition: (name, definition, version) =>

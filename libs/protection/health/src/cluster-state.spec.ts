@@ -29,7 +29,6 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { readClusterStates, type StatusOptions } from './cluster-state.ts';
-import { type HostFilesSearch, searchSnapshotsForHostFiles } from './problems/host-files.ts';
 
 const HOUR = 3_600_000;
 const now = new Date('2026-11-24T20:00:00Z');
@@ -120,7 +119,7 @@ describe('the state of a cluster', () => {
     expect(await state(4)).toMatchObject({
       newestVerified: before.id,
       state: 'too-old',
-      endedKeys: [made.id],
+      retiredKeySnapshotIds: [made.id],
     });
   });
 
@@ -132,7 +131,7 @@ describe('the state of a cluster', () => {
       newest: newest.id,
       newestVerified: proven.id,
       incomplete: [],
-      endedKeys: [],
+      retiredKeySnapshotIds: [],
       ageMs: 3 * HOUR,
       state: 'ok',
       unreadable: [],
@@ -317,11 +316,9 @@ describe('the host files of a Kubernetes cluster', () => {
   });
 
   it('count in an older snapshot until it is removed or the encryption key changes', async () => {
-    let search: HostFilesSearch | undefined;
     const backUp = async (hours: number, key: string): Promise<unknown[]> => {
-      const { id } = await put(hours, 'proven', 'cluster', ofKubernetes(PEER_URL, key));
-      search = await searchSnapshotsForHostFiles(cluster, id, search);
-      return [search.problem, ...(await listWarnings())];
+      await put(hours, 'proven', 'cluster', ofKubernetes(PEER_URL, key));
+      return [(await state(24)).operations?.hostFilesProblem, ...(await listWarnings())];
     };
     const missing = ['missing', expect.stringContaining('lost hosts cannot be replaced')];
     expect(await backUp(6, 'key1')).toEqual(missing);

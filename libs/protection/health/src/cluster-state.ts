@@ -6,14 +6,8 @@ import {
   listClustersWithChangeLog,
   resolveClusterName,
   type Store,
-  type RoutineDeletions,
 } from '@etcd-kloset/kloset';
-import {
-  type ClusterEvidence,
-  type Failure,
-  type HealthPolicy,
-  toSnapshotEvidence,
-} from './problems/evidence.ts';
+import { type ClusterEvidence, type Failure } from './problems/evidence.ts';
 import {
   assessHealth,
   type DrillState,
@@ -22,21 +16,18 @@ import {
   type Health,
   type RpoState,
 } from './problems/health.ts';
+import { type Expectations, toClusterEvidence } from './cluster-evidence.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
-import {
-  readStoredEvidence,
-  type StoredEvidence,
-  toDataLossEvidence,
-  toOptionalFollowerEvidence,
-} from './stored-evidence.ts';
+import { readStoredEvidence, type StoredEvidence, type ReadOptions } from './stored-evidence.ts';
 
 /** The evidence about a cluster, and what the list of problems says about it. */
 export interface ClusterState extends StoredEvidence {
   readonly cluster: string;
   /** The age of the newest snapshot that counts towards the RPO. */
   readonly ageMs: number | undefined;
+  readonly rpoMs: number | undefined;
   readonly state: RpoState;
   readonly drillState: DrillState;
   /** Set if continuous backup is expected. */
@@ -50,18 +41,15 @@ export interface StoreStatus {
   readonly problemList: ProblemList;
 }
 
-export interface StatusOptions extends HealthPolicy {
+export interface StatusOptions extends Expectations, ReadOptions {
   /** Restricts the result to this cluster. If the store does not know it, its state is `missing`. */
   readonly cluster?: string | undefined;
-  /** How far the change log may be behind. If this is set, every cluster must have continuous backup. */
-  readonly maxLagMs?: number | undefined;
-  readonly routineDeletions?: RoutineDeletions | undefined;
-  readonly now: Date;
+
   /** The problem list of the previous run, if the caller keeps it. Problems then keep their start times. */
   readonly previous?: ProblemList | undefined;
 }
 
-const NOTHING_STORED: StoredEvidence = {
+export const NOTHING_STORED: StoredEvidence = {
   newest: undefined,
   newestVerified: undefined,
   restorable: undefined,
@@ -99,17 +87,20 @@ export async function readStoreStatus(
       await readStoredEvidence(cluster, clusterIdsWithChangeLog?.has(cluster.id) === true, options),
     );
   const { url } = store.storage;
-  const clusterEvidenceList = Array.from(evidenceByCluster, ([name, storedEvidence]) =>
-    toClusterEvidence(name, url, storedEvidence, options),
-  );
+  // A caller that names a cluster or an RPO expects backups, whatever the store says.
+  const honoursRetirement = selectedClusterName === undefined && options.rpoMs === undefined;
+  const clusterEvidenceList = Array.from(evidenceByCluster, ([name, storedEvidence]) => ({
+    ...toClusterEvidence(name, url, storedEvidence, options),
+    isRetired: honoursRetirement && storedEvidence.retiredAt !== undefined,
+  }));
   const storeEvidence = {
     name: url,
     isEmpty: clusterEvidenceList.length === 0,
     harmfulRules: (await findHarmfulRules(store.storage))?.flatMap((rule) =>
       rule.isFatal ? rule.message : [],
     ),
-    locks: [...evidenceByCluster].flatMap(([cluster, { expiringLock }]) =>
-      expiringLock ? { cluster, ...expiringLock } : [],
+    locks: [...evidenceByCluster].flatMap(([cluster, { expiringLock, retiredAt }]) =>
+      expiringLock && !(honoursRetirement && retiredAt) ? { cluster, ...expiringLock } : [],
     ),
   };
   const problemList = listProblems(
@@ -124,6 +115,7 @@ export async function readStoreStatus(
         ...storedEvidence,
         cluster: evidence.name,
         ageMs: storedEvidence.restorable && +now - Date.parse(storedEvidence.restorable.time),
+        rpoMs: evidence.policy.rpoMs,
         state: getRpoState(problemList, evidence.name),
         drillState: getDrillState(problemList, evidence),
         follower: evidence.follower,
@@ -155,45 +147,4 @@ export function listProblemsOfUnavailableStore(
     undecided: PROBLEM_CODES,
   };
   return listProblems({ clusters, stores: [storeEvidence] }, { now, previous: previousProblemList });
-}
-
-function toClusterEvidence(
-  name: string,
-  storeUrl: string,
-  stored: StoredEvidence,
-  options: StatusOptions,
-): ClusterEvidence {
-  const { newest: newestSnapshot, restorable, changeLog, lastCheck, dataLoss } = stored;
-  return {
-    ...stored.operations,
-    name,
-    store: storeUrl,
-    policy: options,
-    backups: {
-      latest: newestSnapshot && toSnapshotEvidence(newestSnapshot),
-      restorable: restorable && toSnapshotEvidence(restorable),
-      incomplete: stored.incomplete.map(({ id }) => id),
-      revoked: stored.retiredKeySnapshotIds,
-      dataLoss: dataLoss && toDataLossEvidence(dataLoss),
-    },
-    changeLog,
-    follower: toFollowerEvidence(changeLog, options),
-    drill: stored.lastDrill,
-    firstBackupAt: stored.firstBackupAt ?? options.now.toISOString(),
-    damageFoundAt: lastCheck?.sound === false ? lastCheck.time : undefined,
-    unreadableRecords: stored.unreadable.length,
-  };
-}
-
-function toFollowerEvidence(
-  changeLog: StoredEvidence['changeLog'],
-  { maxLagMs, now }: StatusOptions,
-): ClusterEvidence['follower'] {
-  if (changeLog?.follower === undefined)
-    return maxLagMs === undefined ? undefined : { storedUntil: changeLog?.time.toISOString(), maxLagMs };
-  const { upToDateAt, nextRecordBy, isIdle } = changeLog.follower;
-  const storedUntil = upToDateAt.toISOString();
-  if (maxLagMs === undefined) return toOptionalFollowerEvidence(changeLog.follower);
-  const isIdleButAlive = isIdle && nextRecordBy !== undefined && now <= nextRecordBy;
-  return isIdleButAlive ? undefined : { storedUntil, maxLagMs };
 }

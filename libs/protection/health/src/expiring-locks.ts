@@ -62,7 +62,7 @@ export async function findExpiringLock(
 }
 
 /** Whether new objects are locked, by the store's address or by the bucket's default. @throws StorageError */
-export async function usesObjectLocks({ storage: { lock } }: Pick<Store, 'storage'>): Promise<boolean> {
+async function usesObjectLocks({ storage: { lock } }: Pick<Store, 'storage'>): Promise<boolean> {
   try {
     return (
       lock !== undefined &&

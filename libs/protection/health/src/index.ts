@@ -1,11 +1,13 @@
 export {
   type ClusterState,
   listProblemsOfUnavailableStore,
+  NOTHING_STORED,
   readClusterStates,
   readStoreStatus,
   type StatusOptions,
   type StoreStatus,
 } from './cluster-state.ts';
-export { type CatalogFindings, readCatalogFindings, findDataLossBySnapshotId } from './stored-evidence.ts';
-export { usesObjectLocks } from './expiring-locks.ts';
+export { recordBackupFailure } from './backup-failures.ts';
+export { isAbandoned, toClusterEvidence, toMaintenanceEvidence } from './cluster-evidence.ts';
+export { type ClusterReading, updateReading } from './update-reading.ts';
 export * from './problems/index.ts';

@@ -2,29 +2,32 @@
 import {
   type ChangeLogState,
   extractChangeLogReports,
-  type FollowerLiveness,
   readChangeLogState,
   readSnapshotCatalog,
+  toMassDeletionReport,
 } from '@etcd-kloset/catalog';
 import { type DataLoss, findDataLoss } from '@etcd-kloset/change-log';
 import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset/drill';
 import {
   type Cluster,
   type ClusterListing,
-  DEFAULT_MASS_DELETION_THRESHOLDS,
+  DEFAULT_POLICY,
+  listJournal,
+  type MassDeletionPolicy,
+  type ProtectionPolicy,
+  readClusterDefinition,
+  readPolicy,
+  readTaskResults,
+  type TaskResults,
   findKeyLosses,
-  findLatestEligibleSnapshot,
   hasHostFiles,
   isExtraBaseSnapshot,
-  ignoreObjectError,
   listClusterObjects,
   type Marker,
   planForget,
   readAcknowledgements,
   readDamagedDigests,
-  readForgottenIds,
   readMassDeletions,
-  readSummary,
   type RoutineDeletions,
   type SnapshotSummary,
   type UnreadableSnapshot,
@@ -32,12 +35,12 @@ import {
   withReadMemo,
   reviewHistory,
 } from '@etcd-kloset/kloset';
+import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
 import { findExpiringLock } from './expiring-locks.ts';
 import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import {
   type ClusterEvidence,
   countsTowardsRpo,
-  type DataLossEvidence,
   type ExpiringLock,
   type Failure,
   type MassDeletionEvidence,
@@ -68,7 +71,7 @@ export interface StoredEvidence {
   readonly incomplete: readonly IncompleteSnapshot[];
   /** Ids of snapshots that were written with a revoked key. */
   readonly retiredKeySnapshotIds: readonly string[];
-  readonly unreadable: readonly UnreadableSnapshot[];
+  readonly unreadable: readonly Pick<UnreadableSnapshot, 'id' | 'error'>[];
   /** When the cluster was first backed up, even if retention has removed that snapshot. */
   readonly firstBackupAt?: string | undefined;
   readonly lastDrill: (DrillReport & Marker) | undefined;
@@ -80,6 +83,15 @@ export interface StoredEvidence {
   /** The size of all objects of the cluster. */
   readonly bytes: number;
   readonly dataLoss?: DataLoss | undefined;
+  readonly policy?: ProtectionPolicy | undefined;
+  /** Since when the policy has limited the lag of continuous backup. */
+  readonly followerExpectedSince?: string | undefined;
+  /** When an administrator retired the cluster, unless it has been backed up since. */
+  readonly retiredAt?: string | undefined;
+  readonly taskResults?: TaskResults | undefined;
+  readonly lastFailure?: BackupFailure | undefined;
+  /** The newest recent mass deletion in the change log, even if it was acknowledged. */
+  readonly lastLoggedDeletion?: ReturnType<typeof toMassDeletionReport> | undefined;
   readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
   readonly operations?: Pick<
     ClusterEvidence,
@@ -87,15 +99,38 @@ export interface StoredEvidence {
   >;
 }
 
+export interface ReadOptions {
+  readonly now: Date;
+  /** A list that is not empty replaces that of the stored policy. */
+  readonly routineDeletions?: RoutineDeletions | undefined;
+  /** Applies to a cluster without a stored policy. */
+  readonly massDeletion?: MassDeletionPolicy | undefined;
+}
+
+export function chooseMassDeletionPolicy(
+  policy: ProtectionPolicy | undefined,
+  { massDeletion, routineDeletions }: ReadOptions,
+): MassDeletionPolicy {
+  const { ignoreNamespaces = [], ignorePrefixes = [] } = routineDeletions ?? {};
+  return {
+    ...(policy?.massDeletion ?? massDeletion ?? DEFAULT_POLICY.massDeletion),
+    ...(ignoreNamespaces.length > 0 && { ignoreNamespaces }),
+    ...(ignorePrefixes.length > 0 && { ignorePrefixes }),
+  };
+}
+
 /**
+ * The only reader of a cluster's state, for `status`, the hosts' units and the API.
+ *
  * @param hasChangeLog false saves the requests for the change log
  * @throws StorageError
  */
 export async function readStoredEvidence(
   uncachedCluster: Cluster,
   hasChangeLog: boolean,
-  { now, routineDeletions }: { readonly now: Date; readonly routineDeletions?: RoutineDeletions | undefined },
+  options: ReadOptions,
 ): Promise<StoredEvidence> {
+  const { now } = options;
   const cluster = withReadMemo(uncachedCluster);
   const {
     validSnapshots,
@@ -120,19 +155,23 @@ export async function readStoredEvidence(
     ['drill', 'check'],
   );
   const newestSnapshot = intactSnapshots.at(-1);
-  const massDeletions = await readOpenMassDeletions(
+  const journal = await listJournal(cluster, { includeHidden: true });
+  const { policy, history } = await readPolicy(cluster, journal);
+  const deletionPolicy = chooseMassDeletionPolicy(policy, options);
+  const { massDeletions, lastLoggedDeletion } = await readOpenMassDeletions(
     cluster,
     intactSnapshots,
     hasChangeLog,
     now,
-    routineDeletions,
+    deletionPolicy,
   );
+  const definition = await readClusterDefinition(cluster);
   return {
     ...restorableEvidence,
     restorable: scheduledBackupEvidence.restorable ?? restorableEvidence.restorable,
     newest: newestSnapshot,
     retiredKeySnapshotIds: revokedKeySnapshotIds,
-    unreadable,
+    unreadable: unreadable.map(({ id, error }) => ({ id, error })),
     firstBackupAt: listing.createdAt?.toISOString() ?? intactSnapshots[0]?.time,
     lastDrill: drillReport !== undefined && isDrillReport(drillReport) ? drillReport : undefined,
     lastCheck: checkReport && { time: checkReport.time, sound: checkReport['sound'] === true },
@@ -143,10 +182,20 @@ export async function readStoredEvidence(
       [checkReport, drillReport],
     )),
     bytes: listing.bytes,
+    policy,
+    followerExpectedSince:
+      history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
+    retiredAt:
+      definition?.removed === true && definition.created >= (newestSnapshot?.time ?? '')
+        ? definition.created
+        : undefined,
+    taskResults: await readTaskResults(cluster, journal),
+    lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
+    lastLoggedDeletion,
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
     expiringLock: newestSnapshot && (await findExpiringLock(cluster, listing, newestSnapshot.id, now)),
     operations: {
-      retentionStop: await findAnomalyBlockingRetention(cluster, routineDeletions),
+      retentionStop: await findAnomalyBlockingRetention(cluster, deletionPolicy),
       policyViolations: (await reviewHistory(cluster, { listing })).violations.map(({ message }) => message),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       massDeletions,
@@ -161,20 +210,20 @@ async function readOpenMassDeletions(
   snapshots: readonly SnapshotSummary[],
   hasChangeLog: boolean,
   now: Date,
-  routineDeletions: RoutineDeletions | undefined,
-): Promise<MassDeletionEvidence[]> {
+  policy: MassDeletionPolicy,
+): Promise<{ massDeletions: MassDeletionEvidence[] } & Pick<StoredEvidence, 'lastLoggedDeletion'>> {
   const openSinceMs = +now - MASS_DELETION_OPEN_MS;
-  const losses = findKeyLosses(snapshots, routineDeletions).filter(
-    ({ after }) => Date.parse(after.time) > openSinceMs,
-  );
+  const losses = findKeyLosses(snapshots, policy).filter(({ after }) => Date.parse(after.time) > openSinceMs);
   // A logged deletion that has expired still explains the loss in the next snapshot.
   const since = new Date(Math.min(openSinceMs, ...losses.map(({ before }) => Date.parse(before.time))));
-  const policy = { ...DEFAULT_MASS_DELETION_THRESHOLDS, ...routineDeletions };
-  const logged = (hasChangeLog ? await readMassDeletions(cluster, policy, since) : []).map((deletion) => ({
-    ...deletion,
-    since: deletion.since.toISOString(),
-  }));
-  return [...logged.filter(({ until }) => +until > openSinceMs), ...listUnloggedDeletions(losses, logged)];
+  const logged = (hasChangeLog ? await readMassDeletions(cluster, policy, since) : []).map((deletion) =>
+    toMassDeletionReport(snapshots.at(-1)?.cluster ?? cluster.id, deletion, policy),
+  );
+  const recent = logged.filter(({ until }) => Date.parse(until) > openSinceMs);
+  return {
+    massDeletions: [...recent, ...listUnloggedDeletions(losses, logged)],
+    lastLoggedDeletion: recent.at(-1),
+  };
 }
 
 /**
@@ -192,84 +241,6 @@ async function findAnomalyBlockingRetention(
   return retentionHistory.accepted !== undefined || anomaly?.code === 'retention.collapse'
     ? anomaly
     : undefined;
-}
-
-/** The facts about a cluster that cannot be derived from a cached snapshot listing. */
-export interface CatalogFindings {
-  /** The id of the snapshot that `latest` means. */
-  readonly latest?: string | undefined;
-  readonly forgotten: readonly string[];
-  readonly changeLog?: ClusterEvidence['changeLog'];
-  /** Set if a follower had missed the time for its next segment. */
-  readonly silentFollower?: ReturnType<typeof toOptionalFollowerEvidence>;
-  readonly verifiedUpTo?: number | undefined;
-  readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
-}
-
-/** @throws StorageError */
-export async function readCatalogFindings(cluster: Cluster, hasChangeLog: boolean): Promise<CatalogFindings> {
-  const now = new Date();
-  const listing = await listClusterObjects(cluster);
-  const latestSnapshot = await findLatestEligibleSnapshot(cluster, listing);
-  const findingsWithoutChangeLog = {
-    latest: latestSnapshot?.id,
-    forgotten: [...(await readForgottenIds(cluster, listing))],
-    expiringLock: latestSnapshot && (await findExpiringLock(cluster, listing, latestSnapshot.id, now)),
-  };
-  const summary =
-    latestSnapshot && hasChangeLog
-      ? await ignoreObjectError(readSummary(cluster, latestSnapshot.id))
-      : undefined;
-  if (summary === undefined) return findingsWithoutChangeLog;
-  const { drill: drillReport, check: checkReport } = await readNewestReports(
-    cluster,
-    listing.markers.report,
-    ['drill', 'check'],
-  );
-  const { changeLog, verifiedUpTo } = await readChangeLogEvidence(
-    cluster,
-    summary,
-    summary.proof === 'proven' ? summary : undefined,
-    [checkReport, drillReport],
-  );
-  const { follower } = changeLog ?? {};
-  return {
-    ...findingsWithoutChangeLog,
-    silentFollower:
-      follower?.nextRecordBy !== undefined && follower.nextRecordBy < now
-        ? toOptionalFollowerEvidence(follower)
-        : undefined,
-    changeLog: { unusable: changeLog?.unusable, mismatch: changeLog?.mismatch },
-    verifiedUpTo,
-  };
-}
-
-/** If no maximum lag is configured, a follower is late once it has missed the deadline that it recorded for its next segment. */
-export function toOptionalFollowerEvidence({
-  upToDateAt,
-  nextRecordBy: nextSegmentDeadline,
-}: FollowerLiveness): { storedUntil: string; maxLagMs: number; isOptional: boolean } | undefined {
-  return (
-    nextSegmentDeadline && {
-      storedUntil: upToDateAt.toISOString(),
-      maxLagMs: +nextSegmentDeadline - +upToDateAt,
-      isOptional: true,
-    }
-  );
-}
-
-export function toDataLossEvidence({ detectedAt, message, lastWrite }: DataLoss): DataLossEvidence {
-  return { detectedAt: detectedAt.toISOString(), message, snapshot: lastWrite.snapshot };
-}
-
-/** Whether etcd lost its data before a snapshot, for a caller that has only its id. @throws StorageError */
-export async function findDataLossBySnapshotId(
-  cluster: Cluster,
-  latestSnapshotId: string,
-): Promise<{ readonly latest: string; readonly dataLoss: DataLossEvidence | undefined }> {
-  const summary = await ignoreObjectError(readSummary(cluster, latestSnapshotId));
-  const dataLoss = summary && (await findDataLoss(cluster, summary));
-  return { latest: latestSnapshotId, dataLoss: dataLoss && toDataLossEvidence(dataLoss) };
 }
 
 async function readChangeLogEvidence(

@@ -163,8 +163,8 @@ export interface paths {
     put: operations['putCluster'];
     post?: never;
     /**
-     * Unregister a cluster
-     * @description Its backups stay in the store, and can be listed and restored.
+     * Retire a cluster
+     * @description This removes its definition and ends its alerts. Its backups stay in the store, and can be listed and restored. If the cluster is backed up again, it is listed again.
      *
      *     Needs the role `admin`.
      */
@@ -1822,6 +1822,7 @@ export interface components {
           | 'etcd.data-lost'
           | 'etcd.mass-deletion'
           | 'name.ambiguous'
+          | 'cluster.left-out'
           | 'backup.failed'
           | 'store.damaged'
           | 'backup.missing'
@@ -1837,7 +1838,6 @@ export interface components {
           | 'change-log.mismatch'
           | 'change-log.lagging'
           | 'drill.failed'
-          | 'cluster.left-out'
           | 'store.endangered'
           | 'copy.lagging'
           | 'restore.failed'
@@ -1863,10 +1863,10 @@ export interface components {
         message: string;
       }[];
       /**
-       * @description `unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why.
+       * @description `unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.
        * @enum {string}
        */
-      status: 'healthy' | 'unhealthy' | 'unscheduled' | 'starting' | 'unknown';
+      status: 'healthy' | 'unhealthy' | 'unscheduled' | 'starting' | 'unknown' | 'retired';
       summary: string;
       readonly warnings: {
         advice: string;
@@ -1884,6 +1884,7 @@ export interface components {
           | 'etcd.data-lost'
           | 'etcd.mass-deletion'
           | 'name.ambiguous'
+          | 'cluster.left-out'
           | 'backup.failed'
           | 'store.damaged'
           | 'backup.missing'
@@ -1899,7 +1900,6 @@ export interface components {
           | 'change-log.mismatch'
           | 'change-log.lagging'
           | 'drill.failed'
-          | 'cluster.left-out'
           | 'store.endangered'
           | 'copy.lagging'
           | 'restore.failed'
@@ -1973,11 +1973,11 @@ export interface components {
     ClusterStatus: {
       /** @description True if the RPO is still met, but the next verified snapshot is late. */
       atRisk?: boolean;
-      /** @description The last drill (test restore) of the latest snapshot in the cluster’s store. */
+      /** @description The last drill (test restore) in the cluster’s store. */
       drill?: components['schemas']['Drill'];
       /** @description The last failed backup. Missing once there is a newer snapshot. */
       failed?: components['schemas']['FailedBackup'];
-      /** @description The progress of continuous backup, for a cluster with `followSeconds`. */
+      /** @description The progress of continuous backup, by the services or by the cluster’s own hosts. */
       followed?: components['schemas']['FollowedUntil'];
       health: components['schemas']['ClusterHealth'];
       /** @description The last mass deletion, for 24 hours after it happened. */
@@ -2000,9 +2000,14 @@ export interface components {
        * @enum {string}
        */
       objective: 'none' | 'met' | 'missed' | 'unknown';
+      /** @description The policy in the store, as `etcd-kloset policy show` prints it. */
+      policy?: {
+        setting: string;
+        value: string;
+      }[];
       /** @description The worst backup result in each of the last 24 hours, oldest first. `stored` is a snapshot whose proof was not read. */
       recentHours?: ('none' | 'stored' | 'proven' | 'unproven' | 'failed' | 'mismatch')[];
-      /** @description The RPO that applies: `objectiveSeconds`, or else two intervals of the schedule plus its jitter. */
+      /** @description The RPO that applies: `objectiveSeconds`, or two intervals of the schedule plus its jitter, or else that of the stored policy. */
       rpoSeconds?: number;
       running?: components['schemas']['Job'];
       /** @description The number of snapshots. Missing until the store has been scanned. */
@@ -5649,6 +5654,7 @@ export interface components {
         | 'etcd.data-lost'
         | 'etcd.mass-deletion'
         | 'name.ambiguous'
+        | 'cluster.left-out'
         | 'backup.failed'
         | 'store.damaged'
         | 'backup.missing'
@@ -5664,7 +5670,6 @@ export interface components {
         | 'change-log.mismatch'
         | 'change-log.lagging'
         | 'drill.failed'
-        | 'cluster.left-out'
         | 'store.endangered'
         | 'copy.lagging'
         | 'restore.failed'
@@ -7349,6 +7354,8 @@ export interface operations {
         cursor?: string;
         label?: string[];
         limit?: number;
+        /** @description Lists the retired clusters instead of the others. */
+        retired?: 'true' | 'false';
         store?: string;
       };
       header?: never;
@@ -7878,7 +7885,7 @@ export interface operations {
     };
     requestBody?: never;
     responses: {
-      /** @description The cluster was unregistered. */
+      /** @description The cluster was retired. */
       204: {
         headers: {
           [name: string]: unknown;

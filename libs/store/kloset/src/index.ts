@@ -3,6 +3,9 @@
  * prune). README.md describes the folders, and docs/reference/store-format.md specifies the format.
  */
 
+export { decryptMetadataObject, encryptMetadataObject } from './objects/metadata-object.ts';
+export { SMALL_FOLDER_OBJECTS } from './journal/change-notices.ts';
+export { readHeadersOfObject } from './change-log/object-headers.ts';
 export {
   type ChunkUse,
   createEmptyLiveRowTrackers,
@@ -197,8 +200,10 @@ export {
   listHeaderIndexes,
   listSegmentObjects,
   listSegmentsReplacedByRollUps,
+  listChangeLog,
+  listOrdinaryObjects,
 } from './change-log/list-change-log.ts';
-export { isIndexId } from './format/change-log-names.ts';
+export { isIndexId, isRecentSegmentId } from './format/change-log-names.ts';
 export { withoutSupersededIndexes } from './change-log/header-index.ts';
 export { indexAllPeriods } from './change-log/update-header-indexes.ts';
 export { SegmentWriter } from './change-log/segment-writer.ts';
@@ -226,6 +231,7 @@ export {
   readSegmentOutlines,
   type SegmentOutline,
   SKEW_MS,
+  toSegmentOutline,
 } from './change-log/segment-header-summaries.ts';
 export { createReplayPlanner, planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
 export { findHoles, formatRevisionSpan, getSnapshotRevisionSpan } from './change-log/change-log-holes.ts';

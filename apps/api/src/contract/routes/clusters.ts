@@ -60,7 +60,7 @@ const healthSchema = z
   .object({
     status: z.enum(HEALTH_STATUSES).meta({
       description:
-        '`unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why.',
+        '`unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.',
     }),
     summary: z.string(),
     problems: z
@@ -78,8 +78,12 @@ const clusterStatusSchema = z
     health: healthSchema,
     rpoSeconds: count.optional().meta({
       description:
-        'The RPO that applies: `objectiveSeconds`, or else two intervals of the schedule plus its jitter.',
+        'The RPO that applies: `objectiveSeconds`, or two intervals of the schedule plus its jitter, or else that of the stored policy.',
     }),
+    policy: z
+      .array(z.object({ setting: z.string(), value: z.string() }))
+      .optional()
+      .meta({ description: 'The policy in the store, as `etcd-kloset policy show` prints it.' }),
     verifiedUpTo: revision
       .optional()
       .meta({ description: "The newest revision that was verified against etcd's hashes." }),
@@ -96,7 +100,7 @@ const clusterStatusSchema = z
       description: 'True if the RPO is still met, but the next verified snapshot is late.',
     }),
     drill: drillSchema.optional().meta({
-      description: 'The last drill (test restore) of the latest snapshot in the cluster’s store.',
+      description: 'The last drill (test restore) in the cluster’s store.',
     }),
     followed: z
       .object({
@@ -110,7 +114,7 @@ const clusterStatusSchema = z
       .meta({ id: 'FollowedUntil' })
       .optional()
       .meta({
-        description: 'The progress of continuous backup, for a cluster with `followSeconds`.',
+        description: 'The progress of continuous backup, by the services or by the cluster’s own hosts.',
       }),
     failed: failure
       .extend({ job: jobId, at: time })
@@ -305,6 +309,10 @@ export const listClusters = defineRoute({
     limit: integerQuerySchema(1, MAX_CLUSTER_PAGE_SIZE, 50),
     store: store.optional(),
     label: labelFilter.optional(),
+    retired: z
+      .enum(['true', 'false'])
+      .optional()
+      .meta({ description: 'Lists the retired clusters instead of the others.' }),
   }),
   answers: { 200: { description: 'One page of clusters.', schema: clusterPage } },
   problems: ['redis.unreachable'],
@@ -395,12 +403,13 @@ export const deleteCluster = defineRoute({
   method: 'delete',
   path: '/v1/clusters/{cluster}',
   tag,
-  summary: 'Unregister a cluster',
-  description: 'Its backups stay in the store, and can be listed and restored.',
+  summary: 'Retire a cluster',
+  description:
+    'This removes its definition and ends its alerts. Its backups stay in the store, and can be listed and restored. If the cluster is backed up again, it is listed again.',
   role: 'admin',
   params: clusterParams,
   headers: z.object({ 'if-match': ifMatch }),
-  answers: { 204: { description: 'The cluster was unregistered.' } },
+  answers: { 204: { description: 'The cluster was retired.' } },
   problems: [
     'cluster.unknown',
     'cluster.in-configuration',

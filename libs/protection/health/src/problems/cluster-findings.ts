@@ -23,11 +23,23 @@ export const MASS_DELETION_OPEN_MS = DAY_MS;
  */
 const CERTIFICATE_WARNING_MS = 14 * DAY_MS;
 
+/** Within this time after a host's backup has failed, another host of the cluster has tried it too. */
+const TAKEOVER_MS = 15 * 60_000;
+
 export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
   const { backups, lastFailure, massDeletions = [] } = cluster;
+  if (cluster.droppedAt !== undefined)
+    yield {
+      code: 'cluster.left-out',
+      since: cluster.droppedAt,
+      cause: 'The cluster has disappeared from the configuration file, and has not been backed up since.',
+      remedy: 'Add the cluster to the configuration again, or retire it.',
+    };
   if (lastFailure !== undefined)
     yield {
       code: 'backup.failed',
+      ...(cluster.policy.hasOtherHosts === true &&
+        +now - Date.parse(lastFailure.at) < TAKEOVER_MS && { severity: 'error' }),
       since: lastFailure.at,
       cause: `The last backup failed: ${asSentence(lastFailure.message)}`,
       remedy: lastFailure.advice ?? 'Retry the backup.',
@@ -143,8 +155,8 @@ function* findChangeLogProblems(
       action: 'back-up',
     };
   if (follower === undefined) return;
-  const { storedUntil, maxLagMs, isOptional = false } = follower;
-  if (storedUntil !== undefined && +now - Date.parse(storedUntil) <= maxLagMs) return;
+  const { storedUntil, readAt = now, maxLagMs, isOptional = false } = follower;
+  if (storedUntil !== undefined && +new Date(readAt) - Date.parse(storedUntil) <= maxLagMs) return;
   const remedy = 'Check that the follower is running and can reach both etcd and the store.';
   yield {
     code: 'change-log.lagging',
@@ -159,7 +171,7 @@ function* findChangeLogProblems(
 }
 
 /** A follower that runs again and then stops needs a new acknowledgement. */
-export function buildStoppedFollowerAckToken({ storedUntil = '' }: FollowerEvidence): string {
+function buildStoppedFollowerAckToken({ storedUntil = '' }: FollowerEvidence): string {
   return `follower/${storedUntil}`;
 }
 
@@ -176,6 +188,7 @@ export function* findMaintenanceProblems(
     damageFoundAt,
     unreadableRecords: unreadableRecordCount = 0,
     retentionStop,
+    failedTasks = [],
   }: MaintenanceEvidence,
   policy: HealthPolicy,
   now: Date,
@@ -215,6 +228,13 @@ export function* findMaintenanceProblems(
       remedy: 'Take a new backup, repair the store with `etcd-kloset repair`, and check it again.',
       action: 'check',
     };
+  for (const { task, message, advice } of failedTasks)
+    yield {
+      code: 'maintenance.failed',
+      subject: task,
+      cause: `The ${task} of the cluster's backups does not succeed: ${asSentence(message)}`,
+      remedy: advice ?? 'Read the log of the maintenance worker, or of the maintenance unit on the hosts.',
+    };
   if (retentionStop === undefined) return;
   const isRetentionAnomaly = retentionStop.code.startsWith('retention.');
   yield {
@@ -233,6 +253,7 @@ function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Find
   if (certificateExpiresAt !== undefined && Date.parse(certificateExpiresAt) - +now < CERTIFICATE_WARNING_MS)
     yield {
       code: 'certificate.expiring',
+      ...(Date.parse(certificateExpiresAt) < +now && { severity: 'critical' }),
       cause: `The client certificate for etcd ${Date.parse(certificateExpiresAt) < +now ? 'expired' : 'expires'} at ${formatTime(certificateExpiresAt)}. Backups fail from then on.`,
       remedy: 'Renew the certificate, and take a backup with it.',
       action: 'back-up',

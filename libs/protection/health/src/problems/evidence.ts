@@ -1,5 +1,5 @@
 import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type HostFilesProblem, lacksRequiredHostFiles } from './host-files.ts';
+import { type HostFilesProblem } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
 
@@ -33,12 +33,21 @@ export interface MaintenanceEvidence {
   /** The number of snapshot records that cannot be read. */
   readonly unreadableRecords?: number | undefined;
   readonly retentionStop?: Failure | undefined;
+  readonly failedTasks?: StoreEvidence['failedTasks'];
 }
 
 export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly name: string;
   readonly store: string;
   readonly policy: HealthPolicy;
+  /** A retired cluster keeps its backups, but has no problems. */
+  readonly isRetired?: boolean | undefined;
+  /** The cluster's backups do not depend on the services, so an outage of the services does not affect them. */
+  readonly backsItselfUp?: boolean | undefined;
+  /** When the cluster disappeared from the services' configuration file, unless it has been backed up since. */
+  readonly droppedAt?: string | undefined;
+  /** Why the stored evidence may be outdated. */
+  readonly readError?: string | undefined;
   /** Undefined if the store has not been read. */
   readonly backups: BackupEvidence | undefined;
   /** What other keys have done against the owner's policy, as sentences. */
@@ -73,6 +82,8 @@ export interface HealthPolicy {
   readonly registeredAt?: string | undefined;
   /** The id of the newest snapshot that the name had when this cluster was registered. It may belong to a deleted cluster. */
   readonly inheritedSnapshot?: string | undefined;
+  /** Another host takes over a backup that one host has failed to take. */
+  readonly hasOtherHosts?: boolean | undefined;
   readonly isPaused?: boolean | undefined;
   /** Why the schedule cannot meet the RPO. */
   readonly scheduleWarning?: string | undefined;
@@ -91,7 +102,7 @@ export interface BackupEvidence {
   readonly dataLoss?: DataLossEvidence | undefined;
 }
 
-export interface DataLossEvidence {
+interface DataLossEvidence {
   readonly detectedAt: string;
   readonly message: string;
   /** The base snapshot for restoring the last write before the data loss. */
@@ -101,6 +112,8 @@ export interface DataLossEvidence {
 export interface FollowerEvidence {
   /** All changes up to this time are stored. Undefined if the follower has not reported. */
   readonly storedUntil: string | undefined;
+  /** When `storedUntil` was read. The lag is measured at that time. Default: now. */
+  readonly readAt?: string | undefined;
   readonly maxLagMs: number;
   /** When continuous backup was enabled. The follower has `maxLagMs` from then to start. */
   readonly enabledAt?: string | undefined;
@@ -135,7 +148,6 @@ export interface SnapshotEvidence extends Pick<
 > {
   readonly isImport: boolean;
   readonly alarms: readonly string[];
-  readonly needsHostFiles?: boolean | undefined;
   readonly certificateExpiresAt?: string | undefined;
   readonly v2Data?: SnapshotSummary['etcd']['v2Data'];
   readonly database?: DatabaseUsage | undefined;
@@ -149,7 +161,6 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     proof,
     lastUnambiguousId,
     isImport: isIntactDecodedImport(summary),
-    needsHostFiles: lacksRequiredHostFiles(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
     certificateExpiresAt: etcd.certificateExpiresAt,
     v2Data: etcd.v2Data,

@@ -4,7 +4,14 @@ import { type ClusterEvidence } from './evidence.ts';
 import { PROBLEM_KINDS, type ProblemCode, SEVERITIES, type Severity } from './problem-kinds.ts';
 import { type Problem, type ProblemList } from './problem.ts';
 
-export const HEALTH_STATUSES = ['healthy', 'unhealthy', 'unscheduled', 'starting', 'unknown'] as const;
+export const HEALTH_STATUSES = [
+  'healthy',
+  'unhealthy',
+  'unscheduled',
+  'starting',
+  'unknown',
+  'retired',
+] as const;
 
 export interface Health {
   /** `unscheduled`: there is no problem, but no RPO says how old the backups may become. */
@@ -17,7 +24,17 @@ export interface Health {
   readonly warnings: readonly Problem[];
 }
 
-export function assessHealth(list: ProblemList, { name, backups, policy }: ClusterEvidence): Health {
+export function assessHealth(
+  list: ProblemList,
+  { name, backups, policy, isRetired }: ClusterEvidence,
+): Health {
+  if (isRetired === true)
+    return {
+      status: 'retired',
+      summary: 'The cluster is retired. Its backups are kept, and it raises no alerts.',
+      problems: [],
+      warnings: [],
+    };
   const outageIds = listOutageIds(list, ({ endedAt }) => endedAt === undefined);
   // During an outage, the cluster's health shows the outage and hides its consequences. After the outage, it shows the
   // consequences that are still open.

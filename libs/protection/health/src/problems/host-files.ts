@@ -1,14 +1,6 @@
 /* Decides whether the store has the files that a new control-plane host needs besides etcd's data. */
 import { isIP } from 'node:net';
-import {
-  type Cluster,
-  findNewestSnapshot,
-  hasHostFilePart,
-  hasHostFiles,
-  ignoreObjectError,
-  readSummary,
-  type SnapshotSummary,
-} from '@etcd-kloset/kloset';
+import { hasHostFilePart, hasHostFiles, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 import { type Finding } from './problem.ts';
 
@@ -65,35 +57,4 @@ export function buildHostFilesFinding(problem: HostFilesProblem): Finding {
     remedy:
       'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). If etcd has hosts of its own, also name the hosts of the API servers in `setup --ssh`. If the Helm chart runs in this cluster, the log of its container host-files names the cause.',
   };
-}
-
-/** What a search of the store has found, for a caller that does not hold all summaries. */
-export interface HostFilesSearch {
-  /** The id of the latest snapshot at the time of the search. */
-  readonly latest: string;
-  /** The id of the newest snapshot that has host files. */
-  readonly withFiles: string | undefined;
-  readonly problem: HostFilesProblem | undefined;
-}
-
-/**
- * @param previous the result of an earlier search, which saves reading the snapshots up to its latest one again
- * @throws StorageError
- */
-export async function searchSnapshotsForHostFiles(
-  cluster: Cluster,
-  latestSnapshotId: string,
-  previous: HostFilesSearch | undefined,
-): Promise<HostFilesSearch> {
-  let snapshotWithHostFiles = await findNewestSnapshot(cluster, hasHostFiles, {
-    after: previous?.latest,
-    limit: Infinity,
-  });
-  if (snapshotWithHostFiles === undefined && previous?.withFiles !== undefined) {
-    snapshotWithHostFiles = await ignoreObjectError(readSummary(cluster, previous.withFiles));
-    if (snapshotWithHostFiles === undefined)
-      return searchSnapshotsForHostFiles(cluster, latestSnapshotId, undefined);
-  }
-  const problem = findHostFilesProblem(await readSummary(cluster, latestSnapshotId), snapshotWithHostFiles);
-  return { latest: latestSnapshotId, withFiles: snapshotWithHostFiles?.id, problem };
 }

@@ -1,10 +1,5 @@
 export { buildRevokedKeyFinding } from './backup-findings.ts';
-export {
-  buildStoppedFollowerAckToken,
-  isAcknowledged,
-  MASS_DELETION_OPEN_MS,
-  buildMassDeletionAckToken,
-} from './cluster-findings.ts';
+export { MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
 export * from './evidence.ts';
 export {
   assessHealth,
@@ -18,7 +13,6 @@ export {
   filterProblemsByCluster,
   toHealthDocument,
 } from './health.ts';
-export { searchSnapshotsForHostFiles } from './host-files.ts';
 export { type Incident, listIncidents } from './link-causes.ts';
 export { listProblems } from './list-problems.ts';
 export {
@@ -38,4 +32,3 @@ export {
   type ProblemList,
 } from './problem.ts';
 export { formatDeletionCommands } from './deletion-commands.ts';
-export { listUnloggedDeletions } from './key-loss-evidence.ts';

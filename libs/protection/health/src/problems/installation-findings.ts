@@ -2,6 +2,7 @@
 import { formatTime } from '@etcd-kloset/errors';
 import { findMaintenanceProblems } from './cluster-findings.ts';
 import { type ExpiringLock, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
+import { PROBLEM_KINDS } from './problem-kinds.ts';
 import { asSentence, type Finding } from './problem.ts';
 
 export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<Finding> {
@@ -59,10 +60,10 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
     for (const finding of findMaintenanceProblems(cluster, {}, now))
       yield {
         ...finding,
-        subject: cluster.name,
+        subject: finding.subject === undefined ? cluster.name : `${cluster.name}/${finding.subject}`,
         clusters: [cluster.name],
         // The problem is not critical, because a registered cluster can still be restored from its own store.
-        severity: finding.code === 'retention.stopped' ? 'warning' : 'error',
+        severity: PROBLEM_KINDS[finding.code].severity === 'warning' ? 'warning' : 'error',
         cause: `Store ${name}: ${finding.cause}`,
       };
 }

@@ -92,6 +92,10 @@ function isPossibleCauseOf(
   const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
   if (!isOutage) return cause.store === (problem.store ?? cause.store) && sharesCluster();
   if (hasOwnCause === true) return false;
+  const isOwnBackup =
+    clustersByName.get(problem.clusters[0] ?? '')?.backsItselfUp === true &&
+    /^(backup|change-log)\./.test(problem.code);
+  if (isOwnBackup && !cause.code.startsWith('store.')) return false;
   const outageAffectsStore = cause.store === undefined || cause.store === problem.store;
   // A replication problem can also be caused by an outage of the store that its clusters are backed up to.
   if (!outageAffectsStore && !(problem.code.startsWith('copy.') && sharesCluster())) return false;

@@ -107,7 +107,7 @@ describe('an outage', () => {
     const lastFailure = { code: 'backup.spool-full', message: 'No space.', at: at(32) };
     const clusters = [cluster('a', 0, { lastFailure }), cluster('b', 0)];
     expect(derive(33, clusters)).toEqual(['store.unavailable b', 'backup.failed a']);
-    expect(derive(47, clusters)).toEqual(['backup.too-old b', 'backup.failed a']);
+    expect(derive(47, clusters)).toEqual(['backup.failed a', 'backup.too-old b']);
   });
 
   it('does not absorb a problem that was open before it, or a failure of etcd', () => {
@@ -116,8 +116,8 @@ describe('an outage', () => {
     derive(12, [cluster('a', 0), cluster('b', 11)], STORE_DOWN);
     expect(derive(13, [cluster('a', 0), cluster('b', 11, { lastFailure })], STORE_DOWN)).toEqual([
       'store.unavailable a,b',
-      'backup.too-old a',
       'backup.failed b',
+      'backup.too-old a',
     ]);
   });
 
@@ -152,7 +152,7 @@ describe('a cluster whose backups stop', () => {
   it('reports the failed backup as the cause', () => {
     const failing = cluster('a', 0, { lastFailure: { code: 'etcd.unreachable', message: 'No.', at: at(5) } });
     expect(derive(5, [failing])).toEqual(['backup.failed a']);
-    expect(health('a').status).toBe('healthy');
+    expect(health('a').status).toBe('unhealthy');
     expect(derive(11, [failing])).toEqual(['backup.failed a']);
     expect([listIncidents(list!)[0]?.severity, health('a').status]).toEqual(['critical', 'unhealthy']);
   });

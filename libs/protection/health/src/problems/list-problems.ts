@@ -61,7 +61,12 @@ export function listProblems(
   };
 
   const unconfirmedClusters: UnconfirmedCluster[] = [];
-  for (const cluster of evidence.clusters) {
+  const activeClusters = evidence.clusters.filter(({ isRetired }) => isRetired !== true);
+  const servedNames = new Set(
+    activeClusters.flatMap(({ name, backsItselfUp }) => (backsItselfUp ? [] : name)),
+  );
+  const isServed = (name: string): boolean => servedNames.has(name);
+  for (const cluster of activeClusters) {
     const clusterLocation = { store: cluster.store, cluster: cluster.name };
     let firstGracePeriodReason: string | undefined;
     const postponedCodes: ProblemCode[] = [];
@@ -86,26 +91,32 @@ export function listProblems(
       });
   }
   for (const store of evidence.stores) {
-    const storeClusterNames = evidence.clusters
+    const storeClusterNames = activeClusters
       .filter((each) => each.store === store.name)
       .map(({ name }) => name);
     for (const finding of findStoreProblems(store, now))
-      addFinding(finding, { store: store.name }, storeClusterNames, store.hasUnknownClusters);
+      addFinding(
+        finding,
+        { store: store.name },
+        finding.code === 'worker.stopped' ? storeClusterNames.filter(isServed) : storeClusterNames,
+        store.hasUnknownClusters,
+      );
   }
   const hasUnknownClusters = evidence.stores.some((store) => store.hasUnknownClusters === true);
   if (evidence.services !== undefined) {
     // Skip lag problems that can be acknowledged: they concern the `follow` command, not the follower service.
     const laggingClusters = [...candidatesById.values()].flatMap(({ problem }) =>
-      problem.code === 'change-log.lagging' && problem.acknowledgement === undefined ? problem.clusters : [],
+      problem.code === 'change-log.lagging' && problem.acknowledgement === undefined
+        ? problem.clusters.filter(isServed)
+        : [],
     );
-    const allClusterNames = evidence.clusters.map(({ name }) => name);
     for (const finding of findServiceProblems(
       evidence.services,
       laggingClusters,
       previousProblemList?.time,
       now,
     ))
-      addFinding(finding, {}, allClusterNames, hasUnknownClusters);
+      addFinding(finding, {}, [...servedNames], hasUnknownClusters);
   }
 
   const clustersByName = new Map(evidence.clusters.map((cluster) => [cluster.name, cluster]));
@@ -189,12 +200,14 @@ function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now:
 }
 
 function explainUnknownHealth(
-  { store, backups, undecided: undecidedProblemCodes }: ClusterEvidence,
+  { store, backups, readError, backsItselfUp, undecided: undecidedProblemCodes }: ClusterEvidence,
   evidence: Evidence,
 ): string | undefined {
   const storeError = evidence.stores.find(({ name }) => name === store)?.error;
   if (storeError !== undefined) return `The store ${store} is unavailable: ${storeError.message}`;
-  if (evidence.services?.redisError !== undefined) return evidence.services.redisError.message;
+  if (evidence.services?.redisError !== undefined && backsItselfUp !== true)
+    return evidence.services.redisError.message;
+  if (readError !== undefined) return readError;
   if (backups === undefined) return `The store ${store} has not been read yet.`;
   return undecidedProblemCodes?.includes('change-log.lagging') === true
     ? 'The position of continuous backup has not been read yet.'
@@ -213,6 +226,7 @@ function lacksEvidenceToClose(
   if (!isAboutCluster(problem)) return store?.undecided?.includes(code) === true;
   const cluster = clustersByName.get(problem.clusters[0]!);
   if (cluster === undefined) return store?.hasUnknownClusters === true;
+  if (cluster.isRetired === true) return false;
   if (cluster.backups === undefined || cluster.undecided?.includes(code) === true) return true;
   // The record of a failure can be lost, so only a newer snapshot shows that it is over.
   return code === 'backup.failed' && (cluster.backups.latest?.time ?? '') < since;

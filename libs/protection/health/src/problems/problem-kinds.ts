@@ -86,7 +86,10 @@ export const PROBLEM_KINDS = {
   'name.ambiguous': defineProblemKind('critical', 'Ambiguous cluster name', OVERDUE, {
     explains: ['change-log.gap', 'retention.stopped'],
   }),
-  'backup.failed': defineProblemKind('error', 'Backup failed', ['backup.failed'], {
+  'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up', OVERDUE, {
+    explains: [...LATE_BACKUPS, 'change-log.lagging'],
+  }),
+  'backup.failed': defineProblemKind('critical', 'Backup failed', ['backup.failed'], {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
   }),
   'store.damaged': defineProblemKind('critical', 'Damaged backups', ['store.damaged'], {
@@ -121,7 +124,6 @@ export const PROBLEM_KINDS = {
     explains: ['change-log.gap'],
   }),
   'drill.failed': defineProblemKind('critical', 'Drill failed', ['drill.failed']),
-  'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up', OVERDUE),
   'store.endangered': defineProblemKind('critical', 'Harmful lifecycle rules', ['store.endangered']),
   'copy.lagging': defineProblemKind('error', 'Replication behind', ['copy.lagging']),
   'restore.failed': defineProblemKind('error', 'Restore failed', []),

@@ -14,7 +14,7 @@ import {
 import { isStorageError } from '@etcd-kloset/storage';
 import { listWithinMemoryLimit, readObject, SMALL_BYTES } from '../store/read-object.ts';
 
-export type MonitoringTopic = 'acknowledged' | 'follower' | 'notified' | 'notifier';
+export type MonitoringTopic = 'acknowledged' | 'configured' | 'follower' | 'notified' | 'notifier';
 
 const RECORD_BYTES = { usual: SMALL_BYTES, most: 16 * 1024 * 1024 };
 const DIGITS = 8;

@@ -30,6 +30,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     decision: LOCAL_DECISION,
     discard: LOCAL_DECISION,
     evidence: RECORD,
+    failure: TRANSIENT,
     incident: RECORD,
     locks: LOCAL_RECORD,
     override: DECISION,

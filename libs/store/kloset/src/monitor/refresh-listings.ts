@@ -16,6 +16,7 @@ import {
   changeLogPrefix,
   chunkName,
   clusterPrefix,
+  damageNoteName,
   formatIdTime,
   journalPrefix,
   markerName,
@@ -141,6 +142,8 @@ async function refreshClusterFolder(
   // Release 0.3 does not announce its reports.
   if (hasNotice || isNewHour)
     await refreshSince(mirror, markerName(cluster.id, 'report', ''), startedAtMs - 24 * HOUR_MS);
+  // A check can die after it has stored a damage note, but before it has announced that.
+  if (isNewHour) await mirror.refresh(damageNoteName(cluster.id, ''));
   return areNewestSnapshotsUnchanged(cluster);
 }
 

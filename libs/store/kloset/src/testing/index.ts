@@ -12,3 +12,4 @@ export {
 export { forgeIndexes } from './forge-index.ts';
 export { putRecord } from '../spec-support/forged-objects.ts';
 export { putIncompleteMarker } from '../damage/snapshot-losses.ts';
+export { SyntheticCluster } from './synthetic-cluster.ts';

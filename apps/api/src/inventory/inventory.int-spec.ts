@@ -1,0 +1,127 @@
+import { putReport } from '@etcd-kloset/kloset';
+import { SyntheticCluster } from '@etcd-kloset/kloset/testing';
+import { type ConfigurationInput } from '@etcd-kloset/platform';
+import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { call, until } from '../spec-support/call.ts';
+import { putRecords } from '../spec-support/put-records.ts';
+import { type KeyName, startTestApi, type TestApi } from '../spec-support/test-api.ts';
+import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
+
+const HOUR_MS = 3_600_000;
+
+await describeWith(requireRedis(), 'the clusters of a store', (program) => {
+  let redis: RedisServer;
+  let store: TestStore;
+  let api: TestApi;
+
+  async function start(clusters: ConfigurationInput['clusters'] = {}): Promise<void> {
+    api = await startTestApi({ redisUrl: redis.url, stores: { main: store }, config: { clusters } });
+  }
+  const setUp = (name: string, rpoMs: number): Promise<void> =>
+    store.asOwner(name, async (opened) => {
+      const cluster = new SyntheticCluster(opened, name);
+      await cluster.setUp({ rpoMs, maxLagMs: HOUR_MS });
+      await cluster.backUp(Date.now() - 3 * HOUR_MS);
+      await cluster.follow();
+    });
+  /** Waits until the list has exactly these clusters, each with its first problem or else its status. */
+  async function expectListed(expected: string, retired?: 'true', key?: KeyName): Promise<void> {
+    const list = async (): Promise<string> =>
+      (await call(api, 'listClusters', 200, { query: { ...(retired && { retired }) }, key })).body.items
+        .map(({ name, status: { health } }) => `${name} ${health.problems[0]?.code ?? health.status}`)
+        .join(', ');
+    expect(await until(list, (listed) => listed === expected)).toBe(expected);
+  }
+
+  beforeAll(async () => {
+    [redis, store] = await Promise.all([RedisServer.start(program), makeTestStore()]);
+    await setUp('daily', 26 * HOUR_MS);
+    await putRecords(store, 'file', [{ time: new Date() }]);
+    const time = new Date(Date.now() - 1000 * HOUR_MS);
+    const [snapshot] = await putRecords(store, 'abandoned', [{ time, proof: 'unproven' }]);
+    await store.asOwner('abandoned', (cluster) =>
+      putReport(cluster, { type: 'drill', snapshot, passed: false }, time),
+    );
+    await start({
+      file: { store: 'main', endpoints: ['127.0.0.1:1'], objective: '2h', labels: { team: 'red' } },
+    });
+  });
+  afterAll(async () => {
+    await api.close();
+    await redis.stop();
+    store.remove();
+  });
+
+  it('raise no problem if they were abandoned long ago', async () => {
+    await expectListed('abandoned retired', 'true');
+    expect((await call(api, 'listOpenProblems', 200)).body.items).toEqual([]);
+  });
+
+  it('are found without a definition, and judged by their own policies', async () => {
+    await setUp('hourly', 2 * HOUR_MS);
+    await expectListed('daily healthy, file healthy, hourly backup.too-old');
+    const params = { cluster: 'daily' };
+    expect((await call(api, 'readCluster', 200, { params })).body).toMatchObject({
+      origin: 'discovered',
+      endpoints: [],
+      status: { rpoSeconds: 26 * 3600, followed: { late: false } },
+    });
+    expect((await call(api, 'probeCluster', 200, { params })).body.error!.message).toContain(
+      'backs itself up',
+    );
+    expect(await api.boot.telemetry.renderPrometheusMetrics()).toMatch(
+      /^kloset_problem\{.*code="backup.too-old".*cluster="hourly"/m,
+    );
+  });
+
+  it('become visible to a team once an administrator has assigned its labels', async () => {
+    const params = { cluster: 'daily' };
+    const labels = { team: 'red' };
+    await call(api, 'patchCluster', 404, { params, body: { labels }, key: 'red-admin' });
+    await call(api, 'putCluster', 403, { params, body: { store: 'main', labels }, key: 'red-admin' });
+    await call(api, 'patchCluster', 422, { params, body: { schedule: { cron: '0 * * * *' } } });
+    await call(api, 'patchCluster', 200, { params, body: { labels } });
+    await expectListed('daily healthy, file healthy', undefined, 'red-viewer');
+  });
+
+  it('keep their backups and have no problems after they are retired', async () => {
+    await call(api, 'deleteCluster', 204, { params: { cluster: 'hourly' } });
+    await call(api, 'readCluster', 404, { params: { cluster: 'hourly' } });
+    expect((await call(api, 'listOpenProblems', 200)).body.items).toEqual([]);
+    await call(api, 'readSnapshot', 200, { params: { snapshot: 'latest' }, query: { cluster: 'hourly' } });
+  });
+
+  it('survive the loss of Redis and of the configuration, and one from the file becomes a problem', async () => {
+    await api.close();
+    await redis.stop();
+    redis = await RedisServer.start(program);
+    await start();
+    await expectListed('daily healthy, file cluster.left-out', undefined, 'red-viewer');
+    await expectListed('abandoned retired, hourly retired', 'true');
+  });
+
+  it('are not left out while another installation has them in its file', async () => {
+    const otherRedis = await RedisServer.start(program);
+    const other = await startTestApi({
+      redisUrl: otherRedis.url,
+      stores: { main: store },
+      config: { clusters: { file: { store: 'main' } } },
+    });
+    const readHealth = async () =>
+      (await call(api, 'readCluster', 200, { params: { cluster: 'file' } })).body.status.health;
+    try {
+      expect((await until(readHealth, ({ status }) => status !== 'unhealthy')).problems).toEqual([]);
+    } finally {
+      await other.close();
+      await otherRedis.stop();
+    }
+  });
+
+  it('are active again after their next backup', async () => {
+    for (const name of ['file', 'hourly'])
+      await store.asOwner(name, (opened) =>
+        new SyntheticCluster(opened, name).backUp(Date.now(), { revision: 101 }),
+      );
+    await expectListed('daily healthy, file unscheduled, hourly healthy');
+  });
+});

@@ -1,0 +1,157 @@
+import { isAbandoned } from '@etcd-kloset/health';
+import { clusterById, readClusterDefinition } from '@etcd-kloset/kloset';
+import { BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
+import { Inject, Injectable } from '@nestjs/common';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
+import {
+  type ConfiguredCluster,
+  openInstallationFolder,
+  recordConfiguredClusters,
+} from './configured-clusters.ts';
+import { type ClusterPlace, ReadingsService } from './readings.service.ts';
+
+const WITHOUT_DEFINITION = {
+  origin: 'discovered',
+  version: 0,
+  endpoints: [],
+  onlyEndpoints: false,
+  tls: undefined,
+  auth: undefined,
+  schedule: undefined,
+  objectiveSeconds: undefined,
+  proof: 'all',
+  requireProof: false,
+  fullEverySeconds: undefined,
+  attach: undefined,
+} as const;
+
+/** Another installation has this many rounds to claim a cluster that is marked as dropped. */
+const SETTLING_ROUNDS = 2.5;
+const FIRST_ROUNDS = 10;
+const MARK_EVERY_ROUNDS = 120;
+
+/** Knows the clusters that have a folder in a store, whether or not they have a definition. */
+@Injectable()
+export class InventoryService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
+
+  /** The clusters' names by store and folder. A name stays if its folder is deleted, so that the loss is reported. */
+  readonly #names = new Map<string, Map<string, string>>();
+  readonly #droppedByStore = new Map<string, readonly ConfiguredCluster[]>();
+  /** The clusters of the configuration file as they were last recorded in each store, as JSON, and for how many rounds. */
+  readonly #recordedByStore = new Map<string, { json: string; rounds: number }>();
+
+  /** Learns the names of the folders that the index has found. @throws StorageError */
+  async update(store: string): Promise<void> {
+    const opened = await this.boot.stores.open(store, 'read');
+    const { clustersByFolder } = this.storeIndex.get(store)!;
+    const names = new Map(this.#names.get(store));
+    for (const folder of [...clustersByFolder.keys(), ...this.storeIndex.listEmptyFolders(store)]) {
+      const name =
+        names.get(folder) ??
+        clustersByFolder.get(folder)?.latest?.cluster ??
+        (await readClusterDefinition(clusterById(opened.store, opened.ring, folder)))?.name;
+      if (name !== undefined) names.set(folder, name);
+    }
+    await this.#recordConfiguration(store);
+    this.#names.set(store, names);
+  }
+
+  isKnown(store: string): boolean {
+    return this.#names.has(store);
+  }
+
+  listInStore(store: string): ClusterPlace[] {
+    return Array.from(this.#names.get(store)?.values() ?? [], (name) => ({ name, store }));
+  }
+
+  /** The clusters without a definition, including the retired ones. @param isSelected must reject every defined name */
+  listDiscovered(isSelected: (name: string) => boolean): RegisteredCluster[] {
+    const { registry, stores } = this.boot;
+    // A definition that cannot be used is reported as a problem of its own.
+    const unusableNames = new Set(registry.listProblems().map(({ cluster }) => cluster));
+    const listSources = (target: string): string[] =>
+      stores.names.filter((source) => stores.config(source).replicateTo.includes(target));
+    const places = stores.names
+      .filter(
+        (store) =>
+          registry.hasLoadedDefinitions(store) && listSources(store).every((source) => this.isKnown(source)),
+      )
+      .flatMap((store) => this.listInStore(store))
+      .filter(({ name }) => isSelected(name) && !unusableNames.has(name));
+    const getNewestId = ({ name, store }: ClusterPlace): string =>
+      findNewestClusterSnapshots(this.storeIndex.get(store), name).newest?.id ?? '';
+    return Array.from(Map.groupBy(places, ({ name }) => name).values(), (candidates) => {
+      // Of several stores, the cluster's own is not a replication target of another, and has the newest snapshot.
+      const originals = candidates.filter(
+        ({ store }) => !candidates.some((other) => listSources(store).includes(other.store)),
+      );
+      const home = (originals.length > 0 ? originals : candidates).reduce((a, b) =>
+        getNewestId(b) > getNewestId(a) ? b : a,
+      );
+      const labels = registry.getRemovedClusterLabels(home.name) ?? this.#findDropped(home)?.labels ?? {};
+      return { ...WITHOUT_DEFINITION, ...home, labels };
+    });
+  }
+
+  /** Whether an administrator has retired the cluster, or it was abandoned long ago. Its next backup ends both. */
+  isRetired(cluster: RegisteredCluster): boolean {
+    if (cluster.origin !== 'discovered') return false;
+    const { reading } = this.readings.get(cluster);
+    if (reading === undefined) return this.boot.registry.getRemovedClusterLabels(cluster.name) !== undefined;
+    const { stored } = reading;
+    return (
+      stored.retiredAt !== undefined ||
+      (isAbandoned(stored, new Date()) && this.findDropTime(cluster) === undefined)
+    );
+  }
+
+  /** When the cluster disappeared from the configuration file, unless it has been backed up or registered since. */
+  findDropTime(cluster: RegisteredCluster): string | undefined {
+    const droppedAt = cluster.origin === 'discovered' ? this.#findDropped(cluster)?.droppedAt : undefined;
+    const stored = this.readings.get(cluster).reading?.stored;
+    return stored !== undefined && (droppedAt ?? '') > (stored.newest?.time ?? '') ? droppedAt : undefined;
+  }
+
+  #findDropped({ name, store }: ClusterPlace): ConfiguredCluster | undefined {
+    return this.#droppedByStore.get(store)?.find((each) => each.name === name);
+  }
+
+  async #recordConfiguration(store: string): Promise<void> {
+    const configured = Object.values(this.boot.config.clusters)
+      .filter((each) => each.store === store)
+      .map(({ name, labels }) => ({ name, labels: { ...labels } }));
+    const json = JSON.stringify(configured);
+    const recorded = this.#recordedByStore.get(store);
+    const rounds = recorded?.json === json ? recorded.rounds : 0;
+    if (rounds > 0 && configured.length === 0 && this.#droppedByStore.get(store)?.length === 0) return;
+    const settledBefore = new Date(
+      Date.now() - SETTLING_ROUNDS * this.boot.config.api.storeScan,
+    ).toISOString();
+    try {
+      // During a rolling update, an old replica withdraws the marks, so they are set again later.
+      await recordConfiguredClusters(
+        await openInstallationFolder(this.boot, store),
+        configured,
+        rounds < FIRST_ROUNDS || rounds % MARK_EVERY_ROUNDS === 0,
+        (others) =>
+          this.#droppedByStore.set(
+            store,
+            others.map(({ droppedAt, ...cluster }) =>
+              droppedAt !== undefined && droppedAt < settledBefore ? { ...cluster, droppedAt } : cluster,
+            ),
+          ),
+      );
+      this.#recordedByStore.set(store, { json, rounds: rounds + 1 });
+    } catch (error) {
+      // A store that rejects writes must still be monitored. The next round tries again.
+      this.boot.log.warn('The clusters of the configuration file could not be recorded in the store.', {
+        store,
+        error,
+      });
+    }
+  }
+}

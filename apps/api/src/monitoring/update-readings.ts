@@ -1,0 +1,49 @@
+/* Decides how often each cluster of a store is read. See "Requests of the API" in docs/stores/requests.md. */
+import { backsItselfUp, type Configuration, type RegisteredCluster } from '@etcd-kloset/platform';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { type ClusterPlace, type ReadingsService } from '../inventory/readings.service.ts';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+/** No event tells of a cluster that backs itself up, so it is checked at least in every third round. */
+const ROUNDS_BETWEEN_CHECKS = 2.5;
+const CLUSTERS_AT_ONCE = 4;
+
+/**
+ * Runs one round for the clusters of one store.
+ *
+ * @param active the clusters that are backed up to the store
+ * @param others the retired clusters, and the copies of other stores' clusters
+ */
+export async function updateReadings(
+  readings: ReadingsService,
+  { storeScan, storeListings }: Configuration['api'],
+  active: readonly RegisteredCluster[],
+  others: readonly ClusterPlace[],
+  signal: AbortSignal,
+): Promise<void> {
+  const clustersPerRound = storeListings * Math.max(1, storeScan / MINUTE_MS);
+  const budgetRounds = Math.ceil((active.length + others.length) / clustersPerRound) - 0.5;
+  const chooseRounds = (cluster: RegisteredCluster): number => {
+    if (!backsItselfUp(cluster)) return budgetRounds;
+    const awaitsFirstBackup = readings.get(cluster).reading?.stored.newest === undefined;
+    return Math.min(budgetRounds, awaitsFirstBackup ? 0.5 : ROUNDS_BETWEEN_CHECKS);
+  };
+  const updates = [
+    ...active.map((place) => ({
+      place,
+      checkMs: chooseRounds(place) * storeScan,
+      readMs: (backsItselfUp(place) ? 6 : 1) * HOUR_MS,
+    })),
+    ...others.map((place) => ({ place, checkMs: budgetRounds * storeScan, readMs: 6 * HOUR_MS })),
+  ];
+  await mapConcurrently(
+    [...updates.entries()],
+    CLUSTERS_AT_ONCE,
+    async ([index, { place, checkMs, readMs }]) => {
+      signal.throwIfAborted();
+      // The periods differ by up to a fifth, so that the complete reads of a fleet do not fall into one round.
+      await readings.update(place, { checkMs, readMs: readMs * (1 - index / updates.length / 5) });
+    },
+  );
+}

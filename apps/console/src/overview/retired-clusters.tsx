@@ -1,0 +1,45 @@
+import { itemsOf } from '@etcd-kloset/client';
+import { Text } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import { Link } from 'wouter';
+import { api } from '../api/client.ts';
+import { buildRestorePagePath } from '../snapshot/restore-point.ts';
+import { formatCountWithNoun } from '../ui/format.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
+import { RelativeTime } from '../ui/relative-time.tsx';
+
+/** The retired clusters that still have backups, each with a link to its restore page. */
+export function RetiredClusters() {
+  const { data = [] } = useQuery({
+    queryKey: ['retired clusters'],
+    queryFn: () =>
+      Array.fromAsync(
+        itemsOf((cursor) =>
+          api.GET('/v1/clusters', { params: { query: { retired: 'true', limit: 1000, cursor } } }),
+        ),
+      ),
+    refetchInterval: 60_000,
+  });
+  const clusters = data.flatMap(({ name, store, status: { newest } }) =>
+    newest ? { name, store, newest } : [],
+  );
+  if (clusters.length === 0) return undefined;
+  return (
+    <details className="small">
+      <summary>{formatCountWithNoun(clusters.length, 'retired cluster')}</summary>
+      <Text size="sm" c="dimmed" mt="xs">
+        A retired cluster keeps its backups and raises no alerts. Its next backup makes it active again.
+      </Text>
+      <ul>
+        {clusters.map(({ name, store, newest }) => (
+          <li key={name} className="long">
+            <Link href={buildRestorePagePath({ id: 'latest', cluster: name }, 'now')} className="link">
+              {escapeInvisibleCharacters(name)}
+            </Link>
+            , last backed up to {store} <RelativeTime time={newest.time} />
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}

@@ -1,0 +1,139 @@
+/* Combines what a store holds about a cluster with what is expected of it. It makes no request. */
+import { type RecordedTask, RECORDED_TASKS } from '@etcd-kloset/kloset';
+import {
+  type ClusterEvidence,
+  type HealthPolicy,
+  type MaintenanceEvidence,
+  toSnapshotEvidence,
+} from './problems/evidence.ts';
+import { type StoredEvidence } from './stored-evidence.ts';
+
+/** Each threshold that is set replaces that of the stored policy. */
+export interface Expectations extends HealthPolicy {
+  /** How far the change log may be behind. If this is set, the cluster must have continuous backup. */
+  readonly maxLagMs?: number | undefined;
+  /** When the store was read. */
+  readonly now: Date;
+}
+
+const DAY_MS = 86_400_000;
+/** A cluster without a policy counts as retired once it has had no backup for this long. */
+const ABANDONED_MS = 7 * DAY_MS;
+const MIN_TASK_OVERDUE_MS = 3 * DAY_MS;
+
+const TASK_NAMES: Partial<Record<RecordedTask, string>> = { locks: 'lock extension' };
+
+export function toClusterEvidence(
+  name: string,
+  store: string,
+  stored: StoredEvidence,
+  expected: Expectations,
+): ClusterEvidence {
+  const { newest, restorable, dataLoss, policy } = stored;
+  return {
+    ...stored.operations,
+    ...toMaintenanceEvidence(stored, expected.now),
+    name,
+    store,
+    policy: {
+      ...expected,
+      rpoMs: expected.rpoMs ?? policy?.rpoMs,
+      warnAgeMs: expected.warnAgeMs ?? (expected.rpoMs === undefined ? policy?.warnAgeMs : undefined),
+      maxDrillAgeMs: expected.maxDrillAgeMs ?? policy?.maxDrillAgeMs,
+      warnDrillAgeMs: expected.warnDrillAgeMs ?? policy?.warnDrillAgeMs,
+      isPaused: expected.isPaused ?? policy?.schedule?.paused,
+      hasOtherHosts: policy?.managedBy === 'setup' && (newest?.etcd.members.length ?? 0) > 1,
+    },
+    backups: {
+      latest: newest && toSnapshotEvidence(newest),
+      restorable: restorable && toSnapshotEvidence(restorable),
+      incomplete: stored.incomplete.map(({ id }) => id),
+      revoked: stored.retiredKeySnapshotIds,
+      dataLoss: dataLoss && {
+        detectedAt: dataLoss.detectedAt.toISOString(),
+        message: dataLoss.message,
+        snapshot: dataLoss.lastWrite.snapshot,
+      },
+    },
+    lastFailure: stored.lastFailure,
+    changeLog: stored.changeLog,
+    follower: toFollowerEvidence(stored, expected),
+  };
+}
+
+/** Whether the backups of a cluster without a policy ended long ago. */
+export function isAbandoned(
+  { policy, newest, changeLog, firstBackupAt }: StoredEvidence,
+  now: Date,
+): boolean {
+  const lastBackupAt = newest?.time ?? firstBackupAt;
+  if (policy !== undefined || lastBackupAt === undefined) return false;
+  return +now - Math.max(Date.parse(lastBackupAt), +(changeLog?.follower?.upToDateAt ?? 0)) > ABANDONED_MS;
+}
+
+export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): MaintenanceEvidence {
+  const { lastCheck, policy, taskResults = {} } = stored;
+  let damageFoundAt = lastCheck?.sound === false ? lastCheck.time : undefined;
+  let retentionStop = stored.operations?.retentionStop;
+  const failedTasks: NonNullable<MaintenanceEvidence['failedTasks']>[number][] = [];
+  // Only these tasks are certain to recur. The others may have been run once by hand.
+  const intervals: Partial<Record<RecordedTask, number>> = {
+    ...(policy && policy.managedBy !== 'cli' && { check: policy.checkEveryMs }),
+    ...(policy?.managedBy === 'services' && { prune: policy.pruneEveryMs }),
+  };
+  for (const task of RECORDED_TASKS) {
+    const result = taskResults[task];
+    const reportedAt = task === 'check' ? lastCheck?.time : undefined;
+    const isReportNewer = reportedAt !== undefined && Date.parse(reportedAt) >= +(result?.time ?? 0);
+    const time = isReportNewer ? reportedAt : result?.time.toISOString();
+    const failure = isReportNewer ? undefined : result?.body.failure;
+    if (time === undefined) continue;
+    const ageMs = +now - Date.parse(time);
+    // A task that is no longer configured cannot replace its last failure.
+    if (task === 'retention' && policy !== undefined && policy.retention === undefined) continue;
+    if (task === 'replication' && ageMs > MIN_TASK_OVERDUE_MS) continue;
+    if (failure === undefined) {
+      if (ageMs > Math.max(MIN_TASK_OVERDUE_MS, 2 * (intervals[task] ?? Infinity)))
+        failedTasks.push({ task, message: `It last ran at ${time}.` });
+    } else if (task === 'check' && failure.code === 'store.damaged') damageFoundAt = time;
+    else if ((task === 'retention' || task === 'prune') && !failure.code.startsWith('storage.'))
+      retentionStop ??= failure;
+    else failedTasks.push({ task: TASK_NAMES[task] ?? task, ...failure });
+  }
+  return {
+    drill: stored.lastDrill,
+    firstBackupAt: stored.firstBackupAt ?? now.toISOString(),
+    damageFoundAt,
+    unreadableRecords: stored.unreadable.length,
+    retentionStop,
+    failedTasks,
+  };
+}
+
+function toFollowerEvidence(
+  { changeLog, policy, followerExpectedSince }: StoredEvidence,
+  expected: Expectations,
+): ClusterEvidence['follower'] {
+  const { now, maxLagMs = policy?.maxLagMs } = expected;
+  const { follower } = changeLog ?? {};
+  const position = {
+    storedUntil: (follower?.upToDateAt ?? changeLog?.time)?.toISOString(),
+    readAt: now.toISOString(),
+  };
+  // Without a limit, a follower is late once it has missed the deadline that it recorded for its next segment.
+  if (maxLagMs === undefined)
+    return (
+      follower?.nextRecordBy && {
+        ...position,
+        maxLagMs: +follower.nextRecordBy - +follower.upToDateAt,
+        isOptional: true,
+      }
+    );
+  if (follower?.isIdle === true && follower.nextRecordBy !== undefined && now <= follower.nextRecordBy)
+    return { ...position, storedUntil: position.readAt, maxLagMs };
+  return {
+    ...position,
+    maxLagMs,
+    enabledAt: expected.maxLagMs === undefined ? followerExpectedSince : undefined,
+  };
+}

@@ -1,0 +1,236 @@
+/*
+ * Keeps the result of `readStoredEvidence` current with three listings, for a monitor of many clusters.
+ *
+ * This file detects no problem. It only recognizes the changes that cannot open or close one: the next scheduled
+ * snapshot and the next ordinary segments. After any other change, it reads the cluster again.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { hash } from 'node:crypto';
+import {
+  type Cluster,
+  clusterPrefix,
+  findKeyLosses,
+  ignoreObjectError,
+  isExtraBaseSnapshot,
+  JOURNAL_TOLERANCE_MS,
+  listClustersWithChangeLog,
+  listJournal,
+  listWithinMemoryLimit,
+  parseIdTime,
+  parseObjectName,
+  readAcknowledgements,
+  readSummaryAndEpoch,
+  SKEW_MS,
+  SMALL_FOLDER_OBJECTS,
+  snapshotRecordName,
+  type SnapshotSummary,
+  withReadMemo,
+} from '@etcd-kloset/kloset';
+import { type ObjectInfo } from '@etcd-kloset/storage';
+import { advanceChangeLog, type ChangeLogPosition, readChangeLogPosition } from './change-log-position.ts';
+import { toClusterEvidence } from './cluster-evidence.ts';
+import { lacksRequiredHostFiles } from './problems/host-files.ts';
+import { listProblems } from './problems/list-problems.ts';
+import { type ProblemCode } from './problems/problem-kinds.ts';
+import {
+  chooseMassDeletionPolicy,
+  type ReadOptions,
+  readStoredEvidence,
+  type StoredEvidence,
+} from './stored-evidence.ts';
+
+/** The evidence about a cluster, and what is needed to tell whether it still holds. */
+export interface ClusterReading {
+  readonly stored: StoredEvidence;
+  /** When the whole cluster was last read. */
+  readonly readAt: Date;
+  /** When the evidence was last known to be current. */
+  readonly checkedAt: Date;
+  /** The highest id of any snapshot record, even one that does not count. */
+  readonly lastRecordId: string | undefined;
+  readonly epoch: number;
+  readonly journal: { readonly since: Date; readonly digest: string };
+  /** The watched objects: the newest snapshot records, or all objects of a small folder, whose changes the journal does not announce. */
+  readonly folder: { readonly prefix: string; readonly after?: string | undefined; readonly digest: string };
+  readonly reportsDigest: string;
+  readonly changeLog: ChangeLogPosition;
+}
+
+/** The types of journal entries that do not affect a cluster's health. */
+const IGNORED_ENTRY_TYPES = ['access', 'answer', 'checkpoint', 'evidence', 'incident', 'request'];
+/** These problems can end without a journal entry, so the cluster is read again for as long as one is open. */
+const UNANNOUNCED_ENDS: readonly ProblemCode[] = [
+  'backup.incomplete',
+  'change-log.mismatch',
+  'change-log.unusable',
+  'etcd.mass-deletion',
+];
+/** A worker can die after it has stored a report or a damage note, but before it has announced that in the journal. */
+const REPORTS_LISTED_EVERY_MS = 30 * 60_000;
+/** A snapshot that follows its parent sooner than this was probably taken by hand, to fix something. */
+const MIN_SCHEDULED_GAP_MS = 4 * 60_000;
+
+/** @param previous undefined reads the whole cluster @throws StorageError */
+export async function updateReading(
+  cluster: Cluster,
+  previous: ClusterReading | undefined,
+  options: ReadOptions,
+): Promise<ClusterReading> {
+  const advanced =
+    previous?.epoch === cluster.ring.epoch ? await advance(cluster, previous, options) : undefined;
+  return advanced ?? readCompletely(withReadMemo(cluster), options);
+}
+
+/** @param cluster lists each folder only once, so the positions and the evidence describe the same objects */
+async function readCompletely(cluster: Cluster, options: ReadOptions): Promise<ClusterReading> {
+  const { now } = options;
+  // The journal is listed first, because a change is announced there after it was stored.
+  const lastEntry = (await listJournal(cluster)).at(-1);
+  const since = new Date(Math.max(0, Math.min(+now, +(lastEntry?.time ?? 0)) - JOURNAL_TOLERANCE_MS));
+  const journal = { since, digest: await digestJournal(cluster, since) };
+  const objects = await listObjects(cluster, { prefix: clusterPrefix(cluster.id) });
+  const changeLog = await readChangeLogPosition(cluster, now);
+  const hasChangeLog =
+    changeLog.objects.length > 0 ||
+    (await listClustersWithChangeLog(cluster.store))?.has(cluster.id) === true;
+  const stored = await readStoredEvidence(cluster, hasChangeLog, options);
+  const recordPrefix = snapshotRecordName(cluster.id, '');
+  const watched =
+    objects.length <= SMALL_FOLDER_OBJECTS
+      ? { prefix: clusterPrefix(cluster.id) }
+      : {
+          prefix: recordPrefix,
+          after: stored.restorable && recordPrefix + stored.restorable.id.slice(0, -1),
+        };
+  const { prefix, after = '' } = watched;
+  return {
+    stored,
+    readAt: now,
+    checkedAt: now,
+    lastRecordId: objects
+      .findLast(({ name }) => parseObjectName(name).kind === 'snapshot')
+      ?.name.slice(recordPrefix.length),
+    epoch: cluster.ring.epoch,
+    journal,
+    reportsDigest: await digestReports(cluster),
+    folder: {
+      ...watched,
+      digest: digest(objects.filter(({ name }) => name.startsWith(prefix) && name > after)),
+    },
+    changeLog,
+  };
+}
+
+/** @returns undefined if the cluster must be read again */
+async function advance(
+  cluster: Cluster,
+  previous: ClusterReading,
+  options: ReadOptions,
+): Promise<ClusterReading | undefined> {
+  const { now } = options;
+  const { journal, folder } = previous;
+  let { stored, lastRecordId } = previous;
+  const evidence = toClusterEvidence(cluster.id, '', stored, { now: previous.checkedAt });
+  const { problems } = listProblems({ clusters: [evidence], stores: [] }, { now });
+  if (problems.some(({ code }) => UNANNOUNCED_ENDS.includes(code)) || stored.unreadable.length > 0)
+    return undefined;
+  if ((await digestJournal(cluster, journal.since)) !== journal.digest) return undefined;
+  const areReportsDue =
+    Math.floor(+now / REPORTS_LISTED_EVERY_MS) !== Math.floor(+previous.checkedAt / REPORTS_LISTED_EVERY_MS);
+  if (areReportsDue && (await digestReports(cluster)) !== previous.reportsDigest) return undefined;
+
+  const objects = await listObjects(cluster, folder);
+  if (digest(objects) !== folder.digest) {
+    const { kind, id } = parseObjectName(objects.at(-1)?.name ?? '');
+    if (kind !== 'snapshot' || digest(objects.slice(0, -1)) !== folder.digest) return undefined;
+    if (problems.some(({ code }) => code !== 'drill.overdue')) return undefined;
+    const record = await ignoreObjectError(readSummaryAndEpoch(cluster, id));
+    if (record?.epoch !== cluster.ring.epoch || !isScheduledSuccessor(record.summary, stored, options))
+      return undefined;
+    const { summary } = record;
+    stored = {
+      ...stored,
+      newest: summary,
+      newestVerified: summary,
+      restorable: summary,
+      verifiedUpTo: summary.revision,
+      retiredAt: undefined,
+    };
+    lastRecordId = id;
+  }
+
+  const advanced = await advanceChangeLog(
+    cluster,
+    previous.changeLog,
+    stored.changeLog,
+    chooseMassDeletionPolicy(stored.policy, options),
+  );
+  if (advanced === undefined) return undefined;
+  if (problems.some(({ acknowledgement }) => acknowledgement !== undefined))
+    stored = {
+      ...stored,
+      operations: { ...stored.operations, acknowledged: await readAcknowledgements(cluster) },
+    };
+  return {
+    ...previous,
+    stored: { ...stored, changeLog: advanced.state },
+    checkedAt: now,
+    lastRecordId,
+    folder: { ...folder, digest: digest(objects) },
+    changeLog: advanced.position,
+  };
+}
+
+/** Whether a snapshot is verified, on time, and differs from the newest known one only in ordinary writes. */
+function isScheduledSuccessor(
+  next: SnapshotSummary,
+  { newest, restorable, policy }: StoredEvidence,
+  options: ReadOptions,
+): boolean {
+  if (newest?.parent === undefined || next.parent !== newest.id || restorable?.id !== newest.id) return false;
+  const gapMs = Date.parse(next.time) - Date.parse(newest.time);
+  const previousGapMs = Date.parse(newest.time) - +parseIdTime(newest.parent);
+  const describe = (summary: SnapshotSummary): unknown[] => [
+    summary.source,
+    summary.encoding,
+    summary.lastUnambiguousId,
+    summary.etcd.clusterId,
+    summary.etcd.timeline,
+    lacksRequiredHostFiles(summary),
+    summary.kubernetes?.encrypted.map(({ provider, key }) => [provider, key]),
+  ];
+  return (
+    next.proof === 'proven' &&
+    next.etcd.linkedRevision !== 0 &&
+    next.revision >= newest.revision &&
+    !isExtraBaseSnapshot(next) &&
+    gapMs >= Math.max(MIN_SCHEDULED_GAP_MS, 0.8 * previousGapMs) &&
+    Date.parse(next.time) <= +options.now + SKEW_MS &&
+    isDeepStrictEqual(describe(next), describe(newest)) &&
+    findKeyLosses([newest, next], chooseMassDeletionPolicy(policy, options)).length === 0
+  );
+}
+
+async function listObjects(
+  { store }: Cluster,
+  { prefix, after }: Omit<ClusterReading['folder'], 'digest'>,
+): Promise<ObjectInfo[]> {
+  const objects: ObjectInfo[] = [];
+  for await (const object of listWithinMemoryLimit(store.storage, prefix, { after })) objects.push(object);
+  return objects;
+}
+
+async function digestJournal(cluster: Cluster, since: Date): Promise<string> {
+  return digest(
+    (await listJournal(cluster, { since })).filter(({ type }) => !IGNORED_ENTRY_TYPES.includes(type)),
+  );
+}
+
+async function digestReports(cluster: Cluster): Promise<string> {
+  const list = (folder: string) => listObjects(cluster, { prefix: clusterPrefix(cluster.id) + folder });
+  return digest(await Promise.all(['notes/', 'reports/'].map(list)));
+}
+
+function digest(listing: readonly object[]): string {
+  return hash('sha256', JSON.stringify(listing), 'base64url');
+}
