@@ -422,11 +422,18 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       '--allow-delete',
       '--yes',
     ];
-    expect(await runCommand(words, hosts[1].environment, folder)).toMatchObject({
+    const setUpLocally = (...given: string[]): Promise<CommandResult> =>
+      runCommand(given, hosts[1].environment, folder);
+    expect(await setUpLocally(...words, '--keep-daily', '365', '--interval', '10s')).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(
         /nobody is notified[^]*not immutable[^]*The cluster local is backed up/,
       ) as string,
     });
+    // A host that has lost its settings returns to the stored policy.
+    expect(await setUpLocally(...words.slice(0, 3), '--remove', '--yes')).toMatchObject({ code: 0 });
+    expect((await setUpLocally(...words.slice(0, -1), '--cluster', 'local')).stderr).toMatch(
+      /every 10s[^]*forget --keep-daily 365 --prune/,
+    );
   });
 });

@@ -93,9 +93,10 @@ function formatSettings(policy: ProtectionPolicy): string {
 export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
   withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
     const { options, report } = invocation;
-    // These calls throw if the key is too weak.
+    // This throws for a writer key.
     ring.maintenancePrivateKey(ring.epoch);
-    if (options.delegate === true) ring.ownerPrivateKey(ring.epoch);
+    if (options.delegate === true && ring.role !== 'owner')
+      throw new UsageError('--delegate needs the owner key.');
     const { cluster, name } = await findOneCluster(store, ring, options.cluster);
     const stored = await readPolicy(cluster);
     const base = (options.reset === true ? undefined : stored.policy) ?? DEFAULT_POLICY;
@@ -103,6 +104,11 @@ export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
       { ...base, lock: store.storage.lock?.requestedTerms ?? base.lock },
       options,
     );
+    if (requested.managedBy === 'setup' && requested.snapshotIntervalMs === undefined)
+      throw new UsageError(
+        'The hosts of `setup` need a backup interval.',
+        'Leave out --backup-interval none.',
+      );
     const scope = { isReplica: options.replica ?? stored.isReplica, isDelegated: options.delegate };
     const { policy, isChanged, refused } = await recordPolicy(cluster, requested, { ...scope, dryRun: true });
     if (refused.length > 0)

@@ -7,6 +7,7 @@ import {
   putSegment,
   type Store,
   parseIdTime,
+  ensurePruneFence,
 } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
@@ -76,7 +77,11 @@ describe('copying the change log', () => {
     expect(await there()).toEqual([...ids, late].sort());
   });
 
-  it('copies segments older than a week if the first restore points of the week need them', async () => {
+  it.each([
+    ['if the first restore points of the week need them', false],
+    ['to a new target if the cluster has a policy', true],
+  ])('copies segments older than a week %s', async (_, hasPolicy) => {
+    if (hasPolicy) await ensurePruneFence({ store: stores.from, id: plan.cluster });
     const ids = [await follow(220), await follow(190), await follow(100)];
     for (const id of ids)
       await utimes(
@@ -88,7 +93,7 @@ describe('copying the change log', () => {
       ...which,
       snapshots: [newTimestampedId(ago(230)), newTimestampedId(ago(200))],
     });
-    expect(await idsIn(stores.to)).toEqual(ids.slice(1));
+    expect(await idsIn(stores.to)).toEqual(hasPolicy ? ids : ids.slice(1));
   });
 
   it('skips a corrupt segment with a warning', async () => {

@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs';
-import { runJson } from '../command.ts';
+import { runJson, runCommand } from '../command.ts';
 import { type Trial } from './trial.ts';
 
 /** A name that matches nothing. The output of a command that is given it must repeat it. */
@@ -52,6 +52,15 @@ const allSnapshots = ({ ids }: Trial): RegExp => new RegExp(`${ids.pinned}[^]*${
 const extendLocks = ({ env }: Trial): Promise<unknown> => runJson(['locks', 'extend', '--days', '2'], env);
 const endpoints = ({ endpoint }: Trial): string[] => ['--endpoints', endpoint];
 const dryRunOnHost = (trial: Trial): string[] => ['--dry-run', '--host-root', trial.writeHost()];
+
+const setPolicy = ({ env }: Trial): Promise<unknown> =>
+  runJson(['policy', 'set', '--keep-last', '9', '--yes'], env);
+
+async function violatePolicy(trial: Trial): Promise<void> {
+  await setPolicy(trial);
+  await runJson(['keys', 'maintenance', '--output', trial.file('host.key')], trial.env);
+  await runCommand(['prune', '--keep-change-log', '0', '--key-file', trial.file('host.key')], trial.env);
+}
 
 /** The store has a forgotten, a pinned, an older and the newest snapshot of the cluster `prod`. Each sets `app/key`. */
 export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
@@ -223,6 +232,10 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     unmatched: () => [[UNKNOWN], [UNKNOWN, '--undo']],
   },
   unpin: { usages: [{ args: ({ ids }) => [ids.pinned] }], unmatched: () => [[UNKNOWN]] },
+  'policy show': { usages: [{ args: () => [], prepare: setPolicy, prints: () => /--keep-last 9/ }] },
+  'policy set': { usages: [{ args: () => ['--keep-last', '9', '--yes'] }] },
+  'policy agree': { usages: [{ args: () => ['--yes'], prepare: violatePolicy }] },
+  'policy reverse': { usages: [{ args: () => ['--yes'], prepare: violatePolicy }] },
   'keys list': {
     usages: [{ args: () => [], prints: () => /carol/ }],
     unmatched: () => [['--credential', UNKNOWN]],

@@ -13,6 +13,7 @@ import {
   readAcknowledgements,
   readSummary,
   type SnapshotSummary,
+  readRejectedSnapshotIds,
 } from '@etcd-kloset/kloset';
 import { type Observer } from '@etcd-kloset/snapshot-io';
 import { readFirstReadableParent, type ReadParent } from './parent-snapshot.ts';
@@ -239,6 +240,28 @@ export function findContestingSnapshotId(
   return id !== undefined && listing.snapshots.includes(id) && !listing.markers.forgotten.includes(id)
     ? id
     : undefined;
+}
+
+/**
+ * If the owner has reversed a `--new-cluster`, the name belongs to the cluster before that one again, so the new snapshot is
+ * compared with that cluster's last backup.
+ *
+ * @returns like {@link findLastUnambiguousSnapshotId}, whose result `unambiguousId` is
+ */
+export async function skipRejectedCluster(
+  cluster: Cluster,
+  newSnapshot: Newcomer,
+  unambiguousId: string,
+  listing: OwnParent['listing'],
+): Promise<string | undefined> {
+  const rejectedIds = await readRejectedSnapshotIds(cluster);
+  if (!rejectedIds.has(unambiguousId)) return unambiguousId;
+  const snapshots = listing.snapshots.filter((id) => !rejectedIds.has(id));
+  const rightful = await findLastUnambiguousBackup(cluster, snapshots, unambiguousId);
+  if (rightful === undefined) return unambiguousId;
+  return findLastUnambiguousSnapshotId(cluster, newSnapshot, rightful, {
+    listing: { ...listing, snapshots },
+  });
 }
 
 /** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */

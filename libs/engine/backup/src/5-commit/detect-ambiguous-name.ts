@@ -5,6 +5,7 @@ import {
   findConcurrentFirstBackup,
   findLastUnambiguousSnapshotId,
   isNewClusterConfirmed,
+  skipRejectedCluster,
 } from '../4-store/ambiguous-cluster-name.ts';
 import { hasSameKubernetesUid } from '../4-store/cluster-identity.ts';
 import { type CompareRows, compareWithSnapshotAndChangeLog } from '../4-store/row-overlap.ts';
@@ -71,7 +72,7 @@ export async function findLastUnambiguousIdIfAmbiguous(
     wasBumpedAfter: (earlierRevision: number) => hasRevisionBumpAfter(rowSequence, earlierRevision),
     compareRows: compareRowsIncludingChangeLog,
   };
-  const unambiguousId =
+  const foundId =
     (await findLastUnambiguousSnapshotId(cluster, newSnapshot, previousSnapshot, parent.read)) ??
     (concurrentBackup &&
       (await findAmbiguityWithConcurrentBackup(
@@ -81,8 +82,9 @@ export async function findLastUnambiguousIdIfAmbiguous(
         concurrentBackup,
         parent.listing,
       )));
+  const unambiguousId = foundId && (await skipRejectedCluster(cluster, newSnapshot, foundId, parent.listing));
   if (unambiguousId === undefined) return undefined;
   if (isNewCluster !== true && !(await isNewClusterConfirmed(cluster, unambiguousId))) return unambiguousId;
-  await recordPolicyOverride(cluster, 'new-cluster');
+  await recordPolicyOverride(cluster, 'new-cluster', snapshotMetadata.time);
   return undefined;
 }

@@ -205,7 +205,11 @@ describe("under the owner's policy", () => {
   it.each([
     ['flood', () => backUp(30, 1000)],
     ['wrong-time', () => backUp(5, HOUR, {}, 400 * DAY)],
-    ['new-cluster', () => recordPolicyOverride(writer, 'new-cluster').then(() => backUp(5, DAY))],
+    [
+      'new-cluster',
+      () =>
+        recordPolicyOverride(writer, 'new-cluster', new Date(+clock.now + DAY)).then(() => backUp(5, DAY)),
+    ],
   ])('a %s displaces nothing, although the host accepts it', async (kind, addSnapshots) => {
     await addSnapshots();
     await acceptSnapshotAnomalies(host, (await planForget(host, {})).current!, clock.now);
@@ -227,6 +231,12 @@ describe("under the owner's policy", () => {
     await acceptSnapshotAnomalies(host, (await planForget(host, {})).current!, clock.now);
     expect(await forget(host)).not.toEqual([]);
     expect(await listVisible()).toEqual(expect.arrayContaining(ids.slice(0, 3)));
+  });
+
+  it('the reversal of a new cluster whose backup failed forgets no other snapshot', async () => {
+    await recordPolicyOverride(writer, 'new-cluster', clock.now);
+    await backUp(2);
+    expect((await planSettlement(owner, 'reverse')).forget).toEqual([]);
   });
 
   it('a host cannot accept a loss of most keys, shorten the recovery window or unpin', async () => {

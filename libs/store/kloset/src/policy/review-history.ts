@@ -315,7 +315,7 @@ async function findOverrides(
       'new-cluster',
       entry,
       'declared that the name now belongs to a new cluster',
-      selectSnapshotsOfNewCluster(later),
+      selectSnapshotsOfNewCluster(later, entry.body.snapshotTime),
     );
   });
 }

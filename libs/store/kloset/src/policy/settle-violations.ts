@@ -8,6 +8,7 @@ import { AGREEMENT_ENTRY } from './overrides.ts';
 import { signPolicyAgain } from './record-policy.ts';
 import { type HistoryReview, reviewHistory } from './review-history.ts';
 import { type PolicyViolation } from './violations.ts';
+import { KlosetStoreError } from '../errors.ts';
 
 /** Forgets snapshots. If the owner's policy keeps one of them, the journal records which key did it. */
 export async function forgetUnderPolicy(
@@ -41,7 +42,10 @@ export interface Settlement {
 
 /** Plans how to close all open violations, without changing anything. @throws `key.needs-owner`; StorageError */
 export async function planSettlement(cluster: Cluster, verdict: Settlement['verdict']): Promise<Settlement> {
-  cluster.ring.ownerPrivateKey(cluster.ring.epoch);
+  if (cluster.ring.role !== 'owner')
+    throw new KlosetStoreError('key.needs-owner', 'only the owner can settle a violation of the policy', {
+      advice: 'Give the owner key with --key-file or --passphrase-file.',
+    });
   const review = await reviewHistory(cluster);
   const listSnapshots = (...kinds: PolicyViolation['kind'][]): string[] => [
     ...new Set(
@@ -78,6 +82,9 @@ export async function applySettlement(
   for (const id of unpin) await unpinSnapshot(cluster, id);
   if (review.stored.rejected.length + review.stored.refused.length > 0)
     await signPolicyAgain(cluster, review.stored, { dropsWeakerLayers: true });
-  await appendJournalEntry(cluster, AGREEMENT_ENTRY, { reviewedUntil: reviewedUntil.toISOString() });
+  await appendJournalEntry(cluster, AGREEMENT_ENTRY, {
+    reviewedUntil: reviewedUntil.toISOString(),
+    rejected: verdict === 'reverse' ? [...forget] : undefined,
+  });
   for (const id of unforget) await requireSnapshotSurvivesPrune(cluster, id, options);
 }

@@ -95,12 +95,18 @@ export function findFloodsAndWrongDates(
   ];
 }
 
-/** @param later the snapshots that arrived after the declaration, oldest first */
-export function selectSnapshotsOfNewCluster(later: readonly SnapshotSummary[]): string[] {
-  const unambiguous = later.filter(({ lastUnambiguousId }) => lastUnambiguousId === undefined);
-  const declared = unambiguous[0]?.etcd;
-  return unambiguous
-    .filter(({ etcd }) => etcd.clusterId === declared?.clusterId && etcd.timeline === declared?.timeline)
+/** @param later the snapshots that did not arrive before the declaration. They lack the declared one if its backup failed */
+export function selectSnapshotsOfNewCluster(
+  later: readonly SnapshotSummary[],
+  snapshotTime: string | undefined,
+): string[] {
+  const declared = later.find(({ time }) => time === snapshotTime);
+  if (declared === undefined) return [];
+  return later
+    .filter(({ id, lastUnambiguousId }) => id >= declared.id && lastUnambiguousId === undefined)
+    .filter(
+      ({ etcd }) => etcd.clusterId === declared.etcd.clusterId && etcd.timeline === declared.etcd.timeline,
+    )
     .map(({ id }) => id);
 }
 

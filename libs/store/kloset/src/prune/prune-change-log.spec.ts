@@ -21,6 +21,9 @@ import { putRecord } from '../spec-support/forged-objects.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
 import { prune, type PruneOptions } from './prune.ts';
 import { type PrunedCluster } from './prune-run.ts';
+import { createCredentialRing, issueMaintenanceCredential } from '../keys/credential.ts';
+import { DEFAULT_POLICY } from '../policy/protection-policy.ts';
+import { recordPolicy } from '../policy/record-policy.ts';
 
 const HOUR = 3_600_000;
 const WEEK = 168 * HOUR;
@@ -89,6 +92,26 @@ describe('pruning the change log', () => {
     expect(await left()).toEqual([later]);
     expect(await run({ keepChangeLogMs: 0 })).toMatchObject({ followed: 1 });
     expect(await left()).toEqual([]);
+  });
+
+  it("keeps the recovery window of the owner's policy and its base snapshots against a maintenance key", async () => {
+    const host = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
+    await recordPolicy(cluster, { ...DEFAULT_POLICY, retention: { last: 1 }, recoveryWindowMs: 3 * WEEK });
+    const [bases, segments] = [[], []] as [string[], string[]];
+    for (const hours of [1, 1, 400]) {
+      bases.push(await record({ compactRevision: main }));
+      segments.push(await follow());
+      pass(hours);
+    }
+    await applyForgetPlan(await planForget(host, {}));
+    await putMarkerUnlessValidExists(host, 'forgotten', bases[0]!, {}, clock.now);
+    expect(await run({ dryRun: true })).toMatchObject({
+      followed: 0,
+      removed: [bases[1]],
+      kept: expect.arrayContaining([{ snapshot: bases[0], reasons: ['policy'] }]) as unknown,
+    });
+    await prune(host.store, host.ring, { keepChangeLogMs: 0 });
+    expect(await left()).toEqual(segments);
   });
 
   it('removes the empty folder of a series that has ended', async () => {
