@@ -50,7 +50,10 @@ export function createTargetRetentionCheck(
         return indexed && { proof: indexed.proof, lastUnambiguousId: indexed.insteadOf };
       },
     );
-    for (const each of [indexedCluster.latest, indexedCluster.lastVerified])
+    for (const each of [
+      indexedCluster.latest,
+      [...indexedCluster.newest.values()].findLast(({ proof }) => proof === 'proven'),
+    ])
       if (each) retainedIds.add(each.id);
     const retainedIdsByTarget =
       retentionCacheBySourceIds.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
