@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|follow|point-in-time|storage|disk|life|look|recovery|console|controller|memory] [options]
+ *   npm run bench [-- engine|services|follow|point-in-time|storage|disk|life|look|ageing|recovery|console|controller|memory] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { runCommand } from './run-command.ts';
 
-const DEFAULT_BENCHES = ['engine', 'services', 'follow', 'point-in-time', 'storage', 'disk', 'life', 'look'];
+const DEFAULT_BENCHES = ['engine', 'services', 'follow', 'point-in-time', 'storage', 'disk', 'life', 'look', 'ageing'];
 // The other benchmarks run only when named, because they need a kube-apiserver, Chromium or root.
 const BENCHES = [...DEFAULT_BENCHES, 'recovery', 'console', 'controller', 'memory'];
 const [first, ...rest] = process.argv.slice(2);

@@ -2,7 +2,10 @@
 import {
   findHarmfulRules,
   type KeyRing,
+  clusterByName,
+  listClusterObjects,
   listClusters,
+  withReadMemo,
   listClustersWithChangeLog,
   resolveClusterName,
   type Store,
@@ -71,11 +74,7 @@ export async function readStoreStatus(
 ): Promise<StoreStatus> {
   const { now, previous: previousProblemList } = options;
   const selectedClusterName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
-  // This throws for a cluster that the key does not cover, before anything is read.
-  if (selectedClusterName !== undefined) ring.getClusterId(selectedClusterName);
-  const selectedClusters = (await listClusters(store, ring)).filter(
-    ({ name }) => selectedClusterName === undefined || name === selectedClusterName,
-  );
+  const selectedClusters = await selectStoredClusters(store, ring, selectedClusterName);
   const clusterIdsWithChangeLog =
     selectedClusters.length === 0 ? undefined : await listClustersWithChangeLog(store);
   const evidenceByCluster = new Map<string, StoredEvidence>(
@@ -123,6 +122,14 @@ export async function readStoreStatus(
       };
     }),
   };
+}
+
+/** Returns the named cluster, if the store has it, without reading the others. Without a name, it returns all. */
+async function selectStoredClusters(store: Store, ring: KeyRing, name: string | undefined): ReturnType<typeof listClusters> {
+  if (name === undefined) return listClusters(store, ring);
+  const cluster = withReadMemo(clusterByName(store, ring, name));
+  const { configs, snapshots } = await listClusterObjects(cluster);
+  return configs.length + snapshots.length === 0 ? [] : [{ name, cluster }];
 }
 
 /** Like {@link readStoreStatus}, but returns only the cluster states. */

@@ -105,7 +105,7 @@ export function wrapStorage(
       ),
     delete: (name, options = {}) =>
       intercept('delete', options, (targetStorage, requestOptions) =>
-        targetStorage.delete(name, requestOptions),
+        targetStorage.delete(name, { ...options, ...requestOptions }),
       ),
     now: () => intercept('now', {}, (targetStorage) => targetStorage.now()),
     ...ownMethods,

@@ -72,7 +72,7 @@ export interface Storage {
   folders(prefix: string, options?: RequestOptions): Promise<string[]>;
 
   /** Deletes an object durably. Deleting a missing object succeeds. */
-  delete(name: string, options?: RequestOptions): Promise<void>;
+  delete(name: string, options?: DeleteOptions): Promise<void>;
 
   /** Removes the folder of a prefix if it is empty. Only file systems keep empty folders. */
   readonly removeEmptyFolder?: ((prefix: string, options?: RequestOptions) => Promise<void>) | undefined;
@@ -318,6 +318,11 @@ export interface RequestOptions {
 interface VersionOptions extends RequestOptions {
   /** A version id from {@link ObjectVersions.list}. Default: the current version. */
   readonly version?: string | undefined;
+}
+
+interface DeleteOptions extends RequestOptions {
+  /** The id of the object's only version, if the caller has just listed it. On S3, this saves a listing. */
+  readonly onlyVersion?: string | undefined;
 }
 
 export interface ListOptions extends RequestOptions {

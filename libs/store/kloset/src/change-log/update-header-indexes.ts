@@ -62,10 +62,12 @@ export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: 
 /**
  * Writes an index for every period whose index lacks objects, as it does after a merge.
  *
+ * @param sinceMs the days before this time are left as they are
  * @throws StorageError; the signal's reason
  */
-export async function indexAllPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal): Promise<void> {
-  await writeIndexes(cluster, await listHeaderIndexes(cluster, 0, signal), 0, nowMs, 'objects', signal);
+export async function indexAllPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal, sinceMs = 0): Promise<void> {
+  const fromMs = sinceMs - (sinceMs % DAY_MS);
+  await writeIndexes(cluster, await listHeaderIndexes(cluster, fromMs, signal), fromMs, nowMs, 'objects', signal);
 }
 
 async function writeIndexes(

@@ -5,12 +5,12 @@ import {
   CLUSTERS_PREFIX,
   clusterConfigObjectName,
   parseObjectName,
+  snapshotRecordName,
 } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import {
   type Cluster,
   clusterById,
-  listClusterObjects,
   readSummary,
   withoutCacheOrOlderVersions,
 } from './cluster-folder.ts';
@@ -20,6 +20,7 @@ import { decodeHeader, requireClusterNameMatchesFolder } from '../objects/header
 import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadata-object.ts';
 import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { listWithinMemoryLimit, putObject, readObject } from '../store/read-object.ts';
+import { listIds } from '../store/list-ids.ts';
 
 interface ConfigObject {
   readonly name: string;
@@ -168,20 +169,22 @@ async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promi
 
 /** Skips unreadable objects. `check` reports them. */
 async function readClusterName(cluster: Cluster): Promise<string | undefined> {
-  const { configs: configIds, snapshots: snapshotIds } = await listClusterObjects(cluster);
-  const nameReaders = [
-    ...configIds.map((id) => () => readClusterConfigObject(cluster, id)).reverse(),
-    ...snapshotIds.map((id) => async () => ({ name: (await readSummary(cluster, id)).cluster })).reverse(),
-  ];
-  for (const readNameSource of nameReaders) {
+  const listSnapshotIds = (): Promise<string[]> => listIds(cluster.store, snapshotRecordName(cluster.id, ''), undefined);
+  const configIds = await listClusterConfigNumbers(cluster);
+  for (const id of configIds.reverse()) {
+    const config = await tryReadClusterConfigObject(cluster, id);
+    if (config !== undefined)
+      return config.removed === true && (await listSnapshotIds()).length === 0 ? undefined : config.name;
+  }
+  const snapshotIds = await listSnapshotIds();
+  for (const id of snapshotIds.reverse()) {
     try {
-      const config: Pick<ConfigObject, 'name' | 'removed'> = await readNameSource();
-      return config.removed === true && snapshotIds.length === 0 ? undefined : config.name;
+      return (await readSummary(cluster, id)).cluster;
     } catch (error) {
       if (!(error instanceof KlosetStoreError)) throw error;
     }
   }
-  return nameReaders.length === 0 ? undefined : cluster.id;
+  return configIds.length + snapshotIds.length === 0 ? undefined : cluster.id;
 }
 
 /**

@@ -5,7 +5,7 @@
  * Invariants:
  * - The listing decides which objects exist. A copy applies only to a listed object with the same name, size and time.
  * - A marker is signed and a journal entry is named by its digest, so readers verify a copy like its original.
- * - A restore compares the summaries that its choice depends on with their records (see confirm-restore-point.ts).
+ * - A restore compares the summaries and markers that its choice depends on with the store (see confirm-restore-point.ts).
  * - Monitors, and commands that change a store, use no checkpoint.
  */
 import * as z from 'zod';

@@ -60,7 +60,8 @@ export async function refreshListings(
     previous.startedAtMs <= nowMs &&
     nowMs - previous.startedAtMs < HOUR_MS &&
     nowMs - previous.fullyListedAtMs < MAX_LISTING_AGE_MS &&
-    mirror.listings.has(journalPrefix(cluster.id)) &&
+    // A round that has written to one of these folders has dropped its listing.
+    [journalPrefix, monitoringPrefix].every((toPrefix) => mirror.listings.has(toPrefix(cluster.id))) &&
     // The margin keeps a prune from shrinking the folder to a size for which changes are no longer announced.
     mirror.getKnownObjects(clusterPrefix(cluster.id)).length > SMALL_FOLDER_OBJECTS + 10;
   if (!canContinue) return false;
@@ -144,7 +145,21 @@ async function refreshClusterFolder(
     await refreshSince(mirror, markerName(cluster.id, 'report', ''), startedAtMs - 24 * HOUR_MS);
   // A check can die after it has stored a damage note, but before it has announced that.
   if (isNewHour) await mirror.refresh(damageNoteName(cluster.id, ''));
-  return areNewestSnapshotsUnchanged(cluster);
+  return (await areNewestSnapshotsUnchanged(cluster)) && (await isSampledSnapshotKept(cluster, nowMs));
+}
+
+/** Release 0.3 forgets snapshots without a notice, so each round asks for the marker of another kept snapshot. */
+async function isSampledSnapshotKept({ store, id }: Cluster, nowMs: number): Promise<boolean> {
+  const { mirror } = store.memo!;
+  const absentMarkers = mirror
+    .getKnownObjects(snapshotRecordName(id, ''))
+    .slice(0, -1)
+    .map(({ name }) => markerName(id, 'forgotten', parseObjectName(name).id))
+    .filter((name) => mirror.find(name) === undefined);
+  // Steps of the golden ratio spread any few consecutive samples over the whole history.
+  const position = (Math.floor(nowMs / 60_000) * 0.6180339887) % 1;
+  const sample = absentMarkers[Math.floor(position * absentMarkers.length)];
+  return sample === undefined || (await mirror.source.stat(sample)) === undefined;
 }
 
 /** Asks for the objects that health depends on: those of the newest snapshot, and of the newest verified scheduled one. */

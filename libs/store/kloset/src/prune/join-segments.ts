@@ -5,6 +5,7 @@ import {
   getIdHourPrefix,
   isMergedObjectId,
   getSegmentId,
+  parseIdTime,
 } from '../format/object-names.ts';
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
@@ -60,6 +61,7 @@ export async function joinOldSegments(
     signal?.throwIfAborted();
     const joinedObjects = objectsOfHour.filter(({ id }) => isMergedObjectId(id));
     let singleSegments = objectsOfHour.filter(({ id }) => !isMergedObjectId(id));
+    if (areJoinedButLocked(cluster, singleSegments, joinedObjects, now)) continue;
     for (const joinedObject of singleSegments.length === 0 ? [] : joinedObjects) {
       const containedIds = await readSegmentIds(cluster, joinedObject, signal);
       const alreadyJoinedSegments = singleSegments.filter(({ id }) => containedIds.has(getSegmentId(id)));
@@ -72,6 +74,26 @@ export async function joinOldSegments(
       await writeJoinedObjectIfUseful(cluster, segmentGroup, signal);
   }
   return redundantObjectGroups;
+}
+
+/**
+ * Whether the listing suggests that an hour is joined completely, while a lock keeps its single segments. Reading the
+ * joined objects could then lead to no deletion.
+ */
+function areJoinedButLocked(
+  { store }: Cluster,
+  singleSegments: readonly ListedSegment[],
+  joinedObjects: readonly ListedSegment[],
+  now: Date,
+): boolean {
+  const lockMs = (store.storage.lock?.requestedTerms?.days ?? 0) * 86_400_000;
+  const lastSegment = singleSegments.at(-1);
+  const lastJoined = lastSegment && joinedObjects.find(({ id }) => +parseIdTime(id) === +parseIdTime(lastSegment.id));
+  return (
+    lastJoined !== undefined &&
+    lockMs > 0 &&
+    singleSegments.every(({ modified }) => modified < lastJoined.modified && +now - +modified < lockMs)
+  );
 }
 
 /**

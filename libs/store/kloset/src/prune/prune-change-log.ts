@@ -1,6 +1,6 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import { findChangeLogRetentionStart } from '../change-log/segment-header-summaries.ts';
-import { isObjectError } from '../errors.ts';
+import { ignoreObjectError, isObjectError } from '../errors.ts';
 import { changeLogObjectName, parseIdTime, STORE_FILE } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { withoutSupersededIndexes } from '../change-log/header-index.ts';
@@ -36,6 +36,7 @@ const DAY_MS = 86_400_000;
 export const KEEP_CHANGE_LOG_MS = DEFAULT_POLICY.recoveryWindowMs;
 
 const DELETE_CONCURRENCY = 16;
+const VERSIONS_PER_LISTING = 8 * DELETE_CONCURRENCY;
 
 interface RecoveryWindow {
   /** The current time, by the store's clock. */
@@ -139,7 +140,8 @@ export async function pruneChangeLog(
       if (!(await tryDeleteInBatches(cluster, segments, deleter))) break;
     }
     await removeEmptySeriesFolders(cluster, window.now, signal);
-    await indexAllPeriods(cluster, +window.now, signal);
+    if (remainingObjects.length > 0)
+      await indexAllPeriods(cluster, +window.now, signal, +parseIdTime(remainingObjects[0]!.id));
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
     warn(`the change-log segments could not be merged: ${error.message}`);
@@ -220,13 +222,17 @@ async function tryDeleteInBatches(
   deleter: ObjectDeleter,
   onRemoved: (object: ListedSegment) => void = () => undefined,
 ): Promise<boolean> {
+  let onlyVersions: ReadonlyMap<string, string> = new Map();
   for (let offset = 0; offset < objects.length; offset += DELETE_CONCURRENCY) {
+    if (offset % VERSIONS_PER_LISTING === 0)
+      onlyVersions = await listOnlyVersions(cluster, objects.slice(offset, offset + VERSIONS_PER_LISTING));
     let deletedCount = 0;
     await forEachConcurrently(
       objects.slice(offset, offset + DELETE_CONCURRENCY),
       { atOnce: DELETE_CONCURRENCY },
       async (object) => {
-        if (!(await deleter.tryDelete(changeLogObjectName(cluster.id, object.id), object))) return;
+const name = changeLogObjectName(cluster.id, object.id);
+        if (!(await deleter.tryDelete(name, object, onlyVersions.get(name)))) return;
         deletedCount++;
         onRemoved(object);
       },
@@ -237,6 +243,23 @@ async function tryDeleteInBatches(
     return false;
   }
   return true;
+}
+
+/**
+ * Returns the version id of each object that has only one. One listing serves many neighbouring objects, whose deletions
+ * would each need their own.
+ */
+async function listOnlyVersions({ store, id }: Cluster, objects: readonly ListedSegment[]): Promise<Map<string, string>> {
+  const listHistory = store.storage.versions?.history;
+  if (listHistory === undefined || objects.length < DELETE_CONCURRENCY) return new Map();
+  const after = changeLogObjectName(id, objects[0]!.id).slice(0, -1);
+  const histories = await ignoreObjectError(listHistory(changeLogObjectName(id, ''), { after, limit: objects.length + 4 }));
+  return new Map(
+    histories
+      // A bucket without versioning reports the version `null`, and deletes without a listing anyway.
+      ?.filter(({ versions, deletions }) => versions.length === 1 && deletions.length === 0 && versions[0]!.version !== 'null')
+      .map(({ name, versions }) => [name, versions[0]!.version]),
+  );
 }
 
 /**

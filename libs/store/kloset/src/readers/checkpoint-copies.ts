@@ -1,7 +1,7 @@
 /* Decides which objects a reader takes from a checkpoint. journal/checkpoint-entry.ts states the invariants. */
 import { type ObjectCache } from '../cache/disk-cache.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { markerName, parseObjectName, snapshotRecordName } from '../format/object-names.ts';
+import { markerName, parseIdTime, parseObjectName, snapshotRecordName } from '../format/object-names.ts';
 import {
   CHECKPOINT_ENTRY,
   type CheckpointCopy,
@@ -9,6 +9,8 @@ import {
   readNewestCheckpoint,
 } from '../journal/checkpoint-entry.ts';
 import { isSameVersion } from '../store/listing-mirror.ts';
+import { readUnverifiedObject } from '../store/read-object.ts';
+import { ignoreObjectError } from '../errors.ts';
 
 /** Returns the checkpoint's copy of a listed object. @throws StorageError */
 export async function findCheckpointCopy(
@@ -29,7 +31,7 @@ export async function findCheckpointCopy(
  */
 export function createReaderCache({ store, ring }: Pick<Cluster, 'store' | 'ring'>): ObjectCache {
   const { cache } = store;
-  const { copies } = store.memo!;
+  const { copies, unverifiedIndexEntries } = store.memo!;
   const isMetadata = (name: string): boolean =>
     !['chunk', 'table', 'followed', 'unknown'].includes(parseObjectName(name).kind);
   const readFromCheckpoint = async (name: string): Promise<Buffer | undefined> => {
@@ -38,7 +40,14 @@ export function createReaderCache({ store, ring }: Pick<Cluster, 'store' | 'ring
     const cluster = { store, ring, id: clusterId };
     if (kind === 'forgotten' && decidesLatestSnapshot(cluster, id)) return undefined;
     const copy = await findCheckpointCopy(cluster, name);
-    return copy && Buffer.from(copy.content, 'base64');
+    const bytes = copy && Buffer.from(copy.content, 'base64');
+    if (bytes !== undefined && kind === 'forgotten')
+      unverifiedIndexEntries.set(name, {
+        timeMs: +parseIdTime(id),
+        matchesStoredObject: async () =>
+          (await ignoreObjectError(readUnverifiedObject(store, name, bytes.length)))?.equals(bytes) === true,
+      });
+    return bytes;
   };
   return {
     get: async (name, maxBytes) =>

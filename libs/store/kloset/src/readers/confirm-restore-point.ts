@@ -1,5 +1,5 @@
 /*
- * Verifies header indexes against the objects that they describe, so that a wrong index cannot affect the restored data.
+ * Verifies header indexes and checkpoints against the objects that they describe, so that a wrong one cannot affect the restored data.
  *
  * Invariant: every object whose name dates it between the base snapshot and the restore point has been read itself, and so has every
  * segment that is replayed or that holds the hashes around the restore point.
@@ -57,8 +57,7 @@ export async function chooseAndConfirmRestorePoint<Point extends ChosenPoint>(
       if (signal?.aborted === true || isStorageError(error)) throw error;
       if (memo.unverifiedIndexEntries.size === 0 && !mayHaveCorruptRollUp()) throw error;
     }
-    memo.usesIndexes = false;
-    memo.unverifiedIndexEntries.clear();
+    memo.stopUsingCopies();
   }
 }
 

@@ -33,6 +33,7 @@ export interface AcceptedHistory {
 export interface History {
   /** The snapshots that are not forgotten, sorted by the time that they were taken. */
   readonly present: readonly SummarizedCandidate[];
+  /** Empty without `isForRemoval`, because Object Lock keeps hundreds of them. */
   readonly forgotten: readonly SummarizedCandidate[];
   readonly decisions: SnapshotDecisions;
   /**
@@ -83,7 +84,8 @@ export async function readSnapshotHistory(
       return [];
     }
   };
-  const readableSnapshots = (await mapConcurrently(snapshots, READ_CONCURRENCY, readRetentionCandidate))
+  const idsToRead = snapshots.filter((id) => options?.isForRemoval === true || !forgottenIds.has(id));
+  const readableSnapshots = (await mapConcurrently(idsToRead, READ_CONCURRENCY, readRetentionCandidate))
     .flat()
     .sort(compareByTime);
   const unforgottenSnapshots = readableSnapshots.filter(({ id }) => !forgottenIds.has(id));

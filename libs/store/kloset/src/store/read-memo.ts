@@ -8,7 +8,7 @@ import { ObjectCopies } from './object-copies.ts';
 /** The memo keeps at most this many bytes of objects, which is several hours of a busy cluster's change log. */
 export const MAX_HELD_OBJECT_BYTES = 32 * 1024 * 1024;
 
-/** A header or a summary that was taken from an index, and not from its own object. */
+/** A header, summary or marker that was taken from an index or a checkpoint, and not from its own object. */
 export interface IndexClaim {
   /** The time in the name of the object that the claim describes. */
   readonly timeMs: number;
@@ -58,6 +58,13 @@ export class ReadMemo {
     this.mirror = new ListingMirror(storage);
     this.copies = new ObjectCopies(this.mirror);
     this.hasKnownCorruption = hasKnownCorruption;
+  }
+
+  /** From now on, every header, summary and marker is read from its own object. */
+  stopUsingCopies(): void {
+    this.usesIndexes = this.usesCheckpoints = false;
+    this.unverifiedIndexEntries.clear();
+    for (const key of this.results.keys()) if (key.startsWith('marker ')) this.results.delete(key);
   }
 }
 

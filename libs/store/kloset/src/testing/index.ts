@@ -13,3 +13,4 @@ export { forgeIndexes } from './forge-index.ts';
 export { putRecord } from '../spec-support/forged-objects.ts';
 export { putIncompleteMarker } from '../damage/snapshot-losses.ts';
 export { SyntheticCluster } from './synthetic-cluster.ts';
+export { putMarkerUnlessValidExists } from '../markers/markers.ts';

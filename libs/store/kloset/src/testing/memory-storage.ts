@@ -226,9 +226,10 @@ return response;
       }),
   });
 
-  function deleteOldestVersionsFirst(name: string): void {
+  function deleteOldestVersionsFirst(name: string, onlyVersion: string | undefined): void {
     for (const version of (history.get(name) ?? []).toReversed()) {
-      if (isVersioned) requests.push(`delete ${name}`);
+      if (onlyVersion !== undefined && version.version !== onlyVersion) return;
+      if (isVersioned && onlyVersion === undefined) requests.push(`delete ${name}`);
       if (isLocked(version)) {
         requests.push(`stat ${name}`);
         const until = version.lockedUntil!.toISOString();
@@ -264,8 +265,8 @@ return response;
       listPages('list', prefix, options, (name) => [describeVersion(objects.get(name)!)]),
     folders: (prefix, options) => request(`list ${prefix}`, options, () => listFolders(visibleNames, prefix)),
     delete: (name, options) =>
-      request(`${isVersioned ? 'list-versions' : 'delete'} ${name}`, options, () =>
-        deleteOldestVersionsFirst(name),
+      request(`${isVersioned && options?.onlyVersion === undefined ? 'list-versions' : 'delete'} ${name}`, options, () =>
+        deleteOldestVersionsFirst(name, options?.onlyVersion),
       ),
     now: () => Promise.resolve(now()),
     close: () => Promise.resolve(),

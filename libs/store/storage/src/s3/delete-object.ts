@@ -20,9 +20,11 @@ export async function deleteObjectAndAllVersions(
   traits: ServerTraits,
   name: string,
   signal: AbortSignal | undefined,
+  onlyVersion?: string,
 ): Promise<void> {
   const key = s3.address.prefix + name;
   await s3.request(`delete ${name}`, signal, 0, async (abortSignal) => {
+    if (onlyVersion !== undefined) return deleteVersion(s3, key, onlyVersion, abortSignal);
     if (traits.keepsVersions === false) {
       const deleteMarkerVersion = await deleteWithoutVersion(s3, key, abortSignal);
       if (deleteMarkerVersion === undefined) return;

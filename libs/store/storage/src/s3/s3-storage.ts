@@ -91,9 +91,9 @@ export function createS3Storage(s3: S3Connection): Storage {
       return listFolders(s3, prefix, signal);
     },
 
-    async delete(name, { signal } = {}) {
+    async delete(name, { signal, onlyVersion } = {}) {
       assertObjectName(name);
-      await deleteObjectAndAllVersions(s3, detectedServerTraits, name, signal);
+      await deleteObjectAndAllVersions(s3, detectedServerTraits, name, signal, onlyVersion);
     },
 
     now: () =>

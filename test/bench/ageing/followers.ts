@@ -1,0 +1,102 @@
+/*
+ * The follow units of the three hosts. Their timers cannot run on a clock that jumps, so the benchmark calls the steps
+ * that reach the store: the follower's writer, its checks of the clock and the key, and the polls of the standby hosts.
+ */
+/* eslint-disable @nx/enforce-module-boundaries -- The polls are internal functions of the CLI. */
+import { randomBytes } from 'node:crypto';
+import { convertWatchEventsToRows, PendingSegment } from '@etcd-kloset/change-log';
+import { type EtcdClient as WatchClient } from '@etcd-kloset/etcd';
+import {
+  findEndCheckpoint,
+  openStore,
+  recheckEpochBeforeCommit,
+  SegmentWriter,
+  type SnapshotSummary,
+  STORE_FILE,
+} from '@etcd-kloset/kloset';
+import { type EtcdClient } from '@etcd-kloset/testing';
+import { createReplacementProbe, readLiveFollowerDueTime } from '../../../apps/cli/src/host/standby.ts';
+import { HOSTS, type Installation, MINUTE_MS } from './installation.ts';
+
+export const KEY_COUNT = 200;
+/** The deadline that a follower records at the default interval. */
+const NEXT_SEGMENT_WITHIN_MS = 150_000;
+
+export function writeKey(etcd: EtcdClient, number: number): Promise<bigint> {
+  return etcd.put(`/app/${number}`, randomBytes(1000));
+}
+
+export class Followers {
+  /** The segment that the next write goes into. */
+  open: PendingSegment;
+  readonly #installation: Installation;
+  readonly #etcd: EtcdClient;
+  readonly #watch: ReturnType<typeof convertWatchEventsToRows>;
+  readonly #writer = new SegmentWriter({ rollsUp: false, warn: console.warn });
+  readonly #isReplaced = createReplacementProbe(HOSTS[0]);
+  #standbyWakesAtMs = 0;
+
+  constructor(installation: Installation, etcd: EtcdClient, watchClient: WatchClient, base: SnapshotSummary) {
+    this.#installation = installation;
+    this.#etcd = etcd;
+    const from = BigInt(base.revision + 1);
+    this.#watch = convertWatchEventsToRows(watchClient.watch({ from }), from);
+    this.open = new PendingSegment(
+      { etcdCluster: base.etcd.clusterId!, revision: base.revision },
+      Promise.resolve(base.etcd.timeline),
+      findEndCheckpoint(base),
+    );
+  }
+
+  /** Writes one key to etcd, and adds it to the open segment. As in Kubernetes, a few keys get most of the writes. */
+  async write(): Promise<void> {
+    const { revision } = this.open.endPosition;
+    await writeKey(this.#etcd, Math.floor(((revision * 0.618034) % 1) ** 6 * 0.75 * KEY_COUNT));
+    while (this.open.endPosition.revision === revision) {
+      const watched = await this.#watch.next();
+      if (watched.done === true) throw new Error('The watch has ended.');
+      if (watched.value.rows.length > 0) this.open.addRevision(watched.value, { atMs: Date.now(), isLate: false });
+    }
+  }
+
+  async compact(): Promise<void> {
+    const { revision } = this.open.endPosition;
+    await this.#etcd.compact(BigInt(revision - 1), true);
+    this.open.compacted = [revision, revision - 1];
+  }
+
+  /** @param put stores the segment and returns its id */
+  async closeSegment(put: (content: Parameters<SegmentWriter['put']>[1]) => Promise<string>): Promise<void> {
+    const [segment, nowMs] = [this.open, Date.now()];
+    segment.liveness = {
+      connectedAt: this.#installation.startMs,
+      seenAt: nowMs,
+      upToDateAt: nowMs,
+      nextRecordBy: nowMs + NEXT_SEGMENT_WITHIN_MS,
+    };
+    segment.chain.previous = await put({ description: await segment.buildHeader(), rows: segment.rows });
+    this.open = segment.createNextSegment();
+  }
+
+  async runMinute(): Promise<void> {
+    const { meter, bucket, writer, startMs } = this.#installation;
+    await this.write();
+    await meter.charge('follower', async () => {
+      await bucket.stat(STORE_FILE);
+      if (Math.floor(Date.now() / MINUTE_MS) % 10 === 0)
+        await recheckEpochBeforeCommit(writer, { begun: new Date(startMs), now: new Date(), warn: console.warn });
+      await this.closeSegment((content) => this.#writer.put(writer, content, new Date()));
+      await this.#writer.waitForBackgroundUploads();
+      await openStore(bucket);
+      await this.#isReplaced(writer);
+    });
+    // A standby host that wakes before the next segment finds this one.
+    if (this.#standbyWakesAtMs >= Date.now() + MINUTE_MS) return;
+    await meter.charge('standby', async () => {
+      for (const _host of HOSTS.slice(1)) {
+        await openStore(bucket);
+        this.#standbyWakesAtMs = (await readLiveFollowerDueTime(writer))!;
+      }
+    });
+  }
+}

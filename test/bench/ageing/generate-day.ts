@@ -1,0 +1,139 @@
+/*
+ * Writes the objects of an old day without running the units, in the same numbers and under the same kinds of name.
+ *
+ * Only the first segment of each hour has a write, and only the day's last snapshot is a real backup. The other
+ * snapshots copy the record before them, and are forgotten two days later. Every point of the day can then be restored.
+ */
+/* eslint-disable @nx/enforce-module-boundaries -- The generator writes the store's format directly. */
+import { hash, randomBytes } from 'node:crypto';
+import { type SegmentDescription } from '@etcd-kloset/kloset';
+import { putHeaderIndexIfItFits, toIndexEntry } from '../../../libs/store/kloset/src/change-log/header-index.ts';
+import { listOrdinaryObjects } from '../../../libs/store/kloset/src/change-log/list-change-log.ts';
+import { readHeadersByObject } from '../../../libs/store/kloset/src/change-log/segment-headers.ts';
+import { encodeSegmentObject, encryptSegmentRows, NO_ROWS, putSegment } from '../../../libs/store/kloset/src/change-log/segment.ts';
+import { type Cluster, encryptTable, readSnapshot } from '../../../libs/store/kloset/src/cluster/cluster-folder.ts';
+import {
+  changeLogObjectName,
+  chunkName,
+  newTimestampedId,
+  snapshotRecordName,
+  tableName,
+} from '../../../libs/store/kloset/src/format/object-names.ts';
+import { announceChange } from '../../../libs/store/kloset/src/journal/change-notices.ts';
+import { appendJournalEntry } from '../../../libs/store/kloset/src/journal/journal.ts';
+import { getTaskResultType } from '../../../libs/store/kloset/src/journal/task-results.ts';
+import { recordForgetting } from '../../../libs/store/kloset/src/markers/record-decisions.ts';
+import { encryptRecord } from '../../../libs/store/kloset/src/objects/snapshot-record.ts';
+import { joinOldSegments } from '../../../libs/store/kloset/src/prune/join-segments.ts';
+import { findNewestSnapshot } from '../../../libs/store/kloset/src/snapshots/find-newest-snapshot.ts';
+import { listIds } from '../../../libs/store/kloset/src/store/list-ids.ts';
+import { type Followers } from './followers.ts';
+import { DAY_MS, HOSTS, HOUR_MS, type Installation, MINUTE_MS } from './installation.ts';
+
+export class DayGenerator {
+  readonly #installation: Installation;
+  readonly #followers: Followers;
+  /** The ids of the copied snapshots that are not forgotten yet, for each day. */
+  readonly #copiedIds: string[][] = [];
+  /** Encrypting a chunk takes most of a segment's time, so the segments without rows share one. */
+  #emptyChunk: Uint8Array | undefined;
+
+  constructor(installation: Installation, followers: Followers) {
+    this.#installation = installation;
+    this.#followers = followers;
+  }
+
+  async generate(dayMs: number, segmentsPerHour: number): Promise<void> {
+    const installation = this.#installation;
+    const { owner } = installation;
+    const template = await readSnapshot(owner, (await findNewestSnapshot(owner, () => true))!.id);
+    const copiedIds: string[] = [];
+    for (let hour = 0; hour < 24; hour++) {
+      const hourMs = dayMs + hour * HOUR_MS;
+      installation.advanceTo(hourMs + 10_000);
+      if (hour === 23) {
+        await this.#followers.compact();
+        await installation.runUnit(HOSTS[0], 'backup');
+      } else if (hourMs > installation.startMs) copiedIds.push(await this.#copySnapshot(template, copiedIds.at(-1)));
+      if (hour === 2) {
+        const expiredIds = this.#copiedIds.length > 2 ? this.#copiedIds.shift()! : [];
+        await recordForgetting(owner, expiredIds, 'retention', new Date());
+        await writeDailyEntries(owner);
+      }
+      await this.#writeChangeLog(hourMs, segmentsPerHour);
+    }
+    this.#copiedIds.push(copiedIds);
+    await joinOldSegments(owner, await listOrdinaryObjects(owner, dayMs), new Date(dayMs + 2 * DAY_MS), undefined);
+    const objects = await readHeadersByObject(owner, await listOrdinaryObjects(owner, dayMs), [], undefined);
+    const entries = objects.map(({ object, epoch, headers }) => toIndexEntry(object, epoch, headers));
+    const summaries = [];
+    for (const id of await listIds(owner.store, snapshotRecordName(owner.id, ''), undefined, newTimestampedId(new Date(dayMs)))) {
+      const { epoch, encryptedSummary } = (await readSnapshot(owner, id)).record;
+      summaries.push({ id, epoch, summary: Buffer.from(encryptedSummary).toString('base64') });
+    }
+    await putHeaderIndexIfItFits(owner, { fromMs: dayMs, untilMs: dayMs + DAY_MS }, entries, summaries, undefined);
+  }
+
+  async #writeChangeLog(hourMs: number, segmentCount: number): Promise<void> {
+    const { writer } = this.#installation;
+    for (let index = 0; index < segmentCount; index++) {
+      this.#installation.advanceTo(hourMs + (index * HOUR_MS) / segmentCount + 50_000);
+      if (index === 0) await this.#followers.write();
+      await this.#followers.closeSegment(({ description, rows }) =>
+        index === 0 ? putSegment(writer, description, rows, new Date()) : this.#putHeartbeat(description),
+      );
+      // The index of the whole day supersedes these, so nothing reads their content.
+      if (index % 15 === 14) {
+        const untilMs = hourMs + (index + 1) * MINUTE_MS;
+        await putHeaderIndexIfItFits(writer, { fromMs: untilMs - 15 * MINUTE_MS, untilMs }, [], [], undefined);
+      }
+    }
+  }
+
+  async #putHeartbeat(description: SegmentDescription): Promise<string> {
+    const { writer, bucket } = this.#installation;
+    const id = newTimestampedId(new Date());
+    this.#emptyChunk ??= encryptSegmentRows(writer, NO_ROWS);
+    await bucket.put(changeLogObjectName(writer.id, id), encodeSegmentObject(writer, id, description, NO_ROWS, this.#emptyChunk));
+    return id;
+  }
+
+  /** Like a backup, a copy adds two chunks and a table. */
+  async #copySnapshot(
+    { record, summary, snapshotMap }: Awaited<ReturnType<typeof readSnapshot>>,
+    parent = summary.id,
+  ): Promise<string> {
+    const { owner, bucket } = this.#installation;
+    const { before, from: { revision } } = this.#followers.open;
+    const table = encryptTable(owner, []);
+    await bucket.put(tableName(owner.id, table.digest), table.parts);
+    const neededObjects = [...record.neededObjects, { kind: 'table' as const, digest: table.digest, size: table.size }];
+    const original = await bucket.get(chunkName(owner.id, snapshotMap.bucketChunks[0]!.digest));
+    for (let count = 0; count < 2; count++) {
+      const bytes = Buffer.concat([original.subarray(0, -16), randomBytes(16)]);
+      const digest = hash('sha256', bytes, 'hex');
+      await bucket.put(chunkName(owner.id, digest), bytes);
+      neededObjects.push({ kind: 'chunk', digest, size: bytes.length });
+    }
+    const copy = {
+      ...summary,
+      id: newTimestampedId(new Date()),
+      time: new Date().toISOString(),
+      parent,
+      revision,
+      compactRevision: revision - 1,
+      hashKV: [],
+      lastRowCrc: before?.firstRow,
+      laterRowsCrc: before?.laterRows,
+      etcd: { ...summary.etcd, linkedRevision: revision, raftIndex: undefined },
+    };
+    await bucket.put(snapshotRecordName(owner.id, copy.id), encryptRecord(owner.ring, owner.id, copy, snapshotMap, neededObjects));
+    return copy.id;
+  }
+}
+
+/** Appends the results and notices that one run of the maintenance unit leaves in the journal. */
+export async function writeDailyEntries(cluster: Cluster): Promise<void> {
+  for (const task of ['locks', 'retention', 'prune'] as const) await appendJournalEntry(cluster, getTaskResultType(task), {});
+  for (const type of ['changed', 'stored'] as const) await announceChange(cluster, type);
+}
