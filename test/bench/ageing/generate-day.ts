@@ -10,11 +10,12 @@ import { type SegmentDescription } from '@etcd-kloset/kloset';
 import { putHeaderIndexIfItFits, toIndexEntry } from '../../../libs/store/kloset/src/change-log/header-index.ts';
 import { listOrdinaryObjects } from '../../../libs/store/kloset/src/change-log/list-change-log.ts';
 import { readHeadersByObject } from '../../../libs/store/kloset/src/change-log/segment-headers.ts';
-import { encodeSegmentObject, encryptSegmentRows, NO_ROWS, putSegment } from '../../../libs/store/kloset/src/change-log/segment.ts';
+import { encodeSegmentObject, encryptSegmentRows, NO_ROWS, splitSegmentObject, putSegment } from '../../../libs/store/kloset/src/change-log/segment.ts';
 import { type Cluster, encryptTable, readSnapshot } from '../../../libs/store/kloset/src/cluster/cluster-folder.ts';
 import {
   changeLogObjectName,
   chunkName,
+  getIdHourPrefix,
   newTimestampedId,
   snapshotRecordName,
   tableName,
@@ -24,7 +25,8 @@ import { appendJournalEntry } from '../../../libs/store/kloset/src/journal/journ
 import { getTaskResultType } from '../../../libs/store/kloset/src/journal/task-results.ts';
 import { recordForgetting } from '../../../libs/store/kloset/src/markers/record-decisions.ts';
 import { encryptRecord } from '../../../libs/store/kloset/src/objects/snapshot-record.ts';
-import { joinOldSegments } from '../../../libs/store/kloset/src/prune/join-segments.ts';
+import { buildMergedObject } from '../../../libs/store/kloset/src/change-log/joined-segments.ts';
+import { TRAILER_BYTES } from '../../../libs/store/kloset/src/crypto/digests.ts';
 import { findNewestSnapshot } from '../../../libs/store/kloset/src/snapshots/find-newest-snapshot.ts';
 import { listIds } from '../../../libs/store/kloset/src/store/list-ids.ts';
 import { type Followers } from './followers.ts';
@@ -63,7 +65,15 @@ export class DayGenerator {
       await this.#writeChangeLog(hourMs, segmentsPerHour);
     }
     this.#copiedIds.push(copiedIds);
-    await joinOldSegments(owner, await listOrdinaryObjects(owner, dayMs), new Date(dayMs + 2 * DAY_MS), undefined);
+    for (const ofOneHour of Map.groupBy(await listOrdinaryObjects(owner, dayMs), ({ id }) => getIdHourPrefix(id)).values()) {
+      const segments = ofOneHour.map(({ id, modified }) => {
+        const { name, bytes } = installation.bucket.objects.get(changeLogObjectName(owner.id, id))!;
+        const { epoch, head, chunkAt } = splitSegmentObject(bytes, name);
+        return { id, arrived: modified, epoch, head, chunk: bytes.subarray(chunkAt, -TRAILER_BYTES) };
+      });
+      const { id, parts } = buildMergedObject(owner, segments);
+      await installation.bucket.put(changeLogObjectName(owner.id, id), parts);
+    }
     const objects = await readHeadersByObject(owner, await listOrdinaryObjects(owner, dayMs), [], undefined);
     const entries = objects.map(({ object, epoch, headers }) => toIndexEntry(object, epoch, headers));
     const summaries = [];

@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Writable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import {
   type Cluster,
   clusterByName,
@@ -48,6 +49,8 @@ export class Installation {
     this.folder = folder;
     this.bucket = createMemoryStorage({
       lockDays: LOCK_DAYS,
+      // Node.js releases the memory of finished compressions only between two turns of the event loop.
+      send: (handle) => setImmediate().then(handle),
       onPut: ({ name }) => {
         this.#nowMs++;
         this.meter.notePut(name);

@@ -126,7 +126,7 @@ async function measureDay(
   const record = (unit: string, { requests, bytes }: Usage, timesPerDay: number): void => {
     const factor = 30 * timesPerDay;
     units[unit] = { requests: requests.length * factor, dollars: priceRequests(requests) * factor, bytes: bytes * factor };
-    log(`${unit}: ${formatCounts(requests)}`);
+    log(`${unit} ($${units[unit].dollars.toFixed(3)}, ${units[unit].bytes.toFixed(0)} bytes): ${formatCounts(requests)}`);
   };
 
   // The first rounds fill the hosts' caches.

@@ -1,7 +1,7 @@
 /* Shows the plan of `setup`, and gets the operator's consent. */
 import { askForConsent, formatFields, formatNameList, suggestCommand } from '@etcd-kloset/errors';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
-import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { detectStorageKind, isBucketAddress } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
 import { SetupError } from './errors.ts';
 import { findPolicyScope, formatPolicy } from './host-policy.ts';
@@ -14,6 +14,7 @@ import {
 } from './protection.ts';
 import { type Session } from './session.ts';
 import { describePlannedPolicies } from './plan-policy.ts';
+import { describeMonthlyCost } from './monthly-cost.ts';
 
 /**
  * @returns the plan with the operator's answers
@@ -129,6 +130,7 @@ function formatPlan(plan: Plan): string {
       ],
       ...describePlannedPolicies(plan.policies),
       ['protection', describeLock(protection)],
+      ['cost', role === 'member' && isBucketAddress(address) ? describeMonthlyCost(hosts.length + leftOutMemberNames.length, plan.policies[0]?.policy.followIntervalMs) : undefined],
       ['credentials', credentialOriginLabels[hosts[0]!.access.origin]],
       ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],
     ]),

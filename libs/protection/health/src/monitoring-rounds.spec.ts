@@ -30,7 +30,7 @@ import { readStoreStatus } from './cluster-state.ts';
 const MINUTE_MS = 60_000;
 const NO_ROWS = { bytes: new Uint8Array(0), lengths: new Uint32Array(0), tombstones: new Uint8Array(0) };
 
-let clock: { now: number };
+let nowMs: number;
 let storage: MemoryStorage;
 let cluster: Cluster;
 let cacheEntries: Map<string, Buffer>;
@@ -38,15 +38,16 @@ let snapshots: { id: string; digest: string }[];
 let segmentIds: string[];
 
 beforeEach(async () => {
-  clock = { now: Date.parse('2026-03-01T00:00:10Z') };
+  nowMs = Date.parse('2026-03-01T00:00:10Z');
+const clock = { get now() { return new Date(nowMs); } };
   storage = createMemoryStorage({ clock, lockDays: 30 });
   const { store, ring } = await newStore(storage);
-  cluster = clusterByName({ ...store, created: new Date(clock.now).toISOString() }, ring, 'prod');
+  cluster = clusterByName({ ...store, created: new Date(nowMs).toISOString() }, ring, 'prod');
   [cacheEntries, snapshots, segmentIds] = [new Map<string, Buffer>(), [], []];
-  await ensureClusterConfigObject(cluster, 'prod', [], new Date(clock.now));
+  await ensureClusterConfigObject(cluster, 'prod', [], new Date(nowMs));
   await recordPolicy(cluster, DEFAULT_SETUP_POLICY);
   for (let hour = 0; hour < 40; hour++) {
-    clock.now += 60 * MINUTE_MS;
+    nowMs += 60 * MINUTE_MS;
     await backUp();
   }
   await follow(10);
@@ -55,7 +56,7 @@ beforeEach(async () => {
 });
 
 async function backUp(changes: Partial<SnapshotSummary> = {}): Promise<void> {
-  const time = new Date(clock.now);
+  const time = new Date(nowMs);
   const [id, digest] = [newTimestampedId(time), String(snapshots.length).padStart(64, '0')];
   await storage.put(chunkName(cluster.id, digest), Buffer.alloc(10));
   const summary = {
@@ -75,7 +76,8 @@ async function backUp(changes: Partial<SnapshotSummary> = {}): Promise<void> {
 
 async function follow(minutes: number): Promise<void> {
   for (let minute = 0; minute < minutes; minute++) {
-    const [nowMs, after] = [(clock.now += MINUTE_MS), 1 + segmentIds.length];
+    nowMs += MINUTE_MS;
+const after = 1 + segmentIds.length;
     const position = { etcdCluster: 'a1', timeline: 1, after, to: after + 1, previous: segmentIds.at(-1) };
     const liveness = { connectedAt: 1, seenAt: nowMs, upToDateAt: nowMs, nextRecordBy: nowMs + 150_000 };
     segmentIds.push(await putSegment(cluster, { ...position, ...liveness, times: [] }, NO_ROWS, new Date(nowMs)));
@@ -84,7 +86,7 @@ async function follow(minutes: number): Promise<void> {
 
 async function readProblems(handle: Cluster): Promise<string[]> {
   await readMonitoringRecord(handle, 'notified');
-  const options = { cluster: 'prod', now: new Date(clock.now), rpoMs: 120 * MINUTE_MS, maxLagMs: 5 * MINUTE_MS };
+  const options = { cluster: 'prod', now: new Date(nowMs), rpoMs: 120 * MINUTE_MS, maxLagMs: 5 * MINUTE_MS };
   const { problemList } = await readStoreStatus(handle.store, handle.ring, options);
   return problemList.problems.map(({ code }) => code);
 }
@@ -111,10 +113,10 @@ const FAULTS: Record<string, () => unknown> = {
   'lost records': () => snapshots.slice(-3).forEach(({ id }) => storage.lose(snapshotRecordName(cluster.id, id))),
   'a lost segment': () => storage.lose(changeLogObjectName(cluster.id, segmentIds[1]!)),
   'an overwritten segment': () => storage.overwrite(changeLogObjectName(cluster.id, segmentIds[1]!), Buffer.alloc(99)),
-  'a silent follower': () => (clock.now += 6 * MINUTE_MS),
-  'a failed check': () => putReport(cluster, { type: 'check', sound: false }, new Date(clock.now)),
+  'a silent follower': () => (nowMs += 6 * MINUTE_MS),
+  'a failed check': () => putReport(cluster, { type: 'check', sound: false }, new Date(nowMs)),
   'a damage note': () =>
-    putDamageNote(cluster, { type: 'damaged', objects: [snapshots.at(-1)!.digest] }, new Date(clock.now)),
+    putDamageNote(cluster, { type: 'damaged', objects: [snapshots.at(-1)!.digest] }, new Date(nowMs)),
   'a second snapshot in the hour that members disagree about': async () => {
     await backUp({ proof: 'mismatch' });
     await announceChange(cluster, 'stored');
@@ -125,7 +127,7 @@ const FAULTS: Record<string, () => unknown> = {
   },
   'a history that an earlier release has forgotten': async () => {
     for (const { id } of snapshots.slice(0, -1))
-      await putMarkerUnlessValidExists(cluster, 'forgotten', id, {}, new Date(clock.now));
+      await putMarkerUnlessValidExists(cluster, 'forgotten', id, {}, new Date(nowMs));
   },
 };
 
@@ -142,7 +144,7 @@ describe('a monitor that continues its listings', () => {
   it.each(Object.keys(FAULTS))('reports %s in its next round', async (fault) => {
     const before = await runRound();
     expect(before.isContinued).toBe(true);
-    clock.now += 1000;
+    nowMs += 1000;
     await FAULTS[fault]!();
     const { problems } = await runRound();
     expect(problems).not.toEqual(before.problems);

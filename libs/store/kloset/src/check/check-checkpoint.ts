@@ -9,16 +9,16 @@ import { addFinding, type ClusterCheck } from './cluster-check-state.ts';
 const READ_CONCURRENCY = 16;
 
 /**
- * Compares the newest checkpoint with the objects that it repeats. Readers use no older checkpoint. Call this after the
- * objects themselves were checked, so that their damage is not blamed on the checkpoint.
+ * Compares the newest checkpoint with the objects that it repeats. Readers use no older checkpoint. A corrupt object
+ * is skipped, because the other parts of the check report it.
  */
 export async function checkNewestCheckpoint(check: ClusterCheck, cluster: Cluster): Promise<void> {
-  const { storage, findings, options } = check;
+  const { storage, options } = check;
   const checkpoint = await readNewestCheckpoint(cluster);
   if (checkpoint === undefined) return;
   const isWrong = async ({ name, size, modified, content, epoch }: CheckpointCopy): Promise<boolean> => {
     const { kind, cluster: clusterId } = parseObjectName(name);
-    if (kind === 'unknown' || clusterId !== cluster.id || findings.has(name)) return false;
+    if (kind === 'unknown' || clusterId !== cluster.id) return false;
     const maxBytes = Math.min(size, MAX_RECORD_BYTES);
     const expected = await ignoreObjectError(
       readObject({ storage }, name, maxBytes, (bytes) => toCopiedContent(name, bytes), options.signal),

@@ -11,8 +11,7 @@ import {
   readNewestCheckpoint,
   toCopiedContent,
 } from '../journal/checkpoint-entry.ts';
-import { appendJournalEntry, requireIntactJournalEntry } from '../journal/journal.ts';
-import { requireIntactMarker } from '../markers/markers.ts';
+import { appendJournalEntry } from '../journal/journal.ts';
 import { listWithinMemoryLimit, readObject } from '../store/read-object.ts';
 
 /** A new checkpoint is written if it saves each reader this many requests. */
@@ -79,11 +78,6 @@ function readCopy(
   { name, size, modified }: ObjectInfo,
   signal: AbortSignal | undefined,
 ): Promise<CheckpointCopy> {
-  const { kind } = parseObjectName(name);
-  const toCopy = (bytes: Buffer): CheckpointCopy => {
-    if (kind === 'journal') requireIntactJournalEntry(bytes, name);
-    else if (kind !== 'snapshot') requireIntactMarker(bytes, name);
-    return { name, size, modified: modified.getTime(), ...toCopiedContent(name, bytes) };
-  };
+  const toCopy = (bytes: Buffer): CheckpointCopy => ({ name, size, modified: modified.getTime(), ...toCopiedContent(name, bytes) });
   return readObject({ storage }, name, size, toCopy, signal);
 }

@@ -19,18 +19,18 @@ let cluster: Cluster;
 let ids: string[];
 
 beforeEach(async () => {
-  const clock = { now: Date.parse('2026-03-01T00:00:00Z') };
+  const clock = { now: new Date('2026-03-01T00:00:00Z') };
   storage = createMemoryStorage({ clock, lockDays: 30 });
   const { store, ring } = await newStore(storage);
   cluster = clusterByName(store, ring, 'prod');
-  await ensureClusterConfigObject(cluster, 'prod', [], new Date(clock.now));
+  await ensureClusterConfigObject(cluster, 'prod', [], clock.now);
   ids = [];
   while (ids.length < 45) {
-    const time = new Date((clock.now += 3_600_000));
+    const time = (clock.now = new Date(+clock.now + 3_600_000));
     ids.push(newTimestampedId(time));
     await putRecord(cluster, { id: ids.at(-1)!, cluster: 'prod', time: time.toISOString() });
   }
-  await recordForgetting(cluster, ids.slice(0, 20), 'retention', new Date(clock.now));
+  await recordForgetting(cluster, ids.slice(0, 20), 'retention', clock.now);
   await prune(store, ring);
 });
 
