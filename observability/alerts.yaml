@@ -8,7 +8,7 @@ groups:
   - name: etcd-kloset-problems
     rules:
       - alert: KlosetDataLost
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.data-lost"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.data-lost"})
         labels: &severity
           severity: '{{ if eq $labels.severity "critical" }}critical{{ else }}warning{{ end }}'
         annotations:
@@ -18,7 +18,7 @@ groups:
           runbook: docs/runbook.md#klosetdatalost
 
       - alert: KlosetMassDeletion
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.mass-deletion"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.mass-deletion"})
         labels: *severity
         annotations:
           summary: 'Mass deletion in {{ $labels.cluster }}'
@@ -26,7 +26,7 @@ groups:
           runbook: docs/runbook.md#klosetmassdeletion
 
       - alert: KlosetMismatch
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.corrupt"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.corrupt"})
         labels: *severity
         annotations:
           summary: 'The members of {{ $labels.cluster }} hold different data'
@@ -34,7 +34,7 @@ groups:
           runbook: docs/runbook.md#klosetmismatch
 
       - alert: KlosetEtcdAlarm
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.alarm"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.alarm"})
         labels: *severity
         annotations:
           summary: 'etcd has raised an alarm in {{ $labels.cluster }}'
@@ -42,7 +42,7 @@ groups:
           runbook: docs/runbook.md#klosetetcdalarm
 
       - alert: KlosetNearQuota
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.near-quota"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.near-quota"})
         labels: *severity
         annotations:
           summary: 'The database of {{ $labels.cluster }} is near its quota'
@@ -50,7 +50,7 @@ groups:
           runbook: docs/runbook.md#klosetnearquota
 
       - alert: KlosetV2Keys
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="etcd.v2-keys"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.v2-keys"})
         labels: *severity
         annotations:
           summary: '{{ $labels.cluster }} has keys of the v2 API, which are not backed up'
@@ -58,7 +58,7 @@ groups:
           runbook: docs/runbook.md#klosetv2keys
 
       - alert: KlosetBackupOverdue
-        expr: max by (code, severity, store, cluster) (kloset_problem{code=~"backup.too-old|backup.in-the-future"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"backup.too-old|backup.in-the-future"})
         labels: *severity
         annotations:
           summary: '{{ $labels.cluster }} has no backup within its RPO'
@@ -66,7 +66,7 @@ groups:
           runbook: docs/runbook.md#klosetbackupoverdue
 
       - alert: KlosetBackupDue
-        expr: max by (code, severity, store, cluster) (kloset_problem{code=~"backup.due|schedule.too-slow"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"backup.due|schedule.too-slow"})
         labels: *severity
         annotations:
           summary: '{{ $labels.cluster }} will miss its RPO'
@@ -75,7 +75,7 @@ groups:
 
       - alert: KlosetNeverBackedUp
         expr: |
-          max by (code, severity, store, cluster) (
+          max by (code, severity, store, cluster, label_team, cluster_labels) (
             kloset_problem{code=~"backup.missing|backup.predates-cluster"}
           )
         labels: *severity
@@ -85,7 +85,7 @@ groups:
           runbook: docs/runbook.md#klosetneverbackedup
 
       - alert: KlosetBackupsFailing
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="backup.failed"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="backup.failed"})
         labels: *severity
         annotations:
           summary: 'The last backup of {{ $labels.cluster }} failed'
@@ -93,7 +93,7 @@ groups:
           runbook: docs/runbook.md#klosetbackupsfailing
 
       - alert: KlosetBackupsUnproven
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="backup.unverified"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="backup.unverified"})
         labels: *severity
         annotations:
           summary: 'The last backup of {{ $labels.cluster }} is unverified'
@@ -102,7 +102,7 @@ groups:
 
       - alert: KlosetUnrestorable
         expr: |
-          max by (code, severity, store, cluster) (
+          max by (code, severity, store, cluster, label_team, cluster_labels) (
             kloset_problem{code=~"name.ambiguous|backup.incomplete|change-log.unusable|change-log.mismatch"}
           )
         labels: *severity
@@ -112,7 +112,7 @@ groups:
           runbook: docs/runbook.md#klosetunrestorable
 
       - alert: KlosetNotFollowed
-        expr: max by (code, severity, store, cluster) (kloset_problem{code=~"change-log.lagging|follower.stopped"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"change-log.lagging|follower.stopped"})
         labels: *severity
         annotations:
           summary: 'Continuous backup of {{ or $labels.cluster "every cluster" }} is behind'
@@ -120,7 +120,7 @@ groups:
           runbook: docs/runbook.md#klosetnotfollowed
 
       - alert: KlosetFollowedGap
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="change-log.gap", severity!="info"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="change-log.gap", severity!="info"})
         labels: *severity
         annotations:
           summary: 'The change log of {{ $labels.cluster }} has a gap'
@@ -128,7 +128,7 @@ groups:
           runbook: docs/runbook.md#klosetfollowedgap
 
       - alert: KlosetPolicyViolated
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="policy.violated"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="policy.violated"})
         labels: *severity
         annotations:
           summary: 'A key has acted against the policy of {{ $labels.cluster }}'
@@ -136,7 +136,7 @@ groups:
           runbook: docs/runbook.md#klosetpolicyviolated
 
       - alert: KlosetHostFilesMissing
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="host-files.missing"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="host-files.missing"})
         labels: *severity
         annotations:
           summary: 'No backup has the host files of {{ $labels.cluster }}'
@@ -144,7 +144,7 @@ groups:
           runbook: docs/runbook.md#klosethostfilesmissing
 
       - alert: KlosetExpiring
-        expr: max by (code, severity, store, cluster) (kloset_problem{code=~"certificate.expiring|lock.expiring"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"certificate.expiring|lock.expiring"})
         labels: *severity
         annotations:
           summary: 'A client certificate or an object lock expires: {{ or $labels.cluster $labels.store }}'
@@ -152,7 +152,7 @@ groups:
           runbook: docs/runbook.md#klosetexpiring
 
       - alert: KlosetEndedKeys
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="backup.revoked-key"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="backup.revoked-key"})
         labels: *severity
         annotations:
           summary: '{{ $labels.cluster }} is being backed up with a revoked key'
@@ -160,7 +160,7 @@ groups:
           runbook: docs/runbook.md#klosetendedkeys
 
       - alert: KlosetClusterLeftOut
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="cluster.left-out"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="cluster.left-out"})
         labels: *severity
         annotations:
           summary: '{{ $labels.cluster }} is not backed up, because its definition is invalid'
@@ -168,7 +168,7 @@ groups:
           runbook: docs/runbook.md#klosetclusterleftout
 
       - alert: KlosetDrillFailed
-        expr: max by (code, store, cluster) (kloset_problem{code="drill.failed"})
+        expr: max by (code, store, cluster, label_team, cluster_labels) (kloset_problem{code="drill.failed"})
         labels: { severity: critical }
         annotations:
           summary: 'The test restore of {{ $labels.cluster }} from {{ $labels.store }} failed'
@@ -176,7 +176,7 @@ groups:
           runbook: docs/runbook.md#klosetdrillfailed
 
       - alert: KlosetDrillOverdue
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="drill.overdue"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="drill.overdue"})
         labels: *severity
         annotations:
           summary: 'The drill of {{ $labels.cluster }} is overdue'
@@ -185,7 +185,7 @@ groups:
 
       - alert: KlosetRestoreFailed
         expr: |
-          max by (code, severity, store, cluster) (
+          max by (code, severity, store, cluster, label_team, cluster_labels) (
             kloset_problem{code=~"restore.failed|restore.stuck|restore.refused"}
           )
         labels: *severity
@@ -195,7 +195,7 @@ groups:
           runbook: docs/runbook.md#klosetrestorefailed
 
       - alert: KlosetRequestFailed
-        expr: max by (code, severity, store, cluster) (kloset_problem{code=~"request.refused|thaw.failed"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"request.refused|thaw.failed"})
         labels: *severity
         annotations:
           summary: 'A backup request or a retrieval from cold storage failed'
@@ -203,7 +203,7 @@ groups:
           runbook: docs/runbook.md#klosetrequestfailed
 
       - alert: KlosetStoreFailing
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="store.unavailable"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="store.unavailable"})
         labels: *severity
         annotations:
           summary: 'The store {{ $labels.store }} is unavailable'
@@ -211,7 +211,7 @@ groups:
           runbook: docs/runbook.md#klosetstorefailing
 
       - alert: KlosetStoreFull
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="store.full"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="store.full"})
         labels: *severity
         annotations:
           summary: 'The store {{ $labels.store }} is full'
@@ -219,7 +219,7 @@ groups:
           runbook: docs/runbook.md#klosetstorefull
 
       - alert: KlosetStoreEndangered
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="store.endangered"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="store.endangered"})
         labels: *severity
         annotations:
           summary: 'Lifecycle rules endanger the store {{ $labels.store }}'
@@ -227,7 +227,7 @@ groups:
           runbook: docs/runbook.md#klosetstoreendangered
 
       - alert: KlosetStoreDamaged
-        expr: max by (code, store, cluster) (kloset_problem{code="store.damaged"})
+        expr: max by (code, store, cluster, label_team, cluster_labels) (kloset_problem{code="store.damaged"})
         labels: { severity: critical }
         annotations:
           summary: 'Backups of {{ $labels.cluster }} in {{ $labels.store }} are damaged'
@@ -235,7 +235,7 @@ groups:
           runbook: docs/runbook.md#klosetstoredamaged
 
       - alert: KlosetForgettingStopped
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="retention.stopped"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="retention.stopped"})
         labels: *severity
         annotations:
           summary: 'Retention has stopped for {{ $labels.cluster }} in {{ $labels.store }}'
@@ -243,7 +243,7 @@ groups:
           runbook: docs/runbook.md#klosetforgettingstopped
 
       - alert: KlosetMaintenanceLate
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="maintenance.failed"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="maintenance.failed"})
         labels: *severity
         annotations:
           summary: 'The maintenance of {{ $labels.store }} does not succeed'
@@ -251,7 +251,7 @@ groups:
           runbook: docs/runbook.md#klosetmaintenancelate
 
       - alert: KlosetCopyLagging
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="copy.lagging"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="copy.lagging"})
         labels: *severity
         annotations:
           summary: 'Replication to {{ $labels.store }} is behind'
@@ -259,7 +259,7 @@ groups:
           runbook: docs/runbook.md#klosetcopylagging
 
       - alert: KlosetCopyFailed
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="copy.failed"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="copy.failed"})
         labels: *severity
         annotations:
           summary: 'Replication of {{ $labels.cluster }} to {{ $labels.store }} failed'
@@ -267,7 +267,7 @@ groups:
           runbook: docs/runbook.md#klosetcopyfailed
 
       - alert: KlosetQueueUnserved
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="worker.stopped"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="worker.stopped"})
         labels: *severity
         annotations:
           summary: 'Backups wait, and no worker takes them'
@@ -276,7 +276,7 @@ groups:
 
       - alert: KlosetScheduleMissed
         expr: |
-          max by (code, severity, store, cluster) (
+          max by (code, severity, store, cluster, label_team, cluster_labels) (
             kloset_problem{code=~"api.interrupted|redis.emptied", severity!="info"}
           )
         labels: *severity
@@ -286,7 +286,7 @@ groups:
           runbook: docs/runbook.md#klosetschedulemissed
 
       - alert: KlosetRedisFull
-        expr: max by (code, severity, store, cluster) (kloset_problem{code="redis.full"})
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="redis.full"})
         labels: *severity
         annotations:
           summary: 'Redis is full'
@@ -294,7 +294,7 @@ groups:
           runbook: docs/runbook.md#klosetredisfull
 
       - alert: KlosetWebhookFailing
-        expr: max by (code, store, cluster) (kloset_problem{code="channel.failing"})
+        expr: max by (code, store, cluster, label_team, cluster_labels) (kloset_problem{code="channel.failing"})
         labels: { severity: critical }
         annotations:
           summary: 'Notifications do not reach a channel'

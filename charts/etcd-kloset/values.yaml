@@ -441,6 +441,8 @@ serviceMonitor:
 prometheusRule:
   enabled: false
   labels: { release: prometheus }
+  # The address of your copy of docs/runbook.md, to which the alerts then link.
+  runbookUrl: ''
 # Creates a ConfigMap for Grafana's dashboard sidecar.
 dashboard:
   enabled: false

@@ -26,4 +26,5 @@ while (!outcomes.has(id)) {
   }
 }
 console.log(outcomes.get(id).summary);
-process.exit(outcomes.get(id).type === 'backup.committed' ? 0 : 1);
+const { result } = outcomes.get(id).data;
+process.exit(result?.proof === 'proven' && !result.afterDataLoss ? 0 : 1);

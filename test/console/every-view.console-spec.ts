@@ -15,6 +15,7 @@ const VIEWS = [
   'stores',
   'stores/main',
   'events',
+  'audit',
   'notifications',
 ];
 

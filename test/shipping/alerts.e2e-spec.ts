@@ -47,6 +47,17 @@ describe('the alerts', () => {
     expect(named.filter((label) => !has.includes(label))).toEqual([]);
   });
 
+  it('keep the labels that route the problem of a cluster to its team', () => {
+    const withoutRouting = rules.filter(({ expr }) => {
+      const { grouping } = parseExpression(expr);
+      return (
+        grouping.includes('cluster') &&
+        !['label_team', 'cluster_labels'].every((label) => grouping.includes(label))
+      );
+    });
+    expect(withoutRouting.map(({ alert }) => alert)).toEqual([]);
+  });
+
   it('each have a test in which they fire', () => {
     const asked = tests.flatMap((test) => test.alert_rule_test);
     const firing = new Set(

@@ -1,4 +1,7 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { METRICS } from '@etcd-kloset/platform';
+import { describeWith, provideTool, run, temporaryFolder } from '@etcd-kloset/testing';
 import { parseExpression, findUnknownNames } from './support/promql.ts';
 import { text } from './support/repository.ts';
 
@@ -74,6 +77,60 @@ describe('the dashboard', () => {
     const has = dashboard.templating.list.map(({ name }) => name);
     const named = [...written.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name!);
     expect([...new Set(named)].filter((name) => !name.startsWith('__') && !has.includes(name))).toEqual([]);
+  });
+});
+
+const folder = temporaryFolder();
+
+await describeWith(provideTool('promtool'), 'the queries of the dashboard', ({ programs }) => {
+  /** Evaluates the panels after 20 minutes of the series. */
+  async function expectSamples(
+    input: Record<string, string>,
+    samplesByTitle: Record<string, object[]>,
+  ): Promise<void> {
+    const test = {
+      interval: '1m',
+      input_series: Object.entries(input).map(([series, values]) => ({ series, values })),
+      promql_expr_test: targets
+        .filter(({ title }) => title in samplesByTitle)
+        .map(({ title, expr }) => ({
+          expr: withoutVariables(expr),
+          eval_time: '20m',
+          exp_samples: samplesByTitle[title],
+        })),
+    };
+    expect(targets.map(({ title }) => title)).toEqual(expect.arrayContaining(Object.keys(samplesByTitle)));
+    const file = path.join(folder, 'dashboard.test.json');
+    writeFileSync(file, JSON.stringify({ tests: [test] }));
+    await run(programs['promtool']!, ['test', 'rules', file]);
+  }
+
+  it('show no value, and never zero, after all services have died', async () => {
+    // The panel of continuous backup rightly still shows the gaps of the last hour.
+    const stopped = Object.values(METRICS).map(({ name }) => [name, '0x5 stale'] as const);
+    await expectSamples(
+      Object.fromEntries(stopped),
+      Object.fromEntries(
+        targets.filter(({ title }) => title !== 'Continuous backup lag').map(({ title }) => [title, []]),
+      ),
+    );
+    expect(new Set(written.match(/(?<="noValue": ")[^"]*/g))).toEqual(new Set(['Unknown']));
+  });
+
+  it('count an unhealthy cluster within its RPO, and the first failed backup', async () => {
+    await expectSamples(
+      {
+        'kloset_cluster_healthy{cluster="a"}': '0x20',
+        'kloset_backup_age_seconds{cluster="a"}': '60x20',
+        'kloset_backup_objective_seconds{cluster="a"}': '7200x20',
+        'kloset_backups_total{outcome="failed"}': '_x18 1x2',
+      },
+      {
+        'Not healthy': [{ labels: '{}', value: 1 }],
+        Overdue: [{ labels: '{}', value: 0 }],
+        Outcomes: [{ labels: '{outcome="failed"}', value: 1 }],
+      },
+    );
   });
 });
 

@@ -81,6 +81,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     await call(system.api, 'readCluster', 200, { params: { cluster: 'shop' } });
     const { data } = await readIncidentEvent('red-viewer', 'problem.opened', code);
     expect(data.command).toContain('--store STORE');
+    const metrics = await (await fetch(`${system.api.url}/metrics`, { headers: authorize('viewer') })).text();
+    expect(metrics).toContain('cluster="shop",label_team="red",cluster_labels=",team=red,"');
+    expect(metrics).toMatch(/^kloset_cluster_healthy\{cluster="shop".* 0$/m);
     await call(system.api, 'acknowledgeProblem', 204, {
       params: { cluster: 'shop' },
       body: { problem: data.problem },

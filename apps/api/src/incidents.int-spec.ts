@@ -160,3 +160,29 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     expect(await searchKeys()).toEqual(DELETED.toReversed());
   });
 });
+
+await describeWith(tools, 'the search for deleted objects', ([program]) => {
+  const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
+    const client = await etcd.createClient();
+    for (const key of ['jobs/kept/done', 'jobs/shop/migrate', 'namespaces/shop', 'pods/shop/debug'])
+      await client.put(`/registry/${key}`, configMap('red'));
+    await store.backUp('prod', etcd.endpoints);
+    await etcd.etcdctl(['del', '/registry/jobs/', '/registry/pods/']);
+    await store.follow('prod', etcd.endpoints);
+    await client.delete('/registry/pods/shop/debug');
+    await store.follow('prod', etcd.endpoints);
+    return { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } };
+  });
+
+  it('lists the workloads that were deleted together with their namespace, or after it', async () => {
+    const { body } = await call(system.api, 'searchDeleted', 200, {
+      key: 'reader',
+      params: { cluster: 'prod' },
+    });
+    expect(body.items.map(({ key }) => key).sort()).toEqual([
+      '/registry/jobs/shop/migrate',
+      '/registry/namespaces/shop',
+      '/registry/pods/shop/debug',
+    ]);
+  });
+});

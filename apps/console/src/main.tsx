@@ -2,6 +2,7 @@ import '@mantine/core/styles.css';
 import '@mantine/notifications/styles.css';
 import 'uplot/dist/uPlot.min.css';
 import './ui/styles.css';
+import './audit/audit.css';
 import './cluster/cluster.css';
 import './overview/overview.css';
 import './snapshot/snapshot.css';

@@ -24,22 +24,34 @@ await describeWith(tools, 'clients that use no etcd-kloset package', ([{ program
   let system: FuzzSystem;
   beforeAll(async () => {
     system = await startFuzzSystem();
+    const [createUser] = /SETUSER [^`]*/.exec(text('libs/services/jobs/README.md'))!;
+    await system.system.redis.client.call('ACL', ...createUser.trim().split(/\s+/));
   });
   afterAll(() => system.stop());
 
-  it.each([
+  const examples: [string, string][] = [
     ['request-backup.mjs', process.execPath],
     ['request_backup.py', python],
-  ])('request a backup and learn its result, as docs/reference/queue.md shows: %s', async (file, program) => {
-    expect(text('docs/reference/queue.md')).toContain(text(`docs/examples/${file}`));
-    const env = { ...process.env, REDIS_URL: system.system.redisServer.url };
-    const request = (cluster: string) =>
-      run(program, [inRepository('docs/examples', file), cluster], { env });
-    expect((await request('fixed-1')).stdout).toMatch(
-      /^The backup of cluster "fixed-1" .*\(proof: proven\)\.\n$/,
-    );
-    await expect(request('unknown')).rejects.toThrow();
-  });
+  ];
+  const runAsTeam = (file: string, program: string, cluster: string) =>
+    run(program, [inRepository('docs/examples', file), cluster], {
+      env: {
+        ...process.env,
+        REDIS_URL: `redis://payments:PASSWORD@127.0.0.1:${system.system.redisServer.port}`,
+      },
+    });
+
+  it.each(examples)(
+    'request a backup and learn its result, as docs/reference/queue.md shows: %s',
+    async (file, program) => {
+      expect(text('docs/reference/queue.md')).toContain(text(`docs/examples/${file}`));
+      const request = (cluster: string) => runAsTeam(file, program, cluster);
+      expect((await request('fixed-1')).stdout).toMatch(
+        /^The backup of cluster "fixed-1" .*\(proof: proven\)\.\n$/,
+      );
+      await expect(request('unknown')).rejects.toThrow();
+    },
+  );
 
   it('get request.refused for every job that is not a valid request', async () => {
     const { redis } = system.system;
@@ -154,5 +166,16 @@ await describeWith(tools, 'clients that use no etcd-kloset package', ([{ program
       download_snapshot: 200,
       list_clusters: 200,
     });
+  });
+
+  it('fail in the examples after etcd has lost its data', async () => {
+    const member = system.etcd.members[0]!;
+    await member.kill();
+    await member.removeData();
+    await member.start({ extraFlags: ['--initial-cluster', `${member.name}=${member.peerUrl}`] });
+    for (const [file, program] of examples)
+      await expect(runAsTeam(file, program, 'fixed-1')).rejects.toMatchObject({
+        stdout: expect.stringContaining('lacks the earlier data') as string,
+      });
   });
 });

@@ -4,14 +4,19 @@ import {
   hasNoRestoreBlockingProblem,
   listProblemMetricSamples,
   type ProblemList,
+  assessHealth,
 } from '@etcd-kloset/health';
-import { type Metrics } from '@etcd-kloset/platform';
+import { type Metrics, type RegisteredCluster } from '@etcd-kloset/platform';
 import { type Assessment } from '../problems/problems.service.ts';
 
 type ReadValue = (cluster: ClusterEvidence, problemList: ProblemList) => number | boolean | undefined;
 
 /** Registers the gauges that come from the problem list and its evidence. @returns a function that unregisters them */
-export function registerClusterGauges(metrics: Metrics, assess: () => Promise<Assessment>): () => void {
+export function registerClusterGauges(
+  metrics: Metrics,
+  listClusters: () => readonly RegisteredCluster[],
+  assess: () => Promise<Assessment>,
+): () => void {
   // The gauges of one scrape share an assessment.
   let runningAssessment: Promise<Assessment> | undefined;
   const readAssessment = (): Promise<Assessment> =>
@@ -28,8 +33,18 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
   const toSeconds = (ms: number | undefined): number | undefined => ms && ms / 1000;
   const secondsSince = (time: string): number => (Date.now() - Date.parse(time)) / 1000;
   const unregisterCallbacks = [
-    metrics.problem.observe(async () =>
-      listProblemMetricSamples((await readAssessment()).problemList).map((labels) => ({ value: 1, labels })),
+    metrics.problem.observe(async () => {
+      const labelsByCluster = new Map(listClusters().map(({ name, labels }) => [name, labels]));
+      return listProblemMetricSamples((await readAssessment()).problemList).map((sample) => ({
+        value: 1,
+        labels: { ...sample, ...toRoutingLabels(labelsByCluster.get(sample.cluster)) },
+      }));
+    }),
+    metrics.clusterHealthy.observe(
+      createClusterSampler(
+        (cluster, problemList) =>
+          !['unhealthy', 'unknown'].includes(assessHealth(problemList, cluster).status),
+      ),
     ),
     metrics.backupAge.observe(
       createClusterSampler(({ backups }) => backups?.restorable && secondsSince(backups.restorable.time)),
@@ -73,5 +88,18 @@ export function registerClusterGauges(metrics: Metrics, assess: () => Promise<As
   ];
   return () => {
     for (const unregisterGauge of unregisterCallbacks) unregisterGauge();
+  };
+}
+
+/** The alert rules must name the labels that they keep, so a cluster's labels share one value. Prometheus drops an empty label. */
+function toRoutingLabels(
+  labels: RegisteredCluster['labels'] = {},
+): Record<'label_team' | 'cluster_labels', string> {
+  const pairs = Object.entries(labels)
+    .map((pair) => pair.join('='))
+    .sort();
+  return {
+    label_team: labels['team'] ?? '',
+    cluster_labels: pairs.length === 0 ? '' : `,${pairs.join(',')},`,
   };
 }

@@ -49,8 +49,10 @@ export class MetricsTasks extends BackgroundService {
         listStored: () =>
           withStored(this.boot.stores.names.flatMap((store) => this.inventory.listInStore(store))),
       }),
-      registerClusterGauges(metrics, () =>
-        this.problems.assessOpenProblems(this.clusterAccess.listLastKnown()),
+      registerClusterGauges(
+        metrics,
+        () => this.clusterAccess.listLastKnown(),
+        () => this.problems.assessOpenProblems(this.clusterAccess.listLastKnown()),
       ),
       registerRedisGauges(metrics, this.redis, this.redisMonitor),
       metrics.drillOverdue.observe(() =>

@@ -125,12 +125,13 @@ function describeProblem(problem: Problem, storeAddress: string | undefined): ro
     causedBy,
     endedAt,
   } = problem;
-  const { title } = PROBLEM_KINDS[code];
+  const { title, isOutage } = PROBLEM_KINDS[code];
   const recoveryCommand = formatRecoveryCommand(problem, storeAddress);
   return {
     id,
     code,
     title,
+    isOutage,
     severity,
     store,
     clusters: [...clusters],

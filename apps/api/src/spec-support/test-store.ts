@@ -98,6 +98,7 @@ export async function makeTestStore(elsewhere?: string, cluster?: string): Promi
     async follow(name, endpoints) {
       const opened = await openStorage(url);
       const cluster = clusterByName(await openStore(opened), ring, name);
+      const earlierSegments = await listSegments(cluster);
       const stop = new AbortController();
       const following = followCluster({
         connection: { endpoints },
@@ -106,9 +107,13 @@ export async function makeTestStore(elsewhere?: string, cluster?: string): Promi
         withStoredCluster: (work) => work(cluster),
         takeFullSnapshot: () => Promise.reject(new Error('It was not backed up.')),
       });
-      await pollUntil(async () => (await Promise.race([listSegments(cluster), following]))?.length !== 0, {
-        intervalMs: 50,
-      });
+      await pollUntil(
+        async () =>
+          (await Promise.race([listSegments(cluster), following]))?.length !== earlierSegments.length,
+        {
+          intervalMs: 50,
+        },
+      );
       stop.abort();
       await following;
       await opened.close();

@@ -24,8 +24,16 @@ export const queries = new QueryClient({
   defaultOptions: {
     queries: {
       staleTime: 5000,
+      // The API has already retried a store that is unavailable.
       retry: (failures, error) =>
-        failures < 2 && !(error instanceof ApiProblem && error.status < 500 && error.status !== 429),
+        failures < 2 &&
+        !isRefusal(error) &&
+        !(error instanceof ApiProblem && /^stor(e|age)\./.test(error.code ?? '')),
     },
   },
 });
+
+/** Whether the API has rejected the request itself, so that repeating it cannot help. */
+export function isRefusal(error: unknown): boolean {
+  return error instanceof ApiProblem && error.status < 500 && error.status !== 429;
+}

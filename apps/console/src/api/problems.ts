@@ -1,7 +1,8 @@
 import { type components, itemsOf } from '@etcd-kloset/client';
-import { queryOptions } from '@tanstack/react-query';
+import { queryOptions, useQuery } from '@tanstack/react-query';
 import { api } from './client.ts';
 import { type Cluster } from './clusters.ts';
+import type { PointChoice } from '../snapshot/restore-point.ts';
 
 export type Problem = components['schemas']['OpenProblem'];
 
@@ -32,4 +33,15 @@ export function listStoreProblems(store: string, problems: readonly Problem[] = 
   return problems.filter(
     (problem) => problem.store === store && /^(store|copy|lock|maintenance|retention)\./.test(problem.code),
   );
+}
+
+/** The cluster's open problem of lost data. The API refuses to restore `latest` while there is one. */
+export function useDataLoss(cluster: string): Problem | undefined {
+  return useQuery(problemsQuery(cluster)).data?.find(({ code }) => code === 'etcd.data-lost');
+}
+
+/** After a data loss, "Newest stored write" stands for the last write before the loss. */
+export function avoidDataLoss(choice: PointChoice, dataLoss: Problem | undefined): PointChoice {
+  const snapshot = dataLoss?.restorePoint?.snapshot;
+  return snapshot !== undefined && choice.time === 'now' ? { ...choice, snapshot } : choice;
 }

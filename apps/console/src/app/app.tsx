@@ -15,6 +15,7 @@ const SnapshotView = lazy(() => import('../snapshot/snapshot-view.tsx'));
 const StoresView = lazy(() => import('../stores/stores-view.tsx'));
 const StoreView = lazy(() => import('../stores/store-view.tsx'));
 const EventsView = lazy(() => import('../events/events-view.tsx'));
+const AuditView = lazy(() => import('../audit/audit-view.tsx'));
 const NotificationsView = lazy(() => import('../notifications/notifications-view.tsx'));
 
 export function App() {
@@ -62,6 +63,9 @@ const routes = (
       </Route>
       <Route path="/events">
         <EventsView />
+      </Route>
+      <Route path="/audit">
+        <AuditView />
       </Route>
       <Route path="/notifications">
         <NotificationsView />

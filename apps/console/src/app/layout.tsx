@@ -7,12 +7,14 @@ import { describeError } from '../ui/error-alert.tsx';
 import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usesUtc, setTimeZoneAndReload } from '../ui/time.ts';
 import { ErrorBoundary } from './error-boundary.tsx';
+import { OutageBanner } from '../problems/outage-banner.tsx';
 
 const PAGES = [
   ['/', 'Clusters'],
   ['/snapshots', 'Snapshots'],
   ['/stores', 'Stores'],
   ['/events', 'Events'],
+  ['/audit', 'Audit'],
 ] as const;
 
 interface LayoutProps {
@@ -40,6 +42,7 @@ export function Layout({ user, children }: LayoutProps) {
         />
         <UserMenu user={user} />
       </header>
+      {currentRoute !== '/' && <OutageBanner />}
       <main id="main" tabIndex={-1}>
         <ErrorBoundary address={currentRoute}>{children}</ErrorBoundary>
       </main>

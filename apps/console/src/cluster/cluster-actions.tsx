@@ -8,6 +8,7 @@ import { useHasRole } from '../api/session.ts';
 import { buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { useMutationWithNotification } from '../ui/use-action.ts';
 import { type Probe } from './members-table.tsx';
+import { useDataLoss } from '../api/problems.ts';
 
 interface ClusterActionsProps {
   readonly cluster: Cluster;
@@ -17,6 +18,8 @@ interface ClusterActionsProps {
 export function ClusterActions({ cluster, onConnectionTestResult }: ClusterActionsProps) {
   const { name, schedule, status } = cluster;
   const canOperate = useHasRole('operator');
+  const canBackUp = useHasRole('requester');
+  const baseSnapshot = useDataLoss(name)?.restorePoint?.snapshot ?? 'latest';
   const connectionTestRequest = { params: { path: { cluster: name } } };
   const backupMutation = useBackUp(name);
   const connectionTestMutation = useMutationWithNotification(
@@ -28,11 +31,13 @@ export function ClusterActions({ cluster, onConnectionTestResult }: ClusterActio
   const setPausedMutation = useSetSchedulePaused(name);
   return (
     <Group gap="xs">
+      {canBackUp && (
+        <Button loading={backupMutation.isPending} onClick={() => backupMutation.mutate()}>
+          Back up now
+        </Button>
+      )}
       {canOperate && (
         <>
-          <Button loading={backupMutation.isPending} onClick={() => backupMutation.mutate()}>
-            Back up now
-          </Button>
           {!backsItselfUp(cluster) && (
             <Button
               variant="default"
@@ -57,7 +62,7 @@ export function ClusterActions({ cluster, onConnectionTestResult }: ClusterActio
       {status.snapshots !== 0 && (
         <Button
           component={Link}
-          href={buildRestorePagePath({ id: 'latest', cluster: name }, 'now')}
+          href={buildRestorePagePath({ id: baseSnapshot, cluster: name }, 'now')}
           variant="default"
         >
           Restore cluster…

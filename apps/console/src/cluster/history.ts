@@ -4,7 +4,7 @@ import { describeEvent, findEventLink, isErrorOrWarningTone } from '../events/de
 import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { formatKeepReasons } from '../snapshot/retention-text.ts';
 import { formatDuration } from '../ui/format.ts';
-import { PROOFS } from '../ui/proof-status.tsx';
+import { PROOFS, AFTER_DATA_LOSS } from '../ui/proof-status.tsx';
 import { type Tone } from '../ui/status.tsx';
 import { type Snapshot, type Job, type Decision } from './cluster-queries.ts';
 
@@ -83,6 +83,7 @@ function toSnapshotEntry(snapshot: Snapshot, decision: Decision | undefined): Hi
     tone: alarms === undefined ? PROOFS[proof].tone : 'error',
     title: alarms === undefined ? title : `${title}, with alarm ${alarms.join(' and ')}`,
     text: proofReason ?? warnings[0],
+    ...(snapshot.insteadOf !== undefined && { ...AFTER_DATA_LOSS, text: undefined }),
   };
 }
 
@@ -108,9 +109,9 @@ function toDrillEntry({
   };
 }
 
-/** Skips the events about snapshots and backup jobs, which have their own entries. */
+/** Skips the events about snapshots, backup jobs and problems, which the page already shows. */
 function toEventEntry(event: CloudEvent): HistoryEntry | undefined {
-  if (event.type.startsWith('backup.') || event.type === 'snapshot.found') return undefined;
+  if (/^(backup|problem)\./.test(event.type) || event.type === 'snapshot.found') return undefined;
   const { tone, title, details } = describeEvent(event);
   return { id: event.id, time: event.time, tone, title, text: details, link: findEventLink(event) };
 }

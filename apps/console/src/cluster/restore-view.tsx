@@ -9,6 +9,7 @@ import {
   Stack,
   Text,
   Title,
+  Button,
 } from '@mantine/core';
 import { useDebouncedValue, useMediaQuery } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
@@ -23,6 +24,7 @@ import {
   restorePointQuery,
   parsePointChoice,
   useStorePermissions,
+  NEWEST_WRITE,
 } from '../snapshot/restore-point.ts';
 import { buildClusterPath, ClusterLink } from '../ui/cluster-link.tsx';
 import { Command, CopyToClipboardButton } from '../ui/command.tsx';
@@ -32,6 +34,7 @@ import { InlineCode } from '../ui/inline-code.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { RestorePlanSummary } from './restore-plan-summary.tsx';
+import { useDataLoss, avoidDataLoss } from '../api/problems.ts';
 
 type Recovery = components['schemas']['Recovery'];
 type Step = components['schemas']['RecoveryStep'];
@@ -50,6 +53,7 @@ const DISTRIBUTIONS = {
 export default function RestoreView({ cluster }: { readonly cluster: string }) {
   usePageTitle(`Restore ${cluster}`);
   const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
+  const dataLoss = useDataLoss(cluster);
   const requestedPoint = parsePointChoice(
     getUrlParameter('recovery') || 'latest',
     getUrlParameter('time'),
@@ -109,9 +113,10 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   if (proceduresQuery.data !== undefined && proceduresQuery.data !== lastLoadedRecovery)
     setLastLoadedRecovery(proceduresQuery.data);
   const recoversFromMemberData = procedure?.name === 'member';
+  const isBeforeLoss = requestedPoint.time === 'now' && snapshot === dataLoss?.restorePoint?.snapshot;
   const selectRestorePoint = (next: PointChoice): void =>
     setUrlParameters({
-      recovery: next.snapshot,
+      recovery: avoidDataLoss(next, dataLoss).snapshot,
       time: next.time ?? null,
       revision: next.revision?.toString() ?? null,
     });
@@ -129,6 +134,17 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
           or browse a restore point.
         </Text>
       </Stack>
+      {dataLoss !== undefined && (
+        <Finding tone="error" title={dataLoss.title} message={dataLoss.cause}>
+          {isBeforeLoss ? (
+            'These commands restore the last write before the loss.'
+          ) : (
+            <Button size="compact-sm" onClick={() => selectRestorePoint(NEWEST_WRITE)}>
+              Use the last write before the loss
+            </Button>
+          )}
+        </Finding>
+      )}
       <PointPicker
         label="Restore to"
         cluster={cluster}

@@ -10,7 +10,7 @@ import {
   asSentence,
 } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
-import { PROOFS } from '../ui/proof-status.tsx';
+import { describeProof } from '../ui/proof-status.tsx';
 import { type Tone } from '../ui/status.tsx';
 
 /** The filters of the Events page. The keys appear in URLs. */
@@ -52,9 +52,10 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   ],
   'backup.committed': [
     'backups',
-    ({ result }) => PROOFS[result.proof].tone,
+    ({ result }) => describeProof(result.proof, result.afterDataLoss).tone,
     'Backed up',
-    ({ result }) => `${PROOFS[result.proof].title.toLowerCase()}, ${formatBytes(result.bytes.added)} added`,
+    ({ result }) =>
+      `${describeProof(result.proof, result.afterDataLoss).title.toLowerCase()}, ${formatBytes(result.bytes.added)} added`,
   ],
   'backup.failed': ['backups', 'error', 'Backup failed', describeFailure],
   'backup.unproven': ['backups', 'warning', 'Backup unverified', ({ reason }) => reason],
@@ -87,12 +88,12 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   'schedule.missed': ['backups', 'warning', 'Scheduled backup missed', ({ reason }) => reason],
   'snapshot.found': [
     'backups',
-    ({ endedKeys }) => (endedKeys === true ? 'error' : 'none'),
+    ({ endedKeys, afterDataLoss }) => (endedKeys === true || afterDataLoss === true ? 'error' : 'none'),
     'External snapshot found',
-    ({ endedKeys, proof }) =>
+    ({ endedKeys, proof, afterDataLoss }) =>
       endedKeys === true
         ? 'written with a retired key, which may be stolen'
-        : `not created by the services, ${PROOFS[proof].title.toLowerCase()}`,
+        : `not created by the services, ${describeProof(proof, afterDataLoss).title.toLowerCase()}`,
   ],
   'snapshots.forgotten': [
     'stores',
@@ -106,8 +107,8 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'drills',
     'good',
     'Drill passed',
-    ({ revision, recoveryMs }) =>
-      `${revision === undefined ? '' : `revision ${revision} `}restored in ${formatDuration(recoveryMs / 1000)}`,
+    ({ revision, recoveryMs, afterDataLoss }) =>
+      `${revision === undefined ? '' : `revision ${revision} `}restored in ${formatDuration(recoveryMs / 1000)}${afterDataLoss ? ', but the snapshot lacks the earlier data' : ''}`,
   ],
   'drill.failed': ['drills', 'error', 'Drill failed', describeFailure],
   'copy.completed': [
@@ -182,8 +183,13 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
     'Notification not delivered',
     (data) => `${data.webhook}: ${describeFailure(data)}`,
   ],
-  'problem.opened': [undefined, 'error', 'Problem opened'],
-  'problem.resolved': [undefined, 'good', 'Problem resolved'],
+  'problem.opened': [
+    undefined,
+    ({ severity }) => (severity === 'warning' ? 'warning' : 'error'),
+    'Problem opened',
+    ({ title }) => title,
+  ],
+  'problem.resolved': ['backups', 'good', 'Problem resolved', ({ title }) => title],
   'webhook.test': [undefined, 'none', 'Test notification'],
 };
 

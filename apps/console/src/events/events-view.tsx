@@ -29,6 +29,9 @@ export default function EventsView() {
       <Group gap="sm" align="end">
         <FilterSelect name="kind" label="Show" noFilterLabel="All events" options={Object.entries(KINDS)} />
         <ClusterSelect value={cluster} onChange={(value) => filters.set({ cluster: value })} />
+        <Link href="/audit" className="link">
+          Search by date or user
+        </Link>
       </Group>
       <EventList
         key={`${kind}/${cluster}`}
@@ -105,7 +108,7 @@ function EventRow({ event }: { readonly event: CloudEvent }) {
         )}
       </td>
       <td className="long">
-        {'cluster' in data ? (
+        {'cluster' in data || ('problem' in data && data.clusters.length === 1) ? (
           <ClusterLink name={subject} />
         ) : 'store' in data ? (
           <Link href={`/stores/${encodeURIComponent(subject)}`} className="link">

@@ -16,6 +16,7 @@ import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { Status } from '../ui/status.tsx';
 import { formatTime } from '../ui/time.ts';
+import { AFTER_DATA_LOSS } from '../ui/proof-status.tsx';
 
 type DrillReport = components['schemas']['DrillReport'];
 
@@ -76,7 +77,7 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
               <section>
                 <Title order={2}>Recent drills</Title>
                 <ul className="stages">
-                  {items.map(({ id, time, passed }) => (
+                  {items.map(({ id, time, passed, afterDataLoss }) => (
                     <li key={id}>
                       <Link
                         href={buildClusterPath(name, 'drills', { drill: id })}
@@ -85,7 +86,9 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
                       >
                         {formatTime(time)}
                       </Link>{' '}
-                      <Status tone={passed ? 'good' : 'error'}>{passed ? 'passed' : 'failed'}</Status>
+                      <Status tone={passed && !afterDataLoss ? 'good' : 'error'}>
+                        {!passed ? 'failed' : afterDataLoss ? 'earlier data missing' : 'passed'}
+                      </Status>
                     </li>
                   ))}
                 </ul>
@@ -111,6 +114,7 @@ function DrillReportDetails({
     time,
     snapshot,
     passed,
+    afterDataLoss,
     error,
     recoverySeconds,
     revision,
@@ -126,6 +130,7 @@ function DrillReportDetails({
       <Finding
         tone={passed ? 'good' : 'error'}
         title={passed ? 'Drill passed' : 'Drill failed'}
+        {...(passed && afterDataLoss && AFTER_DATA_LOSS)}
         message={
           error?.message ??
           `The restored etcd was serving after ${formatDuration(recoverySeconds ?? 0)}, and its data matched the backup.`

@@ -13,7 +13,7 @@ import { Finding } from '../ui/finding.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { navigate } from '../ui/hash-location.ts';
 import { usePageTitle } from '../ui/page-title.ts';
-import { PROOFS } from '../ui/proof-status.tsx';
+import { PROOFS, AFTER_DATA_LOSS } from '../ui/proof-status.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
 import { Status, type Tone } from '../ui/status.tsx';
 import { formatTime } from '../ui/time.ts';
@@ -92,6 +92,7 @@ function JobDetails({ job }: { readonly job: Job }) {
         <Finding
           tone={PROOFS[result.proof].tone}
           title={`${PROOFS[result.proof].title} snapshot`}
+          {...(result.afterDataLoss && AFTER_DATA_LOSS)}
           message={`Read ${formatBytes(result.bytes.stream)} at revision ${formatCount(result.revision)}, and added ${formatBytes(result.bytes.added)} to the store.`}
           advice={result.proofReason}
         >

@@ -52,7 +52,7 @@ export default function NotificationsView() {
 
 /** What a channel gets if its configuration lists no events. */
 const DEFAULT_CONTENT: Record<Webhook['format'], string> = {
-  cloudevents: 'every event',
+  cloudevents: 'every event except backup progress and reads of values',
   slack: 'problems and warnings',
   teams: 'problems and warnings',
   email: 'problems and warnings',

@@ -24,7 +24,11 @@ export function ProblemActions(props: ProblemProps) {
   const [currentRoute] = useLocation();
   const { action, clusters } = props.problem;
   const canApplyRemedy = useHasRole(
-    action === 'accept-retention' || action === 'check' ? 'admin' : 'operator',
+    action === 'accept-retention' || action === 'check'
+      ? 'admin'
+      : action === 'back-up'
+        ? 'requester'
+        : 'operator',
   );
   const RemedyComponent = action && REMEDIES[action];
   return (

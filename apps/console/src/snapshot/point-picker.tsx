@@ -34,7 +34,12 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
     time === 'now' ? 'now' : time ? 'time' : revision ? 'revision' : snapshot,
   );
   const [error, setError] = useState<string>();
-  const snapshotLabelsById = new Map(snapshots.map((each) => [each.id, formatTime(each.time)]));
+  const snapshotLabelsById = new Map(
+    snapshots.map((each) => [
+      each.id,
+      `${formatTime(each.time)}${each.insteadOf === undefined ? '' : ' (earlier data missing)'}`,
+    ]),
+  );
   if (modeOrSnapshotId === snapshot && !snapshotLabelsById.has(snapshot))
     snapshotLabelsById.set(snapshot, snapshot === 'latest' ? 'Latest snapshot' : snapshot);
   const selectModeOrSnapshot = (next: string): void => {

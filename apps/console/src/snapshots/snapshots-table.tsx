@@ -114,9 +114,11 @@ function SnapshotRow({ snapshot }: { readonly snapshot: Snapshot }) {
         </div>
       </td>
       <td className="long">
-        <ProofStatus proof={proof} />{' '}
+        <ProofStatus proof={proof} insteadOf={snapshot.insteadOf} />{' '}
         {alarms !== undefined && <Status tone="error">alarm {alarms.join(' and ')}</Status>}
-        <div className="dim small">{[proofReason, ...warnings].join(' ')}</div>
+        {snapshot.insteadOf === undefined && (
+          <div className="dim small">{[proofReason, ...warnings].join(' ')}</div>
+        )}
       </td>
       <td className="mantine-visible-from-md long">{store}</td>
       <td className="mantine-visible-from-md long">

@@ -107,7 +107,7 @@ function StoreFacts({ store }: { readonly store: Store }) {
         <Link href={`/snapshots?store=${name}`} className="link">
           {formatCount(snapshotCount)}
         </Link>{' '}
-        <span className="dim">of {formatCountWithNoun(clusterCount, 'cluster')}</span>
+        <span className="dim">from {formatCountWithNoun(clusterCount, 'cluster')}</span>
         {store.unreadable > 0 && (
           <div>
             <Status tone="error">{formatCountWithNoun(store.unreadable, 'unreadable record')}</Status>

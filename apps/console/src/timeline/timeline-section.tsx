@@ -20,6 +20,7 @@ import { ErrorAlert } from '../ui/error-alert.tsx';
 import { useUrlFilters } from '../ui/filters.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
 import { TimelineChart } from './timeline-chart.tsx';
+import { avoidDataLoss, useDataLoss } from '../api/problems.ts';
 
 const RANGES = ['1h', '6h', '24h', '7d', '60d'];
 
@@ -48,7 +49,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
     placeholderData: keepPreviousData,
     refetchInterval: 30_000,
   });
-  const pointQueryOptions = restorePointQuery(name, store, requestedPoint);
+  const pointQueryOptions = restorePointQuery(name, store, avoidDataLoss(requestedPoint, useDataLoss(name)));
   // Unlike the other pages, the timeline keeps `now` current by resolving it again whenever newer data has been stored.
   const newestDataQueryKeySuffix =
     requestedPoint.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];

@@ -60,7 +60,8 @@ export function Plot({
         scales: {
           // Set the range of the time axis, because uPlot would choose a range of years for a single point.
           x: {
-            range: (_plot, first, last) => (first === last ? [first - 1800, last + 1800] : [first, last]),
+            range: (_plot, first, last) =>
+              times[0] === times.at(-1) ? [times[0]! - 1800, times[0]! + 1800] : [first, last],
           },
           y: { range: (_plot, _min, max) => [0, Math.max(max, 1) * 1.1] },
         },

@@ -72,6 +72,8 @@ export async function listDeletedKeys(
   const candidateViews = chooseViewsWithDeletions(currentRange.timeline, query).reverse();
   const deletedObjectsByKey = new Map<string, DeletedObject>();
   const deletedNamespaces = new Set<string | undefined>();
+  // A workload is listed only if its namespace was deleted too. `etcdctl del` can delete the two in any order.
+  const workloadsByKey = new Map<string, { namespace: string | undefined; deletedObject: DeletedObject }>();
   let searchedViewCount = 0;
   for (const { snapshot, revision } of candidateViews.slice(0, MAX_VIEWS)) {
     if (deletedObjectsByKey.size > limit) break;
@@ -87,28 +89,31 @@ export async function listDeletedKeys(
           (key) => isNewMatchingKey(key) || classifyViewKey(key) === 'namespace',
           true,
         )) ?? [];
-      // The newest deletion comes first, so a namespace precedes the objects that were deleted with it.
       for (const { entry, deletionRevision } of deletedKeys.toSorted(
         (a, b) => b.deletionRevision - a.deletionRevision,
       )) {
         const { name, namespace } = parseObjectKey(entry.latin1Key, view.kubernetesPrefixes) ?? {};
         const category = classifyViewKey(entry.latin1Key);
-        if (category === 'namespace') deletedNamespaces.add(name);
-        if (!isNewMatchingKey(entry.latin1Key)) continue;
-        if (!includesRoutineDeletions && category === 'workload' && !deletedNamespaces.has(namespace))
-          continue;
         const deletedAt = findWriteTime(deletionRevision)!;
+        if (category === 'namespace' && deletedAt.time >= since) deletedNamespaces.add(name);
+        if (!isNewMatchingKey(entry.latin1Key)) continue;
         if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
-        deletedObjectsByKey.set(entry.latin1Key, {
+        const deletedObject = {
           entry,
           snapshot,
           deletedRevision: deletionRevision,
           deletedAt,
           isRecreated: false,
           prefixes: view.kubernetesPrefixes,
-        });
+        };
+        if (includesRoutineDeletions || category !== 'workload')
+          deletedObjectsByKey.set(entry.latin1Key, deletedObject);
+        else if (!workloadsByKey.has(entry.latin1Key))
+          workloadsByKey.set(entry.latin1Key, { namespace, deletedObject });
       }
     });
+    for (const [key, { namespace, deletedObject }] of workloadsByKey)
+      if (deletedNamespaces.has(namespace)) deletedObjectsByKey.set(key, deletedObject);
   }
   if (deletedObjectsByKey.size > 0) {
     await withView(
@@ -142,6 +147,9 @@ export async function listDeletedKeys(
 /** Routinely deleted kinds that nothing recreates unless they have an owner. */
 const WORKLOAD_KINDS: ReadonlySet<string> = new Set(['pods', 'jobs', 'replicasets']);
 
+/** Deletions of workloads this close to that of a namespace are searched, even if nothing else was deleted with them. */
+const NAMESPACE_DELETION_MINUTES = 60;
+
 function classifyKey(
   key: string,
   prefixes: readonly string[],
@@ -157,12 +165,15 @@ function chooseViewsWithDeletions(
   { snapshots, segments }: Timeline,
   query: DeletedKeyQuery,
 ): { snapshot: string; revision: number | undefined }[] {
+  const namespaceDeletionMinutes = segments
+    .flatMap(({ activity = [], receivedMs }) => (receivedMs < +query.since ? [] : activity))
+    .flatMap(({ kind, deleted, minute }) => (kind === 'namespaces' && deleted > 0 ? minute : []));
   let coveredRevision = -Infinity;
   return snapshots.flatMap((snapshot, index) => {
     const nextSnapshotRevision = snapshots[index + 1]?.revision ?? Infinity;
     const replayPlan = planReplay(snapshot, nextSnapshotRevision, segments);
     const lastSegmentWithDeletions = replayPlan.segments.findLast((segment) =>
-      mayHaveDeletions(segment, query),
+      mayHaveDeletions(segment, query, namespaceDeletionMinutes),
     );
     // If no change log leads to a snapshot, only the snapshot knows the deletions that etcd had not yet compacted.
     const takenAtMs = Date.parse(snapshot.time);
@@ -190,14 +201,20 @@ function chooseViewsWithDeletions(
 function mayHaveDeletions(
   { activity, receivedMs }: SegmentOutline,
   { since, until, routine: includesRoutineDeletions }: DeletedKeyQuery,
+  namespaceDeletionMinutes: readonly number[],
 ): boolean {
+  const mayBelongToDeletedNamespace = (kind: string, minute: number): boolean =>
+    WORKLOAD_KINDS.has(kind) &&
+    namespaceDeletionMinutes.some((each) => Math.abs(each - minute) <= NAMESPACE_DELETION_MINUTES);
   if (receivedMs < +since) return false;
   // Segments from version 0.1 have no activity counts, so they are assumed to contain deletions.
   return (
     activity?.some(
       ({ minute, kind, deleted: deletedCount }) =>
         deletedCount > 0 &&
-        (includesRoutineDeletions || !isRoutinelyDeletedKind(kind)) &&
+        (includesRoutineDeletions ||
+          !isRoutinelyDeletedKind(kind) ||
+          mayBelongToDeletedNamespace(kind, minute)) &&
         minute * 60_000 <= +(until ?? Infinity),
     ) ?? true
   );

@@ -7,7 +7,9 @@ const seconds = z.number().nonnegative();
 const rpoTimesSchema = z.object({
   metSeconds: seconds,
   missedSeconds: seconds,
-  unknownSeconds: seconds.describe('The time without a stored RPO, or without evidence of the snapshots.'),
+  unknownSeconds: seconds.describe(
+    'The time to which no stored RPO applies, or without evidence of the snapshots.',
+  ),
 });
 
 export const clusterAuditSchema = z.object({

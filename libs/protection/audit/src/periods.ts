@@ -1,5 +1,6 @@
 import { UsageError } from '@etcd-kloset/errors';
 import * as z from 'zod';
+import { JOURNAL_RETENTION_MS } from '@etcd-kloset/kloset';
 
 /** Milliseconds since the Unix epoch. The end is not part of the period. */
 export interface Period {
@@ -9,9 +10,6 @@ export interface Period {
 
 const DAY_MS = 86_400_000;
 const DEFAULT_DAYS = 30;
-/** The journal keeps the audit trail for this long. */
-const MAX_DAYS = 400;
-export const AUDIT_RETENTION_MS = MAX_DAYS * DAY_MS;
 
 /** Converts the first and the last day (UTC) of a report to a period that ends now at the latest. @throws UsageError */
 export function resolveReportPeriod(
@@ -25,8 +23,11 @@ export function resolveReportPeriod(
       'The first day of the report is in the future, or after its last day.',
       'Choose an earlier first day. Days are in UTC.',
     );
-  if (end - start > AUDIT_RETENTION_MS)
-    throw new UsageError(`A report covers at most ${MAX_DAYS} days.`, 'Choose a later first day.');
+  if (end - start > JOURNAL_RETENTION_MS)
+    throw new UsageError(
+      `A report covers at most ${JOURNAL_RETENTION_MS / DAY_MS} days.`,
+      'Choose a later first day.',
+    );
   return { start, end };
 }
 

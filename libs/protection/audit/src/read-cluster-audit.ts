@@ -13,10 +13,13 @@ import {
   readPolicy,
   type StoredPolicy,
   type TaskResult,
+  AGREEMENT_ENTRY,
+  JOURNAL_RETENTION_MS,
+  OVERRIDE_ENTRY,
 } from '@etcd-kloset/kloset';
 import { type ClusterAudit } from './audit-schema.ts';
 import { INCIDENT_ENTRY, joinIncidentEntries } from './incidents.ts';
-import { AUDIT_RETENTION_MS, measureWithin, type Period, toTimestamp } from './periods.ts';
+import { measureWithin, type Period, toTimestamp } from './periods.ts';
 import { assessRpo } from './rpo-history.ts';
 
 /** The lock extensions before a period that are read, because one of them covers its beginning. */
@@ -35,10 +38,12 @@ export async function readClusterAudit(
   const isInPeriod = ({ time }: { readonly time: Date | string }): boolean =>
     +new Date(time) >= period.start && +new Date(time) < period.end;
   const earlierLockResults = journal.filter(({ type, time }) => type === 'locks' && +time < period.start);
-  const [evidence, policy, access, incidents, locks] = await Promise.all([
+  const [evidence, policy, access, overrides, agreements, incidents, locks] = await Promise.all([
     readBackupEvidence(cluster, listing, journal, new Date(period.start)),
     readPolicy(cluster, journal),
     readJournalEntries(cluster, ACCESS_ENTRY, journal.filter(isInPeriod)),
+    readJournalEntries(cluster, OVERRIDE_ENTRY, journal.filter(isInPeriod)),
+    readJournalEntries(cluster, AGREEMENT_ENTRY, journal.filter(isInPeriod)),
     readJournalEntries(cluster, INCIDENT_ENTRY, journal),
     readJournalEntries(cluster, getTaskResultType('locks'), [
       ...earlierLockResults.slice(-EARLIER_LOCK_RESULTS),
@@ -50,7 +55,7 @@ export async function readClusterAudit(
   const knownSinceMs = findEarliest([listing.createdAt, history[0]?.time, snapshots[0]?.time]);
   const firstMonitoredPolicy = history.find((entry) => (entry.policy?.managedBy ?? 'cli') !== 'cli');
   const findRecordingStart = (times: readonly (Date | undefined)[]): string | null => {
-    const startMs = Math.max(findEarliest(times), +now - AUDIT_RETENTION_MS, period.start);
+    const startMs = Math.max(findEarliest(times), +now - JOURNAL_RETENTION_MS, period.start);
     return startMs < period.end ? toTimestamp(startMs) : null;
   };
   return {
@@ -75,7 +80,14 @@ export async function readClusterAudit(
         Date.parse(since) < period.end && (endedAt === null || Date.parse(endedAt) >= period.start),
     ),
     accessRecordedSince: findRecordingStart([journal[0]?.time]),
-    access: [...access.entries, ...describePolicyEntries(history).filter(isInPeriod)]
+    access: [
+      ...access.entries,
+      ...describePolicyEntries(history).filter(isInPeriod),
+      ...overrides.entries.map((entry) =>
+        toPolicyAccess(entry, `departed from the policy: ${entry.body.kind}`),
+      ),
+      ...agreements.entries.map((entry) => toPolicyAccess(entry, 'settled the violations of the policy')),
+    ]
       .sort((a, b) => +a.time - +b.time)
       .map(({ time, actor, signer, body }) => ({
         time: time.toISOString(),
@@ -85,7 +97,7 @@ export async function readClusterAudit(
         revision: null,
         ...body,
       })),
-    unreadable: [policy, access, incidents, locks].reduce(
+    unreadable: [policy, access, overrides, agreements, incidents, locks].reduce(
       (sum, { rejected }) => sum + rejected.length,
       evidence.unreadableCount,
     ),
@@ -108,9 +120,13 @@ function listObjectives(history: StoredPolicy['history']): (Period & { readonly 
   );
 }
 
-function describePolicyEntries(
-  history: StoredPolicy['history'],
-): JournalEntry<{ action: string; detail: string }>[] {
+type PolicyAccess = JournalEntry<{ action: 'policy'; detail: string }>;
+
+function toPolicyAccess(entry: JournalEntry<unknown>, detail: string): PolicyAccess {
+  return { ...entry, body: { action: 'policy', detail } };
+}
+
+function describePolicyEntries(history: StoredPolicy['history']): PolicyAccess[] {
   return history.map((entry, index) => {
     const before = history[index - 1]?.policy;
     const changes = before && entry.policy && formatPolicyChanges(listPolicyChanges(before, entry.policy));
@@ -120,7 +136,7 @@ function describePolicyEntries(
         : changes === ''
           ? 'recorded a policy that changed no setting'
           : `changed ${changes}`;
-    return { ...entry, body: { action: 'policy', detail } };
+    return toPolicyAccess(entry, detail);
   });
 }
 

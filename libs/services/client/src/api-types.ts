@@ -5704,6 +5704,11 @@ export interface components {
       id: string;
       /** @description For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it. */
       instructions?: string;
+      /**
+       * @description The problem is an outage of a store or of the services.
+       * @constant
+       */
+      isOutage?: true;
       remedy: string;
       /** @description The last state before a loss of data: a revision, or the last write that continues a snapshot. */
       restorePoint?: {

@@ -1,4 +1,5 @@
 import { ApiProblem, bodyOf, createClient, itemsOf } from './client.ts';
+import { waitForBackup } from './wait-for-backup.ts';
 
 /** Creates a client that gets the given responses in order, and records its requests. */
 function createTestClient(...answers: readonly Response[]) {
@@ -62,5 +63,26 @@ describe('an API call', () => {
     for await (const item of itemsOf(pages)) items.push(item);
     expect(items).toEqual([1, 2, 3]);
     expect(asked.map(({ url }) => new URL(url).search)).toEqual(['', '?cursor=two']);
+  });
+});
+
+describe('waitForBackup', () => {
+  const wait = (...answers: Response[]) =>
+    waitForBackup(createTestClient(...answers).client, 'id', { intervalMs: 0 });
+
+  it('waits through a retry of the backup and an outage of the API', async () => {
+    const result = { proof: 'proven' };
+    const retrying = json({ state: 'delayed', error: { code: 'storage.busy' } });
+    expect(await wait(retrying, json({}, { status: 503 }), json({ state: 'committed', result }))).toEqual(
+      result,
+    );
+  });
+
+  it.each([
+    ['etcd.unreachable', json({ state: 'failed', error: { code: 'etcd.unreachable' } })],
+    ['backup.cancelled', json({ state: 'cancelled' })],
+    ['job.not-found', json({ code: 'job.not-found', detail: '' }, { status: 404 })],
+  ])('throws %s', async (code, answer) => {
+    await expect(wait(answer)).rejects.toMatchObject({ code });
   });
 });

@@ -15,3 +15,4 @@ export {
 } from './client.ts';
 export { type CloudEvent, events, type EventsOptions, type ReceivedEvent } from './events.ts';
 export type { components, paths } from './api-types.ts';
+export { BackupFailed, waitForBackup, type WaitOptions } from './wait-for-backup.ts';

@@ -452,7 +452,12 @@ export { type RetentionAnomaly } from './retention/anomalies.ts';
 export { KEY_NAMES, VIOLATION_ADVICE } from './policy/violations.ts';
 export { applySettlement, planSettlement, type Settlement } from './policy/settle-violations.ts';
 export { type HistoryReview, reviewHistory } from './policy/review-history.ts';
-export { recordPolicyOverride, readRejectedSnapshotIds } from './policy/overrides.ts';
+export {
+  AGREEMENT_ENTRY,
+  OVERRIDE_ENTRY,
+  recordPolicyOverride,
+  readRejectedSnapshotIds,
+} from './policy/overrides.ts';
 export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './policy/preview-policy.ts';
 export { recordPolicy } from './policy/record-policy.ts';
 export {

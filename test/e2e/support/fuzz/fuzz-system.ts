@@ -33,6 +33,7 @@ export interface FuzzSystem {
   readonly keys: Readonly<Record<keyof typeof ROLES, string>>;
   readonly api: ServiceProcess;
   readonly system: TestSystem;
+  readonly etcd: EtcdCluster;
   /** The etcd endpoints, followed by a closed port. All are on loopback. */
   readonly endpoints: readonly string[];
   stop(): Promise<void>;
@@ -71,6 +72,7 @@ export async function startFuzzSystem(nodeOptions: readonly string[] = []): Prom
     url,
     keys,
     system,
+    etcd,
     api,
     endpoints,
     async stop() {

@@ -22,6 +22,10 @@ const openProblemSchema = z
     }),
     code: z.enum(PROBLEM_CODES),
     title: z.string(),
+    isOutage: z
+      .literal(true)
+      .optional()
+      .meta({ description: 'The problem is an outage of a store or of the services.' }),
     severity: z.enum(SEVERITIES).meta({ description: 'A critical problem makes its clusters unhealthy.' }),
     store: store.optional(),
     clusters: z.array(z.string()).meta({ description: 'The affected clusters that the caller may see.' }),

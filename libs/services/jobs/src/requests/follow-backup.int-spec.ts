@@ -200,9 +200,29 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
 
   it('works with the restricted Redis user from the README, who cannot modify backups', async () => {
     const readme = readFileSync(path.join(import.meta.dirname, '../../README.md'), 'utf8');
-    const [command, ...words] = /ACL SETUSER [^`]*/.exec(readme)![0].trim().split(/\s+/);
-    await redis.client.call(command!, ...words);
+    const [createUser, allowGroups] = readme
+      .match(/(?<=ACL )SETUSER [^`]*/g)!
+      .map((text) => text.trim().split(/\s+/));
+    await redis.client.call('ACL', ...createUser!);
     const theirs = connectRedis({ url: server.url.replace('://', '://payments:PASSWORD@') });
+    const stream = `${theirs.prefix}:events`;
+    await expect(theirs.client.xreadgroup('GROUP', 'webhooks', 'a', 'STREAMS', stream, '>')).rejects.toThrow(
+      'NOPERM',
+    );
+    await redis.client.call('ACL', ...allowGroups!);
+    for (const line of [
+      'DEL @',
+      'XTRIM @ MAXLEN 0',
+      'XADD @ * a b',
+      'XGROUP DESTROY @ webhooks',
+      'XGROUP SETID @ webhooks $',
+    ]) {
+      const [command, ...words] = line.replace('@', stream).split(' ');
+      await expect(theirs.client.call(command!, ...words)).rejects.toThrow('NOPERM');
+    }
+    await expect(theirs.client.eval("return redis.call('DEL', KEYS[1])", 1, stream)).rejects.toThrow(
+      /access|permission/,
+    );
     const got = Promise.withResolvers<string>();
     const ending = new AbortController();
     const consuming = consumeEvents(theirs, {

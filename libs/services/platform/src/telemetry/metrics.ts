@@ -22,8 +22,15 @@ const REQUEST_DURATION_BUCKETS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.
  * names.
  */
 export const METRICS = {
-  problem: defineGauge('kloset_problem', ['code', 'severity', 'store', 'cluster'], {
-    help: '1 for each open problem that is not covered by the sample of its cause. An outage has no cluster.',
+  problem: defineGauge(
+    'kloset_problem',
+    ['code', 'severity', 'store', 'cluster', 'label_team', 'cluster_labels'],
+    {
+      help: '1 for each open problem that is not covered by the sample of its cause. An outage has no cluster.',
+    },
+  ),
+  clusterHealthy: defineGauge('kloset_cluster_healthy', ['cluster', 'store'], {
+    help: '1 if the cluster has no critical problem, and 0 if it has one or if its health is unknown.',
   }),
   backupAge: defineGauge('kloset_backup_age_seconds', ['cluster', 'store'], {
     help: 'Seconds since the newest verified or imported snapshot of the cluster was taken, by any program.',
