@@ -104,7 +104,7 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     await writeMarkerToChangeLog('before the disaster');
     const before = (await readPings()).length;
     await onAllHosts(`systemctl stop etcd-follow.service etcd-backup.timer
-      sed -i 's/^ETCD_KLOSET_MAX_LAG=.*/ETCD_KLOSET_MAX_LAG=30s/' /etc/etcd-kloset/backup.env`);
+      echo ETCD_KLOSET_MAX_LAG=30s >> /etc/etcd-kloset/backup.env`);
     await waitFor('the failing ping', async () =>
       (await readPings()).slice(before).some((ping) => ping.includes('Continuous backup is too far behind')),
     );

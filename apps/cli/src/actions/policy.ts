@@ -32,6 +32,8 @@ import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 
+const HOUR_MS = 3_600_000;
+
 interface NamedCluster {
   readonly cluster: Cluster;
   readonly name: string;
@@ -104,10 +106,10 @@ export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
       { ...base, lock: store.storage.lock?.requestedTerms ?? base.lock },
       options,
     );
-    if (requested.managedBy === 'setup' && requested.snapshotIntervalMs === undefined)
+    if (requested.managedBy === 'setup' && !Number.isInteger((requested.snapshotIntervalMs ?? NaN) / HOUR_MS))
       throw new UsageError(
-        'The hosts of `setup` need a backup interval.',
-        'Leave out --backup-interval none.',
+        'The hosts of `setup` take snapshots at intervals of whole hours.',
+        'Give an interval such as --backup-interval 6h.',
       );
     const scope = { isReplica: options.replica ?? stored.isReplica, isDelegated: options.delegate };
     const { policy, isChanged, refused } = await recordPolicy(cluster, requested, { ...scope, dryRun: true });

@@ -97,6 +97,7 @@ function formatPlan(plan: Plan): string {
   const newOrExistingClusterNote = storeSurvey.clusters.includes(cluster ?? '')
     ? 'its backups continue'
     : 'new in the store';
+  const hours = Math.floor((plan.policies[0]?.policy.snapshotIntervalMs ?? 0) / 3_600_000);
   const intervalPhrase = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
   const credentialOriginLabels = {
     kept: 'those that the hosts have',
@@ -120,7 +121,7 @@ function formatPlan(plan: Plan): string {
         'backups',
         role === 'retention'
           ? undefined
-          : `a snapshot every hour and continuous backup${intervalPhrase}, by one host at a time`,
+          : `a snapshot every ${hours > 1 ? `${hours} hours` : 'hour'} and continuous backup${intervalPhrase}, by one host at a time`,
       ],
       [
         'retention',

@@ -17,11 +17,10 @@ import { formatUnits } from './units.ts';
 import { type SetupKeys } from './setup-keys.ts';
 
 /** The default environment variables, which the administrator may change in backup.env. */
-export const DEFAULT_VARIABLES = {
-  ETCD_KLOSET_MAX_AGE: '2h',
-  ETCD_KLOSET_MAX_LAG: '5m',
-  ETCD_KLOSET_VERIFY_CHANGE_LOG: 'true',
-} as const;
+const DEFAULT_VARIABLES = { ETCD_KLOSET_VERIFY_CHANGE_LOG: 'true' } as const;
+
+/** Release 0.3 wrote these lines into every backup.env. */
+const FORMER_DEFAULT_LINES = ['ETCD_KLOSET_MAX_AGE=2h', 'ETCD_KLOSET_MAX_LAG=5m'];
 
 const RETENTION_VARIABLE = /^ETCD_KLOSET_(KEEP_(LAST|WITHIN|\w+LY)|TIME_ZONE)$/;
 
@@ -53,10 +52,13 @@ export function buildHostFiles(
     ETCD_KLOSET_STORE_ID: keys.ring.store,
     ETCD_KLOSET_CLUSTER: cluster,
     ...(host.interval !== undefined && { ETCD_KLOSET_INTERVAL: host.interval }),
-    // The policy includes these rules. As options of `forget`, they would replace all of its other rules.
+    // The policy includes these values. As variables, they would override it.
     ...Object.fromEntries(
       Object.keys(host.variables)
-        .filter((name) => RETENTION_VARIABLE.test(name))
+        .filter(
+          (name) =>
+            RETENTION_VARIABLE.test(name) || FORMER_DEFAULT_LINES.includes(`${name}=${host.variables[name]}`),
+        )
         .map((name) => [name, undefined]),
     ),
     ...storeAccess.variables,

@@ -9,7 +9,6 @@ import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/r
 import { pollUntil } from '@etcd-kloset/timing';
 import { checkUnits, type SetupCheck, toFailedCheck } from './check-hosts.ts';
 import { SetupError } from './errors.ts';
-import { DEFAULT_VARIABLES } from './host-files.ts';
 import { type PingPacer } from './ping-pacer.ts';
 import { type Plan } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
@@ -170,11 +169,13 @@ async function testMaintenance({ hosts, protection }: Plan): Promise<Outcome> {
 /** Reads the status with the limits that the first host has. */
 function readStatus(
   session: Session,
-  { cluster, hosts }: Plan,
+  { cluster, hosts, policies }: Plan,
   { store, ring }: Cluster,
 ): Promise<StoreStatus> {
-  const variables = { ...DEFAULT_VARIABLES, ...hosts[0]!.variables };
-  return readStoreStatus(store, ring, { ...session.parseStatusPolicy(variables), cluster });
+  const limits = session.parseStatusPolicy(hosts[0]!.variables);
+  // An installation that may still be rolled back has not recorded its policy yet.
+  const { rpoMs, maxLagMs } = policies[0]!.policy;
+  return readStoreStatus(store, ring, { ...limits, rpoMs, maxLagMs, cluster });
 }
 
 function testContinuousBackup(session: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {
