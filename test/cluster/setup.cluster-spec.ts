@@ -136,7 +136,6 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     );
     expect(await listVersions()).toEqual(expect.arrayContaining(versions));
 
-    expect(sheet).toContain('`check --undelete`');
     await tryOnWorkstation(cluster, `etcd-kloset check --undelete ${readStoreOptions()}`);
     await runAsOperator(cluster.desk, `etcd-kloset check --read-data ${readStoreOptions()}`);
   });

@@ -57,6 +57,7 @@ export function toCheckDocument(result: CheckResult, names: ClusterNames) {
     })),
     gaps: gaps.map(({ cluster, ...gap }) => ({ ...gap, cluster, clusterName: names.get(cluster) ?? null })),
     rulesKnown: areLifecycleRulesKnown,
+    tamperedSince: result.tamperedSince?.toISOString() ?? null,
     noted: recordedCorruptDigests,
     putBack: undeletedObjects,
   };
@@ -105,7 +106,10 @@ export function formatCheckResult(
     ...problems.flatMap(({ object: objectName, problem: problemType, message, neededBy, cluster }) => [
       `${formatProblemLabel(problemType)}: ${objectName}${formatClusterSuffix(cluster, names)}`,
       `  ${stripObjectName(message, objectName)}`,
-      ...(problemType === 'endangered' ? [] : [`  ${describeWhatNeedsObject(objectName, neededBy)}`]),
+      ...(problemType === 'endangered' ||
+      (neededBy.length === 0 && ['deleted', 'overwritten'].includes(problemType))
+        ? []
+        : [`  ${describeWhatNeedsObject(objectName, neededBy)}`]),
     ]),
     `checked ${checkScopePhrase}: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
     ...(listedOnlyTotals.objects === 0
@@ -134,6 +138,11 @@ export function formatCheckResult(
     ...(undeletedObjects.length === 0
       ? []
       : [`undeleted: ${undeletedObjects.length}; check again to see the current state`]),
+    ...(result.tamperedSince === undefined
+      ? []
+      : [
+          `TAMPERING: the first object was hidden or overwritten at ${result.tamperedSince.toISOString()}; see "After an intrusion" in the manual`,
+        ]),
     ...formatColdObjects(frozenObjectTotals),
     ...(result.rulesKnown
       ? []

@@ -1,5 +1,5 @@
 import { describeError } from '@etcd-kloset/errors';
-import { type UnreadableSnapshot } from '@etcd-kloset/kloset';
+import { describeTamperedBackups, TAMPERING_ADVICE, type UnreadableSnapshot } from '@etcd-kloset/kloset';
 import { type ExitCode } from '../commands/command.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
@@ -16,4 +16,13 @@ export function warnOfUnreadableSnapshots(
     `${formatCountWithNoun(unreadable.length, 'snapshot record')} cannot be read, so this result is incomplete`,
   );
   return 1;
+}
+
+/** A list omits hidden backups, which must not look as if retention had removed them. */
+export async function warnOfTamperedBackups(
+  search: Parameters<typeof describeTamperedBackups>[0],
+  report: Pick<Report, 'warn'>,
+): Promise<void> {
+  const tampering = await describeTamperedBackups(search);
+  if (tampering !== undefined) report.warn(`${tampering}. ${TAMPERING_ADVICE}`);
 }

@@ -23,7 +23,7 @@ import {
   printTimeLookup,
   type RestorePointsInvocation,
 } from './restore-points-lookup.ts';
-import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
+import { warnOfTamperedBackups, warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
 type ClusterCatalog = RestorePointCatalog & { readonly cluster: Cluster };
 
@@ -36,6 +36,10 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
   allowYoungGenerationGrowth();
   return withStore(invocation, prefix === undefined ? 'read' : 'decrypt', async (store, ring) => {
     await requireKnownClusterName(store, ring, options.cluster);
+    await warnOfTamperedBackups(
+      { store, ring, cluster: options.cluster, time: at ?? (revision === undefined ? 'now' : undefined) },
+      report,
+    );
     const clusterCatalogs: ClusterCatalog[] = [];
     for (const cluster of await selectClusters(store, ring, options.cluster))
       clusterCatalogs.push({ cluster, ...(await readRestorePoints(cluster, signal)) });

@@ -13,7 +13,7 @@ import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { printStoreSizes } from './stats.ts';
-import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
+import { warnOfTamperedBackups, warnOfUnreadableSnapshots } from './report-unreadable.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { buildRevokedKeyFinding } from '@etcd-kloset/health';
 
@@ -28,6 +28,7 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
   allowYoungGenerationGrowth();
   const { listed: listedSnapshots, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
     await requireKnownClusterName(store, ring, options.cluster);
+    await warnOfTamperedBackups({ store, ring, cluster: options.cluster, includesChangeLog: false }, report);
     const clusters = await selectClusters(store, ring, options.cluster);
     const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
     return { listed: list.snapshots, unreadable: list.unreadable };

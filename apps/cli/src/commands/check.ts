@@ -35,7 +35,9 @@ export const checkOptions = {
   ),
   undelete: withFormerName(
     'putBack',
-    flagOption('restore deleted objects from their older versions, if the storage keeps versions'),
+    flagOption(
+      'restore deleted and overwritten objects from their older versions, if the storage keeps versions',
+    ),
   ),
   tempDir: valueOption('DIR', 'folder for private temporary files (default: $TMPDIR or /tmp)', undefined, {
     completes: 'folder',

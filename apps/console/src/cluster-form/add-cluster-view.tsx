@@ -1,5 +1,6 @@
-import { Stack, Title } from '@mantine/core';
+import { Group, Radio, Stack, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
 import { useHasRole } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
@@ -7,11 +8,13 @@ import { navigate } from '../ui/hash-location.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { ClusterForm } from './cluster-form.tsx';
+import { SetupCommand } from './setup-command.tsx';
 
 export default function AddClusterView() {
   usePageTitle('Add cluster');
   const stores = useQuery(storesQuery);
   const isAdmin = useHasRole('admin');
+  const [backupSource, setBackupSource] = useState('services');
   return (
     <Stack gap="md">
       <Title order={1}>Add cluster</Title>
@@ -22,7 +25,19 @@ export default function AddClusterView() {
           ) : allStores.length === 0 ? (
             <Empty title="No stores">Add a store to the configuration file of the services first.</Empty>
           ) : (
-            <ClusterForm stores={allStores} onSaved={(name) => navigate(buildClusterPath(name))} />
+            <>
+              <Radio.Group label="Who takes the backups?" value={backupSource} onChange={setBackupSource}>
+                <Group mt="xs">
+                  <Radio value="services" label="The services, which connect to etcd" />
+                  <Radio value="hosts" label="The cluster's own hosts" />
+                </Group>
+              </Radio.Group>
+              {backupSource === 'hosts' ? (
+                <SetupCommand stores={allStores} />
+              ) : (
+                <ClusterForm stores={allStores} onSaved={(name) => navigate(buildClusterPath(name))} />
+              )}
+            </>
           )
         }
       </QueryResult>

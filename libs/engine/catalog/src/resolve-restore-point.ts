@@ -9,6 +9,7 @@
  */
 import { findDataLoss } from '@etcd-kloset/change-log';
 import {
+  rethrowWithTampering,
   type Cluster,
   chooseAndConfirmRestorePoint,
   findSnapshot,
@@ -74,7 +75,7 @@ export async function findNamedSnapshot(
   } catch (error) {
     if (error instanceof KlosetStoreError && error.code === 'snapshot.none')
       await requireKnownClusterName(store, ring, cluster);
-    throw error;
+    return rethrowWithTampering(error, { store, ring, cluster, includesChangeLog: false });
   }
 }
 
@@ -86,7 +87,9 @@ export async function resolveRestorePoint(
 ): Promise<RestorePoint> {
   const { store } = withReadMemo(opened);
   const resolvePoint = () => resolveUnconfirmedRestorePoint({ store, ring: opened.ring }, request, signal);
-  const point = await chooseAndConfirmRestorePoint(store, request.time, resolvePoint, signal);
+  const point = await chooseAndConfirmRestorePoint(store, request.time, resolvePoint, signal).catch(
+    (error: unknown) => rethrowWithTampering(error, { ...opened, ...request }),
+  );
   // The caller may write through the cluster, or keep it for long, so the result has the caller's original store handle
   // instead of the caching one.
   return { ...point, cluster: { ...point.cluster, store: opened.store } };

@@ -7,6 +7,7 @@ import {
   type TargetTime,
 } from '@etcd-kloset/catalog';
 import {
+  rethrowWithTampering,
   type ClusterListing,
   countDeletedNewerBackups,
   findLatestEligibleSnapshot,
@@ -157,7 +158,14 @@ export async function selectRestorePoint(
       (snapshotAtPointPromise ??=
         revision === undefined
           ? Promise.resolve(baseSnapshot)
-          : deriveSnapshotAtRevision({ ...baseSnapshot, earlier }, revision, signal)),
+          : deriveSnapshotAtRevision({ ...baseSnapshot, earlier }, revision, signal).catch((error: unknown) =>
+              rethrowWithTampering(error, {
+                store,
+                ring,
+                cluster: baseSnapshot.summary.cluster,
+                time: new Date(baseSnapshot.summary.time),
+              }),
+            )),
   };
 }
 

@@ -534,3 +534,10 @@ export {
   isDecisionEntry,
   JOURNAL_RETENTION_MS,
 } from './journal/entry-lifetimes.ts';
+export { describeTampering } from './tampering/tampered-objects.ts';
+export {
+  describeTamperedBackups,
+  rethrowWithTampering,
+  TAMPERING_ADVICE,
+} from './tampering/explain-missing-backups.ts';
+export { findTampering, recordTampering, sampleForTampering } from './tampering/watch-for-tampering.ts';

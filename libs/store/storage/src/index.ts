@@ -6,6 +6,7 @@
 
 export {
   type ColdObjects,
+  type HistoryOptions,
   type LifecycleRule,
   type ListOptions,
   type LockReport,

@@ -2,7 +2,9 @@ import { DESTINATION_KINDS } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
 import {
   bytes,
+  cluster,
   count,
+  STORE_UNAVAILABLE,
   failure,
   storeParams,
   buildPageSchema,
@@ -135,4 +137,39 @@ export const readGrowth = defineRoute({
   params: storeParams,
   answers: { 200: { description: 'Its sizes.', schema: growthSchema } },
   problems: ['store.unknown', 'redis.unreachable'],
+});
+
+const clusterKeySchema = z
+  .object({
+    key: z
+      .string()
+      .meta({ description: 'The content of a writer key file for this cluster alone. Keep it secret.' }),
+    keyFile: z.string().meta({ description: 'The name under which the command expects that file.' }),
+    command: z
+      .string()
+      .meta({ description: 'The `setup` command, with placeholders for the hosts and their credentials.' }),
+    policy: z
+      .string()
+      .optional()
+      .meta({ description: "For an S3 store, the IAM policy of the hosts' credentials, as JSON." }),
+  })
+  .meta({ id: 'ClusterKey' });
+export type ClusterKeyView = z.infer<typeof clusterKeySchema>;
+
+export const createClusterKey = defineRoute({
+  method: 'post',
+  path: '/v1/stores/{store}/cluster-keys',
+  tag: 'Stores',
+  summary: 'Get the key and the command for a new cluster that backs itself up',
+  role: 'admin',
+  unlimited: true,
+  params: storeParams,
+  body: z.strictObject({ cluster }).meta({ id: 'ClusterKeyRequest' }),
+  answers: {
+    200: {
+      description: 'The cluster is listed after the command has made its first backup.',
+      schema: clusterKeySchema,
+    },
+  },
+  problems: ['store.unknown', 'cluster.exists', 'redis.unreachable', ...STORE_UNAVAILABLE],
 });

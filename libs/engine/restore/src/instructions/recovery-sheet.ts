@@ -70,9 +70,10 @@ export function formatRecoverySheet(
       ...listStoreAccessSetupCommands(store),
       suggestCommand('snapshots', [], storeAccessOptions),
     ]),
+    '   - If you suspect an intruder, follow "After an intrusion" in the manual (docs/after-an-intrusion.md).',
     ...(STORAGE_BACKENDS[kind].isBucket
       ? [
-          '   - If an intruder has deleted backups from a bucket with versions, run `check --undelete` with the same options.',
+          '   - To ignore what an intruder wrote, overwrote or hid, add --as-of TIME here and in step 2, and name blank hosts.',
         ]
       : []),
     ownRestore === undefined

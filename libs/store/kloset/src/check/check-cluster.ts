@@ -65,6 +65,7 @@ import { type Report } from './findings.ts';
 import { checkJournal } from './check-journal.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 import { checkNewestCheckpoint } from './check-checkpoint.ts';
+import { checkTampering } from './check-tampering.ts';
 
 /**
  * Checks one cluster's folder. Clusters share no objects, so each is checked independently.
@@ -82,7 +83,8 @@ export async function checkCluster(
     removed: deletedObjectsByName,
     listings: listingsByCluster,
     changeLogs: changeLogObjectsByCluster,
-  }: Pick<Survey, 'removed' | 'listings' | 'changeLogs'>,
+    suspects,
+  }: Pick<Survey, 'suspects' | 'removed' | 'listings' | 'changeLogs'>,
 ): Promise<void> {
   const listing = withDeletedObjects(
     listingsByCluster?.get(id) ??
@@ -145,6 +147,12 @@ export async function checkCluster(
   );
   await checkJournal(clusterCheckState, lastReport?.found.map(({ object }) => object) ?? []);
   if (cluster !== undefined) await checkNewestCheckpoint(clusterCheckState, cluster);
+
+  const tampering = await checkTampering(clusterCheckState, suspects.get(id) ?? [], (name) =>
+    clusterCheckState.findings.has(name),
+  );
+  for (const { object, problem, message } of tampering)
+    addFinding(clusterCheckState, object, { problem, message });
 
   const allProblems = await dropProblemsOfPrunedSnapshots(
     clusterCheckState,

@@ -21,7 +21,7 @@ import {
   isFinding,
   isObjectUnusable,
   tryRecoverFromOlderVersion,
-  restoreDeletedObject,
+  restoreObject,
 } from './findings.ts';
 import { type ClusterCheck, addFinding } from './cluster-check-state.ts';
 import { type Survey } from './list-store-contents.ts';
@@ -263,7 +263,7 @@ export async function reviseProblemsWithRootCopies(
     const objectExists = existingProblem !== undefined && existingProblem.problem !== 'missing';
     const undeleteOutcomeSentence =
       context.options.putBack === true && !objectExists
-        ? await restoreDeletedObject(context.storage, objectName, Buffer.from(bytes), context.report)
+        ? await restoreObject(context.storage, objectName, Buffer.from(bytes), context.report)
         : undefined;
     const advice = objectExists
       ? 'Delete it with your storage provider’s tools, and it will be restored from the copy.'

@@ -9,8 +9,9 @@ import { checkCluster } from './check-cluster.ts';
 import { checkRootFiles, reviseProblemsWithRootCopies } from './check-root-files.ts';
 import { type CheckOptions, type CheckProblem, type CheckResult } from './check-types.ts';
 import { createCheckTracker } from './findings.ts';
-import { type Survey, listStoreContents } from './list-store-contents.ts';
+import { type Survey, listStoreContents, listSuspects } from './list-store-contents.ts';
 import { type Store } from '../store/store.ts';
+import { checkTampering } from './check-tampering.ts';
 
 /**
  * Checks a store. The depth depends on the options:
@@ -35,6 +36,17 @@ export async function checkStore(
   if (shouldVerifyRows && ring?.role !== 'owner') throw needsOwnerError(ring?.role);
   const selectedClusterId =
     cluster === undefined ? undefined : await resolveClusterFolder(storage, cluster, ring);
+  const report = createCheckTracker(onProgress);
+  const checkContext = { storage, options, report };
+  if (options.putBack === true) {
+    // Tampering is undone first, so that the damage notes and the stored report describe the restored objects.
+    const tampering = await checkTampering(
+      checkContext,
+      await listSuspects(storage, selectedClusterId, signal),
+    );
+    const restoredNames = new Set(report.putBack);
+    for (const problem of tampering) if (restoredNames.has(problem.object)) report.problems.push(problem);
+  }
   // A full check takes hours, so it lists each cluster again when it gets there instead of keeping these
   // listings.
   const storeListing = await listStoreContents(
@@ -46,8 +58,7 @@ export async function checkStore(
   if (!storeListing.hasStoreFile && storeListing.clusters.length === 0)
     throw notAStoreError(storage, storeListing);
 
-  const report = createCheckTracker(storeListing.bytes, onProgress);
-  const checkContext = { storage, options, report };
+  report.readTotals.expected = storeListing.bytes;
   const rootFilesResult = await checkRootFiles(checkContext, [
     ...storeListing.keyFiles,
     ...storeListing.announcements,
@@ -86,6 +97,9 @@ export async function checkStore(
     ring?.store ?? rootFilesResult.storeFile?.store,
     rootFilesResult.buildProblems([...report.snapshots].sort()),
   );
+  const rootTampering = await checkTampering(checkContext, storeListing.suspects.get('') ?? [], (name) =>
+    rootFileProblems.some(({ object }) => object === name),
+  );
   const harmfulLifecycleRules = await findHarmfulRules(storage, signal);
   const fatalRules = (harmfulLifecycleRules ?? []).filter(({ isFatal }) => isFatal);
   report.warnings.push(
@@ -104,6 +118,7 @@ export async function checkStore(
       };
     }),
     ...rootFileProblems,
+    ...rootTampering,
     ...report.problems,
   ];
   return {
@@ -121,6 +136,7 @@ export async function checkStore(
     incomplete: report.incomplete,
     gaps: report.gaps,
     rulesKnown: harmfulLifecycleRules !== undefined,
+    tamperedSince: report.tamperedSince,
     noted: report.noted,
     putBack: report.putBack,
   };

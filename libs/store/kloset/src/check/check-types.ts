@@ -37,7 +37,7 @@ export interface CheckOptions {
    * true.
    */
   readonly note?: boolean | undefined;
-  /** Restore deleted objects from an intact older version or a root file copy. Default: false. */
+  /** Restore deleted and overwritten objects from an intact older version or a root file copy. Default: false. */
   readonly putBack?: boolean | undefined;
   readonly progress?: ((progress: CheckProgress) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -145,8 +145,10 @@ export interface CheckResult {
   readonly gaps: readonly { readonly cluster: string; readonly after: number; readonly to: number }[];
   /** False if the storage's lifecycle rules could not be read; see `Lifecycle`. */
   readonly rulesKnown: boolean;
+  /** The earliest time at which an object was hidden or overwritten, by the storage's clock. */
+  readonly tamperedSince?: Date | undefined;
   /** The digests for which this check wrote damage notes. */
   readonly noted: readonly string[];
-  /** The names of the deleted objects that this check restored. */
+  /** The names of the objects that this check restored. */
   readonly putBack: readonly string[];
 }

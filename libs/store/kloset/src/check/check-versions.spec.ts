@@ -64,9 +64,7 @@ describe('a check of a versioned bucket', () => {
     );
     expect(result.problems.find(({ object }) => object === needed('chunk'))).toMatchObject({
       neededBy: [first.summary.id, second.summary.id],
-      message: expect.stringMatching(
-        /version v\d+ of 2026.* is intact, .*delete the newer versions/,
-      ) as string,
+      message: expect.stringMatching(/version v\d+ of 2026.* is intact, .*--undelete/) as string,
     });
     expect(result).toMatchObject({ snapshots: 2, orphans: { count: 0 } });
   });
@@ -159,12 +157,28 @@ describe('a check of a versioned bucket', () => {
     expect(result.problems.map(({ message }) => message).join()).toContain('It was not restored');
   });
 
-  it('does not restore overwritten objects', async () => {
+  it('restores overwritten objects, and records no damage for them', async () => {
     await corrupt(needed('chunk'));
     test.storage.overwrite(STORE_FILE, Buffer.from('{}'));
-    const result = await check({ putBack: true });
-    expect(result.putBack).toEqual([]);
-    expect(found(await check())).toEqual([`overwritten ${needed('chunk')}`, `overwritten ${STORE_FILE}`]);
+    const result = await check({ putBack: true, note: true });
+    expect([result.putBack.toSorted(), result.noted]).toEqual([[needed('chunk'), STORE_FILE], []]);
+    expect(found(await check())).toEqual([]);
+  });
+
+  it('reports overwrites without a key and without reading data, even by a well-formed record', async () => {
+    await corrupt(needed('chunk'));
+    test.storage.overwrite(record(first), await test.storage.get(record(second)));
+    expect(found(await checkStore(test, { reads: 'none' }))).toEqual([
+      `overwritten ${needed('chunk')}`,
+      `overwritten ${record(first)}`,
+    ]);
+  });
+
+  it('keeps an intact version that was copied over a corrupt one', async () => {
+    const stored = test.storage.objects.get(needed('chunk'))!;
+    test.storage.overwrite(stored.name, stored.bytes);
+    stored.bytes = Buffer.from(flipBit(stored.bytes, 60));
+    expect(await check({ putBack: true })).toMatchObject({ problems: [], putBack: [] });
   });
 
   it('reports an object without an intact version as lost', async () => {
@@ -176,7 +190,7 @@ describe('a check of a versioned bucket', () => {
     expect(found(await check())).toEqual([`wrong-size ${name}`]);
   });
 
-  it('ignores a deleted key file as long as another one exists', async () => {
+  it('ignores a deleted key file only if it was not intact', async () => {
     const [key] = (await all()).filter((name) => name.startsWith('keys/'));
     await test.storage.put('keys/other-0123456789abcdef.age', Buffer.from('x'));
     test.storage.hide('keys/other-0123456789abcdef.age');

@@ -85,12 +85,13 @@ export interface Report {
   readonly noted: string[];
   /** The names of the objects that were restored. */
   readonly putBack: string[];
+  tamperedSince?: Date;
   /** Ids of the snapshots whose records were examined. */
   readonly snapshots: string[];
   /** The newest root file copy of each cluster. */
   readonly rootCopies: RootFilesCopy[];
   readonly orphans: { count: number; bytes: number };
-  readonly readTotals: CheckProgress;
+  readonly readTotals: { objects: number; bytes: number; expected: number };
   readonly knownLosses: CheckProblem[];
   readonly incomplete: { readonly cluster: string; readonly snapshot: string }[];
   readonly gaps: CheckResult['gaps'][number][];
@@ -109,13 +110,10 @@ export interface Report {
   countReadObject(bytes: number): void;
 }
 
-export function createCheckTracker(
-  expectedBytes: number,
-  progress: ((done: CheckProgress) => void) | undefined,
-): Report {
+export function createCheckTracker(progress: ((done: CheckProgress) => void) | undefined): Report {
   const frozenTotals = { objects: 0, bytes: 0, snapshots: 0 };
   const listedOnlyTotals = { objects: 0, bytes: 0 };
-  const readTotals = { objects: 0, bytes: 0, expected: expectedBytes };
+  const readTotals = { objects: 0, bytes: 0, expected: 0 };
   return {
     problems: [],
     warnings: [],
@@ -163,8 +161,8 @@ interface RevisedFinding<T> {
 }
 
 /**
- * Searches for an intact older version of a missing, damaged or unreadable object. A deleted object is
- * restored if `putBack` is set. An overwritten one is not, because a check never replaces an object.
+ * Searches for an intact older version of a missing, damaged or unreadable object. If `putBack` is set,
+ * that version becomes the current one again.
  *
  * @param originalFinding the problem with the current object
  * @param verify throws a KlosetStoreError for bytes that are not the expected object
@@ -194,44 +192,40 @@ export async function tryRecoverFromOlderVersion<T>(
     return { found: { ...originalFinding, message }, result: undefined };
   }
   const intactVersionPhrase = `version ${intactVersion.version} of ${intactVersion.modified.toISOString()} is intact`;
-  if (originalFinding.problem !== 'missing') {
-    return {
-      result: intactVersion.result,
-      found: {
-        problem: 'overwritten',
-        message: `${name} was overwritten; its older ${intactVersionPhrase}, and restores use it. To fix this, delete the newer versions by their ids with your storage provider's tools, which needs permission to delete versions.`,
-      },
-    };
-  }
-  const undeleteOutcomeSentence =
+  const problem = originalFinding.problem === 'missing' ? 'deleted' : 'overwritten';
+  const outcome =
     options.putBack === true
-      ? await restoreDeletedObject(storage, name, olderVersionBytes!, report)
-      : undefined;
+      ? await restoreObject(storage, name, olderVersionBytes!, report, problem)
+      : UNDELETE_ADVICE;
   // Restores find the change log by listing it, and a listing omits deleted objects.
-  const effectOnRestores = name.startsWith(CHANGE_LOG_PREFIX)
-    ? 'but restores do not find it'
-    : 'and restores use it';
+  const effectOnRestores =
+    problem === 'deleted' && name.startsWith(CHANGE_LOG_PREFIX)
+      ? 'but restores do not find it'
+      : 'and restores use it';
   return {
     result: intactVersion.result,
     found: {
-      problem: 'deleted',
-      message: `${name} was deleted; its older ${intactVersionPhrase}, ${effectOnRestores}. ${
-        undeleteOutcomeSentence ?? 'To fix this, run check with --undelete, or remove the delete marker.'
-      }`,
+      problem,
+      message: `${name} was ${problem}; its older ${intactVersionPhrase}, ${effectOnRestores}. ${outcome}`,
     },
   };
 }
 
-/** Writes a deleted object back, and returns a sentence that describes the outcome. */
-export async function restoreDeletedObject(
+export const UNDELETE_ADVICE = 'To fix this, run check with --undelete.';
+
+/** Writes an object back, and returns a sentence that describes the outcome. It deletes nothing, so no lock can prevent it. */
+export async function restoreObject(
   storage: Storage,
   name: string,
   bytes: Buffer,
   report: Report,
+  was: 'deleted' | 'overwritten' = 'deleted',
 ): Promise<string> {
   try {
+    if (was === 'overwritten' && storage.versions?.putOver !== undefined)
+      await storage.versions.putOver(name, bytes);
     // `exists` is not a success, because the existing object has not been verified.
-    if ((await storage.put(name, bytes)) === 'exists')
+    else if ((await storage.put(name, bytes)) === 'exists')
       return 'It was not restored, because an object with that name exists again. Run the check again.';
     report.putBack.push(name);
     return 'It was restored.';

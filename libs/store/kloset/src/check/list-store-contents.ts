@@ -1,4 +1,10 @@
-import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
+import {
+  isHidden,
+  type ObjectHistory,
+  toNewestVersionInfo,
+  type ObjectInfo,
+  type Storage,
+} from '@etcd-kloset/storage';
 import {
   clusterPrefix,
   changeLogPrefix,
@@ -12,6 +18,7 @@ import { type ClusterListing, createListingBuilder } from '../cluster/cluster-fo
 import { listClustersWithChangeLog } from '../change-log/segment-objects.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
 import { requireMemoryForNames } from '../store/read-object.ts';
+import { isSuspect, listHistories } from '../tampering/tampered-objects.ts';
 
 /** This many unknown names are listed, and the rest are only counted. */
 const MAX_UNKNOWN = 20;
@@ -36,6 +43,8 @@ export interface Survey {
   readonly changeLogs: ReadonlyMap<string, readonly ListedSegment[]> | undefined;
   /** The deleted objects that still have an older version, by name. */
   readonly removed: ReadonlyMap<string, ObjectInfo>;
+  /** The objects that may have been tampered with, by cluster folder. Store-wide objects have the empty key. */
+  readonly suspects: ReadonlyMap<string, readonly ObjectHistory[]>;
   readonly unknown: { readonly count: number; readonly names: readonly string[] };
 }
 
@@ -87,7 +96,10 @@ export async function listStoreContents(
     }
     requireMemoryForNames(clusterIds.size + keyFileNames.length + epochAnnouncementNames.length, storage.url);
   }
-  const deletedObjects = await listDeletedObjects(storage, clusterId, signal);
+  const suspects = await listSuspects(storage, clusterId, signal);
+  const deletedObjects = new Map(
+    suspects.filter(isHidden).map((history) => [history.name, toNewestVersionInfo(history)]),
+  );
   for (const name of deletedObjects.keys()) {
     const parsedName = parseObjectName(name);
     if (parsedName.kind === 'snapshot') clusterIds.add(parsedName.cluster);
@@ -107,6 +119,7 @@ export async function listStoreContents(
       new Map([...listingBuildersByCluster].map(([id, { buildListing }]) => [id, buildListing()])),
     changeLogs: listingBuildersByCluster && Map.groupBy(changeLogObjects, (each) => each.cluster),
     removed: deletedObjects,
+    suspects: Map.groupBy(suspects, ({ name }) => parseObjectName(name).cluster),
     unknown: { count: unknownNameCount, names: unknownNames },
   };
 }
@@ -164,19 +177,24 @@ export function listDeletedSegments(clusterId: string, removed: Survey['removed'
   });
 }
 
-/** Lists the objects behind delete markers in a versioned bucket. Deletions by etcd-kloset leave no delete markers. */
-async function listDeletedObjects(
-  { versions }: Storage,
+/** Lists the objects of a versioned bucket that are behind a delete marker, or may have been overwritten. */
+export async function listSuspects(
+  storage: Storage,
   clusterId: string | undefined,
   signal: AbortSignal | undefined,
-): Promise<Map<string, ObjectInfo>> {
+): Promise<ObjectHistory[]> {
   const prefixes =
     clusterId === undefined
       ? ['']
-      : [clusterPrefix(clusterId), changeLogPrefix(clusterId), journalPrefix(clusterId), ...ROOT_PREFIXES];
-  const deletedObjects = new Map<string, ObjectInfo>();
-  for (const prefix of prefixes)
-    for (const info of (await versions?.removed?.(prefix, { signal })) ?? [])
-      deletedObjects.set(info.name, info);
-  return deletedObjects;
+      : [
+          clusterPrefix(clusterId),
+          changeLogPrefix(clusterId),
+          journalPrefix(clusterId),
+          ...ROOT_PREFIXES,
+          STORE_FILE,
+        ];
+  const filter = (history: ObjectHistory): boolean => isHidden(history) || isSuspect(history);
+  return (
+    await Promise.all(prefixes.map((prefix) => listHistories(storage, prefix, { filter, signal })))
+  ).flat();
 }

@@ -1,0 +1,83 @@
+import { bodyOf } from '@etcd-kloset/client';
+import { Button, Card, Group, NativeSelect, Stack, Text, TextInput, Title } from '@mantine/core';
+import { useMutation } from '@tanstack/react-query';
+import { useState } from 'react';
+import { api } from '../api/client.ts';
+import { type Store } from '../api/stores.ts';
+import { downloadFile } from '../snapshot/text-viewer.tsx';
+import { Command } from '../ui/command.tsx';
+import { ErrorAlert } from '../ui/error-alert.tsx';
+import { chooseDefaultStore } from './form-values.ts';
+
+/** Hands out the key, the bucket policy and the command for a cluster whose etcd the services cannot reach. */
+export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) {
+  const [cluster, setCluster] = useState('');
+  const [store, setStore] = useState(() => chooseDefaultStore(stores));
+  const { data, error, isPending, mutate, reset } = useMutation({
+    mutationFn: () =>
+      bodyOf(api.POST('/v1/stores/{store}/cluster-keys', { params: { path: { store } }, body: { cluster } })),
+    // Do not keep the mutation in the cache, because its response holds a key.
+    gcTime: 0,
+  });
+  return (
+    <Card withBorder>
+      <Stack gap="sm">
+        <Text size="sm">
+          The cluster's hosts write to the store, and the services monitor and maintain the backups there. You
+          need SSH access to the hosts, but no owner key.
+        </Text>
+        <form
+          onChange={reset}
+          onSubmit={(event) => {
+            event.preventDefault();
+            mutate();
+          }}
+        >
+          <Group align="end">
+            <TextInput
+              label="Name"
+              required
+              value={cluster}
+              onChange={({ target }) => setCluster(target.value)}
+            />
+            <NativeSelect
+              label="Store"
+              data={stores.map(({ name }) => name)}
+              value={store}
+              onChange={({ target }) => setStore(target.value)}
+            />
+            <Button type="submit" loading={isPending}>
+              Show command
+            </Button>
+          </Group>
+        </form>
+        {error && <ErrorAlert error={error} />}
+        {data && (
+          <>
+            <Title order={2}>Run on your workstation</Title>
+            <Group>
+              <Button variant="default" onClick={() => downloadFile(data.key, data.keyFile)}>
+                Download {data.keyFile}
+              </Button>
+              <Text size="sm">
+                This key can back up only this cluster, and cannot decrypt or delete a backup.
+              </Text>
+            </Group>
+            <Command text={data.command} />
+            <Text size="sm">The cluster appears in the overview after its first backup.</Text>
+            {data.policy !== undefined && (
+              <>
+                <Title order={2}>Bucket policy</Title>
+                <Text size="sm">
+                  First create an access key with this policy, which cannot change another cluster's backups.
+                  ACCESS_KEY_FILE is its credentials file. Your workstation can use the same access key.
+                </Text>
+                <Command text={data.policy} label="Bucket policy" />
+              </>
+            )}
+          </>
+        )}
+      </Stack>
+    </Card>
+  );
+}
