@@ -1,5 +1,6 @@
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { hasRole, ROLES } from '@etcd-kloset/platform';
+import { parseCredential } from '@etcd-kloset/kloset';
 import { ROUTES } from './contract/route-table.ts';
 import { type Route } from './contract/route.ts';
 import { call, type CallOptions, until, untilScanned } from './spec-support/call.ts';
@@ -151,6 +152,24 @@ await describeWith(tools, 'access control of the API:', ([program]) => {
     expect(days.at(-1)).toMatchObject({ day: all.body.sizes!.asOf.slice(0, 10), snapshots: 1 });
     const { body } = await call(api, 'readStore', 200, { key: 'red-viewer', params: blue });
     expect(body).toMatchObject({ clusters: 0, snapshots: 0, sizes: { objects: 0, kept: 0, streamed: 0 } });
+  });
+
+  it('gives an unlimited administrator the writer key of a new cluster, and of no existing one', async () => {
+    const request = (cluster: string, key: KeyName = 'admin'): CallOptions => ({
+      key,
+      params: blue,
+      body: { cluster },
+    });
+    const { body } = await call(api, 'createClusterKey', 200, request('edge-1'));
+    expect(parseCredential(body.key, body.keyFile)).toMatchObject({
+      role: 'writer',
+      reach: { to: 'cluster', name: 'edge-1' },
+    });
+    expect(body.command).toMatch(
+      /^etcd-kloset setup .*--store-id \w+ --cluster edge-1 --key-file writer.key$/,
+    );
+    await call(api, 'createClusterKey', 403, request('edge-1', 'red-admin'));
+    for (const name of ['blue-1', 'red-1']) await call(api, 'createClusterKey', 409, request(name));
   });
 
   it('lets a limited administrator register clusters that it sees, and no others', async () => {

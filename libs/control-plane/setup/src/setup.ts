@@ -1,5 +1,5 @@
 import { formatNameList } from '@etcd-kloset/errors';
-import { clusterByName } from '@etcd-kloset/kloset';
+import { recordKeyChange, clusterByName } from '@etcd-kloset/kloset';
 import { formatChecks, hasFailed, runOnAll } from '@etcd-kloset/recover';
 import { toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
@@ -60,6 +60,13 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
       clusterInStore,
     );
     const isInstalled = rollback === undefined;
+    if (isInstalled)
+      await recordKeyChange(
+        store,
+        keys.ring,
+        { detail: `setup installed keys on ${formatNameList(hosts.map(({ name }) => name))}`, cluster },
+        report,
+      );
     // After a rollback, the earlier recovery sheet still applies.
     const recoverySheetFile =
       isInstalled && clusterInStore !== undefined

@@ -62,16 +62,8 @@ export async function viewAsOf(storage: Storage, asOf: Date): Promise<PastStorag
       `${url} has no version of ${name} from before ${asOf.toISOString()}.`,
     );
   };
-  const refuseChange = (name: string): Promise<never> =>
-    Promise.reject(
-      new StorageError(
-        'storage.read-only',
-        `${name} was not changed, because --as-of only reads the store.`,
-        {
-          advice: 'To write to the store, leave out --as-of.',
-        },
-      ),
-    );
+  const refuseChange = (): Promise<never> =>
+    Promise.reject(new StorageError('storage.read-only', 'With --as-of, nothing is written to the store.'));
   return {
     url,
     asOf,

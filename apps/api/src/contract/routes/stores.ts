@@ -164,12 +164,19 @@ export const createClusterKey = defineRoute({
   role: 'admin',
   unlimited: true,
   params: storeParams,
-  body: z.strictObject({ cluster }).meta({ id: 'ClusterKeyRequest' }),
+  body: { schema: z.strictObject({ cluster }).meta({ id: 'ClusterKeyRequest' }), example: { cluster: 'edge-1' } },
   answers: {
     200: {
       description: 'The cluster is listed after the command has made its first backup.',
       schema: clusterKeySchema,
     },
   },
-  problems: ['store.unknown', 'cluster.exists', 'redis.unreachable', ...STORE_UNAVAILABLE],
+  problems: [
+    'store.unknown',
+    'store.no-key',
+    'key.wrong-cluster',
+    'cluster.exists',
+    'redis.unreachable',
+    ...STORE_UNAVAILABLE,
+  ],
 });

@@ -16,7 +16,7 @@ describe('the damage notes of a check', () => {
       const object = chunkName(cluster.id, digest);
       return { object, kind: 'chunk', cluster: cluster.id, problem: 'rotten', message: '', neededBy: ['x'] };
     });
-    const report = createCheckTracker(0, undefined);
+    const report = createCheckTracker(undefined);
     await writeDamageNotes({ options: {}, report }, cluster, problems, new Set());
     expect(report.noted).toEqual(digests);
 
