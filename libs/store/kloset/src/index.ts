@@ -540,4 +540,4 @@ export {
   rethrowWithTampering,
   TAMPERING_ADVICE,
 } from './tampering/explain-missing-backups.ts';
-export { findTampering, recordTampering, sampleForTampering } from './tampering/watch-for-tampering.ts';
+export { findTampering, listObjectsNewerThanRecord, recordTampering, sampleForTampering } from './tampering/watch-for-tampering.ts';

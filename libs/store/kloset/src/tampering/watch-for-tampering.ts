@@ -4,10 +4,10 @@
  */
 import { type HistoryOptions, isHidden, type ObjectHistory } from '@etcd-kloset/storage';
 import * as z from 'zod';
-import { type Cluster } from '../cluster/cluster-folder.ts';
+import { readRecordWithoutDecrypting, type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { BEFORE_ORDINARY_IDS } from '../format/change-log-names.ts';
-import {
+import { chunkName, tableName,
   changeLogPrefix,
   clusterPrefix,
   formatIdTime,
@@ -53,8 +53,7 @@ const SAMPLES = {
   }),
   newestSegments: (id, now) => ({
     prefix: changeLogPrefix(id),
-    after: changeLogPrefix(id) + formatIdTime(new Date(+now - HOUR_MS / 4)),
-    limit: 30,
+    after: changeLogPrefix(id) + formatIdTime(new Date(+now - HOUR_MS)), limit: 100,
   }),
   // This prefix covers `keys/` and `kloset.json`.
   rootFiles: () => ({ prefix: 'k', limit: 50 }),
@@ -62,11 +61,23 @@ const SAMPLES = {
 
 type Sample = keyof typeof SAMPLES;
 
+/** A monitor notices changes to the newest objects by itself. Between its complete readings, it takes only these samples. */
+const PERIODIC_SAMPLES: readonly Sample[] = ['oldestSnapshots', 'oldestSegments'];
+/** This is no whole number of minutes, so that the samples rotate among hosts that take turns every minute. */
+const SAMPLE_PERIOD_MS = 230_000;
+const ROUND_MS = 60_000;
+
+/** Takes the periodic samples if they have become due since the previous round. @throws StorageError */
+export function sampleForTampering(cluster: ClusterFolder, previousRound: Date, now: Date): Promise<TamperedObject | undefined> {
+  const isDue = Math.floor(+now / SAMPLE_PERIOD_MS) !== Math.floor(+previousRound / SAMPLE_PERIOD_MS);
+  return searchSamples(cluster, now, isDue ? PERIODIC_SAMPLES : []);
+}
+
 /** @returns one tampered object of the samples @throws StorageError */
-export async function sampleForTampering(
+async function searchSamples(
   { store: { storage, created }, id }: ClusterFolder,
   now: Date,
-  samples: readonly Sample[] = Object.keys(SAMPLES) as Sample[],
+  samples: readonly Sample[],
 ): Promise<TamperedObject | undefined> {
   const listings = await Promise.all(
     samples.map((sample) => {
@@ -108,13 +119,16 @@ export async function findTampering(
   doubtedNames: readonly string[],
   now: Date,
 ): Promise<TamperedObject | undefined> {
-  const { storage } = cluster.store;
+  const { storage, memo } = cluster.store;
+  const isContinued = memo?.isContinued === true;
   const recordedNames = await readFindings(cluster, journal, +now - FINDING_LIFETIME_MS);
-  for (const name of new Set([...recordedNames, ...doubtedNames.slice(0, MAX_EXAMINED)])) {
+  for (const name of new Set([...recordedNames, ...(isContinued ? [] : doubtedNames.slice(0, MAX_EXAMINED))])) {
     const tampered = await confirmAny(storage, await listHistories(storage, name, { limit: 10 }));
     if (tampered !== undefined) return tampered;
   }
-  return sampleForTampering(cluster, now);
+  if (!isContinued) return searchSamples(cluster, now, Object.keys(SAMPLES) as Sample[]);
+  const minuteMs = +now - (+now % ROUND_MS);
+  return sampleForTampering(cluster, new Date(minuteMs - ROUND_MS), new Date(minuteMs));
 }
 
 /** Tells the other monitors of a finding, and keeps it open after the samples have moved on. @throws StorageError */
@@ -137,4 +151,14 @@ async function readFindings(
   const recent = journal.filter(({ type, time }) => type === TAMPERING_ENTRY.name && +time >= sinceMs);
   const { entries } = await readJournalEntries(cluster, TAMPERING_ENTRY, recent.slice(-MAX_EXAMINED));
   return entries.map(({ body }) => body.object).filter((name) => parseObjectName(name).kind !== 'unknown');
+}
+
+/** Names the chunks and tables of a snapshot that are newer than its record, although a backup writes the record last. */
+export async function listObjectsNewerThanRecord(cluster: Cluster, snapshot: string): Promise<string[]> {
+  const getModifiedMs = (name: string): number => +(cluster.store.memo?.mirror.find(name)?.modified ?? NaN);
+  const recordModifiedMs = getModifiedMs(snapshotRecordName(cluster.id, snapshot));
+  const record = await ignoreObjectError(readRecordWithoutDecrypting(cluster, snapshot));
+  return (record?.neededObjects ?? [])
+    .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest))
+    .filter((name) => getModifiedMs(name) > recordModifiedMs);
 }
