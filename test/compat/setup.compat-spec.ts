@@ -219,6 +219,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     expect(readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8')).toContain(
       'recover --ssh cp1,cp2,cp3',
     );
+    expect(readFile(hosts[0], 'etc/etcd-kloset/keeper.key')).toContain('cluster "prod" only');
     const ownerKey = /^AGE-SECRET.*/m.exec(readFileSync(path.join(folder, 'identity.txt'), 'utf8'))![0];
     for (const file of globSync(`${folder}/cp*/etc/etcd-kloset/*`))
       expect(readFileSync(file, 'utf8')).not.toContain(ownerKey);
@@ -410,6 +411,21 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       code: 0,
       stdout: 'after the loss',
     });
+  });
+
+  it('adds a cluster to a shared store with only a writer key and the policy for that cluster', async () => {
+    const store = ['--store', minio.url('locked', 'fleet')];
+    const owner = [...store, '--key-file', `${folder}/fleet.txt`];
+    await runJson(['init', ...store, '--generate-identity', `${folder}/fleet.txt`], minio.credentials);
+    await runJson(['keys', 'writer', ...owner, '--output', `${folder}/fleet.key`], minio.credentials);
+    await runJson(['backup', ...owner, '--cluster', 'first', '--endpoints', hosts[1].endpoint], minio.credentials);
+    const words = ['setup', ...store, '--cluster', 'edge', '--key-file', `${folder}/fleet.key`];
+    const keys = await minio.addUser('edge', await runJson<object>([...words, '--print-policy'], ssh));
+    const target = ['--ssh', 'cp3', '--host-root', '.', '--yes'];
+    const { code, stdout, stderr } = await runCommand([...words, ...target], { ...ssh, ...keys }, folder);
+    expect([code, stderr + stdout]).toEqual([0, expect.stringMatching(/ok +isolation[^]*edge is backed up/)]);
+    expect(readFile(hosts[2], 'etc/etcd-kloset/writer.key')).toContain('cluster "edge" only');
+    expect(globSync(`${folder}/cp3/etc/etcd-kloset/keeper.key`)).toEqual([]);
   });
 
   it('sets up the local host with a folder store, if the operator lets it delete', async () => {

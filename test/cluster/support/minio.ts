@@ -1,5 +1,6 @@
+import { hash } from 'node:crypto';
 import path from 'node:path';
-import { requireMinio, run } from '@etcd-kloset/testing';
+import { encryptForAdminApi, requireMinio, run } from '@etcd-kloset/testing';
 import { type Hosts } from './hosts.ts';
 import { waitFor } from './wait.ts';
 
@@ -15,4 +16,20 @@ export async function startMinio({ desk, share }: Hosts, bucket: string): Promis
     systemd-run --unit s3 --setenv HOME=/root ${settings.map((each) => `--setenv MINIO_${each}`).join(' ')} \\
       /share/bin/minio server --quiet --address ${desk.address}:7070 /var/s3`);
   await waitFor('MinIO', () => desk.sh('curl -fsS desk:7070/minio/health/cluster'));
+}
+
+/** Adds a user with an IAM policy. @returns the assignments of its two variables */
+export async function addMinioUser({ desk }: Hosts, name: string, policy: string): Promise<string[]> {
+  const secretKey = `${name}-secret`;
+  const put = (route: string, body: Buffer): Promise<string> =>
+    desk.sh(
+      `base64 -d | curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 --user ${id}:${secret} -X PUT --data-binary @- \\
+        -H 'Content-Type: application/octet-stream' -H 'x-amz-content-sha256: ${hash('sha256', body)}' 'http://${desk.address}:7070/minio/admin/v3/${route}'`,
+      body.toString('base64'),
+    );
+  await put(`add-user?accessKey=${name}`, encryptForAdminApi(secret, { secretKey, status: 'enabled' }));
+  await put(`add-canned-policy?name=${name}`, Buffer.from(policy));
+  // curl signs the parameters in the given order, so they are sorted.
+  await put(`set-user-or-group-policy?isGroup=false&policyName=${name}&userOrGroup=${name}`, Buffer.of());
+  return [`AWS_ACCESS_KEY_ID=${name}`, `AWS_SECRET_ACCESS_KEY=${secretKey}`];
 }

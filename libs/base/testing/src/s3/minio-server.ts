@@ -96,7 +96,7 @@ const PBKDF2_AES_GCM = 2;
 const LAST_FRAGMENT = 0x80;
 
 /** Encrypts a request that contains a secret, in the format of MinIO's `madmin.EncryptData`, as a single fragment. */
-function encryptForAdminApi(rootSecret: string, request: object): Buffer<ArrayBuffer> {
+export function encryptForAdminApi(rootSecret: string, request: object): Buffer<ArrayBuffer> {
   const [salt, nonce] = [randomBytes(32), randomBytes(8)];
   const key = pbkdf2Sync(rootSecret, salt, 8192, 32, 'sha256');
   const encrypt = (sequence: number, text: string, associatedData: Buffer): Buffer => {
