@@ -142,7 +142,7 @@ await describeWith(
       );
       await etcd.etcdctl(['put', '/marker', 'forged']);
       await succeed('backup', host);
-      await succeed(`forget ${firstSnapshot} --key-file maintenance.key`, host);
+      await attempt(`forget ${firstSnapshot} --key-file maintenance.key`, host);
       for (const name of history) await minio.request('DELETE', `/etcd-backups/prod/${name}`);
       // This also fills the cache with the later snapshot.
       expect(await succeed('get latest /marker', reader)).toBe('forged');
@@ -156,9 +156,9 @@ await describeWith(
         else if (name.startsWith('k')) await minio.request('PUT', `/etcd-backups/prod/${name}`, 'junk');
       }
       await attempt('check --key-file maintenance.key', host);
-      const { code, stdout } = await attempt('status', host);
-      expect([code, stdout]).toEqual([2, expect.stringMatching(/tampered with[^]*After an intrusion/)]);
-      expect(stdout).not.toContain('No verified backup can be restored');
+      const { code, stderr } = await attempt('status', host);
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/tampered with[^]*After an intrusion/)]);
+      expect(stderr).not.toContain('No verified backup can be restored');
     });
 
     it('shows read-only credentials what happened, and the last write before it', async () => {

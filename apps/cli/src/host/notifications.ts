@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/health';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { DRILL_REMINDER_MS, readOptionalFile } from '@etcd-kloset/hosts';
-import {
+import { recordTampering,
   type Cluster,
   monitorCluster,
   readMonitoringRecord,
@@ -50,11 +50,12 @@ export async function runMonitoringRound(
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
     const stateStore = await openSharedNotifierState(invocation, cluster);
     const previousProblems = (await stateStore.load())?.list;
-    const { problemList } = await readStoreStatus(cluster.store, cluster.ring, {
+    const { clusters, problemList } = await readStoreStatus(cluster.store, cluster.ring, {
       ...healthPolicy,
       cluster: name,
       previous: previousProblems,
     });
+    await recordTampering(cluster, clusters[0]?.operations?.tampering?.object, healthPolicy.now);
     await alsoRead(cluster);
     for (const { cause } of problemList.problems) report.warn(cause);
     return sendNotifications(invocation, stateStore, problemList, settings.channels);

@@ -48,6 +48,7 @@ import {
 } from './problems/evidence.ts';
 import { findHostFilesProblem } from './problems/host-files.ts';
 import { listUnloggedDeletions } from './problems/key-loss-evidence.ts';
+import { readTamperingEvidence } from './tampering-evidence.ts';
 
 /** A verified snapshot that cannot be restored, because objects are missing, truncated or known to be corrupt. */
 interface IncompleteSnapshot {
@@ -95,7 +96,7 @@ export interface StoredEvidence {
   readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
   readonly operations?: Pick<
     ClusterEvidence,
-    'massDeletions' | 'acknowledged' | 'retentionStop' | 'policyViolations' | 'hostFilesProblem'
+    'massDeletions' | 'acknowledged' | 'retentionStop' | 'policyViolations' | 'tampering' | 'hostFilesProblem'
   >;
 }
 
@@ -199,6 +200,7 @@ export async function readStoredEvidence(
       policyViolations: (await reviewHistory(cluster, { listing })).violations.map(({ message }) => message),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       massDeletions,
+      tampering: await readTamperingEvidence(cluster, { ...restorableEvidence, newest: newestSnapshot, unreadable, checkReport }, now),
       acknowledged:
         hasChangeLog || massDeletions.length > 0 ? await readAcknowledgements(cluster) : undefined,
     },

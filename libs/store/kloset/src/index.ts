@@ -50,6 +50,7 @@ export {
 export {
   chunkName,
   clusterPrefix,
+  journalPrefix,
   listClusterPrefixes,
   CLUSTERS_PREFIX,
   clusterConfigObjectName,

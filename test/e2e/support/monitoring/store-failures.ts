@@ -98,6 +98,21 @@ export const STORE_FAILURES: readonly FailureRow[] = [
     },
   },
   {
+    title: 'a delete marker hides a snapshot',
+    code: 'store.tampered',
+    options: onMinio('compliance:30d'),
+    async cause(site) {
+      await site.backUp();
+      const listing = await servers.get(site)!.request('GET', `/${BUCKET}?list-type=2`);
+      await servers.get(site)!.request('DELETE', `/${BUCKET}/${/<Key>([^<]*\/snapshots\/.*?)</.exec(listing)![1]!}`);
+      await site.backUp();
+    },
+    async remedy(site) {
+      await site.command(['check', '--undelete'], 1);
+      await site.backUp();
+    },
+  },
+  {
     title: 'an object lock expires in an hour',
     code: 'lock.expiring',
     options: onMinio('governance:7d'),

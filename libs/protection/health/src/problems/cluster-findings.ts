@@ -13,6 +13,7 @@ import {
 import { buildHostFilesFinding } from './host-files.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
+import { withTampering } from './tampering.ts';
 
 const DAY_MS = 86_400_000;
 /** A mass deletion that no operator has acknowledged is reported for this long. */
@@ -26,7 +27,11 @@ const CERTIFICATE_WARNING_MS = 14 * DAY_MS;
 /** Within this time after a host's backup has failed, another host of the cluster has tried it too. */
 const TAKEOVER_MS = 15 * 60_000;
 
-export function* findClusterProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
+export function findClusterProblems(cluster: ClusterEvidence, now: Date): Iterable<Finding> {
+  return withTampering(applyClusterRules(cluster, now), cluster.tampering);
+}
+
+function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Finding> {
   const { backups, lastFailure, massDeletions = [] } = cluster;
   if (cluster.droppedAt !== undefined)
     yield {

@@ -50,6 +50,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly readError?: string | undefined;
   /** Undefined if the store has not been read. */
   readonly backups: BackupEvidence | undefined;
+  /** One object that was hidden or overwritten. There may be more. */
+  readonly tampering?: { readonly object: string; readonly message: string } | undefined;
   /** What other keys have done against the owner's policy, as sentences. */
   readonly policyViolations?: readonly string[] | undefined;
   /** The last backup, if it failed. */

@@ -69,6 +69,9 @@ export const PROBLEM_KINDS = {
   'api.interrupted': definePastOutage('The API was not running'),
   'worker.stopped': defineOutage('No worker is running', OVERDUE, DELAYED_WORK),
   'follower.stopped': defineOutage('No follower is running', ['cluster.behind'], INTERRUPTED_CHANGE_LOG),
+  'store.tampered': defineProblemKind('critical', 'Backups tampered with', ['store.damaged', ...OVERDUE], {
+    explains: [...DELAYED_WORK, 'store.damaged', 'backup.incomplete', 'lock.expiring', 'retention.stopped'],
+  }),
   'policy.violated': defineProblemKind('critical', 'Policy violated', ['store.endangered', ...OVERDUE], {
     explains: ['retention.stopped', 'maintenance.failed'],
   }),

@@ -14,7 +14,7 @@ import { chunkName, tableName,
   parseObjectName,
   snapshotRecordName,
 } from '../format/object-names.ts';
-import {
+import { listJournal,
   appendJournalEntry,
   type JournalEntryType,
   type JournalObject,
@@ -132,12 +132,9 @@ export async function findTampering(
 }
 
 /** Tells the other monitors of a finding, and keeps it open after the samples have moved on. @throws StorageError */
-export async function recordTampering(
-  cluster: Cluster,
-  journal: readonly JournalObject[],
-  object: string,
-  now: Date,
-): Promise<void> {
+export async function recordTampering(cluster: Cluster, object: string | undefined, now: Date): Promise<void> {
+  if (object === undefined) return;
+  const journal = await listJournal(cluster);
   if ((await readFindings(cluster, journal, +now - FINDING_LIFETIME_MS / 2)).includes(object)) return;
   // Read-only credentials must still report the finding.
   await ignoreObjectError(appendJournalEntry(cluster, TAMPERING_ENTRY, { object }));
