@@ -1,7 +1,14 @@
 import { readSheetCommands } from './support/chart-installation.ts';
 import { addMinioUser } from './support/minio.ts';
 import { readMarker, writeMarker } from './support/recovery.ts';
-import { BUCKET, defineS3Function, installRelease, prepareRelease, runAsOperator, tryOnWorkstation } from './support/single-cluster.ts';
+import {
+  BUCKET,
+  defineS3Function,
+  installRelease,
+  prepareRelease,
+  runAsOperator,
+  tryOnWorkstation,
+} from './support/single-cluster.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { fillPlaceholders, readCommands } from './support/workstation.ts';
@@ -13,7 +20,13 @@ const [COPY, PROTECT] = readCommands(PAGE, '4. Move to a clean store with new ke
 const STORE = fillPlaceholders("--store 's3://etcd-backups/prod?region=eu-central-1'");
 const READ_ONLY_POLICY = JSON.stringify({
   Version: '2012-10-17',
-  Statement: [{ Effect: 'Allow', Action: ['s3:ListBucket', 's3:ListBucketVersions', 's3:GetObject', 's3:GetObjectVersion'], Resource: 'arn:aws:s3:::etcd-backups*' }],
+  Statement: [
+    {
+      Effect: 'Allow',
+      Action: ['s3:ListBucket', 's3:ListBucketVersions', 's3:GetObject', 's3:GetObjectVersion'],
+      Resource: 'arn:aws:s3:::etcd-backups*',
+    },
+  ],
 });
 const PLANTED = 'planted-by-the-intruder';
 const NEW_HOSTS = ['cp4', 'cp5'];
@@ -41,11 +54,18 @@ describe('a cluster of which one host misuses its keys and credentials', () => {
     await prepareRelease(cluster);
     await installRelease(desk, 'archive');
     await saveHostCredentials('hosts', STORE, 'hosts.csv');
-    await runAsOperator(desk, `etcd-kloset setup --ssh cp1,cp2,cp3 ${STORE} --interval 5s --host-credentials hosts.csv --heartbeat ${fillPlaceholders('https://hc-ping.com/UUID')}`);
+    await runAsOperator(
+      desk,
+      `etcd-kloset setup --ssh cp1,cp2,cp3 ${STORE} --interval 5s --host-credentials hosts.csv --heartbeat ${fillPlaceholders('https://hc-ping.com/UUID')}`,
+    );
     sheet = await desk.sh('cat recovery-sheet-prod.txt');
     await writeMarker(cluster, 'the last true write');
     const getMarker = `etcd-kloset get latest /registry/configmaps/default/marker --time now ${STORE} --key-file identity.txt`;
-    await waitFor('the marker in the change log', async () => (await tryOnWorkstation(cluster, getMarker)).stdout.includes('the last true write'), 3000);
+    await waitFor(
+      'the marker in the change log',
+      async () => (await tryOnWorkstation(cluster, getMarker)).stdout.includes('the last true write'),
+      3000,
+    );
     before = new Date().toISOString();
 
     await writeMarker(cluster, PLANTED);
@@ -56,7 +76,9 @@ describe('a cluster of which one host misuses its keys and credentials', () => {
       etcd-kloset forget ${snapshots.map(({ snapshot }) => snapshot).join(' ')} || test $? = 1`);
     const s3 = defineS3Function("$(awk '/^aws_/ { print $3 }' /etc/etcd-kloset/aws | paste -sd:)");
     const listing = await host.sh(`${s3}\ns3 -f '${BUCKET}?versions='`);
-    const requests = [...listing.matchAll(/<Version><Key>(prod\/[^.].*?)<\/Key>.*?<LastModified>(.*?)<.*?<VersionId>(.*?)</g)]
+    const requests = [
+      ...listing.matchAll(/<Version><Key>(prod\/[^.].*?)<\/Key>.*?<LastModified>(.*?)<.*?<VersionId>(.*?)</g),
+    ]
       .filter(([, , modified]) => modified! < before)
       .flatMap(([, key, , version]) => [
         `s3 -X DELETE '${BUCKET}/${key!}?versionId=${version!}'`,
@@ -67,7 +89,9 @@ describe('a cluster of which one host misuses its keys and credentials', () => {
     await host.sh(`${s3}\n${requests.join('\n')}`);
 
     await waitFor('the alarm', () => desk.sh('grep "tampered with" slack.jsonl'));
-    process.stderr.write(`the alarm took ${Math.round((Date.now() - Date.parse(before)) / 1000)} s; the goal is 300 s\n`);
+    process.stderr.write(
+      `the alarm took ${Math.round((Date.now() - Date.parse(before)) / 1000)} s; the goal is 300 s\n`,
+    );
     expect(await desk.sh('cat slack.jsonl')).toContain('maintenance key');
   });
 
@@ -86,11 +110,14 @@ describe('a cluster of which one host misuses its keys and credentials', () => {
 
     await runAsOperator(desk, inDrawer(readOnly + VERIFY! + RECOVER));
     expect(await readMarker(cluster)).toBe('the last true write');
-    for (const host of newHosts) expect(await host.sh(`grep -rl ${PLANTED} /etc/kubernetes /var/lib/etcd || true`)).toBe('');
+    for (const host of newHosts)
+      expect(await host.sh(`grep -rl ${PLANTED} /etc/kubernetes /var/lib/etcd || true`)).toBe('');
   });
 
   it('is healthy again in a clean store with new keys', async () => {
     await saveHostCredentials('new-hosts', STORE.replace('prod', 'prod-2'), 'drawer/hosts.csv');
-    expect(await runAsOperator(getCluster().desk, inDrawer(COPY! + PROTECT!))).toContain('The cluster prod is backed up');
+    expect(await runAsOperator(getCluster().desk, inDrawer(COPY! + PROTECT!))).toContain(
+      'The cluster prod is backed up',
+    );
   });
 });

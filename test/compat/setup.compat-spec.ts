@@ -418,7 +418,10 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     const owner = [...store, '--key-file', `${folder}/fleet.txt`];
     await runJson(['init', ...store, '--generate-identity', `${folder}/fleet.txt`], minio.credentials);
     await runJson(['keys', 'writer', ...owner, '--output', `${folder}/fleet.key`], minio.credentials);
-    await runJson(['backup', ...owner, '--cluster', 'first', '--endpoints', hosts[1].endpoint], minio.credentials);
+    await runJson(
+      ['backup', ...owner, '--cluster', 'first', '--endpoints', hosts[1].endpoint],
+      minio.credentials,
+    );
     const words = ['setup', ...store, '--cluster', 'edge', '--key-file', `${folder}/fleet.key`];
     const keys = await minio.addUser('edge', await runJson<object>([...words, '--print-policy'], ssh));
     const target = ['--ssh', 'cp3', '--host-root', '.', '--yes'];

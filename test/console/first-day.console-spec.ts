@@ -52,6 +52,21 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
       .waitFor();
   };
 
+  it('shows the key and the command for a cluster that backs itself up', async () => {
+    const page = await install.open();
+    await page.getByRole('link', { name: 'Add cluster' }).click();
+    await page.getByRole('radio', { name: "The cluster's own hosts" }).check();
+    await field(page, 'Name').fill('edge-1');
+    await page.getByRole('button', { name: 'Show command' }).click();
+    const download = page.waitForEvent('download');
+    await page.getByRole('button', { name: 'Download writer.key' }).click();
+    expect(await readFile(await (await download).path(), 'utf8')).toContain('cluster "edge-1" only');
+    expect(await page.getByLabel('Command', { exact: true }).innerText()).toMatch(
+      /^etcd-kloset setup .*--cluster edge-1/,
+    );
+    expect(await findAccessibilityProblems(page)).toEqual([]);
+  });
+
   it('leads from an empty install to a verified backup of a TLS etcd', async () => {
     const page = await install.open();
     await page.getByText('No clusters yet').waitFor();

@@ -144,7 +144,7 @@ await describeWith(
       await succeed('backup', host);
       await attempt(`forget ${firstSnapshot} --key-file maintenance.key`, host);
       expect(await followPage('policy show', reader)).toMatch(/maintenance key[^]*exit 1\n$/);
-    for (const name of history) await minio.request('DELETE', `/etcd-backups/prod/${name}`);
+      for (const name of history) await minio.request('DELETE', `/etcd-backups/prod/${name}`);
       // This also fills the cache with the later snapshot.
       expect(await succeed('get latest /marker', reader)).toBe('forged');
       for (const line of [`restore latest --time ${before} --output out.db`, 'snapshots', 'restore-points'])
@@ -165,7 +165,7 @@ await describeWith(
     it('shows read-only credentials what happened, and the last write before it', async () => {
       const report = await followPage('check --quick', reader);
       expect(Date.parse(/TAMPERING: .* at (\S+);/.exec(report)![1]!)).toBeGreaterThan(Date.parse(before));
-        expect(await followPage('restore-points', reader)).toMatch(/the store is intact[^]*exit 0\n$/);
+      expect(await followPage('restore-points', reader)).toMatch(/the store is intact[^]*exit 0\n$/);
       expect(await succeed(`get latest /marker --time now --as-of ${before}`, reader)).toBe(
         'in the change log',
       );

@@ -135,6 +135,14 @@ spec:
             description: *details
             runbook: docs/runbook.md#klosetfollowedgap
 
+        - alert: KlosetStoreTampered
+          expr: max by (code, severity, store, cluster) (kloset_problem{code="store.tampered"})
+          labels: *severity
+          annotations:
+            summary: 'Backups of {{ $labels.cluster }} were hidden or overwritten'
+            description: *details
+            runbook: docs/runbook.md#klosetstoretampered
+
         - alert: KlosetPolicyViolated
           expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="policy.violated"})
           labels: *severity

@@ -16,7 +16,8 @@ import {
 } from '@etcd-kloset/health';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { DRILL_REMINDER_MS, readOptionalFile } from '@etcd-kloset/hosts';
-import { recordTampering,
+import {
+  recordTampering,
   type Cluster,
   monitorCluster,
   readMonitoringRecord,

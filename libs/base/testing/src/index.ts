@@ -37,7 +37,12 @@ export { RedisServer, type RedisServerOptions } from './redis/redis-server.ts';
 export { CephServer } from './s3/ceph-server.ts';
 export { RcloneServer } from './s3/rclone-server.ts';
 export { SeaweedfsServer } from './s3/seaweedfs-server.ts';
-export { buildPolicyAllowingAllExcept, encryptForAdminApi, MinioServer, S3_PERMISSIONS } from './s3/minio-server.ts';
+export {
+  buildPolicyAllowingAllExcept,
+  encryptForAdminApi,
+  MinioServer,
+  S3_PERMISSIONS,
+} from './s3/minio-server.ts';
 export { type S3Keys, S3Server } from './s3/s3-server.ts';
 export { MotoServer } from './s3/moto-server.ts';
 export { ServerProcess } from './server-process.ts';

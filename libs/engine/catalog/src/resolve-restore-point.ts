@@ -88,7 +88,8 @@ export async function resolveRestorePoint(
   const { store } = withReadMemo(opened);
   const resolvePoint = () => resolveUnconfirmedRestorePoint({ store, ring: opened.ring }, request, signal);
   const point = await chooseAndConfirmRestorePoint(store, request.time, resolvePoint, signal).catch(
-    (error: unknown) => rethrowWithTampering(error, { ...opened, cluster: request.cluster, time: request.time }),
+    (error: unknown) =>
+      rethrowWithTampering(error, { ...opened, cluster: request.cluster, time: request.time }),
   );
   // The caller may write through the cluster, or keep it for long, so the result has the caller's original store handle
   // instead of the caching one.

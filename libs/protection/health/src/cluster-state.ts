@@ -1,5 +1,6 @@
 /* Reads the state of a store's clusters and its open problems directly from the store, without using the services. */
-import { clusterByName,
+import {
+  clusterByName,
   findHarmfulRules,
   type KeyRing,
   clusterByName,
@@ -83,7 +84,8 @@ export async function readStoreStatus(
   if (selectedClusterName !== undefined && selectedClusters.length === 0) {
     // A listing does not show a cluster whose objects are all hidden.
     const tampering = await readTamperingEvidence(clusterByName(store, ring, selectedClusterName), {}, now);
-    if (tampering !== undefined) evidenceByCluster.set(selectedClusterName, { ...NOTHING_STORED, operations: { tampering } });
+    if (tampering !== undefined)
+      evidenceByCluster.set(selectedClusterName, { ...NOTHING_STORED, operations: { tampering } });
   }
   for (const { name, cluster } of selectedClusters)
     evidenceByCluster.set(

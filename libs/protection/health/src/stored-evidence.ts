@@ -200,7 +200,11 @@ export async function readStoredEvidence(
       policyViolations: (await reviewHistory(cluster, { listing })).violations.map(({ message }) => message),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       massDeletions,
-      tampering: await readTamperingEvidence(cluster, { ...restorableEvidence, newest: newestSnapshot, unreadable, checkReport }, now),
+      tampering: await readTamperingEvidence(
+        cluster,
+        { ...restorableEvidence, newest: newestSnapshot, unreadable, checkReport },
+        now,
+      ),
       acknowledged:
         hasChangeLog || massDeletions.length > 0 ? await readAcknowledgements(cluster) : undefined,
     },

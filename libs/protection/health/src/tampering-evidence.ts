@@ -1,4 +1,13 @@
-import { type Cluster, describeTampering, findTampering, listJournal, listObjectsNewerThanRecord, journalPrefix, type Marker, snapshotRecordName } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  describeTampering,
+  findTampering,
+  listJournal,
+  listObjectsNewerThanRecord,
+  journalPrefix,
+  type Marker,
+  snapshotRecordName,
+} from '@etcd-kloset/kloset';
 import { type ClusterEvidence } from './problems/evidence.ts';
 
 /** What the reader has already found. Each of these can be a sign of tampering. */
@@ -31,5 +40,7 @@ export async function readTamperingEvidence(
 /** A host can write any report, so its shape is not trusted. */
 function listTamperedNames(checkReport: Marker | undefined): string[] {
   const found = [checkReport?.['found']].flat() as ({ object?: unknown; problem?: unknown } | undefined)[];
-  return found.flatMap((each) => (each?.problem === 'deleted' || each?.problem === 'overwritten' ? String(each.object) : []));
+  return found.flatMap((each) =>
+    each?.problem === 'deleted' || each?.problem === 'overwritten' ? String(each.object) : [],
+  );
 }

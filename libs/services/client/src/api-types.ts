@@ -1838,6 +1838,7 @@ export interface components {
           | 'api.interrupted'
           | 'worker.stopped'
           | 'follower.stopped'
+          | 'store.tampered'
           | 'policy.violated'
           | 'etcd.data-lost'
           | 'etcd.mass-deletion'
@@ -1900,6 +1901,7 @@ export interface components {
           | 'api.interrupted'
           | 'worker.stopped'
           | 'follower.stopped'
+          | 'store.tampered'
           | 'policy.violated'
           | 'etcd.data-lost'
           | 'etcd.mass-deletion'
@@ -5687,6 +5689,7 @@ export interface components {
         | 'api.interrupted'
         | 'worker.stopped'
         | 'follower.stopped'
+        | 'store.tampered'
         | 'policy.violated'
         | 'etcd.data-lost'
         | 'etcd.mass-deletion'
@@ -14225,6 +14228,11 @@ export interface operations {
     };
     requestBody: {
       content: {
+        /**
+         * @example {
+         *       "cluster": "edge-1"
+         *     }
+         */
         'application/json': components['schemas']['ClusterKeyRequest'];
       };
     };

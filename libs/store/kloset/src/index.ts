@@ -50,7 +50,6 @@ export {
 export {
   chunkName,
   clusterPrefix,
-  journalPrefix,
   listClusterPrefixes,
   CLUSTERS_PREFIX,
   clusterConfigObjectName,
@@ -541,4 +540,9 @@ export {
   rethrowWithTampering,
   TAMPERING_ADVICE,
 } from './tampering/explain-missing-backups.ts';
-export { findTampering, listObjectsNewerThanRecord, recordTampering, sampleForTampering } from './tampering/watch-for-tampering.ts';
+export {
+  findTampering,
+  listObjectsNewerThanRecord,
+  recordTampering,
+  sampleForTampering,
+} from './tampering/watch-for-tampering.ts';

@@ -104,7 +104,9 @@ export const STORE_FAILURES: readonly FailureRow[] = [
     async cause(site) {
       await site.backUp();
       const listing = await servers.get(site)!.request('GET', `/${BUCKET}?list-type=2`);
-      await servers.get(site)!.request('DELETE', `/${BUCKET}/${/<Key>([^<]*\/snapshots\/.*?)</.exec(listing)![1]!}`);
+      await servers
+        .get(site)!
+        .request('DELETE', `/${BUCKET}/${/<Key>([^<]*\/snapshots\/.*?)</.exec(listing)![1]!}`);
       await site.backUp();
     },
     async remedy(site) {

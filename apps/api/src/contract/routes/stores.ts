@@ -164,7 +164,10 @@ export const createClusterKey = defineRoute({
   role: 'admin',
   unlimited: true,
   params: storeParams,
-  body: { schema: z.strictObject({ cluster }).meta({ id: 'ClusterKeyRequest' }), example: { cluster: 'edge-1' } },
+  body: {
+    schema: z.strictObject({ cluster }).meta({ id: 'ClusterKeyRequest' }),
+    example: { cluster: 'edge-1' },
+  },
   answers: {
     200: {
       description: 'The cluster is listed after the command has made its first backup.',

@@ -12,13 +12,22 @@ const CAUSES_AFTER_TAMPERING: Partial<Record<ProblemCode, string>> = {
 };
 
 /** Adds the finding about tampering, and corrects the findings that would misdescribe it. */
-export function withTampering(findings: Iterable<Finding>, tampering: ClusterEvidence['tampering']): Iterable<Finding> {
+export function withTampering(
+  findings: Iterable<Finding>,
+  tampering: ClusterEvidence['tampering'],
+): Iterable<Finding> {
   if (tampering === undefined) return findings;
   return [
-    { code: 'store.tampered', cause: `The backups were tampered with: ${tampering.message}. The storage still has its original.`, remedy: TAMPERING_ADVICE },
+    {
+      code: 'store.tampered',
+      cause: `The backups were tampered with: ${tampering.message}. The storage still has its original.`,
+      remedy: TAMPERING_ADVICE,
+    },
     ...Array.from(findings, (finding) => {
       const cause = CAUSES_AFTER_TAMPERING[finding.code];
-      return cause === undefined ? finding : { ...finding, cause, remedy: 'Undo the tampering first.', action: undefined };
+      return cause === undefined
+        ? finding
+        : { ...finding, cause, remedy: 'Undo the tampering first.', action: undefined };
     }),
   ];
 }

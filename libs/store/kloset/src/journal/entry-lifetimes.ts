@@ -41,6 +41,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     request: TRANSIENT,
     retention: LOCAL_RECORD,
     stored: TRANSIENT,
+    tampering: LOCAL_RECORD,
   }),
 );
 

@@ -13,6 +13,7 @@ import {
   type RootFilesCopy,
   type StoreFile,
 } from './root-files.ts';
+import { requireNotTampered } from '../tampering/explain-missing-backups.ts';
 
 const MAX_STORE_FILE_BYTES = 65_536;
 
@@ -224,7 +225,10 @@ async function reconstructStoreFile(
   expectedStoreIds: readonly string[],
   error: KlosetStoreError | StorageError,
 ): Promise<StoreFile> {
-  if (error.code !== 'object.missing') throw error;
+  if (error.code !== 'object.missing') {
+    if (error instanceof KlosetStoreError) await requireNotTampered(storage, STORE_FILE, error);
+    throw error;
+  }
   const { url } = storage;
   const oldestObject = await findOldestKeyOrClusterObject(storage);
   if (oldestObject === undefined) {

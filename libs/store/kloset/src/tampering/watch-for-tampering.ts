@@ -7,14 +7,17 @@ import * as z from 'zod';
 import { readRecordWithoutDecrypting, type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { BEFORE_ORDINARY_IDS } from '../format/change-log-names.ts';
-import { chunkName, tableName,
+import {
+  chunkName,
+  tableName,
   changeLogPrefix,
   clusterPrefix,
   formatIdTime,
   parseObjectName,
   snapshotRecordName,
 } from '../format/object-names.ts';
-import { listJournal,
+import {
+  listJournal,
   appendJournalEntry,
   type JournalEntryType,
   type JournalObject,
@@ -53,7 +56,8 @@ const SAMPLES = {
   }),
   newestSegments: (id, now) => ({
     prefix: changeLogPrefix(id),
-    after: changeLogPrefix(id) + formatIdTime(new Date(+now - HOUR_MS)), limit: 100,
+    after: changeLogPrefix(id) + formatIdTime(new Date(+now - HOUR_MS)),
+    limit: 100,
   }),
   // This prefix covers `keys/` and `kloset.json`.
   rootFiles: () => ({ prefix: 'k', limit: 50 }),
@@ -68,7 +72,11 @@ const SAMPLE_PERIOD_MS = 230_000;
 const ROUND_MS = 60_000;
 
 /** Takes the periodic samples if they have become due since the previous round. @throws StorageError */
-export function sampleForTampering(cluster: ClusterFolder, previousRound: Date, now: Date): Promise<TamperedObject | undefined> {
+export function sampleForTampering(
+  cluster: ClusterFolder,
+  previousRound: Date,
+  now: Date,
+): Promise<TamperedObject | undefined> {
   const isDue = Math.floor(+now / SAMPLE_PERIOD_MS) !== Math.floor(+previousRound / SAMPLE_PERIOD_MS);
   return searchSamples(cluster, now, isDue ? PERIODIC_SAMPLES : []);
 }
@@ -122,7 +130,10 @@ export async function findTampering(
   const { storage, memo } = cluster.store;
   const isContinued = memo?.isContinued === true;
   const recordedNames = await readFindings(cluster, journal, +now - FINDING_LIFETIME_MS);
-  for (const name of new Set([...recordedNames, ...(isContinued ? [] : doubtedNames.slice(0, MAX_EXAMINED))])) {
+  for (const name of new Set([
+    ...recordedNames,
+    ...(isContinued ? [] : doubtedNames.slice(0, MAX_EXAMINED)),
+  ])) {
     const tampered = await confirmAny(storage, await listHistories(storage, name, { limit: 10 }));
     if (tampered !== undefined) return tampered;
   }
@@ -132,7 +143,11 @@ export async function findTampering(
 }
 
 /** Tells the other monitors of a finding, and keeps it open after the samples have moved on. @throws StorageError */
-export async function recordTampering(cluster: Cluster, object: string | undefined, now: Date): Promise<void> {
+export async function recordTampering(
+  cluster: Cluster,
+  object: string | undefined,
+  now: Date,
+): Promise<void> {
   if (object === undefined) return;
   const journal = await listJournal(cluster);
   if ((await readFindings(cluster, journal, +now - FINDING_LIFETIME_MS / 2)).includes(object)) return;

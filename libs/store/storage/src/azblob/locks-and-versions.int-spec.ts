@@ -2,6 +2,7 @@ import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { openWithEnvironment } from './testing/open-with-environment.ts';
 import { startVersionedServer, type VersionedServer } from './testing/versioned-server.ts';
+import { viewAsOf } from '../view-as-of.ts';
 
 const DAY = 86_400_000;
 const inDays = (days: number): Date => new Date(Math.floor(Date.now() / 1000) * 1000 + days * DAY);
@@ -179,6 +180,18 @@ describe('older versions', () => {
     expect(await storage.versions!.removed!('')).toMatchObject([{ name: 'a', size: 14 }]);
     expect(await storage.put('a', Buffer.from('the first'))).toBe('created');
     expect(await storage.versions!.removed!('')).toEqual([]);
+  });
+
+  it('are listed newest first, and read through a view, after an overwrite was undone', async () => {
+    await storage.put('a', Buffer.from('the first'));
+    server.overwrite('a', 'junk');
+    await storage.versions!.putOver!('a', Buffer.from('the first'));
+    expect(await storage.versions!.history!('')).toMatchObject([
+      { versions: [{ isCurrent: true }, { size: 4 }, { isCurrent: false }] },
+    ]);
+    server.deleteKeepingVersions('a');
+    expect(String(await (await viewAsOf(storage, inDays(1))).get('a'))).toBe('the first');
+    expect(await (await viewAsOf(storage, new Date(0))).stat('a')).toBeUndefined();
   });
 
   it('are all removed by delete', async () => {
