@@ -25,6 +25,7 @@ import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
 import { readStoredEvidence, type StoredEvidence, type ReadOptions } from './stored-evidence.ts';
+import { readTamperingEvidence } from './tampering-evidence.ts';
 
 /** The evidence about a cluster, and what the list of problems says about it. */
 export interface ClusterState extends StoredEvidence {

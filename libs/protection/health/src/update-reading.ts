@@ -7,6 +7,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hash } from 'node:crypto';
 import {
+  recordTampering,
+  sampleForTampering,
   type Cluster,
   clusterPrefix,
   findKeyLosses,
@@ -64,6 +66,7 @@ const UNANNOUNCED_ENDS: readonly ProblemCode[] = [
   'change-log.mismatch',
   'change-log.unusable',
   'etcd.mass-deletion',
+  'store.tampered',
 ];
 /** A worker can die after it has stored a report or a damage note, but before it has announced that in the journal. */
 const REPORTS_LISTED_EVERY_MS = 30 * 60_000;
@@ -94,6 +97,7 @@ async function readCompletely(cluster: Cluster, options: ReadOptions): Promise<C
     changeLog.objects.length > 0 ||
     (await listClustersWithChangeLog(cluster.store))?.has(cluster.id) === true;
   const stored = await readStoredEvidence(cluster, hasChangeLog, options);
+  await recordTampering(cluster, stored.operations?.tampering?.object, now);
   const recordPrefix = snapshotRecordName(cluster.id, '');
   const watched =
     objects.length <= SMALL_FOLDER_OBJECTS
@@ -135,6 +139,9 @@ async function advance(
   if (problems.some(({ code }) => UNANNOUNCED_ENDS.includes(code)) || stored.unreadable.length > 0)
     return undefined;
   if ((await digestJournal(cluster, journal.since)) !== journal.digest) return undefined;
+  // The hosts of `setup` take these samples themselves, and record a finding in the journal.
+  if (stored.policy?.managedBy !== 'setup' && (await sampleForTampering(cluster, previous.checkedAt, now)))
+    return undefined;
   const areReportsDue =
     Math.floor(+now / REPORTS_LISTED_EVERY_MS) !== Math.floor(+previous.checkedAt / REPORTS_LISTED_EVERY_MS);
   if (areReportsDue && (await digestReports(cluster)) !== previous.reportsDigest) return undefined;
