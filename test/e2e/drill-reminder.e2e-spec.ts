@@ -94,6 +94,12 @@ await describeWith(requireEtcd(), 'the reminder to test a restore', (tools) => {
     ]);
   });
 
+  it('is recorded as an incident by the unit', async () => {
+    expect(await cluster.json('audit')).toMatchObject({
+      clusters: [{ incidents: [{ code: 'drill.overdue', endedAt: null }] }],
+    });
+  });
+
   it('is cleared by a drill for another 90 days', async () => {
     await cluster.json('drill', '--etcd', tools.etcd, '--etcdutl', tools.etcdutl!);
     expect(await listProblems(89)).toEqual([]);

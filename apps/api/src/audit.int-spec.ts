@@ -7,6 +7,7 @@ import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { type CloudEvent, emitEvent } from '@etcd-kloset/jobs/internal';
 import { describeWith, requireEtcd, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
+import { clusterByName, recordAccess } from '@etcd-kloset/kloset';
 import { call, until } from './spec-support/call.ts';
 import { openEventStream } from './spec-support/read-events.ts';
 import { type KeyName } from './spec-support/test-api.ts';
@@ -52,8 +53,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
   afterAll(() => void receiver.close());
 
   const authorize = (key: KeyName) => ({ authorization: `Bearer ${system.api.tokens[key]}` });
-  const readAudit = async (cluster = 'shop') =>
-    (await call(system.api, 'readAuditReport', 200, { key: 'viewer', query: { cluster } })).body.items[0]!;
+  const readAudit = async () =>
+    (await call(system.api, 'readAuditReport', 200, { key: 'viewer', query: { cluster: 'shop' } })).body
+      .items[0]!;
   const download = async (key: KeyName): Promise<number> => {
     const response = await fetch(`${system.api.url}/v1/snapshots/${snapshot}/download`, {
       headers: authorize(key),
@@ -132,14 +134,37 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     expect(await download('requester')).toBe(403);
   });
 
-  it('names the caller who registered a cluster', async () => {
+  it('names the caller who registered a cluster, also after it was retired', async () => {
     await call(system.api, 'putCluster', 201, {
       params: { cluster: 'new' },
       body: { store: 'main', endpoints: system.etcd.endpoints },
     });
-    expect((await readAudit('new')).access).toContainEqual(
+    await system.store.backUp('new', system.etcd.endpoints);
+    await call(system.api, 'deleteCluster', 204, { params: { cluster: 'new' } });
+    const { body } = await until(
+      () => call(system.api, 'readAuditReport', 200),
+      (page) => page.body.items.length === 3,
+    );
+    expect(body.items[1]!.access).toContainEqual(
       expect.objectContaining({ actor: 'admin', action: 'cluster', detail: 'registered' }),
     );
+  });
+
+  it('emits an event for a recovery on the command line', async () => {
+    const { store, ring } = await system.api.boot.stores.open('main', 'read');
+    await recordAccess(
+      clusterByName(store, ring, 'blue'),
+      { action: 'recover', detail: 'on cp1' },
+      { actor: 'ann@laptop', warn: jest.fn() },
+    );
+    const stream = await openEventStream(`${system.api.url}/v1/events?type=restore.started`, {
+      ...authorize('viewer'),
+      'last-event-id': '0-0',
+    });
+    expect((await stream.next())!.data).toMatchObject({
+      data: { cluster: 'blue', requestedBy: 'ann@laptop' },
+    });
+    stream.close();
   });
 
   it('keeps downloads and reads when Redis is emptied, and reports them only to their team', async () => {

@@ -1,14 +1,14 @@
 import { type ClusterAudit, type Period, readClusterAudit, resolveReportPeriod } from '@etcd-kloset/audit';
 import { UsageError } from '@etcd-kloset/errors';
 import { clusterByName } from '@etcd-kloset/kloset';
-import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
+import { BOOT, type Boot, type Principal, maySeeCluster } from '@etcd-kloset/platform';
 import { createLimiter, mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type InputOf } from '../contract/route.ts';
 import { type readAuditReport } from '../contract/routes/audit.ts';
-import { type Page, paginate } from '../http/pagination.ts';
+import { type Page, paginate, compareByKey } from '../http/pagination.ts';
 
 type ReportQuery = InputOf<typeof readAuditReport>['query'];
 
@@ -29,7 +29,9 @@ export class AuditReportService {
     if (query.store !== undefined) this.boot.stores.config(query.store);
     const clusters =
       query.cluster === undefined
-        ? await this.clusterAccess.listVisible(caller)
+        ? [...(await this.clusterAccess.listAll()), ...this.clusterAccess.listRetired()]
+            .filter(({ labels }) => maySeeCluster(caller, labels))
+            .sort(compareByKey(({ name }) => name))
         : [await this.clusterAccess.requireClusterOrLastKnown(caller, query.cluster)];
     const page = paginate(
       clusters.filter(({ store }) => store === (query.store ?? store)),

@@ -2,7 +2,7 @@ import { deserialize, serialize } from 'node:v8';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type ClusterReading, updateReading } from '@etcd-kloset/health';
 import { toRedisError } from '@etcd-kloset/jobs/internal';
-import { clusterByName } from '@etcd-kloset/kloset';
+import { clusterByName, type JournalObject } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
@@ -10,6 +10,7 @@ import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster } from '../store-index/store-state.ts';
 import { SharedReading } from './shared-readings.ts';
+import { emitRestoreEvents } from '../audit/emit-restore-events.ts';
 
 export type ClusterPlace = Pick<RegisteredCluster, 'name' | 'store'>;
 
@@ -29,6 +30,7 @@ interface Entry {
   changesRead: number;
   /** The last record in the index when the last update began. */
   indexedId?: string | undefined;
+  handledAccessIds?: readonly string[] | undefined;
   update?: Promise<void> | undefined;
 }
 
@@ -127,7 +129,12 @@ export class ReadingsService {
     }
     const indexedId = this.#findLastIndexedId(place);
     const previous = changes === changesRead && isYoungerThan(readMs, reading?.readAt) ? reading : undefined;
-    const updated = await updateReading(cluster, previous, { now, massDeletion: opened.config.massDeletion });
+    let journal: readonly JournalObject[] = [];
+    const updated = await updateReading(cluster, previous, {
+      onJournalListed: (listed) => (journal = listed),
+      now,
+      massDeletion: opened.config.massDeletion,
+    });
     // The reading is copied, because its ids are slices that would keep whole listings in memory.
     const bytes = serialize(updated);
     Object.assign(entry, { indexedId, changesRead: changes });
@@ -138,6 +145,9 @@ export class ReadingsService {
     if (entry.error !== undefined) return;
     entry.reading = deserialize(bytes) as ClusterReading;
     await this.#tryRedis(() => shared.save(updated));
+    entry.handledAccessIds = await this.#tryRedis(() =>
+      emitRestoreEvents(fastRedis, place, cluster, journal, entry.handledAccessIds),
+    );
     if ((updated.lastRecordId ?? '') > (this.#findLastIndexedId(place) ?? ''))
       await this.#storeIndex.scanCluster(place.store, place.name);
   }

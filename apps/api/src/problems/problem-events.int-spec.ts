@@ -123,4 +123,11 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
     expect(await emitLag(14, 7, 600)).toMatchObject([{ type: 'cluster.caught-up' }]);
     expect([await emitLag(100, 7, null), await emitLag(200, 7)]).toEqual([[], []]);
   });
+
+  it('give the real lag of a follower that runs on the hosts', async () => {
+    const follower = { storedUntil: minute(300).toISOString(), maxLagMs: 5 * 60_000 };
+    expect(await emitAt(minute(310), { ...backedUp('hosts', minute(310)), follower })).toMatchObject([
+      { type: 'cluster.behind', data: { behindMs: 10 * 60_000 } },
+    ]);
+  });
 });

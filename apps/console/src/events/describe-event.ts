@@ -141,6 +141,7 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
       `To ${requestedBy}${purpose === undefined ? '' : ` for ${purpose}`}${approvedBy === undefined ? '' : `, approved by ${approvedBy}`}`,
   ],
   'snapshot.downloaded': ['people', 'none', 'Snapshot downloaded', describeRequester],
+  'restore.started': ['people', 'none', 'Restore started', describeRequester],
   'values.read': [
     'people',
     'none',

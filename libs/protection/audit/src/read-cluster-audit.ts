@@ -16,6 +16,8 @@ import {
   AGREEMENT_ENTRY,
   JOURNAL_RETENTION_MS,
   OVERRIDE_ENTRY,
+  findRetirementTime,
+  readClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { type ClusterAudit } from './audit-schema.ts';
 import { INCIDENT_ENTRY, joinIncidentEntries } from './incidents.ts';
@@ -53,6 +55,9 @@ export async function readClusterAudit(
   const { snapshots } = evidence;
   const { history } = policy;
   const knownSinceMs = findEarliest([listing.createdAt, history[0]?.time, snapshots[0]?.time]);
+  const retiredAtMs = findEarliest([
+    findRetirementTime(await readClusterDefinition(cluster), snapshots.at(-1)?.time),
+  ]);
   const firstMonitoredPolicy = history.find((entry) => (entry.policy?.managedBy ?? 'cli') !== 'cli');
   const findRecordingStart = (times: readonly (Date | undefined)[]): string | null => {
     const startMs = Math.max(findEarliest(times), +now - JOURNAL_RETENTION_MS, period.start);
@@ -62,7 +67,7 @@ export async function readClusterAudit(
     cluster: name,
     from: toTimestamp(period.start),
     to: toTimestamp(period.end),
-    ...assessRpo({ snapshots, objectives: listObjectives(history), knownSinceMs }, period),
+    ...assessRpo({ snapshots, objectives: listObjectives(history), knownSinceMs, retiredAtMs }, period),
     locks: assessLocks(locks.entries, period),
     testRestores: evidence.testRestores
       .filter(isInPeriod)

@@ -12,13 +12,20 @@ interface RpoEvidence {
   readonly objectives: readonly (Period & { readonly rpoMs: number })[];
   /** The earliest time at which the store knew the cluster. */
   readonly knownSinceMs: number;
+  /** No backup is expected after this time. It is Infinity for an active cluster. */
+  readonly retiredAtMs: number;
 }
 
 export function assessRpo(
   evidence: RpoEvidence,
   period: Period,
 ): Pick<ClusterAudit, 'rpo' | 'longestGap' | 'days'> {
-  const { snapshots, objectives, knownSinceMs } = evidence;
+  const { snapshots, knownSinceMs, retiredAtMs } = evidence;
+  const endAtRetirement = <P extends Period>(each: P): P => ({
+    ...each,
+    end: Math.min(each.end, retiredAtMs),
+  });
+  const objectives = evidence.objectives.map(endAtRetirement);
   const backupTimes = snapshots.flatMap(({ time, countsTowardsRpo }) =>
     countsTowardsRpo ? Date.parse(time) : [],
   );
@@ -41,7 +48,7 @@ export function assessRpo(
   const applied = objectives.filter((objective) => measureWithin([objective], period) > 0);
   return {
     rpo: { ...measure(period), objectivesSeconds: [...new Set(applied.map(({ rpoMs }) => rpoMs / 1000))] },
-    longestGap: findLongestGap([knownSinceMs, ...backupTimes], unrecorded, period),
+    longestGap: findLongestGap([knownSinceMs, ...backupTimes], unrecorded, endAtRetirement(period)),
     days: splitIntoDays(period).map((day) => {
       const times = measure(day);
       return {

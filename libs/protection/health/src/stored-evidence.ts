@@ -34,6 +34,7 @@ import {
   listMissingObjects,
   withReadMemo,
   reviewHistory,
+  findRetirementTime,
 } from '@etcd-kloset/kloset';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
 import { findExpiringLock } from './expiring-locks.ts';
@@ -186,10 +187,7 @@ export async function readStoredEvidence(
     policy,
     followerExpectedSince:
       history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
-    retiredAt:
-      definition?.removed === true && definition.created >= (newestSnapshot?.time ?? '')
-        ? definition.created
-        : undefined,
+    retiredAt: findRetirementTime(definition, newestSnapshot?.time),
     taskResults: await readTaskResults(cluster, journal),
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
     lastLoggedDeletion,

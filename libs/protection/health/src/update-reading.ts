@@ -27,6 +27,7 @@ import {
   snapshotRecordName,
   type SnapshotSummary,
   withReadMemo,
+  type JournalObject,
 } from '@etcd-kloset/kloset';
 import { type ObjectInfo } from '@etcd-kloset/storage';
 import { advanceChangeLog, type ChangeLogPosition, readChangeLogPosition } from './change-log-position.ts';
@@ -73,11 +74,16 @@ const REPORTS_LISTED_EVERY_MS = 30 * 60_000;
 /** A snapshot that follows its parent sooner than this was probably taken by hand, to fix something. */
 const MIN_SCHEDULED_GAP_MS = 4 * 60_000;
 
+interface UpdateOptions extends ReadOptions {
+  /** Receives the journal, or at least its entries since the previous reading, so that the caller need not list it too. */
+  readonly onJournalListed?: (journal: readonly JournalObject[]) => void;
+}
+
 /** @param previous undefined reads the whole cluster @throws StorageError */
 export async function updateReading(
   cluster: Cluster,
   previous: ClusterReading | undefined,
-  options: ReadOptions,
+  options: UpdateOptions,
 ): Promise<ClusterReading> {
   const advanced =
     previous?.epoch === cluster.ring.epoch ? await advance(cluster, previous, options) : undefined;
@@ -85,12 +91,14 @@ export async function updateReading(
 }
 
 /** @param cluster lists each folder only once, so the positions and the evidence describe the same objects */
-async function readCompletely(cluster: Cluster, options: ReadOptions): Promise<ClusterReading> {
+async function readCompletely(cluster: Cluster, options: UpdateOptions): Promise<ClusterReading> {
   const { now } = options;
   // The journal is listed first, because a change is announced there after it was stored.
-  const lastEntry = (await listJournal(cluster)).at(-1);
+  const entries = await listJournal(cluster);
+  options.onJournalListed?.(entries);
+  const lastEntry = entries.at(-1);
   const since = new Date(Math.max(0, Math.min(+now, +(lastEntry?.time ?? 0)) - JOURNAL_TOLERANCE_MS));
-  const journal = { since, digest: await digestJournal(cluster, since) };
+  const journal = { since, digest: digestJournal(await listJournal(cluster, { since })) };
   const objects = await listObjects(cluster, { prefix: clusterPrefix(cluster.id) });
   const changeLog = await readChangeLogPosition(cluster, now);
   const hasChangeLog =
@@ -129,7 +137,7 @@ async function readCompletely(cluster: Cluster, options: ReadOptions): Promise<C
 async function advance(
   cluster: Cluster,
   previous: ClusterReading,
-  options: ReadOptions,
+  options: UpdateOptions,
 ): Promise<ClusterReading | undefined> {
   const { now } = options;
   const { journal, folder } = previous;
@@ -138,7 +146,9 @@ async function advance(
   const { problems } = listProblems({ clusters: [evidence], stores: [] }, { now });
   if (problems.some(({ code }) => UNANNOUNCED_ENDS.includes(code)) || stored.unreadable.length > 0)
     return undefined;
-  if ((await digestJournal(cluster, journal.since)) !== journal.digest) return undefined;
+  const entries = await listJournal(cluster, { since: journal.since });
+  options.onJournalListed?.(entries);
+  if (digestJournal(entries) !== journal.digest) return undefined;
   // The hosts of `setup` take these samples themselves, and record a finding in the journal.
   if (stored.policy?.managedBy !== 'setup' && (await sampleForTampering(cluster, previous.checkedAt, now)))
     return undefined;
@@ -227,10 +237,8 @@ async function listObjects(
   return objects;
 }
 
-async function digestJournal(cluster: Cluster, since: Date): Promise<string> {
-  return digest(
-    (await listJournal(cluster, { since })).filter(({ type }) => !IGNORED_ENTRY_TYPES.includes(type)),
-  );
+function digestJournal(entries: readonly JournalObject[]): string {
+  return digest(entries.filter(({ type }) => !IGNORED_ENTRY_TYPES.includes(type)));
 }
 
 async function digestReports(cluster: Cluster): Promise<string> {

@@ -1552,6 +1552,7 @@ export interface components {
       | components['schemas']['EventValuesReadOutput']
       | components['schemas']['EventTicketIssuedOutput']
       | components['schemas']['EventSnapshotDownloadedOutput']
+      | components['schemas']['EventRestoreStartedOutput']
       | components['schemas']['EventStoreUnreachableOutput']
       | components['schemas']['EventStoreReachableOutput']
       | components['schemas']['EventStoreFullOutput']
@@ -1668,7 +1669,7 @@ export interface components {
         missedSeconds: number;
         /** @enum {string} */
         rpo: 'met' | 'missed' | 'unknown';
-        /** @description The time without a stored RPO, or without evidence of the snapshots. */
+        /** @description The time to which no stored RPO applies, or without evidence of the snapshots. */
         unknownSeconds: number;
       }[];
       /** Format: date-time */
@@ -1708,7 +1709,7 @@ export interface components {
         missedSeconds: number;
         /** @description The RPOs that applied during the period. */
         objectivesSeconds: number[];
-        /** @description The time without a stored RPO, or without evidence of the snapshots. */
+        /** @description The time to which no stored RPO applies, or without evidence of the snapshots. */
         unknownSeconds: number;
       };
       testRestores: {
@@ -2212,6 +2213,7 @@ export interface components {
           | 'values.read'
           | 'ticket.issued'
           | 'snapshot.downloaded'
+          | 'restore.started'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'
@@ -3933,6 +3935,59 @@ export interface components {
        * @enum {string}
        */
       type: 'request.refused';
+    };
+    EventRestoreStarted: {
+      data: {
+        cluster: string;
+        detail: string;
+        requestedBy: string;
+        revision?: number;
+        snapshot?: string;
+        store: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /** @constant */
+      type: 'restore.started';
+    };
+    EventRestoreStartedOutput: {
+      data: {
+        cluster: string;
+        detail: string;
+        requestedBy: string;
+        revision?: number;
+        snapshot?: string;
+        store: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /**
+       * @description discriminator enum property added by openapi-typescript
+       * @enum {string}
+       */
+      type: 'restore.started';
     };
     EventRetentionResumed: {
       data: {
@@ -6911,6 +6966,7 @@ export interface components {
         | 'values.read'
         | 'ticket.issued'
         | 'snapshot.downloaded'
+        | 'restore.started'
         | 'store.unreachable'
         | 'store.reachable'
         | 'store.full'
@@ -10141,6 +10197,7 @@ export interface operations {
           | 'values.read'
           | 'ticket.issued'
           | 'snapshot.downloaded'
+          | 'restore.started'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'

@@ -149,6 +149,7 @@ export {
   listClusters,
   listClusterConfigNumbers,
   MAX_CONFIG_BYTES,
+  findRetirementTime,
   readClusterDefinition,
   requireIntactClusterConfigObject,
   type StoredDefinition,

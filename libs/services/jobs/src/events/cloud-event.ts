@@ -160,6 +160,7 @@ const idBuildersByType: IdBuilders = {
   'values.read': undefined,
   'ticket.issued': undefined,
   'snapshot.downloaded': undefined,
+  'restore.started': undefined,
   'store.unreachable': undefined,
   'store.reachable': undefined,
   'store.full': undefined,

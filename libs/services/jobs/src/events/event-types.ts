@@ -289,6 +289,15 @@ export const eventSchemas = {
     revision: z.number().optional(),
     requestedBy: z.string(),
   }),
+  /** An audit event: the cluster's journal shows that a restore or a recovery began, for example on the command line. */
+  'restore.started': z.object({
+    cluster: clusterName,
+    store: storeName,
+    snapshot: z.string().optional(),
+    revision: z.number().optional(),
+    requestedBy: z.string(),
+    detail: z.string(),
+  }),
   'store.unreachable': z.object({ store: storeName, error: failure }),
   'store.reachable': z.object({ store: storeName }),
   /** The store rejected a write for lack of space. Its backups wait, and do not read etcd, until `store.writable`. */

@@ -119,6 +119,7 @@ export const SAMPLES: { readonly [Type in EventType]: EventData<Type> } = {
     approvedBy: 'kubernetes-admin',
   },
   'snapshot.downloaded': { ...cluster, snapshot: RESULT.snapshot, requestedBy: 'shop' },
+  'restore.started': { ...cluster, requestedBy: 'ann@laptop', detail: 'recover: on cp1' },
   'store.unreachable': { store: 'main', error },
   'store.reachable': { store: 'main' },
   'store.full': { store: 'main', error },

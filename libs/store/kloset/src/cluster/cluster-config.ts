@@ -8,12 +8,7 @@ import {
   snapshotRecordName,
 } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import {
-  type Cluster,
-  clusterById,
-  readSummary,
-  withoutCacheOrOlderVersions,
-} from './cluster-folder.ts';
+import { type Cluster, clusterById, readSummary, withoutCacheOrOlderVersions } from './cluster-folder.ts';
 import { type Store } from '../store/store.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
 import { decodeHeader, requireClusterNameMatchesFolder } from '../objects/header.ts';
@@ -169,7 +164,8 @@ async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promi
 
 /** Skips unreadable objects. `check` reports them. */
 async function readClusterName(cluster: Cluster): Promise<string | undefined> {
-  const listSnapshotIds = (): Promise<string[]> => listIds(cluster.store, snapshotRecordName(cluster.id, ''), undefined);
+  const listSnapshotIds = (): Promise<string[]> =>
+    listIds(cluster.store, snapshotRecordName(cluster.id, ''), undefined);
   const configIds = await listClusterConfigNumbers(cluster);
   for (const id of configIds.reverse()) {
     const config = await tryReadClusterConfigObject(cluster, id);
@@ -442,4 +438,14 @@ export async function putClusterConfigObject(
 function isCorruptionError(error: unknown): boolean {
   if (!(error instanceof KlosetStoreError)) throw error;
   return error.code !== 'key.epoch' && error.code !== 'store.newer-format';
+}
+
+/** Returns when an administrator retired a cluster, unless it has been backed up since. */
+export function findRetirementTime(
+  definition: StoredDefinition | undefined,
+  newestSnapshotTime = '',
+): string | undefined {
+  return definition?.removed === true && definition.created >= newestSnapshotTime
+    ? definition.created
+    : undefined;
 }
