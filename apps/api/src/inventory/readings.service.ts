@@ -2,7 +2,7 @@ import { deserialize, serialize } from 'node:v8';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type ClusterReading, updateReading } from '@etcd-kloset/health';
 import { toRedisError } from '@etcd-kloset/jobs/internal';
-import { clusterByName, type JournalObject } from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName, type JournalObject } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
@@ -44,6 +44,9 @@ const AT_ONCE: MaxAges = { checkMs: 0, readMs: Infinity };
 /** Keeps the last reading of each cluster's stored state. It stays readable while a store or Redis is unavailable. */
 @Injectable()
 export class ReadingsService {
+  /** Lets backup requests be found without another listing. */
+  onJournalListed:
+    ((place: ClusterPlace, cluster: Cluster, journal: readonly JournalObject[]) => void) | undefined;
   readonly #entries = new Map<string, Entry>();
   readonly #boot: Pick<Boot, 'config' | 'fastRedis' | 'log' | 'stores'>;
   readonly #redisMonitor: RedisMonitor;
@@ -135,6 +138,7 @@ export class ReadingsService {
       now,
       massDeletion: opened.config.massDeletion,
     });
+    this.onJournalListed?.(place, cluster, journal);
     // The reading is copied, because its ids are slices that would keep whole listings in memory.
     const bytes = serialize(updated);
     Object.assign(entry, { indexedId, changesRead: changes });

@@ -5,7 +5,7 @@ import {
   type RequestJob,
   REQUESTS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
-import { type Boot, PlatformError } from '@etcd-kloset/platform';
+import { type Boot, PlatformError, type RegisteredCluster } from '@etcd-kloset/platform';
 import { type Job, type Worker } from 'bullmq';
 import { ApiError } from '../api-error.ts';
 import { assignRequestToBackup, type Dispatched } from '../backups/assign-request-to-backup.ts';
@@ -13,10 +13,17 @@ import { type Queues, startWorker } from '../queues/queues.ts';
 import { getLegacyDueTime, startScheduledBackup } from '../schedules/start-due-backups.ts';
 import { refuseRequest } from './refuse-request.ts';
 
+type FindCluster = (name: string) => Promise<RegisteredCluster | undefined>;
+
 /** Starts the worker that turns jobs of the `requests` queue into backups. */
-export function startRequestWorker(boot: Boot, redis: RedisHandle, queues: Queues): Worker {
+export function startRequestWorker(
+  boot: Boot,
+  redis: RedisHandle,
+  queues: Queues,
+  findCluster: FindCluster,
+): Worker {
   const { worker } = startWorker(boot, redis, REQUESTS_QUEUE, (job: RequestsJob) =>
-    processRequest(boot, redis, queues, job),
+    processRequest(boot, redis, queues, findCluster, job),
   );
   worker.on('failed', (job) => {
     // A job without `finishedOn` is tried again.
@@ -39,12 +46,13 @@ async function processRequest(
   boot: Boot,
   redis: RedisHandle,
   queues: Queues,
+  findCluster: FindCluster,
   job: RequestsJob,
 ): Promise<Outcome> {
   const request = job.data;
   // Only an older API version queues scheduled jobs here. Current schedules are handled by `runScheduler`.
   const legacyScheduleDueTime = getLegacyDueTime(job);
-  const cluster = await boot.registry.get(request.cluster);
+  const cluster = await findCluster(request.cluster);
   const backupQueue = cluster === undefined ? undefined : queues.backups.get(cluster.store);
   if (cluster === undefined || backupQueue === undefined) {
     // The cluster was removed after its scheduled job was queued.

@@ -1,8 +1,11 @@
 import { Module } from '@nestjs/common';
+import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
+import { InventoryModule } from '../inventory/inventory.module.ts';
 import { RequestTasks } from './requests.tasks.ts';
 
-/** The queue through which other programs request backups. */
+/** The backups that other programs request through the queue or through a store. */
 @Module({
+  imports: [ClusterAccessModule, InventoryModule],
   providers: [RequestTasks],
 })
 export class RequestsModule {}

@@ -1,0 +1,42 @@
+import { type CloudEvent, failureToError, followBackup, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { type Cluster, type JournalObject, parseIdTime } from '@etcd-kloset/kloset';
+import { type RegisteredCluster } from '@etcd-kloset/platform';
+import { answerBackupRequest, findOpenBackupRequest } from '@etcd-kloset/tasks';
+import { assignRequestToBackup } from '../backups/assign-request-to-backup.ts';
+import { type BackupsQueue } from '../queues/queues.ts';
+import { buildScheduledRequestId } from '../schedules/start-due-backups.ts';
+
+/**
+ * Takes the backup that another installation has requested in the journal of one of this installation's clusters.
+ * Replicas that see the same request share one backup.
+ */
+export async function answerStoreRequest(
+  { redis, queue, signal }: { redis: RedisHandle; queue: BackupsQueue; signal: AbortSignal },
+  definition: RegisteredCluster,
+  cluster: Cluster,
+  journal: readonly JournalObject[],
+): Promise<void> {
+  const request = await findOpenBackupRequest(cluster, journal);
+  if (request === undefined) return;
+  await answerBackupRequest(cluster, request, async () => {
+    const requestId = buildScheduledRequestId(`${request.id} ${definition.name}`, parseIdTime(request.id));
+    await assignRequestToBackup(redis, queue, definition, {
+      version: 1,
+      request: requestId,
+      cluster: definition.name,
+      trigger: 'queue',
+      labels: { ...request.labels, ...definition.labels },
+      // Any writer of the cluster can choose the actor's name, so it must not pass for a local API key.
+      requestedBy: `store:${request.actor}`.slice(0, 100),
+    });
+    for await (const event of followBackup(redis, requestId, { signal })) {
+      if (event.type === 'backup.committed') return (event as CloudEvent<'backup.committed'>).data.result.snapshot;
+      if (event.type === 'backup.failed')
+        throw failureToError((event as CloudEvent<'backup.failed'>).data.error);
+    }
+    throw failureToError({
+      code: 'job.interrupted',
+      message: 'The API stopped before the backup had ended.',
+    });
+  });
+}

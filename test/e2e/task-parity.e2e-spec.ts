@@ -1,0 +1,265 @@
+/* Runs the real maintenance unit and the real maintenance worker on a locked bucket in memory, with a movable clock. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { Writable } from 'node:stream';
+import { mock } from 'node:test';
+import { CONFIG_FILES } from '@etcd-kloset/hosts';
+import {
+  type Cluster,
+  clusterByName,
+  DEFAULT_SETUP_POLICY,
+  encodeCredential,
+  encryptRecord,
+  issueMaintenanceCredential,
+  listJournal,
+  listSnapshots,
+  newTimestampedId,
+  recordPolicy,
+  recordTaskResult,
+  snapshotRecordName,
+} from '@etcd-kloset/kloset';
+import {
+  createMemoryStorage,
+  type MemoryStorage,
+  newStore,
+  sampleSummary,
+} from '@etcd-kloset/kloset/testing';
+import {
+  type Boot,
+  buildConfigurationFromObject,
+  createLogger,
+  createServiceInfrastructure,
+} from '@etcd-kloset/platform';
+import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
+import { readTaskSchedule } from '@etcd-kloset/tasks';
+import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
+import { runCommandLine } from '@etcd-kloset/cli/run';
+import { MaintenanceProcessor } from '@etcd-kloset/store-keeper';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const START_MS = Math.ceil(Date.now() / DAY_MS) * DAY_MS;
+const STORE_URL = 's3://memory?region=us-east-1&endpoint=http://127.0.0.1:1&lock=compliance:30d';
+const HOSTS = ['cp1', 'cp2', 'cp3'];
+const POLICY = {
+  ...DEFAULT_SETUP_POLICY,
+  snapshotIntervalMs: DAY_MS,
+  retention: { daily: 5, weekly: 3, monthly: 6 },
+  lock: { mode: 'compliance', days: 30 },
+} as const;
+const KILLED = new Error('The worker was killed.');
+const folder = temporaryFolder();
+
+await describeWith(requireRedis(), 'the recurring tasks', (program) => {
+  let redis: RedisServer;
+  let storage: MemoryStorage;
+  let cluster: Cluster;
+  let boot: Boot | undefined;
+  /** Once this returns true, no request reaches the storage any more, as if the caller had been killed. */
+  let kills = (): boolean => false;
+  const file = (...names: string[]): string => path.join(folder, cluster.id, ...names);
+  const setTime = (day: number, hour = 0): void =>
+    mock.timers.setTime(START_MS + day * DAY_MS + hour * HOUR_MS);
+
+  beforeAll(async () => void (redis = await RedisServer.start(program)));
+  afterAll(() => redis.stop());
+  beforeEach(() => {
+    mock.timers.enable({ apis: ['Date'] });
+    jest.spyOn(STORAGE_BACKENDS.s3, 'open').mockImplementation(() => Promise.resolve(storage));
+  });
+  afterEach(async () => {
+    mock.timers.reset();
+    jest.restoreAllMocks();
+    await boot?.close();
+    boot = undefined;
+  });
+
+  async function createBucket(): Promise<void> {
+    setTime(0);
+    await boot?.close();
+    storage = createMemoryStorage({
+      lockDays: 30,
+      send: (handle) => (kills() ? Promise.reject(KILLED) : Promise.resolve().then(handle)),
+    });
+    const { store, ring, bundle } = await newStore(storage);
+    cluster = clusterByName(store, ring, 'prod');
+    await recordPolicy(cluster, POLICY);
+    for (const name of HOSTS) {
+      mkdirSync(file(name), { recursive: true });
+      const settings = {
+        role: 'member',
+        name,
+        retention: ['--keep-last', '1'],
+        prunes: true,
+        extendsLocks: true,
+        channels: [],
+      };
+      writeFileSync(file(name, CONFIG_FILES.settings), JSON.stringify(settings));
+    }
+    writeFileSync(file('key'), encodeCredential(issueMaintenanceCredential(bundle)), { mode: 0o600 });
+    boot = await createServiceInfrastructure({
+      service: 'store-keeper',
+      config: buildConfigurationFromObject({
+        redis: { url: redis.url, allowNoPersistence: true },
+        stores: { main: { url: STORE_URL, maintenanceKeyFile: file('key') } },
+      }),
+      log: createLogger({ service: 'store-keeper', level: 'error', destination: { write: () => true } }),
+    });
+  }
+
+  async function backUp(day: number): Promise<void> {
+    setTime(day, 1);
+    const summary = sampleSummary({
+      id: `${newTimestampedId(new Date()).slice(0, -8)}00000000`,
+      cluster: 'prod',
+      time: new Date().toISOString(),
+      rows: { total: 0, new: 0 },
+      buckets: [],
+      chunks: { new: 0, total: 0 },
+    });
+    const map = { rowChunks: [], tables: [], bucketChunks: [] };
+    await storage.put(
+      snapshotRecordName(cluster.id, summary.id),
+      encryptRecord(cluster.ring, cluster.id, summary, map, []),
+    );
+  }
+
+  /** @returns the unit's output */
+  async function runUnit(host: string, variables = {}, exitCode = 0): Promise<string> {
+    let output = '';
+    const stream = new Writable({
+      write(text, _encoding, done) {
+        output += String(text);
+        done();
+      },
+    });
+    const environment = {
+      ETCD_KLOSET_STORE: STORE_URL,
+      ETCD_KLOSET_CLUSTER: 'prod',
+      ETCD_KLOSET_KEY_FILE: file('key'),
+      ETCD_KLOSET_CACHE: 'false',
+      ETCD_KLOSET_HOST_CONFIG: file(host),
+      STATE_DIRECTORY: file(host),
+      HOME: file(host),
+      ...variables,
+    };
+    const { signal } = new AbortController();
+    const code = await runCommandLine(['run-unit', 'maintenance'], {
+      stdout: stream,
+      stderr: stream,
+      environment,
+      signal,
+    });
+    expect(code === exitCode ? code : output).toBe(exitCode);
+    return output;
+  }
+
+  async function runJobs(worker: MaintenanceProcessor): Promise<void> {
+    for (const task of ['locks', 'prune', 'check']) {
+      const job = {
+        data: { version: 1, store: 'main', task, onlyDue: true },
+        timestamp: Date.now(),
+        attemptsStarted: 1,
+      };
+      await worker.process(job as never, new AbortController().signal);
+    }
+  }
+
+  /** The kept snapshots, and the day on which the lock of each stored record ends. */
+  async function describeBucket(): Promise<{ kept: string[]; lockDays: Record<string, number> }> {
+    const records = [...storage.objects.values()].filter(({ name }) => name.includes('/snapshots/'));
+    return {
+      kept: (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary.id),
+      lockDays: Object.fromEntries(
+        records.map(({ name, lockedUntil }) => [
+          path.basename(name),
+          Math.floor((+lockedUntil! - START_MS) / DAY_MS),
+        ]),
+      ),
+    };
+  }
+
+  it('leave the same snapshots and locks after a quarter, under setup and under the services', async () => {
+    await createBucket();
+    // Only every third day is simulated, which keeps the test short.
+    const outputsOfOtherHosts: string[] = [];
+    for (let day = 0; day < 91; day += 3) {
+      await backUp(day);
+      for (const [index, host] of HOSTS.entries()) {
+        setTime(day, 2 + index / 60);
+        const output = await runUnit(host);
+        if (index > 0) outputsOfOtherHosts.push(output);
+      }
+    }
+    const underSetup = await describeBucket();
+    // The other two hosts only extend the locks once a week.
+    expect(
+      outputsOfOtherHosts.filter((each) => !each.includes('no maintenance is due')).length,
+    ).toBeLessThanOrEqual(2 * 13);
+    expect((await listJournal(cluster)).length).toBeLessThan(31 * 8);
+
+    await createBucket();
+    const worker = new MaintenanceProcessor(boot!);
+    for (let day = 0; day < 91; day += 3) {
+      await backUp(day);
+      setTime(day, 2);
+      await runJobs(worker);
+      if (day % 10 === 0) await boot!.redis.client.flushdb();
+    }
+    expect(await describeBucket()).toEqual(underSetup);
+    const { kept, lockDays } = underSetup;
+    expect(kept.length).toBeGreaterThan(5);
+    expect(kept.length).toBeLessThan(14);
+    expect(Object.keys(lockDays).length).toBeLessThan(31);
+    expect(Math.min(...kept.map((id) => lockDays[id]!))).toBeGreaterThan(91 + 7);
+  });
+
+  it('are due again after their worker was killed before any one of its writes', async () => {
+    const prepare = async (): Promise<void> => {
+      await createBucket();
+      for (let day = 0; day < 9; day++) await backUp(day);
+      setTime(25);
+    };
+    await prepare();
+    await runJobs(new MaintenanceProcessor(boot!));
+    const undisturbed = await describeBucket();
+    expect(undisturbed.kept.length).toBeLessThan(9);
+
+    let allowedWrites = 0;
+    for (let wasKilled = true; wasKilled; allowedWrites++) {
+      await prepare();
+      let writes = 0;
+      kills = () => {
+        if (/^(put|delete|lock) /.test(storage.requests.at(-1)!)) writes++;
+        return writes > allowedWrites;
+      };
+      await runJobs(new MaintenanceProcessor(boot!)).catch((error: unknown) => expect(error).toBe(KILLED));
+      wasKilled = writes > allowedWrites;
+      const isChecked = [...storage.objects.keys()].some((name) => name.includes('/reports/'));
+      kills = () => false;
+      const { isDue } = await readTaskSchedule(cluster, { looksEveryMs: DAY_MS });
+      expect(await isDue('check')).toBe(!isChecked);
+      await runUnit('cp1');
+      expect((await describeBucket()).kept).toEqual(undisturbed.kept);
+    }
+    expect(allowedWrites).toBeGreaterThan(5);
+  });
+
+  it('extend the locks although another host keeps claiming to have done so', async () => {
+    await createBucket();
+    await backUp(0);
+    for (let day = 0; day < 50; day += 2) {
+      setTime(day, 2);
+      await recordTaskResult(cluster, 'locks', {});
+      await runUnit('cp2');
+    }
+    expect(Object.values((await describeBucket()).lockDays)[0]).toBeGreaterThan(50);
+  });
+
+  it('forget nothing on a host while its replication fails', async () => {
+    await createBucket();
+    for (let day = 0; day < 9; day++) await backUp(day);
+    expect(await runUnit('cp1', { ETCD_KLOSET_TO: file('missing') }, 1)).toContain('retention is skipped');
+    expect((await describeBucket()).kept).toHaveLength(9);
+  });
+});
