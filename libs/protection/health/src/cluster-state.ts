@@ -3,7 +3,6 @@ import {
   clusterByName,
   findHarmfulRules,
   type KeyRing,
-  clusterByName,
   listClusterObjects,
   listClusters,
   withReadMemo,
