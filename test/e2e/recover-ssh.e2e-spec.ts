@@ -168,4 +168,17 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
       'cp3 joined the cluster after the recovery',
     );
   });
+
+  it('ignores a later backup with --as-of, also when it resumes', async () => {
+    const backUp = async (value: string): Promise<void> => {
+      await hosts[0].put(KEY, value);
+      await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', hosts[0].endpoint]);
+    };
+    await backUp('true');
+    const command = [...ALL, '--yes', '--as-of', new Date().toISOString()];
+    await backUp('forged');
+    expect(await runUntilOutput('step 4 of ', words(...command), environment)).toBe(true);
+    const { code, stderr } = await recover(...command);
+    expect(code === 0 ? await hosts[2].get(KEY) : stderr).toBe('true');
+  });
 });

@@ -90,7 +90,7 @@ export async function rebuildInterruptedRecovery(
       'Finish or undo that recovery first.',
     );
   const { asOf } = foundJournal.choices;
-  if (session.openedStore !== undefined && session.storeOptions.asOf !== asOf)
+  if ((session.openedStore ?? session.storeOptions.asOf) !== undefined && session.storeOptions.asOf !== asOf)
     throw cannotResumeError(asOf === undefined ? 'it did not use --as-of' : `it needs --as-of ${asOf}`);
   const conflictingHost = hosts.find(({ journal }) =>
     journal?.id === foundJournal.id ? journal.state === 'undone' : journal?.state === 'under way',
