@@ -197,7 +197,9 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     const again = await run(['restore', id, '--store', url, ...key, '--output', `${target}.2`, '--no-cache']);
     expect(again.code).toBe(0);
     const put = await run(['check', '--store', url, '--undelete', '--json']);
-    expect((JSON.parse(put.stdout) as CheckDocument).putBack.sort()).toEqual([chunk, record, table, 'kloset.json'].sort());
+    expect((JSON.parse(put.stdout) as CheckDocument).putBack.sort()).toEqual(
+      [chunk, record, table, 'kloset.json'].sort(),
+    );
     expect(await namesIn(url)).toEqual(expect.arrayContaining([record, table]));
   });
 

@@ -14,7 +14,9 @@ export class SortedNames {
 
   /** Returns the first names that begin with `prefix` and sort after `after`. */
   page(prefix: string, after: string, limit: number): string[] {
-    const start = this.#indexAfter(after > prefix ? after : prefix);
+    let start = this.#indexAfter(after > prefix ? after : prefix);
+    // A prefix can itself be the name of an object.
+    if (after < prefix && this.#names[start - 1] === prefix) start--;
     return this.#names.slice(start, Math.min(start + limit, this.#indexAfter(`${prefix}\uffff`)));
   }
 
