@@ -440,7 +440,7 @@ export {
   type RetentionRules,
   formatRetentionRules,
   mergeRulesKeepingMost,
-} from './retention/rules.ts';
+} from './policy/retention-rules.ts';
 export {
   EXTRA_BASE_FULL_EVERY_MS,
   EXTRA_BASE_LABELS,
@@ -450,30 +450,27 @@ export {
   MIN_REPLAY_LIMIT_BYTES,
 } from './change-log/replay-limit.ts';
 export { type RetentionAnomaly } from './retention/anomalies.ts';
-export { KEY_NAMES, VIOLATION_ADVICE } from './policy/violations.ts';
-export { applySettlement, planSettlement, type Settlement } from './policy/settle-violations.ts';
-export { type HistoryReview, reviewHistory } from './policy/review-history.ts';
+export { KEY_NAMES, VIOLATION_ADVICE } from './retention/violations.ts';
+export { applySettlement, planSettlement, type Settlement } from './retention/settle-violations.ts';
+export { type HistoryReview, reviewHistory } from './retention/review-history.ts';
 export {
   AGREEMENT_ENTRY,
   OVERRIDE_ENTRY,
   recordPolicyOverride,
   readRejectedSnapshotIds,
 } from './policy/overrides.ts';
-export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './policy/preview-policy.ts';
+export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './retention/preview-policy.ts';
 export { recordPolicy } from './policy/record-policy.ts';
 export {
-  POLICY_ENTRY,
   readPolicy,
-  REPLICA_POLICY_ENTRY,
   type StoredPolicy,
   getDeletionPolicy,
   listJournalForPolicy,
 } from './policy/read-policy.ts';
-export { ensurePruneFence, hasPruneFence } from './policy/prune-fence.ts';
+export { ensurePruneFence, hasPruneFence } from './journal/prune-fence.ts';
 export {
   describePolicy,
   formatPolicyChanges,
-  formatPolicyDuration,
   listPolicyChanges,
   strengthenPolicy,
 } from './policy/compare-policies.ts';

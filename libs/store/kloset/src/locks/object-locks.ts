@@ -14,7 +14,7 @@ import { clusterById, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { type ReadForgottenIds, type NeededName, listNeededObjects } from './list-needed-objects.ts';
 import { type Store } from '../store/store.ts';
 import { readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
-import { reviewHistory } from '../policy/review-history.ts';
+import { reviewHistory } from '../retention/review-history.ts';
 
 /** Lock requests run concurrently, because they are small and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;

@@ -7,7 +7,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
 import { journalPrefix } from '../format/object-names.ts';
 import { appendJournalEntry, isAtLeastAsStrong, type JournalEntry, listJournal } from '../journal/journal.ts';
-import { ensurePruneFence } from '../policy/prune-fence.ts';
+import { ensurePruneFence } from '../journal/prune-fence.ts';
 import { isStoreFull } from './deferred-markers.ts';
 import { deleteMarker, putMarkerUnlessValidExists, readValidMarkers } from './markers.ts';
 import {

@@ -1,5 +1,5 @@
 /* Defines, for each setting of a policy, which of two values protects more and how it is shown. */
-import { formatRetentionRules, mergeRulesKeepingMost } from '../retention/rules.ts';
+import { formatRetentionRules, mergeRulesKeepingMost } from './retention-rules.ts';
 import { type ProtectionPolicy } from './protection-policy.ts';
 
 type SettingName = keyof ProtectionPolicy;

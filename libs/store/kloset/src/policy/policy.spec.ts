@@ -22,12 +22,12 @@ import {
 import { forgetSnapshot, pinSnapshot, unforget } from '../retention/pin-or-forget-one.ts';
 import { createMemoryStorage, newStore, putRecord } from '../testing/index.ts';
 import { AGREEMENT_ENTRY, recordPolicyOverride } from './overrides.ts';
-import { previewPolicy } from './preview-policy.ts';
+import { previewPolicy } from '../retention/preview-policy.ts';
 import { DEFAULT_SETUP_POLICY, type ProtectionPolicy } from './protection-policy.ts';
 import { POLICY_ENTRY, readPolicy } from './read-policy.ts';
 import { recordPolicy } from './record-policy.ts';
-import { reviewHistory } from './review-history.ts';
-import { applySettlement, planSettlement } from './settle-violations.ts';
+import { reviewHistory } from '../retention/review-history.ts';
+import { applySettlement, planSettlement } from '../retention/settle-violations.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;

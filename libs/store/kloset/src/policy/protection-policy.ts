@@ -1,7 +1,7 @@
 /* The one definition of how a cluster is protected. See "Policy" in docs/reference/store-format.md. */
 import * as z from 'zod';
 import { DEFAULT_MASS_DELETION_THRESHOLDS } from '../change-log/mass-deletions.ts';
-import { areRetentionRulesValid, type RetentionRules } from '../retention/rules.ts';
+import { areRetentionRulesValid, type RetentionRules } from './retention-rules.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 
 const MINUTE_MS = 60_000;

@@ -18,7 +18,7 @@ import {
 import { type KeyRole } from '../keys/key-ring.ts';
 import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
 import { DEFAULT_POLICY, type ProtectionPolicy, protectionPolicySchema } from './protection-policy.ts';
-import { hasPruneFence } from './prune-fence.ts';
+import { hasPruneFence } from '../journal/prune-fence.ts';
 
 export type PolicyLayers = Readonly<Partial<Record<KeyRole, ProtectionPolicy>>>;
 

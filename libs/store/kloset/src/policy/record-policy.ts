@@ -6,7 +6,7 @@ import { clusterById, type Cluster } from '../cluster/cluster-folder.ts';
 import { appendJournalEntry, type JournalObject } from '../journal/journal.ts';
 import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
 import { type ProtectionPolicy } from './protection-policy.ts';
-import { ensurePruneFence } from './prune-fence.ts';
+import { ensurePruneFence } from '../journal/prune-fence.ts';
 import {
   combineLayers,
   foldLayers,

@@ -8,7 +8,7 @@ import { type PruneListing } from './list-for-prune.ts';
 import { deletionNeedsWritableStoreError, notDeletedError, pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { readSnapshotDecisions, type SnapshotDecisions } from '../markers/snapshot-decisions.ts';
-import { type PruneSettings } from '../policy/prune-settings.ts';
+import { type PruneSettings } from './prune-settings.ts';
 import { findShortestIntervalSince } from '../policy/read-policy.ts';
 
 export async function deleteForgottenRecords(

@@ -25,8 +25,8 @@ import { type PruneClusterOptions, type PrunedCluster, PruneRun } from './prune-
 import { loadHistoryAndNeededObjects, requireNeededObjectsPresent } from './read-records.ts';
 import { writeCheckpointIfDue } from './write-checkpoint.ts';
 import { parseObjectName } from '../format/object-names.ts';
-import { choosePruneSettings, type PruneSettings } from '../policy/prune-settings.ts';
-import { reviewHistory } from '../policy/review-history.ts';
+import { choosePruneSettings, type PruneSettings } from './prune-settings.ts';
+import { reviewHistory } from '../retention/review-history.ts';
 import { preserveBackupEvidence } from '../audit/backup-evidence.ts';
 
 /**

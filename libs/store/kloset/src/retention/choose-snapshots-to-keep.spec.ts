@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { type Candidate, chooseSnapshotsToKeep } from './choose-snapshots-to-keep.ts';
-import { type Period, PERIODS, type RetentionRules } from './rules.ts';
+import { type Period, PERIODS, type RetentionRules } from '../policy/retention-rules.ts';
 
 const HOUR = 3_600_000;
 

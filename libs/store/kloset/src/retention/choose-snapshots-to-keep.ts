@@ -5,7 +5,7 @@ import {
   type RetentionRules,
   createPeriodClassifier,
   type PeriodKeys,
-} from './rules.ts';
+} from '../policy/retention-rules.ts';
 
 /** The properties of a snapshot that retention uses. */
 export interface Candidate {

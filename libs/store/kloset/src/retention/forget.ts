@@ -9,7 +9,11 @@ import { replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
-import { validateRetentionRules, type RetentionRules, keepsAtLeastAsMuch } from './rules.ts';
+import {
+  validateRetentionRules,
+  type RetentionRules,
+  keepsAtLeastAsMuch,
+} from '../policy/retention-rules.ts';
 import {
   type SummarizedCandidate,
   chooseBackupInterval,
@@ -25,8 +29,8 @@ import {
 import { announceChange } from '../journal/change-notices.ts';
 import { withRoutineDeletions } from '../policy/protection-policy.ts';
 import { findShortestIntervalSince, getDeletionPolicy, listJournalForPolicy } from '../policy/read-policy.ts';
-import { type HistoryReview, reviewHistory } from '../policy/review-history.ts';
-import { forgetUnderPolicy } from '../policy/settle-violations.ts';
+import { type HistoryReview, reviewHistory } from './review-history.ts';
+import { forgetUnderPolicy } from './settle-violations.ts';
 
 /**
  * Retention decides which snapshots to keep and writes a `forgotten` marker for each of the others. It

@@ -5,8 +5,8 @@ import { type PruneWaitOptions, requireSnapshotSurvivesPrune } from '../pending-
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { findAlwaysKeptSnapshots, readSnapshotHistory } from './snapshot-history.ts';
 import { recordPin, recordUndoOfForgetting } from '../markers/record-decisions.ts';
-import { reviewHistory } from '../policy/review-history.ts';
-import { forgetUnderPolicy } from '../policy/settle-violations.ts';
+import { reviewHistory } from './review-history.ts';
+import { forgetUnderPolicy } from './settle-violations.ts';
 
 /**
  * Forgets one snapshot, regardless of the retention rules.

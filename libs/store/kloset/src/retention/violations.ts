@@ -2,10 +2,10 @@
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type JournalEntry } from '../journal/journal.ts';
 import { type KeyRole } from '../keys/key-ring.ts';
-import { isDatedInFuture } from '../retention/anomalies.ts';
-import { findKeyLosses } from '../retention/key-losses.ts';
+import { isDatedInFuture } from './anomalies.ts';
+import { findKeyLosses } from './key-losses.ts';
 import { hasConfirmedTime, type ListedRecord } from './protected-snapshots.ts';
-import { findShortestIntervalSince, type StoredPolicy } from './read-policy.ts';
+import { findShortestIntervalSince, type StoredPolicy } from '../policy/read-policy.ts';
 
 export interface PolicyViolation {
   readonly kind:

@@ -7,12 +7,8 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import {
-  type Candidate,
-  chooseSnapshotsToKeep,
-  rankCompleteSnapshot,
-} from '../retention/choose-snapshots-to-keep.ts';
-import { type ProtectionPolicy } from './protection-policy.ts';
+import { type Candidate, chooseSnapshotsToKeep, rankCompleteSnapshot } from './choose-snapshots-to-keep.ts';
+import { type ProtectionPolicy } from '../policy/protection-policy.ts';
 
 /** What a listing shows of a snapshot's record. */
 export type ListedRecord = Pick<Candidate, 'id' | 'time' | 'arrived'>;

@@ -21,10 +21,10 @@ import {
   readDecisionEntries,
   type SnapshotDecisions,
 } from '../markers/snapshot-decisions.ts';
-import { isDatedInFuture } from '../retention/anomalies.ts';
+import { isDatedInFuture } from './anomalies.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
-import { formatPolicyChanges } from './compare-policies.ts';
-import { AGREEMENT_ENTRY, OVERRIDE_ENTRY } from './overrides.ts';
+import { formatPolicyChanges } from '../policy/compare-policies.ts';
+import { AGREEMENT_ENTRY, OVERRIDE_ENTRY } from '../policy/overrides.ts';
 import { chooseProtectedSnapshots, type ListedRecord } from './protected-snapshots.ts';
 import {
   foldLayers,
@@ -32,7 +32,7 @@ import {
   readPolicy,
   resolveLayers,
   type StoredPolicy,
-} from './read-policy.ts';
+} from '../policy/read-policy.ts';
 import {
   type Author,
   buildViolation,
@@ -41,7 +41,7 @@ import {
   type PolicyViolation,
   selectSnapshotsOfNewCluster,
 } from './violations.ts';
-import { canBeBaseSnapshot, findRequiredBaseSnapshots } from '../retention/base-snapshots.ts';
+import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
 
 export interface HistoryReview {
   readonly stored: StoredPolicy;

@@ -1,14 +1,14 @@
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
-import { notDeletedError } from '../prune/prune-errors.ts';
-import { type PruneRun } from '../prune/prune-run.ts';
+import { notDeletedError } from './prune-errors.ts';
+import { type PruneRun } from './prune-run.ts';
 import { isStoreFull } from '../markers/deferred-markers.ts';
-import { formatPolicyDuration } from './compare-policies.ts';
-import { recordPolicyOverride } from './overrides.ts';
-import { DEFAULT_POLICY, withRoutineDeletions } from './protection-policy.ts';
-import { getDeletionPolicy } from './read-policy.ts';
-import { type HistoryReview } from './review-history.ts';
-import { VIOLATION_ADVICE } from './violations.ts';
+import { formatPolicyDuration } from '../policy/compare-policies.ts';
+import { recordPolicyOverride } from '../policy/overrides.ts';
+import { DEFAULT_POLICY, withRoutineDeletions } from '../policy/protection-policy.ts';
+import { getDeletionPolicy } from '../policy/read-policy.ts';
+import { type HistoryReview } from '../retention/review-history.ts';
+import { VIOLATION_ADVICE } from '../retention/violations.ts';
 
 export interface PruneSettings {
   readonly review: HistoryReview;

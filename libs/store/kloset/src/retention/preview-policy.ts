@@ -1,8 +1,8 @@
 import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { planForget } from '../retention/forget.ts';
-import { listPolicyChanges, type PolicyChange } from './compare-policies.ts';
-import { type ProtectionPolicy } from './protection-policy.ts';
+import { planForget } from './forget.ts';
+import { listPolicyChanges, type PolicyChange } from '../policy/compare-policies.ts';
+import { type ProtectionPolicy } from '../policy/protection-policy.ts';
 
 export interface PolicyPreview {
   /** It is empty for a cluster's first policy. */
