@@ -13,7 +13,7 @@ const MAX_LOOK_DELAY_MS = 6 * 3_600_000;
  * @param nextLookAtMs when each cluster is examined again, by store and cluster id
  */
 export async function queueNextDrill(
-  { redis, registry, stores }: Pick<Boot, 'redis' | 'registry' | 'stores'>,
+  { registry, stores }: Pick<Boot, 'registry' | 'stores'>,
   queue: JobQueue<DrillsQueue>,
   storeName: string,
   nextLookAtMs: Map<string, number>,

@@ -30,7 +30,8 @@ export async function answerStoreRequest(
       requestedBy: `store:${request.actor}`.slice(0, 100),
     });
     for await (const event of followBackup(redis, requestId, { signal })) {
-      if (event.type === 'backup.committed') return (event as CloudEvent<'backup.committed'>).data.result.snapshot;
+      if (event.type === 'backup.committed')
+        return (event as CloudEvent<'backup.committed'>).data.result.snapshot;
       if (event.type === 'backup.failed')
         throw failureToError((event as CloudEvent<'backup.failed'>).data.error);
     }

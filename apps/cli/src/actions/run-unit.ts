@@ -17,7 +17,7 @@ import { type Action, type ExitCode } from '../commands/command.ts';
 import { type runUnitOptions } from '../commands/setup.ts';
 import { backUpIfDue, runDueMaintenance } from '../host/due-tasks.ts';
 import { runMonitoringRound, notifyChannelsOfUnitOutcome } from '../host/notifications.ts';
-import { takeRequestedBackup } from '../host/requested-backup.ts';
+import { takeRequestedBackup } from './requested-backup.ts';
 import { followOrStandBy } from '../host/standby.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
 import { toErrorDocument } from '../output/failure.ts';

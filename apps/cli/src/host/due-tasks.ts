@@ -4,7 +4,13 @@ import path from 'node:path';
 import { readAttachedFiles } from '@etcd-kloset/backup';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { CONFIG_FILES, findConfigFolder } from '@etcd-kloset/hosts';
-import { type Cluster, DEFAULT_POLICY, listClusters, listHostFileParts, listJournal } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  DEFAULT_POLICY,
+  listClusters,
+  listHostFileParts,
+  listJournal,
+} from '@etcd-kloset/kloset';
 import { type HostSettings } from '@etcd-kloset/setup';
 import {
   findSufficientSnapshotId,

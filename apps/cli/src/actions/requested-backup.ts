@@ -1,8 +1,8 @@
 import { answerBackupRequest, type BackupRequest } from '@etcd-kloset/tasks';
-import { createStageTimer, reportBackupResult } from '../actions/backup-result.ts';
-import { takeSnapshot } from '../actions/backup.ts';
+import { createStageTimer, reportBackupResult } from './backup-result.ts';
+import { takeSnapshot } from './backup.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
-import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
+import { type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
 
 /** Takes the backup that the store asks for, with this host's own settings. The request only adds labels. */
 export function takeRequestedBackup(invocation: UnitInvocation, request: BackupRequest): Promise<void> {
