@@ -10,7 +10,17 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { runCommand } from './run-command.ts';
 
-const DEFAULT_BENCHES = ['engine', 'services', 'follow', 'point-in-time', 'storage', 'disk', 'life', 'look', 'ageing'];
+const DEFAULT_BENCHES = [
+  'engine',
+  'services',
+  'follow',
+  'point-in-time',
+  'storage',
+  'disk',
+  'life',
+  'look',
+  'ageing',
+];
 // The other benchmarks run only when named, because they need a kube-apiserver, Chromium or root.
 const BENCHES = [...DEFAULT_BENCHES, 'recovery', 'console', 'controller', 'memory'];
 const [first, ...rest] = process.argv.slice(2);

@@ -32,12 +32,18 @@ function printResult({ units, restoreRequests, statusRequests, versions }: Agein
   console.log(`Day ${days}, with ${versions} object versions. For a month:`);
   let [totalDollars, totalBytes] = [0, 0];
   for (const [unit, { requests, dollars, bytes }] of Object.entries(units)) {
-    console.log(`  ${unit.padEnd(20)} ${requests.toFixed(0).padStart(8)} requests  $${dollars.toFixed(3)}  ${formatMegabytes(bytes)}`);
+    console.log(
+      `  ${unit.padEnd(20)} ${requests.toFixed(0).padStart(8)} requests  $${dollars.toFixed(3)}  ${formatMegabytes(bytes)}`,
+    );
     totalDollars += dollars;
     if (unit !== 'check') totalBytes += bytes;
   }
   printMeasurement('dollars for requests', totalDollars, 1.5);
   printMeasurement('GB downloaded, apart from checks', totalBytes / 1e9, 3);
-  printMeasurement(`requests of a restore (${restoreRequests.join(', ')})`, Math.max(...restoreRequests), 150);
+  printMeasurement(
+    `requests of a restore (${restoreRequests.join(', ')})`,
+    Math.max(...restoreRequests),
+    150,
+  );
   printMeasurement(`requests of status (${statusRequests.join(', ')})`, Math.max(...statusRequests), 40);
 }

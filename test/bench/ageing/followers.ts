@@ -55,7 +55,8 @@ export class Followers {
     while (this.open.endPosition.revision === revision) {
       const watched = await this.#watch.next();
       if (watched.done === true) throw new Error('The watch has ended.');
-      if (watched.value.rows.length > 0) this.open.addRevision(watched.value, { atMs: Date.now(), isLate: false });
+      if (watched.value.rows.length > 0)
+        this.open.addRevision(watched.value, { atMs: Date.now(), isLate: false });
     }
   }
 
@@ -84,7 +85,11 @@ export class Followers {
     await meter.charge('follower', async () => {
       await bucket.stat(STORE_FILE);
       if (Math.floor(Date.now() / MINUTE_MS) % 10 === 0)
-        await recheckEpochBeforeCommit(writer, { begun: new Date(startMs), now: new Date(), warn: console.warn });
+        await recheckEpochBeforeCommit(writer, {
+          begun: new Date(startMs),
+          now: new Date(),
+          warn: console.warn,
+        });
       await this.closeSegment((content) => this.#writer.put(writer, content, new Date()));
       await this.#writer.waitForBackgroundUploads();
       await openStore(bucket);

@@ -7,16 +7,30 @@
 /* eslint-disable @nx/enforce-module-boundaries -- The generator writes the store's format directly. */
 import { hash, randomBytes } from 'node:crypto';
 import { type SegmentDescription } from '@etcd-kloset/kloset';
-import { putHeaderIndexIfItFits, toIndexEntry } from '../../../libs/store/kloset/src/change-log/header-index.ts';
+import {
+  putHeaderIndexIfItFits,
+  toIndexEntry,
+} from '../../../libs/store/kloset/src/change-log/header-index.ts';
 import { listOrdinaryObjects } from '../../../libs/store/kloset/src/change-log/list-change-log.ts';
 import { readHeadersByObject } from '../../../libs/store/kloset/src/change-log/segment-headers.ts';
-import { encodeSegmentObject, encryptSegmentRows, NO_ROWS, splitSegmentObject, putSegment } from '../../../libs/store/kloset/src/change-log/segment.ts';
-import { type Cluster, encryptTable, readSnapshot } from '../../../libs/store/kloset/src/cluster/cluster-folder.ts';
+import {
+  encodeSegmentObject,
+  encryptSegmentRows,
+  NO_ROWS,
+  splitSegmentObject,
+  putSegment,
+} from '../../../libs/store/kloset/src/change-log/segment.ts';
+import {
+  type Cluster,
+  encryptTable,
+  readSnapshot,
+} from '../../../libs/store/kloset/src/cluster/cluster-folder.ts';
 import {
   changeLogObjectName,
   chunkName,
   getIdHourPrefix,
   newTimestampedId,
+  parseIdTime,
   snapshotRecordName,
   tableName,
 } from '../../../libs/store/kloset/src/format/object-names.ts';
@@ -37,6 +51,8 @@ export class DayGenerator {
   readonly #followers: Followers;
   /** The ids of the copied snapshots that are not forgotten yet, for each day. */
   readonly #copiedIds: string[][] = [];
+  /** A copy lacks the rows of its revision. The real backup must not see it, or it would report a rollback. */
+  readonly #withheldRecords = new Map<string, readonly Uint8Array[]>();
   /** Encrypting a chunk takes most of a segment's time, so the segments without rows share one. */
   #emptyChunk: Uint8Array | undefined;
 
@@ -56,7 +72,11 @@ export class DayGenerator {
       if (hour === 23) {
         await this.#followers.compact();
         await installation.runUnit(HOSTS[0], 'backup');
-      } else if (hourMs > installation.startMs) copiedIds.push(await this.#copySnapshot(template, copiedIds.at(-1)));
+        for (const [id, parts] of this.#withheldRecords)
+          await installation.putBackdated(snapshotRecordName(owner.id, id), parts, +parseIdTime(id));
+        this.#withheldRecords.clear();
+      } else if (hourMs > installation.startMs)
+        copiedIds.push(await this.#copySnapshot(template, copiedIds.at(-1)));
       if (hour === 2) {
         const expiredIds = this.#copiedIds.length > 2 ? this.#copiedIds.shift()! : [];
         await recordForgetting(owner, expiredIds, 'retention', new Date());
@@ -65,7 +85,9 @@ export class DayGenerator {
       await this.#writeChangeLog(hourMs, segmentsPerHour);
     }
     this.#copiedIds.push(copiedIds);
-    for (const ofOneHour of Map.groupBy(await listOrdinaryObjects(owner, dayMs), ({ id }) => getIdHourPrefix(id)).values()) {
+    for (const ofOneHour of Map.groupBy(await listOrdinaryObjects(owner, dayMs), ({ id }) =>
+      getIdHourPrefix(id),
+    ).values()) {
       const segments = ofOneHour.map(({ id, modified }) => {
         const { name, bytes } = installation.bucket.objects.get(changeLogObjectName(owner.id, id))!;
         const { epoch, head, chunkAt } = splitSegmentObject(bytes, name);
@@ -77,11 +99,22 @@ export class DayGenerator {
     const objects = await readHeadersByObject(owner, await listOrdinaryObjects(owner, dayMs), [], undefined);
     const entries = objects.map(({ object, epoch, headers }) => toIndexEntry(object, epoch, headers));
     const summaries = [];
-    for (const id of await listIds(owner.store, snapshotRecordName(owner.id, ''), undefined, newTimestampedId(new Date(dayMs)))) {
+    for (const id of await listIds(
+      owner.store,
+      snapshotRecordName(owner.id, ''),
+      undefined,
+      newTimestampedId(new Date(dayMs)),
+    )) {
       const { epoch, encryptedSummary } = (await readSnapshot(owner, id)).record;
       summaries.push({ id, epoch, summary: Buffer.from(encryptedSummary).toString('base64') });
     }
-    await putHeaderIndexIfItFits(owner, { fromMs: dayMs, untilMs: dayMs + DAY_MS }, entries, summaries, undefined);
+    await putHeaderIndexIfItFits(
+      owner,
+      { fromMs: dayMs, untilMs: dayMs + DAY_MS },
+      entries,
+      summaries,
+      undefined,
+    );
   }
 
   async #writeChangeLog(hourMs: number, segmentCount: number): Promise<void> {
@@ -95,7 +128,13 @@ export class DayGenerator {
       // The index of the whole day supersedes these, so nothing reads their content.
       if (index % 15 === 14) {
         const untilMs = hourMs + (index + 1) * MINUTE_MS;
-        await putHeaderIndexIfItFits(writer, { fromMs: untilMs - 15 * MINUTE_MS, untilMs }, [], [], undefined);
+        await putHeaderIndexIfItFits(
+          writer,
+          { fromMs: untilMs - 15 * MINUTE_MS, untilMs },
+          [],
+          [],
+          undefined,
+        );
       }
     }
   }
@@ -104,22 +143,31 @@ export class DayGenerator {
     const { writer, bucket } = this.#installation;
     const id = newTimestampedId(new Date());
     this.#emptyChunk ??= encryptSegmentRows(writer, NO_ROWS);
-    await bucket.put(changeLogObjectName(writer.id, id), encodeSegmentObject(writer, id, description, NO_ROWS, this.#emptyChunk));
+    await bucket.put(
+      changeLogObjectName(writer.id, id),
+      encodeSegmentObject(writer, id, description, NO_ROWS, this.#emptyChunk),
+    );
     return id;
   }
 
-  /** Like a backup, a copy adds two chunks and a table. */
+  /** Like a backup, a copy adds three chunks and a table. */
   async #copySnapshot(
     { record, summary, snapshotMap }: Awaited<ReturnType<typeof readSnapshot>>,
     parent = summary.id,
   ): Promise<string> {
     const { owner, bucket } = this.#installation;
-    const { before, from: { revision } } = this.#followers.open;
+    const {
+      before,
+      from: { revision },
+    } = this.#followers.open;
     const table = encryptTable(owner, []);
     await bucket.put(tableName(owner.id, table.digest), table.parts);
-    const neededObjects = [...record.neededObjects, { kind: 'table' as const, digest: table.digest, size: table.size }];
+    const neededObjects = [
+      ...record.neededObjects,
+      { kind: 'table' as const, digest: table.digest, size: table.size },
+    ];
     const original = await bucket.get(chunkName(owner.id, snapshotMap.bucketChunks[0]!.digest));
-    for (let count = 0; count < 2; count++) {
+    for (let count = 0; count < 3; count++) {
       const bytes = Buffer.concat([original.subarray(0, -16), randomBytes(16)]);
       const digest = hash('sha256', bytes, 'hex');
       await bucket.put(chunkName(owner.id, digest), bytes);
@@ -137,13 +185,14 @@ export class DayGenerator {
       laterRowsCrc: before?.laterRows,
       etcd: { ...summary.etcd, linkedRevision: revision, raftIndex: undefined },
     };
-    await bucket.put(snapshotRecordName(owner.id, copy.id), encryptRecord(owner.ring, owner.id, copy, snapshotMap, neededObjects));
+    this.#withheldRecords.set(copy.id, encryptRecord(owner.ring, owner.id, copy, snapshotMap, neededObjects));
     return copy.id;
   }
 }
 
 /** Appends the results and notices that one run of the maintenance unit leaves in the journal. */
 export async function writeDailyEntries(cluster: Cluster): Promise<void> {
-  for (const task of ['locks', 'retention', 'prune'] as const) await appendJournalEntry(cluster, getTaskResultType(task), {});
+  for (const task of ['locks', 'retention', 'prune'] as const)
+    await appendJournalEntry(cluster, getTaskResultType(task), {});
   for (const type of ['changed', 'stored'] as const) await announceChange(cluster, type);
 }

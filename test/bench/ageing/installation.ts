@@ -75,6 +75,13 @@ export class Installation {
     this.#nowMs = Math.max(this.#nowMs, timeMs);
   }
 
+  async putBackdated(name: string, parts: readonly Uint8Array[], timeMs: number): Promise<void> {
+    const nowMs = this.#nowMs;
+    this.#nowMs = timeMs;
+    await this.bucket.put(name, parts);
+    this.#nowMs = nowMs;
+  }
+
   async install(hostFileCount: number): Promise<void> {
     const passphrase = randomBytes(16).toString('hex');
     const { store, ring } = await newStore(this.bucket, { passphrase, workFactor: 4 });
@@ -85,14 +92,27 @@ export class Installation {
     const credential = parseCredential(readFileSync(this.#locate('writer.key'), 'utf8'), 'writer.key');
     this.owner = clusterByName(store, ring, 'prod');
     this.writer = clusterByName(store, createCredentialRing(credential), 'prod');
-    await recordPolicy(this.owner, { ...DEFAULT_SETUP_POLICY, lock: { mode: 'compliance', days: LOCK_DAYS } });
+    await recordPolicy(this.owner, {
+      ...DEFAULT_SETUP_POLICY,
+      lock: { mode: 'compliance', days: LOCK_DAYS },
+    });
     await writeMonitoringRecord(this.writer, 'follower', { host: HOSTS[0], atMs: Date.now() });
     for (let index = 0; index < hostFileCount; index++)
       this.#writeFile(`pki/${index}.crt`, randomBytes(900).toString('base64'));
     if (hostFileCount > 0) this.#variables['ETCD_KLOSET_ATTACH'] = this.#locate('pki');
-    const retention = Object.entries(DEFAULT_SETUP_POLICY.retention).map(([rule, count]) => `--keep-${rule}=${count}`);
+    const retention = Object.entries(DEFAULT_SETUP_POLICY.retention).map(
+      ([rule, count]) => `--keep-${rule}=${count}`,
+    );
     for (const name of HOSTS) {
-      const settings = { role: 'member', name, program: 'etcd-kloset', retention, prunes: true, extendsLocks: true, channels: [] };
+      const settings = {
+        role: 'member',
+        name,
+        program: 'etcd-kloset',
+        retention,
+        prunes: true,
+        extendsLocks: true,
+        channels: [],
+      };
       this.#writeFile(`${name}/setup.json`, JSON.stringify(settings));
     }
   }
@@ -143,7 +163,8 @@ export class Installation {
       environment: { ...this.#variables, ...variables },
       signal: new AbortController().signal,
     });
-    if (exitCode !== 0) throw new Error(`${words.join(' ')} failed at ${new Date().toISOString()}:\n${output.slice(-3000)}`);
+    if (exitCode !== 0)
+      throw new Error(`${words.join(' ')} failed at ${new Date().toISOString()}:\n${output.slice(-3000)}`);
     return output;
   }
 

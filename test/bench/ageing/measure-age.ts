@@ -22,7 +22,10 @@ export interface AgeingOptions {
 
 export interface AgeingResult {
   /** For a month of 30 days. */
-  readonly units: Record<string, { readonly requests: number; readonly dollars: number; readonly bytes: number }>;
+  readonly units: Record<
+    string,
+    { readonly requests: number; readonly dollars: number; readonly bytes: number }
+  >;
   readonly restoreRequests: readonly number[];
   readonly statusRequests: readonly number[];
   readonly versions: number;
@@ -85,7 +88,9 @@ async function passDays(
       await runMinutes(installation, followers, dayMs + 160 * MINUTE_MS, 1280);
     }
     if (daysLeft <= realDays + 1)
-      log(`written on a ${daysLeft > realDays ? 'generated' : 'real'} day: ${formatCounts(listVersions(installation, dayMs))}`);
+      log(
+        `written on a ${daysLeft > realDays ? 'generated' : 'real'} day: ${formatCounts(listVersions(installation, dayMs))}`,
+      );
   }
 }
 
@@ -125,8 +130,14 @@ async function measureDay(
   const units: AgeingResult['units'] = {};
   const record = (unit: string, { requests, bytes }: Usage, timesPerDay: number): void => {
     const factor = 30 * timesPerDay;
-    units[unit] = { requests: requests.length * factor, dollars: priceRequests(requests) * factor, bytes: bytes * factor };
-    log(`${unit} ($${units[unit].dollars.toFixed(3)}, ${units[unit].bytes.toFixed(0)} bytes): ${formatCounts(requests)}`);
+    units[unit] = {
+      requests: requests.length * factor,
+      dollars: priceRequests(requests) * factor,
+      bytes: bytes * factor,
+    };
+    log(
+      `${unit} ($${units[unit].dollars.toFixed(3)}, ${units[unit].bytes.toFixed(0)} bytes): ${formatCounts(requests)}`,
+    );
   };
 
   // The first rounds fill the hosts' caches.
@@ -156,11 +167,20 @@ async function measureDay(
   for (const [unit, usage] of meter.usageByUnit) record(unit, usage, 1440 / minutes);
   const versions = listVersions(installation, 0);
   log(`versions: ${formatCounts(versions)}`);
-  return { units, statusRequests, versions: versions.length, restoreRequests: await measureRestores(installation, days, log) };
+  return {
+    units,
+    statusRequests,
+    versions: versions.length,
+    restoreRequests: await measureRestores(installation, days, log),
+  };
 }
 
 /** The points lie shortly before a daily snapshot, where the replay is longest. A lock keeps the change log for 30 days. */
-async function measureRestores(installation: Installation, days: number, log: AgeingOptions['log']): Promise<number[]> {
+async function measureRestores(
+  installation: Installation,
+  days: number,
+  log: AgeingOptions['log'],
+): Promise<number[]> {
   const times = [6, 29]
     .filter((daysAgo) => daysAgo < days)
     .map((daysAgo) => installation.startMs + (days - daysAgo) * DAY_MS - 210 * MINUTE_MS)
@@ -168,9 +188,15 @@ async function measureRestores(installation: Installation, days: number, log: Ag
     .map((timeMs) => new Date(timeMs).toISOString());
   const { revision } = (await findNewestSnapshot(installation.owner, () => true))!;
   const counts: number[] = [];
-  for (const point of [[], ...['now', ...times].map((time) => ['--time', time]), ['--revision', String(revision - 5)]]) {
+  for (const point of [
+    [],
+    ...['now', ...times].map((time) => ['--time', time]),
+    ['--revision', String(revision - 5)],
+  ]) {
     const file = path.join(installation.folder, `restored-${counts.length}.db`);
-    const { requests } = await installation.meter.measure(() => installation.runAsOwner(['restore', 'latest', ...point, '-o', file]));
+    const { requests } = await installation.meter.measure(() =>
+      installation.runAsOwner(['restore', 'latest', ...point, '-o', file]),
+    );
     counts.push(requests.filter((request) => !/^get .*\/chunks\//.test(request)).length);
     log(`restore ${point.join(' ')}: ${formatCounts(requests)}`);
   }
@@ -179,5 +205,7 @@ async function measureRestores(installation: Installation, days: number, log: Ag
 
 /** Returns an object's name once for each of its versions and delete markers. */
 function listVersions({ bucket }: Installation, sinceMs: number): string[] {
-  return [...bucket.history.values()].flat().flatMap(({ name, modified }) => (+modified >= sinceMs ? name : []));
+  return [...bucket.history.values()]
+    .flat()
+    .flatMap(({ name, modified }) => (+modified >= sinceMs ? name : []));
 }

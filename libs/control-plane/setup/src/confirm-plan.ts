@@ -131,7 +131,15 @@ function formatPlan(plan: Plan): string {
       ],
       ...describePlannedPolicies(plan.policies),
       ['protection', describeLock(protection)],
-      ['cost', role === 'member' && isBucketAddress(address) ? describeMonthlyCost(hosts.length + leftOutMemberNames.length, plan.policies[0]?.policy.followIntervalMs) : undefined],
+      [
+        'cost',
+        role === 'member' && isBucketAddress(address)
+          ? describeMonthlyCost(
+              hosts.length + leftOutMemberNames.length,
+              plan.policies[0]?.policy.followIntervalMs,
+            )
+          : undefined,
+      ],
       ['credentials', credentialOriginLabels[hosts[0]!.access.origin]],
       ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],
     ]),

@@ -132,7 +132,11 @@ export async function readStoreStatus(
 }
 
 /** Returns the named cluster, if the store has it, without reading the others. Without a name, it returns all. */
-async function selectStoredClusters(store: Store, ring: KeyRing, name: string | undefined): ReturnType<typeof listClusters> {
+async function selectStoredClusters(
+  store: Store,
+  ring: KeyRing,
+  name: string | undefined,
+): ReturnType<typeof listClusters> {
   if (name === undefined) return listClusters(store, ring);
   const cluster = withReadMemo(clusterByName(store, ring, name));
   const { configs, snapshots } = await listClusterObjects(cluster);

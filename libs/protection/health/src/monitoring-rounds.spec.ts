@@ -39,7 +39,11 @@ let segmentIds: string[];
 
 beforeEach(async () => {
   nowMs = Date.parse('2026-03-01T00:00:10Z');
-const clock = { get now() { return new Date(nowMs); } };
+  const clock = {
+    get now() {
+      return new Date(nowMs);
+    },
+  };
   storage = createMemoryStorage({ clock, lockDays: 30 });
   const { store, ring } = await newStore(storage);
   cluster = clusterByName({ ...store, created: new Date(nowMs).toISOString() }, ring, 'prod');
@@ -77,10 +81,12 @@ async function backUp(changes: Partial<SnapshotSummary> = {}): Promise<void> {
 async function follow(minutes: number): Promise<void> {
   for (let minute = 0; minute < minutes; minute++) {
     nowMs += MINUTE_MS;
-const after = 1 + segmentIds.length;
+    const after = 1 + segmentIds.length;
     const position = { etcdCluster: 'a1', timeline: 1, after, to: after + 1, previous: segmentIds.at(-1) };
     const liveness = { connectedAt: 1, seenAt: nowMs, upToDateAt: nowMs, nextRecordBy: nowMs + 150_000 };
-    segmentIds.push(await putSegment(cluster, { ...position, ...liveness, times: [] }, NO_ROWS, new Date(nowMs)));
+    segmentIds.push(
+      await putSegment(cluster, { ...position, ...liveness, times: [] }, NO_ROWS, new Date(nowMs)),
+    );
   }
 }
 
@@ -110,9 +116,11 @@ const FAULTS: Record<string, () => unknown> = {
   'a lost chunk': () => storage.lose(newestChunk()),
   'a hidden chunk': () => storage.hide(newestChunk()),
   'a truncated chunk': () => storage.overwrite(newestChunk(), Buffer.alloc(3)),
-  'lost records': () => snapshots.slice(-3).forEach(({ id }) => storage.lose(snapshotRecordName(cluster.id, id))),
+  'lost records': () =>
+    snapshots.slice(-3).forEach(({ id }) => storage.lose(snapshotRecordName(cluster.id, id))),
   'a lost segment': () => storage.lose(changeLogObjectName(cluster.id, segmentIds[1]!)),
-  'an overwritten segment': () => storage.overwrite(changeLogObjectName(cluster.id, segmentIds[1]!), Buffer.alloc(99)),
+  'an overwritten segment': () =>
+    storage.overwrite(changeLogObjectName(cluster.id, segmentIds[1]!), Buffer.alloc(99)),
   'a silent follower': () => (nowMs += 6 * MINUTE_MS),
   'a failed check': () => putReport(cluster, { type: 'check', sound: false }, new Date(nowMs)),
   'a damage note': () =>

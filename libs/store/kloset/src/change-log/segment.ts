@@ -76,7 +76,9 @@ export async function putSegment(
 
 export function encryptSegmentRows({ ring, id }: Cluster, rows: RawRows): Buffer {
   const { store, epoch } = ring;
-  return Buffer.concat(encryptChunk(ring.dataPublicKey(epoch), { store, cluster: id, epoch }, 'rows', encodeRowsPayload(rows)));
+  return Buffer.concat(
+    encryptChunk(ring.dataPublicKey(epoch), { store, cluster: id, epoch }, 'rows', encodeRowsPayload(rows)),
+  );
 }
 
 /** @param chunk the result of {@link encryptSegmentRows} for these rows */

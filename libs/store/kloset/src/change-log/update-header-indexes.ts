@@ -65,9 +65,21 @@ export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: 
  * @param sinceMs the days before this time are left as they are
  * @throws StorageError; the signal's reason
  */
-export async function indexAllPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal, sinceMs = 0): Promise<void> {
+export async function indexAllPeriods(
+  cluster: Cluster,
+  nowMs: number,
+  signal?: AbortSignal,
+  sinceMs = 0,
+): Promise<void> {
   const fromMs = sinceMs - (sinceMs % DAY_MS);
-  await writeIndexes(cluster, await listHeaderIndexes(cluster, fromMs, signal), fromMs, nowMs, 'objects', signal);
+  await writeIndexes(
+    cluster,
+    await listHeaderIndexes(cluster, fromMs, signal),
+    fromMs,
+    nowMs,
+    'objects',
+    signal,
+  );
 }
 
 async function writeIndexes(

@@ -12,7 +12,12 @@ import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { journalPrefix, type ObjectKind, parseObjectName } from '../format/object-names.ts';
-import { type JournalEntryType, listJournal, readJournalEntries, requireIntactJournalEntry } from './journal.ts';
+import {
+  type JournalEntryType,
+  listJournal,
+  readJournalEntries,
+  requireIntactJournalEntry,
+} from './journal.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { readThroughMemo } from '../store/read-memo.ts';
 import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
@@ -49,8 +54,8 @@ export interface StoredCheckpoint {
 /** @throws KlosetStoreError if the object is corrupt */
 export function toCopiedContent(name: string, bytes: Buffer): Pick<CheckpointCopy, 'content' | 'epoch'> {
   const { kind } = parseObjectName(name);
-if (kind === 'journal') requireIntactJournalEntry(bytes, name);
-else verifyAndStripChecksumTrailer(bytes, name);
+  if (kind === 'journal') requireIntactJournalEntry(bytes, name);
+  else verifyAndStripChecksumTrailer(bytes, name);
   if (kind !== 'snapshot') return { content: bytes.toString('base64') };
   const { epoch, encryptedSummary } = parseSnapshotRecord(bytes, name);
   return { content: Buffer.from(encryptedSummary).toString('base64'), epoch };

@@ -88,7 +88,8 @@ function areJoinedButLocked(
 ): boolean {
   const lockMs = (store.storage.lock?.requestedTerms?.days ?? 0) * 86_400_000;
   const lastSegment = singleSegments.at(-1);
-  const lastJoined = lastSegment && joinedObjects.find(({ id }) => +parseIdTime(id) === +parseIdTime(lastSegment.id));
+  const lastJoined =
+    lastSegment && joinedObjects.find(({ id }) => +parseIdTime(id) === +parseIdTime(lastSegment.id));
   return (
     lastJoined !== undefined &&
     lockMs > 0 &&

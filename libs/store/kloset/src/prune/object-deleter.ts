@@ -76,7 +76,11 @@ export class ObjectDeleter {
   }
 
   /** @returns false if the storage refused the deletion or did not finish it in time */
-  async tryDelete(name: string, info: { readonly size: number } | undefined, onlyVersion?: string): Promise<boolean> {
+  async tryDelete(
+    name: string,
+    info: { readonly size: number } | undefined,
+    onlyVersion?: string,
+  ): Promise<boolean> {
     const { dryRun, signal } = this.#options;
     signal?.throwIfAborted();
     if (dryRun) return true;
@@ -84,7 +88,7 @@ export class ObjectDeleter {
     const timeoutSignal = AbortSignal.timeout(getDeletionTimings(store).maxListingAgeMs);
     try {
       await store.storage.delete(name, {
-onlyVersion,
+        onlyVersion,
         signal: signal === undefined ? timeoutSignal : AbortSignal.any([signal, timeoutSignal]),
       });
       await store.cache?.evict(name);

@@ -231,7 +231,7 @@ async function tryDeleteInBatches(
       objects.slice(offset, offset + DELETE_CONCURRENCY),
       { atOnce: DELETE_CONCURRENCY },
       async (object) => {
-const name = changeLogObjectName(cluster.id, object.id);
+        const name = changeLogObjectName(cluster.id, object.id);
         if (!(await deleter.tryDelete(name, object, onlyVersions.get(name)))) return;
         deletedCount++;
         onRemoved(object);
@@ -249,15 +249,23 @@ const name = changeLogObjectName(cluster.id, object.id);
  * Returns the version id of each object that has only one. One listing serves many neighbouring objects, whose deletions
  * would each need their own.
  */
-async function listOnlyVersions({ store, id }: Cluster, objects: readonly ListedSegment[]): Promise<Map<string, string>> {
+async function listOnlyVersions(
+  { store, id }: Cluster,
+  objects: readonly ListedSegment[],
+): Promise<Map<string, string>> {
   const listHistory = store.storage.versions?.history;
   if (listHistory === undefined || objects.length < DELETE_CONCURRENCY) return new Map();
   const after = changeLogObjectName(id, objects[0]!.id).slice(0, -1);
-  const histories = await ignoreObjectError(listHistory(changeLogObjectName(id, ''), { after, limit: objects.length + 4 }));
+  const histories = await ignoreObjectError(
+    listHistory(changeLogObjectName(id, ''), { after, limit: objects.length + 4 }),
+  );
   return new Map(
     histories
       // A bucket without versioning reports the version `null`, and deletes without a listing anyway.
-      ?.filter(({ versions, deletions }) => versions.length === 1 && deletions.length === 0 && versions[0]!.version !== 'null')
+      ?.filter(
+        ({ versions, deletions }) =>
+          versions.length === 1 && deletions.length === 0 && versions[0]!.version !== 'null',
+      )
       .map(({ name, versions }) => [name, versions[0]!.version]),
   );
 }

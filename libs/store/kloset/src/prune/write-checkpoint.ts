@@ -78,6 +78,11 @@ function readCopy(
   { name, size, modified }: ObjectInfo,
   signal: AbortSignal | undefined,
 ): Promise<CheckpointCopy> {
-  const toCopy = (bytes: Buffer): CheckpointCopy => ({ name, size, modified: modified.getTime(), ...toCopiedContent(name, bytes) });
+  const toCopy = (bytes: Buffer): CheckpointCopy => ({
+    name,
+    size,
+    modified: modified.getTime(),
+    ...toCopiedContent(name, bytes),
+  });
   return readObject({ storage }, name, size, toCopy, signal);
 }

@@ -37,7 +37,12 @@ beforeEach(async () => {
 /** Writes a checkpoint that claims other bytes for an object, as a host with a maintenance key could. */
 async function forgeCheckpoint(name: string, bytes: Buffer): Promise<void> {
   const original = storage.objects.get(name)!;
-  const copy = { name, size: original.bytes.length, modified: +original.modified, ...toCopiedContent(name, bytes) };
+  const copy = {
+    name,
+    size: original.bytes.length,
+    modified: +original.modified,
+    ...toCopiedContent(name, bytes),
+  };
   const copies = new Map((await readNewestCheckpoint(cluster))!.copies).set(name, copy);
   await appendJournalEntry(cluster, CHECKPOINT_ENTRY, { objects: [...copies.values()] });
 }
@@ -110,12 +115,18 @@ describe('a forged checkpoint', () => {
 
   it('cannot change the latest snapshot', async () => {
     await forgeForgetting(ids.at(-1)!);
-    expect(await findSnapshot(withReadMemo(cluster).store, cluster.ring, 'latest')).toMatchObject({ id: ids.at(-1) });
+    expect(await findSnapshot(withReadMemo(cluster).store, cluster.ring, 'latest')).toMatchObject({
+      id: ids.at(-1),
+    });
   });
 
   it('fails a check until a prune has replaced it', async () => {
     const findDamagedEntries = async (): Promise<string[]> => {
-      const { problems } = await checkStore(cluster.store, { ring: cluster.ring, reads: 'none', note: false });
+      const { problems } = await checkStore(cluster.store, {
+        ring: cluster.ring,
+        reads: 'none',
+        note: false,
+      });
       return problems.map(({ object }) => object).filter((name) => name.startsWith('journal/'));
     };
     await forgeLaterTime(ids[30]!);

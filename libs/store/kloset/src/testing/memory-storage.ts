@@ -92,10 +92,10 @@ export function createMemoryStorage({
   function request<T>(description: string, options: RequestOptions | undefined, handle: () => T): Promise<T> {
     requests.push(description);
     return send(() => {
-const response = handle();
-if (response instanceof Uint8Array) download.bytes += response.length;
-return response;
-}, options);
+      const response = handle();
+      if (response instanceof Uint8Array) download.bytes += response.length;
+      return response;
+    }, options);
   }
 
   function setHistory(name: string, versions: readonly MemoryVersion[]): void {
@@ -265,8 +265,10 @@ return response;
       listPages('list', prefix, options, (name) => [describeVersion(objects.get(name)!)]),
     folders: (prefix, options) => request(`list ${prefix}`, options, () => listFolders(visibleNames, prefix)),
     delete: (name, options) =>
-      request(`${isVersioned && options?.onlyVersion === undefined ? 'list-versions' : 'delete'} ${name}`, options, () =>
-        deleteOldestVersionsFirst(name, options?.onlyVersion),
+      request(
+        `${isVersioned && options?.onlyVersion === undefined ? 'list-versions' : 'delete'} ${name}`,
+        options,
+        () => deleteOldestVersionsFirst(name, options?.onlyVersion),
       ),
     now: () => Promise.resolve(now()),
     close: () => Promise.resolve(),

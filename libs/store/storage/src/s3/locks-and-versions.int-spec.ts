@@ -220,6 +220,19 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
       });
     });
 
+    it('decides whether a deletion by a listed version id succeeds', async () => {
+      await using(server.url('locked', 'by-version'), async (storage) => {
+        for (const name of ['a', 'b']) await storage.put(name, Buffer.from('good'));
+        await storage.lock!.extend('b', new Date(Math.floor(Date.now() / 1000) * 1000 + DAY));
+        const [a, b] = (await storage.versions!.history!(''))!.map(({ versions }) => versions[0]!.version);
+        await storage.delete('a', { onlyVersion: a });
+        await expect(storage.delete('b', { onlyVersion: b })).rejects.toMatchObject({
+          code: 'storage.locked',
+        });
+        expect(await storage.versions!.history!('')).toMatchObject([{ name: 'b', deletions: [] }]);
+      });
+    });
+
     it('is extended on more versions than fit into one request timeout', async () => {
       const { port } = new URL(server.endpoint);
       const url = server.url('locked', 'often');
