@@ -1,6 +1,6 @@
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
-import { openStorage } from '@etcd-kloset/storage';
+import { openStorage, type Storage } from '@etcd-kloset/storage';
 import {
   buildPolicyAllowingAllExcept,
   describeWith,
@@ -20,6 +20,8 @@ import {
   USAGES,
 } from '../e2e/support/exit-codes/expect-work-or-failure.ts';
 import { makeTemplate, type Template, Trial } from '../e2e/support/exit-codes/trial.ts';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { checkStore } from '@etcd-kloset/kloset';
 
 const folder = temporaryFolder();
 const LACK_OF_SPACE = /quota is used up|store is full|store still rejects writes/;
@@ -44,17 +46,22 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
   });
   afterAll(() => Promise.all([etcd.stop(), redis.stop(), minio.stop()]));
 
+  function openBucket(url: string): Promise<Storage> {
+    const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = minio.credentials;
+    return openStorage(url, { s3Credentials: () => Promise.resolve({ accessKeyId, secretAccessKey }) });
+  }
+
   /** Each trial has a versioned bucket of its own. */
-  async function withTrial<Result>(use: (trial: Trial, bucket: string) => Promise<Result>): Promise<Result> {
+  async function withTrial<Result>(
+    use: (trial: Trial, bucket: string) => Promise<Result>,
+    parameters = '',
+  ): Promise<Result> {
     const bucket = `trial-${++trials}`;
     await minio.makeBucket(bucket, { objectLock: true });
-    const { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey } = minio.credentials;
     const url = minio.url(bucket);
-    const storage = await openStorage(url, {
-      s3Credentials: () => Promise.resolve({ accessKeyId, secretAccessKey }),
-    });
+    const storage = await openBucket(url);
     try {
-      return await use(await Trial.start(template, url, storage, minio.credentials), bucket);
+      return await use(await Trial.start(template, url + parameters, storage, minio.credentials), bucket);
     } finally {
       await storage.close();
     }
@@ -100,20 +107,29 @@ await describeWith(tools, 'the command', ([, redisProgram, minioProgram]) => {
     600_000,
   );
 
+  it.each(USAGES)('$title does its work under a compliance lock, and hides no object', ({ command, usage }) =>
+    withTrial(async (trial) => {
+      // The objects are locked only after the usage has prepared them.
+      const lockEverything = async (): Promise<undefined> => {
+        const storage = await openBucket(trial.url);
+        const until = new Date(new Date().setUTCHours(48, 0, 0, 0));
+        await mapConcurrently(await trial.listObjects(), 8, (name) => storage.lock!.extend(name, until));
+        await storage.close();
+      };
+      const outcome = await runUsage(trial, command, usage, lockEverything);
+      expectSuccess(trial, usage, outcome);
+      expect(Object.keys(outcome.changes).filter((change) => change.startsWith('-'))).toEqual([]);
+      expect((await checkStore(trial)).problems).toEqual([]);
+    }, '&lock=compliance:30d'),
+  );
+
   async function startTrial(): Promise<Trial> {
     const url = mkdtempSync(path.join(folder, 'store-'));
     return Trial.start(template, url, await openStorage(url));
   }
 
-  async function corruptOlderRecord(trial: Trial): Promise<void> {
-    const names = (await trial.listObjects()).filter((name) => name.endsWith(`snapshots/${trial.ids.older}`));
-    for (const name of names) {
-      await trial.storage.delete(name);
-      await trial.storage.put(name, Buffer.from('not a record'));
-    }
-  }
   const DAMAGE: Readonly<Record<string, (trial: Trial) => Promise<void>>> = {
-    'a corrupt older record': corruptOlderRecord,
+    'a corrupt older record': (trial) => trial.corruptObjects(RegExp(`snapshots/${trial.ids.older}`)),
     'lost chunks': (trial) => trial.deleteObjects(/\/chunks\//),
   };
   it.each(USAGES.filter(({ usage }) => usage.needsObjectLock !== true && usage.needsEmptyStore !== true))(

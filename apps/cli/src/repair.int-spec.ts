@@ -212,6 +212,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
       expect(result).toMatchObject({
         verification: 'unverified',
         verifiedUpTo: null,
+        protectedUntil: null,
         lost: { buckets: digest === BUCKETS },
       });
       const { stdout, stderr } = await program.run([...words.with(-1, at('again.db')), '--allow-incomplete']);

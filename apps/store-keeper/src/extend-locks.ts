@@ -1,4 +1,4 @@
-import { KlosetStoreError, selectClusters } from '@etcd-kloset/kloset';
+import { KlosetStoreError, selectClusters, usesObjectLocks } from '@etcd-kloset/kloset';
 import { type Boot } from '@etcd-kloset/platform';
 import {
   type Executor,
@@ -34,9 +34,16 @@ export async function extendDueLocks(
         ...executor,
         extendedLocksAtMs: extendedAtMs.get(key),
       });
-      const days = (policy?.lock ?? storeTerms)?.days;
-      if (days === undefined || !(await isDue('locks'))) continue;
-      const { reason } = await runLockTask(store, { days, ring, cluster: cluster.id, signal }, warn);
+      // A replica receives the policy of its source, even if its own bucket has no locks.
+      const isLocked =
+        storeTerms !== undefined || (policy?.lock !== undefined && (await usesObjectLocks(store)));
+      if (!isLocked || !(await isDue('locks'))) continue;
+      const getDefaultDays = storeTerms && (() => Promise.resolve(storeTerms.days));
+      const { reason } = await runLockTask(
+        store,
+        { getDefaultDays, ring, cluster: cluster.id, signal },
+        warn,
+      );
       extendedAtMs.set(key, Date.now());
       if (reason !== undefined) warn(reason);
     } catch (error) {

@@ -15,6 +15,7 @@ import {
   recordTaskResult,
   renewRootCopyAndIdleFlags,
   snapshotRecordName,
+  createCredentialRing,
 } from '@etcd-kloset/kloset';
 import { newStore, type NewStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import {
@@ -66,7 +67,10 @@ const JOBS: Readonly<Record<MaintenanceJob['task'], Row>> = {
   check: { isDone: (listing) => listing.includes('/reports/') },
   locks: { isDone: (listing) => listing.includes('-locks-') },
   pin: { snapshot: 'expired', isDone: (listing, ids) => listing.includes(`pinned/${ids.expired}`) },
-  unpin: { snapshot: 'pinned', isDone: (listing) => !listing.includes('/pinned/') },
+  unpin: {
+    snapshot: 'pinned',
+    isDone: (listing) => !listing.includes('/pinned/') || listing.split('-decision-').length > 2,
+  },
   accept: { snapshot: 'newest', isDone: (listing) => listing.includes('/accepted/') },
 };
 const TASKS = Object.keys(JOBS) as MaintenanceJob['task'][];
@@ -114,7 +118,10 @@ await describeWith(
           encryptRecord(made.ring, cluster.id, summary, map, snapshot === 'expired' ? [need] : []),
         );
       }
-      await pinSnapshot(cluster, ids.pinned);
+      await pinSnapshot(
+        { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(made.bundle)) },
+        ids.pinned,
+      );
       await storage.close();
       writeFileSync(file('keeper'), encodeCredential(issueMaintenanceCredential(made.bundle)), {
         mode: 0o600,

@@ -9,7 +9,7 @@ metadata:
   name: locks-keeper
   labels: &labels { app.kubernetes.io/name: etcd-kloset, app.kubernetes.io/component: locks-keeper }
 spec:
-  # The job runs much more often than the locks expire, which leaves weeks to notice a failure.
+  # New backups get the whole lock period only if the job runs daily.
   schedule: '43 3 * * *'
   timeZone: Etc/UTC
   concurrencyPolicy: Forbid

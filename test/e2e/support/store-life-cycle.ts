@@ -116,7 +116,7 @@ export function defineStoreLifeCycle(getServer: () => S3Server): void {
     const [record] = await listNames(/\/snapshots\//);
     const retention = await getServer().request('GET', `/offsite/etcd/${record!}?retention`);
     const until = Date.parse(/<RetainUntilDate>(.*?)</.exec(retention)![1]!);
-    expect(Math.round((until - Date.now()) / 86_400_000)).toBe(30);
+    expect(Math.round((until - Date.now()) / 86_400_000)).toBe(39);
     await getServer().request('DELETE', `/offsite/etcd/${record!}`);
     expect((await runCommand(['check', '--store', lockedUrl], environment())).code).toBe(1);
     await runCommand(['check', '--store', lockedUrl, '--undelete'], environment());

@@ -89,7 +89,7 @@ export class ClusterViewService {
   ): Promise<ClusterView['status']> {
     const storeState = this.storeIndex.get(cluster.store);
     const { reading } = this.readings.get(cluster);
-    const { newest, newestVerified, verifiedUpTo, lastDrill, lastLoggedDeletion, policy } =
+    const { newest, newestVerified, verifiedUpTo, protectedUntil, lastDrill, lastLoggedDeletion, policy } =
       reading?.stored ?? {};
     const { rpoMs } = evidence.policy;
     const [nextRun] = listNextRuns(cluster, now, 1);
@@ -99,6 +99,7 @@ export class ClusterViewService {
       rpoSeconds: rpoMs && Math.ceil(rpoMs / 1000),
       policy: policy && describePolicy(policy).map(([setting, value]) => ({ setting, value })),
       verifiedUpTo,
+      protectedUntil,
       newest: describeNewestSnapshot(newest, now),
       newestProven: describeNewestSnapshot(newestVerified, now),
       ...describeRpo(problemList, evidence),

@@ -54,13 +54,18 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
 }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
-    const lockPeriodDays = options.days ?? (await getDefaultLockDays(storage, signal));
     const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'keep', keyOpeningContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
     const extensionResult = await runLockTask(
       store,
-      { days: lockPeriodDays, cluster, ring, signal },
+      {
+        days: options.days,
+        getDefaultDays: () => readBucketLockDays(storage, signal),
+        cluster,
+        ring,
+        signal,
+      },
       report.warn,
     );
     const {
@@ -70,11 +75,19 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       enough: alreadyLockedCount,
       failed: objectsFailedToLock,
       reason: lockFailureReason,
+      days,
     } = extensionResult;
+    if (extensionResult.hasLockedForgotten)
+      report.warn(
+        'forgotten snapshots were locked too, so prune cannot delete them. Give a key with --key-file to let their locks expire.',
+      );
+    const expiries = [...extensionResult.protectedUntil.values()].map((until) => until?.toISOString());
+    const protectedUntil = expiries.includes(undefined) ? null : (expiries.sort()[0] ?? null);
     report.answer(
       {
         store: storage.url,
-        days: lockPeriodDays,
+        days,
+        protectedUntil,
         until: lockedUntil.toISOString(),
         extended: extendedCount,
         enough: alreadyLockedCount,
@@ -84,7 +97,10 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       () =>
         [
           ...formatLockSurvey(lockSummaryBeforeExtension, options.cluster),
-          `extended until ${formatTime(lockedUntil.toISOString())}: ${extendedCount}; already locked for more than half of ${formatCountWithNoun(lockPeriodDays, 'day')}: ${alreadyLockedCount}`,
+          `extended until ${formatTime(lockedUntil.toISOString())}: ${extendedCount}; already locked long enough for a period of ${formatCountWithNoun(days, 'day')}: ${alreadyLockedCount}`,
+          ...(protectedUntil === null
+            ? []
+            : [`every restore point is protected until ${formatTime(protectedUntil)}`]),
           ...formatObjectList(
             objectsFailedToLock,
             `could not be locked (${lockFailureReason ?? 'unknown reason'})`,
@@ -96,11 +112,8 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       : 1;
   });
 
-/** Returns the lock period from the store URL, or else the bucket's default. */
-async function getDefaultLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
-  const objectLockApi = requireLockSupport(storage);
-  if (objectLockApi.requestedTerms !== undefined) return objectLockApi.requestedTerms.days;
-  const { byDefault } = await objectLockApi.verifyEnforcement({ signal });
+async function readBucketLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
+  const { byDefault } = await requireLockSupport(storage).verifyEnforcement({ signal });
   if (byDefault !== undefined) return byDefault.days;
   throw new UsageError(
     'The lock period is missing: the store URL sets none, and the bucket has no default that these credentials can read.',

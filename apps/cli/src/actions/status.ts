@@ -187,6 +187,7 @@ function toClusterDocument(
     lastCheck,
     changeLog,
     verifiedUpTo,
+    protectedUntil,
     bytes,
   }: ClusterState,
   now: Date,
@@ -230,6 +231,7 @@ function toClusterDocument(
             ageSeconds: Math.round((now.getTime() - changeLog.time.getTime()) / 1000),
           },
     verifiedUpTo: verifiedUpTo ?? null,
+    protectedUntil: protectedUntil ?? null,
     bytes,
   };
 }
@@ -242,6 +244,7 @@ function formatChangeLogStatus({ changeLog, verifiedUpTo }: ClusterState, now: D
 }
 
 function formatClusters(clusters: readonly ClusterState[], now: Date): string {
+  const hasLocks = clusters.some(({ protectedUntil }) => protectedUntil !== undefined);
   const hasChangeLog = clusters.some(({ changeLog }) => changeLog !== undefined);
   return formatTable(
     [
@@ -254,6 +257,7 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
       { title: 'NEWEST' },
       { title: 'PROOF' },
       { title: 'LAST DRILL' },
+      ...(hasLocks ? [{ title: 'PROTECTED UNTIL' }] : []),
       ...(hasChangeLog ? [{ title: 'CHANGE LOG' }] : []),
     ],
     clusters.map((each) => {
@@ -272,6 +276,7 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
         lastDrill === undefined
           ? '-'
           : `${lastDrill.passed ? 'passed' : 'failed'} ${formatTime(lastDrill.time)}`,
+        ...(hasLocks ? [each.protectedUntil ? formatTime(each.protectedUntil) : 'unknown'] : []),
         ...(hasChangeLog ? [formatChangeLogStatus(each, now)] : []),
       ];
     }),

@@ -40,7 +40,7 @@ export const locksExtendOptions = {
   ...clusterNameOrIdOption,
   days: valueOption(
     'DAYS',
-    'how many days to lock the objects for (default: the period in the store URL or of the bucket)',
+    'the lock period in days, to which a margin of up to 9 days is added (default: the period in the policy, in the store URL or of the bucket)',
     parsePositiveInteger,
   ),
   ...keyOptions,
@@ -50,8 +50,8 @@ export const locksExtendOptions = {
 export const locksExtend = defineCommand({
   name: 'locks extend',
   about: 'extend the locks on the objects that snapshots still need',
-  details: `Renews every lock that has less than half of the lock period left, so run it more often than
-that. It is safe to run at any time. With a maintenance key, the locks of forgotten snapshots are left to
+  details: `Keeps every snapshot locked for the whole lock period from now, and the change log of the recovery
+window for at least half of it. Run it daily. It is safe to run at any time. With a maintenance key, the locks of forgotten snapshots are left to
 expire. Without a key, their locks are extended too.
 
 Needs the permissions s3:ListBucket, s3:ListBucketVersions, s3:GetObject, s3:GetObjectRetention and

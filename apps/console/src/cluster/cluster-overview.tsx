@@ -14,7 +14,7 @@ import { Fact } from '../ui/fact.tsx';
 import { formatCountWithNoun, formatDuration } from '../ui/format.ts';
 import { Loading } from '../ui/query-result.tsx';
 import { Status } from '../ui/status.tsx';
-import { formatTimeList } from '../ui/time.ts';
+import { formatTimeList, formatTime } from '../ui/time.ts';
 import {
   snapshotsQuery,
   retentionQuery,
@@ -134,6 +134,11 @@ function ClusterFacts({
         </Link>
         {snapshotCount !== undefined && `, ${formatCountWithNoun(snapshotCount, 'snapshot')}`}
         <div className="dim small">{retentionRulesText}</div>
+        {status.protectedUntil !== undefined && (
+          <div className="dim small">
+            Protected until: {status.protectedUntil === null ? 'unknown' : formatTime(status.protectedUntil)}
+          </div>
+        )}
       </Fact>
     </dl>
   );

@@ -84,11 +84,8 @@ describe('the protection of the backups', () => {
       reason: undefined,
     } as const;
     const byDefault = { mode: 'governance', days: 7 } as const;
-    expect(chooseObjectLockTerms(report, undefined)).toEqual({ terms: LOCK, isInAddress: true });
-    expect(chooseObjectLockTerms({ ...report, byDefault }, undefined)).toEqual({
-      terms: byDefault,
-      isInAddress: false,
-    });
+    expect(chooseObjectLockTerms(report, undefined)).toEqual(LOCK);
+    expect(chooseObjectLockTerms({ ...report, byDefault }, undefined)).toEqual(byDefault);
     expect(chooseObjectLockTerms({ ...report, enforced: false }, undefined)).toBeUndefined();
   });
 

@@ -66,8 +66,8 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
     earlierPolicy?.lock,
   );
   const addressWithLockTerms =
-    objectLockTerms?.isInAddress === true
-      ? withObjectLockParameter(givenAddress, `${objectLockTerms.terms.mode}:${objectLockTerms.terms.days}d`)
+    objectLockTerms !== undefined
+      ? withObjectLockParameter(givenAddress, `${objectLockTerms.mode}:${objectLockTerms.days}d`)
       : givenAddress;
 
   const wasDeleteAllowed =
@@ -108,7 +108,7 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
         : undefined,
     cluster,
     protection: {
-      lock: objectLockTerms?.terms,
+      lock: objectLockTerms,
       isLockEnforced,
       isVersioned: storeSurvey.locks?.versioned ?? { answer: 'no' },
       canDelete: canHostsDelete,

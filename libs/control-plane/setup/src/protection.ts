@@ -1,5 +1,4 @@
 /* Decides what protects the backups from an intruder on a host, and what the hosts may therefore do. It has no side effects. */
-import { isDeepStrictEqual } from 'node:util';
 import { formatCountWithNoun, type Probe } from '@etcd-kloset/errors';
 import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
@@ -25,20 +24,20 @@ export interface Protection {
 }
 
 /**
+ * The address always sets the terms, because a bucket's default retention adds no margin to the period.
+ *
  * @param requested the terms in the store's address
  * @param stored the terms of the stored policy
- * @returns the terms for new objects, and whether the address must set them
+ * @returns the terms for new objects
  */
 export function chooseObjectLockTerms(
   report: LockReport | undefined,
   requested: LockTerms | undefined,
   stored?: LockTerms,
-): { readonly terms: LockTerms; readonly isInAddress: boolean } | undefined {
-  if (requested !== undefined) return { terms: requested, isInAddress: true };
+): LockTerms | undefined {
+  if (requested !== undefined) return requested;
   if (report?.enabled.answer !== 'yes' || report.enforced === false) return undefined;
-  if (stored !== undefined && !isDeepStrictEqual(stored, report.byDefault))
-    return { terms: stored, isInAddress: true };
-  return { terms: report.byDefault ?? DEFAULT_LOCK, isInAddress: report.byDefault === undefined };
+  return stored ?? report.byDefault ?? DEFAULT_LOCK;
 }
 
 export function toEnforcementProbe(report: LockReport | undefined): Probe {

@@ -79,6 +79,7 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
   // Only these tasks are certain to recur. The others may have been run once by hand.
   const intervals: Partial<Record<RecordedTask, number>> = {
     ...(policy && policy.managedBy !== 'cli' && { check: policy.checkEveryMs }),
+    ...(policy?.lock && policy.managedBy !== 'cli' && { locks: MIN_TASK_OVERDUE_MS / 2 }),
     ...(policy?.managedBy === 'services' && { prune: policy.pruneEveryMs }),
   };
   for (const task of RECORDED_TASKS) {

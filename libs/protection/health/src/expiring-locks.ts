@@ -5,9 +5,10 @@ import {
   type ClusterListing,
   ignoreObjectError,
   readRecordWithoutDecrypting,
-  type Store,
   STORE_FILE,
   tableName,
+  type TaskResult,
+  usesObjectLocks,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { type ExpiringLock } from './problems/evidence.ts';
@@ -15,23 +16,32 @@ import { type ExpiringLock } from './problems/evidence.ts';
 const DAY_MS = 86_400_000;
 const SAMPLED_OBJECTS = 4;
 
+export interface LockEvidence {
+  /** Set if a lock expires soon. */
+  readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
+  /** Until when every kept restore point is locked. Null if that is unknown, and undefined if the store uses no locks. */
+  readonly protectedUntil?: string | null | undefined;
+}
+
 /**
- * Finds out whether the locks that protect a snapshot are about to expire. `locks extend` renews a lock when half of its period is
- * left, so a lock with only a quarter left shows that the command is not being run. A sample is enough: it includes the
- * oldest objects, which expire first.
+ * Combines the stored result of the last lock extension with a sample of real locks, because any host can store a result.
+ * A lock with only a quarter of its period left shows that the locks are not being extended.
  *
- * @returns undefined if no lock expires soon, or if the store uses none
  * @throws StorageError
  */
-export async function findExpiringLock(
+export async function readLockEvidence(
   cluster: Cluster,
   { configs: configNumbers }: Pick<ClusterListing, 'configs'>,
   snapshotId: string,
   now: Date,
-): Promise<Pick<ExpiringLock, 'until'> | undefined> {
+  lastExtension?: TaskResult,
+): Promise<LockEvidence> {
   const { storage, created: storeCreatedAt } = cluster.store;
   const { lock } = storage;
-  if (lock === undefined || !(await usesObjectLocks(cluster.store))) return undefined;
+  if (lock === undefined || !(await usesObjectLocks(cluster.store))) return {};
+  const claimedUntilMs = Date.parse(lastExtension?.protectedUntil ?? '');
+  const toProtectedUntil = (untilMs: number): string | null =>
+    untilMs > +now ? new Date(untilMs).toISOString() : null;
   const lockPeriodMs = lock.requestedTerms && lock.requestedTerms.days * DAY_MS;
   try {
     const { neededObjects = [] } =
@@ -44,6 +54,9 @@ export async function findExpiringLock(
         .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest)),
     ];
     const locks = await Promise.all(sampledObjectNames.map((name) => lock.getLock(name)));
+    // The storage reports an expired lock like no lock at all.
+    if (locks[0] === undefined && lastExtension !== undefined)
+      return { protectedUntil: null, expiringLock: { until: now.toISOString() } };
     const earliestExpiryMs = Math.min(...locks.map((state) => state?.until?.getTime() ?? Infinity));
     // Writers cannot read a bucket's default lock period, so its upper bound is used instead: the time from the store's
     // creation to the earliest lock expiry.
@@ -51,25 +64,21 @@ export async function findExpiringLock(
       lockPeriodMs === undefined
         ? Math.min(2 * DAY_MS, (earliestExpiryMs - Date.parse(storeCreatedAt)) / 4)
         : Math.min(7 * DAY_MS, lockPeriodMs / 4);
-    return earliestExpiryMs - +now < warnBeforeExpiryMs
-      ? { until: new Date(earliestExpiryMs).toISOString() }
-      : undefined;
+    return {
+      protectedUntil: locks.includes(undefined)
+        ? null
+        : toProtectedUntil(Math.min(claimedUntilMs, earliestExpiryMs)),
+      expiringLock:
+        earliestExpiryMs - +now < warnBeforeExpiryMs
+          ? { until: new Date(earliestExpiryMs).toISOString() }
+          : undefined,
+    };
   } catch (error) {
     if (!isStorageError(error) || error.retryable) throw error;
     const mayExpire = lockPeriodMs !== undefined && +now - Date.parse(storeCreatedAt) > 0.75 * lockPeriodMs;
-    return mayExpire ? { until: undefined } : undefined;
-  }
-}
-
-/** Whether new objects are locked, by the store's address or by the bucket's default. @throws StorageError */
-async function usesObjectLocks({ storage: { lock } }: Pick<Store, 'storage'>): Promise<boolean> {
-  try {
-    return (
-      lock !== undefined &&
-      (lock.requestedTerms !== undefined || (await lock.getLock(STORE_FILE)) !== undefined)
-    );
-  } catch (error) {
-    if (!isStorageError(error) || error.retryable) throw error;
-    return false;
+    return {
+      protectedUntil: toProtectedUntil(claimedUntilMs),
+      expiringLock: mayExpire ? { until: undefined } : undefined,
+    };
   }
 }

@@ -37,12 +37,11 @@ import {
   findRetirementTime,
 } from '@etcd-kloset/kloset';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
-import { findExpiringLock } from './expiring-locks.ts';
+import { type LockEvidence, readLockEvidence } from './expiring-locks.ts';
 import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import {
   type ClusterEvidence,
   countsTowardsRpo,
-  type ExpiringLock,
   type Failure,
   type MassDeletionEvidence,
   toSnapshotEvidence,
@@ -59,7 +58,7 @@ interface IncompleteSnapshot {
 }
 
 /** What a store holds about one cluster. */
-export interface StoredEvidence {
+export interface StoredEvidence extends LockEvidence {
   /** The snapshot that `latest` means. */
   readonly newest: SnapshotSummary | undefined;
   /** The newest verified snapshot whose objects all exist. Only a check shows whether they are intact. */
@@ -94,7 +93,6 @@ export interface StoredEvidence {
   readonly lastFailure?: BackupFailure | undefined;
   /** The newest recent mass deletion in the change log, even if it was acknowledged. */
   readonly lastLoggedDeletion?: ReturnType<typeof toMassDeletionReport> | undefined;
-  readonly expiringLock?: Pick<ExpiringLock, 'until'> | undefined;
   readonly operations?: Pick<
     ClusterEvidence,
     'massDeletions' | 'acknowledged' | 'retentionStop' | 'policyViolations' | 'tampering' | 'hostFilesProblem'
@@ -167,6 +165,7 @@ export async function readStoredEvidence(
     now,
     deletionPolicy,
   );
+  const taskResults = await readTaskResults(cluster, journal);
   const definition = await readClusterDefinition(cluster);
   return {
     ...restorableEvidence,
@@ -188,11 +187,12 @@ export async function readStoredEvidence(
     followerExpectedSince:
       history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
     retiredAt: findRetirementTime(definition, newestSnapshot?.time),
-    taskResults: await readTaskResults(cluster, journal),
+    taskResults,
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
     lastLoggedDeletion,
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
-    expiringLock: newestSnapshot && (await findExpiringLock(cluster, listing, newestSnapshot.id, now)),
+    ...(newestSnapshot &&
+      (await readLockEvidence(cluster, listing, newestSnapshot.id, now, taskResults.locks?.body))),
     operations: {
       retentionStop: await findAnomalyBlockingRetention(cluster, deletionPolicy),
       policyViolations: (await reviewHistory(cluster, { listing })).violations.map(({ message }) => message),

@@ -71,14 +71,14 @@ export async function runPruneTask(
   return result;
 }
 
-/** Stores the result only if the options name one cluster and have a key, because no other run can describe a cluster. */
+/** Stores a result for each cluster that the key can access. Without a key, it stores none. */
 export async function runLockTask(
   store: Store,
   options: Parameters<typeof extendLocks>[1],
   warn: Warn,
 ): ReturnType<typeof extendLocks> {
   const result = await extendLocks(store, options);
-  const { ring, cluster } = options;
+  const { ring } = options;
   const { failed, reason, before } = result;
   const count = failed.count + before.missing.count + before.unreadable.count;
   const failure =
@@ -89,7 +89,10 @@ export async function runLockTask(
           message: `${count} of the needed objects could not be locked: ${reason ?? 'they are missing or unreadable'}`,
           advice: 'Run `etcd-kloset locks extend`, which names them.',
         };
-  if (ring !== undefined && cluster !== undefined)
-    await storeTaskResult(clusterById(store, ring, cluster), 'locks', { failure }, warn);
+  for (const [id, until] of result.protectedUntil) {
+    if (ring === undefined || (ring.clusterOnly ?? { id }).id !== id) continue;
+    const clusterResult = until === undefined ? { failure } : { protectedUntil: until.toISOString() };
+    await storeTaskResult(clusterById(store, ring, id), 'locks', clusterResult, warn);
+  }
   return result;
 }

@@ -2045,6 +2045,8 @@ export interface components {
         setting: string;
         value: string;
       }[];
+      /** @description Until when Object Lock protects every kept restore point. It is null if that is unknown, and absent if the store uses no locks. */
+      protectedUntil?: string | null;
       /** @description The worst backup result in each of the last 24 hours, oldest first. `stored` is a snapshot whose proof was not read. */
       recentHours?: ('none' | 'stored' | 'proven' | 'unproven' | 'failed' | 'mismatch')[];
       /** @description The RPO that applies: `objectiveSeconds`, or two intervals of the schedule plus its jitter, or else that of the stored policy. */

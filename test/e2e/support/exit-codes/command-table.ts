@@ -13,6 +13,8 @@ export interface Usage {
   readonly prints?: (trial: Trial) => RegExp;
   /** Runs with all permissions, before the fault. */
   readonly prepare?: (trial: Trial) => unknown;
+  /** Reads from the store whether the command took effect. Its changes are then not compared, because it has several ways to do its work. */
+  readonly isDone?: (trial: Trial) => Promise<boolean>;
   /** The exit code of success. Default: 0. */
   readonly code?: number;
   /** The store's folders that the command may leave unchanged, if it warns and names the cause. */
@@ -50,6 +52,12 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
 
 const allSnapshots = ({ ids }: Trial): RegExp => new RegExp(`${ids.pinned}[^]*${ids.older}[^]*${ids.newest}`);
 const extendLocks = ({ env }: Trial): Promise<unknown> => runJson(['locks', 'extend', '--days', '2'], env);
+/** Returns a snapshot's line in the output of `snapshots`, or undefined if it is forgotten. */
+async function findListed({ env }: Trial, id: string): Promise<string | undefined> {
+  return (await runCommand(['snapshots'], env)).stdout.split('\n').find((line) => line.includes(id));
+}
+const isUnpinned = async (trial: Trial): Promise<boolean> =>
+  (await findListed(trial, trial.ids.pinned))?.includes('pinned') === false;
 const endpoints = ({ endpoint }: Trial): string[] => ['--endpoints', endpoint];
 const dryRunOnHost = (trial: Trial): string[] => ['--dry-run', '--host-root', trial.writeHost()];
 
@@ -205,6 +213,12 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
         prepare: (trial) => trial.deleteObjects(/\/tables\//),
         optional: ['reports'],
       },
+      {
+        args: (trial) => ['--from', trial.newerStore, '--yes'],
+        prepare: (trial) => trial.corruptObjects(/\/tables\//),
+        isDone: async ({ env }) => (await runCommand(['check'], env)).code === 0,
+        optional: ['reports'],
+      },
     ],
   },
   copy: {
@@ -222,16 +236,23 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
       { args: () => ['--keep-last', '1'], optional: ['accepted'] },
       { args: () => ['--keep-last', '1', '--prune'], optional: ['accepted'] },
       { args: ({ ids }) => [ids.older] },
-      { args: ({ ids }) => [ids.forgotten, '--undo'] },
+      {
+        args: ({ ids }) => [ids.forgotten, '--undo'],
+        isDone: async (trial) => (await findListed(trial, trial.ids.forgotten)) !== undefined,
+      },
     ],
     unmatched: () => [[UNKNOWN], [UNKNOWN, '--undo'], ['--keep-last', '1', '--label', `${UNKNOWN}=1`]],
   },
   prune: { usages: [{ args: () => [] }] },
   pin: {
-    usages: [{ args: ({ ids }) => [ids.older] }, { args: ({ ids }) => [ids.pinned, '--undo'] }],
+    usages: [
+      { args: ({ ids }) => [ids.older] },
+      { args: ({ ids }) => [ids.pinned, '--undo'], isDone: isUnpinned },
+      { args: ({ ids }) => [ids.pinned, '--until', '2099-01-01T00:00:00Z'], prints: () => /until 2099/ },
+    ],
     unmatched: () => [[UNKNOWN], [UNKNOWN, '--undo']],
   },
-  unpin: { usages: [{ args: ({ ids }) => [ids.pinned] }], unmatched: () => [[UNKNOWN]] },
+  unpin: { usages: [{ args: ({ ids }) => [ids.pinned], isDone: isUnpinned }], unmatched: () => [[UNKNOWN]] },
   'policy show': { usages: [{ args: () => [], prepare: setPolicy, prints: () => /--keep-last 9/ }] },
   'policy set': { usages: [{ args: () => ['--keep-last', '9', '--yes'] }] },
   'policy agree': { usages: [{ args: () => ['--yes'], prepare: violatePolicy }] },

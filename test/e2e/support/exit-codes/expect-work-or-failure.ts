@@ -23,11 +23,13 @@ export async function runUsage(
 ): Promise<Outcome> {
   await usage.prepare?.(trial);
   const credentials = await applyFault?.();
-  return trial.run([...command.split(' '), ...usage.args(trial)], credentials);
+  const outcome = await trial.run([...command.split(' '), ...usage.args(trial)], credentials);
+  return { ...outcome, isDone: outcome.code === 0 ? await usage.isDone?.(trial) : undefined };
 }
 
 /** Asserts that a command without a fault succeeds. */
-export function expectSuccess(trial: Trial, usage: Usage, { code, stdout, stderr }: Outcome): void {
+export function expectSuccess(trial: Trial, usage: Usage, { code, stdout, stderr, isDone }: Outcome): void {
+  expect(isDone).not.toBe(false);
   expect({ code, stderr }).toMatchObject({ code: usage.code ?? 0, stderr });
   expect(stdout).toMatch(usage.prints?.(trial) ?? /^/);
 }
@@ -48,10 +50,12 @@ export function findFalseReport(
   const output = `\n${stdout}${stderr}`;
   if (code !== baseline.code)
     return code !== 0 && namesCause ? undefined : `exited with ${code} without naming ${cause}:${output}`;
+  if (outcome.isDone !== undefined)
+    return outcome.isDone ? undefined : `reported success without its effect:${output}`;
   const omitted = Object.entries(baseline.changes)
     .filter(([folder, count]) => (changes[folder] ?? 0) < count)
     .map(([folder]) => folder)
-    .filter((folder) => !(namesCause && usage.optional?.includes(folder.slice(1)) === true));
+    .filter((folder) => !(namesCause && ['journal', ...(usage.optional ?? [])].includes(folder.slice(1))));
   if (omitted.length > 0) return `reported success without the changes ${omitted.join()}:${output}`;
   if (namesCause && usage.omitsDamaged === true) return undefined;
   return usage.prints?.(trial).test(stdout) === false

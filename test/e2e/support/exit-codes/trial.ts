@@ -65,6 +65,8 @@ type Changes = Readonly<Record<string, number>>;
 /** A command that has run, and what it changed. */
 export interface Outcome extends CommandResult {
   readonly changes: Changes;
+  /** The answer of the usage's `isDone` after a success. */
+  readonly isDone?: boolean | undefined;
 }
 
 /** The folders whose contents depend on chance, or on which objects a fault has left reusable. */
@@ -198,6 +200,13 @@ export class Trial {
   async deleteObjects(pattern: RegExp): Promise<void> {
     const names = (await this.listObjects()).filter((name) => pattern.test(name));
     await mapConcurrently(names, 8, (name) => this.storage.delete(name));
+  }
+
+  async corruptObjects(pattern: RegExp): Promise<void> {
+    for (const name of (await this.listObjects()).filter((each) => pattern.test(each))) {
+      await this.storage.delete(name);
+      await this.storage.put(name, Buffer.from('not an object'));
+    }
   }
 
   /** @param credentials replace those with all permissions */

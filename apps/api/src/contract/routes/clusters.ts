@@ -87,6 +87,10 @@ const clusterStatusSchema = z
     verifiedUpTo: revision
       .optional()
       .meta({ description: "The newest revision that was verified against etcd's hashes." }),
+    protectedUntil: time.nullish().meta({
+      description:
+        'Until when Object Lock protects every kept restore point. It is null if that is unknown, and absent if the store uses no locks.',
+    }),
     newest: lastSnapshotSchema.optional(),
     newestProven: lastSnapshotSchema.optional(),
     objective: z.enum(['none', 'met', 'missed', 'unknown']).meta({

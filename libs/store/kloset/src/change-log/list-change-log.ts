@@ -157,7 +157,7 @@ export async function listRecentSegmentSeries(
  *
  * @param nonRecentObjects the objects from the time of the first series on
  */
-async function listRecentSegmentsWithoutRollUp(
+export async function listRecentSegmentsWithoutRollUp(
   cluster: Place,
   seriesIds: readonly string[],
   nonRecentObjects: readonly ListedSegment[],

@@ -100,16 +100,26 @@ export async function listJournal(
   const prefix = journalPrefix(id);
   const after = since && prefix + formatIdTime(since);
   const objects: JournalObject[] = [];
-  const add = ({ name, modified }: ObjectInfo, isHidden: boolean): void => {
-    const { kind, id } = parseObjectName(name);
-    const time = parseIdTime(id);
-    if (kind === 'journal' && time.getTime() >= (since?.getTime() ?? 0))
-      objects.push({ id, type: id.split('-')[1]!, time, storedAt: modified, isHidden });
+  const add = (info: ObjectInfo, isHidden: boolean): void => {
+    const object = toJournalObject(info, isHidden);
+    if (object !== undefined && +object.time >= +(since ?? 0)) objects.push(object);
   };
   for await (const info of listWithinMemoryLimit(storage, prefix, { after })) add(info, false);
   if (includeHidden)
     for (const info of (await storage.versions?.removed?.(prefix, { after })) ?? []) add(info, true);
   return objects.sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** @returns undefined unless the name is that of a journal entry */
+export function toJournalObject(
+  { name, modified }: ObjectInfo,
+  isHidden: boolean,
+): JournalObject | undefined {
+  const { kind, id } = parseObjectName(name);
+  const time = parseIdTime(id);
+  return kind === 'journal' && +time >= 0
+    ? { id, type: id.split('-')[1]!, time, storedAt: modified, isHidden }
+    : undefined;
 }
 
 export interface JournalEntries<Body> {

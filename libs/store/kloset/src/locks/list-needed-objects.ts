@@ -1,84 +1,68 @@
-import { type ObjectInfo, type Storage } from '@etcd-kloset/storage';
+import { type Storage } from '@etcd-kloset/storage';
 import {
   chunkName,
-  clusterPrefix,
   CLUSTERS_PREFIX,
   EPOCHS_PREFIX,
   KEYS_PREFIX,
   parseObjectName,
   STORE_FILE,
   tableName,
+  markerName,
+  snapshotRecordName,
 } from '../format/object-names.ts';
 import { parseKeyFileEpoch } from '../keys/key-file.ts';
 import { listClusterIds } from '../cluster/cluster-config.ts';
-import { readUnverifiedObject, listWithinMemoryLimit } from '../store/read-object.ts';
+import { readUnverifiedObject } from '../store/read-object.ts';
 import {
   applyReplacementsToNeededObjects,
   readUnverifiedReplacements,
+  findRestoredOriginals,
 } from '../damage/replaced-object-markers.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
 import { MAX_RECORD_BYTES } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { type Store } from '../store/store.ts';
+import { findEntriesToLock } from '../journal/entry-lifetimes.ts';
+import { type LockShare } from './lock-schedule.ts';
+import { type ClusterLockPlan } from './plan-cluster-locks.ts';
+import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
 
-/** An object that at least one snapshot needs for a restore. */
+/** An object that at least one restore point needs. */
 export interface NeededName {
   readonly name: string;
-  /** For a deleted object, this describes its newest version. Undefined if no version exists. */
-  readonly info: ObjectInfo | undefined;
-  /**
-   * Whether the object was deleted, or written after the first snapshot that needs it. Both suggest
-   * tampering, because objects are written once, before their snapshot. Undefined if the times give no
-   * evidence.
-   */
-  readonly isDoubtful: boolean | undefined;
+  /** Undefined if no version exists. */
+  readonly info: VersionedObject | undefined;
+  /** Default: `whole`. */
+  readonly share?: LockShare;
+  /** Objects are written once, before their snapshot, so this suggests tampering. */
+  readonly isNewerThanRecord?: boolean;
+  /** Set for a record without any readable version, whose needed objects are therefore unknown. */
+  readonly isUnreadable?: boolean;
 }
 
-/** Returns the ids of a cluster's forgotten snapshots. */
-export type ReadForgottenIds = (cluster: string) => Promise<ReadonlySet<string>>;
-
-/** Called for a record without any readable version, whose needed objects are therefore unknown. */
-type OnUnreadable = (record: string) => void;
-
 /**
- * Yields each object that the store's snapshots need, once: first the root files, then each cluster's
- * objects. It needs no key, because records list their objects unencrypted. All versions of an overwritten or
- * deleted record count, or an attacker could make the locks of its objects expire.
- *
- * @param cluster the folder id of the only cluster to examine
- * @param forgottenIn returns the snapshots to skip. The default skips none, because markers cannot be
- * verified without a key
+ * Lists `kloset.json`, the key files and the announcements of key epochs. Without the announcements, a revoked owner
+ * could pass forged keys to the other owners.
  */
-export async function* listNeededObjects(
-  store: Pick<Store, 'storage'>,
-  cluster: string | undefined,
-  onUnreadable: OnUnreadable,
-  forgottenIn: ReadForgottenIds = () => Promise.resolve(new Set()),
-  signal?: AbortSignal,
-): AsyncGenerator<NeededName> {
-  const { storage } = store;
-  const storeFileInfo = await storage.stat(STORE_FILE, { signal });
-  yield { name: STORE_FILE, info: storeFileInfo, isDoubtful: undefined };
-  let hasEpochKeyFiles = false;
-  for await (const objectInfo of storage.list(KEYS_PREFIX, { signal })) {
-    if (parseObjectName(objectInfo.name).kind === 'key')
-      yield { name: objectInfo.name, info: objectInfo, isDoubtful: undefined };
-    hasEpochKeyFiles ||= parseKeyFileEpoch(objectInfo.name.slice(KEYS_PREFIX.length)) !== undefined;
+export async function listNeededRootFiles(
+  storage: Storage,
+  signal: AbortSignal | undefined,
+): Promise<NeededName[]> {
+  const files = new Map<string, VersionedObject | undefined>([[STORE_FILE, undefined]]);
+  for (const prefix of [STORE_FILE, KEYS_PREFIX, EPOCHS_PREFIX]) {
+    const wasRotated = [...files.keys()].some(
+      (name) => parseKeyFileEpoch(name.slice(KEYS_PREFIX.length)) !== undefined,
+    );
+    if (prefix === EPOCHS_PREFIX && !wasRotated) continue;
+    for (const info of await listVersionedObjects(storage, prefix, { signal }))
+      if (parseObjectName(info.name).kind !== 'unknown') files.set(info.name, info);
   }
-  // The signed announcements of key epochs count as needed objects. Without them, a revoked owner could pass forged keys to the
-  // other owners.
-  for await (const objectInfo of hasEpochKeyFiles ? storage.list(EPOCHS_PREFIX, { signal }) : []) {
-    if (parseObjectName(objectInfo.name).kind === 'epoch')
-      yield { name: objectInfo.name, info: objectInfo, isDoubtful: undefined };
-  }
-  for (const id of cluster === undefined ? await listClustersIncludingDeleted(store, signal) : [cluster]) {
-    yield* listNeededInCluster(storage, id, onUnreadable, await forgottenIn(id), signal);
-  }
+  return Array.from(files, ([name, info]) => ({ name, info }));
 }
 
 /** A folder is not listed once all of its objects are deleted, but their older versions still need locks. */
-async function listClustersIncludingDeleted(
+export async function listClustersIncludingDeleted(
   store: Pick<Store, 'storage'>,
   signal: AbortSignal | undefined,
 ): Promise<Set<string>> {
@@ -89,69 +73,77 @@ async function listClustersIncludingDeleted(
   return new Set([...(await listClusterIds(store)), ...deletedSnapshotRecords.map(({ cluster }) => cluster)]);
 }
 
-async function* listNeededInCluster(
-  storage: Storage,
-  clusterId: string,
-  onUnreadable: OnUnreadable,
-  forgotten: ReadonlySet<string>,
+/**
+ * Yields each object of a cluster's folder and journal that its kept snapshots need, once. All versions of an overwritten
+ * or deleted record count, or an attacker could make the locks of its objects expire.
+ */
+export async function* listNeededInCluster(
+  plan: ClusterLockPlan,
+  now: Date,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<NeededName> {
-  const prefix = clusterPrefix(clusterId);
-  const objectsByName = new Map<string, NeededName>();
-  for await (const objectInfo of listWithinMemoryLimit(storage, prefix, { signal })) {
-    objectsByName.set(objectInfo.name, { name: objectInfo.name, info: objectInfo, isDoubtful: undefined });
-  }
-  for (const objectInfo of (await storage.versions?.removed?.(prefix, { signal })) ?? []) {
-    objectsByName.set(objectInfo.name, { name: objectInfo.name, info: objectInfo, isDoubtful: true });
-  }
-  const unforgottenRecordObjects: NeededName[] = [];
-  let newestRootCopy: NeededName | undefined;
-  for (const listedObject of objectsByName.values()) {
-    const { kind, id: snapshot } = parseObjectName(listedObject.name);
-    if (kind === 'config' || kind === 'replaced') yield listedObject;
-    else if (kind === 'snapshot' && !forgotten.has(snapshot)) unforgottenRecordObjects.push(listedObject);
-    // Only the newest copy of the root files needs a lock.
-    else if (
-      kind === 'roots' &&
-      !(newestRootCopy !== undefined && newestRootCopy.info!.modified > listedObject.info!.modified)
-    )
-      newestRootCopy = listedObject;
-  }
-  if (newestRootCopy !== undefined) yield newestRootCopy;
+  const { store, id: clusterId, objects, releasedIds, listing } = plan;
+  const records = [...objects.values()].filter(({ name }) => {
+    const { kind, id } = parseObjectName(name);
+    return kind === 'snapshot' && !releasedIds.has(id);
+  });
+  for (const info of selectNeededMetadata(plan, now)) yield { name: info.name, info };
   // The markers are not verified. That is safe, because they can only cause more objects to be locked.
-  const replacements = await readUnverifiedReplacements(
-    { store: { storage, id: '', created: '' }, id: clusterId },
-    signal,
-  );
-  const yieldedObjectNames = new Set<string>();
+  const replacements = await readUnverifiedReplacements(plan, signal, { replaced: listing.markers.replaced });
+  const intactAgainDigests = await findRestoredOriginals(plan, listing.markers.replaced);
+  const yieldedNames = new Set<string>();
   // Go oldest first, so that each object's time is compared with the first record that needs it.
-  for (const recordObject of unforgottenRecordObjects.sort((a, b) => +a.info!.modified - +b.info!.modified)) {
+  for (const record of records.sort((a, b) => +a.modified - +b.modified)) {
     signal?.throwIfAborted();
-    yield recordObject;
-    const neededObjects = await readObjectsNeededByAnyVersion(storage, recordObject.name, signal);
-    if (neededObjects === undefined) {
-      onUnreadable(recordObject.name);
-      continue;
-    }
-    const digestsNamedByRecord = new Set(neededObjects.map(({ digest }) => digest));
-    for (const { kind, digest } of applyReplacementsToNeededObjects(neededObjects, replacements)
-      .neededObjects) {
+    const namedObjects = await readObjectsNeededByAnyVersion(
+      store.storage,
+      record.name,
+      signal,
+      record.hasOtherVersions,
+    );
+    yield { name: record.name, info: record, isUnreadable: namedObjects === undefined };
+    const namedDigests = new Set(namedObjects?.map(({ digest }) => digest));
+    const { neededObjects, replaced } = applyReplacementsToNeededObjects(namedObjects ?? [], replacements);
+    for (const { kind, digest } of [...neededObjects, ...replaced]) {
       const name = (kind === 'chunk' ? chunkName : tableName)(clusterId, digest);
-      if (yieldedObjectNames.has(name)) continue;
-      yieldedObjectNames.add(name);
-      const listedChunkOrTable = objectsByName.get(name);
+      if (yieldedNames.has(name)) continue;
+      yieldedNames.add(name);
+      const info = objects.get(name);
+      const marker = objects.get(markerName(clusterId, 'replaced', digest));
+      if (marker !== undefined && !intactAgainDigests.has(digest)) yield { name: marker.name, info: marker };
+      // A repair has recorded this loss.
+      if (marker !== undefined && info === undefined) continue;
       // A replacement object is legitimately newer than the record.
-      const isNewerThanRecord =
-        digestsNamedByRecord.has(digest) &&
-        listedChunkOrTable?.info !== undefined &&
-        listedChunkOrTable.info.modified > recordObject.info!.modified;
       yield {
         name,
-        info: listedChunkOrTable?.info,
-        isDoubtful: listedChunkOrTable?.isDoubtful ?? isNewerThanRecord,
+        info,
+        isNewerThanRecord: namedDigests.has(digest) && info !== undefined && info.modified > record.modified,
       };
     }
   }
+}
+
+/** Selects the configurations, the decisions that still apply, and the newest copy of the root files. */
+function selectNeededMetadata(
+  { id: clusterId, objects, journal, releasedIds, discardedNames }: ClusterLockPlan,
+  now: Date,
+): VersionedObject[] {
+  const entries = new Set(findEntriesToLock(journal, now));
+  const needed: VersionedObject[] = journal.filter((each) => entries.has(each));
+  const newestByKind = new Map<string, VersionedObject>();
+  for (const object of objects.values()) {
+    const { kind, id } = parseObjectName(object.name);
+    if (discardedNames.has(object.name)) continue;
+    if (kind === 'config' || kind === 'epoch' || kind === 'fence') needed.push(object);
+    else if (kind === 'pinned' || kind === 'incomplete') {
+      if (objects.has(snapshotRecordName(clusterId, id)) && !releasedIds.has(id)) needed.push(object);
+    } else if (
+      (kind === 'roots' || kind === 'accepted') &&
+      +object.modified >= +(newestByKind.get(kind)?.modified ?? 0)
+    )
+      newestByKind.set(kind, object);
+  }
+  return [...needed, ...newestByKind.values()];
 }
 
 /** Only this many of the oldest and newest versions are read, because an attacker can write thousands. */
@@ -167,10 +159,11 @@ export async function readObjectsNeededByAnyVersion(
   storage: Storage,
   recordName: string,
   signal: AbortSignal | undefined,
+  mayHaveOtherVersions = true,
 ): Promise<NeededObject[] | undefined> {
   const versionReaders = [
     () => readUnverifiedObject({ storage }, recordName, MAX_RECORD_BYTES, signal),
-    ...(await sampleOlderVersions(storage, recordName, signal)).map(
+    ...(mayHaveOtherVersions ? await sampleOlderVersions(storage, recordName, signal) : []).map(
       (version) => () => storage.versions!.get(recordName, version, { maxBytes: MAX_RECORD_BYTES, signal }),
     ),
   ];

@@ -71,13 +71,13 @@ const namesIn = async (): Promise<string[]> => {
 };
 
 describe('extending locks', () => {
-  it('locks everything that snapshots need, and extends the locks only after half of their period', async () => {
+  it('locks everything that snapshots need, and extends the locks only before less than their period is left', async () => {
     const names = await namesIn();
     expect(await extend(0)).toMatchObject({ extended: names.length, enough: 0, before: { locked: 0 } });
     expect([...locks.keys()].sort()).toEqual(names.sort());
-    expect(await extend(14)).toMatchObject({ extended: 0, enough: names.length });
-    expect(await extend(16)).toMatchObject({ extended: names.length, enough: 0 });
-    expect(locks.get(record())!.until!.getTime()).toBe(start + 46 * DAY);
+    expect(await extend(7)).toMatchObject({ extended: 0, enough: names.length });
+    expect(await extend(8)).toMatchObject({ extended: names.length, enough: 0 });
+    expect(locks.get(record())!.until!.getTime()).toBe(start + 47 * DAY);
     expect(underWay.most).toBeLessThanOrEqual(8);
   });
 

@@ -10,11 +10,16 @@ import {
 import { KlosetStoreError } from '../errors.ts';
 import { KEYS_PREFIX } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { clusterById, listClusterObjects } from '../cluster/cluster-folder.ts';
-import { type ReadForgottenIds, type NeededName, listNeededObjects } from './list-needed-objects.ts';
-import { type Store } from '../store/store.ts';
-import { readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
-import { reviewHistory } from '../retention/review-history.ts';
+import {
+  type NeededName,
+  listClustersIncludingDeleted,
+  listNeededInCluster,
+  listNeededRootFiles,
+} from './list-needed-objects.ts';
+import { type Store, readStoreClock } from '../store/store.ts';
+import { listNeededSegments } from './list-needed-segments.ts';
+import { computeLockSchedule, type LockSchedule } from './lock-schedule.ts';
+import { type ClusterLockPlan, planClusterLocks } from './plan-cluster-locks.ts';
 
 /** Lock requests run concurrently, because they are small and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;
@@ -28,7 +33,7 @@ interface LockOptions {
   /** With a key, forgotten snapshots are skipped. Without one, all snapshots count. */
   readonly ring?: KeyRing | undefined;
   readonly signal?: AbortSignal | undefined;
-  readonly progress?: ((totals: { readonly objects: number; readonly bytes: number }) => void) | undefined;
+  /** Default: the store's clock. */
   readonly now?: (() => Date) | undefined;
 }
 
@@ -66,65 +71,76 @@ export async function summarizeObjectLocks(
   options: LockOptions = {},
 ): Promise<LockSurvey> {
   const survey = createLockSurvey();
-  await surveyAndVisitObjectLocks(store, options, survey, () => Promise.resolve());
+  await visitLocks(store, options, survey);
   return survey;
 }
 
-/** An existing object and its lock. */
-interface LockedObject {
-  readonly needed: NeededName;
-  readonly state: LockState | undefined;
+interface LockVisitor {
+  readonly chooseDays: (plan: ClusterLockPlan | undefined) => Promise<number>;
+  /** @param cluster undefined for a root file */
+  readonly visit: (
+    needed: NeededName,
+    state: LockState | undefined,
+    schedule: LockSchedule,
+    cluster: string | undefined,
+  ) => Promise<void>;
 }
 
-/** Reads the lock of every needed object, adds it to the survey, and passes it to `visit`. */
-async function surveyAndVisitObjectLocks(
-  { storage }: Pick<Store, 'storage'>,
-  { cluster, ring, signal, progress: onProgress, now = () => new Date() }: LockOptions,
+/** Reads the lock of every needed object, adds it to the survey, and passes it to the visitor. */
+async function visitLocks(
+  store: Pick<Store, 'storage'>,
+  options: LockOptions,
   survey: LockSurvey,
-  visit: (lockedObject: LockedObject) => Promise<void>,
+  visitor?: LockVisitor,
 ): Promise<void> {
-  const objectLockApi = requireLockSupport(storage);
-  const noteUnreadableRecord = (record: string): void => {
-    addToCountedNames(survey.unreadable, record);
-  };
-  const forgottenIdsReader = ring && createForgottenIdsReader({ storage, id: ring.store, created: '' }, ring);
-  await forEachConcurrently(
-    listNeededObjects({ storage }, cluster, noteUnreadableRecord, forgottenIdsReader, signal),
-    { atOnce: REQUEST_CONCURRENCY },
-    async (neededObject) => {
-      const { name, info } = neededObject;
-      if (info === undefined) {
-        addToCountedNames(survey.missing, name);
-        return;
-      }
-      const lockState = await objectLockApi.getLock(name, { signal });
-      addToSurvey(survey, neededObject, info.size, lockState, now());
-      await visit({ needed: neededObject, state: lockState });
-      onProgress?.({ objects: survey.objects, bytes: survey.bytes });
-    },
-  );
-}
-
-function createForgottenIdsReader(store: Store, ring: KeyRing): ReadForgottenIds {
-  return async (id) => {
-    const cluster = clusterById(store, ring, id);
-    const listing = await listClusterObjects(cluster);
-    const { isReleased } = await reviewHistory(cluster, { listing, isForRemoval: true });
-    const { releasedIds } = await readSnapshotDecisions(cluster, listing, { isForRemoval: true });
-    return new Set([...releasedIds].filter(isReleased));
-  };
+  const { ring, signal } = options;
+  const lock = requireLockSupport(store.storage);
+  const rootFiles = await listNeededRootFiles(store.storage, signal);
+  const now = options.now?.() ?? (await store.storage.now());
+  const clusterIds =
+    options.cluster === undefined
+      ? await listClustersIncludingDeleted(store, signal)
+      : new Set([options.cluster]);
+  let rootFileDays = -1;
+  for (const id of clusterIds.size === 0 ? [undefined] : clusterIds) {
+    const plan = id === undefined ? undefined : await planClusterLocks(store, id, ring, signal);
+    const days = await visitor?.chooseDays(plan);
+    const visitAll = (
+      objects: Iterable<NeededName> | AsyncIterable<NeededName>,
+      cluster?: string,
+    ): Promise<void> =>
+      forEachConcurrently(objects, { atOnce: REQUEST_CONCURRENCY }, async (needed) => {
+        const state = needed.info && (await lock.getLock(needed.name, { signal }));
+        if (cluster !== undefined || rootFileDays === -1) addToSurvey(survey, needed, state, now);
+        await visitor?.visit(
+          needed,
+          state,
+          computeLockSchedule(days!, needed.share ?? 'whole', now),
+          cluster,
+        );
+      });
+    // All clusters need the root files, so those get the longest period.
+    if ((days ?? 0) > rootFileDays) {
+      await visitAll(rootFiles.filter(({ name }) => plan?.discardedNames.has(name) !== true));
+      rootFileDays = days ?? 0;
+    }
+    if (plan === undefined) continue;
+    await visitAll(listNeededInCluster(plan, now, signal), id);
+    await visitAll(await listNeededSegments(plan, days, now, signal), id);
+  }
 }
 
 function addToSurvey(
   survey: LockSurvey,
-  { name, isDoubtful: mayBeTampered }: NeededName,
-  bytes: number,
+  { name, info, isNewerThanRecord, isUnreadable }: NeededName,
   lockState: LockState | undefined,
   now: Date,
 ): void {
+  if (info === undefined) return addToCountedNames(survey.missing, name);
+  if (isUnreadable === true) addToCountedNames(survey.unreadable, name);
   survey.objects++;
-  survey.bytes += bytes;
-  if (mayBeTampered === true) addToCountedNames(survey.doubtful, name);
+  survey.bytes += info.size;
+  if (info.isHidden || isNewerThanRecord === true) addToCountedNames(survey.doubtful, name);
   if (lockState?.mode === 'unknown') addToCountedNames(survey.unknown, name);
   if (isLocked(lockState, now)) survey.locked++;
   else addToCountedNames(survey.unlocked, name);
@@ -175,32 +191,38 @@ function isLocked(lockState: LockState | undefined, now: Date): boolean {
   return lockState !== undefined && (lockState.until === undefined || lockState.until > now);
 }
 
-const DAY_MS = 24 * 60 * 60 * 1000;
-
 interface ExtendOptions extends LockOptions {
-  /** The lock period for every needed object, in days from now. */
-  readonly days: number;
+  /** The lock period. Default: the longer of those in each cluster's policy and in the store's address. */
+  readonly days?: number | undefined;
+  /** Provides the period if none of those is set. */
+  readonly getDefaultDays?: (() => Promise<number>) | undefined;
 }
 
 export interface ExtendedLocks {
   /** The lock status before the extension. */
   readonly before: LockSurvey;
-  /** The time that locks were extended to. */
+  /** The longest lock period of a cluster. */
+  readonly days: number;
+  /** The time to which locks of that period were extended. */
   readonly until: Date;
   readonly extended: number;
-  /** The number of objects that were left unchanged, because more than half of the period remains. */
+  /** The number of objects that were left unchanged, because their locks are long enough. */
   readonly enough: number;
   readonly failed: CountedNames;
   /** The error message of the first failure. */
   readonly reason: string | undefined;
+  /**
+   * For each cluster's folder id, the end of the shortest lock that one of its restore points needs. It is undefined if
+   * a needed object is missing or unreadable, or could not be locked.
+   */
+  readonly protectedUntil: ReadonlyMap<string, Date | undefined>;
+  /** Whether forgotten snapshots were locked too, because no key could verify their markers. */
+  readonly hasLockedForgotten: boolean;
 }
 
 /**
- * Extends the lock of every needed object that has less than half of the period left. It is idempotent and
- * safe to interrupt, and it continues after a failure on one object.
- *
- * An object that may have been overwritten is always extended, in all of its versions. Its visible lock
- * belongs to the newest version, which an attacker may have locked to hide that the original is expiring.
+ * Extends the lock of every needed object according to lock-schedule.ts. It is idempotent and safe to interrupt, and it
+ * continues after a failure on one object.
  *
  * @throws KlosetStoreError `store.no-locks`; StorageError if the storage is unavailable
  */
@@ -208,77 +230,79 @@ export async function extendLocks(
   { storage }: Pick<Store, 'storage'>,
   options: ExtendOptions,
 ): Promise<ExtendedLocks> {
-  const { days: lockPeriodDays, signal, now = () => new Date() } = options;
-  const objectLockApi = requireLockSupport(storage);
-  const initialSurvey = createLockSurvey();
-  const failedObjectNames: CountedNames = { count: 0, names: [] };
-  let firstFailureMessage: string | undefined;
-  let extendedCount = 0;
-  let unchangedCount = 0;
-  const startedAtMs = now().getTime();
-  // Servers store whole seconds, and some reject fractions.
-  const newLockExpiry = new Date(Math.ceil((startedAtMs + lockPeriodDays * DAY_MS) / 1000) * 1000);
-  const extendIfExpiringBefore = new Date(startedAtMs + (lockPeriodDays * DAY_MS) / 2);
-
-  const recordFailure = (name: string, error: unknown): void => {
-    const failureMessage = describeObjectErrorOrRethrow(error);
-    firstFailureMessage ??= failureMessage;
-    addToCountedNames(failedObjectNames, name);
+  const { signal, getDefaultDays = rejectMissingPeriod } = options;
+  const lock = requireLockSupport(storage);
+  const now = options.now?.() ?? (await readStoreClock({ storage }));
+  const before = createLockSurvey();
+  const failed: CountedNames = { count: 0, names: [] };
+  const totals = { days: 0, extended: 0, enough: 0, hasLockedForgotten: false };
+  let reason: string | undefined;
+  let defaultDays: Promise<number> | undefined;
+  const firstExpiryMsByCluster = new Map<string | undefined, number>();
+  const noteExpiry = (cluster: string | undefined, untilMs: number): void =>
+    void firstExpiryMsByCluster.set(
+      cluster,
+      Math.min(firstExpiryMsByCluster.get(cluster) ?? Infinity, untilMs),
+    );
+  const recordFailure = (name: string, error: unknown, cluster?: string): void => {
+    const message = describeObjectErrorOrRethrow(error);
+    reason ??= message;
+    addToCountedNames(failed, name);
+    noteExpiry(cluster, 0);
   };
 
-  await surveyAndVisitObjectLocks({ storage }, options, initialSurvey, async (lockedObject) => {
-    if (!(await needsLockExtension(storage, lockedObject, extendIfExpiringBefore, signal))) {
-      unchangedCount++;
-      return;
-    }
-    try {
-      await objectLockApi.extend(lockedObject.needed.name, newLockExpiry, { signal });
-      extendedCount++;
-    } catch (error) {
-      recordFailure(lockedObject.needed.name, error);
-    }
+  await visitLocks({ storage }, { ...options, now: () => now }, before, {
+    async chooseDays(plan) {
+      const statedDays = options.days ?? Math.max(plan?.policyDays ?? 0, lock.requestedTerms?.days ?? 0);
+      const days = statedDays > 0 ? statedDays : await (defaultDays ??= getDefaultDays());
+      totals.days = Math.max(totals.days, days);
+      totals.hasLockedForgotten ||=
+        plan !== undefined && plan.cluster === undefined && plan.listing.markers.forgotten.length > 0;
+      // The backups after this run have only their first lock.
+      noteExpiry(plan?.id, +now + (lock.requestedTerms?.days ?? days) * 86_400_000);
+      return days;
+    },
+    async visit({ name, info, isUnreadable }, state, { minimum, renewUntil }, cluster) {
+      if (info === undefined || isUnreadable === true) noteExpiry(cluster, 0);
+      if (info === undefined) return;
+      // The visible lock belongs to the newest version, which an attacker may have locked to hide that the original is expiring.
+      if (!info.hasOtherVersions && isLockedLongEnough(state, minimum)) {
+        totals.enough++;
+        return noteExpiry(cluster, +(state?.until ?? minimum));
+      }
+      try {
+        await lock.extend(name, renewUntil, { signal });
+        totals.extended++;
+        noteExpiry(cluster, +renewUntil);
+      } catch (error) {
+        recordFailure(name, error, cluster);
+      }
+    },
   });
   // Report a failure if the credentials lack permission to list versions, because then only the locks of the current
   // versions were extended.
   await storage.versions
     ?.removed?.(KEYS_PREFIX, { signal, failIfDenied: true })
     .catch((error: unknown) => recordFailure('the older versions of deleted or overwritten objects', error));
-  return {
-    before: initialSurvey,
-    until: newLockExpiry,
-    extended: extendedCount,
-    enough: unchangedCount,
-    failed: failedObjectNames,
-    reason: firstFailureMessage,
-  };
-}
-
-async function needsLockExtension(
-  storage: Storage,
-  { needed: { name, isDoubtful: mayBeTampered }, state: lockState }: LockedObject,
-  minLockExpiry: Date,
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  // After an event hold, the server starts its own retention period. The expiry of a held object is therefore not
-  // checked, because setting a lock date would replace that period.
-  const isEventHoldOrUnknownMode = lockState?.mode === 'event-hold' || lockState?.mode === 'unknown';
-  if (!isEventHoldOrUnknownMode && (lockState?.until === undefined || lockState.until < minLockExpiry))
-    return true;
-  return mayBeTampered ?? (await hasOlderVersion(storage, name, signal));
-}
-
-async function hasOlderVersion(
-  { versions }: Storage,
-  name: string,
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  try {
-    return ((await versions?.list(name, { signal }))?.length ?? 0) > 1;
-  } catch (error) {
-    describeObjectErrorOrRethrow(error);
-    // Without permission to list versions, only the object's current version can be locked.
-    return false;
+  const protectedUntil = new Map<string, Date | undefined>();
+  for (const [cluster, ownExpiryMs] of firstExpiryMsByCluster) {
+    const untilMs = Math.min(ownExpiryMs, firstExpiryMsByCluster.get(undefined)!);
+    if (cluster !== undefined) protectedUntil.set(cluster, untilMs === 0 ? undefined : new Date(untilMs));
   }
+  const until = computeLockSchedule(totals.days, 'whole', now).renewUntil;
+  return { ...totals, before, until, failed, reason, protectedUntil };
+}
+
+function rejectMissingPeriod(): never {
+  throw new KlosetStoreError('store.not-locked', 'neither the policy nor the store URL sets a lock period', {
+    advice: 'Add lock=compliance:30d to the store URL.',
+  });
+}
+
+function isLockedLongEnough(state: LockState | undefined, minimum: Date): boolean {
+  // After an event hold, the server starts its own retention period, which a lock date would replace.
+  if (state?.mode === 'event-hold' || state?.mode === 'unknown') return true;
+  return state?.until !== undefined && state.until >= minimum;
 }
 
 /**

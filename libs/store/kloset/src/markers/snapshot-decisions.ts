@@ -34,8 +34,6 @@ export interface Pin {
   /** Infinity if the pin never expires. */
   readonly untilMs: number;
   readonly signer: KeyRole;
-  /** Undefined for the marker of an older release. */
-  readonly entryId?: string;
 }
 
 export interface SnapshotDecisions {
@@ -51,8 +49,6 @@ export interface SnapshotDecisions {
   readonly forgottenMarkers: ReadonlyMap<string, Marker>;
   /** The entries about each snapshot, oldest first. */
   readonly entriesBySnapshot: ReadonlyMap<string, readonly JournalEntry<Decision>[]>;
-  /** The attempts to remove a pin that a stronger key has set and that still applies. */
-  readonly refused: readonly JournalEntry<Decision>[];
   /** The unreadable entries that keep a forgotten snapshot from being released, because they may have protected it. */
   readonly doubts: JournalEntries<Decision>['rejected'];
 }
@@ -108,13 +104,7 @@ export async function readSnapshotDecisions(
     if (doubt === undefined) releasedIds.add(id);
     else doubts.add(doubt);
   }
-  const refused = [...pins].flatMap(([id, [oldestPin]]) =>
-    (entriesBySnapshot.get(id) ?? []).filter(
-      (entry) => entry.body.action === 'unpin' && entry.id > (oldestPin!.entryId ?? entry.id),
-    ),
-  );
   return {
-    refused,
     forgottenIds,
     releasedIds,
     keptByPinIds,
@@ -153,9 +143,9 @@ export function findUnexpiredPins(
   marker: Marker | undefined,
 ): Pin[] {
   let pins: Pin[] = [];
-  for (const { id, signer, body } of entries.filter((entry) => isAboutPin(entry.body))) {
+  for (const { signer, body } of entries.filter((entry) => isAboutPin(entry.body))) {
     pins = pins.filter((pin) => !isAtLeastAsStrong(signer, pin.signer));
-    if (body.action === 'pin') pins.push({ signer, entryId: id, untilMs: parsePinExpiry(body.until) });
+    if (body.action === 'pin') pins.push({ signer, untilMs: parsePinExpiry(body.until) });
   }
   if (
     marker !== undefined &&
