@@ -19,12 +19,12 @@ import {
 import { newStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import { newApiKey } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
-import { type BrowserContext } from 'playwright-core';
 import { reserveFreePorts, requireChromium, requireRedis } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { openBrowser, signIn, openConsole } from '../console/support/browser.ts';
 import { median } from './measured-run.ts';
 import { numberOption, printMeasurement } from './report.ts';
+import { secondsUntilShown } from './time-to-first-row.ts';
 
 const CLUSTERS = numberOption('clusters', 300);
 const SNAPSHOTS = numberOption('snapshots', 200_000);
@@ -138,28 +138,6 @@ async function bench(): Promise<void> {
     child.kill('SIGTERM');
     await ended;
   }
-}
-
-/** Returns the time from navigation until the first table row is painted, as measured in the page. */
-async function secondsUntilShown(context: BrowserContext, address: string): Promise<number> {
-  const page = await context.newPage();
-  // Use a MutationObserver, because polling on every frame would make the browser render continuously.
-  await page.addInitScript(`
-    new MutationObserver((_, observer) => {
-      if (document.querySelector('table a') === null) return;
-      observer.disconnect();
-      requestAnimationFrame(() => requestAnimationFrame(() => performance.mark('shown')));
-    }).observe(document, { childList: true, subtree: true });
-  `);
-  await page.goto(address);
-  const shown = await page.waitForFunction(
-    () => performance.getEntriesByName('shown')[0]?.startTime,
-    undefined,
-    { polling: 50 },
-  );
-  const ms = (await shown.jsonValue())!;
-  await page.close();
-  return ms / 1000;
 }
 
 async function storeHas(field: 'scannedAt' | 'sizes', address: string, token: string): Promise<boolean> {

@@ -32,7 +32,7 @@ export const RELEASED_NAMES: Readonly<Record<string, readonly string[]>> = {
     'libs/store/kloset/src/prune/prune-run.ts',
   ],
   followedIgnored: ['apps/cli/src/copy/'],
-  newestProven: ['apps/api/src/store-index/store-state.ts', 'apps/controller/src/resources/'],
+  newestProven: ['apps/controller/src/resources/'],
   objective: ['apps/controller/src/resources/', 'apps/embedded/src/demo/'],
   objectiveMs: ['apps/console/src/events/'],
   objectiveSeconds: ['libs/services/platform/src/config/'],

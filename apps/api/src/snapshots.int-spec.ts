@@ -352,7 +352,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
       )
     ).body;
     expect(status.newest?.id).toBe(id);
-    // The replica that measures the store logs the error.
+    // The replica that reads the cluster logs the error.
     const lines = [...api.lines, ...other.lines];
     expect(lines.some((line) => line.includes('cannot be restored') && line.includes(id))).toBe(true);
     await other.close();

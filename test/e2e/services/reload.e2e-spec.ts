@@ -83,10 +83,11 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'running s
     expect(await reloadFailed()).toBe('1');
   });
 
-  it('forget a removed key and cluster, and name the changes that need a restart', async () => {
+  it('forget a removed key, keep listing a removed cluster, and name the changes that need a restart', async () => {
     await untilAllLog(RELOADED, replaceFile({ ...first, limits: { ...first.limits, drain: '7s' } }));
     await expect(callApi(asTeam(), 'GET', '/v1/version')).rejects.toThrow('401');
-    await expect(callApi(system, 'GET', '/v1/clusters/added')).rejects.toThrow('404');
+    while (!(await (await callApi(system, 'GET', '/v1/clusters')).text()).includes('"origin":"discovered"'))
+      await sleep(50);
     const warning = await api.waitForLogLine(
       ({ msg }) => msg === 'Some changes to the configuration need a restart.',
     );

@@ -15,7 +15,7 @@ import { emitRestoreEvents } from '../audit/emit-restore-events.ts';
 export type ClusterPlace = Pick<RegisteredCluster, 'name' | 'store'>;
 
 /** How old a reading may be. */
-export interface MaxAges {
+interface MaxAges {
   /** After this time, the store is asked for changes. */
   readonly checkMs: number;
   /** After this time, the whole cluster is read again. */
@@ -139,6 +139,12 @@ export class ReadingsService {
       massDeletion: opened.config.massDeletion,
     });
     this.onJournalListed?.(place, cluster, journal);
+    const [incomplete] = updated.stored.incomplete;
+    if (incomplete !== undefined && incomplete.id !== reading?.stored.incomplete[0]?.id)
+      this.#boot.log.error(
+        'A snapshot cannot be restored, because an object that it needs is missing from the store.',
+        { store: place.store, snapshot: incomplete.id, folder: cluster.id, object: incomplete.missing[0] },
+      );
     // The reading is copied, because its ids are slices that would keep whole listings in memory.
     const bytes = serialize(updated);
     Object.assign(entry, { indexedId, changesRead: changes });

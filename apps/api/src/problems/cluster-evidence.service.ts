@@ -56,22 +56,10 @@ export class ClusterEvidenceService {
   /** Returns the evidence of each cluster, in the same order. */
   async read(clusters: readonly RegisteredCluster[], now: Date): Promise<ClusterEvidence[]> {
     await this.readings.catchUp(clusters, clusters.length === 1 ? STORE_TIMEOUT_MS : LIST_TIMEOUT_MS);
-    // Drills are optional, so they are expected only in a store that has had one.
-    const drillLimits = new Map(
-      listStoresExpectingDrills(this.boot.config)
-        .filter(({ name }) =>
-          this.inventory
-            .listInStore(name)
-            .some((place) => this.readings.get(place).reading?.stored.lastDrill),
-        )
-        .map(({ name, maintenance }) => [name, maintenance.drillEvery + DRILL_DELAY_MS]),
-    );
     return Promise.all(
       clusters.map(async (cluster) => {
         const evidence = this.#readStored(cluster, now);
-        return backsItselfUp(cluster)
-          ? evidence
-          : this.#addLiveFacts(cluster, evidence, drillLimits.get(cluster.store), now);
+        return backsItselfUp(cluster) ? evidence : this.#addLiveFacts(cluster, evidence, now);
       }),
     );
   }
@@ -106,7 +94,7 @@ export class ClusterEvidenceService {
   async #addLiveFacts(
     cluster: RegisteredCluster,
     evidence: ClusterEvidence,
-    drillLimitMs: number | undefined,
+
     now: Date,
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
@@ -125,6 +113,12 @@ export class ClusterEvidenceService {
     const foreignSnapshot = [newest, restorable].find(
       (each) => each && haveDifferentBackupTargets(each.labels, cluster.labels),
     );
+    // Drills are optional, so they are expected only in a store in which a drill worker has run one.
+    const drilledStore = listStoresExpectingDrills(this.boot.config).find((each) => each.name === store);
+    const drillLimitMs =
+      drilledStore && lastRuns?.drills.size
+        ? drilledStore.maintenance.drillEvery + DRILL_DELAY_MS
+        : undefined;
     const failure = lastRuns?.failedBackups.get(name);
     return {
       ...evidence,
@@ -155,7 +149,13 @@ export class ClusterEvidenceService {
           maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
           enabledAt: record?.continuousSince,
         },
-        undecided: lastRuns === undefined ? ['change-log.lagging'] : [],
+      }),
+      ...(lastRuns === undefined && {
+        undecided: [
+          ...(evidence.undecided ?? []),
+          'drill.overdue',
+          ...(followSeconds === undefined ? [] : (['change-log.lagging'] as const)),
+        ],
       }),
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
     };

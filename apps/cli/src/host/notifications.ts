@@ -44,10 +44,10 @@ export async function runMonitoringRound(
   alsoRead: (cluster: Cluster) => Promise<void>,
 ): Promise<ExitCode> {
   const { options, report, signal } = invocation;
-  const healthPolicy = toStatusPolicy(
-    { ...options, warnDrill: options.warnDrill ?? DRILL_REMINDER_MS },
-    new Date(),
-  );
+  const healthPolicy = {
+    ...toStatusPolicy(options, new Date()),
+    withoutPolicy: { warnDrillAgeMs: DRILL_REMINDER_MS },
+  };
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
     const stateStore = await openSharedNotifierState(invocation, cluster);
     const previousProblems = (await stateStore.load())?.list;

@@ -13,7 +13,6 @@ export {
 export { findDataLoss } from '@etcd-kloset/change-log';
 export {
   type ChangeLogState,
-  type FollowerLiveness,
   readChangeLogState,
   findFollowerLiveness,
   findNewestWriteAfterSnapshot,

@@ -12,6 +12,8 @@ import { type StoredEvidence } from './stored-evidence.ts';
 export interface Expectations extends HealthPolicy {
   /** How far the change log may be behind. If this is set, the cluster must have continuous backup. */
   readonly maxLagMs?: number | undefined;
+  /** Applies to a cluster without a stored policy. */
+  readonly withoutPolicy?: Pick<HealthPolicy, 'warnDrillAgeMs'> | undefined;
   /** When the store was read. */
   readonly now: Date;
 }
@@ -40,7 +42,7 @@ export function toClusterEvidence(
       rpoMs: expected.rpoMs ?? policy?.rpoMs,
       warnAgeMs: expected.warnAgeMs ?? (expected.rpoMs === undefined ? policy?.warnAgeMs : undefined),
       maxDrillAgeMs: expected.maxDrillAgeMs ?? policy?.maxDrillAgeMs,
-      warnDrillAgeMs: expected.warnDrillAgeMs ?? policy?.warnDrillAgeMs,
+      warnDrillAgeMs: expected.warnDrillAgeMs ?? (policy ?? expected.withoutPolicy)?.warnDrillAgeMs,
       isPaused: expected.isPaused ?? policy?.schedule?.paused,
       hasOtherHosts: policy?.managedBy === 'setup' && (newest?.etcd.members.length ?? 0) > 1,
     },

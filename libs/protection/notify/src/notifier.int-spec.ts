@@ -120,7 +120,7 @@ describe('the notifier', () => {
   });
 
   it('raises the severity of an incident whose consequence is worse, under the same key', async () => {
-    const failed = problem('backup.failed', ['a']);
+    const failed = problem('backup.failed', ['a'], { severity: 'error' });
     await notify(0, [failed], [PAGER]);
     const keys = dedupKeys();
     await notify(10, [problem('backup.too-old', ['a'], { causedBy: failed.id }), failed], [PAGER]);

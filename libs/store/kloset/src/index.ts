@@ -322,7 +322,6 @@ export {
 export { buildUnknownClusterAdvice, requireKnownClusterName } from './cluster/require-cluster.ts';
 export {
   findSnapshot,
-  readForgottenIds,
   findLatestEligibleSnapshot,
   findLatestSnapshot,
   type LatestOfCluster,
@@ -337,7 +336,6 @@ export { hashForCensus, type KeyCensus } from './format/key-census.ts';
 export {
   countLossOfMostKeys,
   isLossOfMostKeys,
-  type CountedSnapshot,
   findKeyLosses,
   type KeyLoss,
 } from './retention/key-losses.ts';

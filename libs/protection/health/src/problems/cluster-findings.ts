@@ -112,7 +112,7 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
 }
 
 /** Further deletions in the following minutes extend a mass deletion, so its token includes the numbers of namespaces and keys. */
-export function buildMassDeletionAckToken({
+function buildMassDeletionAckToken({
   since,
   revisionBefore,
   deleted: deletedCount,

@@ -12,7 +12,7 @@ import { type KeyCensus } from '../format/key-census.ts';
 import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 
-export interface CountedSnapshot extends Pick<
+interface CountedSnapshot extends Pick<
   SnapshotSummary,
   | 'id'
   | 'time'

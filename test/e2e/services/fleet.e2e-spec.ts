@@ -1,0 +1,138 @@
+/* The real programs on a cluster that backs itself up. libs/protection/health tests their readers on many more faults. */
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { text } from '../../shipping/support/repository.ts';
+import { runCommand } from '../support/command.ts';
+import { flipBit } from '../support/monitoring/backup-failures.ts';
+import { Installation } from '../support/monitoring/installation.ts';
+import { WebhookReceiver } from '../support/services/webhook-receiver.ts';
+
+await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the units and the API', () => {
+  let site: Installation;
+  let receiver: WebhookReceiver;
+  let hosts: string[];
+  let seenMessages = 0;
+
+  function runUnit(host: string, task: string, env: NodeJS.ProcessEnv = {}): ReturnType<typeof runCommand> {
+    const folder = path.join(site.folder, host, task);
+    mkdirSync(folder, { recursive: true });
+    const secrets = { url: `http://127.0.0.1:${receiver.port}/`, signingSecrets: [], headers: {} };
+    const channels = [
+      { name: 'slack', format: 'slack', allowPrivate: true, timeout: 60_000, source: 'test', secrets },
+    ];
+    writeFileSync(
+      path.join(folder, 'setup.json'),
+      JSON.stringify({ role: 'member', name: host, retention: [], channels }),
+    );
+    return runCommand(['run-unit', task], {
+      ETCD_KLOSET_HOST_CONFIG: folder,
+      STATE_DIRECTORY: folder,
+      ETCD_KLOSET_STORE: site.store.folder,
+      ETCD_KLOSET_CLUSTER: 'prod',
+      ETCD_KLOSET_WRITER_KEY_FILE: site.store.writerKeyFile,
+      ETCD_KLOSET_ENDPOINTS: site.etcd.endpoints.join(),
+      ...env,
+    });
+  }
+
+  /** Runs a monitoring round on each host. @returns the titles of the new messages */
+  async function monitorOn(names = hosts): Promise<string[]> {
+    for (const host of names) await runUnit(host, 'status');
+    const messages = receiver.received.slice(seenMessages);
+    seenMessages += messages.length;
+    return messages.map(({ body }) => /\[[A-Z]+\] [^(".]*[^(". ]/.exec(body.toString())![0]);
+  }
+
+  async function expectAgreement(firstCode: string | undefined): Promise<void> {
+    const { stdout } = await site.startCommand(['status', '--json']).result;
+    const { problems } = JSON.parse(stdout) as { problems: { code: string; cause: string }[] };
+    expect(problems[0]?.code).toBe(firstCode);
+    const format = (list: typeof problems): string =>
+      list
+        .filter(({ code }) => code !== 'redis.emptied')
+        .map(({ code, cause }) => `${code} ${cause}`)
+        .sort()
+        .join();
+    await site.until(
+      `the API lists ${format(problems)}`,
+      async () => format(await site.listProblems()) === format(problems),
+      60_000,
+    );
+  }
+
+  beforeAll(async () => {
+    site = new Installation();
+    await site.start({ etcd: { members: 3 } });
+    receiver = site.own(await WebhookReceiver.start(() => ({ status: 200 })));
+    hosts = site.etcd.members.map(({ name }) => name).sort();
+    site.configure((configuration) => (configuration.clusters = {}));
+    await site.configureSigningKey();
+    await site.backUp();
+    await site.run(['api']);
+  });
+  afterAll(() => site.stop());
+
+  it('report the result of a check on the command line, also after Redis is emptied', async () => {
+    const [chunk] = site.listObjects('chunks');
+    await flipBit(chunk!);
+    await site.startCommand(['check', '--read-data']).result;
+    await expectAgreement('store.damaged');
+    expect(await monitorOn()).toEqual(['[CRITICAL] Damaged backups']);
+    await site.end('api', 'kill');
+    await site.system.redis.client.flushall();
+    await site.run(['api']);
+    await expectAgreement('store.damaged');
+    await flipBit(chunk!);
+    await site.command(['repair']);
+    await site.command(['check', '--read-data']);
+    await expectAgreement(undefined);
+    expect(await monitorOn()).toEqual(['[RESOLVED] Damaged backups']);
+  });
+
+  it('report a backup that fails on every host as one incident', async () => {
+    for (const host of hosts)
+      expect(
+        await runUnit(host, 'backup', { ETCD_KLOSET_CACERT: path.join(site.folder, 'missing') }),
+      ).toMatchObject({ code: 1 });
+    await expectAgreement('backup.failed');
+    expect(await monitorOn()).toEqual(['[CRITICAL] Backup failed']);
+    await site.backUp();
+    await expectAgreement(undefined);
+    expect(await monitorOn()).toEqual(['[RESOLVED] Backup failed']);
+  });
+
+  it("keep a cluster's labels after the manual's procedure for a lost management cluster", async () => {
+    await site.call('PATCH', '/v1/clusters/prod', { labels: { team: 'shop' } });
+    await site.end('api', 'kill');
+    await site.system.redis.client.flushall();
+    const { folder, identityFile, writerKeyFile } = site.store;
+    for (const file of ['signing.key', 'signing.key.pub']) rmSync(path.join(site.folder, file));
+    rmSync(writerKeyFile);
+    const procedure = text('docs/services/fleet.md').split('## Recover from the loss')[1]!;
+    const toArgument = (word: string): string =>
+      ({ '"$STORE"': folder, 'owner.key': identityFile, 'writer.key': writerKeyFile })[word] ??
+      (word.endsWith('.key') ? path.join(site.folder, word) : word);
+    for (const [, line] of procedure.matchAll(/^ *etcd-kloset (.*)$/gm))
+      expect(
+        await runCommand([
+          ...line!.split(' ').map(toArgument),
+          ...(line!.startsWith('services sign ') ? ['--yes'] : []),
+        ]),
+      ).toMatchObject({ code: 0 });
+    await site.run(['api']);
+    expect((await site.readCluster()).labels).toEqual({ team: 'shop' });
+    await expectAgreement(undefined);
+  });
+
+  it('report an outage of the store from the first host whose member answers', async () => {
+    await site.end('api');
+    await site.etcd.members.find(({ name }) => name === hosts[0])!.stop();
+    const { folder } = site.store;
+    renameSync(folder, `${folder}-moved`);
+    expect(await monitorOn([hosts[2]!])).toEqual([]);
+    expect(await monitorOn([hosts[1]!])).toEqual(['[CRITICAL] Store unavailable']);
+    renameSync(`${folder}-moved`, folder);
+    expect(await monitorOn(hosts.slice(1))).toEqual(['[RESOLVED] Store unavailable']);
+  });
+});
