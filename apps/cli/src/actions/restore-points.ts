@@ -35,11 +35,11 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
   const prefix = parsePrefixArgument(invocation);
   allowYoungGenerationGrowth();
   return withStore(invocation, prefix === undefined ? 'read' : 'decrypt', async (store, ring) => {
-    await requireKnownClusterName(store, ring, options.cluster);
     await warnOfTamperedBackups(
       { store, ring, cluster: options.cluster, time: at ?? (revision === undefined ? 'now' : undefined) },
       report,
     );
+    await requireKnownClusterName(store, ring, options.cluster);
     const clusterCatalogs: ClusterCatalog[] = [];
     for (const cluster of await selectClusters(store, ring, options.cluster))
       clusterCatalogs.push({ cluster, ...(await readRestorePoints(cluster, signal)) });

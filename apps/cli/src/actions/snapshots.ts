@@ -27,8 +27,8 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
   }
   allowYoungGenerationGrowth();
   const { listed: listedSnapshots, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
-    await requireKnownClusterName(store, ring, options.cluster);
     await warnOfTamperedBackups({ store, ring, cluster: options.cluster, includesChangeLog: false }, report);
+    await requireKnownClusterName(store, ring, options.cluster);
     const clusters = await selectClusters(store, ring, options.cluster);
     const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
     return { listed: list.snapshots, unreadable: list.unreadable };

@@ -73,9 +73,11 @@ export async function findNamedSnapshot(
   try {
     return await findSnapshot(store, ring, reference, cluster);
   } catch (error) {
+    const rethrow = (cause: unknown): Promise<never> =>
+      rethrowWithTampering(cause, { store, ring, cluster, includesChangeLog: false });
     if (error instanceof KlosetStoreError && error.code === 'snapshot.none')
-      await requireKnownClusterName(store, ring, cluster);
-    return rethrowWithTampering(error, { store, ring, cluster, includesChangeLog: false });
+      await requireKnownClusterName(store, ring, cluster).catch(rethrow);
+    return rethrow(error);
   }
 }
 

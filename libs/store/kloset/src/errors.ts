@@ -132,6 +132,10 @@ export type StoreErrorCode =
 export const REPAIR_ADVICE =
   'Run `etcd-kloset check` before the next backup. It lists the snapshots that need this object and shows how to fix it with `etcd-kloset repair`.';
 
+/** The advice for a hidden or overwritten object. */
+export const TAMPERING_ADVICE =
+  'Follow "After an intrusion" in the manual. The option --as-of TIME reads the store as it was, and `etcd-kloset check --undelete` restores the objects.';
+
 /** An error about a store, its keys or its objects. */
 export class KlosetStoreError extends KlosetError<StoreErrorCode> {}
 

@@ -353,7 +353,13 @@ export { createDiskCache, type DiskCacheOptions, type ObjectCache } from './cach
 export { type CheckReport, readLastCheckReport, readCheckReport } from './check/check-reports.ts';
 export { checkStore, resolveClusterFolder } from './check/check-store.ts';
 export { type CheckProblem, type CheckReads, type CheckResult } from './check/check-types.ts';
-export { isObjectError, KlosetStoreError, type StoreErrorCode, ignoreObjectError } from './errors.ts';
+export {
+  TAMPERING_ADVICE,
+  isObjectError,
+  KlosetStoreError,
+  type StoreErrorCode,
+  ignoreObjectError,
+} from './errors.ts';
 export { requireValidRecipient, isPostQuantum } from './keys/age.ts';
 export {
   encodeCredential,
@@ -532,11 +538,7 @@ export {
   JOURNAL_RETENTION_MS,
 } from './journal/entry-lifetimes.ts';
 export { describeTampering } from './tampering/tampered-objects.ts';
-export {
-  describeTamperedBackups,
-  rethrowWithTampering,
-  TAMPERING_ADVICE,
-} from './tampering/explain-missing-backups.ts';
+export { describeTamperedBackups, rethrowWithTampering } from './tampering/explain-missing-backups.ts';
 export {
   findTampering,
   listObjectsNewerThanRecord,

@@ -3,7 +3,6 @@ import { KlosetStoreError } from '../errors.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { listClusterIds, resolveClusterName, listClusters } from './cluster-config.ts';
 import { type Store } from '../store/store.ts';
-import { rethrowWithTampering } from '../tampering/explain-missing-backups.ts';
 
 /** The advice lists at most this many clusters. `etcd-kloset snapshots` shows the rest. */
 const MAX_NAMES = 12;
@@ -23,12 +22,7 @@ export async function requireKnownClusterName(
   const clusterId = ring.getClusterId(await resolveClusterName(store, ring, name));
   const existingClusterIds = await listClusterIds(store);
   if (existingClusterIds.length > 0 && !existingClusterIds.includes(clusterId))
-    await rethrowWithTampering(await noSuchClusterError(store, ring, name), {
-      store,
-      ring,
-      cluster: name,
-      includesChangeLog: false,
-    });
+    throw await noSuchClusterError(store, ring, name);
 }
 
 export async function noSuchClusterError(

@@ -1,9 +1,9 @@
 import { describeError } from '@etcd-kloset/errors';
 import { isStorageError, type ObjectInfo, type Storage, type StorageError } from '@etcd-kloset/storage';
-import { isObjectError, KlosetStoreError } from '../errors.ts';
+import { TAMPERING_ADVICE, isObjectError, KlosetStoreError } from '../errors.ts';
 import { CLUSTERS_PREFIX, KEYS_PREFIX, STORE_FILE } from '../format/object-names.ts';
 import { createDiskCache, type DiskCacheOptions } from '../cache/disk-cache.ts';
-import { readUnverifiedObject, readObject } from '../store/read-object.ts';
+import { findIntactVersion, readUnverifiedObject, readObject } from '../store/read-object.ts';
 import { restoreLostRootFiles, buildStoreFile } from './root-file-copies.ts';
 import { type RecoveredObject, type Store } from '../store/store.ts';
 import {
@@ -13,7 +13,6 @@ import {
   type RootFilesCopy,
   type StoreFile,
 } from './root-files.ts';
-import { requireNotTampered } from '../tampering/explain-missing-backups.ts';
 
 const MAX_STORE_FILE_BYTES = 65_536;
 
@@ -226,7 +225,7 @@ async function reconstructStoreFile(
   error: KlosetStoreError | StorageError,
 ): Promise<StoreFile> {
   if (error.code !== 'object.missing') {
-    if (error instanceof KlosetStoreError) await requireNotTampered(storage, STORE_FILE, error);
+    await requireStoreFileNotOverwritten(storage, error);
     throw error;
   }
   const { url } = storage;
@@ -250,6 +249,24 @@ async function reconstructStoreFile(
       cause: error,
     },
   );
+}
+
+/** A writer does not use older versions, but it must name the remedy that works under Object Lock. */
+async function requireStoreFileNotOverwritten(
+  storage: Storage,
+  error: KlosetStoreError | StorageError,
+): Promise<void> {
+  if (!(error instanceof KlosetStoreError)) return;
+  const verify = (bytes: Buffer): StoreFile => decodeStoreFile(bytes, storage.url);
+  if (
+    (await findIntactVersion(storage, STORE_FILE, verify, { maxBytes: MAX_STORE_FILE_BYTES })) === undefined
+  )
+    return;
+  throw new KlosetStoreError(error.code, `the store was tampered with: ${STORE_FILE} was overwritten`, {
+    advice: TAMPERING_ADVICE,
+    context: error.context,
+    cause: error,
+  });
 }
 
 async function findOldestKeyOrClusterObject(storage: Storage): Promise<ObjectInfo | undefined> {

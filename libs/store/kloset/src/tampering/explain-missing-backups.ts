@@ -10,10 +10,7 @@ import {
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Store } from '../store/store.ts';
 import { confirmAny, describeTampering, isSuspect, listHistories } from './tampered-objects.ts';
-import { KlosetStoreError } from '../errors.ts';
-
-export const TAMPERING_ADVICE =
-  'Follow "After an intrusion" in the manual. The option --as-of TIME reads the store as it was, and `etcd-kloset check --undelete` restores the objects.';
+import { TAMPERING_ADVICE } from '../errors.ts';
 
 /** A restore point needs the change log since its base snapshot, and retention keeps one of those for each day. */
 const REPLAYED_PERIOD_MS = 2 * 86_400_000;
@@ -61,21 +58,6 @@ export async function describeTamperedBackups({
     if (tampered !== undefined) return `the backups were tampered with: ${describeTampering(tampered)}`;
   }
   return undefined;
-}
-
-/** @throws KlosetStoreError with the code of `error`, if the unreadable object was hidden or overwritten */
-export async function requireNotTampered(
-  storage: Store['storage'],
-  name: string,
-  error: KlosetStoreError,
-): Promise<void> {
-  const tampered = await confirmAny(storage, await listHistories(storage, name, {}));
-  if (tampered === undefined) return;
-  throw new KlosetStoreError(error.code, `the store was tampered with: ${describeTampering(tampered)}`, {
-    advice: TAMPERING_ADVICE,
-    context: error.context,
-    cause: error,
-  });
 }
 
 /** Rethrows an error. If it reports a missing backup in a store that was tampered with, it then names that cause. */
