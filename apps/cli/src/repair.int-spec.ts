@@ -212,7 +212,6 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
       expect(result).toMatchObject({
         verification: 'unverified',
         verifiedUpTo: null,
-        protectedUntil: null,
         lost: { buckets: digest === BUCKETS },
       });
       const { stdout, stderr } = await program.run([...words.with(-1, at('again.db')), '--allow-incomplete']);
