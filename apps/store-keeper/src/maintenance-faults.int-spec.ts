@@ -69,7 +69,7 @@ const JOBS: Readonly<Record<MaintenanceJob['task'], Row>> = {
   pin: { snapshot: 'expired', isDone: (listing, ids) => listing.includes(`pinned/${ids.expired}`) },
   unpin: {
     snapshot: 'pinned',
-    isDone: (listing) => !listing.includes('/pinned/') || listing.split('-decision-').length > 2,
+    isDone: (listing) => !listing.includes('/pinned/') || listing.includes('-decision-'),
   },
   accept: { snapshot: 'newest', isDone: (listing) => listing.includes('/accepted/') },
 };
