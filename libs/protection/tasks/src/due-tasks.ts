@@ -39,9 +39,9 @@ export interface Executor {
 
 /**
  * A compromised host can store results without doing the work. Each executor therefore extends the locks itself this
- * often, whatever the journal says.
+ * often, or four times in a short lock period, whatever the journal says.
  */
-const OWN_LOCK_EXTENSION_MS = 7 * 86_400_000;
+const OWN_EXTENSION_DAYS = 7;
 
 export interface TaskSchedule {
   readonly policy: ProtectionPolicy | undefined;
@@ -62,10 +62,13 @@ export async function readTaskSchedule(cluster: Cluster, executor: Executor): Pr
     extendedLocksAtMs,
   } = executor;
   const journal = await listJournal(cluster);
-  const stored = await readPolicy(cluster, journal);
+  const visible = await readPolicy(cluster, journal);
+  // Without a policy, a host applies its own retention rules, so a hidden policy must not count as missing.
+  const stored = visible.policy === undefined ? await readPolicy(cluster) : visible;
   // A writer key must not postpone, or multiply, the work that a stronger key does for its cluster.
   const policy = stored.signer === 'writer' && role !== 'writer' ? undefined : stored.policy;
   const intervals = { ...DEFAULT_POLICY, ...defaults, ...policy };
+  const ownExtensionMs = Math.min(OWN_EXTENSION_DAYS, (policy?.lock?.days ?? Infinity) / 4) * 86_400_000;
   const nowMs = await readClockMs(cluster);
   const findDelayMs = async (task: MaintenanceTask): Promise<number> => {
     const { key, intervalMs, retryMs } = TASKS[task];
@@ -80,7 +83,7 @@ export async function readTaskSchedule(cluster: Cluster, executor: Executor): Pr
     const dueAtMs = Math.min(
       ranAtMs + intervalMs(intervals),
       last.hasFailed ? ranAtMs + retryMs : Infinity,
-      task === 'locks' ? (extendedLocksAtMs ?? configuredAtMs) + OWN_LOCK_EXTENSION_MS : Infinity,
+      task === 'locks' ? (extendedLocksAtMs ?? configuredAtMs) + ownExtensionMs : Infinity,
     );
     return dueAtMs - nowMs;
   };
