@@ -166,6 +166,9 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(await one.get('/registry/configmaps/default/18')).toBe('good');
     expect(await one.get('/registry/configmaps/default/19')).toBe('');
     await one.put('after', 'the recovery');
+    expect((await runCommand(['audit', ...owner, '--csv'])).stdout).toMatch(
+      new RegExp(`,recover,.*,${snapshot},on `),
+    );
   });
 
   it('rejects the old third member until it is recovered with the plan', async () => {

@@ -55,6 +55,8 @@ export type ApiErrorCode =
   | 'copy.not-waiting'
   /** The cluster has no schedule that could be paused. */
   | 'schedule.none'
+  /** The days of an audit report are out of order, in the future, or too far apart. */
+  | 'audit.bad-period'
   /** The configuration has no webhook of that name. */
   | 'webhook.unknown'
   /** The Idempotency-Key was already used for a different request. */

@@ -182,7 +182,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     expect(csv).toContain(`,download,,operator,${snapshot},`);
     expect(new Set(csv.match(/^\w+(?=,)/gm))).toEqual(new Set(['cluster', 'shop']));
     await call(system.api, 'readAuditReport', 404, { key: 'red-viewer', query: { cluster: 'blue' } });
-    await call(system.api, 'exportAuditReport', 400, { query: { from: '2001-01-01' } });
+    await call(system.api, 'exportAuditReport', 422, { query: { from: '2001-01-01' } });
   });
 
   it('sends a download although the journal cannot be written', async () => {

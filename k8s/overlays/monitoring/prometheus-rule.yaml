@@ -136,7 +136,7 @@ spec:
             runbook: docs/runbook.md#klosetfollowedgap
 
         - alert: KlosetStoreTampered
-          expr: max by (code, severity, store, cluster) (kloset_problem{code="store.tampered"})
+          expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="store.tampered"})
           labels: *severity
           annotations:
             summary: 'Backups of {{ $labels.cluster }} were hidden or overwritten'

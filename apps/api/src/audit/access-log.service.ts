@@ -27,8 +27,10 @@ export class AccessLogService {
     const fields = { caller: actor, cluster, store, ...record };
     log.info('A caller accessed a cluster or its backups.', fields);
     annotateActiveSpan({ 'enduser.id': actor, 'kloset.cluster': cluster });
-    const warn = (error: unknown): undefined =>
-      void log.warn('An access could not be written to the journal.', { ...fields, error });
+    const warn = (error: unknown): undefined => {
+      log.warn('An access could not be written to the journal.', { ...fields, error });
+      return undefined;
+    };
     const entryId = await stores
       .open(store, 'read')
       .then((opened) =>

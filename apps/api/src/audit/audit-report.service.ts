@@ -55,7 +55,6 @@ function resolvePeriodOfQuery(query: ReportQuery, now: Date): Period {
     return resolveReportPeriod(query, now);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    const { message, advice } = error;
-    throw new ApiError('http.bad-parameter', message, { advice, issues: [{ at: 'query.from', message }] });
+    throw new ApiError('audit.bad-period', error.message, { advice: error.advice });
   }
 }

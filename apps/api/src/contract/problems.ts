@@ -38,6 +38,7 @@ const API_STATUSES = {
   'copy.none': 404,
   'copy.not-waiting': 409,
   'schedule.none': 409,
+  'audit.bad-period': 422,
   'webhook.unknown': 404,
   'idempotency.other-request': 422,
   'idempotency.under-way': 409,

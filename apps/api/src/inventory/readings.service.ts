@@ -10,7 +10,7 @@ import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster } from '../store-index/store-state.ts';
 import { SharedReading } from './shared-readings.ts';
-import { emitRestoreEvents } from '../audit/emit-restore-events.ts';
+import { emitRestoreEvents } from './emit-restore-events.ts';
 
 export type ClusterPlace = Pick<RegisteredCluster, 'name' | 'store'>;
 

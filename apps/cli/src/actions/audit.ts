@@ -54,7 +54,7 @@ function formatAudit(audit: ClusterAudit): string {
       // An actor's text must not be able to pose as a further record.
       ...lines.map((line) => line.replaceAll('\n', ' ')),
     ].join('\n') || 'none';
-  const objectives = rpo.objectivesSeconds.map(formatSeconds).join(' and ') || 'not stored';
+  const rpoText = rpo.objectivesSeconds.map(formatSeconds).join(' and ') || 'not stored';
   const testRestores = audit.testRestores.map(
     ({ time, method, result, recoverySeconds }) =>
       `${formatTime(time)}  ${method}: ${result}${recoverySeconds === null ? '' : `, ${formatSeconds(recoverySeconds)}`}`,
@@ -71,7 +71,7 @@ function formatAudit(audit: ClusterAudit): string {
     formatFields([
       [
         'RPO',
-        `${objectives}: ${formatShares({ met: rpo.metSeconds, missed: rpo.missedSeconds, unknown: rpo.unknownSeconds })}`,
+        `${rpoText}: ${formatShares({ met: rpo.metSeconds, missed: rpo.missedSeconds, unknown: rpo.unknownSeconds })}`,
       ],
       [
         'longest gap',

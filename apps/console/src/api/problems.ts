@@ -2,7 +2,6 @@ import { type components, itemsOf } from '@etcd-kloset/client';
 import { queryOptions, useQuery } from '@tanstack/react-query';
 import { api } from './client.ts';
 import { type Cluster } from './clusters.ts';
-import type { PointChoice } from '../snapshot/restore-point.ts';
 
 export type Problem = components['schemas']['OpenProblem'];
 
@@ -38,10 +37,4 @@ export function listStoreProblems(store: string, problems: readonly Problem[] = 
 /** The cluster's open problem of lost data. The API refuses to restore `latest` while there is one. */
 export function useDataLoss(cluster: string): Problem | undefined {
   return useQuery(problemsQuery(cluster)).data?.find(({ code }) => code === 'etcd.data-lost');
-}
-
-/** After a data loss, "Newest stored write" stands for the last write before the loss. */
-export function avoidDataLoss(choice: PointChoice, dataLoss: Problem | undefined): PointChoice {
-  const snapshot = dataLoss?.restorePoint?.snapshot;
-  return snapshot !== undefined && choice.time === 'now' ? { ...choice, snapshot } : choice;
 }

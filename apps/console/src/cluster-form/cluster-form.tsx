@@ -76,7 +76,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
         cluster,
       );
       const body = {
-        endpoints,
+        endpoints: endpoints ?? [],
         onlyEndpoints,
         allowedEndpoints,
         tls,

@@ -25,6 +25,7 @@ import {
   parsePointChoice,
   useStorePermissions,
   NEWEST_WRITE,
+  avoidDataLoss,
 } from '../snapshot/restore-point.ts';
 import { buildClusterPath, ClusterLink } from '../ui/cluster-link.tsx';
 import { Command, CopyToClipboardButton } from '../ui/command.tsx';
@@ -34,7 +35,7 @@ import { InlineCode } from '../ui/inline-code.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { RestorePlanSummary } from './restore-plan-summary.tsx';
-import { useDataLoss, avoidDataLoss } from '../api/problems.ts';
+import { useDataLoss } from '../api/problems.ts';
 
 type Recovery = components['schemas']['Recovery'];
 type Step = components['schemas']['RecoveryStep'];

@@ -4,6 +4,7 @@ import { api } from '../api/client.ts';
 import { useSession, useHasRole } from '../api/session.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { withQuery } from '../ui/hash-location.ts';
+import { type Problem } from '../api/problems.ts';
 
 export type SnapshotRecord = components['schemas']['SnapshotDetail'];
 
@@ -103,4 +104,10 @@ export function useStorePermissions({ store }: Pick<RestorePoint, 'store'>) {
     canDownload: useHasRole('operator') && hasOwnerKey,
     canShowSecrets: session?.key.showSecrets === true,
   };
+}
+
+/** After a data loss, "Newest stored write" stands for the last write before the loss. */
+export function avoidDataLoss(choice: PointChoice, dataLoss: Problem | undefined): PointChoice {
+  const snapshot = dataLoss?.restorePoint?.snapshot;
+  return snapshot !== undefined && choice.time === 'now' ? { ...choice, snapshot } : choice;
 }

@@ -15,12 +15,13 @@ import {
   buildSnapshotPath,
   buildComparePagePath,
   buildRestorePagePath,
+  avoidDataLoss,
 } from '../snapshot/restore-point.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { useUrlFilters } from '../ui/filters.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
 import { TimelineChart } from './timeline-chart.tsx';
-import { avoidDataLoss, useDataLoss } from '../api/problems.ts';
+import { useDataLoss } from '../api/problems.ts';
 
 const RANGES = ['1h', '6h', '24h', '7d', '60d'];
 

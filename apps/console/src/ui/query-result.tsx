@@ -1,4 +1,4 @@
-import { Affix, Skeleton, Stack, Text } from '@mantine/core';
+import { Affix, Stack, Text } from '@mantine/core';
 import { type UseQueryResult } from '@tanstack/react-query';
 import { type ReactNode } from 'react';
 import { ErrorAlert } from './error-alert.tsx';
@@ -27,7 +27,7 @@ export function Loading() {
   return (
     <Stack gap="sm" role="status" aria-label="Loading" className="delayed">
       {[60, 100, 85].map((percent) => (
-        <Skeleton key={percent} height={18} width={`${percent}%`} animate={false} />
+        <div key={percent} className="placeholder" style={{ width: `${percent}%` }} />
       ))}
     </Stack>
   );

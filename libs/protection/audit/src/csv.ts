@@ -28,9 +28,9 @@ function* listRows(audit: ClusterAudit): Generator<Row> {
   const { rpo, longestGap, locks } = audit;
   const period = { start: audit.from, end: audit.to };
   const results = ['met', 'missed', 'unknown'] as const;
-  const objectives = rpo.objectivesSeconds.map((seconds) => `RPO ${seconds} s`).join(', ');
+  const rpoText = rpo.objectivesSeconds.map((seconds) => `RPO ${seconds} s`).join(', ');
   for (const result of results)
-    yield { type: 'rpo', ...period, result, seconds: rpo[`${result}Seconds`], detail: objectives };
+    yield { type: 'rpo', ...period, result, seconds: rpo[`${result}Seconds`], detail: rpoText };
   yield {
     type: 'longest-gap',
     start: longestGap?.from,

@@ -21,6 +21,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { createMemoryStorage, newStore, putRecord } from '@etcd-kloset/kloset/testing';
 import * as z from 'zod';
+import { UsageError } from '@etcd-kloset/errors';
 import { clusterAuditSchema } from './audit-schema.ts';
 import { formatAuditAsCsv } from './csv.ts';
 import { recordIncidentChanges } from './incidents.ts';
@@ -195,7 +196,7 @@ describe('the audit report', () => {
   it.each([{ from: '2026-02-30' }, { to: 'monday' }, { from: '2026-03-02' }, { from: '2024-01-01' }])(
     'rejects the period %j',
     (days) => {
-      expect(() => resolveReportPeriod(days, atHour(1))).toThrow(expect.objectContaining({ code: 'usage' }));
+      expect(() => resolveReportPeriod(days, atHour(1))).toThrow(UsageError);
     },
   );
 });

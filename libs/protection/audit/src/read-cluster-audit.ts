@@ -67,7 +67,7 @@ export async function readClusterAudit(
     cluster: name,
     from: toTimestamp(period.start),
     to: toTimestamp(period.end),
-    ...assessRpo({ snapshots, objectives: listObjectives(history), knownSinceMs, retiredAtMs }, period),
+    ...assessRpo({ snapshots, rpoPeriods: listRpoPeriods(history), knownSinceMs, retiredAtMs }, period),
     locks: assessLocks(locks.entries, period),
     testRestores: evidence.testRestores
       .filter(isInPeriod)
@@ -113,7 +113,7 @@ function findEarliest(times: readonly (Date | string | undefined)[]): number {
   return Math.min(...times.map((time) => (time === undefined ? Infinity : +new Date(time))));
 }
 
-function listObjectives(history: StoredPolicy['history']): (Period & { readonly rpoMs: number })[] {
+function listRpoPeriods(history: StoredPolicy['history']): (Period & { readonly rpoMs: number })[] {
   return history.flatMap(({ time, policy }, index) =>
     policy?.rpoMs === undefined
       ? []

@@ -9,7 +9,7 @@ import { measureWithin, mergeWithin, type Period, splitIntoDays, toTimestamp } f
 interface RpoEvidence {
   /** Oldest first. */
   readonly snapshots: readonly SnapshotFact[];
-  readonly objectives: readonly (Period & { readonly rpoMs: number })[];
+  readonly rpoPeriods: readonly (Period & { readonly rpoMs: number })[];
   /** The earliest time at which the store knew the cluster. */
   readonly knownSinceMs: number;
   /** No backup is expected after this time. It is Infinity for an active cluster. */
@@ -25,27 +25,27 @@ export function assessRpo(
     ...each,
     end: Math.min(each.end, retiredAtMs),
   });
-  const objectives = evidence.objectives.map(endAtRetirement);
+  const rpoPeriods = evidence.rpoPeriods.map(endAtRetirement);
   const backupTimes = snapshots.flatMap(({ time, countsTowardsRpo }) =>
     countsTowardsRpo ? Date.parse(time) : [],
   );
   const unrecorded = listUnrecordedPeriods(evidence);
   const extendByRpo = (periods: readonly Period[]): Period[] =>
-    objectives.flatMap((objective) =>
+    rpoPeriods.flatMap((rpoPeriod) =>
       mergeWithin(
-        periods.map(({ start, end }) => ({ start, end: end + objective.rpoMs })),
-        objective,
+        periods.map(({ start, end }) => ({ start, end: end + rpoPeriod.rpoMs })),
+        rpoPeriod,
       ),
     );
   const met = extendByRpo(backupTimes.map((time) => ({ start: time, end: time })));
   const possiblyMet = [...met, ...extendByRpo(unrecorded)];
   const measure = (bounds: Period) => {
     const metMs = measureWithin(met, bounds);
-    const missedMs = measureWithin(objectives, bounds) - measureWithin(possiblyMet, bounds);
+    const missedMs = measureWithin(rpoPeriods, bounds) - measureWithin(possiblyMet, bounds);
     const unknownMs = bounds.end - bounds.start - metMs - missedMs;
     return { metSeconds: metMs / 1000, missedSeconds: missedMs / 1000, unknownSeconds: unknownMs / 1000 };
   };
-  const applied = objectives.filter((objective) => measureWithin([objective], period) > 0);
+  const applied = rpoPeriods.filter((rpoPeriod) => measureWithin([rpoPeriod], period) > 0);
   return {
     rpo: { ...measure(period), objectivesSeconds: [...new Set(applied.map(({ rpoMs }) => rpoMs / 1000))] },
     longestGap: findLongestGap([knownSinceMs, ...backupTimes], unrecorded, endAtRetirement(period)),

@@ -7311,6 +7311,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Invalid request: `audit.bad-period`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Too many requests: `http.too-many`. */
       429: {
         headers: {
@@ -7401,6 +7410,15 @@ export interface operations {
       };
       /** @description Not found: `cluster.unknown`, `store.unknown`. */
       404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `audit.bad-period`. */
+      422: {
         headers: {
           [name: string]: unknown;
         };

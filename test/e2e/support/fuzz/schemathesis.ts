@@ -107,6 +107,9 @@ const FAIL_ON = ['unsupported_regex', 'rate_limited', 'unmatched_filter', 'missi
  * that a certificate needs its key (`cluster.invalid`) or that an Idempotency-Key was already used.
  */
 const REFUSALS: Readonly<Record<string, readonly number[]>> = {
+  // OpenAPI cannot express that two days must be in order, and at most 400 days apart.
+  readAuditReport: [422],
+  exportAuditReport: [422],
   createCluster: [422],
   putCluster: [422],
   patchCluster: [422],

@@ -24,7 +24,13 @@ const shared = {
   method: 'get',
   tag: 'Audit',
   role: 'viewer',
-  problems: ['cluster.unknown', 'store.unknown', 'redis.unreachable', ...STORE_UNAVAILABLE],
+  problems: [
+    'audit.bad-period',
+    'cluster.unknown',
+    'store.unknown',
+    'redis.unreachable',
+    ...STORE_UNAVAILABLE,
+  ],
 } as const;
 
 export const readAuditReport = defineRoute({

@@ -79,7 +79,7 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
     await reviewHistory(run.cluster, { listing, isForRemoval: true }),
     startedAt,
   );
-  if (!run.options.dryRun) await tryPreserveEvidence(run, listing, history, startedAt);
+  let evidenceError = await tryPreserveEvidence(run, listing, history, startedAt);
   await deleteForgottenRecords(run, listing, history, settings);
   if (run.options.hasChangeLog)
     await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, history, settings, startedAt));
@@ -90,6 +90,10 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
     await pruneObjectsOfFullStore(run, listing, startedAt);
   await run.runStepCatchingStoreFull(() => deleteObsoleteMetadata(run, listing, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
+  // The deletions may have made space for the entry.
+  evidenceError &&= await tryPreserveEvidence(run, listing, history, startedAt);
+  if (evidenceError !== undefined)
+    run.warnings.add(`the audit report will lack the deleted snapshots: ${evidenceError.message}`);
   if (!run.options.dryRun && !run.isStoreFull) await tryWriteCheckpoint(run, listing);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
 }
@@ -106,18 +110,19 @@ async function tryWriteCheckpoint(run: PruneRun, { objects }: PruneListing): Pro
   }
 }
 
-/** A full store must be pruned although it accepts no entry. The audit report then calls the period unknown. */
+/** Returns the error of a store that rejects the entry, because a full store must still be pruned. */
 async function tryPreserveEvidence(
   run: PruneRun,
   listing: PruneListing,
   history: History,
   now: Date,
-): Promise<void> {
+): Promise<Error | undefined> {
   try {
-    await preserveBackupEvidence(run.cluster, listing, history, now);
+    if (!run.options.dryRun) await preserveBackupEvidence(run.cluster, listing, history, now);
+    return undefined;
   } catch (error) {
     if (!isStorageError(error) || !['storage.full', 'storage.denied'].includes(error.code)) throw error;
-    run.warnings.add(`the audit report will lack the deleted snapshots: ${error.message}`);
+    return error;
   }
 }
 
