@@ -23,6 +23,8 @@ export function createJournalRecorder(
       );
     } catch (error) {
       if (!isKlosetError(error)) throw error;
+      // A machine that maintains a whole store names no cluster. The clusters' monitors record its stored failures.
+      if (error.code === 'usage') return [];
       warn(`an incident is not in the audit trail yet: ${error.message}`);
       return changes;
     }

@@ -136,10 +136,13 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
         </Text>
       </Stack>
       {dataLoss !== undefined && (
-        <Finding tone="error" title={dataLoss.title} message={dataLoss.cause}>
-          {isBeforeLoss ? (
-            'These commands restore the last write before the loss.'
-          ) : (
+        <Finding
+          tone="error"
+          title={dataLoss.title}
+          message={dataLoss.cause}
+          advice={isBeforeLoss ? 'These commands restore the last write before the loss.' : undefined}
+        >
+          {!isBeforeLoss && (
             <Button size="compact-sm" onClick={() => selectRestorePoint(NEWEST_WRITE)}>
               Use the last write before the loss
             </Button>
