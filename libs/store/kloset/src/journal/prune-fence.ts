@@ -1,5 +1,6 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { pruneFenceName } from '../format/object-names.ts';
+import { isStorageError } from '@etcd-kloset/storage';
 
 const CONTENT = Buffer.from(
   'The journal of this cluster decides what is kept. Prune it with a release after 0.3.\n',
@@ -17,4 +18,18 @@ export async function ensurePruneFence(cluster: Pick<Cluster, 'store' | 'id'>): 
 
 export async function hasPruneFence({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<boolean> {
   return (await store.storage.stat(pruneFenceName(id))) !== undefined;
+}
+
+/** Credentials from before the journal may not list it. It then counts as empty, unless the cluster depends on it. */
+export async function tolerateDeniedJournal<Item>(
+  cluster: Pick<Cluster, 'store' | 'id'>,
+  pendingListing: Promise<Item[]>,
+): Promise<Item[]> {
+  try {
+    return await pendingListing;
+  } catch (error) {
+    if (isStorageError(error) && error.code === 'storage.denied' && !(await hasPruneFence(cluster)))
+      return [];
+    throw error;
+  }
 }

@@ -33,6 +33,7 @@ import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Store } from '../store/store.ts';
 import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import { extendLocks } from './object-locks.ts';
+import { StorageError } from '@etcd-kloset/storage';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
@@ -196,6 +197,18 @@ describe('under a compliance lock', () => {
     expect(await findOlder()).toBeUndefined();
     await maintainForMonths();
     expect([...listNames(id), ...listNeeds(older).flatMap(listNames)]).toEqual([]);
+  });
+
+  it('credentials that may not list the journal can read snapshots until an undo depends on it', async () => {
+    const list: Store['storage']['list'] = (prefix, options) => {
+      if (prefix.startsWith('journal/')) throw new StorageError('storage.denied', 'Access is denied.');
+      return test.storage.list(prefix, options);
+    };
+    const reader = { ...host, store: { ...test.store, storage: { ...test.storage, list } } };
+    await forgetSnapshot(host, id);
+    expect((await listSnapshots([reader])).snapshots).toHaveLength(1);
+    await unforget(host, id);
+    await expect(listSnapshots([reader])).rejects.toThrow('denied');
   });
 
   it('a pin can be shortened, extended and removed, and it overrides forgetting', async () => {

@@ -14,6 +14,7 @@ import { DEFAULT_POLICY, type ProtectionPolicy } from '../policy/protection-poli
 import { reviewHistory } from '../retention/review-history.ts';
 import { type Store } from '../store/store.ts';
 import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
+import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 
 export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
   /** Undefined without a key for this cluster. No decision can be verified then, so everything is kept. */
@@ -42,7 +43,8 @@ export async function planClusterLocks(
   const { add, buildListing } = createListingBuilder();
   for (const object of objects) if (!object.isHidden) add(object, parseObjectName(object.name));
   const listing = buildListing();
-  const journal = (await listVersionedObjects(storage, journalPrefix(id), { signal })).flatMap((object) => {
+  const pendingJournal = listVersionedObjects(storage, journalPrefix(id), { signal });
+  const journal = (await tolerateDeniedJournal({ store, id }, pendingJournal)).flatMap((object) => {
     const entry = toJournalObject(object, object.isHidden);
     return entry === undefined ? [] : [{ ...object, ...entry }];
   });

@@ -7,7 +7,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
 import { journalPrefix } from '../format/object-names.ts';
 import { appendJournalEntry, isAtLeastAsStrong, type JournalEntry, listJournal } from '../journal/journal.ts';
-import { ensurePruneFence } from '../journal/prune-fence.ts';
+import { ensurePruneFence, tolerateDeniedJournal } from '../journal/prune-fence.ts';
 import { isStoreFull } from './deferred-markers.ts';
 import { deleteMarker, putMarkerUnlessValidExists, readValidMarkers } from './markers.ts';
 import {
@@ -128,7 +128,7 @@ function findEndOfStrongerPins({ ring }: Cluster, entries: readonly JournalEntry
 }
 
 async function readEntries(cluster: Cluster): Promise<SnapshotDecisions['entriesBySnapshot']> {
-  const journal = await listJournal(cluster, { includeHidden: true });
+  const journal = await tolerateDeniedJournal(cluster, listJournal(cluster, { includeHidden: true }));
   return (await readDecisionEntries(cluster, journal)).entriesBySnapshot;
 }
 

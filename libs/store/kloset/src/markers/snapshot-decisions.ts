@@ -16,6 +16,7 @@ import {
 import { type KeyRole } from '../keys/key-ring.ts';
 import { type Marker, readValidMarkers } from './markers.ts';
 import { parseIdTime } from '../format/object-names.ts';
+import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 
 const decisionSchema = z.object({
   action: z.enum(['forget', 'unforget', 'pin', 'unpin']),
@@ -77,7 +78,10 @@ export async function readSnapshotDecisions(
   const needsJournal = isForRemoval || forgottenMarkers.size > 0 || markers.pinned.some(isListed);
   const { entriesBySnapshot, rejected } = await readDecisionEntries(
     cluster,
-    journal ?? (needsJournal ? await listJournal(cluster, { includeHidden: isForRemoval }) : []),
+    journal ??
+      (needsJournal
+        ? await tolerateDeniedJournal(cluster, listJournal(cluster, { includeHidden: isForRemoval }))
+        : []),
   );
 
   const forgottenIds = new Set<string>();

@@ -12,6 +12,7 @@ import {
   readJournalEntries,
 } from '../journal/journal.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 
 const schema = z.object({ objects: z.array(z.string()) });
 
@@ -30,7 +31,7 @@ export async function readDiscardedObjects(
   const { entries } = await readJournalEntries(
     cluster,
     DISCARD_ENTRY,
-    journal ?? (await listJournal(cluster)),
+    journal ?? (await tolerateDeniedJournal(cluster, listJournal(cluster))),
   );
   return new Set(
     entries

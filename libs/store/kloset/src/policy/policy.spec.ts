@@ -274,3 +274,13 @@ describe("under the owner's policy", () => {
     expect((await listClusterObjects(owner)).snapshots.length).toBeLessThan(12);
   });
 });
+
+it('a repaired record does not turn earlier retention into a violation', async () => {
+  await recordPolicy(owner, POLICY);
+  const ids = await backUp(8);
+  expect(await forget(host)).not.toEqual([]);
+  wait(2 * HOUR);
+  const name = snapshotRecordName(owner.id, ids.at(-2)!);
+  await storage.versions!.putOver!(name, await storage.get(name));
+  expect(await listViolations()).toEqual([]);
+});

@@ -2,7 +2,6 @@
  * Folds a journal's policy entries. Each role has its own layer, and an entry replaces the layers of its signer's role
  * and of all weaker roles. The strongest layer is the policy, and the weaker layers can only strengthen it.
  */
-import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
@@ -18,7 +17,7 @@ import {
 import { type KeyRole } from '../keys/key-ring.ts';
 import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
 import { DEFAULT_POLICY, type ProtectionPolicy, protectionPolicySchema } from './protection-policy.ts';
-import { hasPruneFence } from '../journal/prune-fence.ts';
+import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 
 export type PolicyLayers = Readonly<Partial<Record<KeyRole, ProtectionPolicy>>>;
 
@@ -134,15 +133,9 @@ export function combineLayers(layers: PolicyLayers): ProtectionPolicy | undefine
   return policies.length === 0 ? undefined : policies.reduce(strengthenPolicy);
 }
 
-/** Lists the journal with its hidden entries. Credentials from before the journal may be denied that, unless the cluster uses it. */
-export async function listJournalForPolicy(cluster: Cluster): Promise<JournalObject[]> {
-  try {
-    return await listJournal(cluster, { includeHidden: true });
-  } catch (error) {
-    if (isStorageError(error) && error.code === 'storage.denied' && !(await hasPruneFence(cluster)))
-      return [];
-    throw error;
-  }
+/** Lists the journal with its hidden entries. */
+export function listJournalForPolicy(cluster: Cluster): Promise<JournalObject[]> {
+  return tolerateDeniedJournal(cluster, listJournal(cluster, { includeHidden: true }));
 }
 
 /** The policy by which data may be deleted. A writer key cannot sign it. */

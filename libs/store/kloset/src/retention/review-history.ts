@@ -10,7 +10,7 @@ import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { isBackdatedId, markerName, parseIdTime } from '../format/object-names.ts';
+import { isBackdatedId, markerName, parseIdTime, snapshotRecordName } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { type JournalObject, readJournalEntries } from '../journal/journal.ts';
 import { readValidMarkers } from '../markers/markers.ts';
@@ -25,7 +25,7 @@ import { isDatedInFuture } from './anomalies.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { formatPolicyChanges } from '../policy/compare-policies.ts';
 import { AGREEMENT_ENTRY, OVERRIDE_ENTRY } from '../policy/overrides.ts';
-import { chooseProtectedSnapshots, type ListedRecord } from './protected-snapshots.ts';
+import { chooseProtectedSnapshots, type ListedRecord, hasConfirmedTime } from './protected-snapshots.ts';
 import {
   foldLayers,
   listJournalForPolicy,
@@ -111,9 +111,10 @@ export async function reviewHistory(cluster: Cluster, options: ReviewOptions = {
   const listing = options.listing ?? (await listClusterObjects(cluster));
   const { entriesBySnapshot } = await readDecisionEntries(cluster, journal);
   const agreedIds = new Set([...selectForgottenByOwner(entriesBySnapshot), ...(options.withoutIds ?? [])]);
-  const records = listing.snapshots
+  const listedRecords = listing.snapshots
     .filter((id) => !isBackdatedId(id) && !agreedIds.has(id))
     .map((id) => ({ id, time: parseIdTime(id), arrived: listing.arrivals.get(id)! }));
+  const records = await withFirstArrivals(cluster, listedRecords);
   return withSummaryCache(cluster, listing, async (read) => {
     const summaries = new Map<string, SnapshotSummary | undefined>();
     const readSummary: Evidence['readSummary'] = async (id) => {
@@ -158,6 +159,21 @@ export async function reviewHistory(cluster: Cluster, options: ReviewOptions = {
       isReleased,
     };
   });
+}
+
+/**
+ * A repair, or an intruder, can store a record again. It would then look backdated, and an expired snapshot would take its
+ * place among the protected ones, so the time of its oldest version counts.
+ */
+async function withFirstArrivals(cluster: Cluster, records: ListedRecord[]): Promise<ListedRecord[]> {
+  if (records.every(hasConfirmedTime)) return records;
+  const prefix = snapshotRecordName(cluster.id, '');
+  const pendingHistories = cluster.store.storage.versions?.history?.(prefix, {
+    filter: ({ versions }) => versions.length > 1,
+  });
+  const histories = (pendingHistories && (await ignoreObjectError(pendingHistories))) ?? [];
+  const firstArrivals = new Map(histories.map(({ name, versions }) => [name, versions.at(-1)!.modified]));
+  return records.map((each) => ({ ...each, arrived: firstArrivals.get(prefix + each.id) ?? each.arrived }));
 }
 
 function withoutFutureDates(records: readonly ListedRecord[]): ListedRecord[] {
