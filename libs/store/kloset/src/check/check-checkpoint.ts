@@ -3,6 +3,7 @@ import { type Cluster, MAX_RECORD_BYTES } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { parseObjectName } from '../format/object-names.ts';
 import { type CheckpointCopy, readNewestCheckpoint, toCopiedContent } from '../journal/checkpoint-entry.ts';
+import { type JournalObject } from '../journal/journal.ts';
 import { readObject } from '../store/read-object.ts';
 import { addFinding, type ClusterCheck } from './cluster-check-state.ts';
 
@@ -12,9 +13,13 @@ const READ_CONCURRENCY = 16;
  * Compares the newest checkpoint with the objects that it repeats. Readers use no older checkpoint. A corrupt object
  * is skipped, because the other parts of the check report it.
  */
-export async function checkNewestCheckpoint(check: ClusterCheck, cluster: Cluster): Promise<void> {
+export async function checkNewestCheckpoint(
+  check: ClusterCheck,
+  cluster: Cluster,
+  journal: readonly JournalObject[],
+): Promise<void> {
   const { storage, options } = check;
-  const checkpoint = await readNewestCheckpoint(cluster);
+  const checkpoint = await readNewestCheckpoint(cluster, journal);
   if (checkpoint === undefined) return;
   const isWrong = async ({ name, size, modified, content, epoch }: CheckpointCopy): Promise<boolean> => {
     const { kind, cluster: clusterId } = parseObjectName(name);

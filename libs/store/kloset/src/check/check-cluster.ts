@@ -64,7 +64,6 @@ import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
 import { checkJournal } from './check-journal.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
-import { checkNewestCheckpoint } from './check-checkpoint.ts';
 import { checkTampering } from './check-tampering.ts';
 
 /**
@@ -146,7 +145,6 @@ export async function checkCluster(
     snapshotExtents,
   );
   await checkJournal(clusterCheckState, lastReport?.found.map(({ object }) => object) ?? []);
-  if (cluster !== undefined) await checkNewestCheckpoint(clusterCheckState, cluster);
 
   const tampering = await checkTampering(clusterCheckState, suspects.get(id) ?? [], (name) =>
     clusterCheckState.findings.has(name),

@@ -1,6 +1,7 @@
 import { journalPrefix } from '../format/object-names.ts';
 import { isDecisionEntry } from '../journal/entry-lifetimes.ts';
 import { ENTRY_BYTES, listJournal, requireIntactJournalEntry } from '../journal/journal.ts';
+import { checkNewestCheckpoint } from './check-checkpoint.ts';
 import { checkSmallObjects } from './check-objects.ts';
 import { type ClusterCheck } from './cluster-check-state.ts';
 
@@ -33,4 +34,5 @@ export async function checkJournal(check: ClusterCheck, damagedNames: readonly s
     },
     ENTRY_BYTES.most,
   );
+  if (check.cluster !== undefined) await checkNewestCheckpoint(check, check.cluster, journal);
 }

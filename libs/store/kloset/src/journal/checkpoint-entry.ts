@@ -14,6 +14,7 @@ import { ignoreObjectError } from '../errors.ts';
 import { journalPrefix, type ObjectKind, parseObjectName } from '../format/object-names.ts';
 import {
   type JournalEntryType,
+  type JournalObject,
   listJournal,
   readJournalEntries,
   requireIntactJournalEntry,
@@ -62,9 +63,12 @@ export function toCopiedContent(name: string, bytes: Buffer): Pick<CheckpointCop
 }
 
 /** Returns undefined if there is no checkpoint, or if the newest is unusable. @throws StorageError */
-export function readNewestCheckpoint(cluster: Cluster): Promise<StoredCheckpoint | undefined> {
+export function readNewestCheckpoint(
+  cluster: Cluster,
+  listing?: readonly JournalObject[],
+): Promise<StoredCheckpoint | undefined> {
   return readThroughMemo(cluster.store, `checkpoint ${cluster.id}`, async () => {
-    const journal = (await ignoreObjectError(listJournal(cluster))) ?? [];
+    const journal = listing ?? (await ignoreObjectError(listJournal(cluster))) ?? [];
     const newest = journal.filter(({ type }) => type === CHECKPOINT_ENTRY.name).slice(-1);
     const [entry] = (await readJournalEntries(cluster, CHECKPOINT_ENTRY, newest)).entries;
     if (entry === undefined || entry.signer === 'writer') return undefined;
