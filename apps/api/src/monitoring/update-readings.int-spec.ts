@@ -26,7 +26,8 @@ await describeWith(
         const storage = createMemoryStorage({ lockDays: 60 });
         const opened = await newStore(storage);
         const cluster = new SyntheticCluster(opened, 'prod');
-        await cluster.setUp();
+        // This is the costlier case, because the API also takes the samples that the hosts of `setup` would take.
+        await cluster.setUp({ managedBy: 'cli' });
         await cluster.backUpForAMonth(startMs, (ms) => mock.timers.setTime(ms));
         await cluster.follow();
         const config = buildConfigurationFromObject({ stores: { main: { url: '/unused' } } });
