@@ -197,10 +197,11 @@ await describeWith(
 
     it('is followed by a download, which has the users from before the restore point', async () => {
       const { snapshot, ...query } = scenarios.get(LATER_USER_SCENARIO)!.request;
-      const { data } = await clientOf(system).GET('/v1/snapshots/{snapshot}/download', {
+      const { data, error } = await clientOf(system).GET('/v1/snapshots/{snapshot}/download', {
         params: { path: { snapshot }, query },
         parseAs: 'text',
       });
+      expect(error).toBeUndefined();
       expect(data!.match(/operator|intruder/g)).toEqual(['operator', 'operator']);
     });
 

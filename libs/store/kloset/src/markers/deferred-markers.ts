@@ -87,5 +87,7 @@ export function withMarkersBufferedIfFull(store: Store): Store {
 
 function isWrittenByForget(name: string): boolean {
   const { kind, id } = parseObjectName(name);
-  return kind === 'forgotten' || kind === 'accepted' || (kind === 'journal' && id.includes('-decision-'));
+  return (
+    kind === 'forgotten' || kind === 'accepted' || (kind === 'journal' && /-(agreement|decision)-/.test(id))
+  );
 }

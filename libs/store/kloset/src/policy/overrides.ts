@@ -13,11 +13,27 @@ type Override = z.infer<typeof overrideSchema>;
 
 export const OVERRIDE_ENTRY: JournalEntryType<Override> = { name: 'override', schema: overrideSchema };
 
+const agreementSchema = z.object({
+  reviewedUntil: z.iso.datetime(),
+  rejected: z.array(z.string()).optional(),
+  /** Set if the owner has reviewed only the snapshots, and not what other keys have recorded in the journal. */
+  onlySnapshots: z.boolean().optional(),
+});
+
 /** The owner has reviewed the snapshots and entries up to a time of the store's clock. */
-export const AGREEMENT_ENTRY: JournalEntryType<{ reviewedUntil: string; rejected?: string[] | undefined }> = {
+export const AGREEMENT_ENTRY: JournalEntryType<z.infer<typeof agreementSchema>> = {
   name: 'agreement',
-  schema: z.object({ reviewedUntil: z.iso.datetime(), rejected: z.array(z.string()).optional() }),
+  schema: agreementSchema,
 };
+
+/** A marker does not show that the owner wrote it, so the journal records the owner's acceptance. @throws StorageError */
+export async function recordAcceptanceByOwner(cluster: Cluster, arrived: Date): Promise<void> {
+  if (cluster.ring.role === 'owner' && (await readPolicy(cluster)).signer === 'owner')
+    await appendJournalEntry(cluster, AGREEMENT_ENTRY, {
+      reviewedUntil: arrived.toISOString(),
+      onlySnapshots: true,
+    });
+}
 
 /** Records an action that needs the owner's agreement, if the owner signed the policy. @throws StorageError */
 export async function recordPolicyOverride(

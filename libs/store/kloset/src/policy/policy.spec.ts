@@ -239,6 +239,14 @@ describe("under the owner's policy", () => {
     expect((await planSettlement(owner, 'reverse')).forget).toEqual([]);
   });
 
+  it("the owner's acceptance settles a loss and a flood, but no other violation", async () => {
+    await backUp(1, HOUR, { rows: { total: 1000, new: 0 } });
+    await recordPolicyOverride(host, 'recovery-window');
+    await backUp(30, 1000, { rows: { total: 3, new: 0 } });
+    await acceptSnapshotAnomalies(owner, (await planForget(owner, {})).current!, clock.now);
+    expect(await listViolations()).toEqual(['recovery-window']);
+  });
+
   it('a host cannot accept a loss of most keys, shorten the recovery window or unpin', async () => {
     await backUp(1, HOUR, { rows: { total: 1000, new: 0 } });
     await backUp(1, HOUR, { rows: { total: 3, new: 0 } });

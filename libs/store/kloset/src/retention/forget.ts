@@ -31,6 +31,7 @@ import { withRoutineDeletions } from '../policy/protection-policy.ts';
 import { findShortestIntervalSince, getDeletionPolicy, listJournalForPolicy } from '../policy/read-policy.ts';
 import { type HistoryReview, reviewHistory } from './review-history.ts';
 import { forgetUnderPolicy } from './settle-violations.ts';
+import { recordAcceptanceByOwner } from '../policy/overrides.ts';
 
 /**
  * Retention decides which snapshots to keep and writes a `forgotten` marker for each of the others. It
@@ -278,7 +279,7 @@ export async function applyForgetPlan(
   const { cluster, current: historyToAccept, shouldAcceptCurrent } = plan;
   const expiredIds = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
   if (shouldAcceptCurrent && historyToAccept !== undefined)
-    await acceptSnapshotAnomalies(cluster, historyToAccept, now);
+    await putAcceptedMarker(cluster, historyToAccept, now);
   await forgetUnderPolicy(cluster, expiredIds, plan.review, { cause: 'retention', now, signal });
   if (expiredIds.length > 0) await announceChange(cluster, 'changed');
   return expiredIds;
@@ -290,6 +291,16 @@ export async function applyForgetPlan(
  * @throws `key.needs-keeper`; StorageError
  */
 export async function acceptSnapshotAnomalies(
+  cluster: Cluster,
+  history: AcceptedHistory,
+  now: Date,
+): Promise<void> {
+  // The entry precedes the marker, so that a monitor does not take the marker for a host's.
+  await recordAcceptanceByOwner(cluster, history.arrived);
+  await putAcceptedMarker(cluster, history, now);
+}
+
+async function putAcceptedMarker(
   cluster: Cluster,
   { upTo: lastAcceptedId, arrived, every: intervalMs }: AcceptedHistory,
   now: Date,

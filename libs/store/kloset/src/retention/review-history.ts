@@ -273,14 +273,15 @@ async function readMarkerAuthor(
 async function findIndirectViolations(evidence: Evidence): Promise<PolicyViolation[]> {
   const { cluster, journal, stored, records } = evidence;
   const agreements = (await readJournalEntries(cluster, AGREEMENT_ENTRY, journal)).entries;
-  const reviewedUntilMs = Math.max(
-    +stored.history.find(({ signer, body }) => signer === 'owner' && body.owner !== undefined)!.time,
-    ...agreements
-      .filter(({ signer }) => signer === 'owner')
-      .map(({ body }) => Date.parse(body.reviewedUntil)),
-  );
+  const findReviewEndMs = (entries: typeof agreements): number =>
+    Math.max(
+      +stored.history.find(({ signer, body }) => signer === 'owner' && body.owner !== undefined)!.time,
+      ...entries.filter(({ signer }) => signer === 'owner').map(({ body }) => Date.parse(body.reviewedUntil)),
+    );
+  const reviewedUntilMs = findReviewEndMs(agreements.filter(({ body }) => body.onlySnapshots !== true));
+  const acceptedUntilMs = findReviewEndMs(agreements);
   const isUnreviewed = ({ time }: { readonly time: Date }): boolean => +time > reviewedUntilMs;
-  const unreviewed = records.filter(({ arrived }) => +arrived > reviewedUntilMs);
+  const unreviewed = records.filter(({ arrived }) => +arrived > acceptedUntilMs);
   return [
     ...stored.refused
       .filter(isUnreviewed)
