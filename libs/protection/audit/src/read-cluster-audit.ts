@@ -16,8 +16,7 @@ import {
   AGREEMENT_ENTRY,
   JOURNAL_RETENTION_MS,
   OVERRIDE_ENTRY,
-  findRetirementTime,
-  readClusterDefinition,
+  readRetirementTime,
 } from '@etcd-kloset/kloset';
 import { type ClusterAudit } from './audit-schema.ts';
 import { INCIDENT_ENTRY, joinIncidentEntries } from './incidents.ts';
@@ -56,7 +55,7 @@ export async function readClusterAudit(
   const { history } = policy;
   const knownSinceMs = findEarliest([listing.createdAt, history[0]?.time, snapshots[0]?.time]);
   const retiredAtMs = findEarliest([
-    findRetirementTime(await readClusterDefinition(cluster), snapshots.at(-1)?.time),
+    await readRetirementTime(cluster, history.length > 0, snapshots.at(-1)?.time),
   ]);
   const firstMonitoredPolicy = history.find((entry) => (entry.policy?.managedBy ?? 'cli') !== 'cli');
   const findRecordingStart = (times: readonly (Date | undefined)[]): string | null => {

@@ -15,7 +15,6 @@ import {
   listJournal,
   type MassDeletionPolicy,
   type ProtectionPolicy,
-  readClusterDefinition,
   readPolicy,
   readTaskResults,
   type TaskResults,
@@ -34,7 +33,7 @@ import {
   listMissingObjects,
   withReadMemo,
   reviewHistory,
-  findRetirementTime,
+  readRetirementTime,
 } from '@etcd-kloset/kloset';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
 import { type LockEvidence, readLockEvidence } from './expiring-locks.ts';
@@ -166,7 +165,6 @@ export async function readStoredEvidence(
     deletionPolicy,
   );
   const taskResults = await readTaskResults(cluster, journal);
-  const definition = await readClusterDefinition(cluster);
   return {
     ...restorableEvidence,
     restorable: scheduledBackupEvidence.restorable ?? restorableEvidence.restorable,
@@ -186,7 +184,7 @@ export async function readStoredEvidence(
     policy,
     followerExpectedSince:
       history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
-    retiredAt: findRetirementTime(definition, newestSnapshot?.time),
+    retiredAt: await readRetirementTime(cluster, history.length > 0, newestSnapshot?.time),
     taskResults,
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
     lastLoggedDeletion,

@@ -149,7 +149,7 @@ export {
   listClusters,
   listClusterConfigNumbers,
   MAX_CONFIG_BYTES,
-  findRetirementTime,
+  readRetirementTime,
   readClusterDefinition,
   requireIntactClusterConfigObject,
   type StoredDefinition,

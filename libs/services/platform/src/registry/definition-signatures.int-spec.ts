@@ -134,6 +134,16 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       expect((await registry.get('prod'))?.endpoints).toEqual([ENDPOINT]);
     });
 
+    it('cannot change the labels that its cluster has after a removal', async () => {
+      const registry = place.newRegistry();
+      await registry.save(sampleDefinition('prod', { labels: { team: 'a' } }));
+      const text = JSON.stringify(sampleDefinition('prod', { labels: { team: 'b' } }));
+      await writeAs('prod', { definition: { v: 1, epoch: 1, text, cluster: '' } });
+      await writeAs('prod', 'removed');
+      await registry.rebuildCache();
+      expect(registry.getRemovedClusterLabels('prod')).toEqual({ team: 'a' });
+    });
+
     it('can remove its own cluster', async () => {
       const registry = place.newRegistry();
       await registry.save(sampleDefinition('prod'));

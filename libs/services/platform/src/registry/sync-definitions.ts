@@ -13,10 +13,16 @@ import { type OpenedStore } from '../stores/store-pool.ts';
 import { type RegistryProblem } from './registry-types.ts';
 import { type CachedEntry, encodeEntry, type RegistryCache, type RegistryEntry } from './registry-cache.ts';
 import { type KnownDefinitions } from './verified-definitions.ts';
-import { readUnverifiedLabels, withoutSecretsPayload } from './definition-envelope.ts';
+import {
+  readUnverifiedLabels,
+  verifyAndReadDefinition,
+  withoutSecretsPayload,
+} from './definition-envelope.ts';
 
 /** The maximum number of concurrent requests to a store. */
 const MAX_CONCURRENT_REQUESTS = 8;
+/** How many definitions are searched for the labels of a removed cluster. */
+const MAX_EARLIER_DEFINITIONS = 20;
 
 /**
  * Synchronizes Redis and this process's memory with the definitions in a store. A definition that another
@@ -157,13 +163,7 @@ export async function readClusterEntry(
           );
     // A CLI backup stores only the cluster's name, without a definition.
     if (!isRemoved && rawEnvelope === undefined) return { problem };
-    const definitionBeforeRemoval = isRemoved
-      ? await readClusterDefinition(cluster, versionNumber)
-      : undefined;
-    const labels =
-      definitionBeforeRemoval === undefined
-        ? {}
-        : { labels: readUnverifiedLabels(definitionBeforeRemoval.definition) };
+    const labels = isRemoved ? { labels: await readLabelsBeforeRemoval(cluster, versionNumber) } : {};
     return {
       entry: { store, name, version: versionNumber, sealed: withoutSecretsPayload(rawEnvelope), ...labels },
       problem,
@@ -172,4 +172,20 @@ export async function readClusterEntry(
     if (!(error instanceof KlosetStoreError)) throw error;
     return { problem: buildUnreadableProblem(undefined, describeError(error)) };
   }
+}
+
+/** Labels decide access and the routing of alerts, so configurations that the cluster's own key could have written are skipped. */
+async function readLabelsBeforeRemoval(
+  cluster: Cluster,
+  removalNumber: number,
+): Promise<RegistryEntry['labels']> {
+  let beforeNumber = removalNumber;
+  for (let count = 0; count < MAX_EARLIER_DEFINITIONS; count++) {
+    const earlier = await readClusterDefinition(cluster, beforeNumber);
+    if (earlier === undefined) break;
+    if (verifyAndReadDefinition(cluster.ring, earlier.name, earlier.definition) !== undefined)
+      return readUnverifiedLabels(earlier.definition);
+    beforeNumber = earlier.number;
+  }
+  return undefined;
 }

@@ -7,7 +7,7 @@ import {
   parseObjectName,
   snapshotRecordName,
 } from '../format/object-names.ts';
-import { type KeyRing } from '../keys/key-ring.ts';
+import { computeMac, isSameMac, type KeyRing } from '../keys/key-ring.ts';
 import { type Cluster, clusterById, readSummary, withoutCacheOrOlderVersions } from './cluster-folder.ts';
 import { type Store } from '../store/store.ts';
 import { parseJsonWithSchema } from '../format/parse-json.ts';
@@ -16,6 +16,12 @@ import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadat
 import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { listWithinMemoryLimit, putObject, readObject } from '../store/read-object.ts';
 import { listIds } from '../store/list-ids.ts';
+
+/** Proves that a removal was written with a key for the whole store. */
+interface RetirementMac {
+  readonly epoch: number;
+  readonly mac: string;
+}
 
 interface ConfigObject {
   readonly name: string;
@@ -28,6 +34,7 @@ interface ConfigObject {
   readonly definition?: unknown;
   /** The definition was deleted. The cluster's snapshots are kept. */
   readonly removed?: true | undefined;
+  readonly retirement?: RetirementMac | undefined;
 }
 
 export const MAX_CONFIG_BYTES = 1024 * 1024;
@@ -200,6 +207,7 @@ export interface StoredDefinition {
   readonly definition: unknown;
   /** Whether the definition was deleted. */
   readonly removed: boolean;
+  readonly retirement?: RetirementMac | undefined;
   /** Numbers of newer configurations that are damaged, or that need a newer program or key. */
   readonly unreadable: readonly number[];
 }
@@ -214,6 +222,7 @@ const schema = z.object({
   created: z.string(),
   definition: z.unknown().optional(),
   removed: z.literal(true).optional(),
+  retirement: z.object({ epoch: z.number().int().positive(), mac: z.string() }).optional(),
 });
 
 /**
@@ -265,9 +274,14 @@ export async function writeClusterDefinition(
   if (cluster.ring.getClusterId(name) !== cluster.id) {
     throw badDefinitionError(name, `its folder is ${cluster.ring.getClusterId(name)}, not ${cluster.id}`);
   }
-  const buildConfigChange = (number: number): Pick<ConfigObject, 'definition' | 'removed'> =>
+  const buildConfigChange = (number: number): Omit<ConfigObject, 'name' | 'created'> =>
     change === 'removed'
-      ? { removed: true }
+      ? {
+          removed: true,
+          retirement: cluster.ring.clusterOnly
+            ? undefined
+            : authenticateRetirement(cluster, now.toISOString()),
+        }
       : {
           definition: toValidatedDefinitionJson(
             name,
@@ -304,7 +318,7 @@ async function tryReadClusterConfigObject(cluster: Cluster, id: string): Promise
 
 function toStoredDefinition(
   number: number,
-  { name, created, definition, removed }: ConfigObject,
+  { name, created, definition, removed, retirement }: ConfigObject,
   unreadable: readonly number[],
 ): StoredDefinition {
   const isRemoved = removed === true;
@@ -314,6 +328,7 @@ function toStoredDefinition(
     created,
     definition: isRemoved ? undefined : definition,
     removed: isRemoved,
+    retirement,
     unreadable,
   };
 }
@@ -440,12 +455,35 @@ function isCorruptionError(error: unknown): boolean {
   return error.code !== 'key.epoch' && error.code !== 'store.newer-format';
 }
 
-/** Returns when an administrator retired a cluster, unless it has been backed up since. */
-export function findRetirementTime(
-  definition: StoredDefinition | undefined,
+/**
+ * Returns when an administrator retired a cluster, unless it has been backed up since. A retirement ends all alerts, so
+ * the cluster's own key must not be able to make one.
+ *
+ * @param hasHadPolicy false also accepts a removal without a MAC, as release 0.3 wrote it
+ */
+export async function readRetirementTime(
+  cluster: Cluster,
+  hasHadPolicy: boolean,
   newestSnapshotTime = '',
-): string | undefined {
-  return definition?.removed === true && definition.created >= newestSnapshotTime
-    ? definition.created
-    : undefined;
+): Promise<string | undefined> {
+  const definition = await readClusterDefinition(cluster);
+  if (definition?.removed !== true || definition.created < newestSnapshotTime) return undefined;
+  const canVerify = hasHadPolicy && cluster.ring.clusterOnly === undefined;
+  return !canVerify || hasValidRetirementMac(cluster, definition) ? definition.created : undefined;
+}
+
+function hasValidRetirementMac(cluster: Cluster, { created, retirement }: StoredDefinition): boolean {
+  if (retirement === undefined) return false;
+  try {
+    return isSameMac(retirement.mac, authenticateRetirement(cluster, created, retirement.epoch).mac);
+  } catch (error) {
+    if (error instanceof KlosetStoreError) return false;
+    throw error;
+  }
+}
+
+/** @throws `key.epoch`, `key.wrong-cluster` */
+function authenticateRetirement({ ring, id }: Cluster, created: string, epoch = ring.epoch): RetirementMac {
+  const key = { ring, cluster: undefined, epoch, purpose: 'etcd-kloset retirement v1' };
+  return { epoch, mac: computeMac(key, [id, created]) };
 }

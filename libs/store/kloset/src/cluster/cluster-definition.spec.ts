@@ -13,6 +13,7 @@ import {
   MAX_DEFINITION_BYTES,
   putClusterConfigObject,
   readClusterDefinition,
+  readRetirementTime,
   writeClusterDefinition,
 } from './cluster-config.ts';
 
@@ -127,6 +128,26 @@ describe('the definition of a cluster', () => {
     await writeClusterDefinition(rotated, 'prod', { definition: { a: 2 } }, now);
     expect(await readClusterDefinition(cluster)).toMatchObject({ definition: { a: 1 }, unreadable: [2] });
     expect(await readClusterDefinition(rotated)).toMatchObject({ definition: { a: 2 }, unreadable: [] });
+  });
+
+  it('retires a cluster with a policy only if a key for the whole store deleted it', async () => {
+    const own = clusterByName(
+      test.store,
+      createCredentialRing(issueWriterCredential(test.bundle, 'prod')),
+      'prod',
+    );
+    await writeClusterDefinition(own, 'prod', 'removed', now);
+    expect(await readRetirementTime(cluster, true)).toBeUndefined();
+    expect(await readRetirementTime(cluster, false)).toBe(now.toISOString());
+
+    await remove();
+    expect(await readRetirementTime(cluster, true)).toBe(now.toISOString());
+    const later = new Date(+now + 1).toISOString();
+    expect(await readRetirementTime(cluster, true, later)).toBeUndefined();
+
+    const { retirement } = (await readClusterDefinition(own))!;
+    await putClusterConfigObject(own, 3, { name: 'prod', created: later, removed: true, retirement });
+    expect(await readRetirementTime(cluster, true, later)).toBeUndefined();
   });
 
   it('can be read and written with the writer key of that cluster', async () => {
