@@ -12,6 +12,7 @@ import {
   type StoreStatus,
   toHealthDocument,
 } from '@etcd-kloset/health';
+import { DRILL_REMINDER_MS, isHostOfSetup } from '@etcd-kloset/hosts';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   storeAcknowledgements,
@@ -47,7 +48,10 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   if (options.acknowledgeDeletion !== undefined && cluster === undefined)
     throw new UsageError('--acknowledge-deletion needs --cluster.');
   const now = new Date();
-  const healthPolicy = toStatusPolicy(options, now);
+  const healthPolicy = {
+    ...toStatusPolicy(options, now),
+    withoutPolicy: isHostOfSetup(invocation.environment) ? { warnDrillAgeMs: DRILL_REMINDER_MS } : undefined,
+  };
   const writeMetrics = async (storeStatus: StoreStatus, url: string): Promise<void> => {
     if (textfile === undefined) return;
     if (!textfile.endsWith('.prom'))

@@ -22,11 +22,15 @@ const FILE_VARIABLES = {
   AWS_SHARED_CREDENTIALS_FILE: CONFIG_FILES.s3Credentials,
 } as const;
 
-/** The default of `--warn-drill` on a host of `setup`. It is not written to the host, so it applies to older installations too. */
+/** The default of `--warn-drill` on a host of `setup`, for a cluster that has no stored policy. */
 export const DRILL_REMINDER_MS = 90 * 86_400_000;
 
 export function findConfigFolder(environment: Partial<Variables>): string {
   return environment['ETCD_KLOSET_HOST_CONFIG'] || CONFIG_FOLDER;
+}
+
+export function isHostOfSetup(environment: Partial<Variables>): boolean {
+  return existsSync(path.join(findConfigFolder(environment), CONFIG_FILES.settings));
 }
 
 /**
@@ -50,10 +54,8 @@ export async function readHostVariables(environment: Partial<Variables>): Promis
     if (stats !== undefined && stats.size > 0)
       defaultFilePathVariables[variableName] = path.join(folder, name);
   }
-  const isSetUp = existsSync(path.join(folder, CONFIG_FILES.settings));
-  const setupDefaults: Variables = isSetUp ? { ETCD_KLOSET_WARN_DRILL: `${DRILL_REMINDER_MS}ms` } : {};
   return Object.fromEntries(
-    Object.entries({ ...setupDefaults, ...defaultFilePathVariables, ...parseEnvironmentFile(text) }).filter(
+    Object.entries({ ...defaultFilePathVariables, ...parseEnvironmentFile(text) }).filter(
       ([name]) => !environment[name],
     ),
   );

@@ -15,6 +15,7 @@ export {
   CONFIG_FILES,
   CONFIG_FOLDER,
   DRILL_REMINDER_MS,
+  isHostOfSetup,
   findConfigFolder,
   readHostVariables,
   readOptionalFile,
