@@ -13,6 +13,16 @@ describe('the simulation of histories', () => {
     );
   });
 
+  it('finds no fault in 10 histories without locks, where a prune can delete at once', async () => {
+    expect(
+      await runSimulation(['--seed', '4999995', '--histories', '10', '--shrink', '1', '--unlocked']),
+    ).toMatch(/^10 histories, 0 failed/m);
+  });
+
+  it.each(['incident', 'months', 'misuse'])('passes the scenarios of the group %s', async (group) => {
+    expect(await runSimulation([group], 'simulate-scenarios.ts')).toMatch(/^(?:\S+ passed\n)+$/);
+  });
+
   it('repeats a history exactly from its seed, whatever ran before it', async () => {
     const readLastLog = async (seed: number, histories: number): Promise<string | undefined> => {
       const output = await runSimulation(['--seed', String(seed), '--histories', String(histories), '--log']);

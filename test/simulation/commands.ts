@@ -106,8 +106,7 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
         verifyChangeLog: event.verifyChangeLog,
       });
     case 'backup --new-cluster':
-      await backUp(world, { isNewCluster: true });
-      return world.acceptedEras.add(world.etcd.period.era);
+      return world.declaredSnapshotIds.add((await backUp(world, { isNewCluster: true })).id);
     case 'backup of another cluster':
       return backUp(world, {});
     case 'import':

@@ -1,6 +1,7 @@
 import { FIRST_SEED, runSimulation } from './run-simulation.ts';
 
-const MINUTES = Number(process.env['ETCD_KLOSET_SECONDS'] ?? 480) / 60;
+/** Each of the two kinds of store gets half of the time. */
+const MINUTES = Number(process.env['ETCD_KLOSET_SECONDS'] ?? 480) / 60 / 2;
 const HISTORIES = process.env['ETCD_KLOSET_ROUNDS'] ?? '100000';
 /** Shrinking a failure takes about a minute. */
 const TIMEOUT_MS = (MINUTES + 10) * 60_000;
@@ -15,9 +16,19 @@ const REGRESSION_SEEDS = [
   1500000110, 1500000799, 1500002483, 1500002832, 1500003614, 1558103097, 1578918910, 1580810467, 1700000010,
 ];
 
-describe('random histories', () => {
+it('months of maintenance keep their promises with a new seed', async () => {
+  console.log(`Running the months with --seed ${FIRST_SEED}.`);
+  expect(await runSimulation(['--seed', FIRST_SEED, 'months'], 'simulate-scenarios.ts')).toMatch(
+    /^(?:\S+ passed\n)+$/,
+  );
+});
+
+describe.each([
+  ['locked stores', []],
+  ['--unlocked', ['--unlocked']],
+])('random histories with %s', (_name, storeOptions: string[]) => {
   it('pass with the seeds that once failed', async () => {
-    expect(await runSimulation(['--seed', REGRESSION_SEEDS.join(',')])).toContain(
+    expect(await runSimulation([...storeOptions, '--seed', REGRESSION_SEEDS.join(',')])).toContain(
       `\n${REGRESSION_SEEDS.length} histories, 0 failed`,
     );
   });
@@ -26,6 +37,7 @@ describe('random histories', () => {
     'give only right answers, earlier states with a warning, and true refusals',
     async () => {
       const output = await runSimulation([
+        ...storeOptions,
         '--seed',
         FIRST_SEED,
         '--histories',

@@ -8,11 +8,15 @@ import { clearCachedResults } from './runtime/speed-ups.ts';
 import { World } from './world.ts';
 
 /** Runs a history, compares the result with the model, ends all faults, and requires that the product recovers by itself. */
-export async function runHistory(seed: number, events: readonly HistoryEvent[]): Promise<World> {
+export async function runHistory(
+  seed: number,
+  events: readonly HistoryEvent[],
+  isLocked: boolean,
+): Promise<World> {
   scheduler.reset();
   clearCachedResults();
   seedEntropy(seed);
-  const world = new World(seed);
+  const world = new World(seed, isLocked);
   const reportRejection = (error: unknown): void =>
     world.report('an unhandled rejection would end a process', String((error as Error).stack));
   process.on('unhandledRejection', reportRejection);
@@ -57,7 +61,7 @@ async function endFaults(world: World, apply: (event: HistoryEvent) => Promise<v
 }
 
 /** Lets the processes run to their end, so that they close their files and threads. */
-async function killProcesses({ followers, savedMachine, commands }: World): Promise<void> {
+export async function killProcesses({ followers, savedMachine, commands }: World): Promise<void> {
   for (const command of commands.keys()) command.kill();
   for (const follower of [...followers.values(), savedMachine?.follower]) follower?.process.kill();
   await scheduler.sleep(60_000);
@@ -68,12 +72,13 @@ export async function shrinkHistory(
   seed: number,
   events: readonly HistoryEvent[],
   rule: string,
+  isLocked: boolean,
 ): Promise<readonly HistoryEvent[]> {
   let shortest = events;
   for (const size of [8, 4, 2, 1, 1]) {
     for (let end = shortest.length; end > 0; end -= size) {
       const candidate = shortest.toSpliced(Math.max(0, end - size), Math.min(size, end));
-      if ((await runHistory(seed, candidate)).violations.some((each) => each.rule === rule))
+      if ((await runHistory(seed, candidate, isLocked)).violations.some((each) => each.rule === rule))
         shortest = candidate;
     }
   }

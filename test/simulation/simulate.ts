@@ -1,7 +1,7 @@
 /**
  * Runs random histories against the product's real code. See README.md.
  *
- *   npx node test/simulation/simulate.ts [--seed N[,N...]] [--histories N] [--minutes N] [--events N] [--shrink N] [--log] [--operations]
+ *   npx node test/simulation/simulate.ts [--seed N[,N...]] [--histories N] [--minutes N] [--events N] [--shrink N] [--unlocked] [--log] [--operations]
  */
 import { parseArgs } from 'node:util';
 import { replaceGlobals } from './runtime/replace-globals.ts';
@@ -14,6 +14,7 @@ const { values: options } = parseArgs({
     minutes: { type: 'string', default: '8' },
     events: { type: 'string', default: '30' },
     shrink: { type: 'string', default: '3' },
+    unlocked: { type: 'boolean', default: false },
     log: { type: 'boolean', default: false },
     operations: { type: 'boolean', default: false },
   },
@@ -35,6 +36,7 @@ function generateEvents(seed: number): ReturnType<typeof generateHistory> {
   return seed < FIRST_EXTENDED_SEED ? events : addShortIntervals(seed, events);
 }
 
+const isLocked = !options.unlocked;
 /** A list of seeds is run as it is. */
 const seedList = options.seed.split(',').map(Number);
 const total = seedList.length > 1 ? seedList.length : Number(options.histories);
@@ -43,7 +45,7 @@ let histories = 0;
 console.log(`Running histories from seed ${seedList[0]!} on.`);
 for (; histories < total && process.uptime() < 60 * Number(options.minutes); histories++) {
   const seed = seedList[histories] ?? seedList[0]! + histories;
-  const { violations, log, etcd } = await runHistory(seed, generateEvents(seed));
+  const { violations, log, etcd } = await runHistory(seed, generateEvents(seed), isLocked);
   if (options.log && violations.length === 0) console.log(`seed ${seed}\n${log.join('\n')}`);
   if (violations.length > 0) console.log(`Seed ${seed} has failed.`);
   if (options.operations) console.log(`operations ${seed} ${JSON.stringify(etcd.operations)}`);
@@ -62,8 +64,9 @@ for (const [index, [rule, seeds]] of [...failingSeeds].entries()) {
     `\nFAILED: ${rule}\n  in ${seeds.length} histories, with --seed ${seeds.slice(0, 12).join(',')}`,
   );
   const generated = generateEvents(seed);
-  const events = index < Number(options.shrink) ? await shrinkHistory(seed, generated, rule) : generated;
-  const { violations, log } = await runHistory(seed, events);
+  const events =
+    index < Number(options.shrink) ? await shrinkHistory(seed, generated, rule, isLocked) : generated;
+  const { violations, log } = await runHistory(seed, events, isLocked);
   console.log(`  ${violations.find((each) => each.rule === rule)?.detail ?? 'The failure did not repeat.'}`);
   const end = log.findIndex((line) => line.includes(`VIOLATION ${rule}`));
   const lines = options.log ? log.slice(0, end) : events === generated ? [] : events.map(describeEvent);

@@ -6,6 +6,7 @@ import {
   createCredentialRing,
   createMasterBundle,
   createStore,
+  issueMaintenanceCredential,
   issueWriterCredential,
   type KeyRing,
   type MasterBundle,
@@ -14,12 +15,13 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Disk, EtcdModel } from './model/etcd-model.ts';
 import { HostProcess } from './model/host-process.ts';
-import { createSimulatedBucket } from './model/simulated-bucket.ts';
+import { createSimulatedBucket, type SimulatedBucket } from './model/simulated-bucket.ts';
 import { Inventory } from './oracle/inventory.ts';
 import { Random } from './runtime/random.ts';
 import { scheduler } from './runtime/scheduler.ts';
 
 export const CLUSTER_NAME = 'prod';
+export const LOCK_DAYS = 30;
 
 /** Histories from this seed on also exercise what was added after the earlier seeds had been recorded. */
 export const FIRST_EXTENDED_SEED = 5_000_000;
@@ -35,18 +37,20 @@ export interface Violation {
 export class Keys {
   readonly bundle: MasterBundle;
   readonly owner: KeyRing;
+  readonly keeper: KeyRing;
   readonly writer: KeyRing;
 
   constructor(bundle: MasterBundle) {
     this.bundle = bundle;
     this.owner = createOwnerRing(bundle);
+    this.keeper = createCredentialRing(issueMaintenanceCredential(bundle));
     this.writer = createCredentialRing(issueWriterCredential(bundle));
   }
 }
 
 export class SimulatedStore {
   readonly name: StoreName;
-  readonly storage = createSimulatedBucket({ isVersioned: false });
+  readonly storage: SimulatedBucket;
   store!: Store;
   keys: Keys;
   /** When the last check or repair of the whole store began. */
@@ -54,7 +58,8 @@ export class SimulatedStore {
   /** When the last repair ended. It records the losses that it cannot repair, so that checks pass again. */
   repairedAt = 0;
 
-  constructor(name: StoreName, keys: Keys) {
+  constructor(name: StoreName, keys: Keys, isLocked: boolean) {
+    this.storage = createSimulatedBucket(isLocked ? { lockDays: LOCK_DAYS } : { isVersioned: false });
     this.name = name;
     this.keys = keys;
   }
@@ -88,33 +93,36 @@ export class World {
   backupClockErrorMs = 0;
   /** The files that were imported. */
   readonly imports = new Map<HostProcess, { readonly disk: Disk; readonly isDated: boolean }>();
-  /** When an operator declared that the name refers to the cluster as it then was. */
-  readonly acceptedEras = new Set<number>();
+  /** The snapshots with which an operator declared that the name refers to a new cluster. */
+  readonly declaredSnapshotIds = new Set<string>();
   readonly violations: Violation[] = [];
   readonly log: string[] = [];
   /** Makes every value unique. */
   writes = 0;
 
-  constructor(seed: number) {
+  /** @param isLocked without locks, the stores have no versions either, like a folder */
+  constructor(seed: number, isLocked = true) {
     this.random = new Random(`world ${seed}`);
     this.hasUids = seed % 2 === 0;
     this.minReplayLimitBytes = seed >= FIRST_EXTENDED_SEED ? 4000 : undefined;
     const keys = new Keys(createMasterBundle());
     this.stores = {
-      primary: new SimulatedStore('primary', keys),
-      copy: new SimulatedStore('copy', keys),
-      reencrypted: new SimulatedStore('reencrypted', new Keys(createMasterBundle())),
+      primary: new SimulatedStore('primary', keys, isLocked),
+      copy: new SimulatedStore('copy', keys, isLocked),
+      reencrypted: new SimulatedStore('reencrypted', new Keys(createMasterBundle()), isLocked),
     };
   }
 
   async createStores(): Promise<void> {
     for (const each of Object.values(this.stores)) {
       each.storage.onPut = (object) => this.inventory.record(this, each, object);
-      each.store = await this.instantly(() =>
+      const store = await this.instantly(() =>
         createStore(each.storage, each.keys.bundle.store, [
           { name: 'keys/owner-0000000000000000.age', bytes: Buffer.from('key') },
         ]),
       );
+      // Like the command line, the simulation reads an older version if the current one is damaged.
+      each.store = { ...store, onRecovered: () => undefined };
     }
   }
 

@@ -30,7 +30,7 @@ export interface Refused {
 
 export async function restore(
   world: World,
-  { store: plainStore, keys }: SimulatedStore,
+  { store: plainStore, keys }: Pick<SimulatedStore, 'store' | 'keys'>,
   question: Question,
 ): Promise<Restored | Refused> {
   const { snapshot: reference = 'latest', time, revision } = question;

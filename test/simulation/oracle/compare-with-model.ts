@@ -17,16 +17,19 @@ export function compareWithModel(world: World, store: SimulatedStore, random: Ra
   return world.instantly(async () => {
     const facts = new StoreFacts(world, store);
     if (!facts.pieces.some(({ kind }) => kind !== 'segment')) return;
-    for (const question of chooseQuestions(facts, random)) {
-      const answer = await restore(world, store, question);
-      for (const rule of judgeAnswer(facts, question, answer))
-        world.report(rule, `${describeQuestion(question)} from ${store.name} gave ${describeAnswer(answer)}`);
-    }
+    for (const question of chooseQuestions(facts, random)) await askAndJudge(facts, question);
     await restoreListedPoints(facts, random);
     const broken = findBrokenProtection(facts);
     if (broken !== undefined && (await readHealth(store)).status !== 'unhealthy')
       world.report(`the cluster is healthy although ${broken}`, store.name);
   });
+}
+
+export async function askAndJudge(facts: StoreFacts, question: Question): Promise<void> {
+  const { world, store } = facts;
+  const answer = await restore(world, store, question);
+  for (const rule of judgeAnswer(facts, question, answer))
+    world.report(rule, `${describeQuestion(question)} from ${store.name} gave ${describeAnswer(answer)}`);
 }
 
 function chooseQuestions({ world: { etcd } }: StoreFacts, random: Random): Question[] {
@@ -52,6 +55,8 @@ function chooseQuestions({ world: { etcd } }: StoreFacts, random: Random): Quest
     { time: 'now' },
     ...times.map(({ since, until }) => ({ time: new Date(random.between(since + 200, until - 100)) })),
     ...random.sample(periods, 2).map(({ revision }) => ({ revision })),
+    // A restore that is slightly late shows only just before a write.
+    ...times.slice(0, 1).map(({ until }) => ({ time: new Date(until - 100) })),
   ];
 }
 

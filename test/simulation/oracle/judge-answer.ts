@@ -7,10 +7,19 @@ import { scheduler } from '../runtime/scheduler.ts';
 import { type Question, type Refused, type Restored } from './ask-product.ts';
 import { type StoreFacts } from './store-facts.ts';
 
-/** A write may reach the follower this long after it was made, and a snapshot may include a write this long after its time. */
+/** A write may reach the follower this long after it was made, so `--time` may omit it. It may never include a later write. */
 const PRECISION_MS = 1000;
 
 const SNAPSHOT_OBJECTS = /\/(chunks|tables|snapshots)\//;
+
+/** The warnings which say that the restored data comes from an imported file. They name that file. */
+const FROM_IMPORT = /(?:is in|is taken from) the imported file|, is an imported file/;
+/** The warnings which say that the restored data may be another cluster's. */
+const FROM_OTHER_CLUSTER =
+  /another cluster (?:was also backed up|had its name)|may be from another cluster|may refer to two clusters/;
+/** The warnings which say that a revision may come from another history than the current one. */
+const FROM_OTHER_HISTORY =
+  /no restore has undone|may have been undone|taken from an earlier one|clock had stopped|lost its data|may refer to two clusters|cannot be read, so newer writes/;
 
 interface Expectation {
   /** Whether a state is the right answer. */
@@ -96,25 +105,39 @@ export function* judgeAnswer(
   if (isLossOpen && states.includes(facts.openDataLoss.state))
     yield `${kind} restores the snapshot after a data loss`;
   if (states.length === 0 || states.some(expected.isRight)) return;
-  if (states.some((state) => facts.isOwnerOfName(state))) {
-    const isForeign = !states.some(expected.isEarlier);
+  if (isAnnouncedImport(facts, question, answer)) return;
+  if (states.every((state) => facts.isForeignState(state))) {
+    const timeMs = question.time instanceof Date ? +question.time : Infinity;
     if (
-      isForeign &&
-      facts.isNameContested &&
-      !warnings.some((each) => /import|another cluster|two clusters/.test(each))
+      !facts.hasForeignOwner ||
+      !facts.pieces.some(({ isForeign, startedAt }) => isForeign && startedAt! <= timeMs)
     )
+      yield `${kind} restores a cluster that did not have the name`;
+    else if (facts.isNameContestedAt(timeMs) && !warnings.some((each) => FROM_OTHER_CLUSTER.test(each)))
       yield `${kind} restores the other cluster without a warning`;
     return;
   }
   if (warnings.length === 0) yield `${kind} restores a wrong state without a warning`;
-  else if (!states.some(expected.isEarlier) && !warnings.some((each) => /import|another cluster/.test(each)))
-    yield `${kind} restores a later or foreign state`;
+  else if (!states.some(expected.isEarlier)) yield `${kind} restores a later state`;
+  else if (kind === '--revision' && !warnings.some((each) => FROM_OTHER_HISTORY.test(each)))
+    yield `${kind} restores an undone state, and no warning says so`;
   else if (
     expected.isTooEarly !== undefined &&
     states.every(expected.isTooEarly) &&
     !isNewestSegmentUndated(facts, warnings)
   )
     yield `${kind} leaves out intact writes`;
+}
+
+/** Whether a warning names an imported file as the source, and that file holds the restored state. No import excuses a wrong time. */
+function isAnnouncedImport({ pieces }: StoreFacts, { time, revision }: Question, answer: Restored): boolean {
+  if (time !== undefined) return false;
+  return pieces.some(
+    ({ id, kind, state }) =>
+      kind === 'import' &&
+      answer.states.includes(stateAt(state, revision ?? Infinity)) &&
+      answer.warnings.some((each) => FROM_IMPORT.test(each) && each.includes(id)),
+  );
 }
 
 /** A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories. See limits.md. */
@@ -164,7 +187,7 @@ function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
   if (revision !== undefined)
     return {
       isRight: (state) => tips.some((tip) => stateAt(tip, revision) === state),
-      isEarlier,
+      isEarlier: (state) => state.revision === revision && isEarlier(state),
       mustAnswer:
         newest !== undefined &&
         !(facts.hasForeignOwner && pieces.some(({ kind, isForeign }) => kind === 'snapshot' && isForeign)) &&
@@ -215,7 +238,7 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
   const mustAnswer =
     restorable.has(disk.state) && isDated && isUnambiguous && (hasNextWrite || isBeforeDataLoss);
   return {
-    isRight: (state) => facts.hadState(state, timeMs - PRECISION_MS, timeMs + PRECISION_MS),
+    isRight: (state) => facts.hadState(state, timeMs - PRECISION_MS, timeMs),
     isEarlier: (state) => facts.hadState(state, 0, timeMs),
     mustAnswer,
     isTooEarly: () => mustAnswer && isTimely,

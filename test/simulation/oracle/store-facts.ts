@@ -66,15 +66,15 @@ export class StoreFacts {
     return first !== -1 && ownBackups.at(-1)?.hasWarned !== false;
   }
 
-  isOwnerOfName(state: State): boolean {
-    return this.hasForeignOwner && this.world.otherEtcd.periods.some(({ disk }) => disk.state === state);
+  isForeignState(state: State): boolean {
+    return this.world.otherEtcd.periods.some(({ disk }) => disk.state === state);
   }
 
   /**
-   * Whether our cluster has a snapshot that is not forgotten, and no operator has declared a rebuild. A backup that overlapped the other
-   * cluster's next one does not count, because that one could not record it.
+   * Whether our cluster has a snapshot that is not forgotten. A backup that overlapped the other cluster's next one does not count,
+   * because that one could not record it. An operator's `--new-cluster` leaves only the earlier times to the other cluster.
    */
-  get isNameContested(): boolean {
+  isNameContestedAt(timeMs: number): boolean {
     const all = [...this.world.inventory.pieces.values()];
     const overlaps = (own: Piece): boolean =>
       all.some(
@@ -82,7 +82,8 @@ export class StoreFacts {
           isForeign && own.observedAt <= observedAt && startedAt! <= own.storedAt!,
       );
     const own = this.livePieces.findLast(({ kind }) => kind === 'snapshot');
-    return this.world.acceptedEras.size === 0 && own?.isIntact === true && !overlaps(own);
+    const declaration = all.find(({ id }) => this.world.declaredSnapshotIds.has(id));
+    return timeMs >= (declaration?.observedAt ?? 0) && own?.isIntact === true && !overlaps(own);
   }
 
   get hasRollback(): boolean {
@@ -174,7 +175,7 @@ export class StoreFacts {
       before === undefined ||
       latest === undefined ||
       first === undefined ||
-      this.world.acceptedEras.size > 0
+      this.world.declaredSnapshotIds.size > 0
     )
       return undefined;
     const isFirstLoss = !hasLostData(first.state, before.state);

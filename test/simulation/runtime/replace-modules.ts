@@ -1,5 +1,6 @@
 /* Substitutes the two modules of the product that lead out of its main thread, and applies the speed-ups. */
 import { registerHooks } from 'node:module';
+import { applyFault, type Fault } from '../faults/faults.ts';
 import { speedUpModule } from './speed-ups.ts';
 
 const REPLACEMENTS = new Map([
@@ -13,7 +14,8 @@ const REPLACEMENTS = new Map([
   ],
 ]);
 
-export function replaceModules(): void {
+/** @param fault a deliberate fault to put into the product */
+export function replaceModules(fault?: Fault): void {
   registerHooks({
     resolve(specifier, context, nextResolve) {
       // Each copy of the thread's module gets a port of its own.
@@ -27,7 +29,8 @@ export function replaceModules(): void {
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context);
       if (loaded.format !== 'module-typescript') return loaded;
-      const source = Buffer.from(loaded.source as Uint8Array).toString();
+      const original = Buffer.from(loaded.source as Uint8Array).toString();
+      const source = fault !== undefined && url.endsWith(fault.file) ? applyFault(fault, original) : original;
       return { ...loaded, source: speedUpModule(url.slice(url.lastIndexOf('/libs/')), source) };
     },
   });

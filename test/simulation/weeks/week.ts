@@ -1,7 +1,13 @@
 /* A week of routine work under the product's real backups, followers, retention and list of problems, followed by five losses. */
 import { deepStrictEqual, ok } from 'node:assert';
 import { readStoreStatus } from '@etcd-kloset/health';
-import { applyForgetPlan, planForget, storeAcknowledgements } from '@etcd-kloset/kloset';
+import {
+  applyForgetPlan,
+  DEFAULT_POLICY,
+  planForget,
+  recordPolicy,
+  storeAcknowledgements,
+} from '@etcd-kloset/kloset';
 import { applyEvent } from '../apply-event.ts';
 import { backUp, runCommand, startFollower } from '../commands.ts';
 import { type State } from '../model/etcd-model.ts';
@@ -11,8 +17,8 @@ import { type World } from '../world.ts';
 import { Client, ROUTINE_DELETIONS, type Workload } from './workloads.ts';
 
 const HOUR_MS = 3_600_000;
-/** The hours between two rounds. The schedule changes after four days. */
-const ROUND_HOURS = [...Array<number>(16).fill(6), ...Array<number>(6).fill(12)];
+/** The hours between two rounds. The schedule becomes slower after four days, and faster on the last day. */
+const ROUND_HOURS = [...Array<number>(16).fill(6), ...Array<number>(6).fill(12), ...Array<number>(8).fill(1)];
 /** The rounds that begin with a correct restore. */
 const RESTORES = new Map([
   [6, { clusterId: 0xa1, bump: 1e9 }],
@@ -47,6 +53,7 @@ export class Week {
     const { etcd, stores } = this.#world;
     let forgottenCount = 0;
     for (const [round, hours] of ROUND_HOURS.entries()) {
+      if (hours !== ROUND_HOURS[round - 1]) await this.#recordSchedule(hours);
       await scheduler.sleep(hours * HOUR_MS);
       const rollback = RESTORES.get(round);
       const work = (): void => this.#workload.work(this.#client, round);
@@ -58,15 +65,23 @@ export class Week {
       if (round % 2 === 0 && rollback === undefined) continue;
       await this.#expectAlarms(`round ${round}`, []);
       await this.#world.instantly(async () => {
-        const plan = await planForget(stores.primary.cluster(), {
-          rules: { last: 4, daily: 3 },
-          routineKeys: ROUTINE_DELETIONS,
-        });
+        const plan = await planForget(stores.primary.cluster(stores.primary.keys.keeper), {});
         deepStrictEqual(plan.anomaly, undefined);
         forgottenCount += (await applyForgetPlan(plan)).length;
       });
     }
     ok(forgottenCount > 0, 'Retention has removed nothing.');
+  }
+
+  async #recordSchedule(hours: number): Promise<void> {
+    await this.#world.instantly(() =>
+      recordPolicy(this.#world.stores.primary.cluster(), {
+        ...DEFAULT_POLICY,
+        snapshotIntervalMs: hours * HOUR_MS,
+        retention: { last: 4, daily: 3 },
+        massDeletion: { ...DEFAULT_POLICY.massDeletion, ...ROUTINE_DELETIONS },
+      }),
+    );
   }
 
   async #injectLosses(): Promise<void> {
@@ -132,7 +147,7 @@ export class Week {
         now: new Date(),
         routineDeletions: ROUTINE_DELETIONS,
       });
-      const alarms = problemList.problems.filter(({ code }) => /^(?:etcd|name)\./.test(code));
+      const alarms = problemList.problems.filter(({ code }) => /^(?:etcd|name|policy)\./.test(code));
       deepStrictEqual(
         alarms.map(({ code, severity }) => [code, severity]),
         codes.map((code) => [code, 'critical']),

@@ -1,0 +1,200 @@
+/* Deliberate faults that measure the simulation. Each changes one module of the product while it is loaded, and never on disk. */
+
+export interface Fault {
+  readonly name: string;
+  /** The module's path in the repository. */
+  readonly file: string;
+  /** Source text that occurs exactly once in the module. A space matches any white space. */
+  readonly original: string;
+  readonly replacement: string;
+  /** The scenario that fails with this fault. */
+  readonly caughtBy: string;
+}
+
+export const FAULTS: readonly Fault[] = [
+  // Timelines and restore points
+  {
+    name: 'a backup ignores diverging rows',
+    file: 'libs/engine/change-log/src/detect-timeline.ts',
+    original:
+      'checkpointComparison.hasDiverged || rowOverlap?.hasDiverged === true || (observedLastRowHash !== undefined &&',
+    replacement: '(false &&',
+    caughtBy: 'incident/overtaken-rollback',
+  },
+  {
+    name: 'a reconnecting follower skips the store',
+    file: 'libs/engine/change-log/src/chain-manager.ts',
+    original: 'await this.#readHistoryEndIfAvailable(etcdCluster)',
+    replacement: 'undefined',
+    caughtBy: 'incident/unseen-rollback',
+  },
+  {
+    name: 'a restore to a time is half a second late',
+    file: 'libs/engine/catalog/src/revision-at-time.ts',
+    original: 'const timeMs = time.getTime();',
+    replacement: 'const timeMs = time.getTime() + 500;',
+    caughtBy: 'incident/unseen-rollback',
+  },
+  {
+    name: 'a revision comes from the undone timeline',
+    file: 'libs/engine/catalog/src/resolve-revision.ts',
+    original: 'currentTimelineMatch?.base ?? nearestSnapshot',
+    replacement: 'revisionLocations[0]?.base ?? nearestSnapshot',
+    caughtBy: 'incident/overtaken-rollback',
+  },
+  {
+    name: 'a shared name causes no warning',
+    file: 'libs/engine/catalog/src/resolve-restore-point.ts',
+    original: 'return otherClusterSnapshotId === undefined',
+    replacement: 'return true',
+    caughtBy: 'incident/other-cluster-first',
+  },
+  // Retention
+  {
+    name: 'retention forgets the base after a gap',
+    file: 'libs/store/kloset/src/retention/base-snapshots.ts',
+    original: 'if (reachedRevision < targetRevision) lastKeptBase = undefined;',
+    replacement: '',
+    caughtBy: 'incident/gap',
+  },
+  {
+    name: 'retention keeps no base snapshot',
+    file: 'libs/store/kloset/src/retention/forget.ts',
+    original: "keepReasonsById.set(id, ['followed']);",
+    replacement: ';',
+    caughtBy: 'incident/gap',
+  },
+  {
+    name: 'a pin cannot be extended',
+    file: 'libs/store/kloset/src/markers/record-decisions.ts',
+    original: 'until: until?.toISOString(),',
+    replacement: 'until: hasOlderMarker ? now.toISOString() : until?.toISOString(),',
+    caughtBy: 'months/routine',
+  },
+  // Prune
+  {
+    name: 'prune deletes the segments between the window and its base',
+    file: 'libs/store/kloset/src/prune/prune-change-log.ts',
+    original: '&& +object.modified <= retentionStartMs',
+    replacement: '',
+    caughtBy: 'incident/old-base',
+  },
+  {
+    name: 'prune deletes originals without verifying the merged object',
+    file: 'libs/store/kloset/src/prune/prune-change-log.ts',
+    original: '!(await isJoinedObjectIntact(cluster, containingObject, signal))',
+    replacement: 'false',
+    caughtBy: 'incident/corrupt-merged-object',
+  },
+  {
+    name: 'prune deletes needed chunks',
+    file: 'libs/store/kloset/src/prune/prune-run.ts',
+    original: "isNeeded: (kind: NeededObject['kind'], digest: string) => boolean = () => true;",
+    replacement: "get isNeeded() { return (kind) => kind !== 'chunk'; } set isNeeded(ignored) {}",
+    caughtBy: 'incident/old-base',
+  },
+  // Locks
+  {
+    name: 'locks are renewed only after half of the period',
+    file: 'libs/store/kloset/src/locks/lock-schedule.ts',
+    original: "share === 'whole' ? periodMs : periodMs / 2",
+    replacement: 'periodMs / 2',
+    caughtBy: 'months/routine',
+  },
+  {
+    name: 'locks have no margin for the next backup',
+    file: 'libs/store/kloset/src/locks/lock-schedule.ts',
+    original: 'promisedUntilMs + MAX_EXTENSION_GAP_MS',
+    replacement: 'promisedUntilMs - DAY_MS',
+    caughtBy: 'months/routine',
+  },
+  {
+    name: 'the locks of the change log are not extended',
+    file: 'libs/store/kloset/src/locks/object-locks.ts',
+    original: 'await listNeededSegments(plan, days, now, signal)',
+    replacement: '[]',
+    caughtBy: 'misuse/short-window',
+  },
+  {
+    name: 'forgotten snapshots stay locked forever',
+    file: 'libs/store/kloset/src/locks/plan-cluster-locks.ts',
+    original: '[...releasedIds].filter(isReleased)',
+    replacement: '[]',
+    caughtBy: 'months/routine',
+  },
+  {
+    name: "a host's forgetting lets locks expire",
+    file: 'libs/store/kloset/src/locks/plan-cluster-locks.ts',
+    original: '[...releasedIds].filter(isReleased)',
+    replacement: 'releasedIds',
+    caughtBy: 'misuse/forget',
+  },
+  {
+    name: 'a host trusts another host to extend the locks',
+    file: 'libs/protection/tasks/src/due-tasks.ts',
+    original: '+ ownExtensionMs',
+    replacement: '+ Infinity',
+    caughtBy: 'misuse/short-window',
+  },
+  // Policy
+  {
+    name: "a maintenance key can write the owner's policy",
+    file: 'libs/store/kloset/src/policy/read-policy.ts',
+    original: 'claimsStrongerRole ? {',
+    replacement: 'false ? {',
+    caughtBy: 'misuse/policy-as-owner',
+  },
+  {
+    name: "a host's forgetting counts as the owner's",
+    file: 'libs/store/kloset/src/retention/review-history.ts',
+    original: "body.action === 'forget' && signer === 'owner'",
+    replacement: "body.action === 'forget'",
+    caughtBy: 'misuse/forget',
+  },
+  {
+    name: 'a host can agree to its own violation',
+    file: 'libs/store/kloset/src/retention/review-history.ts',
+    original: "...agreements .filter(({ signer }) => signer === 'owner')",
+    replacement: '...agreements',
+    caughtBy: 'misuse/own-agreement',
+  },
+  {
+    name: 'a flood of snapshots is tolerated',
+    file: 'libs/store/kloset/src/retention/violations.ts',
+    original: 'flood.add(record);',
+    replacement: ';',
+    caughtBy: 'misuse/flood',
+  },
+  // Journal
+  {
+    name: 'hidden entries are not listed',
+    file: 'libs/store/kloset/src/journal/journal.ts',
+    original: 'if (includeHidden)',
+    replacement: 'if (false)',
+    caughtBy: 'misuse/hidden-policy',
+  },
+  {
+    name: 'the locks of decisions are not extended',
+    file: 'libs/store/kloset/src/journal/entry-lifetimes.ts',
+    original: 'isDecisionEntry(object) ||',
+    replacement: '',
+    caughtBy: 'months/routine',
+  },
+  {
+    name: 'an undo does not override a locked marker',
+    file: 'libs/store/kloset/src/markers/snapshot-decisions.ts',
+    original: "?.body.action === 'unforget'",
+    replacement: '=== null',
+    caughtBy: 'months/routine',
+  },
+];
+
+export function applyFault({ name, file, original, replacement }: Fault, source: string): string {
+  const pattern = original.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll(' ', '\\s*');
+  const parts = source.split(new RegExp(pattern));
+  if (parts.length !== 2)
+    throw new Error(
+      `The fault "${name}" matches ${parts.length - 1} places in ${file}. Adapt it in test/simulation/faults/faults.ts.`,
+    );
+  return parts.join(replacement);
+}

@@ -1,0 +1,146 @@
+/* A cluster under a policy that the owner has signed, and a host that runs the due tasks of the product's task table. */
+import { readStoreStatus } from '@etcd-kloset/health';
+import {
+  checkStore,
+  DEFAULT_POLICY,
+  planForget,
+  type ProtectionPolicy,
+  recordPolicy,
+} from '@etcd-kloset/kloset';
+import {
+  type MaintenanceTask,
+  readTaskSchedule,
+  runLockTask,
+  runPruneTask,
+  runRetentionTask,
+  TASKS,
+} from '@etcd-kloset/tasks';
+import { scheduler } from '../runtime/scheduler.ts';
+import { LOCK_DAYS } from '../world.ts';
+import { DAY_MS, HOUR_MS, type RestorePoint, type Script, type SnapshotPoint } from './script.ts';
+
+export const POLICY = {
+  ...DEFAULT_POLICY,
+  snapshotIntervalMs: DAY_MS,
+  retention: { daily: 3, monthly: 3 },
+  lock: { mode: 'compliance', days: LOCK_DAYS },
+  checkEveryMs: 7 * DAY_MS,
+} as const satisfies ProtectionPolicy;
+
+export class Installation {
+  readonly snapshots: SnapshotPoint[] = [];
+  /** The points in time that a follower has stored. */
+  readonly writes: RestorePoint[] = [];
+  /** What the last extension of the locks has promised. */
+  protectedUntilMs = 0;
+  readonly #script: Script;
+  #extendedLocksAtMs = 0;
+
+  constructor(script: Script) {
+    this.#script = script;
+  }
+
+  async setUp(policy: ProtectionPolicy): Promise<void> {
+    const { world, primary } = this.#script;
+    this.snapshots.push(await this.#script.backUp());
+    await world.instantly(() => recordPolicy(primary.cluster(), policy));
+  }
+
+  /** Waits for a later day, and then backs up and writes. etcd compacts first, so that only the change log holds a day's first write. */
+  async work(daysLater = 1): Promise<void> {
+    const script = this.#script;
+    await scheduler.sleep(daysLater * DAY_MS - (scheduler.now % DAY_MS) + HOUR_MS);
+    await script.apply({ type: 'compact', keep: 1 });
+    this.snapshots.push(await script.backUp({ fullEveryMs: 7 * DAY_MS }));
+    this.writes.push(...(await script.writeWithFollower(3)));
+  }
+
+  /** @returns the failures and warnings of the due tasks */
+  maintain(): Promise<string[]> {
+    const { world, primary } = this.#script;
+    return world.instantly(async () => {
+      const { isDue } = await readTaskSchedule(primary.cluster(primary.keys.keeper), {
+        looksEveryMs: DAY_MS,
+        extendedLocksAtMs: this.#extendedLocksAtMs,
+      });
+      const failures: string[] = [];
+      for (const task of Object.keys(TASKS) as (keyof typeof TASKS)[]) {
+        if (task === 'snapshot' || task === 'replication' || task === 'drill' || !(await isDue(task)))
+          continue;
+        await this.#runTask(task, (failure) => {
+          if (failure !== undefined) failures.push(`${task}: ${failure}`);
+        });
+        await scheduler.sleep(1000);
+      }
+      world.note(`maintenance: ${failures.join(' ') || 'no failure'}`);
+      return failures;
+    });
+  }
+
+  async maintainWithoutFailure(): Promise<void> {
+    const failures = await this.maintain();
+    this.#script.expect(failures.length === 0, `maintenance fails: ${failures.join(' ')}`);
+  }
+
+  /** Runs a task with the weakest key that the table allows. */
+  async #runTask(
+    task: Exclude<MaintenanceTask, 'replication' | 'drill'>,
+    report: (failure: string | undefined) => void,
+  ): Promise<void> {
+    const { primary } = this.#script;
+    const cluster = primary.cluster(primary.keys[TASKS[task].key]);
+    const { store, ring, id } = cluster;
+    switch (task) {
+      case 'locks': {
+        const until = (await runLockTask(store, { ring, cluster: id }, report)).protectedUntil.get(id);
+        if (until === undefined) report('a needed object is not locked');
+        this.protectedUntilMs = +(until ?? 0);
+        this.#extendedLocksAtMs = scheduler.now;
+        return;
+      }
+      case 'retention': {
+        const plan = await planForget(cluster, {});
+        await runRetentionTask(plan, report, new AbortController().signal);
+        return report(plan.anomaly?.message);
+      }
+      case 'prune':
+        return report((await runPruneTask(store, ring, {}, report)).clusters[0]!.stopped?.message);
+      case 'check': {
+        // Only a maintenance key can store the report. The simulation's key file is a placeholder.
+        const { problems } = await checkStore(store, { ring: primary.keys.keeper, report: true });
+        for (const { kind, message } of problems) if (kind !== 'key') report(message);
+      }
+    }
+  }
+
+  /** Returns the critical problems that a host's monitor reports. */
+  async readAlarms(): Promise<{ code: string; cause: string }[]> {
+    const { world, primary } = this.#script;
+    const { problemList } = await world.instantly(() =>
+      readStoreStatus(primary.store, primary.keys.writer, { now: new Date() }),
+    );
+    return problemList.problems
+      .filter(({ severity }) => severity === 'critical')
+      .map(({ code, cause }) => ({ code, cause }));
+  }
+
+  async expectNoAlarm(): Promise<void> {
+    const alarms = await this.readAlarms();
+    this.#script.expect(alarms.length === 0, `there is a false alarm: ${JSON.stringify(alarms)}`);
+  }
+
+  /** Works out which snapshots the policy's rules keep, without the product's code. */
+  listKeptSnapshots(): SnapshotPoint[] {
+    const keepNewest = (count: number, dateFormat: string): SnapshotPoint[] =>
+      [
+        ...new Map(
+          this.snapshots.map((each) => [
+            new Date(each.createdAtMs).toISOString().slice(0, dateFormat.length),
+            each,
+          ]),
+        ).values(),
+      ].slice(-count);
+    const { daily, monthly } = POLICY.retention;
+    return [...new Set([...keepNewest(monthly, 'YYYY-MM'), ...keepNewest(daily, 'YYYY-MM-DD')])];
+  }
+}
