@@ -7,6 +7,7 @@ import {
   iterateLiveRows,
   markRowLive,
   readSnapshotWithRepairs,
+  readRejectedSnapshotIds,
   readSummary,
   type SnapshotSummary,
   type Store,
@@ -59,6 +60,17 @@ export async function requireUnambiguousLatest({
 }: Omit<OpenedSnapshot, 'snapshotMap'>): Promise<void> {
   const { id, lastUnambiguousId } = summary;
   if (lastUnambiguousId === undefined) return;
+  // A rejected snapshot may be an intruder's, so the advice must never offer it.
+  if ((await readRejectedSnapshotIds(cluster)).has(lastUnambiguousId)) {
+    throw new KlosetStoreError(
+      'snapshot.ambiguous',
+      `the latest snapshot of ${summary.cluster}, ${describeSnapshotOrigin(summary)}, was compared only with a snapshot that the owner has rejected since`,
+      {
+        advice: `If it is from your cluster, name ${id} instead of latest. Otherwise choose an earlier one from \`etcd-kloset snapshots\`. After the next backup of your cluster, latest works again.`,
+        context: { snapshot: id },
+      },
+    );
+  }
   const etcdDataLossFinding = await findDataLoss(cluster, summary);
   if (etcdDataLossFinding !== undefined) {
     throw new KlosetStoreError(
