@@ -16,6 +16,7 @@ import {
   type PlainRecord,
   type SnapshotMap,
   type SnapshotSummary,
+  type ClusterListing,
 } from '@etcd-kloset/kloset';
 import { MAX_CLOCK_SKEW_MS, requireClockInSyncWithStore } from '@etcd-kloset/snapshot-io';
 
@@ -76,13 +77,13 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
   }
   // Convert the start to the store's clock conservatively, by adding the largest permitted skew.
   const startTimeWithMaxSkew = new Date(startedAt.getTime() + MAX_CLOCK_SKEW_MS);
-  const snapshotIds = await requireRecordAndObjectsStored(cluster, summary.id, neededObjects, {
+  const listing = await requireRecordAndObjectsStored(cluster, summary.id, neededObjects, {
     since: startTimeWithMaxSkew,
     backup: { parent: summary.parent, needs: neededObjects },
   });
   // Monitors look for the first snapshot of each hour by themselves.
-  if (snapshotIds.some((id) => id !== summary.id && id > getIdHourPrefix(summary.id)))
-    await announceChange(cluster, 'stored');
+  if (listing.snapshots.some((id) => id !== summary.id && id > getIdHourPrefix(summary.id)))
+    await announceChange(cluster, 'stored', listing);
   return finalSummary;
 }
 
@@ -159,7 +160,7 @@ interface CompleteOptions extends ListAfterCommitOptions {
 /**
  * Checks that the store has the record and every object that it needs.
  *
- * @returns the ids of the listed snapshots, which include all since the record's parent
+ * @returns the listing, which includes all snapshots since the record's parent
  * @throws KlosetStoreError `store.incomplete`
  */
 export async function requireRecordAndObjectsStored(
@@ -171,17 +172,14 @@ export async function requireRecordAndObjectsStored(
     again: retryAdvice = 'Run the backup again',
     ...options
   }: CompleteOptions = {},
-): Promise<readonly string[]> {
-  const {
-    chunks: chunkSizeByDigest,
-    tables: tableSizeByDigest,
-    snapshots,
-  } = await waitForPrunesAndListObjects(cluster, new Map([[id, objectsReliedOnSince]]), options);
+): Promise<ClusterListing> {
+  const listing = await waitForPrunesAndListObjects(cluster, new Map([[id, objectsReliedOnSince]]), options);
+  const { chunks: chunkSizeByDigest, tables: tableSizeByDigest, snapshots } = listing;
   const missingObjects = needs.filter(
     ({ kind, digest, size }) =>
       (kind === 'chunk' ? chunkSizeByDigest : tableSizeByDigest).get(digest) !== size,
   );
-  if (missingObjects.length === 0 && snapshots.includes(id)) return snapshots;
+  if (missingObjects.length === 0 && snapshots.includes(id)) return listing;
   const missingObjectExamples = missingObjects.slice(0, 3).map(({ kind, digest }) => `${kind} ${digest}`);
   throw new KlosetStoreError(
     'store.incomplete',

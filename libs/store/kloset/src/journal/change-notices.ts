@@ -5,7 +5,7 @@
 import { describeError } from '@etcd-kloset/errors';
 import { isStorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
-import { type Cluster } from '../cluster/cluster-folder.ts';
+import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { clusterPrefix } from '../format/object-names.ts';
 import { appendJournalEntry } from './journal.ts';
 
@@ -17,8 +17,14 @@ export const SMALL_FOLDER_OBJECTS = 60;
  * several times a day.
  *
  * @param type `stored` for a new snapshot or report, and `changed` for anything else
+ * @param listing a listing from after the change. It saves a request if the folder is small
  */
-export async function announceChange(cluster: Cluster, type: 'stored' | 'changed'): Promise<void> {
+export async function announceChange(
+  cluster: Cluster,
+  type: 'stored' | 'changed',
+  listing?: ClusterListing,
+): Promise<void> {
+  if (listing !== undefined && showsSmallFolder(listing)) return;
   try {
     if ((await countFirstObjects(cluster)) > SMALL_FOLDER_OBJECTS)
       await appendJournalEntry(cluster, { name: type, schema: z.object({}) }, {});
@@ -26,6 +32,16 @@ export async function announceChange(cluster: Cluster, type: 'stored' | 'changed
     if (!isStorageError(error)) throw error;
     cluster.store.warn?.(`Monitoring may notice this change late: ${describeError(error)}`);
   }
+}
+
+function showsSmallFolder(listing: ClusterListing): boolean {
+  const { chunks, tables, deletionLists, roots, snapshots, notes, configs, markers } = listing;
+  const ids = [snapshots, notes, configs, ...Object.values(markers)].flat();
+  // The comparison leaves space for the prune fence, which a listing omits.
+  return (
+    listing.omitsData !== true &&
+    ids.length + chunks.size + tables.size + deletionLists.size + roots.size < SMALL_FOLDER_OBJECTS
+  );
 }
 
 async function countFirstObjects({ store, id }: Cluster): Promise<number> {
