@@ -93,7 +93,10 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
   it('report a backup that fails on every host as one incident', async () => {
     for (const host of hosts)
       expect(
-        await runUnit(host, 'backup', { ETCD_KLOSET_CACERT: path.join(site.folder, 'missing') }),
+        await runUnit(host, 'backup', {
+          ETCD_KLOSET_ENDPOINTS: site.etcd.endpoints[0]!.replace(/^(http:\/\/)?/, 'https://'),
+          ETCD_KLOSET_CACERT: path.join(site.folder, 'missing'),
+        }),
       ).toMatchObject({ code: 1 });
     await expectAgreement('backup.failed');
     expect(await monitorOn()).toEqual(['[CRITICAL] Backup failed']);
