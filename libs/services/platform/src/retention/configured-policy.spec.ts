@@ -59,6 +59,24 @@ describe('the services', () => {
     expect(await readRules('offsite')).toBeUndefined();
   });
 
+  it('keep all snapshots of a cluster without a policy when it gets labels through the API', async () => {
+    const { readRules } = await createCluster();
+    const inFile = { ...prod, endpoints: [], schedule: undefined, retention: undefined };
+    expect(await readRules('main', { ...inFile, origin: 'store' })).toBeUndefined();
+    expect(await readRules('main', inFile)).toEqual({ daily: 2 });
+  });
+
+  it.each([
+    [false, 7_200_000],
+    [true, undefined],
+  ])('record the RPO that a schedule implies (paused: %s)', async (paused, rpoMs) => {
+    const { worker } = await createCluster();
+    const definition = { ...prod, objectiveSeconds: undefined, schedule: { ...prod.schedule!, paused } };
+    const registry = { getFromStore: () => Promise.resolve(definition) };
+    await recordConfiguredPolicy({ ...context, registry }, 'main', worker, definition);
+    expect((await readPolicy(worker)).policy!.rpoMs).toBe(rpoMs);
+  });
+
   it('record a policy once, and still apply it after the cluster has left the configuration', async () => {
     const { worker, writer, readRules } = await createCluster();
     for (const cluster of [worker, writer, worker])

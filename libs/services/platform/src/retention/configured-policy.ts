@@ -18,6 +18,7 @@ import { hasLabels } from '../auth/authorize.ts';
 import { backsItselfUp, type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { computeShortestIntervalMs } from '../config/definition-schema.ts';
+import { getEffectiveRpoSeconds } from '../config/schedule-warning.ts';
 import { type Logger } from '../logs/logger.ts';
 
 type Stores = Pick<Configuration, 'stores'>;
@@ -28,11 +29,12 @@ function buildConfiguredPolicy(
   definition: ClusterDefinition | undefined,
 ): ProtectionPolicy {
   const { maintenance, massDeletion } = config.stores[store]!;
-  const { schedule, objectiveSeconds, followSeconds } = definition ?? {};
+  const { schedule, followSeconds } = definition ?? {};
+  const rpoSeconds = definition && getEffectiveRpoSeconds(definition);
   return {
     ...DEFAULT_POLICY,
     managedBy: 'services',
-    rpoMs: objectiveSeconds && objectiveSeconds * 1000,
+    rpoMs: rpoSeconds && rpoSeconds * 1000,
     snapshotIntervalMs: schedule && computeShortestIntervalMs(schedule),
     schedule: schedule && { cron: schedule.cron, timeZone: schedule.timeZone, paused: schedule.paused },
     followIntervalMs: followSeconds && followSeconds * 1000,
@@ -45,6 +47,11 @@ function buildConfiguredPolicy(
   };
 }
 
+/** The API writes such a definition when labels are assigned, which is no consent to the store's retention rules. */
+function isOnlyLabelled(definition: ClusterDefinition): boolean {
+  return definition.origin === 'store' && backsItselfUp(definition);
+}
+
 /** Whether the configuration is the source of a cluster's policy in this store. Otherwise its hosts or a user record it. */
 function isConfigured(
   store: string,
@@ -52,6 +59,7 @@ function isConfigured(
   { policy }: StoredPolicy,
 ): boolean {
   if (definition === undefined || definition.origin === 'discovered') return false;
+  if (policy === undefined && isOnlyLabelled(definition)) return false;
   if (definition.store !== store || definition.schedule !== undefined) return true;
   return !backsItselfUp(definition) && policy?.managedBy !== 'setup';
 }
@@ -77,7 +85,7 @@ export function selectAppliedPolicy(
     return isTarget && !stored.isReplica ? strengthenPolicy(signed, configured) : signed;
   }
   if (writer !== undefined) return strengthenPolicy(configured, writer);
-  return definition === undefined || definition.origin === 'discovered'
+  return definition === undefined || definition.origin === 'discovered' || isOnlyLabelled(definition)
     ? { ...configured, retention: undefined }
     : configured;
 }
