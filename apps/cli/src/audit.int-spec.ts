@@ -39,6 +39,13 @@ await describeWith(requireEtcd(), 'the audit trail', () => {
     expect((await program.run([...audit, '--csv'])).stdout).toMatch(/^cluster,type,.*\nprod,rpo,/);
   });
 
+  it('shows a policy that was stored despite the warning that its interval misses its RPO', async () => {
+    const limits = ['--backup-interval', '5h', '--max-age', '2h'];
+    const { stderr } = await program.run(['policy', 'set', ...owner, ...limits, '--yes']);
+    expect(stderr).toContain('will miss the RPO');
+    expect((await program.run(['audit', ...owner])).stdout).toContain('recorded the first policy');
+  });
+
   it('does not prevent a restore if it cannot be written', async () => {
     rmSync(at('store/journal'), { recursive: true });
     writeFileSync(at('store/journal'), '');

@@ -15,7 +15,12 @@ export async function findDefinitionWarnings(
   cluster: RegisteredCluster,
   secretsFolder: string,
 ): Promise<string[]> {
-  if (backsItselfUp(cluster)) return [];
+  if (backsItselfUp(cluster))
+    return cluster.objectiveSeconds === undefined
+      ? []
+      : [
+          'Only the services use this RPO. To apply it to the hosts, `status` and the audit report, store it with `etcd-kloset policy set`.',
+        ];
   const warnings = [findScheduleMissesRpoWarning(cluster)];
   // A stored password is not checked again, because stored credentials were checked when they were saved.
   const passwordFileAuth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;

@@ -125,6 +125,8 @@ export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
       report.warn(`the services record the policy of ${name} from their configuration, so change that too`);
     if (policy.retention === undefined && ring.role === 'owner' && options.delegate !== true)
       report.warn('this policy has no --keep rules, so any `forget` with a maintenance key violates it');
+    if ((policy.snapshotIntervalMs ?? 0) > (policy.rpoMs ?? Infinity))
+      report.warn('the backups will miss the RPO, because --backup-interval is longer than --max-age');
     const preview = await previewPolicy(cluster, stored.policy, policy);
     if (isChanged) {
       const plan = [

@@ -230,7 +230,8 @@ export function* findMaintenanceProblems(
         damageFoundAt === undefined
           ? `${unreadableRecordCount} of the cluster's snapshot records cannot be read.`
           : `The check of ${formatTime(damageFoundAt)} found corrupt or missing objects.`,
-      remedy: 'Take a new backup, repair the store with `etcd-kloset repair`, and check it again.',
+      remedy:
+        'Take a new backup, repair the store with `etcd-kloset repair`, and check it again with the owner key or a maintenance key.',
       action: 'check',
     };
   for (const { task, message, advice } of failedTasks)

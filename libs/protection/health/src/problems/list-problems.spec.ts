@@ -330,6 +330,8 @@ it('reports damage to the only backup as one incident', () => {
   const backups = { latest, restorable: undefined, incomplete: [latest!.id], revoked: [] };
   expect(derive(1, [cluster('a', 0, { backups, damageFoundAt: at(1) })])).toEqual(['store.damaged a']);
   expect(getRpoState(list!, 'a')).toBe('missing');
+  // A check with a writer key saves no report, so it cannot close the problem.
+  expect(JSON.stringify(health('a'))).toContain('check it again with the owner key or a maintenance key');
 });
 
 it('reports a loss of data as one incident and one alert, also if its snapshot arrives long after the gap', () => {
