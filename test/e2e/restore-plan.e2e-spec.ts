@@ -30,6 +30,7 @@ import {
 import { clientOf } from './support/services/api-calls.ts';
 import { storeArguments } from './support/services/test-store.ts';
 import { TestSystem } from './support/services/test-system.ts';
+import { pollUntil } from '@etcd-kloset/timing';
 
 type Expected = ArrangedScenario['expected'];
 /** What an interface has shown. `text` is everything that a person would read. */
@@ -98,6 +99,11 @@ await describeWith(
         `${NAMESPACE}.`,
       );
       await system.run('api');
+      // The API answers 503 until its first scan of the store has finished.
+      const params = { path: { store: 'main' } };
+      const isScanned = async (): Promise<boolean> =>
+        (await clientOf(system).GET('/v1/stores/{store}', { params })).data?.scannedAt !== undefined;
+      await pollUntil(isScanned, { intervalMs: 200 });
     }, 300_000);
     afterAll(async () => {
       await system.stop();
