@@ -80,6 +80,20 @@ async function warnAboutViolations(
   return isViolated;
 }
 
+/** Tells a dry run which of the snapshots only the owner may forget. */
+async function warnAboutProtectedSnapshots(
+  cluster: Cluster,
+  ids: readonly string[],
+  report: ForgetInvocation['report'],
+): Promise<void> {
+  if (cluster.ring.role === 'owner' || ids.length === 0) return;
+  const { protectedIds } = await reviewHistory(cluster);
+  const keptIds = ids.filter((id) => protectedIds.has(id));
+  if (keptIds.length === 0) return;
+  const subject = keptIds.length === 1 ? keptIds[0]! : formatCountWithNoun(keptIds.length, 'snapshot');
+  report.warn(`forgetting ${subject} would violate the owner's policy, unless you use the owner key`);
+}
+
 async function forgetById(
   { options, arguments: snapshotReferences, report, signal }: ForgetInvocation,
   store: Store,
@@ -94,6 +108,8 @@ async function forgetById(
   const shouldValidateFirst = !isUndo && (options.dryRun === true || foundSnapshots.length > 1);
   if (shouldValidateFirst)
     for (const { cluster, id } of foundSnapshots) await requireForgettable(cluster, id);
+  if (!isUndo && options.dryRun === true)
+    for (const { cluster, id } of foundSnapshots) await warnAboutProtectedSnapshots(cluster, [id], report);
   const snapshotsByCluster = Map.groupBy(
     options.dryRun === true ? [] : foundSnapshots,
     ({ cluster }) => cluster.id,
@@ -185,6 +201,10 @@ async function forgetByRules(
       options.dryRun === true ? [] : await runRetentionTask(plan, report.warn, signal),
     );
     warnAboutPlan(plan, report);
+    if (options.dryRun === true && plan.anomaly === undefined) {
+      const ids = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
+      await warnAboutProtectedSnapshots(plan.cluster, ids, report);
+    }
   }
   const plansAgainstPolicy = plans.filter(
     ({ review, decisions }) =>

@@ -127,11 +127,13 @@ export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
       report.warn('this policy has no --keep rules, so any `forget` with a maintenance key violates it');
     if ((policy.snapshotIntervalMs ?? 0) > (policy.rpoMs ?? Infinity))
       report.warn('the backups will miss the RPO, because --backup-interval is longer than --max-age');
-    const preview = await previewPolicy(cluster, stored.policy, policy);
+    // If an entry is unreadable, the readable policy may be outdated, so a comparison with it would hide removals.
+    const before = stored.rejected.length > 0 ? undefined : stored.policy;
+    const preview = await previewPolicy(cluster, before, policy);
     if (isChanged) {
       const plan = [
         `Plan for ${name}:`,
-        ...(stored.policy === undefined ? [formatSettings(policy)] : []),
+        ...(before === undefined ? [formatSettings(policy)] : []),
         ...formatPolicyPreview(preview).map((line) => `  ${line}`),
       ];
       await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
@@ -174,6 +176,18 @@ export const agreeToViolations: Action<typeof policySettleOptions> = (invocation
 export const reverseViolations: Action<typeof policySettleOptions> = (invocation) =>
   settle(invocation, 'reverse');
 
+/** A settlement gives up the unreadable policy entries, which may have kept more than the last readable one. */
+async function describeFallbackPolicy({ cluster, review: { stored } }: Settlement): Promise<string[]> {
+  if (stored.rejected.length === 0) return [];
+  const policy = stored.layers.owner ?? stored.policy;
+  if (policy === undefined) return ['No readable policy remains. Store one with `etcd-kloset policy set`.'];
+  return [
+    'The last readable policy will apply. If it is outdated, run `etcd-kloset policy set` instead.',
+    formatSettings(policy),
+    ...formatPolicyPreview(await previewPolicy(cluster, undefined, policy)).map((line) => `  ${line}`),
+  ];
+}
+
 function settle(
   invocation: Invocation<typeof policySettleOptions>,
   verdict: Settlement['verdict'],
@@ -194,6 +208,7 @@ function settle(
         ...listSteps('unpin', unpin),
         ...listSteps('release for deletion', forget),
         '  resume retention',
+        ...(await describeFallbackPolicy(settlement)),
       ];
       await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
       await applySettlement(settlement, { signal, onWait: report.note });

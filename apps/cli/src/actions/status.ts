@@ -144,7 +144,8 @@ async function acknowledgeProblems(
 const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
   'confirm-new-cluster': 'To confirm, run `etcd-kloset backup --new-cluster`.',
   acknowledge: 'To acknowledge, run `etcd-kloset status --acknowledge`.',
-  'accept-retention': 'To accept, run `etcd-kloset forget` with your rules and --accept.',
+  'accept-retention':
+    'To accept, run `etcd-kloset forget` with your rules and --accept. If the owner signed the policy, then run `etcd-kloset policy agree` with the owner key.',
   drill: 'The command is `etcd-kloset drill`.',
 };
 

@@ -1,9 +1,12 @@
 import {
+  type Cluster,
   clusterById,
   clusterByName,
+  findUncopiedPins,
   listClustersWithChangeLog,
   type KeyRing,
   listClusterObjects,
+  pinSnapshot,
   readSnapshotWithRepairs,
   type Store,
 } from '@etcd-kloset/kloset';
@@ -87,7 +90,10 @@ export async function copyWithReencryption(
     const sourceClusterName = successfulOutcomes.at(-1)?.clusterName;
     if (sourceClusterName === undefined) continue;
     const targetCluster = clusterByName(to, rings.to, sourceClusterName);
-    if (!dryRun) await copyPolicyToOtherKeys(sourceCluster, targetCluster);
+    if (!dryRun) {
+      await copyPins(sourceCluster, targetCluster, work);
+      await copyPolicyToOtherKeys(sourceCluster, targetCluster);
+    }
     if (clusterIdsWithChangeLog?.has(cluster) !== true) continue;
     const { snapshots: targetSnapshotIds } = await listClusterObjects(targetCluster, signal);
     const targetSnapshotIdsAfterCopy = [
@@ -112,6 +118,20 @@ export async function copyWithReencryption(
     bytes: undefined,
     keyFiles: NO_KEY_FILES,
   };
+}
+
+/** The destination may replace the source, and its retention would then remove the only copy of a pinned snapshot. */
+async function copyPins(source: Cluster, target: Cluster, { report, signal }: CopyWork): Promise<void> {
+  for (const { id, until } of await findUncopiedPins(source, target)) {
+    if (target.ring.role === 'writer') {
+      report.warn(
+        `${id} is pinned only in the source, because a writer key cannot pin. To keep its copy, run \`etcd-kloset pin\` on the destination`,
+      );
+      continue;
+    }
+    await pinSnapshot(target, id, { until, signal, onWait: report.note });
+    report.note(`pinned ${id} in the destination`);
+  }
 }
 
 /**

@@ -1,5 +1,5 @@
 /* Combines what a store holds about a cluster with what is expected of it. It makes no request. */
-import { type RecordedTask, RECORDED_TASKS } from '@etcd-kloset/kloset';
+import { type RecordedTask, RECORDED_TASKS, VIOLATION_ADVICE } from '@etcd-kloset/kloset';
 import {
   type ClusterEvidence,
   type HealthPolicy,
@@ -89,7 +89,10 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
     const reportedAt = task === 'check' ? lastCheck?.time : undefined;
     const isReportNewer = reportedAt !== undefined && Date.parse(reportedAt) >= +(result?.time ?? 0);
     const time = isReportNewer ? reportedAt : result?.time.toISOString();
-    const failure = isReportNewer ? undefined : result?.body.failure;
+    // A violation that stopped the last run may have been settled since.
+    const isSettled =
+      result?.body.failure?.advice === VIOLATION_ADVICE && stored.operations?.policyViolations?.length === 0;
+    const failure = isReportNewer || isSettled ? undefined : result?.body.failure;
     if (time === undefined) continue;
     const ageMs = +now - Date.parse(time);
     // A task that is no longer configured cannot replace its last failure.

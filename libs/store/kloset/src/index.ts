@@ -435,7 +435,13 @@ export {
   type KeepReason,
 } from './retention/choose-snapshots-to-keep.ts';
 export { acceptSnapshotAnomalies, applyForgetPlan, type ForgetPlan, planForget } from './retention/forget.ts';
-export { forgetSnapshot, pinSnapshot, requireForgettable, unforget } from './retention/pin-or-forget-one.ts';
+export {
+  findUncopiedPins,
+  forgetSnapshot,
+  pinSnapshot,
+  requireForgettable,
+  unforget,
+} from './retention/pin-or-forget-one.ts';
 export { usesObjectLocks } from './locks/lock-schedule.ts';
 export { replaceObject } from './store/replace-object.ts';
 export { unpinSnapshot } from './markers/record-decisions.ts';

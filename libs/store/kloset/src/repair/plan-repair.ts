@@ -46,6 +46,7 @@ import {
 import { getMaxObjectBytes, findIntactCopy } from './intact-copy.ts';
 import { type Store } from '../store/store.ts';
 import { isIndexId } from '../format/change-log-names.ts';
+import { readPolicy } from '../policy/read-policy.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 
 /**
@@ -375,6 +376,12 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
     return void steps.push({ cluster, object, do: 'remove' });
   const isRestorableKind = ['snapshot', 'config', 'followed', 'journal'].includes(kind);
   if (isRestorableKind && (await tryPlanRestoreFromCopy(planner, problem, getMaxObjectBytes(object)))) return;
+  // Without the entry, an older policy would silently apply again, and it may keep less.
+  if (kind === 'journal' && (await readPolicy(cluster)).rejected.some(({ id }) => object.endsWith(`/${id}`)))
+    return void remainingProblems.push({
+      object,
+      why: `${message} It may hold the current policy. Restore it from another store with --from, or record the policy again with \`etcd-kloset policy set\` and repeat the repair.`,
+    });
   const isSupersededConfig = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // A damaged object can be deleted if no snapshot needs it or a newer object supersedes it.
   const isDeletable =

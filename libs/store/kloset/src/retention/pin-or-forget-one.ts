@@ -1,5 +1,7 @@
 /* An operator's decisions about single snapshots, which override the retention rules. */
 import { KlosetStoreError } from '../errors.ts';
+import { isAboutPin, readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
+import { listJournalForPolicy } from '../policy/read-policy.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { type PruneWaitOptions, requireSnapshotSurvivesPrune } from '../pending-deletion/concurrent-prune.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
@@ -75,4 +77,29 @@ export async function pinSnapshot(
   const lastExpiry = await recordPin(cluster, snapshotId, until, now);
   await requireSnapshotSurvivesPrune(cluster, snapshotId, options);
   return lastExpiry;
+}
+
+/**
+ * Finds the source's pins that the copied snapshots lack. The target's own decision to pin or unpin takes precedence.
+ *
+ * @throws StorageError
+ */
+export async function findUncopiedPins(
+  source: Cluster,
+  target: Cluster,
+): Promise<{ id: string; until: Date | undefined }[]> {
+  const { pins } = await readSnapshotDecisions(source, await listClusterObjects(source));
+  if (pins.size === 0) return [];
+  const listing = await listClusterObjects(target);
+  const decided = await readSnapshotDecisions(target, listing, {
+    journal: await listJournalForPolicy(target),
+  });
+  const isDecided = (id: string): boolean =>
+    decided.pins.has(id) || (decided.entriesBySnapshot.get(id) ?? []).some(({ body }) => isAboutPin(body));
+  return listing.snapshots
+    .filter((id) => pins.has(id) && !isDecided(id))
+    .map((id) => {
+      const untilMs = Math.max(...pins.get(id)!.map((pin) => pin.untilMs));
+      return { id, until: untilMs === Infinity ? undefined : new Date(untilMs) };
+    });
 }

@@ -1,0 +1,102 @@
+import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { PassThrough } from 'node:stream';
+import { describeWith, EtcdCluster, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
+import { runCommandLine } from './run.ts';
+
+const folder = temporaryFolder();
+const at = (name: string): string => path.join(folder, name);
+
+await describeWith(requireEtcd(), "a store with the owner's policy", () => {
+  const owner = ['--key-file', at('owner.key')];
+  const host = ['--key-file', at('maintenance.key')];
+  let store = at('template');
+  let oldestId: string;
+
+  /** Asserts the exit code, and returns all output. */
+  async function run(code: number, ...words: string[]): Promise<string> {
+    const stream = new PassThrough();
+    let output = '';
+    stream.on('data', (chunk) => (output += String(chunk)));
+    const environment = { XDG_STATE_HOME: at('state'), ETCD_KLOSET_STORE: store };
+    const { signal } = new AbortController();
+    const actualCode = await runCommandLine(words, { stdout: stream, stderr: stream, environment, signal });
+    if (actualCode !== code) throw new Error(`${words.join(' ')} ended with ${actualCode}: ${output}`);
+    return output;
+  }
+
+  beforeAll(async () => {
+    await run(0, 'init', store, '--generate-identity', at('owner.key'));
+    const etcd = await EtcdCluster.start();
+    try {
+      const backup = ['backup', ...owner, '--cluster', 'prod', '--endpoints', etcd.endpoints[0]!];
+      oldestId = /snapshot (\S+) of prod/.exec(await run(0, ...backup))![1]!;
+      await run(0, ...backup);
+    } finally {
+      await etcd.stop();
+    }
+    await run(0, 'keys', 'maintenance', ...owner, '--output', at('maintenance.key'));
+    for (const count of ['1', '50']) await run(0, 'policy', 'set', ...owner, '--keep-last', count, '--yes');
+  });
+
+  beforeEach(() => {
+    store = mkdtempSync(at('store-'));
+    cpSync(at('template'), store, { recursive: true, preserveTimestamps: true });
+  });
+
+  function corruptNewestPolicy(): void {
+    const names = readdirSync(store, { recursive: true, encoding: 'utf8' }).sort();
+    const file = path.join(
+      store,
+      names.findLast((name) => name.includes('-policy-'))!,
+    );
+    rmSync(file);
+    writeFileSync(file, 'corrupt');
+  }
+
+  it('keeps a corrupt policy entry in a repair until the owner has replaced it', async () => {
+    corruptNewestPolicy();
+    expect(await run(1, 'repair', ...owner, '--yes')).toContain('It may hold the current policy');
+    expect(await run(1, 'forget', ...host)).toContain('forgot 0');
+    await run(0, 'policy', 'set', ...owner, '--keep-last', '50', '--yes');
+    await run(0, 'repair', ...owner, '--yes');
+    await run(0, 'check', ...owner);
+  });
+
+  it.each(['reverse', 'set'])(
+    'shows in `policy %s` what a return to an older policy removes',
+    async (verb) => {
+      corruptNewestPolicy();
+      expect(await run(0, 'policy', verb, ...owner, '--yes')).toMatch(
+        /--keep-last 1\n[^]*THIS REMOVES 1 of 2/,
+      );
+    },
+  );
+
+  it('stops reporting a prune that a settled violation had stopped', async () => {
+    await run(1, 'forget', oldestId, '--prune', ...host);
+    await run(0, 'policy', 'reverse', ...owner, '--yes');
+    expect(await run(0, 'status', ...host)).not.toContain('violation');
+  });
+
+  it('announces a violation in a dry run', async () => {
+    for (const selection of [oldestId, '--keep-last=1']) {
+      expect(await run(0, 'forget', selection, '--dry-run', ...host)).toContain('would violate');
+      expect(await run(0, 'forget', selection, '--dry-run', ...owner)).not.toContain('would violate');
+    }
+  });
+
+  it('keeps its pins in a copy with other keys, until they are removed there', async () => {
+    const target = ['--store', at('new'), '--key-file', at('new.key')];
+    const copy = (key: string) => run(0, 'copy', ...owner, '--to', at('new'), '--to-key-file', at(key));
+    await run(0, 'pin', oldestId, ...owner);
+    await run(0, 'init', at('new'), '--generate-identity', at('new.key'));
+    await run(0, 'keys', 'writer', ...target, '--output', at('writer.key'));
+    expect(await copy('writer.key')).toContain('pinned only in the source');
+    await copy('new.key');
+    expect(await run(0, 'snapshots', ...target)).toContain('pinned');
+    await run(0, 'pin', '--undo', oldestId, ...target);
+    await copy('new.key');
+    expect(await run(0, 'snapshots', ...target)).not.toContain('pinned');
+  });
+});
