@@ -17,6 +17,7 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
     ({
       name,
       store: 'main',
+      endpoints: ['127.0.0.1:1'] as readonly string[],
       schedule: { cron, timeZone: 'UTC', jitterSeconds: 3600, paused: false },
     }) as RegisteredCluster;
   const lookAt = (cluster: RegisteredCluster, time: string, isSeen = true): Promise<void> => {
