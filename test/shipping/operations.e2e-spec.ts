@@ -104,7 +104,7 @@ describe('the pages of the manual', () => {
     async (line) => {
       const help = await readHelp(parseSubcommand(line));
       for (const option of line.split(/\s+/).filter((word) => word.startsWith('--'))) {
-        expect(help).toMatch(new RegExp(`\\s${option}\\b`));
+        expect(help).toMatch(new RegExp(`\\s${option.replace(/^--no-/, '--(no-)?')}\\b`));
       }
     },
   );

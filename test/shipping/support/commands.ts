@@ -41,5 +41,8 @@ async function runHelpCommand(subcommand: readonly string[]): Promise<string> {
 /** Returns the command name in a line of arguments, such as `keys writer`. */
 export function parseSubcommand(line: string): string[] {
   const words = line.split(/\s+/);
-  return words.slice(0, ['config', 'definitions', 'keys', 'locks', 'services'].includes(words[0]!) ? 2 : 1);
+  return words.slice(
+    0,
+    ['config', 'definitions', 'keys', 'locks', 'policy', 'services'].includes(words[0]!) ? 2 : 1,
+  );
 }
