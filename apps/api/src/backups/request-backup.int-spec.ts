@@ -5,7 +5,11 @@ import { type BackupsQueue } from '../queues/queues.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
 import { requestBackup } from './assign-request-to-backup.ts';
 
-const CLUSTER = { name: 'a', store: 'main' } as RegisteredCluster;
+const CLUSTER = {
+  name: 'a',
+  store: 'main',
+  endpoints: ['127.0.0.1:1'] as readonly string[],
+} as RegisteredCluster;
 const CALLER = { name: 'team-a', role: 'operator' } as Principal;
 
 await describeWith(requireRedis(), 'a backup request', (program) => {
