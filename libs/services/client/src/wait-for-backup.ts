@@ -1,4 +1,4 @@
-import { type components } from './api-types.ts';
+import type { components } from './api-types.ts';
 import { ApiProblem, bodyOf, type KlosetClient } from './client.ts';
 
 type Job = components['schemas']['Job'];
