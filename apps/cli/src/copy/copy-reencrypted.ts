@@ -9,6 +9,9 @@ import {
   pinSnapshot,
   readSnapshotWithRepairs,
   type Store,
+  isCopiedEntry,
+  isDecisionEntry,
+  listJournal,
 } from '@etcd-kloset/kloset';
 import {
   rethrowUnlessSnapshotError,
@@ -94,6 +97,10 @@ export async function copyWithReencryption(
       await copyPins(sourceCluster, targetCluster, work);
       await copyPolicyToOtherKeys(sourceCluster, targetCluster);
     }
+    if ((await listJournal(sourceCluster)).some((entry) => isCopiedEntry(entry) && !isDecisionEntry(entry)))
+      report.note(
+        `the audit trail of ${sourceClusterName} stays in the source, because the keys differ. To keep it, run \`etcd-kloset audit --csv\` there`,
+      );
     if (clusterIdsWithChangeLog?.has(cluster) !== true) continue;
     const { snapshots: targetSnapshotIds } = await listClusterObjects(targetCluster, signal);
     const targetSnapshotIdsAfterCopy = [
