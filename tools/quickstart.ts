@@ -59,7 +59,7 @@ try {
   console.log(runKloset('backup --require-proof'));
 
   printHeading('3. Start continuous backup');
-  follower = startInBackground('follow --interval 10s --quiet');
+  follower = startInBackground('follow --interval 1s --hash-interval 10s --quiet');
   let revision = 0n;
   for (let i = 0; i < NEW_KEYS; i++) revision = await client.put(`/shop/orders/${i}`, `order ${i}`);
   const before = await describeState(client);
@@ -70,27 +70,24 @@ try {
   printHeading('4. Make a destructive mistake');
   const mistake = await client.delete('/', '0');
   console.log(`A client deletes all ${mistake.deleted} keys at revision ${mistake.revision}.`);
-  console.log('Waiting for the next upload of the change log…');
-  await waitForChangeLog(follower, Number(mistake.revision));
+  console.log("Waiting until the change log has these writes, and etcd's hash of them…");
+  await waitUntilVerified(follower, client, revision);
   await stopProcess(follower);
 
   printHeading('5. Restore to the revision just before the mistake');
   // The advice after the first paragraph is about the members of a real cluster.
-  console.log(
-    runKloset(`restore latest --revision ${revision} --output snapshot.db --quiet`).split('\n\n')[0],
-  );
+  console.log(runKloset(`restore latest --revision ${revision} --output snapshot.db`).split('\n\n')[0]);
 
   printHeading('6. Start a new etcd from the restored file, and compare');
-  console.log(
-    'The demo is shorter than the interval at which the change log is verified, so it compares directly.',
-  );
   const restored = await RestoredEtcd.fromFile(tools, path.join(folder, 'snapshot.db'));
   const after = await describeState(restored.client).finally(() => restored.stop());
   console.log(`before the mistake  ${before}`);
   console.log(`after the mistake   ${await countKeys(client)} keys`);
   console.log(`restored            ${after}`);
   if (after !== before) throw new Error('the restored etcd differs from the original');
-  console.log(`\nThe restored etcd is identical, including the ${NEW_KEYS} keys written after the snapshot.`);
+  console.log(
+    `\nThe restore is verified: the new etcd is identical, including the ${NEW_KEYS} keys written after the snapshot.`,
+  );
   console.log('To back up your own etcd, see docs/getting-started.md.');
 } finally {
   if (follower !== undefined) await stopProcess(follower);
@@ -154,15 +151,35 @@ async function stopProcess(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
-/** Waits until the store has a restore point at the given revision. */
-async function waitForChangeLog(child: ChildProcess, revision: number): Promise<void> {
+/** Waits until a restore of the revision is verified by a hash from etcd. */
+async function waitUntilVerified(child: ChildProcess, client: EtcdClient, revision: bigint): Promise<void> {
   const deadline = Date.now() + FOLLOWER_TIMEOUT_MS;
+  const args = [
+    PROGRAM,
+    'restore',
+    'latest',
+    '--revision',
+    String(revision),
+    '--output',
+    'trial.db',
+    '--json',
+  ];
+  let lastOutput = '';
   while (isRunning(child) && Date.now() < deadline) {
+    // Like Kubernetes, the cluster is never idle, so the follower keeps storing segments and their hashes.
+    await client.put('heartbeat', '');
     await sleep(2000);
-    const output = runNode([PROGRAM, 'restore-points', '--json', '--quiet'], { cwd: folder, env });
-    if ((JSON.parse(output) as { readonly to: number }[]).some(({ to }) => to >= revision)) return;
+    rmSync(path.join(folder, 'trial.db'), { force: true });
+    // The restore fails until the follower has stored the revision.
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+      cwd: folder,
+      env,
+      encoding: 'utf8',
+    });
+    if (status === 0 && (JSON.parse(stdout) as { verification: string }).verification === 'verified') return;
+    lastOutput = stderr;
   }
-  throw new Error(`continuous backup did not store revision ${revision}`);
+  throw new Error(`continuous backup did not store and verify revision ${revision}\n${lastOutput}`);
 }
 
 async function countKeys(client: EtcdClient): Promise<number> {

@@ -1,3 +1,4 @@
+import { expectTranscript } from '../e2e/support/transcript.ts';
 import { type Backups } from './support/backups.ts';
 import { type Host } from './support/hosts.ts';
 import { encryptSecrets, listStatuses, type RecoverAnswer, setUpBackups } from './support/recovery.ts';
@@ -80,6 +81,7 @@ describe('a rehearsal beside a running cluster', () => {
       /it serves 4 namespaces, 1 node, \d+ pods and \d+ Secrets?\n\npassed: .* s\n/,
     );
     expect(code).toBe(0);
+    expectTranscript('docs/drills.md', 'rehearsal', stderr + stdout);
     expect([await countPackets(production, 'INPUT'), await countPackets(spare, 'OUTPUT')]).toEqual([0, 0]);
     expect(await spare.sh(LIST_TRACES)).toBe(blankState);
     expect(await backups.json('snapshots')).toEqual(snapshots);

@@ -30,6 +30,7 @@ import { installFakeSsh } from '../e2e/support/hosts/fake-ssh.ts';
 import { installFakeSystemd } from '../e2e/support/hosts/fake-systemd.ts';
 import { SimulatedHost } from '../e2e/support/hosts/simulated-host.ts';
 import { WebhookReceiver } from '../e2e/support/services/webhook-receiver.ts';
+import { expectTranscript } from '../e2e/support/transcript.ts';
 
 const folder = temporaryFolder();
 const ALL = ['--ssh', 'cp1,cp2,cp3', '--host-root', '.'];
@@ -216,9 +217,14 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     ]);
     expect(['/slack', '/ping/log', '/ping'].map((route) => listBodies(route).length)).toEqual([3, 3, 1]);
     expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(ownLines);
-    expect(readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8')).toContain(
-      'recover --ssh cp1,cp2,cp3',
-    );
+    const sheet = readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8');
+    expect(sheet).toContain('recover --ssh cp1,cp2,cp3');
+    for (const [name, output] of Object.entries({ plan: stderr, result: stdout, sheet })) {
+      expectTranscript('docs/getting-started.md', name, output, {
+        [decodeURIComponent(store)]: 's3://etcd-backups/prod?region=eu-central-1',
+        [folder]: '/home/ann',
+      });
+    }
     expect(readFile(hosts[0], 'etc/etcd-kloset/keeper.key')).toContain('cluster "prod" only');
     const ownerKey = /^AGE-SECRET.*/m.exec(readFileSync(path.join(folder, 'identity.txt'), 'utf8'))![0];
     for (const file of globSync(`${folder}/cp*/etc/etcd-kloset/*`))

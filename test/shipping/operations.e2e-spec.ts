@@ -27,6 +27,11 @@ describe('docs/runbook.md', () => {
     expect([file, anchor]).toEqual(['docs/runbook.md', alert.toLowerCase()]);
   });
 
+  it('has commands in every section', () => {
+    const sections = runbook.split('\n## ').slice(1);
+    expect(sections.filter((section) => !section.includes('```sh\n'))).toEqual([]);
+  });
+
   it('has no section for an unknown alert', () => {
     const known = alerts.map(({ alert }) => alert);
     expect(headings.filter((heading) => heading.startsWith('Kloset') && !known.includes(heading))).toEqual(

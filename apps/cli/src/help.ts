@@ -85,7 +85,13 @@ Exit codes:
 ${EXIT_CODES.map(([code, description]) => `  ${code.padEnd(15)}${description}`).join('\n')}
 
 Examples:
-  # create a store, and a writer key for the machine that takes the backups
+  # protect a cluster: install backups, retention and monitoring on its hosts
+  ${PROGRAM} setup --ssh cp1,cp2,cp3 --store s3://etcd-backups/prod
+
+  # recover that cluster to its newest stored write, after you confirm a plan
+  ${PROGRAM} recover --ssh cp1,cp2,cp3 --time now --store s3://etcd-backups/prod --key-file identity.txt
+
+  # without setup: create a store, and a writer key for the machine that takes the backups
   ${PROGRAM} init /srv/backups/etcd --generate-identity ~/etcd-backups.key
   ${PROGRAM} keys writer --store /srv/backups/etcd --key-file ~/etcd-backups.key --output writer.key
 
