@@ -148,6 +148,7 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     usages: [{ args: () => [], prints: allSnapshots }],
     emptyAnswers: [['--label', `${UNKNOWN}=1`]],
   },
+  audit: { usages: [{ args: () => [], prints: () => /prod, from / }] },
   stats: { usages: [{ args: () => [], prints: () => /prod +3 / }] },
   show: {
     usages: [{ args: () => ['latest'], prints: ({ ids }) => RegExp(ids.newest) }],
