@@ -154,8 +154,8 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'a host can agree to its own violation',
     file: 'libs/store/kloset/src/retention/review-history.ts',
-    original: "...agreements .filter(({ signer }) => signer === 'owner')",
-    replacement: '...agreements',
+    original: "...entries .filter(({ signer }) => signer === 'owner')",
+    replacement: '...entries',
     caughtBy: 'misuse/own-agreement',
   },
   {
