@@ -8,7 +8,7 @@
  */
 import { requireChromium, ToolUnavailableError } from '@etcd-kloset/testing';
 import { runCommand } from './run-command.ts';
-import { runProjects, runTests } from './test-run/run-tests.ts';
+import { buildServices, runProjects, runTests } from './test-run/run-tests.ts';
 import { addCounts, type Counts, formatClosingLine, ONE_FAILURE } from './test-run/test-summary.ts';
 
 /** A missing browser is a failure, so that CI cannot pass without the browser tests. */
@@ -20,6 +20,7 @@ async function runBrowserTests(jestArgs: readonly string[]): Promise<Counts> {
     console.error(`test: the browser tests cannot run: ${error.message}`);
     return ONE_FAILURE;
   }
+  if (!buildServices()) return ONE_FAILURE;
   return runProjects(['console'], ['--runInBand', ...jestArgs]);
 }
 

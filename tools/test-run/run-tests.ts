@@ -76,6 +76,6 @@ async function fetchServers(): Promise<boolean> {
   }
 }
 
-function buildServices(): boolean {
+export function buildServices(): boolean {
   return runCommand('build', process.execPath, ['tools/build-services.ts']);
 }
