@@ -1,5 +1,5 @@
 import { ApiProblem, bodyOf, createClient, itemsOf } from './client.ts';
-import { waitForBackup } from './wait-for-backup.ts';
+import { BackupFailed, waitForBackup } from './index.ts';
 
 /** Creates a client that gets the given responses in order, and records its requests. */
 function createTestClient(...answers: readonly Response[]) {
@@ -83,6 +83,8 @@ describe('waitForBackup', () => {
     ['backup.cancelled', json({ state: 'cancelled' })],
     ['job.not-found', json({ code: 'job.not-found', detail: '' }, { status: 404 })],
   ])('throws %s', async (code, answer) => {
-    await expect(wait(answer)).rejects.toMatchObject({ code });
+    const outcome = wait(answer);
+    await expect(outcome).rejects.toMatchObject({ code });
+    await expect(outcome).rejects.toBeInstanceOf(answer.ok ? BackupFailed : ApiProblem);
   });
 });

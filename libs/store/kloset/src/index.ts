@@ -429,7 +429,6 @@ export { planRepair } from './repair/plan-repair.ts';
 export { type RepairPlan, type RepairStep } from './repair/repair-types.ts';
 export { repair } from './repair/repair.ts';
 export {
-  type Candidate,
   chooseSnapshotsToKeep,
   rankCompleteSnapshot,
   type KeepReason,
@@ -528,7 +527,6 @@ export {
   appendJournalEntry,
   isAtLeastAsStrong,
   JOURNAL_TOLERANCE_MS,
-  type JournalEntries,
   type JournalEntry,
   type JournalEntryType,
   type JournalObject,

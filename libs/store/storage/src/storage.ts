@@ -262,7 +262,7 @@ export interface ListedVersion extends ObjectVersion, Pick<ObjectInfo, 'storageC
   readonly contentTag?: string | undefined;
 }
 
-export interface DeletedListOptions extends RequestOptions {
+interface DeletedListOptions extends RequestOptions {
   /** Throws `storage.denied` if the credentials may not list versions. Default: the list is then empty. */
   readonly failIfDenied?: boolean | undefined;
   /** The storage may leave out the names up to this one. */

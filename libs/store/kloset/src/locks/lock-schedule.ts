@@ -10,7 +10,7 @@ import { type Store } from '../store/store.ts';
 const DAY_MS = 86_400_000;
 
 /** The guarantee holds if locks are extended at least this often. It is less than the margin of a new object's lock. */
-export const MAX_EXTENSION_GAP_MS = 1.5 * DAY_MS;
+const MAX_EXTENSION_GAP_MS = 1.5 * DAY_MS;
 
 /** A renewal adds a quarter of the period, up to this limit, so that an object needs no request every day. */
 export const MAX_RENEWAL_MS = 7 * DAY_MS;

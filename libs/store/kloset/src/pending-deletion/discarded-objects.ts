@@ -16,7 +16,7 @@ import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 
 const schema = z.object({ objects: z.array(z.string()) });
 
-export const DISCARD_ENTRY: JournalEntryType<z.infer<typeof schema>> = { name: 'discard', schema };
+const DISCARD_ENTRY: JournalEntryType<z.infer<typeof schema>> = { name: 'discard', schema };
 
 /** @throws StorageError */
 export async function discardObjects(cluster: Cluster, names: readonly string[]): Promise<void> {

@@ -122,7 +122,7 @@ export async function listSnapshots(
 }
 
 /** Returns the ids of the existing snapshots that are forgotten. */
-export async function readForgottenIds(
+async function readForgottenIds(
   cluster: Cluster,
   listing: Pick<ClusterListing, 'markers' | 'snapshots' | 'arrivals'>,
 ): Promise<ReadonlySet<string>> {

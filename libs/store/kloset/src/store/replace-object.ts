@@ -3,7 +3,7 @@ import { isStorageError, type StorageError } from '@etcd-kloset/storage';
 import { putObject } from './read-object.ts';
 import { type Store } from './store.ts';
 
-export function isLockedError(error: unknown): error is StorageError {
+function isLockedError(error: unknown): error is StorageError {
   return isStorageError(error) && error.code === 'storage.locked';
 }
 
