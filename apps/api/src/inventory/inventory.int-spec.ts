@@ -1,4 +1,4 @@
-import { putReport } from '@etcd-kloset/kloset';
+import { DEFAULT_POLICY, putReport, recordPolicy } from '@etcd-kloset/kloset';
 import { SyntheticCluster } from '@etcd-kloset/kloset/testing';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
@@ -123,5 +123,18 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
         new SyntheticCluster(opened, name).backUp(Date.now(), { revision: 101 }),
       );
     await expectListed('daily healthy, file unscheduled, hourly healthy');
+  });
+
+  it("are judged by the owner's RPO if the configured one is looser", async () => {
+    await api.close();
+    await store.asOwner('daily', (cluster) => recordPolicy(cluster, { ...DEFAULT_POLICY, rpoMs: HOUR_MS }));
+    await start();
+    const params = { cluster: 'daily' };
+    await call(api, 'patchCluster', 200, {
+      params,
+      body: { endpoints: ['127.0.0.1:1'], objectiveSeconds: 26 * 3600 },
+    });
+    await expectListed('daily backup.too-old, file unscheduled, hourly healthy');
+    expect((await call(api, 'readCluster', 200, { params })).body.status.rpoSeconds).toBe(3600);
   });
 });

@@ -68,7 +68,7 @@ export class ClusterEvidenceService {
     const { name, store } = cluster;
     const { reading, error } = this.readings.get(cluster);
     const { stored = NOTHING_STORED, checkedAt = now } = reading ?? {};
-    const rpoSeconds = getEffectiveRpoSeconds(cluster);
+    const rpoSeconds = this.#chooseRpoSeconds(cluster);
     const evidence = toClusterEvidence(name, store, stored, {
       now: checkedAt,
       rpoMs: rpoSeconds && rpoSeconds * 1000,
@@ -91,21 +91,27 @@ export class ClusterEvidenceService {
     };
   }
 
+  /** Returns the configured RPO, unless the owner has signed a tighter one. */
+  #chooseRpoSeconds(cluster: RegisteredCluster): number | undefined {
+    const configuredSeconds = getEffectiveRpoSeconds(cluster);
+    const ownerRpoMs = this.readings.get(cluster).reading?.stored.ownerRpoMs ?? Infinity;
+    return configuredSeconds && Math.min(configuredSeconds, ownerRpoMs / 1000);
+  }
+
   async #addLiveFacts(
     cluster: RegisteredCluster,
     evidence: ClusterEvidence,
-
     now: Date,
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
-    const { newest, restorable, policy } = this.readings.get(cluster).reading?.stored ?? {};
+    const { newest, restorable, policy, ownerRpoMs } = this.readings.get(cluster).reading?.stored ?? {};
     const [lastRuns, record] = await Promise.all([
       this.runHistory.readCached(store),
       this.#readRegistrationRecord(name, now),
     ]);
     // The services derive their stored policy from the definition, so a changed definition applies before it is recorded.
     const isOwnPolicy = policy?.managedBy === 'services';
-    const rpoSeconds = getEffectiveRpoSeconds(cluster);
+    const rpoSeconds = this.#chooseRpoSeconds(cluster);
     const takenAtMs = restorable && Date.parse(restorable.time);
     const indexedCluster = findIndexedCluster(this.storeIndex.get(store)!.clustersByFolder, name);
     // Also recognize a previous BackupTarget's snapshot by its labels. `inheritedSnapshot` can miss it: the backup can
@@ -124,7 +130,7 @@ export class ClusterEvidenceService {
       ...evidence,
       policy: {
         ...evidence.policy,
-        ...((isOwnPolicy || rpoSeconds !== undefined) && {
+        ...(((isOwnPolicy && ownerRpoMs === undefined) || rpoSeconds !== undefined) && {
           rpoMs: rpoSeconds && rpoSeconds * 1000,
           warnAgeMs:
             rpoSeconds &&

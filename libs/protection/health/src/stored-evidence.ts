@@ -88,6 +88,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly followerExpectedSince?: string | undefined;
   /** When an administrator retired the cluster, unless it has been backed up since. */
   readonly retiredAt?: string | undefined;
+  /** The RPO that the owner has signed. The configuration of the services cannot loosen it. */
+  readonly ownerRpoMs?: number | undefined;
   readonly taskResults?: TaskResults | undefined;
   readonly lastFailure?: BackupFailure | undefined;
   /** The newest recent mass deletion in the change log, even if it was acknowledged. */
@@ -155,7 +157,7 @@ export async function readStoredEvidence(
   );
   const newestSnapshot = intactSnapshots.at(-1);
   const journal = await listJournal(cluster, { includeHidden: true });
-  const { policy, history } = await readPolicy(cluster, journal);
+  const { policy, layers, history } = await readPolicy(cluster, journal);
   const deletionPolicy = chooseMassDeletionPolicy(policy, options);
   const { massDeletions, lastLoggedDeletion } = await readOpenMassDeletions(
     cluster,
@@ -182,6 +184,7 @@ export async function readStoredEvidence(
     )),
     bytes: listing.bytes,
     policy,
+    ownerRpoMs: layers.owner?.rpoMs,
     followerExpectedSince:
       history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
     retiredAt: await readRetirementTime(cluster, history.length > 0, newestSnapshot?.time),
