@@ -29,7 +29,7 @@ describe('docs/runbook.md', () => {
 
   it('has commands in every section', () => {
     const sections = runbook.split('\n## ').slice(1);
-    expect(sections.filter((section) => !section.includes('```sh\n'))).toEqual([]);
+    for (const section of sections) expect(section).toContain('```sh\n');
   });
 
   it('has no section for an unknown alert', () => {

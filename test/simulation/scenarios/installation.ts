@@ -101,10 +101,12 @@ export class Installation {
       case 'retention': {
         const plan = await planForget(cluster, {});
         await runRetentionTask(plan, report, new AbortController().signal);
-        return report(plan.anomaly?.message);
+        report(plan.anomaly?.message);
+        return;
       }
       case 'prune':
-        return report((await runPruneTask(store, ring, {}, report)).clusters[0]!.stopped?.message);
+        report((await runPruneTask(store, ring, {}, report)).clusters[0]!.stopped?.message);
+        return;
       case 'check': {
         // Only a maintenance key can store the report. The simulation's key file is a placeholder.
         const { problems } = await checkStore(store, { ring: primary.keys.keeper, report: true });

@@ -93,7 +93,7 @@ describe('a snapshot at an earlier revision', () => {
     const moment = await deriveSnapshotAtRevision(snapshot, 110);
     const { summary, snapshotMap } = snapshot;
     const output = path.join(scratch.folder, 'restored.db');
-    const other = { summary: { ...summary, statusHash: summary.statusHash ^ 1 }, snapshotMap: snapshotMap };
+    const other = { summary: { ...summary, statusHash: summary.statusHash ^ 1 }, snapshotMap };
     await expect(restoreToFile({ ...moment, baseSnapshot: other }, output)).rejects.toMatchObject({
       code: 'restore.not-equal',
     });

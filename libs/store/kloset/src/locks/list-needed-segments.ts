@@ -17,7 +17,7 @@ import {
   parseIdTime,
   parseObjectName,
 } from '../format/object-names.ts';
-import { extendWindowForMassDeletions } from '../prune/prune-change-log.ts';
+import { extendWindowForMassDeletions } from '../change-log/recovery-window.ts';
 import { type NeededName } from './list-needed-objects.ts';
 import { computeLockSchedule, type LockShare, tryReadLock } from './lock-schedule.ts';
 import { type ClusterLockPlan } from './plan-cluster-locks.ts';

@@ -136,7 +136,10 @@ function addToSurvey(
   lockState: LockState | undefined,
   now: Date,
 ): void {
-  if (info === undefined) return addToCountedNames(survey.missing, name);
+  if (info === undefined) {
+    addToCountedNames(survey.missing, name);
+    return;
+  }
   if (isUnreadable === true) addToCountedNames(survey.unreadable, name);
   survey.objects++;
   survey.bytes += info.size;
@@ -268,7 +271,8 @@ export async function extendLocks(
       // The visible lock belongs to the newest version, which an attacker may have locked to hide that the original is expiring.
       if (!info.hasOtherVersions && isLockedLongEnough(state, minimum)) {
         totals.enough++;
-        return noteExpiry(cluster, +(state?.until ?? minimum));
+        noteExpiry(cluster, +(state?.until ?? minimum));
+        return;
       }
       try {
         await lock.extend(name, renewUntil, { signal });

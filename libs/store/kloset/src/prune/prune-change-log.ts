@@ -21,11 +21,7 @@ import {
 import { deleteRolledUpSegments } from './delete-rolled-up-segments.ts';
 import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
-import {
-  MASS_DELETION_LOOKBACK_MS,
-  type MassDeletionPolicy,
-  readMassDeletions,
-} from '../change-log/mass-deletions.ts';
+import { type RecoveryWindow } from '../change-log/recovery-window.ts';
 import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
 import { computeFirstLockEnd } from '@etcd-kloset/storage';
 import { DEFAULT_POLICY } from '../policy/protection-policy.ts';
@@ -37,16 +33,6 @@ export const KEEP_CHANGE_LOG_MS = DEFAULT_POLICY.recoveryWindowMs;
 
 const DELETE_CONCURRENCY = 16;
 const VERSIONS_PER_LISTING = 8 * DELETE_CONCURRENCY;
-
-interface RecoveryWindow {
-  /** The current time, by the store's clock. */
-  readonly now: Date;
-  readonly keepMs: number;
-  /** When the oldest remaining snapshot was taken. Undefined if that is unknown. */
-  readonly oldestSnapshotTime: Date | undefined;
-  /** When each possible base snapshot was taken, oldest first. */
-  readonly baseSnapshotTimes: readonly Date[];
-}
 
 interface Options {
   readonly dryRun: boolean;
@@ -268,25 +254,4 @@ async function listOnlyVersions(
       )
       .map(({ name, versions }) => [name, versions[0]!.version]),
   );
-}
-
-/**
- * Extends the recovery window back to the oldest mass deletion that is on hold. Retention keeps a base snapshot for all stored
- * segments, so this preserves the restore point before the deletion. The window also covers the minutes that the detection reads,
- * so that the next prune finds the same deletion. A window of zero is a request to delete everything, and is not extended.
- *
- * @throws StorageError, so that nothing is deleted while the holds are unknown
- */
-export async function extendWindowForMassDeletions(
-  cluster: Cluster,
-  window: RecoveryWindow,
-  policy: MassDeletionPolicy | undefined,
-  signal: AbortSignal | undefined,
-): Promise<RecoveryWindow> {
-  const { now, keepMs } = window;
-  if (policy === undefined || keepMs === 0 || policy.hold <= keepMs) return window;
-  const [oldestMassDeletion] = await readMassDeletions(cluster, policy, new Date(+now - policy.hold), signal);
-  return oldestMassDeletion === undefined
-    ? window
-    : { ...window, keepMs: Math.max(keepMs, +now - +oldestMassDeletion.since + MASS_DELETION_LOOKBACK_MS) };
 }

@@ -136,7 +136,7 @@ export function createMemoryStorage({
     options: (RequestOptions & { readonly after?: string | undefined }) | undefined,
     describeName: (name: string) => T[],
   ): AsyncGenerator<T> {
-    let after: string | undefined = options?.after ?? '';
+    let after = (options?.after ?? '') as string | undefined;
     while (after !== undefined) {
       yield* await request(`${operation} ${prefix}`, options, () => {
         const names = (operation === 'list' ? visibleNames : allNames).page(prefix, after!, PAGE_SIZE + 1);
