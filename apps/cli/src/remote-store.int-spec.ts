@@ -258,7 +258,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     await server.request('PUT', `/locked/keeper/${chunk}`, 'not a chunk');
     const ended = await run(['locks', 'list', '--store', url]);
     expect(ended.code).toBe(1);
-    expect(ended.stdout).toMatch(/suspicious: deleted, overwritten or undeleted/);
+    expect(ended.stdout).toMatch(/suspicious: deleted or overwritten/);
     expect(await extend(10)).toMatchObject({ extended: 1 });
   });
 

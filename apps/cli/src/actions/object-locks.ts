@@ -162,7 +162,7 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
     ...formatObjectList(unreadable, 'unreadable, so the objects that the snapshot needs are unknown'),
     ...formatObjectList(
       deletedOrOverwrittenObjects,
-      'suspicious: deleted, overwritten or undeleted; see `etcd-kloset check`',
+      'suspicious: deleted or overwritten; see `etcd-kloset check`',
     ),
   ];
 }

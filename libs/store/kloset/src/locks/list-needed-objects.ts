@@ -17,6 +17,7 @@ import {
   applyReplacementsToNeededObjects,
   readUnverifiedReplacements,
   findRestoredOriginals,
+  isMissingOrCorrupt,
 } from '../damage/replaced-object-markers.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
@@ -35,8 +36,8 @@ export interface NeededName {
   readonly info: VersionedObject | undefined;
   /** Default: `whole`. */
   readonly share?: LockShare;
-  /** Objects are written once, before their snapshot, so this suggests tampering. */
-  readonly isNewerThanRecord?: boolean;
+  /** Set if the object is newer than its snapshot, and was not written again with its original bytes. */
+  readonly isOverwritten?: boolean;
   /** Set for a record without any readable version, whose needed objects are therefore unknown. */
   readonly isUnreadable?: boolean;
 }
@@ -117,7 +118,11 @@ export async function* listNeededInCluster(
       yield {
         name,
         info,
-        isNewerThanRecord: namedDigests.has(digest) && info !== undefined && info.modified > record.modified,
+        isOverwritten:
+          namedDigests.has(digest) &&
+          info?.hasOtherVersions === true &&
+          info.modified > record.modified &&
+          (await isMissingOrCorrupt(plan, { kind, digest }, signal)) !== false,
       };
     }
   }

@@ -236,11 +236,26 @@ describe('under a compliance lock', () => {
     expect(Math.min(...listNeeds(older).map(lockEnd))).toBeGreaterThan(+now());
   });
 
+  it('an overwritten chunk is suspicious only until its bytes are restored', async () => {
+    const name = listNeeds(older)[0]!;
+    const original = await test.storage.get(name);
+    const listSuspicious = async () =>
+      (await extendLocks(test.store, { ring: host.ring })).before.doubtful.names;
+    test.storage.overwrite(name, Buffer.from('junk'));
+    expect(await listSuspicious()).toEqual([name]);
+    test.storage.overwrite(name, original);
+    expect(await listSuspicious()).toEqual([]);
+  });
+
   it('a corrupt decision keeps forgotten snapshots until the owner forgets them again', async () => {
     await forgetSnapshot(host, id);
     await unforget(owner, id);
     corrupt(listNames('-decision-').at(-1)!);
     pass(40 * DAY);
+    expect(await planRepair(test.store, test.ring, { now })).toMatchObject({
+      steps: [],
+      left: [{ why: expect.stringContaining('a pin or an undo') as string }],
+    });
     expect(await runPrune()).toMatchObject({ removed: [], stopped: { code: 'prune.not-deleted' } });
     await forgetSnapshot(owner, id);
     expect(await runPrune()).toMatchObject({ removed: [id], stopped: undefined });

@@ -132,7 +132,7 @@ async function visitLocks(
 
 function addToSurvey(
   survey: LockSurvey,
-  { name, info, isNewerThanRecord, isUnreadable }: NeededName,
+  { name, info, isOverwritten, isUnreadable }: NeededName,
   lockState: LockState | undefined,
   now: Date,
 ): void {
@@ -143,7 +143,7 @@ function addToSurvey(
   if (isUnreadable === true) addToCountedNames(survey.unreadable, name);
   survey.objects++;
   survey.bytes += info.size;
-  if (info.isHidden || isNewerThanRecord === true) addToCountedNames(survey.doubtful, name);
+  if (info.isHidden || isOverwritten === true) addToCountedNames(survey.doubtful, name);
   if (lockState?.mode === 'unknown') addToCountedNames(survey.unknown, name);
   if (isLocked(lockState, now)) survey.locked++;
   else addToCountedNames(survey.unlocked, name);

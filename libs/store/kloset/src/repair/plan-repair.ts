@@ -48,6 +48,7 @@ import { type Store } from '../store/store.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 import { readPolicy } from '../policy/read-policy.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
+import { DECISION_ENTRY, readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
 
 /**
  * Finds the damaged and missing objects in a store and plans how to repair each. It changes nothing, except
@@ -381,6 +382,15 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
     return void remainingProblems.push({
       object,
       why: `${message} It may hold the current policy. Restore it from another store with --from, or record the policy again with \`etcd-kloset policy set\` and repeat the repair.`,
+    });
+  if (
+    kind === 'journal' &&
+    object.includes(`-${DECISION_ENTRY.name}-`) &&
+    (await readSnapshotDecisions(cluster, listing, { isForRemoval: true })).doubts.length > 0
+  )
+    return void remainingProblems.push({
+      object,
+      why: `${message} It may hold a pin or an undo. List the snapshots at risk with \`etcd-kloset snapshots --forgotten\`, undo or repeat the forgetting of each with the owner key, and repeat the repair.`,
     });
   const isSupersededConfig = kind === 'config' && parseObjectName(object).id !== listing.configs.at(-1);
   // A damaged object can be deleted if no snapshot needs it or a newer object supersedes it.
