@@ -127,9 +127,13 @@ export async function simulateBackupHistory(
           note(`${name}: ${hours.length} backups`);
         },
       );
-    // Copying the folder has the same result as replicating every snapshot.
+    // Copying the folder has the same result as replicating every snapshot. Replication does not copy reports.
     const copyMainStoreTo = (name: string): Promise<void> =>
-      cp(folder, stores[name]!.url, { recursive: true, preserveTimestamps: true });
+      cp(folder, stores[name]!.url, {
+        recursive: true,
+        preserveTimestamps: true,
+        filter: (file) => !file.endsWith('/reports'),
+      });
     await simulateBackupsAtHoursAgo(BACKUP_HOURS.filter((hoursAgo) => hoursAgo >= LAGGING_HOURS));
     await copyMainStoreTo('archive');
     await simulateBackupsAtHoursAgo(BACKUP_HOURS.filter((hoursAgo) => hoursAgo < LAGGING_HOURS));
