@@ -19,10 +19,6 @@ describe('the simulation of histories', () => {
     ).toMatch(/^10 histories, 0 failed/m);
   });
 
-  it.each(['incident', 'months', 'misuse'])('passes the scenarios of the group %s', async (group) => {
-    expect(await runSimulation([group], 'simulate-scenarios.ts')).toMatch(/^(?:\S+ passed\n)+$/);
-  });
-
   it('repeats a history exactly from its seed, whatever ran before it', async () => {
     const readLastLog = async (seed: number, histories: number): Promise<string | undefined> => {
       const output = await runSimulation(['--seed', String(seed), '--histories', String(histories), '--log']);

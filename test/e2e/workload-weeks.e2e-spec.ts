@@ -1,8 +1,11 @@
 import { runSimulation } from '../simulation/run-simulation.ts';
 
-it('a simulated week raises no false alarm and never stops retention, and every injected loss is reported', async () => {
-  const workloads = ['Kubernetes', 'Patroni', 'APISIX', 'Vault', 'Milvus'];
-  expect((await runSimulation(workloads, 'simulate-weeks.ts')).trim().split('\n')).toEqual(
-    workloads.flatMap((name) => [`${name} without compaction: passed`, `${name} with compaction: passed`]),
-  );
-}, 300_000);
+it.each(['Kubernetes', 'Patroni', 'APISIX', 'Vault', 'Milvus'])(
+  'a simulated week of %s raises no false alarm and never stops retention, and every injected loss is reported',
+  async (name) => {
+    expect((await runSimulation([name], 'simulate-weeks.ts')).trim().split('\n')).toEqual([
+      `${name} without compaction: passed`,
+      `${name} with compaction: passed`,
+    ]);
+  },
+);
