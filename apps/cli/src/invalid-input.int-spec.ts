@@ -60,7 +60,11 @@ describe('invalid input', () => {
     ['backup --store', 2, "option '--store <STORE>' argument missing"],
     ['snapshots extra --store s', 2, 'too many arguments'],
     ['import --store s', 2, "missing required argument 'FILE'"],
-    ['api-key --name a --role root', 2, '--role root is not one of: viewer, requester, reader, operator, admin'],
+    [
+      'api-key --name a --role root',
+      2,
+      '--role root is not one of: viewer, requester, reader, operator, admin',
+    ],
     ['api-key --name a/b --role viewer', 2, '--name a/b is not a valid name: use up to 64 letters'],
     ['api-key --role viewer', 2, '--name is missing'],
     ['completion tcsh', 2, 'no completion for "tcsh"'],

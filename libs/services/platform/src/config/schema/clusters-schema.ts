@@ -115,5 +115,6 @@ const clusterFileSchema = z.strictObject({
 });
 
 export const clustersSchema = z.record(nameSchema, clusterFileSchema).meta({
-  description: 'Clusters by their name in the store. More can be registered through the API. One without `endpoints` backs itself up.',
+  description:
+    'Clusters by their name in the store. More can be registered through the API. One without `endpoints` backs itself up.',
 });
