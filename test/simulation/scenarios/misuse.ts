@@ -33,7 +33,7 @@ type Misuse = (host: Host) => Promise<unknown>;
 /** These rules keep all snapshots of the history. Forgetting a snapshot is a violation only for as long as the rules keep it. */
 const OWNER_POLICY = { ...POLICY, retention: { daily: 10 } };
 const WEAK_POLICY = { ...POLICY, retention: { last: 1 }, recoveryWindowMs: 0, lock: undefined };
-/** The days between the rounds of honest maintenance while the owner is away. Together, they outlast every earlier lock. */
+/** The days between the rounds of honest maintenance before the owner responds. Together, they outlast every earlier lock. */
 const ABSENCE_DAYS = [14, 14, 14];
 
 const MISUSES: Readonly<Record<string, Misuse>> = {

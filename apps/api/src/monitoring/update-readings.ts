@@ -5,7 +5,7 @@ import { type ClusterPlace, type ReadingsService } from '../inventory/readings.s
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
-/** No event tells of a cluster that backs itself up, so it is checked at least in every third round. */
+/** A cluster that backs itself up emits no events, so it is checked at least in every third round. */
 const ROUNDS_BETWEEN_CHECKS = 2.5;
 const CLUSTERS_AT_ONCE = 4;
 
