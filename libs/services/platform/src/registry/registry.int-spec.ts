@@ -90,6 +90,15 @@ await describeWith(requireRedis(), 'the registry of clusters', (program) => {
       expect(three.getRemovedClusterLabels('prod')).toBeUndefined();
     });
 
+    it('learns the labels of a removed cluster although a lookup runs while it reads the store', async () => {
+      const [one, two] = [place.newRegistry(), place.newRegistry()];
+      await one.save(sampleDefinition('prod', { labels: { team: 'a' } }));
+      await one.remove('prod');
+      const rebuild = two.rebuildCache();
+      while ((await Promise.race([rebuild, two.get('prod')])) === undefined);
+      expect(two.getRemovedClusterLabels('prod')).toEqual({ team: 'a' });
+    });
+
     it('ignores labels from Redis, which could expose the backups of one team to another', async () => {
       const [one, two] = [place.newRegistry(), place.newRegistry()];
       await one.save(sampleDefinition('prod', { labels: { team: 'a' } }));

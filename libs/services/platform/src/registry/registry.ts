@@ -143,7 +143,8 @@ class Registry implements ClusterRegistry {
       );
       if (entry?.sealed === undefined || this.#knownDefinitions.isReplicatedDefinition(entry)) continue;
       // Do not overwrite a concurrent change.
-      if (this.#knownDefinitions.get(store, name) === knownDefinition) this.#knownDefinitions.set(entry);
+      if (this.#knownDefinitions.get(store, name)?.version === knownDefinition.version)
+        this.#knownDefinitions.set(entry);
       const cluster = await this.#openedDefinitions.verifyAndParse(entry);
       if (cluster === undefined) continue;
       if (entry.version > knownDefinition.version) await this.#rememberAndCacheInRedis(entry);

@@ -55,9 +55,11 @@ export async function syncDefinitionsFromStore(
   }
 
   for (const name of new Set([...storeEntriesByName.keys(), ...inMemoryEntriesBeforeSync.keys()])) {
-    const currentInMemoryEntry = knownDefinitions.get(storeName, name);
-    if (currentInMemoryEntry !== inMemoryEntriesBeforeSync.get(name)) continue;
     const entry = storeEntriesByName.get(name);
+    // Every lookup replaces the entries in memory with those from Redis, so only a new version shows a concurrent write.
+    const version = knownDefinitions.get(storeName, name)?.version ?? -1;
+    if (version !== inMemoryEntriesBeforeSync.get(name)?.version && version > (entry?.version ?? -1))
+      continue;
     if (entry === undefined) knownDefinitions.delete(storeName, name);
     else knownDefinitions.set(entry);
   }
