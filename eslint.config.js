@@ -117,6 +117,7 @@ const layers = [
       'layer:storage',
       'layer:etcd',
       'layer:kloset',
+      'layer:tasks',
       'layer:jobs',
       'layer:testing',
     ],

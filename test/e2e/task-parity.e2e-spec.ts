@@ -14,6 +14,7 @@ import {
   listJournal,
   listSnapshots,
   newTimestampedId,
+  readTaskResults,
   recordPolicy,
   recordTaskResult,
   snapshotRecordName,
@@ -31,15 +32,22 @@ import {
   createServiceInfrastructure,
 } from '@etcd-kloset/platform';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
-import { readTaskSchedule } from '@etcd-kloset/tasks';
-import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
+import { findDueCopyResult, listDueSnapshots, readTaskSchedule, readUnservedSince } from '@etcd-kloset/tasks';
+import {
+  describeWith,
+  EtcdCluster,
+  RedisServer,
+  requireEtcd,
+  requireRedis,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
 import { runCommandLine } from '@etcd-kloset/cli/run';
 import { MaintenanceProcessor } from '@etcd-kloset/store-keeper';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const START_MS = Math.ceil(Date.now() / DAY_MS) * DAY_MS;
-const STORE_URL = 's3://memory?region=us-east-1&endpoint=http://127.0.0.1:1&lock=compliance:30d';
+const STORE_URL = 's3://memory?region=us-east-1&endpoint=http://127.0.0.1:1';
 const HOSTS = ['cp1', 'cp2', 'cp3'];
 const POLICY = {
   ...DEFAULT_SETUP_POLICY,
@@ -50,9 +58,10 @@ const POLICY = {
 const KILLED = new Error('The worker was killed.');
 const folder = temporaryFolder();
 
-await describeWith(requireRedis(), 'the recurring tasks', (program) => {
+await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recurring tasks', ([program]) => {
   let redis: RedisServer;
   let storage: MemoryStorage;
+  let storeUrl: string;
   let cluster: Cluster;
   let boot: Boot | undefined;
   /** Once this returns true, no request reaches the storage any more, as if the caller had been killed. */
@@ -74,16 +83,17 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
     boot = undefined;
   });
 
-  async function createBucket(): Promise<void> {
+  async function createBucket(lockDays = 30): Promise<void> {
+    storeUrl = `${STORE_URL}&lock=compliance:${lockDays}d`;
     setTime(0);
     await boot?.close();
     storage = createMemoryStorage({
-      lockDays: 30,
+      lockDays,
       send: (handle) => (kills() ? Promise.reject(KILLED) : Promise.resolve().then(handle)),
     });
     const { store, ring, bundle } = await newStore(storage);
     cluster = clusterByName(store, ring, 'prod');
-    await recordPolicy(cluster, POLICY);
+    await recordPolicy(cluster, { ...POLICY, lock: { ...POLICY.lock, days: lockDays } });
     for (const name of HOSTS) {
       mkdirSync(file(name), { recursive: true });
       const settings = {
@@ -101,7 +111,7 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
       service: 'store-keeper',
       config: buildConfigurationFromObject({
         redis: { url: redis.url, allowNoPersistence: true },
-        stores: { main: { url: STORE_URL, maintenanceKeyFile: file('key') } },
+        stores: { main: { url: storeUrl, maintenanceKeyFile: file('key') } },
       }),
       log: createLogger({ service: 'store-keeper', level: 'error', destination: { write: () => true } }),
     });
@@ -125,7 +135,7 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
   }
 
   /** @returns the unit's output */
-  async function runUnit(host: string, variables = {}, exitCode = 0): Promise<string> {
+  async function runUnit(host: string, variables = {}, exitCode = 0, unit = 'maintenance'): Promise<string> {
     let output = '';
     const stream = new Writable({
       write(text, _encoding, done) {
@@ -134,7 +144,7 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
       },
     });
     const environment = {
-      ETCD_KLOSET_STORE: STORE_URL,
+      ETCD_KLOSET_STORE: storeUrl,
       ETCD_KLOSET_CLUSTER: 'prod',
       ETCD_KLOSET_KEY_FILE: file('key'),
       ETCD_KLOSET_CACHE: 'false',
@@ -144,7 +154,7 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
       ...variables,
     };
     const { signal } = new AbortController();
-    const code = await runCommandLine(['run-unit', 'maintenance'], {
+    const code = await runCommandLine(['run-unit', unit], {
       stdout: stream,
       stderr: stream,
       environment,
@@ -163,6 +173,15 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
       };
       await worker.process(job as never, new AbortController().signal);
     }
+  }
+
+  /** Stores the due result of the services' replication to a target that lacks these snapshots. */
+  async function replicate(missingIds: readonly string[]): Promise<void> {
+    const pending = missingIds.map((snapshot) => ({ target: 'offsite', snapshot }));
+    const newestId = (await describeBucket()).kept.at(-1)!;
+    const { copies } = await readTaskResults(cluster, await listJournal(cluster), ['copies']);
+    const result = findDueCopyResult({ targets: ['offsite'], newestId, pending }, copies, new Date());
+    if (result !== undefined) await recordTaskResult(cluster, 'copies', result);
   }
 
   /** The kept snapshots, and the day on which the lock of each stored record ends. */
@@ -185,6 +204,7 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
     const outputsOfOtherHosts: string[] = [];
     for (let day = 0; day < 91; day += 3) {
       await backUp(day);
+      await replicate([]);
       for (const [index, host] of HOSTS.entries()) {
         setTime(day, 2 + index / 60);
         const output = await runUnit(host);
@@ -202,6 +222,7 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
     const worker = new MaintenanceProcessor(boot!);
     for (let day = 0; day < 91; day += 3) {
       await backUp(day);
+      await replicate([]);
       setTime(day, 2);
       await runJobs(worker);
       if (day % 10 === 0) await boot!.redis.client.flushdb();
@@ -218,6 +239,7 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
     const prepare = async (): Promise<void> => {
       await createBucket();
       for (let day = 0; day < 9; day++) await backUp(day);
+      await replicate((await describeBucket()).kept.slice(1, 2));
       setTime(25);
     };
     await prepare();
@@ -254,6 +276,70 @@ await describeWith(requireRedis(), 'the recurring tasks', (program) => {
       await runUnit('cp2');
     }
     expect(Object.values((await describeBucket()).lockDays)[0]).toBeGreaterThan(50);
+  });
+
+  const EXECUTORS: [string, () => () => Promise<unknown>][] = [
+    ['setup', () => () => runUnit('cp1')],
+    ['the services', () => runJobs.bind(undefined, new MaintenanceProcessor(boot!))],
+  ];
+
+  it.each(EXECUTORS)('keep a lock period of one day despite false results, under %s', async (_, start) => {
+    await createBucket(1);
+    await backUp(0);
+    const maintain = start();
+    for (let day = 0; day < 6; day++) {
+      setTime(day, 2);
+      await recordTaskResult(cluster, 'locks', {});
+      await maintain();
+      // A backup just before the next run must still get the whole period.
+      expect(Object.values((await describeBucket()).lockDays)[0]).toBeGreaterThanOrEqual(day + 2);
+    }
+  });
+
+  it.each(EXECUTORS)('keep the snapshots that a central replication awaits, under %s', async (_, start) => {
+    await createBucket();
+    await recordPolicy(cluster, { ...POLICY, retention: { last: 1 } });
+    const maintain = start();
+    const listKeptOn = async (day: number): Promise<string[]> => {
+      setTime(day, 2);
+      await maintain();
+      return (await describeBucket()).kept;
+    };
+    await backUp(0);
+    await replicate([]);
+    for (let day = 1; day < 6; day++) await backUp(day);
+    const ids = await listKeptOn(5);
+    expect(ids).toHaveLength(6);
+    await replicate([ids[2]!]);
+    expect(await listKeptOn(6)).toEqual([ids[2], ids[5]]);
+    expect(await listKeptOn(36)).toEqual([ids[5]]);
+  });
+
+  it('take one snapshot in an interval of six hours on the hosts, when the services would', async () => {
+    await createBucket();
+    await recordPolicy(cluster, { ...POLICY, snapshotIntervalMs: 6 * HOUR_MS });
+    const schedule = { cron: '0 */6 * * *', timeZone: 'UTC', paused: false };
+    const etcd = await EtcdCluster.start();
+    const dueHours = { setup: [] as number[], services: [] as number[] };
+    try {
+      await etcd.etcdctl(['put', 'key', 'value']);
+      for (const [index, hour] of [0, 1, 5, 6, 7, 14, 17].entries()) {
+        setTime(0, hour + 1 / 60);
+        const since = await readUnservedSince(cluster, schedule, new Date(START_MS), new Date());
+        if (listDueSnapshots({ schedule }, since, new Date()).length > 0) dueHours.services.push(hour);
+        const output = await runUnit(
+          HOSTS[index % 3]!,
+          { ETCD_KLOSET_ENDPOINTS: etcd.endpoints.join() },
+          0,
+          'backup',
+        );
+        if (!output.includes('no backup is due')) dueHours.setup.push(hour);
+      }
+    } finally {
+      await etcd.stop();
+    }
+    expect(dueHours).toEqual({ setup: [0, 6, 14], services: [0, 6, 14] });
+    expect((await describeBucket()).kept).toHaveLength(3);
   });
 
   it('forget nothing on a host while its replication fails', async () => {

@@ -9,6 +9,7 @@ import {
   recordForgottenSnapshots,
   parseEvent,
 } from '@etcd-kloset/jobs/internal';
+import { clusterByName, isAwaited, listJournal, readTaskResults, type TaskResult } from '@etcd-kloset/kloset';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { type CopyView } from './contract/routes/snapshots.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
@@ -251,6 +252,33 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
     worker = startFakeCopyWorker(api.boot, 'offsite');
     await longAgo(id);
     await becomes(id, 'copied');
+  });
+
+  it('stores a failure and the awaited snapshot, and keeps reporting it after Redis loses its data', async () => {
+    const { store, ring } = await api.boot.stores.open('main', 'read');
+    const cluster = clusterByName(store, ring, 'prod');
+    const readResult = async (): Promise<TaskResult> =>
+      (await readTaskResults(cluster, await listJournal(cluster))).copies?.body ?? {};
+    await until(readResult, ({ awaited, failure }) => awaited !== undefined && failure === undefined);
+    await worker!.stop();
+    const id = await backUp();
+    worker = startFakeCopyWorker(api.boot, 'offsite', () => {
+      throw new KlosetError('storage.full', 'No space.');
+    });
+    const failed = await until(readResult, ({ failedCopy }) => failedCopy?.snapshot === id);
+    expect([failed.failure?.code, isAwaited(failed, id)]).toEqual(['storage.full', true]);
+    await worker.stop();
+    // Each new job shows that the API has compared the stores again.
+    for (let round = 0; round < 3; round++) {
+      await api.boot.redis.client.flushall();
+      await until(
+        () => readCopy(id),
+        (copy) => copy?.at !== undefined,
+      );
+    }
+    expect(await readResult()).toEqual(failed);
+    worker = startFakeCopyWorker(api.boot, 'offsite');
+    await until(readResult, ({ failure }) => failure === undefined);
   });
 
   it('reports why a copy failed, emits an event, and retries on request', async () => {

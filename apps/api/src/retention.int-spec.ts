@@ -161,6 +161,10 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       (text) => text.includes('kloset_retention_stopped{') && text.includes('kloset_check_sound{'),
     );
     expect(metricsText).toContain('kloset_check_sound{cluster="prod",store="main"} 0');
+    // Only the store has this failure.
+    expect((await call(api, 'readMaintenance', 200, { params: STORE })).body.prune.failed).toMatchObject(
+      error,
+    );
   });
 
   it('queues a drill, and shows its result with the cluster', async () => {

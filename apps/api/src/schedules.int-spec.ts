@@ -1,7 +1,7 @@
 import { keys, openQueue, readRequestState, writeRequestState } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { findLastDueTime } from './schedules/due-times.ts';
-import { GRACE_MS, buildScheduledRequestId } from './schedules/start-due-backups.ts';
+import { findLastDueTime, GRACE_MS } from '@etcd-kloset/tasks';
+import { buildScheduledRequestId } from './schedules/start-due-backups.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';

@@ -69,7 +69,7 @@ const JOBS: Readonly<Record<MaintenanceJob['task'], Row>> = {
   pin: { snapshot: 'expired', isDone: (listing, ids) => listing.includes(`pinned/${ids.expired}`) },
   unpin: {
     snapshot: 'pinned',
-    isDone: (listing) => !listing.includes('/pinned/') || listing.includes('-decision-'),
+    isDone: (listing) => !listing.includes('/pinned/') || listing.includes('-pin-'),
   },
   accept: { snapshot: 'newest', isDone: (listing) => listing.includes('/accepted/') },
 };

@@ -16,7 +16,9 @@ import {
   clusterByName,
   encodeCredential,
   issueMaintenanceCredential,
+  listJournal,
   listSegments,
+  readTaskResults,
   markerName,
   newTimestampedId,
   putSegment,
@@ -35,7 +37,8 @@ import {
   generateDefinitionKeyPair,
   signMaintenanceOrder,
 } from '@etcd-kloset/platform';
-import { openStorage, type Storage } from '@etcd-kloset/storage';
+import { openStorage, type Storage, StorageError } from '@etcd-kloset/storage';
+import { readLastResult } from '@etcd-kloset/tasks';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { MaintenanceProcessor } from './maintenance.processor.ts';
 
@@ -237,6 +240,34 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect(await order('accept', 'wiped', ids[5]!)).toBeUndefined();
     await until(events, (all) => all.some(({ type }) => type === 'retention.resumed'));
     expect(held('wiped')).toEqual([ids[0], ids[5]]);
+  });
+
+  it('stores the failure of a whole job for the clusters that it left undone, until a run succeeds', async () => {
+    await backUp('undone', 1);
+    const open = (name: string) => clusterByName(made.store, made.ring, name);
+    const readResults = async (name: string) => readTaskResults(open(name), await listJournal(open(name)));
+    const failure = { code: 'storage.unsupported', message: 'The server rejects the request.' } as const;
+    const failingJobs = jest
+      .spyOn(MaintenanceProcessor.prototype, 'process')
+      .mockImplementation(() => Promise.reject(new StorageError(failure.code, failure.message)));
+    await start({});
+    const { failed } = await until(
+      () => lastRuns(boot.redis, 'main'),
+      ({ failed }) => failed.prune !== undefined && failed.check !== undefined,
+    ).finally(() => failingJobs.mockRestore());
+    expect(failed).toMatchObject({ prune: { isStored: true }, check: { isStored: true } });
+    await afterRun();
+    expect(await readResults('undone')).toMatchObject({
+      prune: { body: { failure } },
+      check: { body: { failure } },
+    });
+    expect((await readResults('prod')).check).toBeUndefined();
+    await start({});
+    for (const task of ['prune', 'check'] as const)
+      await until(
+        async () => readLastResult(open('undone'), await listJournal(open('undone')), task),
+        (last) => last?.hasFailed === false,
+      );
   });
 
   it('prunes the change log according to its own setting', async () => {

@@ -1,12 +1,10 @@
 import {
   type MaintenanceJob,
   QUEUE_POLICIES,
-  STORE_TASKS,
   type StoreTask,
   addUniqueJob,
   maintenanceQueue,
   parseJobFailure,
-  recordFailedRun,
 } from '@etcd-kloset/jobs/internal';
 import {
   BOOT,
@@ -30,6 +28,7 @@ import { runScheduledCheck } from './check-store.ts';
 import { executePinOrAcceptOrder } from './execute-pin-or-accept-order.ts';
 import { extendDueLocks } from './extend-locks.ts';
 import { applyRetentionAndPrune } from './prune-store.ts';
+import { recordJobFailure } from './record-job-failure.ts';
 
 const SCHEDULE_INTERVAL_MS = 60_000;
 const DAY_MS = 24 * 3_600_000;
@@ -110,7 +109,7 @@ export class MaintenanceProcessor extends QueueProcessor {
         QUEUE_POLICIES.keeping.concurrency,
         (job, _token, signal) => this.process(job, signal),
       );
-      worker.on('failed', (job) => void logAndRecordFinalTaskFailure(this.boot, job));
+      worker.on('failed', (job) => void this.#recordFinalFailure(job));
       return worker;
     });
   }
@@ -118,6 +117,20 @@ export class MaintenanceProcessor extends QueueProcessor {
   protected async close(): Promise<void> {
     await this.#scheduler?.stop();
     await this.#queues.close();
+  }
+
+  /** This also covers a job that BullMQ gave up because it kept losing its worker. */
+  async #recordFinalFailure(job: Job<MaintenanceJob, unknown> | undefined): Promise<void> {
+    const error = job?.finishedOn === undefined ? undefined : parseJobFailure(job);
+    if (job === undefined || error === undefined) return;
+    const { store, task } = job.data;
+    this.boot.log.warn('A maintenance task failed.', { store, task, error });
+    if (task !== 'prune' && task !== 'check') return;
+    await recordJobFailure(this.boot, store, task, this.#describeExecutor(job, task), {
+      startedAt: new Date(job.processedOn ?? job.timestamp).toISOString(),
+      finishedAt: new Date(job.finishedOn!).toISOString(),
+      error,
+    });
   }
 
   #describeExecutor(
@@ -170,26 +183,4 @@ type ScheduledJob = StoreTask | 'locks';
 /** How often each job looks for the clusters whose task is due, as the timers of `setup` do. */
 function getJobIntervals({ maintenance }: StoreConfig): Record<ScheduledJob, number> {
   return { locks: DAY_MS / 4, prune: maintenance.pruneEvery, check: DAY_MS };
-}
-
-/** Logs a job's final failure, and records it if the job was a prune or a check. */
-async function logAndRecordFinalTaskFailure(
-  { log, redis }: Pick<Boot, 'log' | 'redis'>,
-  job: Job<MaintenanceJob, unknown> | undefined,
-): Promise<void> {
-  const error = job?.finishedOn === undefined ? undefined : parseJobFailure(job);
-  if (job === undefined || error === undefined) return;
-  const { store, task } = job.data;
-  log.warn('A maintenance task failed.', { store, task, error });
-  const isScheduledTask = (each: string): each is StoreTask =>
-    (STORE_TASKS as readonly string[]).includes(each);
-  if (!isScheduledTask(task)) return;
-  const [startedAt, finishedAt] = [job.processedOn ?? job.timestamp, job.finishedOn!].map((ms) =>
-    new Date(ms).toISOString(),
-  );
-  try {
-    await recordFailedRun(redis, store, task, { startedAt: startedAt!, finishedAt: finishedAt!, error });
-  } catch (cause) {
-    log.warn('Could not record the failed task in Redis.', { store, task, error: cause });
-  }
 }

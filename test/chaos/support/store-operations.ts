@@ -156,6 +156,7 @@ export function pinOrUnpin(two: TwoStores, at: Place, id: string): Operation {
     at,
     run: async (stores, _, onWait) => {
       const cluster = two.cluster(stores[at]);
+      (isPinned ? two.everPinnedIds : two.sides[at].unpinnedIds).add(id);
       if (isPinned) await pinSnapshot(cluster, id, { onWait }, two.clock.now);
       else await unpinSnapshot(cluster, id);
       known.isPinned = isPinned;

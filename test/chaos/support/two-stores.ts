@@ -11,6 +11,7 @@ import {
   type NeededObject,
   type DeletionTimings,
   readRecordWithoutDecrypting,
+  readSnapshotDecisions,
   type Store,
   tableName,
 } from '@etcd-kloset/kloset';
@@ -48,11 +49,8 @@ export interface Side {
   readonly store: Store;
   /** The snapshots in the store. The next prune may delete a forgotten one, unless it is pinned. */
   readonly snapshots: Map<string, Known>;
-  /**
-   * Snapshots that were pinned after a prune had deleted their record. They are pinned once they are copied
-   * back.
-   */
-  readonly latePins: Set<string>;
+  /** The snapshots that an operation has tried to unpin. A copy takes that decision to the other store. */
+  readonly unpinnedIds: Set<string>;
   /** The snapshots that must restore correctly. Only deliberate damage removes one from this set. */
   readonly whole: Set<string>;
   /** The names of deliberately damaged objects that are not yet intact again. */
@@ -89,6 +87,8 @@ export function assertInvariant(holds: boolean, otherwise: string): asserts hold
 
 /** A store and its replica, with a model of the invariants that must hold after any operation. */
 export class TwoStores {
+  /** The snapshots that an operation has tried to pin in either store. */
+  readonly everPinnedIds = new Set<string>();
   readonly log: string[] = [];
   readonly clock: TestClock;
   readonly folder: string;
@@ -106,7 +106,7 @@ export class TwoStores {
     const createSide = (of: Store): Side => ({
       store: { ...of, pace: PACE },
       snapshots: new Map(),
-      latePins: new Set(),
+      unpinnedIds: new Set(),
       whole: new Set(),
       damaged: new Set(),
       isNoted: true,
@@ -184,15 +184,18 @@ export class TwoStores {
       const side = this.sides[at];
       const ranOperation = (...whats: readonly Operation['what'][]): boolean =>
         done.some((operation) => operation.at === at && whats.includes(operation.what));
-      const { snapshots, markers } = await listClusterObjects(this.cluster(side.store));
+      const listing = await listClusterObjects(this.cluster(side.store));
+      const { snapshots, markers } = listing;
+      const { pins } = await readSnapshotDecisions(this.cluster(side.store), listing, { isForRemoval: true });
+      const mayHaveCopiedPin = (id: string): boolean => ranOperation('copy') && this.everPinnedIds.has(id);
       for (const id of snapshots) {
         if (side.snapshots.has(id)) continue;
         assertInvariant(
           ranOperation('backup', 'copy'),
           `${id} appeared without a backup or copy in ${'AB'[at]!}`,
         );
-        const isPinned = side.latePins.has(id) && markers.pinned.includes(id);
-        side.snapshots.set(id, { isForgotten: markers.forgotten.includes(id), isPinned });
+
+        side.snapshots.set(id, { isForgotten: markers.forgotten.includes(id), isPinned: false });
       }
       const isIntact = await this.createIntactCheck(at);
       const isDamaged = ({ digest }: NeededObject): boolean =>
@@ -200,19 +203,20 @@ export class TwoStores {
       for (const [id, known] of side.snapshots) {
         const where = `${id} in ${'AB'[at]!}`;
         if (!snapshots.includes(id)) {
-          assertInvariant(known.isForgotten && !known.isPinned && ranOperation('prune'), `${where} is gone`);
+          const mayBeUnpinned =
+            !known.isPinned || (ranOperation('copy') && this.sides[otherStoreIndex(at)].unpinnedIds.has(id));
+          assertInvariant(known.isForgotten && mayBeUnpinned && ranOperation('prune'), `${where} is gone`);
           side.snapshots.delete(id);
-          if (markers.pinned.includes(id)) side.latePins.add(id);
           side.whole.delete(id);
           continue;
         }
-        const [isForgotten, isPinned] = [markers.forgotten.includes(id), markers.pinned.includes(id)];
+        const [isForgotten, isPinned] = [markers.forgotten.includes(id), pins.has(id)];
         assertInvariant(
           known.isForgotten || !isForgotten || ranOperation('forget'),
           `${where} was forgotten without a forget operation`,
         );
         assertInvariant(
-          known.isPinned === isPinned || ranOperation('pin'),
+          known.isPinned === isPinned || ranOperation('pin') || mayHaveCopiedPin(id),
           `${where} is ${isPinned ? '' : 'not '}pinned`,
         );
         Object.assign(known, { isForgotten, isPinned });

@@ -1,4 +1,5 @@
 import type { Principal } from '@etcd-kloset/platform';
+import { listNextDueTimes } from '@etcd-kloset/tasks';
 import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/schedules.ts';
@@ -6,7 +7,6 @@ import { type ScheduleView } from '../contract/routes/schedules.ts';
 import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import type { Page } from '../http/pagination.ts';
 import { ClustersService } from './clusters.service.ts';
-import { listNextDueTimes } from '../schedules/due-times.ts';
 
 @Controller()
 export class SchedulesController {

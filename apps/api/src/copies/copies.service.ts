@@ -18,7 +18,7 @@ import { hasSnapshot } from '../store-index/store-state.ts';
 import { type CopyState, readCopyState, mayHaveFinishedSinceScan } from './copy-state.ts';
 import { type StoreComparison } from './reconcile-copies.ts';
 import { isInStore, listReplicationTargets } from './replication-targets.ts';
-import { type IsWorthCopying, createTargetRetentionCheck } from './target-retention.ts';
+import { type IsCopyDue, createDueCopyCheck } from './target-retention.ts';
 
 /** Reports the replication state of snapshots, and retries failed copies. */
 @Injectable()
@@ -29,7 +29,7 @@ export class CopiesService {
 
   /** The latest comparison of each source store with its target, by `from/to`. `CopyTasks` updates it. */
   readonly comparisons = new Map<string, StoreComparison>();
-  readonly isWorthCopying: IsWorthCopying;
+  readonly isCopyDue: IsCopyDue;
   readonly #boot: Boot;
   readonly #storeIndex: StoreIndexService;
 
@@ -40,7 +40,7 @@ export class CopiesService {
   ) {
     this.#boot = boot;
     this.#storeIndex = storeIndex;
-    this.isWorthCopying = createTargetRetentionCheck(boot.config, clusterAccess, storeIndex);
+    this.isCopyDue = createDueCopyCheck(boot.config, clusterAccess, storeIndex);
   }
 
   /** Adds the state of the snapshot's copy in each replication target. */
@@ -99,8 +99,7 @@ export class CopiesService {
       const arrivedAt = targetStoreState?.clustersByFolder.get(clusterFolder)?.arrived.get(view.id);
       return { state: 'copied', at: arrivedAt?.toISOString() };
     }
-    if (!this.isWorthCopying({ from: view.store, to: targetStore }, snapshotLocation))
-      return { state: 'skipped' };
+    if (!this.isCopyDue({ from: view.store, to: targetStore }, snapshotLocation)) return { state: 'skipped' };
     try {
       return await this.redisMonitor.runIfAvailable(async () => {
         const state = await readCopyState(queue, targetStoreState, snapshotLocation);

@@ -1,31 +1,70 @@
+import { startBackgroundLoop } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
+import { ReadingsService } from '../inventory/readings.service.ts';
+import { BACKGROUND_QUEUES, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { CopiesService } from './copies.service.ts';
-import { startCopyReconciler } from './reconcile-copies.ts';
+import { emitLagEventOnChange, queueDueCopies } from './reconcile-copies.ts';
+import { recordCopyResults } from './record-copy-results.ts';
+import { listReplications } from './replication-targets.ts';
 
-/** Queues a copy job for every snapshot that a replication target lacks and that its retention would keep. */
+/** Queues the due copies, and stores the results. The stores show what is due, so jobs that Redis has lost are recreated. */
 @Injectable()
 export class CopyTasks extends BackgroundService {
   @Inject(BACKGROUND_QUEUES) private readonly backgroundQueues!: Queues;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(CopiesService) private readonly copies!: CopiesService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
 
   protected start(): BackgroundTask[] {
-    const { isWorthCopying, comparisons: comparisonsByStorePair } = this.copies;
-    return [
-      startCopyReconciler(
-        this.boot,
-        this.boot.redis,
-        this.backgroundQueues,
-        this.storeIndex,
-        this.indexRefresh,
-        isWorthCopying,
-        comparisonsByStorePair,
+    const { boot, storeIndex, readings } = this;
+    const { config, log, redis, stores } = boot;
+    const { isCopyDue, comparisons } = this.copies;
+    const context = { boot, storeIndex, readings, isCopyDue };
+    const replications = listReplications(config);
+    if (replications.length === 0) return [];
+    const everyMs = config.api.storeScan;
+    // Each source has a loop of its own, so that a store that hangs delays no copy.
+    const recorders = [...new Set(replications.map(({ from }) => from))].map((from) =>
+      startBackgroundLoop({ name: `replication results of ${from}`, log, everyMs }, (signal) =>
+        recordCopyResults(context, from, comparisons, signal),
       ),
-    ];
+    );
+    let unavailableStores: string[] = [];
+    const loop = startBackgroundLoop({ name: 'copies', log, everyMs }, async (signal) => {
+      const recoveredStores = unavailableStores.filter((store) => storeIndex.get(store)?.error === undefined);
+      unavailableStores = stores.names.filter((store) => storeIndex.get(store)?.error !== undefined);
+      for (const { from, to } of replications) {
+        signal.throwIfAborted();
+        const queue = this.backgroundQueues.copies.get(to)!;
+        // The source or target store is reachable again, so delayed copy jobs run now instead of after their back-off.
+        if (recoveredStores.includes(from) || recoveredStores.includes(to)) await queue.promoteJobs();
+        const comparison = await queueDueCopies(context, queue, { from, to }, signal);
+        if (comparison === undefined) continue;
+        comparisons.set(`${from}/${to}`, comparison);
+        await emitLagEventOnChange(redis, comparison, config.replication.lagAfter);
+      }
+    });
+    const listeners = [...this.backgroundQueues.copies].map(([store, queue]) => ({
+      stop: listenForFinishedJobs(redis, queue, log, {}, (copy, state) => {
+        if (state === 'failed') return;
+        queue
+          .getJob(copy)
+          .then(
+            (job) => job && this.indexRefresh.indexReportedSnapshots({ store, cluster: job.data.cluster }),
+          )
+          .then(() => loop.wake())
+          .catch((error: unknown) => {
+            log.debug('Could not index a new copy. The next scan of its store will find it.', {
+              copy,
+              error,
+            });
+          });
+      }),
+    }));
+    return [loop, ...recorders, ...listeners];
   }
 }

@@ -8,106 +8,23 @@ import {
   orRedisError,
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
-import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
+import { type Boot } from '@etcd-kloset/platform';
+import { TASKS } from '@etcd-kloset/tasks';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { COPY_STATES } from '../contract/routes/snapshots.ts';
-import { type CopyJobQueue, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
-import { type IndexRefreshService } from '../store-index/index-refresh.service.ts';
+import { type ReadingsService } from '../inventory/readings.service.ts';
+import { type CopyJobQueue } from '../queues/queues.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { countSnapshots, type StoreState } from '../store-index/store-state.ts';
 import { readCopyState, type CopyState, mayHaveFinishedSinceScan } from './copy-state.ts';
-import {
-  type Replication,
-  listReplications,
-  type SourceSnapshot,
-  listMissingCopies,
-} from './replication-targets.ts';
-import { type IsWorthCopying, excludeForgottenSnapshots } from './target-retention.ts';
+import { type Replication, type SourceSnapshot, listMissingCopies } from './replication-targets.ts';
+import { type IsCopyDue, excludeForgottenSnapshots } from './target-retention.ts';
 
-/**
- * Makes sure that every snapshot reaches its replication targets, and reports targets that lag. It compares
- * the contents of the stores, so jobs that Redis has lost are recreated.
- */
-export function startCopyReconciler(
-  { config, log }: Pick<Boot, 'config' | 'log'>,
-  redis: RedisHandle,
-  queues: Pick<Queues, 'copies'>,
-  storeIndex: Pick<StoreIndexService, 'get'>,
-  indexRefresh: Pick<IndexRefreshService, 'indexReportedSnapshots'>,
-  isWorthCopying: IsWorthCopying,
-  /** Receives the result of each comparison. */
-  comparisonsByStorePair: Map<string, StoreComparison>,
-): Background {
-  const replications = listReplications(config);
-  if (replications.length === 0) return { stop: () => Promise.resolve() };
-  const unavailableStores = new Set<string>();
-  const reconcileLoop = startBackgroundLoop(
-    { name: 'copies', log, everyMs: config.api.storeScan },
-    async (signal) => {
-      const recoveredStores = listReplicationStores(replications).filter((store) =>
-        trackStoreBecameReachable(storeIndex, unavailableStores, store),
-      );
-      for (const replication of replications) {
-        signal.throwIfAborted();
-        const { from, to } = replication;
-        const queue = queues.copies.get(to)!;
-        // The source or target store is reachable again, so delayed copy jobs run now instead of after their back-off.
-        if (recoveredStores.includes(from) || recoveredStores.includes(to)) await queue.promoteJobs();
-        const { lagAfter: lagThresholdMs } = config.replication;
-        const storeComparison = await compareStoresAndQueueCopies(
-          redis,
-          queue,
-          storeIndex,
-          replication,
-          lagThresholdMs,
-          signal,
-          isWorthCopying,
-        );
-        if (storeComparison === undefined) continue;
-        comparisonsByStorePair.set(`${from}/${to}`, storeComparison);
-        await emitLagEventOnChange(redis, storeComparison, lagThresholdMs);
-      }
-    },
-  );
-  /** Indexes a finished copy without waiting for the next scan. */
-  const indexFinishedCopy = async (store: string, queue: CopyJobQueue, copyJobId: string): Promise<void> => {
-    const job = await queue.getJob(copyJobId);
-    if (job === undefined) return;
-    await indexRefresh.indexReportedSnapshots({ store, cluster: job.data.cluster });
-    reconcileLoop.wake();
-  };
-  const listenerClosers = [...queues.copies].map(([store, queue]) =>
-    listenForFinishedJobs(redis, queue, log, {}, (copyJobId, state) => {
-      if (state === 'failed') return;
-      indexFinishedCopy(store, queue, copyJobId).catch((error: unknown) => {
-        log.debug('Could not index a new copy. The next scan of its store will find it.', {
-          copy: copyJobId,
-          error,
-        });
-      });
-    }),
-  );
-  return {
-    async stop() {
-      await Promise.all([reconcileLoop.stop(), ...listenerClosers.map((close) => close())]);
-    },
-  };
-}
-
-function listReplicationStores(
-  replications: readonly { readonly from: string; readonly to: string }[],
-): string[] {
-  return [...new Set(replications.flatMap(({ from, to }) => [from, to]))];
-}
-
-function trackStoreBecameReachable(
-  storeIndex: Pick<StoreIndexService, 'get'>,
-  unavailableStores: Set<string>,
-  store: string,
-): boolean {
-  if (storeIndex.get(store)?.error === undefined) return unavailableStores.delete(store);
-  unavailableStores.add(store);
-  return false;
+export interface CopyContext {
+  readonly boot: Pick<Boot, 'config' | 'redis' | 'stores'>;
+  readonly storeIndex: Pick<StoreIndexService, 'get'>;
+  readonly readings: Pick<ReadingsService, 'get' | 'update'>;
+  readonly isCopyDue: IsCopyDue;
 }
 
 /** The result of comparing a source store with a replication target. */
@@ -117,12 +34,10 @@ export interface StoreComparison extends Replication {
   readonly oldest: SourceSnapshot | undefined;
   /** The missing snapshots that are older than `replication.lagAfter`. */
   readonly late: readonly SourceSnapshot[];
-  /** The clusters that have a failed copy. */
-  readonly failed: readonly { readonly cluster: string; readonly error: CopyState['error'] }[];
+  /** The copies that have failed, and have not succeeded since. */
+  readonly failed: readonly (SourceSnapshot & { readonly error: CopyState['error'] })[];
 }
 
-/** A failed copy is retried after this time. */
-const FAILED_COPY_RETRY_MS = 60 * 60_000;
 const COPY_JOB_CONCURRENCY = 16;
 
 /**
@@ -131,14 +46,11 @@ const COPY_JOB_CONCURRENCY = 16;
  *
  * @returns undefined until enough has been scanned to compare the stores
  */
-async function compareStoresAndQueueCopies(
-  redis: RedisHandle,
+export async function queueDueCopies(
+  { boot: { config, redis }, storeIndex, readings, isCopyDue }: CopyContext,
   queue: CopyJobQueue,
-  storeIndex: Pick<StoreIndexService, 'get'>,
   replication: Replication,
-  lagAfterMs: number,
   signal: AbortSignal,
-  isWorthCopying: IsWorthCopying = () => true,
 ): Promise<StoreComparison | undefined> {
   const [sourceStoreState, targetStoreState] = [
     storeIndex.get(replication.from),
@@ -149,7 +61,7 @@ async function compareStoresAndQueueCopies(
   const copiesToMake = await excludeForgottenSnapshots(
     redis,
     replication.to,
-    missingCopies.filter((snapshot) => isWorthCopying(replication, snapshot)),
+    missingCopies.filter((snapshot) => isCopyDue(replication, snapshot)),
   );
   const isTargetScanned = targetStoreState?.scannedAt !== undefined;
   const copyJobStates = await mapConcurrently(copiesToMake, COPY_JOB_CONCURRENCY, async (snapshot) => {
@@ -179,10 +91,18 @@ async function compareStoresAndQueueCopies(
   const missingSnapshots = copiesWithKnownState.flatMap(({ snapshot, state }) =>
     state === 'copied' ? [] : [snapshot],
   );
-  const lateCopies = missingSnapshots.filter(({ time }) => Date.now() - time.getTime() > lagAfterMs);
-  const failedCopies = copiesToMake.flatMap(({ cluster }, index) =>
-    copyJobStates[index]!.state === 'failed' ? [{ cluster, error: copyJobStates[index]!.error }] : [],
+  const lateCopies = missingSnapshots.filter(
+    ({ time }) => Date.now() - time.getTime() > config.replication.lagAfter,
   );
+  const failedCopies = copiesToMake.flatMap((copy, index) => {
+    const { state, error } = copyJobStates[index]!;
+    if (state === 'failed') return { ...copy, error };
+    // A stored failure lasts while its copy is repeated, for example because Redis has lost the failed job.
+    const { reading } = readings.get({ name: copy.cluster, store: replication.from });
+    const { failure, failedCopy } = reading?.stored.taskResults?.copies?.body ?? {};
+    const isStored = failedCopy?.target === replication.to && failedCopy.snapshot === copy.snapshot;
+    return isStored && state !== 'copied' ? { ...copy, error: failure } : [];
+  });
   return {
     ...replication,
     states: countsByCopyState,
@@ -200,7 +120,7 @@ function createSkipRequeueCheck(source: StoreState, target: StoreState): IsSettl
   return (job, state) => {
     if (state === 'completed') return mayHaveFinishedSinceScan(job, target);
     const areBothStoresReachable = source.error === undefined && target.error === undefined;
-    return !areBothStoresReachable || Date.now() - (job.finishedOn ?? 0) < FAILED_COPY_RETRY_MS;
+    return !areBothStoresReachable || Date.now() - (job.finishedOn ?? 0) < TASKS.replication.retryMs;
   };
 }
 
@@ -215,7 +135,7 @@ async function emitCopyFailed(
 }
 
 /** Emits `copy.lagging` or `copy.recovered` when the state changes, once across all replicas. */
-async function emitLagEventOnChange(
+export async function emitLagEventOnChange(
   redis: RedisHandle,
   { from, to, late: lateCopies }: StoreComparison,
   lagAfterMs: number,

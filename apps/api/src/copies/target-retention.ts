@@ -1,67 +1,46 @@
+import { isDeepStrictEqual } from 'node:util';
 import { findForgottenSnapshots, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type RetentionRules } from '@etcd-kloset/kloset';
-import { type Configuration, selectRetentionRules, predictTargetRetention } from '@etcd-kloset/platform';
+import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform';
+import { listDueCopies } from '@etcd-kloset/tasks';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { type Replication, type SourceSnapshot } from './replication-targets.ts';
 
-/** Whether the target's retention policy would keep a snapshot. If not, copying it would be wasted work. */
-export type IsWorthCopying = (
+/** Whether the copy of a snapshot is due, according to the index of both stores. */
+export type IsCopyDue = (
   replication: Replication,
   snapshot: Pick<SourceSnapshot, 'folder' | 'snapshot'>,
 ) => boolean;
 
-interface RetainedIds {
-  readonly inTarget: readonly string[] | undefined;
-  readonly rules: RetentionRules;
-  readonly kept: ReadonlySet<string>;
+interface DueCopies {
+  readonly targetIds: readonly string[] | undefined;
+  readonly rules: RetentionRules | undefined;
+  readonly ids: ReadonlySet<string>;
 }
 
-export function createTargetRetentionCheck(
+export function createDueCopyCheck(
   config: Pick<Configuration, 'stores'>,
   clusterAccess: Pick<ClusterAccessService, 'listLastKnown'>,
   storeIndex: Pick<StoreIndexService, 'get'>,
-): IsWorthCopying {
+): IsCopyDue {
   // The array of ids keeps its identity until a snapshot is added or removed, so it works as a cache key.
-  const retentionCacheBySourceIds = new WeakMap<readonly string[], Map<string, RetainedIds>>();
+  const cache = new WeakMap<readonly string[], Map<string, DueCopies>>();
   return ({ from, to }, { folder, snapshot }) => {
-    const indexedCluster = storeIndex.get(from)?.clustersByFolder.get(folder);
-    if (indexedCluster === undefined) return true;
-    const rules = selectRetentionRules(
-      config,
-      to,
-      clusterAccess.listLastKnown().find(({ name }) => name === indexedCluster.cluster),
-    );
-    if (rules === undefined) return true;
-    const targetSnapshots = storeIndex.get(to)?.clustersByFolder.get(folder);
-    const cacheEntry = retentionCacheBySourceIds.get(indexedCluster.ids)?.get(to);
-    if (
-      cacheEntry !== undefined &&
-      cacheEntry.inTarget === targetSnapshots?.ids &&
-      cacheEntry.rules === rules
-    ) {
-      return cacheEntry.kept.has(snapshot);
-    }
-    const retainedIds = predictTargetRetention(
-      [...indexedCluster.ids, ...(targetSnapshots?.ids ?? [])],
-      rules,
-      (id) => {
-        const indexed = indexedCluster.newest.get(id) ?? targetSnapshots?.newest.get(id);
+    const [source, target] = [from, to].map((store) => storeIndex.get(store)?.clustersByFolder.get(folder));
+    if (source === undefined || snapshot === source.latest?.id) return true;
+    const definition = clusterAccess.listLastKnown().find(({ name }) => name === source.cluster);
+    const rules = selectRetentionRules(config, to, definition);
+    let due = cache.get(source.ids)?.get(to);
+    if (due === undefined || due.targetIds !== target?.ids || !isDeepStrictEqual(due.rules, rules)) {
+      const ids = listDueCopies(source.ids, target?.ids ?? [], rules, (id) => {
+        const indexed = source.newest.get(id) ?? target?.newest.get(id);
         return indexed && { proof: indexed.proof, lastUnambiguousId: indexed.insteadOf };
-      },
-    );
-    for (const each of [
-      indexedCluster.latest,
-      [...indexedCluster.newest.values()].findLast(({ proof }) => proof === 'proven'),
-    ])
-      if (each) retainedIds.add(each.id);
-    const retainedIdsByTarget =
-      retentionCacheBySourceIds.get(indexedCluster.ids) ?? new Map<string, RetainedIds>();
-    retentionCacheBySourceIds.set(
-      indexedCluster.ids,
-      retainedIdsByTarget.set(to, { inTarget: targetSnapshots?.ids, rules, kept: retainedIds }),
-    );
-    return retainedIds.has(snapshot);
+      });
+      due = { targetIds: target?.ids, rules, ids };
+      cache.set(source.ids, new Map(cache.get(source.ids)).set(to, due));
+    }
+    return due.ids.has(snapshot);
   };
 }
 

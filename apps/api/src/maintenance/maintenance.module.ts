@@ -1,5 +1,6 @@
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
+import { InventoryModule } from '../inventory/inventory.module.ts';
 import { SnapshotsModule } from '../snapshots/snapshots.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { MaintenanceController } from './maintenance.controller.ts';
@@ -10,7 +11,7 @@ import { DrillsService } from './drills.service.ts';
 
 /** Retention, pruning, checks and drills. The maintenance worker and the drill worker do the work. */
 @Module({
-  imports: [ClusterAccessModule, SnapshotsModule, StoreIndexModule],
+  imports: [ClusterAccessModule, InventoryModule, SnapshotsModule, StoreIndexModule],
   controllers: [RetentionController, MaintenanceController],
   providers: [RetentionService, MaintenanceService, DrillsService],
 })

@@ -17,6 +17,8 @@ import {
   type TASK_STATES,
   type queuedDrillSchema,
 } from '../contract/routes/maintenance.ts';
+import { InventoryService } from '../inventory/inventory.service.ts';
+import { ReadingsService } from '../inventory/readings.service.ts';
 import { Queues, requireQueue } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
@@ -30,6 +32,8 @@ export class MaintenanceService {
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
+  @Inject(InventoryService) private readonly inventory!: InventoryService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
 
   /** Queues a prune or a check ahead of its schedule. */
@@ -95,13 +99,13 @@ export class MaintenanceService {
       prune: {
         everySeconds: maintenanceConfig.pruneEvery / 1000,
         state: await readTaskState('prune'),
-        ...describeFailedRun(failedRunByTask.prune),
+        failed: this.#findFailure(store, 'prune', failedRunByTask.prune),
         ...(lastPrune === undefined ? {} : { last: lastPrune }),
       },
       check: {
         everySeconds: DAY_SECONDS,
         state: await readTaskState('check'),
-        ...describeFailedRun(failedRunByTask.check),
+        failed: this.#findFailure(store, 'check', failedRunByTask.check),
         ...(lastCheck === undefined
           ? {}
           : {
@@ -120,10 +124,23 @@ export class MaintenanceService {
       },
     };
   }
+
+  /** Returns a failure that the store could not take, or else the newest one that is still a cluster's result. */
+  #findFailure(
+    store: string,
+    task: StoreTask,
+    run: FailedRun | undefined,
+  ): MaintenanceView['prune']['failed'] {
+    if (run !== undefined && run.isStored !== true) return { ...run.error, at: run.finishedAt };
+    const failures = this.inventory.listInStore(store).flatMap((place) => {
+      const { taskResults, lastCheck } = this.readings.get(place).reading?.stored ?? {};
+      const result = taskResults?.[task];
+      if (result?.body.failure === undefined) return [];
+      const at = result.time.toISOString();
+      return task === 'check' && (lastCheck?.time ?? '') >= at ? [] : { ...result.body.failure, at };
+    });
+    return failures.sort((a, b) => (a.at < b.at ? -1 : 1)).at(-1);
+  }
 }
 
 const DAY_SECONDS = 86_400;
-
-function describeFailedRun(failed: FailedRun | undefined): Pick<MaintenanceView['prune'], 'failed'> {
-  return failed === undefined ? {} : { failed: { ...failed.error, at: failed.finishedAt } };
-}

@@ -80,6 +80,10 @@ export class ClusterEvidenceService {
     return {
       ...evidence,
       ...(reading === undefined && !isEmpty && { backups: undefined }),
+      // The comparison of the stores reports the failed copies of this installation.
+      ...(this.boot.stores.config(store).replicateTo.length > 0 && {
+        failedTasks: evidence.failedTasks?.filter(({ task }) => task !== 'copies'),
+      }),
       ...(!backsItselfUp(cluster) &&
         this.boot.stores.config(store).maintenance.paused && { failedTasks: [] }),
       backsItselfUp: backsItselfUp(cluster),

@@ -147,10 +147,10 @@ export class InstallationEvidenceService {
           // The comparison of the stores reports on replication.
           .map((each) => ({
             ...each,
-            failedTasks: each.failedTasks?.filter(({ task }) => task !== 'replication'),
+            failedTasks: each.failedTasks?.filter(({ task }) => task !== 'replication' && task !== 'copies'),
           })),
       failedTasks: [
-        // A job that failed before it could store a result is known only to Redis.
+        // A failure that the store could not take is known only to Redis.
         ...this.#listFailedOrOverdueTasks(name, lastRuns, now).filter(
           ({ task }) => !clusters.some(({ failedTasks }) => failedTasks?.some((each) => each.task === task)),
         ),
@@ -243,8 +243,8 @@ export class InstallationEvidenceService {
   ): NonNullable<StoreEvidence['failedTasks']> {
     const { paused, pruneEvery } = this.boot.stores.config(store).maintenance;
     return STORE_TASKS.flatMap((task) => {
-      const failure = lastRuns?.failed[task]?.error;
-      if (failure !== undefined) return [{ task, ...failure }];
+      const failure = lastRuns?.failed[task];
+      if (failure !== undefined) return failure.isStored === true ? [] : [{ task, ...failure.error }];
       const lastSuccessAt = lastRuns?.[task]?.finishedAt;
       const overdueAfterMs = Math.max(MAINTENANCE_LATE_MS, task === 'prune' ? 2 * pruneEvery : 0);
       const isLate =

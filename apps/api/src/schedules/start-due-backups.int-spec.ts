@@ -1,5 +1,16 @@
+import { mock } from 'node:test';
+import {
+  clusterByName,
+  DEFAULT_POLICY,
+  encryptRecord,
+  newTimestampedId,
+  recordPolicy,
+  snapshotRecordName,
+} from '@etcd-kloset/kloset';
+import { createMemoryStorage, newStore, type NewStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import { keys, readRequestState, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type RegisteredCluster } from '@etcd-kloset/platform';
+import { readUnservedSince } from '@etcd-kloset/tasks';
 import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
 import { startDueBackups, buildScheduledRequestId, type SchedulerContext } from './start-due-backups.ts';
@@ -7,7 +18,12 @@ import { startDueBackups, buildScheduledRequestId, type SchedulerContext } from 
 await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
   let started: BackupsQueueOnRedis;
   let redis: RedisHandle;
+  let made: NewStore;
+  const firstSeen: SchedulerContext['firstSeen'] = new Map();
+  const open = (name: string) => clusterByName(made.store, made.ring, name);
+  afterEach(() => mock.timers.reset());
   beforeAll(async () => {
+    made = await newStore(createMemoryStorage());
     started = await startBackupsQueue(program);
     ({ redis } = started);
   });
@@ -21,11 +37,10 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
       schedule: { cron, timeZone: 'UTC', jitterSeconds: 3600, paused: false },
     }) as RegisteredCluster;
   const lookAt = (cluster: RegisteredCluster, time: string, isSeen = true): Promise<void> => {
-    const storeIndex = {
-      get: () => ({ scannedAt: isSeen ? new Date() : undefined, clustersByFolder: new Map() }),
-    };
+    const askStore: SchedulerContext['askStore'] = async ({ name, schedule }, since, now) =>
+      isSeen ? readUnservedSince(open(name), schedule, since, now) : undefined;
     const queues = { backups: new Map([['main', started.queue]]) };
-    const parts = { redis, queues, storeIndex, metrics: METRICS } as unknown as SchedulerContext;
+    const parts = { redis, queues, askStore, firstSeen, metrics: METRICS } as unknown as SchedulerContext;
     return startDueBackups(parts, cluster, () => new Date(time));
   };
   const reported = async (name: string): Promise<string[]> =>
@@ -76,6 +91,50 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
     expect(await reported('monthly')).toEqual([]);
     await lookAt(monthly, '2026-03-02');
     expect(await reported('monthly')).toEqual(['2026-03-01T03:00:00.000Z']);
+  });
+
+  describe('after Redis was emptied', () => {
+    const at = (time: string): string => `2026-01-15T${time}:00.000Z`;
+    async function backUp(cluster: string, time: string): Promise<void> {
+      const { id, ring, store } = open(cluster);
+      const summary = sampleSummary({ id: newTimestampedId(new Date(time)), cluster, time });
+      const map = { rowChunks: [], tables: [], bucketChunks: [] };
+      await store.storage.put(snapshotRecordName(id, summary.id), encryptRecord(ring, id, summary, map, []));
+    }
+    async function countQueued(cluster: RegisteredCluster, time: string, isSeen = true): Promise<number> {
+      await redis.client.flushall();
+      await lookAt(cluster, at(time), isSeen);
+      return started.queue.count();
+    }
+
+    it('is queued again until the store has its snapshot, even if that is the first', async () => {
+      const cluster = clusterFor('first', '0 3 * * *');
+      expect(await countQueued(cluster, '02:00')).toBe(0);
+      expect(await countQueued(cluster, '03:00')).toBe(1);
+      expect(await countQueued(cluster, '03:01', false)).toBe(1);
+      expect(await countQueued(cluster, '03:20')).toBe(1);
+      await backUp('first', at('03:21'));
+      expect(await countQueued(cluster, '03:22')).toBe(0);
+    });
+
+    it('is not served by a snapshot that is dated in the future', async () => {
+      for (const time of ['01:00', '23:00']) await backUp('future', at(time));
+      expect(await countQueued(clusterFor('future', '0 3 * * *'), '04:00')).toBe(1);
+    });
+
+    it.each([
+      [true, 0],
+      [false, 1],
+    ])('is caught up unless the stored policy had paused the schedule (%s)', async (paused, count) => {
+      const cluster = clusterFor(`paused-${paused}`, '0 3 * * *');
+      const schedule = { cron: '0 3 * * *', timeZone: 'UTC', paused };
+      await backUp(cluster.name, at('01:00'));
+      mock.timers.enable({ apis: ['Date'], now: new Date(at('02:00')) });
+      await recordPolicy(open(cluster.name), { ...DEFAULT_POLICY, schedule });
+      mock.timers.setTime(Date.parse(at('04:00')));
+      await recordPolicy(open(cluster.name), { ...DEFAULT_POLICY, schedule: { ...schedule, paused: false } });
+      expect(await countQueued(cluster, '05:00')).toBe(count);
+    });
   });
 });
 

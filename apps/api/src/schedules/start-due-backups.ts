@@ -13,91 +13,68 @@ import {
   type ClusterSchedule,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
+import { isMissed, listDueSnapshots } from '@etcd-kloset/tasks';
 import { type Job } from 'bullmq';
 import { assignRequestToBackup, type Dispatched } from '../backups/assign-request-to-backup.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
-import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { computeJitterDelayMs, findLastDueTime } from './due-times.ts';
+import { computeJitterDelayMs } from './due-times.ts';
 
-/**
- * A backup that has not started this long after its due time counts as missed, for example after an outage.
- */
-export const GRACE_MS = 5 * 60_000;
+type ScheduledCluster = RegisteredCluster & { readonly schedule: ClusterSchedule };
 
 export interface SchedulerContext {
   readonly redis: RedisHandle;
   readonly queues: Pick<Queues, 'backups'>;
-  readonly storeIndex: Pick<StoreIndexService, 'get'>;
   readonly metrics: Boot['metrics'];
+  /** Calls `readUnservedSince`. It returns undefined while the store cannot be read. */
+  readonly askStore: (cluster: ScheduledCluster, knownSince: Date, now: Date) => Promise<Date | undefined>;
+  /** When this process first saw the current schedule of each cluster. */
+  readonly firstSeen: Map<string, { readonly times: string; readonly at: Date }>;
 }
 
 /**
- * The due times since `since` that need a backup now: the last missed time, which stands for all missed ones,
- * and a time that has just become due.
- */
-export function findDueTimesNeedingBackup(schedule: ClusterSchedule, since: Date, now: Date): Date[] {
-  const lastDueTime = findLastDueTime(schedule, now);
-  const lastDueTimePastGrace = isPastGracePeriod(lastDueTime, now)
-    ? lastDueTime
-    : findLastDueTime(schedule, new Date(now.getTime() - GRACE_MS - 1));
-  return (
-    lastDueTime > lastDueTimePastGrace ? [lastDueTimePastGrace, lastDueTime] : [lastDueTimePastGrace]
-  ).filter((time) => time >= since);
-}
-
-/**
- * Starts the backups that a cluster's schedule requires. Replicas may run this concurrently, because each due
- * time maps to one request id.
+ * Queues a cluster's due snapshots. Redis only remembers which times were queued, and the store decides once a time was
+ * missed or Redis has lost its data. Replicas may run this concurrently, because each due time maps to one request id.
  */
 export async function startDueBackups(
   context: SchedulerContext,
   cluster: RegisteredCluster,
   clock = (): Date => new Date(),
 ): Promise<void> {
-  const { redis, queues, storeIndex } = context;
+  const { redis, queues, askStore, firstSeen } = context;
   const { name, store, schedule } = cluster;
   const queue = queues.backups.get(store);
   if (queue === undefined) return;
-  const scheduleState = await orRedisError(redis.client.hgetall(scheduleStateKey(redis, name)));
+  const state = await orRedisError(redis.client.hgetall(scheduleStateKey(redis, name)));
   if (schedule === undefined || schedule.paused) {
-    if (scheduleState.times !== NONE) await resetScheduleState(redis, name);
+    firstSeen.delete(name);
+    if (state.times !== NONE) await resetScheduleState(redis, name);
     return;
   }
 
   // Read the clock only now, because the Redis command may have waited through an outage.
   const now = clock();
-  const storeState = storeIndex.get(store);
-  const isStoreScanned = storeState?.scannedAt !== undefined;
-  const { newest: newestSnapshot } = findNewestClusterSnapshots(storeState, name);
-  const newestSnapshotTime = newestSnapshot === undefined ? undefined : new Date(newestSnapshot.time);
-  const fingerprint = scheduleFingerprint(schedule);
-  let unhandledSince = now;
-  if (scheduleState.times === fingerprint && scheduleState.since !== undefined)
-    unhandledSince = new Date(scheduleState.since);
-  else {
-    // Without state in Redis, the cluster is new or Redis lost its data. The store's newest snapshot then
-    // shows what was missed.
-    if (scheduleState.times === undefined && !isStoreScanned) return;
-    if (scheduleState.times === undefined) unhandledSince = newestSnapshotTime ?? now;
-    await saveScheduleState(redis, name, { times: fingerprint, since: unhandledSince.toISOString() });
+  const times = `${schedule.cron} ${schedule.timeZone}`;
+  if (firstSeen.get(name)?.times !== times || state.times === NONE) firstSeen.set(name, { times, at: now });
+  const scheduled = { ...cluster, schedule };
+  const isStateLost = state.times === undefined;
+  let since = isStateLost ? firstSeen.get(name)!.at : new Date((state.times === times && state.since) || now);
+  let isDecided = true;
+  if (isStateLost || listDueSnapshots(scheduled, since, now).some((time) => isMissed(time, now))) {
+    const unservedSince = await askStore(scheduled, since, now);
+    if (unservedSince === undefined) isDecided = false;
+    else if (isStateLost || unservedSince > since) since = unservedSince;
   }
+  if (isDecided && (state.times !== times || state.since !== since.toISOString()))
+    await saveScheduleState(redis, name, { times, since: since.toISOString() });
 
-  const dueTimes = findDueTimesNeedingBackup(schedule, unhandledSince, now);
-  // A missed time stays undecided until the store is scanned, because another program may have made the
-  // backup.
-  const timesAwaitingScan = dueTimes.filter((time) => isPastGracePeriod(time, now) && !isStoreScanned);
-  for (const time of dueTimes) {
-    const isCoveredBySnapshot =
-      isPastGracePeriod(time, now) && newestSnapshotTime !== undefined && newestSnapshotTime >= time;
-    if (!timesAwaitingScan.includes(time) && !isCoveredBySnapshot)
-      await startScheduledBackup(context, queue, { ...cluster, schedule }, time, now);
-  }
-  if (dueTimes.length === 0 || timesAwaitingScan.length > 0) return;
-  await saveScheduleState(redis, name, {
-    times: fingerprint,
-    since: new Date(dueTimes.at(-1)!.getTime() + 1).toISOString(),
-  });
+  // A missed time waits for the store's answer, because another program may have made the backup.
+  const dueTimes = listDueSnapshots(scheduled, since, now).filter(
+    (time) => isDecided || !isMissed(time, now),
+  );
+  for (const time of dueTimes) await startScheduledBackup(context, queue, scheduled, time, now);
+  // `times` is left out, so that the state still counts as lost if Redis has just lost these jobs.
+  if (isDecided && dueTimes.length > 0)
+    await saveScheduleState(redis, name, { since: new Date(+dueTimes.at(-1)! + 1).toISOString() });
 }
 
 /**
@@ -107,7 +84,7 @@ export async function startDueBackups(
 export async function startScheduledBackup(
   { redis, metrics }: Pick<SchedulerContext, 'redis' | 'metrics'>,
   queue: BackupsQueue,
-  cluster: RegisteredCluster & { readonly schedule: ClusterSchedule },
+  cluster: ScheduledCluster,
   dueTime: Date,
   now: Date,
 ): Promise<Dispatched> {
@@ -118,7 +95,7 @@ export async function startScheduledBackup(
     cluster: name,
     due: dueTime.toISOString(),
   } as const;
-  if (!isPastGracePeriod(dueTime, now)) {
+  if (!isMissed(dueTime, now)) {
     const jitterDelayMs = computeJitterDelayMs(cluster, schedule);
     return assignRequestToBackup(
       redis,
@@ -154,10 +131,6 @@ export async function repeatFailedBackup(
     });
 }
 
-function isPastGracePeriod(dueTime: Date, now: Date): boolean {
-  return now.getTime() - dueTime.getTime() > GRACE_MS;
-}
-
 const KEEP_MS = 400 * 24 * 3600 * 1000;
 const NONE = 'none';
 
@@ -176,7 +149,7 @@ export async function resetScheduleState(redis: RedisHandle, name: string): Prom
 async function saveScheduleState(
   redis: RedisHandle,
   name: string,
-  scheduleState: { readonly times: string; readonly since?: string },
+  scheduleState: { readonly times?: string; readonly since?: string },
 ): Promise<void> {
   const key = scheduleStateKey(redis, name);
   await orRedisError(redis.client.hset(key, scheduleState));
@@ -185,10 +158,6 @@ async function saveScheduleState(
 
 function scheduleStateKey({ prefix }: Pick<RedisHandle, 'prefix'>, name: string): string {
   return keys.schedule(prefix, `since/${name}`);
-}
-
-function scheduleFingerprint({ cron, timeZone }: ClusterSchedule): string {
-  return `${cron} ${timeZone}`;
 }
 
 /** The placeholder request id in jobs from BullMQ's job schedulers, which earlier API versions used. */

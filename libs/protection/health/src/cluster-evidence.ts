@@ -97,7 +97,7 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
     const ageMs = +now - Date.parse(time);
     // A task that is no longer configured cannot replace its last failure.
     if (task === 'retention' && policy !== undefined && policy.retention === undefined) continue;
-    if (task === 'replication' && ageMs > MIN_TASK_OVERDUE_MS) continue;
+    if ((task === 'replication' || task === 'copies') && ageMs > MIN_TASK_OVERDUE_MS) continue;
     if (failure === undefined) {
       if (ageMs > Math.max(MIN_TASK_OVERDUE_MS, 2 * (intervals[task] ?? Infinity)))
         failedTasks.push({ task, message: `It last ran at ${time}.` });

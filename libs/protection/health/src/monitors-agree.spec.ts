@@ -117,12 +117,14 @@ const FAULTS: readonly [
     report({ type: 'drill', passed: false }),
     report({ type: 'drill', passed: true }),
   ],
-  ...(['locks', 'retention', 'prune', 'replication'] as const).map((task): (typeof FAULTS)[number] => [
-    `the task ${task} fails`,
-    'maintenance.failed',
-    () => recordTaskResult(prod.cluster, task, { failure }),
-    () => recordTaskResult(prod.cluster, task, {}),
-  ]),
+  ...(['locks', 'retention', 'prune', 'replication', 'copies'] as const).map(
+    (task): (typeof FAULTS)[number] => [
+      `the task ${task} fails`,
+      task === 'copies' ? 'copy.failed' : 'maintenance.failed',
+      () => recordTaskResult(prod.cluster, task, { failure }),
+      () => recordTaskResult(prod.cluster, task, {}),
+    ],
+  ),
   [
     'a backup fails',
     'backup.failed',

@@ -6,7 +6,15 @@ export {
   storeBackupRequest,
 } from './backup-requests.ts';
 export { type Executor, type MaintenanceTask, readLastResult, readTaskSchedule } from './due-tasks.ts';
-export { findSufficientSnapshotId } from './due-snapshot.ts';
+export { findLastDueTime, listNextDueTimes } from './cron-times.ts';
+export { findDueCopyResult, listDueCopies, type PendingCopy } from './due-copies.ts';
+export {
+  findSufficientSnapshotId,
+  GRACE_MS,
+  isMissed,
+  listDueSnapshots,
+  readUnservedSince,
+} from './due-snapshot.ts';
 export {
   runLockTask,
   runPruneTask,

@@ -36,7 +36,7 @@ export function toTaskFailure(error: unknown): TaskFailure {
  */
 export async function storeTaskResult(
   cluster: Cluster,
-  task: RecordedTask,
+  task: Exclude<RecordedTask, 'copies'>,
   result: TaskResult,
   warn: Warn,
 ): Promise<boolean> {

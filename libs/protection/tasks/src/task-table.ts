@@ -25,6 +25,7 @@ interface Task {
 
 /** Due tasks run in this order, so that data is locked and replicated before any is removed. */
 export const TASKS: Readonly<Record<TaskName, Task>> = {
+  // A cron schedule replaces the interval. See due-snapshot.ts.
   snapshot: {
     label: 'backup',
     key: 'writer',
@@ -39,7 +40,7 @@ export const TASKS: Readonly<Record<TaskName, Task>> = {
     retryMs: 6 * HOUR_MS,
     command: ['locks', 'extend'],
   },
-  // Each new snapshot also makes replication due.
+  // Each snapshot that a target lacks also makes replication due. See due-copies.ts.
   replication: {
     label: 'replication',
     key: 'writer',

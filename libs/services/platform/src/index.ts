@@ -74,7 +74,6 @@ export {
   selectAppliedPolicy,
   selectRetentionRules,
 } from './retention/configured-policy.ts';
-export { predictTargetRetention } from './retention/target-retention.ts';
 export { planRetention } from './retention/plan-retention.ts';
 export {
   type Boot,

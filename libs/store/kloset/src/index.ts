@@ -549,3 +549,6 @@ export {
   recordTampering,
   sampleForTampering,
 } from './tampering/watch-for-tampering.ts';
+export { isAwaited } from './retention/awaited-copies.ts';
+export { listIds } from './store/list-ids.ts';
+export { readSnapshotDecisions } from './markers/snapshot-decisions.ts';

@@ -4,6 +4,11 @@ import {
   DEFAULT_POLICY,
   journalPrefix,
   listJournal,
+  forgetSnapshot,
+  listClusterObjects,
+  pinSnapshot,
+  readSnapshotDecisions,
+  unpinSnapshot,
   planRepair,
   prune,
   readPolicy,
@@ -17,6 +22,7 @@ import {
   putSnapshotWithRandomChunks,
 } from '@etcd-kloset/snapshot-io/testing';
 import { copyJournal, copyPolicyToOtherKeys } from './copy-journal.ts';
+import { copySnapshot } from './copy-snapshot.ts';
 import { type CopiedStores, makeCopiedStores } from './spec-support/copied-stores.ts';
 
 const POLICY = { ...DEFAULT_POLICY, retention: { daily: 365 } };
@@ -73,5 +79,41 @@ describe('the journal', () => {
     };
     expect(await pruneAfter(399)).toEqual(['policy', 'locks', 'policy', 'locks']);
     expect(await pruneAfter(401)).toEqual(['policy', 'policy', 'locks']);
+  });
+});
+
+describe('a copy with the same keys', () => {
+  let target: Cluster;
+  let id: string;
+  beforeEach(async () => {
+    target = { ...source, store: stores.to };
+    id = (await listClusterObjects(source)).snapshots[0]!;
+  });
+  async function copyAndReadPins(): Promise<unknown> {
+    await copySnapshot(stores.from, stores.to, { cluster: source.id, snapshot: id });
+    return (await readSnapshotDecisions(target, await listClusterObjects(target))).pins.get(id);
+  }
+
+  it('takes a pin with its signer, its extension and its end, but no forgetting', async () => {
+    const until = new Date(Date.now() + 86_400_000);
+    await pinSnapshot(source, id, { until });
+    expect(await copyAndReadPins()).toEqual([{ signer: 'owner', untilMs: +until }]);
+    await pinSnapshot(source, id);
+    expect(await copyAndReadPins()).toEqual([{ signer: 'owner', untilMs: Infinity }]);
+    await unpinSnapshot(source, id);
+    await putSnapshotWithRandomChunks(stores.test, new Date().toISOString(), 1);
+    await forgetSnapshot(source, id);
+    expect(await copyAndReadPins()).toBeUndefined();
+    expect(await listTypes(target)).not.toContain('decision');
+  });
+
+  it('reverses neither an unpinning nor a pin of the target', async () => {
+    await pinSnapshot(source, id);
+    await copyAndReadPins();
+    await unpinSnapshot(target, id);
+    expect(await copyAndReadPins()).toBeUndefined();
+    await pinSnapshot(target, id);
+    await unpinSnapshot(source, id);
+    expect(await copyAndReadPins()).toHaveLength(1);
   });
 });

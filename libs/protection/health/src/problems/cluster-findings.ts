@@ -235,12 +235,19 @@ export function* findMaintenanceProblems(
       action: 'check',
     };
   for (const { task, message, advice } of failedTasks)
-    yield {
-      code: 'maintenance.failed',
-      subject: task,
-      cause: `The ${task} of the cluster's backups does not succeed: ${asSentence(message)}`,
-      remedy: advice ?? 'Read the log of the maintenance worker, or of the maintenance unit on the hosts.',
-    };
+    yield task === 'copies'
+      ? {
+          code: 'copy.failed',
+          cause: `The services could not replicate a snapshot: ${asSentence(message)}`,
+          remedy: advice ?? 'Check both stores. The copy is retried every hour.',
+        }
+      : {
+          code: 'maintenance.failed',
+          subject: task,
+          cause: `The ${task} of the cluster's backups does not succeed: ${asSentence(message)}`,
+          remedy:
+            advice ?? 'Read the log of the maintenance worker, or of the maintenance unit on the hosts.',
+        };
   if (retentionStop === undefined) return;
   const isRetentionAnomaly = retentionStop.code.startsWith('retention.');
   yield {

@@ -30,8 +30,8 @@ const schemas = {
       z.object({ cluster: z.string(), problems: z.number(), snapshots: z.number(), at: z.string() }),
     ),
   }),
-  /** The latest failure of a task since its last success. */
-  failed: z.object({ ...times, error: failure }),
+  /** The latest failure of a task since its last success. `isStored` says that the clusters' journals have it. */
+  failed: z.object({ ...times, error: failure, isStored: z.boolean().optional() }),
   /** The last failed backup of a cluster. A later backup may have succeeded. */
   backup: z.object({ cluster: z.string(), backup: z.string(), at: z.string(), error: failure }),
   /** The position of continuous backup: all changes up to `revision` and the time `until` are stored. */

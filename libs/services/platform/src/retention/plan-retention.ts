@@ -1,17 +1,17 @@
 import {
   type Cluster,
-  clusterPrefix,
   type ForgetPlan,
-  parseObjectName,
+  listIds,
   planForget,
   type RetentionRules,
   readPolicy,
+  snapshotRecordName,
 } from '@etcd-kloset/kloset';
+import { listDueCopies } from '@etcd-kloset/tasks/due-copies';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { type StorePool } from '../stores/store-pool.ts';
 import { selectAppliedPolicy, selectRetentionRules } from './configured-policy.ts';
-import { predictTargetRetention } from './target-retention.ts';
 
 interface PlannedRetention {
   readonly rules: RetentionRules;
@@ -52,6 +52,8 @@ export async function planRetention(
     rules,
     every: definition?.store === store && definition.schedule ? policy.snapshotIntervalMs : undefined,
     routineKeys: policy.massDeletion,
+    // The targets themselves are more current than the stored result of replication.
+    wantedElsewhere: context.config.stores[store]!.replicateTo.length > 0 ? new Set<string>() : undefined,
     signal,
   };
   const planIgnoringReplication = await planForget(cluster, options);
@@ -85,16 +87,13 @@ async function findSnapshotsAwaitingReplication(
   if (expiringIds.length === 0) return idsAwaitingReplication;
   const summariesById = new Map(decisions.map(({ snapshot }) => [snapshot.id, snapshot]));
   for (const target of config.stores[store]!.replicateTo) {
-    const idsInTarget = new Set<string>();
-    const { storage } = await stores.openWithoutKey(target);
-    for await (const { name } of storage.list(`${clusterPrefix(cluster.id)}snapshots/`, { signal }))
-      idsInTarget.add(parseObjectName(name).id);
-    const rules = selectRetentionRules(config, target, definition);
-    const keptIds =
-      rules &&
-      predictTargetRetention([...summariesById.keys(), ...idsInTarget], rules, (id) => summariesById.get(id));
-    for (const id of expiringIds)
-      if (!idsInTarget.has(id) && keptIds?.has(id) !== false) idsAwaitingReplication.add(id);
+    const dueIds = listDueCopies(
+      [...summariesById.keys()],
+      await listIds(await stores.openWithoutKey(target), snapshotRecordName(cluster.id, ''), signal),
+      selectRetentionRules(config, target, definition),
+      (id) => summariesById.get(id),
+    );
+    for (const id of expiringIds) if (dueIds.has(id)) idsAwaitingReplication.add(id);
   }
   return idsAwaitingReplication;
 }

@@ -1,4 +1,5 @@
 /* The results of recurring tasks. Completed checks and drills store `report` markers instead. */
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
@@ -15,15 +16,20 @@ const resultSchema = z.object({
   failure: z.object({ code: z.string(), message: z.string(), advice: z.string().optional() }).optional(),
   /** After a lock extension: every object that the cluster's restore points need is locked until this time. */
   protectedUntil: z.iso.datetime().optional(),
+  /** After replication by the services: a target may lack these snapshots, and all that are not older than `since`. */
+  awaited: z.object({ since: z.iso.datetime(), snapshots: z.array(z.string()) }).optional(),
+  /** The copy to which `failure` refers. */
+  failedCopy: z.object({ target: z.string(), snapshot: z.string() }).optional(),
 });
 
 export type TaskResult = z.infer<typeof resultSchema>;
 
 /**
  * The entry types. A `check` entry stands for a check that stored no report. Each entry describes only the store
- * to which it was written, so a copy must omit these types.
+ * to which it was written, so a copy must omit these types. `replication` is the result of the hosts' replication and
+ * `copies` that of the services. They have different targets, so neither result may replace the other.
  */
-export const RECORDED_TASKS = ['locks', 'retention', 'prune', 'check', 'replication'] as const;
+export const RECORDED_TASKS = ['locks', 'retention', 'prune', 'check', 'replication', 'copies'] as const;
 
 export type RecordedTask = (typeof RECORDED_TASKS)[number];
 
@@ -71,6 +77,9 @@ export async function recordTaskResult(
   const isUnchanged =
     previous !== undefined &&
     previous.body.failure?.code === result.failure?.code &&
-    previous.body.protectedUntil === result.protectedUntil;
-  if (!isUnchanged) await appendJournalEntry(cluster, getTaskResultType(task), result);
+    (['protectedUntil', 'awaited', 'failedCopy'] as const).every((field) =>
+      isDeepStrictEqual(previous.body[field], result[field]),
+    );
+  // A check's report may have ended the previous failure.
+  if (!isUnchanged || task === 'check') await appendJournalEntry(cluster, getTaskResultType(task), result);
 }

@@ -231,7 +231,7 @@ describe('under a compliance lock', () => {
     expect(await pinSnapshot(host, id, { until: new Date(0) })).toBeUndefined();
     await appendJournalEntry(host, DECISION_ENTRY, { action: 'unpin', snapshots: [id] });
     await putMarkerUnlessValidExists(host, 'forgotten', id, {}, now());
-    for (const name of [listNames('-decision-')[0]!, ...listNames('/pinned/')]) test.storage.hide(name);
+    for (const name of [listNames('-pin-')[0]!, ...listNames('/pinned/')]) test.storage.hide(name);
     await maintainForMonths();
     expect(Math.min(...listNeeds(older).map(lockEnd))).toBeGreaterThan(+now());
   });

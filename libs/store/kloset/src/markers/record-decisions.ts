@@ -16,6 +16,7 @@ import {
   findUnexpiredPins,
   isAboutPin,
   isForgettingUndone,
+  PIN_ENTRY,
   readDecisionEntries,
   type SnapshotDecisions,
 } from './snapshot-decisions.ts';
@@ -80,14 +81,16 @@ export async function recordPin(
   until: Date | undefined,
   now: Date,
 ): Promise<Date | undefined> {
-  const strongerUntilMs = findEndOfStrongerPins(cluster, (await readEntries(cluster)).get(id) ?? []);
+  const entries = (await readEntries(cluster)).get(id) ?? [];
+  const strongerUntilMs = findEndOfStrongerPins(cluster, entries);
   const lastExpiryMs = Math.max(strongerUntilMs, +(until ?? Infinity));
   const lastExpiry = lastExpiryMs === Infinity ? undefined : new Date(lastExpiryMs);
   const putMarker = (): Promise<'created' | 'exists'> =>
     putMarkerUnlessValidExists(cluster, 'pinned', id, { until: lastExpiry?.toISOString() }, now);
   const hasOlderMarker = (await putMarker()) === 'exists';
-  await appendJournalEntry(cluster, DECISION_ENTRY, {
+  await appendJournalEntry(cluster, PIN_ENTRY, {
     action: 'pin',
+    ends: listPinIds(entries),
     snapshots: [id],
     until: until?.toISOString(),
     supersedes: [now.toISOString(), ...(hasOlderMarker ? await readPinMarkerTimes(cluster, id) : [])],
@@ -110,7 +113,14 @@ export async function unpinSnapshot(cluster: Cluster, id: string): Promise<void>
       },
     );
   const supersedes = await readPinMarkerTimes(cluster, id);
-  if (await appendUnlessStoreFull(cluster, { action: 'unpin', snapshots: [id], supersedes })) {
+  if (
+    await appendUnlessStoreFull(cluster, {
+      action: 'unpin',
+      snapshots: [id],
+      supersedes,
+      ends: listPinIds(entries),
+    })
+  ) {
     await tryDeleteMarker(cluster, 'pinned', id);
     return;
   }
@@ -118,6 +128,10 @@ export async function unpinSnapshot(cluster: Cluster, id: string): Promise<void>
   for (const entry of entries.filter(({ body }) => isAboutPin(body)))
     await cluster.store.storage.delete(journalPrefix(cluster.id) + entry.id);
   await deleteMarker(cluster, 'pinned', id);
+}
+
+function listPinIds(entries: readonly JournalEntry<Decision>[]): string[] {
+  return entries.filter(({ body }) => body.action === 'pin').map(({ id }) => id);
 }
 
 function findEndOfStrongerPins({ ring }: Cluster, entries: readonly JournalEntry<Decision>[]): number {
@@ -140,7 +154,7 @@ async function appendUnlessStoreFull(cluster: Cluster, decision: Decision): Prom
   // This throws for a writer key, whose entry would be stored but ignored.
   cluster.ring.maintenancePrivateKey(cluster.ring.epoch);
   try {
-    await appendJournalEntry(cluster, DECISION_ENTRY, decision);
+    await appendJournalEntry(cluster, isAboutPin(decision) ? PIN_ENTRY : DECISION_ENTRY, decision);
     return true;
   } catch (error) {
     if (isStoreFull(error)) return false;

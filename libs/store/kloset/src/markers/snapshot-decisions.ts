@@ -25,11 +25,18 @@ const decisionSchema = z.object({
   until: z.string().optional(),
   /** The `time` of each `pinned` marker that this entry overrides. Any other marker is a pin by an older release. */
   supersedes: z.array(z.string()).optional(),
+  /** The ids of the pin entries that the writer knew, so that a copy ends no pin of its target. Default: all. */
+  ends: z.array(z.string()).optional(),
 });
 
 export type Decision = z.infer<typeof decisionSchema>;
 
 export const DECISION_ENTRY: JournalEntryType<Decision> = { name: 'decision', schema: decisionSchema };
+/** Pinning has a type of its own, because a copy of the store takes the pins, but must not forget anything. */
+export const PIN_ENTRY: JournalEntryType<Decision> = {
+  name: 'pin',
+  schema: decisionSchema.refine(isAboutPin),
+};
 
 export interface Pin {
   /** Infinity if the pin never expires. */
@@ -124,7 +131,11 @@ export async function readDecisionEntries(
   cluster: Cluster,
   journal: readonly JournalObject[],
 ): Promise<Pick<SnapshotDecisions, 'entriesBySnapshot'> & Pick<JournalEntries<Decision>, 'rejected'>> {
-  const { entries, rejected } = await readJournalEntries(cluster, DECISION_ENTRY, journal);
+  const results = await Promise.all(
+    [DECISION_ENTRY, PIN_ENTRY].map((type) => readJournalEntries(cluster, type, journal)),
+  );
+  const entries = results.flatMap((each) => each.entries).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const rejected = results.flatMap((each) => each.rejected);
   const entriesBySnapshot = new Map<string, JournalEntry<Decision>[]>();
   for (const entry of entries.filter(({ signer }) => signer !== 'writer'))
     for (const id of entry.body.snapshots)
@@ -141,16 +152,19 @@ export function isAboutPin({ action }: Decision): boolean {
   return action === 'pin' || action === 'unpin';
 }
 
-/** Each entry ends the earlier pins, except those of a stronger key. */
+/** Each entry ends the earlier pins that its writer knew, except those of a stronger key. */
 export function findUnexpiredPins(
   entries: readonly JournalEntry<Decision>[],
   marker: Marker | undefined,
 ): Pin[] {
-  let pins: Pin[] = [];
-  for (const { signer, body } of entries.filter((entry) => isAboutPin(entry.body))) {
-    pins = pins.filter((pin) => !isAtLeastAsStrong(signer, pin.signer));
-    if (body.action === 'pin') pins.push({ signer, untilMs: parsePinExpiry(body.until) });
+  let pinEntries: JournalEntry<Decision>[] = [];
+  for (const entry of entries.filter(({ body }) => isAboutPin(body))) {
+    pinEntries = pinEntries.filter(
+      ({ id, signer }) => !isAtLeastAsStrong(entry.signer, signer) || entry.body.ends?.includes(id) === false,
+    );
+    if (entry.body.action === 'pin') pinEntries.push(entry);
   }
+  const pins = pinEntries.map(({ signer, body }): Pin => ({ signer, untilMs: parsePinExpiry(body.until) }));
   if (
     marker !== undefined &&
     marker['undo'] !== true &&

@@ -48,7 +48,7 @@ import { type Store } from '../store/store.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 import { readPolicy } from '../policy/read-policy.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
-import { DECISION_ENTRY, readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
+import { DECISION_ENTRY, PIN_ENTRY, readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
 
 /**
  * Finds the damaged and missing objects in a store and plans how to repair each. It changes nothing, except
@@ -385,7 +385,7 @@ async function planStandaloneObjectRepair(planner: RepairPlanner, problem: Check
     });
   if (
     kind === 'journal' &&
-    object.includes(`-${DECISION_ENTRY.name}-`) &&
+    [DECISION_ENTRY, PIN_ENTRY].some(({ name }) => object.includes(`-${name}-`)) &&
     (await readSnapshotDecisions(cluster, listing, { isForRemoval: true })).doubts.length > 0
   )
     return void remainingProblems.push({

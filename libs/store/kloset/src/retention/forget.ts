@@ -8,6 +8,7 @@ import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { replaceMarker } from '../markers/markers.ts';
 import { withSummaryCache } from '../snapshots/summary-cache.ts';
 import { type BackupSchedule, chooseSnapshotsToKeep, type KeepReason } from './choose-snapshots-to-keep.ts';
+import { readAwaitedSnapshots } from './awaited-copies.ts';
 import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
 import {
   validateRetentionRules,
@@ -60,7 +61,7 @@ export interface ForgetOptions {
   readonly every?: number | undefined;
   /** The loss of these keys does not stop retention. */
   readonly routineKeys?: RoutineDeletions | undefined;
-  /** Ids of snapshots that still have to be copied to another store. */
+  /** Ids of snapshots that still have to be copied to another store. Default: those that the services have recorded. */
   readonly wantedElsewhere?: ReadonlySet<string> | undefined;
   /** Only snapshots with these labels are considered. Default: all. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
@@ -109,13 +110,16 @@ const KEEP_ALL: RetentionRules = { last: -1 };
  * @throws KlosetStoreError `retention.bad-rules`; StorageError
  */
 export async function planForget(cluster: Cluster, options: ForgetOptions): Promise<ForgetPlan> {
-  const { signal, labels = {}, wantedElsewhere: notYetCopiedIds } = options;
+  const { signal, labels = {} } = options;
   if (options.rules !== undefined) validateRetentionRules(options.rules);
   const listing = await listClusterObjects(cluster, signal);
   const journal = await listJournalForPolicy(cluster);
   const review = await reviewHistory(cluster, { listing, journal });
   const policy = getDeletionPolicy(review.stored);
   const rules = options.rules ?? policy?.retention ?? KEEP_ALL;
+  const notYetCopiedIds =
+    options.wantedElsewhere ??
+    (rules.last === -1 ? undefined : await readAwaitedSnapshots(cluster, listing, journal));
   const {
     present: presentSnapshots,
     retiredKeySnapshots,

@@ -19,7 +19,10 @@ export async function previewPolicy(
   after: ProtectionPolicy,
 ): Promise<PolicyPreview> {
   const listKeptIds = async (policy: ProtectionPolicy | undefined): Promise<Set<string>> => {
-    const { decisions } = await planForget(cluster, { rules: policy?.retention ?? { last: -1 } });
+    const { decisions } = await planForget(cluster, {
+      rules: policy?.retention ?? { last: -1 },
+      wantedElsewhere: new Set(),
+    });
     // The reason `policy` refers to the stored policy, which is about to be replaced.
     return new Set(
       decisions

@@ -302,7 +302,9 @@ async function findIndirectViolations(evidence: Evidence): Promise<PolicyViolati
 function findUnpinning({ entriesBySnapshot }: Evidence): PolicyViolation[] {
   return [...entriesBySnapshot].flatMap(([id, entries]) => {
     const pin = entries.findLast(({ signer, body }) => signer === 'owner' && isAboutPin(body));
-    const unpin = entries.findLast(({ body }) => body.action === 'unpin');
+    const unpin = entries.findLast(
+      ({ body }) => body.action === 'unpin' && body.ends?.includes(pin?.id ?? '') !== false,
+    );
     return pin?.body.action === 'pin' &&
       unpin !== undefined &&
       unpin.id > pin.id &&

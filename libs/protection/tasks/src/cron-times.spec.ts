@@ -1,7 +1,7 @@
 import { CronExpressionParser } from 'cron-parser';
 import fc from 'fast-check';
-import { findLastDueTime, listNextDueTimes } from './due-times.ts';
-import { findDueTimesNeedingBackup } from './start-due-backups.ts';
+import { findLastDueTime, listNextDueTimes } from './cron-times.ts';
+import { listDueSnapshots } from './due-snapshot.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
@@ -115,8 +115,8 @@ describe('due times', () => {
           const since = due.filter((time) => time >= from - distance && time <= from);
           const [late, now] = [since.filter((time) => from - time > 5 * MINUTE_MS), since.at(-1)];
           const wanted = new Set([late.at(-1), now].filter((time) => time !== undefined));
-          const served = findDueTimesNeedingBackup(
-            { ...schedule, jitterSeconds: 0, paused: false },
+          const served = listDueSnapshots(
+            { schedule: { ...schedule, paused: false } },
             new Date(from - distance),
             new Date(from),
           );

@@ -1,0 +1,4 @@
+export { NAMESPACE, planRunWithApi } from '../restores/spec-support/plan-run-with-api.ts';
+export { buildResourcePath } from '../resources/api-group.ts';
+export { openController } from '../open-controller.ts';
+export { FakeKube } from './fake-kube.ts';
