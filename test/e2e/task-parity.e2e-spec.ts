@@ -11,6 +11,7 @@ import {
   encodeCredential,
   encryptRecord,
   issueMaintenanceCredential,
+  issueWriterCredential,
   listJournal,
   listSnapshots,
   newTimestampedId,
@@ -107,6 +108,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
       writeFileSync(file(name, CONFIG_FILES.settings), JSON.stringify(settings));
     }
     writeFileSync(file('key'), encodeCredential(issueMaintenanceCredential(bundle)), { mode: 0o600 });
+    writeFileSync(file('writer'), encodeCredential(issueWriterCredential(bundle)), { mode: 0o600 });
     boot = await createServiceInfrastructure({
       service: 'store-keeper',
       config: buildConfigurationFromObject({
@@ -329,7 +331,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
         if (listDueSnapshots({ schedule }, since, new Date()).length > 0) dueHours.services.push(hour);
         const output = await runUnit(
           HOSTS[index % 3]!,
-          { ETCD_KLOSET_ENDPOINTS: etcd.endpoints.join() },
+          { ETCD_KLOSET_ENDPOINTS: etcd.endpoints.join(), ETCD_KLOSET_KEY_FILE: file('writer') },
           0,
           'backup',
         );

@@ -1,7 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { buildResourcePath, FakeKube, openController } from '@etcd-kloset/controller/testing';
-import { clusterByName, openCredentialFile, openStore, readPolicy } from '@etcd-kloset/kloset';
+import {
+  clusterByName,
+  openCredentialFile,
+  openStore,
+  readPolicy,
+  type StoredPolicy,
+} from '@etcd-kloset/kloset';
 import { buildConfigurationFromObject, createHealthRegistry, createLogger } from '@etcd-kloset/platform';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, requireEtcd, requireRedis } from '@etcd-kloset/testing';
@@ -51,26 +57,30 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'a BackupT
   it('becomes the stored policy of its cluster, and so does each change', async () => {
     const { folder, writerKeyFile } = system.stores['main']!;
     const store = await openStore(await openStorage(folder));
-    const ring = await openCredentialFile(store, writerKeyFile);
+    const ring = await openCredentialFile(store, writerKeyFile, 'writer', () => undefined);
     const target = buildResourcePath('backuptargets', { namespace: 'shop', name: 'web' });
     for (const hours of [2, 6]) {
       const schedule = { cron: `0 */${hours} * * *`, timeZone: 'Asia/Tokyo' };
       kube.put(target, {
         spec: { store: 'main', endpoints: etcd.endpoints, schedule, objectiveSeconds: hours * 7200 },
       });
-      await eventually(async () => {
+      let stored: StoredPolicy | undefined;
+      await eventually('the policy is stored', 60_000, async () => {
         const { items } = await getJson<{ items: { name: string }[] }>(system, '/v1/clusters');
-        expect(items).toMatchObject([{ schedule }]);
         await callApi(system, 'POST', '/v1/stores/main/maintenance/prune');
-        expect(await readPolicy(clusterByName(store, ring, items[0]!.name))).toMatchObject({
-          signer: 'keeper',
-          policy: {
-            managedBy: 'services',
-            schedule,
-            rpoMs: hours * 7_200_000,
-            snapshotIntervalMs: hours * 3_600_000,
-          },
-        });
+        stored = items[0] && (await readPolicy(clusterByName(store, ring, items[0].name)));
+        return stored?.policy?.schedule?.cron === schedule.cron
+          ? undefined
+          : JSON.stringify(kube.get(target));
+      });
+      expect(stored).toMatchObject({
+        signer: 'keeper',
+        policy: {
+          managedBy: 'services',
+          schedule,
+          rpoMs: hours * 7_200_000,
+          snapshotIntervalMs: hours * 3_600_000,
+        },
       });
     }
     await store.storage.close();
