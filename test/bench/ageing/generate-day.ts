@@ -6,7 +6,9 @@
  */
 /* eslint-disable @nx/enforce-module-boundaries -- The generator writes the store's format directly. */
 import { hash, randomBytes } from 'node:crypto';
-import { type SegmentDescription } from '@etcd-kloset/kloset';
+import { DEFAULT_SETUP_POLICY, type SegmentDescription } from '@etcd-kloset/kloset';
+import { EVIDENCE_ENTRY } from '../../../libs/store/kloset/src/audit/backup-evidence.ts';
+import { computeLockSchedule } from '../../../libs/store/kloset/src/locks/lock-schedule.ts';
 import {
   putHeaderIndexIfItFits,
   toIndexEntry,
@@ -44,7 +46,7 @@ import { TRAILER_BYTES } from '../../../libs/store/kloset/src/crypto/digests.ts'
 import { findNewestSnapshot } from '../../../libs/store/kloset/src/snapshots/find-newest-snapshot.ts';
 import { listIds } from '../../../libs/store/kloset/src/store/list-ids.ts';
 import { type Followers } from './followers.ts';
-import { DAY_MS, HOSTS, HOUR_MS, type Installation, MINUTE_MS } from './installation.ts';
+import { DAY_MS, HOSTS, HOUR_MS, type Installation, LOCK_DAYS, MINUTE_MS } from './installation.ts';
 
 export class DayGenerator {
   readonly #installation: Installation;
@@ -61,6 +63,26 @@ export class DayGenerator {
     this.#followers = followers;
   }
 
+  /** Writes what retention leaves of a day whose locks have expired: its results, and the last snapshot of a week or month. */
+  async generateExpiredDay(dayMs: number, daysLeft: number): Promise<void> {
+    const installation = this.#installation;
+    installation.advanceTo(dayMs + 2 * HOUR_MS);
+    await writeLastingEntries(installation.owner);
+    const tomorrow = new Date(dayMs + DAY_MS);
+    const isWeekly = tomorrow.getUTCDay() === 1 && daysLeft <= 7 * DEFAULT_SETUP_POLICY.retention.weekly;
+    if (!isWeekly && tomorrow.getUTCDate() !== 1) return;
+    installation.advanceTo(dayMs + 23 * HOUR_MS);
+    await this.#writeUnloggedKey();
+    await installation.runUnit(HOSTS[0], 'backup');
+  }
+
+  /** Writes to etcd at a time whose change log has expired. */
+  async #writeUnloggedKey(): Promise<void> {
+    await this.#followers.write();
+    await this.#followers.closeSegment(() => Promise.resolve(newTimestampedId(new Date())));
+  }
+
+  /** @param segmentsPerHour 0 for a day whose change log has expired */
   async generate(dayMs: number, segmentsPerHour: number): Promise<void> {
     const installation = this.#installation;
     const { owner } = installation;
@@ -70,7 +92,7 @@ export class DayGenerator {
       const hourMs = dayMs + hour * HOUR_MS;
       installation.advanceTo(hourMs + 10_000);
       if (hour === 23) {
-        await this.#followers.compact();
+        await (segmentsPerHour === 0 ? this.#writeUnloggedKey() : this.#followers.compact());
         await installation.runUnit(HOSTS[0], 'backup');
         for (const [id, parts] of this.#withheldRecords)
           await installation.putBackdated(snapshotRecordName(owner.id, id), parts, +parseIdTime(id));
@@ -80,11 +102,22 @@ export class DayGenerator {
       if (hour === 2) {
         const expiredIds = this.#copiedIds.length > 2 ? this.#copiedIds.shift()! : [];
         await recordForgetting(owner, expiredIds, 'retention', new Date());
-        await writeDailyEntries(owner);
+        await writeLastingEntries(owner);
+        for (const type of ['changed', 'changed', 'stored'] as const) await announceChange(owner, type);
       }
       await this.#writeChangeLog(hourMs, segmentsPerHour);
     }
     this.#copiedIds.push(copiedIds);
+    // The locks of an hourly snapshot are extended once before it is forgotten.
+    for (const version of installation.bucket.objects.values())
+      if (+version.modified >= dayMs && /\/(chunks|tables|snapshots)\//.test(version.name))
+        version.lockedUntil = computeLockSchedule(LOCK_DAYS, 'whole', new Date(dayMs + DAY_MS)).renewUntil;
+    if (segmentsPerHour > 0) await this.#mergeAndIndex(dayMs);
+  }
+
+  async #mergeAndIndex(dayMs: number): Promise<void> {
+    const installation = this.#installation;
+    const { owner } = installation;
     for (const ofOneHour of Map.groupBy(await listOrdinaryObjects(owner, dayMs), ({ id }) =>
       getIdHourPrefix(id),
     ).values()) {
@@ -126,16 +159,9 @@ export class DayGenerator {
         index === 0 ? putSegment(writer, description, rows, new Date()) : this.#putHeartbeat(description),
       );
       // The index of the whole day supersedes these, so nothing reads their content.
-      if (index % 15 === 14) {
-        const untilMs = hourMs + (index + 1) * MINUTE_MS;
-        await putHeaderIndexIfItFits(
-          writer,
-          { fromMs: untilMs - 15 * MINUTE_MS, untilMs },
-          [],
-          [],
-          undefined,
-        );
-      }
+      const minutes = index === 59 ? [59, 60] : index % 5 === 4 ? [index + 1] : [];
+      for (const minute of minutes)
+        await putHeaderIndexIfItFits(writer, { fromMs: hourMs, untilMs: hourMs + minute * MINUTE_MS }, [], [], undefined);
     }
   }
 
@@ -190,9 +216,10 @@ export class DayGenerator {
   }
 }
 
-/** Appends the results and notices that one run of the maintenance unit leaves in the journal. */
-export async function writeDailyEntries(cluster: Cluster): Promise<void> {
+/** Appends the entries of one run of the maintenance unit that the journal keeps for 400 days. */
+async function writeLastingEntries(cluster: Cluster): Promise<void> {
   for (const task of ['locks', 'retention', 'prune'] as const)
     await appendJournalEntry(cluster, getTaskResultType(task), {});
-  for (const type of ['changed', 'stored'] as const) await announceChange(cluster, type);
+  if (Math.floor(Date.now() / DAY_MS) % 2 === 0)
+    await appendJournalEntry(cluster, EVIDENCE_ENTRY, { listedAt: new Date().toISOString(), snapshots: [], testRestores: [] });
 }

@@ -8,11 +8,13 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
+import { deserialize, serialize } from 'node:v8';
 import {
   type Cluster,
   clusterByName,
   createCredentialRing,
   DEFAULT_SETUP_POLICY,
+  openStore,
   parseCredential,
   recordPolicy,
   writeMonitoringRecord,
@@ -26,11 +28,18 @@ export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
 export const DAY_MS = 24 * HOUR_MS;
 export const HOSTS = ['cp1', 'cp2', 'cp3'] as const;
-const LOCK_DAYS = 30;
+export const LOCK_DAYS = 30;
+
+interface SavedInstallation {
+  readonly startMs: number;
+  readonly nowMs: number;
+  readonly files: readonly (readonly [name: string, text: string])[];
+  readonly versions: readonly NonNullable<ReturnType<MemoryStorage['objects']['get']>>[];
+}
 
 export class Installation {
   /** Midnight before the first backup. */
-  readonly startMs = Math.ceil(Date.now() / DAY_MS + 1) * DAY_MS;
+  startMs = Math.ceil(Date.now() / DAY_MS + 1) * DAY_MS;
   readonly bucket: MemoryStorage;
   readonly meter: Meter;
   readonly folder: string;
@@ -115,6 +124,31 @@ export class Installation {
       };
       this.#writeFile(`${name}/setup.json`, JSON.stringify(settings));
     }
+  }
+
+  /** Saves the bucket, the clock and the hosts' keys. The keys protect only this model. */
+  save(file: string): void {
+    const names = ['passphrase', 'writer.key', 'keeper.key', ...HOSTS.map((host) => `${host}/setup.json`)];
+    const saved: SavedInstallation = {
+      startMs: this.startMs,
+      nowMs: this.#nowMs,
+      files: names.map((name) => [name, readFileSync(this.#locate(name), 'utf8')]),
+      versions: [...this.bucket.objects.values()].sort((a, b) => (a.name < b.name ? -1 : 1)),
+    };
+    writeFileSync(file, serialize(saved));
+  }
+
+  /** Takes the place of {@link install}. The owner's handle then has only the maintenance key. */
+  async load(file: string): Promise<void> {
+    const { startMs, nowMs, files, versions } = deserialize(readFileSync(file)) as SavedInstallation;
+    [this.startMs, this.#nowMs] = [startMs, nowMs];
+    for (const [name, text] of files) this.#writeFile(name, text);
+    for (const { name, bytes, modified, lockedUntil } of versions)
+      Object.assign(this.bucket.overwrite(name, bytes), { modified, lockedUntil });
+    const store = await openStore(this.bucket);
+    this.#variables['ETCD_KLOSET_STORE_ID'] = store.id;
+    const credential = parseCredential(readFileSync(this.#locate('keeper.key'), 'utf8'), 'keeper.key');
+    this.owner = clusterByName(store, createCredentialRing(credential), 'prod');
   }
 
   /** As under systemd, each unit of each host has its own state and cache. */

@@ -4,8 +4,9 @@ import { connectEtcd } from '@etcd-kloset/etcd';
 import { findNewestSnapshot } from '@etcd-kloset/kloset';
 import { EtcdCluster } from '@etcd-kloset/testing';
 import { Followers, KEY_COUNT, writeKey } from './followers.ts';
-import { DayGenerator, writeDailyEntries } from './generate-day.ts';
-import { DAY_MS, HOSTS, HOUR_MS, Installation, MINUTE_MS } from './installation.ts';
+import { DayGenerator } from './generate-day.ts';
+import { DAY_MS, HOSTS, HOUR_MS, Installation, LOCK_DAYS, MINUTE_MS } from './installation.ts';
+import { type Log, measureRestores, measureStatus } from './measure-commands.ts';
 import { DAILY_TASKS, formatCounts, priceRequests, type Usage } from './meter.ts';
 
 export interface AgeingOptions {
@@ -17,7 +18,9 @@ export interface AgeingOptions {
   /** The number of days before the measured one on which the backup, follow and maintenance units really run. */
   readonly realDays: number;
   readonly hostFiles: number;
-  readonly log: (line: string) => void;
+  /** The file that receives the aged bucket. */
+  readonly saveTo: string | undefined;
+  readonly log: Log;
 }
 
 export interface AgeingResult {
@@ -26,13 +29,15 @@ export interface AgeingResult {
     string,
     { readonly requests: number; readonly dollars: number; readonly bytes: number }
   >;
-  readonly restoreRequests: readonly number[];
+  readonly restoreRequests: Record<string, number>;
   readonly statusRequests: readonly number[];
   readonly versions: number;
+  /** How many versions the last 24 hours added, and how many the measured prune deleted. */
+  readonly turnover: { readonly added: number; readonly deleted: number };
 }
 
-/** Prune has deleted the hourly snapshots and the change log of all earlier days. */
-const FULL_RATE_DAYS = 36;
+/** Prune has deleted the segments, and the hourly snapshots, of the days before these. */
+const KEPT_DAYS = { segments: 34, snapshots: 43 };
 /** Each host lists everything after the daily maintenance, and once more when that listing has become too old. */
 const FULL_ROUNDS_PER_DAY = 2;
 
@@ -49,8 +54,11 @@ export async function measureAge(options: AgeingOptions): Promise<AgeingResult> 
     await installation.runUnit(HOSTS[0], 'backup');
     const base = (await findNewestSnapshot(installation.owner, () => true))!;
     const followers = new Followers(installation, client, watchClient, base);
-    await passDays(installation, followers, options);
-    return await measureDay(installation, followers, options);
+    const statusRequests = await passDays(installation, followers, options);
+    const routine = await measureDay(installation, followers, options);
+    if (options.saveTo !== undefined) installation.save(options.saveTo);
+    statusRequests.push(await measureStatus(installation, options.log));
+    return { ...routine, statusRequests, restoreRequests: await measureRestores(installation, options.log) };
   } finally {
     client.close();
     watchClient.close();
@@ -58,40 +66,49 @@ export async function measureAge(options: AgeingOptions): Promise<AgeingResult> 
   }
 }
 
+/** @returns the requests of `status` late on the real days, when it has the most indexes and segments to read */
 async function passDays(
   installation: Installation,
   followers: Followers,
   { days, realDays, oldSegments, log }: AgeingOptions,
-): Promise<void> {
+): Promise<number[]> {
   const generator = new DayGenerator(installation, followers);
+  const statusRequests: number[] = [];
   for (let day = 0; day < days; day++) {
     const dayMs = installation.startMs + day * DAY_MS;
     const daysLeft = days - day;
-    if (daysLeft > FULL_RATE_DAYS) {
-      // Only weekly and monthly snapshots remain of these days, so the units run once a week.
-      installation.advanceTo(dayMs + 2 * HOUR_MS);
-      if (day % 7 === 0) {
-        await followers.runMinute();
-        await followers.compact();
-        await installation.runUnit(HOSTS[0], 'backup');
-        await installation.runUnit(HOSTS[0], 'maintenance');
-      } else await writeDailyEntries(installation.owner);
-      if (day % 56 === 0) log(`versions on day ${day}: ${formatCounts(listVersions(installation, 0))}`);
-      continue;
-    }
-    if (daysLeft > realDays) {
-      await generator.generate(dayMs, oldSegments);
-      if (daysLeft % 7 === 0) await installation.runOnHost(HOSTS[0], ['locks', 'extend']);
-    } else {
+    // Prune deletes chunks two days after their records, so the measured run needs one before that.
+    if (daysLeft === 2 && days > KEPT_DAYS.snapshots)
+      await installation.runOnHost(HOSTS[0], ['prune'], {
+        ETCD_KLOSET_CACHE_DIR: path.join(installation.folder, HOSTS[0], 'maintenance/cache'),
+      });
+    if (daysLeft > KEPT_DAYS.snapshots) await generator.generateExpiredDay(dayMs, daysLeft);
+    else if (daysLeft > realDays)
+      await generator.generate(dayMs, daysLeft > KEPT_DAYS.segments ? 0 : oldSegments);
+    else {
       await runMinutes(installation, followers, dayMs, 160);
       await installation.runUnit(HOSTS[0], 'maintenance');
-      await runMinutes(installation, followers, dayMs + 160 * MINUTE_MS, 1280);
+      await runMinutes(installation, followers, dayMs + 160 * MINUTE_MS, 1279);
+      statusRequests.push(await measureStatus(installation, log));
+      await runMinutes(installation, followers, dayMs + DAY_MS - MINUTE_MS, 1);
     }
     if (daysLeft <= realDays + 1)
       log(
         `written on a ${daysLeft > realDays ? 'generated' : 'real'} day: ${formatCounts(listVersions(installation, dayMs))}`,
       );
   }
+  spreadRenewals(installation);
+  return statusRequests;
+}
+
+/** The first real lock extension has renewed all old objects at once. Daily runs would renew an eighth of them each. */
+function spreadRenewals({ bucket }: Installation): void {
+  const dueMs = Date.now() + (LOCK_DAYS + 1) * DAY_MS;
+  const renewed = [...bucket.objects.values()].filter(
+    ({ modified, lockedUntil }) => +modified < Date.now() - 10 * DAY_MS && +lockedUntil! > dueMs,
+  );
+  for (const [index, version] of renewed.entries())
+    version.lockedUntil = new Date(dueMs + (index % 8) * DAY_MS);
 }
 
 /** @param monitor runs when the status timer fires. Without it, only the first host's backup timer fires */
@@ -119,7 +136,7 @@ async function measureDay(
   installation: Installation,
   followers: Followers,
   { days, minutes, log }: AgeingOptions,
-): Promise<AgeingResult> {
+): Promise<Pick<AgeingResult, 'units' | 'versions' | 'turnover'>> {
   const { meter } = installation;
   let timeMs = installation.startMs + days * DAY_MS;
   const run = async (count: number, monitor?: Parameters<typeof runMinutes>[4]): Promise<void> => {
@@ -142,65 +159,31 @@ async function measureDay(
 
   // The first rounds fill the hosts' caches.
   await run(157);
+  // Once a day, the backup unit of each host reads the policy.
+  meter.usageByUnit.clear();
+  for (const host of HOSTS.slice(1)) await installation.runUnit(host, 'backup');
+  record('backup, policy', meter.usageByUnit.get('backup')!, HOSTS.length / 2);
   await run(HOSTS.length, runStatusUnit);
   meter.usageByUnit.clear();
+  const versionsBefore = listVersions(installation, 0);
   await installation.runUnit(HOSTS[0], 'maintenance');
+  const deleted = versionsBefore.filter((name) => !installation.bucket.history.has(name));
+  log(`deleted: ${formatCounts(deleted)}`);
   await run(HOSTS.length, runStatusUnit);
   for (const [unit, usage] of meter.usageByUnit) if (DAILY_TASKS.includes(unit)) record(unit, usage, 1);
   record('status, full rounds', meter.usageByUnit.get('status')!, FULL_ROUNDS_PER_DAY);
-  // Each of the other hosts finds nothing due, except that it extends the locks itself once a week.
-  meter.usageByUnit.clear();
-  await installation.runUnit(HOSTS[1], 'maintenance');
-  record('other hosts', meter.usageByUnit.get(DAILY_TASKS[0]!)!, 2 / 7);
-  await run(HOSTS.length, runStatusUnit);
+  // Each of the other hosts finds nothing due, except that it reads all locks itself once a week.
+  const lockExtension = meter.usageByUnit.get(DAILY_TASKS[0]!)!;
+  const reads = lockExtension.requests.filter((request) => !/^(lock |list-versions .*[^/]$)/.test(request));
+  record('locks, other hosts', { ...lockExtension, requests: reads }, 2 / 7);
 
   meter.usageByUnit.clear();
-  const statusRequests: number[] = [];
-  await run(minutes, async (host, minute) => {
-    await runStatusUnit(host);
-    // The number of segments and indexes to read is lowest just after an hour, and highest just before.
-    if (![2, 22, 59].includes(minute)) return;
-    const { requests } = await meter.measure(() => installation.runOnHost(host, ['status', '--no-cache']));
-    statusRequests.push(requests.length);
-    log(`status at minute ${minute}: ${formatCounts(requests)}`);
-  });
+  await run(minutes, runStatusUnit);
   for (const [unit, usage] of meter.usageByUnit) record(unit, usage, 1440 / minutes);
   const versions = listVersions(installation, 0);
   log(`versions: ${formatCounts(versions)}`);
-  return {
-    units,
-    statusRequests,
-    versions: versions.length,
-    restoreRequests: await measureRestores(installation, days, log),
-  };
-}
-
-/** The points lie shortly before a daily snapshot, where the replay is longest. A lock keeps the change log for 30 days. */
-async function measureRestores(
-  installation: Installation,
-  days: number,
-  log: AgeingOptions['log'],
-): Promise<number[]> {
-  const times = [6, 29]
-    .filter((daysAgo) => daysAgo < days)
-    .map((daysAgo) => installation.startMs + (days - daysAgo) * DAY_MS - 210 * MINUTE_MS)
-    .concat(Date.now() - 50 * MINUTE_MS)
-    .map((timeMs) => new Date(timeMs).toISOString());
-  const { revision } = (await findNewestSnapshot(installation.owner, () => true))!;
-  const counts: number[] = [];
-  for (const point of [
-    [],
-    ...['now', ...times].map((time) => ['--time', time]),
-    ['--revision', String(revision - 5)],
-  ]) {
-    const file = path.join(installation.folder, `restored-${counts.length}.db`);
-    const { requests } = await installation.meter.measure(() =>
-      installation.runAsOwner(['restore', 'latest', ...point, '-o', file]),
-    );
-    counts.push(requests.filter((request) => !/^get .*\/chunks\//.test(request)).length);
-    log(`restore ${point.join(' ')}: ${formatCounts(requests)}`);
-  }
-  return counts;
+  const added = listVersions(installation, Date.now() - DAY_MS).length;
+  return { units, versions: versions.length, turnover: { added, deleted: deleted.length } };
 }
 
 /** Returns an object's name once for each of its versions and delete markers. */

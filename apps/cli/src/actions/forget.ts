@@ -1,6 +1,7 @@
 import {
   acceptSnapshotAnomalies,
   withMarkersBufferedIfFull,
+  withSharedChangeLogReads,
   findSnapshot,
   forgetSnapshot,
   type ForgetPlan,
@@ -46,7 +47,8 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
       'See `etcd-kloset snapshots --forgotten`.',
     );
   return withStore<ExitCode>(invocation, 'keep', async (openedStore, ring) => {
-    const store = options.prune === true ? withMarkersBufferedIfFull(openedStore) : openedStore;
+    const store =
+      options.prune === true ? withMarkersBufferedIfFull(withSharedChangeLogReads(openedStore)) : openedStore;
     // Fails early with a writer key.
     ring.maintenancePrivateKey(ring.epoch);
     await requireKnownClusterName(store, ring, options.cluster);

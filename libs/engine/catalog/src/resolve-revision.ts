@@ -32,7 +32,7 @@ export async function resolveRestorePointAtRevision(
   revision: number,
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
-  const { ranges, history } = await readRestorePoints(cluster, signal);
+  const { ranges, history } = await readRestorePoints(cluster, signal, revision);
   const currentTimeline = findCurrentTimeline(history.timelines)!;
   const latestSnapshot = currentTimeline.snapshots.at(-1)!;
   const revisionLocations = findRevisionInTimelines(ranges, revision);

@@ -22,9 +22,9 @@ import {
 import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { readChangeLogReports } from './change-log-verification-reports.ts';
 import { listChangeLogDamage } from './change-log-damage.ts';
-import { findCurrentTimeline } from './current-timeline.ts';
+import { findCurrentTimeline, readRecentHistory } from './current-timeline.ts';
 import { findKnownDamagedIds } from './known-damage.ts';
-import { chooseBaseSnapshot, listIntactRanges, type RestoreRange } from './restore-ranges.ts';
+import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges, type RestoreRange } from './restore-ranges.ts';
 
 export interface SnapshotCatalog {
   /** The snapshots that are not forgotten, backdated or written with a revoked key, in the order of their creation. */
@@ -81,16 +81,18 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
 /**
  * Lists everything that can be restored for a cluster. It needs no owner key.
  *
+ * @param sinceRevision lets the result omit the history before this revision, if the cluster has had only one timeline
  * @throws StorageError; the signal's reason
  */
 export async function readRestorePoints(
   uncachedCluster: Cluster,
   signal?: AbortSignal,
+  sinceRevision = 0,
 ): Promise<RestorePointCatalog> {
   const cluster = withReadMemo(uncachedCluster);
   const catalog = await readSnapshotCatalog(cluster);
   const latestSnapshot = catalog.intactSnapshots.at(-1);
-  const history = await readTimelinesAndAllSegments(cluster, catalog.intactSnapshots, signal);
+  const history = (await readUnbrokenHistorySince(cluster, catalog.intactSnapshots, sinceRevision, signal)) ?? (await readTimelinesAndAllSegments(cluster, catalog.intactSnapshots, signal));
   const { timelines } = history;
   const currentTimeline = findCurrentTimeline(timelines);
   const damagedIds = await findKnownDamagedIds(cluster, timelines, signal);
@@ -147,6 +149,35 @@ export async function readRestorePoints(
         .map(({ id }) => `snapshot ${id} is left out, because an object that it needs is missing or corrupt`),
     ],
   };
+}
+
+/**
+ * Reads the history from the last snapshot before a revision on.
+ *
+ * @returns undefined if older snapshots or segments may matter, because of another timeline, a gap or damage
+ */
+async function readUnbrokenHistorySince(
+  cluster: Cluster,
+  snapshots: readonly SnapshotSummary[],
+  revision: number,
+  signal: AbortSignal | undefined,
+): Promise<StoredHistory | undefined> {
+  const baseIndex = snapshots.findLastIndex((each) => each.revision < revision);
+  const isOneTimeline = snapshots.slice(1).every((each, index) => continuesSnapshot(each, snapshots[index]!));
+  if (baseIndex < 1 || !isOneTimeline) return undefined;
+  const history = await readRecentHistory(cluster, snapshots.slice(baseIndex), () => Promise.resolve(snapshots), signal);
+  const { timelines } = history;
+  if (timelines.length > 1 || (await findKnownDamagedIds(cluster, timelines, signal)).size > 0) return undefined;
+  return chooseBaseSnapshot(listRestoreRanges(timelines[0]!), revision) && history;
+}
+
+function continuesSnapshot(next: SnapshotSummary, previous: SnapshotSummary): boolean {
+  return (
+    next.lastUnambiguousId === undefined &&
+    next.etcd.clusterId === previous.etcd.clusterId &&
+    next.etcd.timeline === previous.etcd.timeline &&
+    (next.etcd.linkedRevision ?? 0) > 0 && next.revision >= previous.revision
+  );
 }
 
 /** A timeline in which a revision can be restored. */

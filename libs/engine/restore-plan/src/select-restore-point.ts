@@ -102,8 +102,21 @@ export async function selectRestorePoint(
   if (resolvedPoint === undefined)
     warnings.push(...(await listSnapshotWarnings({ ...baseSnapshot, isLatest })));
   const wantsNewestState = time === 'now' || !isPointInTime;
+  const listing = await listClusterObjects(baseSnapshot.cluster, signal);
+  // Retention keeps a base snapshot for each day, so a replay ends before this part of the change log.
+  const laterPeriod = {
+    fromMs:
+      Math.max(Date.parse(baseSnapshot.summary.time), time instanceof Date ? +time : 0) + 26 * 3_600_000,
+    untilMs: Math.min(Date.now(), +(listing.arrivals.get(listing.snapshots.at(-1) ?? '') ?? 0)) - 3_600_000,
+  };
   const deletedNewerObjectCount = isLatest
-    ? await countDeletedNewerBackups(baseSnapshot.cluster, baseSnapshot.summary.id, signal, wantsNewestState)
+    ? await countDeletedNewerBackups(
+        baseSnapshot.cluster,
+        baseSnapshot.summary.id,
+        signal,
+        wantsNewestState,
+        wantsNewestState ? undefined : laterPeriod,
+      )
     : 0;
   if (deletedNewerObjectCount > 0) warnings.push(describeDeletedBackups(deletedNewerObjectCount));
   const { revision } = resolvedPoint ?? request;
@@ -120,8 +133,6 @@ export async function selectRestorePoint(
     resolvedPoint?.at === undefined || time === undefined
       ? []
       : [describeRevisionAtTime(time, resolvedPoint.at)];
-
-  const listing = await listClusterObjects(baseSnapshot.cluster, signal);
 
   let newestOmittedWrite: NewestWrite | undefined;
   if (request.ignoresNewerWrites !== true && time !== 'now') {

@@ -1,6 +1,12 @@
 /* Reads the state of a store's clusters and its open problems directly from the store, without using the services. */
 import {
+  type Cluster,
   clusterByName,
+  ignoreObjectError,
+  listSegmentObjects,
+  MASS_DELETION_HISTORY_MS,
+  readPolicy,
+  SKEW_MS,
   findHarmfulRules,
   type KeyRing,
   listClusterObjects,
@@ -20,6 +26,7 @@ import {
   type RpoState,
 } from './problems/health.ts';
 import { type Expectations, toClusterEvidence } from './cluster-evidence.ts';
+import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
@@ -76,8 +83,10 @@ export async function readStoreStatus(
   const { now, previous: previousProblemList } = options;
   const selectedClusterName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
   const selectedClusters = await selectStoredClusters(store, ring, selectedClusterName);
-  const clusterIdsWithChangeLog =
-    selectedClusters.length === 0 ? undefined : await listClustersWithChangeLog(store);
+  const clusterIdsWithChangeLog = await findClustersWithChangeLog(
+    selectedClusters.map(({ cluster }) => cluster),
+    now,
+  );
   const evidenceByCluster = new Map<string, StoredEvidence>(
     selectedClusterName === undefined ? [] : [[selectedClusterName, NOTHING_STORED]],
   );
@@ -129,6 +138,25 @@ export async function readStoreStatus(
       };
     }),
   };
+}
+
+/** For one cluster that is expected to have a follower, the listings that its evidence needs anyway give the answer. */
+async function findClustersWithChangeLog(
+  clusters: readonly Cluster[],
+  now: Date,
+): Promise<ReadonlySet<string> | undefined> {
+  const [cluster] = clusters;
+  if (cluster === undefined) return undefined;
+  if (
+    clusters.length === 1 &&
+    cluster.store.memo !== undefined &&
+    (await readPolicy(cluster)).policy?.maxLagMs !== undefined
+  ) {
+    const sinceMs = +now - MASS_DELETION_OPEN_MS - MASS_DELETION_HISTORY_MS - SKEW_MS;
+    const segments = (await ignoreObjectError(listSegmentObjects(cluster, { sinceMs }))) ?? [];
+    if (segments.length > 0) return new Set([cluster.id]);
+  }
+  return listClustersWithChangeLog(cluster.store);
 }
 
 /** Returns the named cluster, if the store has it, without reading the others. Without a name, it returns all. */

@@ -14,7 +14,7 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { type ExpiringLock } from './problems/evidence.ts';
 
 const DAY_MS = 86_400_000;
-const SAMPLED_OBJECTS = 4;
+const SAMPLED_OBJECTS = 2;
 
 export interface LockEvidence {
   /** Set if a lock expires soon. */
@@ -46,12 +46,14 @@ export async function readLockEvidence(
   try {
     const { neededObjects = [] } =
       (await ignoreObjectError(readRecordWithoutDecrypting(cluster, snapshotId))) ?? {};
+    // The oldest objects are those whose locks depend on an extension.
+    const getStoredAtMs = (name: string): number => +(cluster.store.memo?.mirror.find(name)?.modified ?? now);
     const sampledObjectNames = [
       STORE_FILE,
       ...configNumbers.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
       ...neededObjects
-        .slice(0, SAMPLED_OBJECTS)
-        .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest)),
+        .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest))
+.sort((a, b) => getStoredAtMs(a) - getStoredAtMs(b)).slice(0, SAMPLED_OBJECTS),
     ];
     const locks = await Promise.all(sampledObjectNames.map((name) => lock.getLock(name)));
     // The storage reports an expired lock like no lock at all.

@@ -50,7 +50,7 @@ beforeEach(async () => {
   [cacheEntries, snapshots, segmentIds] = [new Map<string, Buffer>(), [], []];
   await ensureClusterConfigObject(cluster, 'prod', [], new Date(nowMs));
   await recordPolicy(cluster, DEFAULT_SETUP_POLICY);
-  for (let hour = 0; hour < 40; hour++) {
+  for (let hour = 0; hour < 100; hour++) {
     nowMs += 60 * MINUTE_MS;
     await backUp();
   }
@@ -139,6 +139,16 @@ const FAULTS: Record<string, () => unknown> = {
   },
 };
 
+function putUnannouncedReport(sound: boolean): Promise<unknown> {
+  const now = new Date(nowMs);
+  return putMarkerUnlessValidExists(cluster, 'report', newTimestampedId(now), { type: 'check', sound }, now);
+}
+
+const UNANNOUNCED_FAULTS: Record<string, () => unknown> = {
+  'an unannounced failed check': () => putUnannouncedReport(false),
+  'an unannounced snapshot that members disagree about': () => backUp({ proof: 'mismatch' }),
+};
+
 describe('a monitor that continues its listings', () => {
   it('lists only the ends of the journal and of the change log while nothing is wrong', async () => {
     expect(await runRound()).toMatchObject({ isContinued: true });
@@ -157,6 +167,46 @@ describe('a monitor that continues its listings', () => {
     const { problems } = await runRound();
     expect(problems).not.toEqual(before.problems);
     expect(problems).toEqual(await readProblems(cluster));
+  });
+
+  it.each(Object.keys(UNANNOUNCED_FAULTS))(
+    'reports %s in its next round once release 0.3 has stored a report',
+    async (fault) => {
+      await putUnannouncedReport(true);
+      await follow(50);
+      await backUp();
+      await runRound();
+      await follow(1);
+      const before = await runRound();
+      await follow(1);
+      await UNANNOUNCED_FAULTS[fault]!();
+      const { problems } = await runRound();
+      expect(problems).not.toEqual(before.problems);
+      expect(problems).toEqual(await readProblems(cluster));
+    },
+  );
+
+  it.each<[string, () => unknown]>([
+    ['the first report of release 0.3', () => putUnannouncedReport(false)],
+    ['a hidden older record', () => storage.hide(snapshotRecordName(cluster.id, snapshots[60]!.id))],
+    [
+      'a replaced older record',
+      () => storage.overwrite(snapshotRecordName(cluster.id, snapshots[20]!.id), Buffer.alloc(99)),
+    ],
+  ])('reports %s within 22 minutes if three hosts take turns', async (_fault, cause) => {
+    const caches = [0, 1, 2].map(() => new Map<string, Buffer>());
+    const runMinutes = async (count: number): Promise<Set<string>> => {
+      const problems = new Set<string>();
+      for (let minute = 0; minute < count; minute++) {
+        await follow(1);
+        cacheEntries = caches[new Date(nowMs).getUTCMinutes() % caches.length]!;
+        for (const code of (await runRound()).problems) problems.add(code);
+      }
+      return problems;
+    };
+    const before = await runMinutes(3);
+    await cause();
+    expect((await runMinutes(22)).size).toBeGreaterThan(before.size);
   });
 
   it('finds the chunks of a new snapshot without listing them', async () => {

@@ -423,6 +423,7 @@ export {
 export { KEEP_CHANGE_LOG_MS } from './prune/prune-change-log.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
 export { withMarkersBufferedIfFull } from './markers/deferred-markers.ts';
+export { withSharedChangeLogReads } from './prune/shared-change-log.ts';
 export { prune } from './prune/prune.ts';
 export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';

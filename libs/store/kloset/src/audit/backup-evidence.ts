@@ -44,7 +44,7 @@ const evidenceSchema = z.object({
   testRestores: z.array(testRestoreSchema),
 });
 
-const EVIDENCE_ENTRY: JournalEntryType<z.infer<typeof evidenceSchema>> = {
+export const EVIDENCE_ENTRY: JournalEntryType<z.infer<typeof evidenceSchema>> = {
   name: 'evidence',
   schema: evidenceSchema,
 };

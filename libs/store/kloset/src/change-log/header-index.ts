@@ -90,6 +90,8 @@ export interface HeaderIndex {
 
 const INDEX_BYTES: SizeRange = { usual: 8 * 1024 * 1024, most: MAX_UNPACKED_BYTES };
 const READS_AT_ONCE = 16;
+/** One listing covers the indexes of this time, which are all that the several steps of `status` ask for. */
+const MIN_LISTED_MS = 27 * 3_600_000;
 
 /** Keeps only the last entry of `times` if `writeTimes` has the same information. */
 function withoutRedundantTimes<Header extends Pick<StoredSegment, 'times' | 'writeTimes'>>(
@@ -314,7 +316,10 @@ export async function readIndexesSince(
 ): Promise<HeaderIndex[]> {
   const { memo } = cluster.store;
   if (memo?.usesIndexes !== true) return [];
-  const listedIndexes = (await ignoreObjectError(listHeaderIndexes(cluster, sinceMs, signal), signal)) ?? [];
+  const pendingListing = listHeaderIndexes(cluster, Math.min(sinceMs, Date.now() - MIN_LISTED_MS), signal);
+  const listedIndexes = ((await ignoreObjectError(pendingListing, signal)) ?? []).filter(
+    ({ id }) => parseIndexPeriod(id).untilMs > sinceMs,
+  );
   if (listedIndexes.length === 0 || (await memo.hasKnownCorruption(cluster, signal))) return [];
   return readCurrentIndexes(cluster, listedIndexes, signal);
 }

@@ -9,6 +9,7 @@ import {
 } from '../format/object-names.ts';
 import { verifyAndStripChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
+import { CHUNK_PREFIX_BYTES } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
@@ -90,9 +91,14 @@ export async function readHeaderBytes(
   const maxBytes = Math.min(size, SEGMENT_BYTES.most);
   const readRange = (offset: number, end: number): Promise<Buffer> =>
     store.storage.get(name, { offset, length: Math.min(end, maxBytes) - offset }, { signal });
+  // Even a chunk without rows has a prefix, which is half of a small segment. A truncated object is read whole.
+  const maxHeaderBytes = size - CHUNK_PREFIX_BYTES - TRAILER_BYTES;
   const firstBytes = await readRange(
     0,
-    FIRST_BYTES[isMergedObjectId(id) ? 'joined' : isRecentSegmentId(id) ? 'recent' : 'single'],
+    Math.min(
+      FIRST_BYTES[isMergedObjectId(id) ? 'joined' : isRecentSegmentId(id) ? 'recent' : 'single'],
+      maxHeaderBytes > HEADER_BYTES + 8 ? maxHeaderBytes : size,
+    ),
   );
   const headersEndOffset = isMergedObjectId(id)
     ? findHeadersEnd(firstBytes, name)

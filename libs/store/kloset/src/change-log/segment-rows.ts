@@ -16,7 +16,7 @@ import { readHeadersOfObject } from './object-headers.ts';
 import { verifyAndListMergedSegments } from './joined-segments.ts';
 import { findRecentSegment, listObjectsOfHour } from './list-change-log.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
-import { readObjectIntoMemo } from '../store/read-memo.ts';
+import { findMemoizedObject, readObjectIntoMemo } from '../store/read-memo.ts';
 
 /** Adjacent segments are read with one request of up to this size. */
 const TOGETHER_BYTES = 2 * 1024 * 1024;
@@ -97,7 +97,7 @@ async function readAdjacentChunks(
   const name = changeLogObjectName(cluster.id, objectId);
   const { storage } = cluster.store;
   const combinedBytes =
-    adjacentSegments.length === 1
+    adjacentSegments.length === 1 || findMemoizedObject(cluster.store, name) !== undefined
       ? undefined
       : await ignoreObjectError(
           withMemoryBudget(storage.url, length, () => storage.get(name, { offset, length }, { signal })),
@@ -133,7 +133,7 @@ async function readChunkAtKnownOffset(
   const { object: objectId, offset, size: length } = header.chunkLocation;
   const name = changeLogObjectName(id, objectId);
   const memoizedObjectBytes = isMergedObjectId(objectId)
-    ? undefined
+    ? await findMemoizedObject(store, name)
     : await readObjectIntoMemo(store, name, offset + length + TRAILER_BYTES, signal);
   // The chunk is copied, because its buffer may be transferred to another thread.
   const chunk =

@@ -56,9 +56,9 @@ class Follower {
     });
   }
 
-  async putNext(fields: Partial<SegmentDescription> = {}): Promise<void> {
+  async putNext(fields: Partial<SegmentDescription> = {}, intervalMs = 20_000): Promise<void> {
     const [after, to] = [this.#after, this.#after + 1];
-    const atMs = BEGIN_MS + (after - 1) * 20_000;
+    const atMs = BEGIN_MS + (after - 1) * intervalMs;
     clock.now = new Date(atMs);
     const link = {
       etcdCluster: 'cdf818194e3a8c32',
@@ -82,6 +82,14 @@ class Follower {
       await this.writer.waitForBackgroundUploads();
     }
   }
+}
+
+async function putEveryMinute(followers: readonly Follower[], minutes: number): Promise<void> {
+  for (let minute = 0; minute < minutes; minute++)
+    for (const follower of followers) {
+      await follower.putNext({}, 60_000);
+      await follower.writer.waitForBackgroundUploads();
+    }
 }
 
 const readOutlines = (reader = cluster) => readSegmentOutlines(reader, new Date(0));
@@ -303,6 +311,35 @@ describe('header indexes', () => {
       indexed.map(({ readActivity, ...outline }) => ({ activity: readActivity?.(), ...outline })),
     ).toEqual(expected);
     expect(storage.requests.filter((each) => each.startsWith('get')).length).toBeLessThan(6);
+  });
+
+  it('leave a reader at most three indexes and four segments of the current day', async () => {
+    await putEveryMinute([new Follower({ rollsUp: false })], 14 * 60 + 59);
+    const expected = await readSpans();
+    storage.requests.length = 0;
+    expect(await readSpans(withMemo())).toBe(expected);
+    expect(storage.requests.filter((each) => each.startsWith('get'))).toHaveLength(7);
+    // These are the only names that release 0.3 accepts.
+    for (const name of storage.objects.keys())
+      if (name.includes('/0-index/')) expect(name).toMatch(/z-(15|60|360|1440)-[0-9a-f]{8}$/);
+  });
+
+  it.each([false, true])('are written without a read within an hour, and pass a check (roll-ups: %s)', async (rollsUp) => {
+    const follower = new Follower({ rollsUp });
+    await putEveryMinute([follower], 63);
+    storage.requests.length = 0;
+    await putEveryMinute([follower], 20);
+    expect(storage.requests.filter((each) => !each.startsWith('put'))).toEqual([]);
+    expect(storage.requests.filter((each) => each.includes('/0-index/'))).toHaveLength(4);
+    const { problems } = await checkStore(test.store, { ring: test.ring });
+    expect(problems.filter(({ object }) => object.startsWith('followed/'))).toEqual([]);
+  });
+
+  it('have the segments of all followers', async () => {
+    await putEveryMinute([new Follower({ rollsUp: false }), new Follower({ rollsUp: false })], 106);
+    storage.requests.length = 0;
+    await readSpans(withMemo());
+    expect(storage.requests.filter((each) => each.startsWith('get'))).toHaveLength(5);
   });
 
   it('neither add a deleted segment nor hide one that arrived later', async () => {

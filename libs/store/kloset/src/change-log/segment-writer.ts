@@ -17,8 +17,8 @@ import {
 import { newTimestampedId, getSegmentId, parseIdTime } from '../format/object-names.ts';
 import { canAppendToRollUp, buildRollUp, type SegmentContent } from './roll-up.ts';
 import { type SegmentDescription } from './segment-schema.ts';
-import { putSegment } from './segment.ts';
-import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
+import { putSegment, writeSegment, type WrittenSegment } from './segment.ts';
+import { FollowerIndexer } from './follower-indexer.ts';
 
 /**
  * The period of recent segments that one roll-up covers. It equals the default segment interval, so that a shorter
@@ -26,8 +26,6 @@ import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
  */
 const BATCH_MS = 60_000;
 const BATCH_BYTES = 8 * 1024 * 1024;
-/** A follower that has just started writes no index, because many of them may start at once. */
-const FIRST_INDEX_AFTER_MS = 5 * 60_000;
 
 export interface SegmentWriterOptions {
   /** Whether segments are stored as recent segments, and rolled up. */
@@ -52,7 +50,7 @@ export class SegmentWriter {
 
   #batch: OpenBatch | undefined;
   #isMemoryShort = false;
-  #nextIndexAtMs: number | undefined;
+  readonly #indexer = new FollowerIndexer();
   readonly #failingUploadLabels = new Set<string>();
 
   constructor(options: SegmentWriterOptions) {
@@ -68,10 +66,10 @@ export class SegmentWriter {
    */
   async put(cluster: Cluster, content: SegmentContent, receivedAt: Date): Promise<string> {
     if (!this.#options.rollsUp) {
-      const id = await putSegment(cluster, content.description, content.rows, receivedAt);
-      this.#options.onPut?.(cluster, id, content.description);
-      this.#writeHeaderIndexIfDue(cluster, id);
-      return id;
+      const segment = await writeSegment(cluster, content.description, content.rows, newTimestampedId(receivedAt));
+      this.#options.onPut?.(cluster, segment.id, content.description);
+      this.#writeHeaderIndexIfDue(cluster, segment);
+      return segment.id;
     }
     const openBatch = this.#batch;
     const fitsCurrentSeries =
@@ -137,26 +135,17 @@ export class SegmentWriter {
   #putRollUpInBackground(cluster: Cluster, { segments }: OpenBatch, id: string): void {
     this.#runInBackground('a roll-up of the change log', async () => {
       const { description, rows } = buildRollUp(segments);
-      await putSegment(cluster, description, rows, parseIdTime(id), id);
+      const rollUp = await writeSegment(cluster, description, rows, id);
       this.#options.onPut?.(cluster, id);
-      this.#writeHeaderIndexIfDue(cluster, id);
+      this.#writeHeaderIndexIfDue(cluster, rollUp);
     });
   }
 
-  /** @param id of the newest ordinary segment. The periods before it are complete. */
-  #writeHeaderIndexIfDue(cluster: Cluster, id: string): void {
+  #writeHeaderIndexIfDue(cluster: Cluster, segment: WrittenSegment): void {
     const { limitConcurrency, signal = new AbortController().signal } = this.#options;
-    const segmentTimeMs = +parseIdTime(id);
-    const getIndexPeriodEndMs = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
-    // If the clock has been set back, the next index is due earlier than planned.
-    const dueAtMs = Math.min(
-      this.#nextIndexAtMs ?? Infinity,
-      getIndexPeriodEndMs(segmentTimeMs + FIRST_INDEX_AFTER_MS),
-    );
-    this.#nextIndexAtMs = segmentTimeMs < dueAtMs ? dueAtMs : getIndexPeriodEndMs(segmentTimeMs);
-    if (segmentTimeMs < dueAtMs || signal.aborted) return;
-    const updateIndexes = async (): Promise<void> =>
-      indexNewPeriods(cluster, Math.min(segmentTimeMs, +(await cluster.store.storage.now())), signal);
+    const writeIndex = this.#indexer.addSegment(cluster, segment);
+    if (writeIndex === undefined || signal.aborted) return;
+    const updateIndexes = (): Promise<void> => writeIndex(signal);
     this.#runInBackground('an index of the change log', () =>
       (limitConcurrency?.(updateIndexes) ?? updateIndexes()).catch((error: unknown) => {
         if (!signal.aborted) throw error;

@@ -9,6 +9,7 @@ import { encodeRowsPayload, type RawRows } from '../format/rows-payload.ts';
 import {
   verifyAndStripChecksumTrailer,
   ROW_HASH_BYTES,
+  TRAILER_BYTES,
   createRowHasher,
   appendChecksumTrailer,
 } from '../crypto/digests.ts';
@@ -68,10 +69,26 @@ export async function putSegment(
   now: Date,
   id = newTimestampedId(now),
 ): Promise<string> {
-  const parts = encodeSegmentObject(cluster, id, description, rows, encryptSegmentRows(cluster, rows));
+  return (await writeSegment(cluster, description, rows, id)).id;
+}
+
+export interface WrittenSegment {
+  readonly id: string;
+  readonly size: number;
+  /** The object's bytes up to its chunk. */
+  readonly headerBytes: Uint8Array;
+}
+
+/** Like {@link putSegment}, for a caller that will index the segment. */
+export async function writeSegment(cluster: Cluster, description: SegmentDescription, rows: RawRows, id: string): Promise<WrittenSegment> {
+  const chunk = encryptSegmentRows(cluster, rows);
+  const parts = encodeSegmentObject(cluster, id, description, rows, chunk);
+  const size = parts.reduce((sum, { length }) => sum + length, 0);
+  // The copy keeps the header from holding on to a block of Node's buffer pool.
+  const headerBytes = new Uint8Array(Buffer.concat(parts, size - chunk.length - TRAILER_BYTES));
   // A segment is kept for only about a week, so it never goes to a cold storage class.
   await cluster.store.storage.put(changeLogObjectName(cluster.id, id), parts);
-  return id;
+  return { id, size, headerBytes };
 }
 
 export function encryptSegmentRows({ ring, id }: Cluster, rows: RawRows): Buffer {

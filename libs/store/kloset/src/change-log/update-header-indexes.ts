@@ -2,7 +2,7 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readRecordWithoutDecrypting } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { type IndexPeriod, parseIndexPeriod } from '../format/change-log-names.ts';
+import { INDEX_LENGTHS_MS, type IndexPeriod, parseIndexPeriod } from '../format/change-log-names.ts';
 import { formatIdTime, isMergedObjectId, snapshotRecordName, parseIdTime } from '../format/object-names.ts';
 import {
   containsPeriod,
@@ -18,13 +18,9 @@ import { type ListedSegment, listHeaderIndexes, listSegmentObjects } from './lis
 import { readHeadersByObject } from './segment-headers.ts';
 import { listIds } from '../store/list-ids.ts';
 
-/**
- * The periods that an index can cover. With these lengths, reading a week takes at most 18 indexes, plus the unindexed
- * headers of the last 15 minutes.
- */
-const PERIODS_MS = [1440, 360, 60, 15].map((minutes) => minutes * 60_000);
-export const SHORTEST_INDEX_MS = PERIODS_MS.at(-1)!;
-const DAY_MS = PERIODS_MS[0]!;
+export const SHORTEST_INDEX_MS = INDEX_LENGTHS_MS.at(-1)!;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 /** Fewer headers than this are not worth an index. */
 const MIN_HEADERS = 10;
 const READS_AT_ONCE = 8;
@@ -35,28 +31,47 @@ const READS_AT_ONCE = 8;
  */
 type Source = 'indexes' | 'objects';
 
-/** Returns the longest period that includes a time and has ended. Periods begin at multiples of their length. */
+/**
+ * Returns the period whose index should have a time. Each earlier day is one period. The current day has up to three:
+ * its complete blocks of six hours, the complete hours after those, and the complete quarters of the current hour.
+ */
 function findLongestEndedPeriod(timeMs: number, nowMs: number): IndexPeriod | undefined {
-  return PERIODS_MS.map((lengthMs) => {
-    const fromMs = timeMs - (timeMs % lengthMs);
-    return { fromMs, untilMs: fromMs + lengthMs };
-  }).find(({ untilMs }) => untilMs <= nowMs);
+  let fromMs = timeMs - (timeMs % DAY_MS);
+  for (const lengthMs of INDEX_LENGTHS_MS) {
+    const untilMs = Math.min(nowMs - (nowMs % lengthMs), fromMs + DAY_MS);
+    if (timeMs < untilMs) return { fromMs, untilMs };
+    fromMs = untilMs;
+  }
+  return undefined;
 }
 
 /**
  * Indexes the periods that have ended since the newest index, as a follower does. It looks back two days at most.
  *
+ * @returns the objects since the start of the first of those periods
  * @throws StorageError; the signal's reason
  */
-export async function indexNewPeriods(cluster: Cluster, nowMs: number, signal?: AbortSignal): Promise<void> {
+export async function indexNewPeriods(
+  cluster: Cluster,
+  nowMs: number,
+  signal?: AbortSignal,
+): Promise<readonly ListedSegment[]> {
   const startOfYesterdayMs = nowMs - (nowMs % DAY_MS) - DAY_MS;
-  const listedIndexObjects = await listHeaderIndexes(cluster, startOfYesterdayMs, signal);
-  const indexedUntilMs = listedIndexObjects
-    .map(({ id }) => parseIndexPeriod(id).untilMs)
-    .reduce((latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest), startOfYesterdayMs);
-  const firstPeriod = findLongestEndedPeriod(indexedUntilMs, nowMs);
-  if (firstPeriod !== undefined)
-    await writeIndexes(cluster, listedIndexObjects, firstPeriod.fromMs, nowMs, 'indexes', signal);
+  // A follower that has been running needs only the indexes that the one for the last hour supersedes.
+  for (const sinceMs of [findLongestEndedPeriod(nowMs - HOUR_MS, nowMs)!.fromMs, startOfYesterdayMs]) {
+    const indexes = await listHeaderIndexes(cluster, sinceMs, signal);
+    const indexedUntilMs = indexes
+      .map(({ id }) => parseIndexPeriod(id).untilMs)
+      .reduce(
+        (latest, untilMs) => (untilMs <= nowMs ? Math.max(latest, untilMs) : latest),
+        startOfYesterdayMs,
+      );
+    const firstPeriod = findLongestEndedPeriod(indexedUntilMs, nowMs);
+    if (firstPeriod === undefined) break;
+    if (firstPeriod.fromMs >= sinceMs)
+      return writeIndexes(cluster, indexes, firstPeriod.fromMs, nowMs, 'indexes', signal);
+  }
+  return [];
 }
 
 /**
@@ -89,7 +104,7 @@ async function writeIndexes(
   nowMs: number,
   source: Source,
   signal: AbortSignal | undefined,
-): Promise<void> {
+): Promise<readonly ListedSegment[]> {
   const objects = await listSegmentObjects(cluster, { sinceMs, signal });
   let allSnapshotIds: readonly string[] | undefined;
   for (const [fromMs, periodObjects] of Map.groupBy(
@@ -120,6 +135,7 @@ async function writeIndexes(
       signal,
     );
   }
+  return objects;
 }
 
 interface PeriodContent {
@@ -140,12 +156,17 @@ async function writeIndexIfStale(
   const currentEpochIndexes = (await readCurrentIndexes(cluster, listedIndexes, signal)).filter(
     ({ epoch }) => epoch >= cluster.ring.epoch,
   );
+  const hasOneIndex =
+    currentEpochIndexes.length === 1 &&
+    withoutSupersededIndexes(listedIndexes).every(({ id }) => containsPeriod(parseIndexPeriod(id), period));
+  // The index of the last few hours is replaced within an hour, and rebuilding it would read their unmerged segments.
+  const lengthMs = period.untilMs - period.fromMs;
+  if (hasOneIndex && HOUR_MS < lengthMs && lengthMs < 6 * HOUR_MS) return;
   const indexContent = await collectIndexContent(cluster, content, currentEpochIndexes, signal);
   if (indexContent.entries.reduce((sum, { segments }) => sum + segments.length, 0) < MIN_HEADERS) return;
   const [existingIndex] = currentEpochIndexes;
   const isUpToDate =
-    currentEpochIndexes.length === 1 &&
-    withoutSupersededIndexes(listedIndexes).every(({ id }) => containsPeriod(parseIndexPeriod(id), period)) &&
+    hasOneIndex &&
     indexContent.entries.every(({ id, size }) => existingIndex!.objects.get(id)?.size === size) &&
     indexContent.snapshots.every(({ id }) => existingIndex!.snapshots.some((each) => each.id === id));
   if (isUpToDate) return;

@@ -466,6 +466,9 @@ export async function readRetirementTime(
   hasHadPolicy: boolean,
   newestSnapshotTime = '',
 ): Promise<string | undefined> {
+  // A configuration that was stored an hour before the newest snapshot cannot have retired the cluster, so it is not read.
+  const listed = cluster.store.memo?.mirror.getKnownObjects(`${clusterPrefix(cluster.id)}config/`).at(-1);
+  if (listed !== undefined && +listed.modified + 3_600_000 < Date.parse(newestSnapshotTime)) return undefined;
   const definition = await readClusterDefinition(cluster);
   if (definition?.removed !== true || definition.created < newestSnapshotTime) return undefined;
   const canVerify = hasHadPolicy && cluster.ring.clusterOnly === undefined;

@@ -117,12 +117,27 @@ export interface IndexPeriod {
   readonly untilMs: number;
 }
 
+/** The lengths that the name of an index can state, the longest first. */
+export const INDEX_LENGTHS_MS: readonly number[] = [1440, 360, 60, 15].map((minutes) => minutes * 60_000);
+
+/**
+ * The suffix of a cumulative index ends with these digits. Such an index reaches back to the last multiple of the next
+ * longer length. Release 0.3 accepts no other lengths in a name, and reads a cumulative index like any other.
+ */
+const CUMULATIVE_DIGITS = 'cccc';
+
 export function newIndexId({ fromMs, untilMs }: IndexPeriod): string {
-  const periodMinutes = (untilMs - fromMs) / 60_000;
-  return INDEX_FOLDER + newTimestampedId(new Date(untilMs)).replace('-', `-${periodMinutes}-`);
+  const lengthMs = INDEX_LENGTHS_MS.find((each) => each <= untilMs - fromMs) ?? INDEX_LENGTHS_MS.at(-1)!;
+  const id = newTimestampedId(new Date(untilMs));
+  const lastDigits = lengthMs === untilMs - fromMs ? '' : CUMULATIVE_DIGITS;
+  const suffix = getIdSuffix(id).slice(lastDigits.length) + lastDigits;
+  return `${INDEX_FOLDER}${getIdMillisecondPrefix(id)}${lengthMs / 60_000}-${suffix}`;
 }
 
 export function parseIndexPeriod(id: string): IndexPeriod {
   const untilMs = +parseIdTime(id.slice(INDEX_FOLDER.length));
-  return { fromMs: untilMs - 60_000 * Number(id.split('-').at(-2)), untilMs };
+  const lengthMs = 60_000 * Number(id.split('-').at(-2));
+  const longerMs = INDEX_LENGTHS_MS.findLast((each) => each > lengthMs);
+  const isCumulative = longerMs !== undefined && id.endsWith(CUMULATIVE_DIGITS);
+  return { fromMs: untilMs - ((isCumulative && untilMs % longerMs) || lengthMs), untilMs };
 }

@@ -29,6 +29,7 @@ import {
 import { SMALL_FOLDER_OBJECTS } from '../journal/change-notices.ts';
 import { JOURNAL_TOLERANCE_MS } from '../journal/journal.ts';
 import { isSameVersion, type ListingMirror } from '../store/listing-mirror.ts';
+import { hasUnannouncedWrites } from './unannounced-writes.ts';
 
 /** Both times are by the store's clock. */
 export interface RoundTimes {
@@ -44,6 +45,10 @@ const ROUTINE_ENTRY_TYPES: readonly string[] = ['stored', 'checkpoint', 'request
 /** For a snapshot with more objects than this, listing the cluster's folder is cheaper than asking for each. */
 const MAX_PROBED_OBJECTS = 200;
 const PROBE_CONCURRENCY = 16;
+/** If more minutes than this lie between two rounds of a host, it has missed rounds. */
+const MAX_HOSTS = 5;
+/** A sweep lists the records of this time. Most older records are forgotten, so it asks for the kept ones instead. */
+const SWEPT_RECORDS_MS = 72 * HOUR_MS;
 
 /**
  * @param cluster has a memo with the listings of the previous round
@@ -70,7 +75,7 @@ export async function refreshListings(
   discardVolatileListings(mirror, cluster.id, isNewHour);
   const refresh = async (): Promise<boolean> =>
     (await areMonitoringRecordsUnchanged(cluster)) &&
-    (await refreshClusterFolder(cluster, previous, nowMs, isNewHour)) &&
+    (await refreshClusterFolder(cluster, previous, nowMs)) &&
     (await refreshChangeLog(cluster, nowMs, isNewHour));
   // The reader decides what a denied request or a corrupt record means.
   return (await ignoreObjectError(refresh())) === true;
@@ -127,25 +132,51 @@ async function refreshClusterFolder(
   cluster: Cluster,
   { startedAtMs }: RoundTimes,
   nowMs: number,
-  isNewHour: boolean,
 ): Promise<boolean> {
   const { mirror } = cluster.store.memo!;
   const journal = await refreshSince(mirror, journalPrefix(cluster.id), startedAtMs - JOURNAL_TOLERANCE_MS);
   const isRoutine = ({ name }: ObjectInfo): boolean => ROUTINE_ENTRY_TYPES.includes(name.split('-').at(-2)!);
   if (journal.hasLosses || !journal.added.every(isRoutine)) return false;
-  const hasNotice = journal.added.length > 0;
+  const isSweep = isSweepDue(startedAtMs, nowMs);
+  const mayLackNotices = isSweep || hasUnannouncedWrites(cluster, nowMs);
+  const mayHaveChanged = mayLackNotices || journal.added.length > 0;
   const recordPrefix = snapshotRecordName(cluster.id, '');
   const newestSnapshotMs = findNewestTimeMs(mirror, recordPrefix, nowMs);
   // The first snapshot of an hour is not announced.
-  if (hasNotice || getHour(newestSnapshotMs) < getHour(nowMs)) {
-    if ((await refreshSince(mirror, recordPrefix, newestSnapshotMs - 2 * HOUR_MS)).hasLosses) return false;
+  if (mayHaveChanged || getHour(newestSnapshotMs) < getHour(nowMs)) {
+    const sinceMs = newestSnapshotMs - (isSweep ? SWEPT_RECORDS_MS : 2 * HOUR_MS);
+    if ((await refreshSince(mirror, recordPrefix, sinceMs)).hasLosses) return false;
   }
-  // Release 0.3 does not announce its reports.
-  if (hasNotice || isNewHour)
+  if (isSweep && !(await areOlderRecordsUnchanged(cluster, newestSnapshotMs - SWEPT_RECORDS_MS)))
+    return false;
+  if (mayHaveChanged)
     await refreshSince(mirror, markerName(cluster.id, 'report', ''), startedAtMs - 24 * HOUR_MS);
-  // A check can die after it has stored a damage note, but before it has announced that.
-  if (isNewHour) await mirror.refresh(damageNoteName(cluster.id, ''));
+  if (mayLackNotices) await mirror.refresh(damageNoteName(cluster.id, ''));
   return (await areNewestSnapshotsUnchanged(cluster)) && (await isSampledSnapshotKept(cluster, nowMs));
+}
+
+/**
+ * Once an hour, a host looks for changes that nobody has announced, such as a replaced record or the note of a check that
+ * died. Hosts take turns minute by minute, so each can tell its position from its own rounds, and their sweeps are
+ * spread evenly over the hour.
+ */
+function isSweepDue(previousMs: number, nowMs: number): boolean {
+  const hostCount = Math.max(1, Math.round((nowMs - previousMs) / 60_000));
+  if (hostCount > MAX_HOSTS) return true;
+  const offsetMs = ((new Date(nowMs).getUTCMinutes() % hostCount) * HOUR_MS) / hostCount;
+  return getHour(nowMs - offsetMs) !== getHour(previousMs - offsetMs);
+}
+
+async function areOlderRecordsUnchanged({ store, id }: Cluster, beforeMs: number): Promise<boolean> {
+  const { mirror } = store.memo!;
+  const prefix = snapshotRecordName(id, '');
+  const keptRecords = mirror.getKnownObjects(prefix).filter(({ name }) => {
+    const snapshotId = name.slice(prefix.length);
+    return +parseIdTime(snapshotId) < beforeMs && !mirror.find(markerName(id, 'forgotten', snapshotId));
+  });
+  if (keptRecords.length <= MAX_PROBED_OBJECTS && (await areObjectsUnchanged(mirror, keptRecords)))
+    return true;
+  return !(await mirror.refresh(prefix)).hasLosses;
 }
 
 /** Release 0.3 forgets snapshots without a notice, so each round asks for the marker of another kept snapshot. */
@@ -181,7 +212,11 @@ async function areNewestSnapshotsUnchanged(cluster: Cluster): Promise<boolean> {
   if (names.size > MAX_PROBED_OBJECTS) return !(await mirror.refresh(clusterPrefix(cluster.id))).hasLosses;
   // The reader itself asks for the objects that the listing lacks, such as the chunks of a new snapshot.
   const knownObjects = [...names].flatMap((name) => mirror.find(name) ?? []);
-  const areUnchanged = await mapConcurrently(knownObjects, PROBE_CONCURRENCY, async (object) =>
+  return areObjectsUnchanged(mirror, knownObjects);
+}
+
+async function areObjectsUnchanged(mirror: ListingMirror, objects: readonly ObjectInfo[]): Promise<boolean> {
+  const areUnchanged = await mapConcurrently(objects, PROBE_CONCURRENCY, async (object) =>
     isSameVersion(object, await mirror.source.stat(object.name)),
   );
   return areUnchanged.every(Boolean);

@@ -8,9 +8,9 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
-import { isMergedObjectId, parseIdTime } from '../format/object-names.ts';
+import { changeLogObjectName, isMergedObjectId, parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { MAX_HELD_OBJECT_BYTES, type ReadMemo } from '../store/read-memo.ts';
+import { MAX_HELD_OBJECT_BYTES, type ReadMemo, readObjectIntoMemo } from '../store/read-memo.ts';
 import { type Store } from '../store/store.ts';
 import { planReplay } from '../change-log/replay-plan.ts';
 import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from '../change-log/segment-header-summaries.ts';
@@ -21,6 +21,8 @@ import { readSegmentsAfterSnapshot } from '../change-log/timelines.ts';
 export const LEASE_LOOKBACK_MS = 2 * 60 * 60_000;
 const HOUR_MS = 3_600_000;
 const READS_AT_ONCE = 32;
+/** The rows of a larger merged object are read during the replay, which saves memory. */
+const MAX_PREFETCHED_MERGED_BYTES = 256 * 1024;
 
 interface ChosenPoint {
   readonly cluster: Cluster;
@@ -124,6 +126,14 @@ async function prefetchSegments(
   segments: readonly SegmentOutline[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
+  const { store } = cluster;
+  const mergedIds = new Set(segments.map(({ chunkLocation }) => chunkLocation.object).filter(isMergedObjectId));
+  await mapConcurrently(mergedIds, READS_AT_ONCE, async (id) => {
+    const object = store.memo!.mirror.find(changeLogObjectName(cluster.id, id));
+    if (object === undefined || object.size > MAX_PREFETCHED_MERGED_BYTES) return;
+    const pendingBytes = readObjectIntoMemo(store, object.name, object.size, signal);
+    if (pendingBytes !== undefined) await ignoreObjectError(pendingBytes, signal);
+  });
   let cumulativeBytes = 0;
   const segmentsWithinBudget = segments.filter(
     ({ chunkLocation }) =>

@@ -1,9 +1,10 @@
-import { isStorageError } from '@etcd-kloset/storage';
+import { isHidden, isStorageError } from '@etcd-kloset/storage';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { isRecentSegmentId, RECENT_FOLDER, SERIES_MS } from '../format/change-log-names.ts';
 import {
   changeLogObjectName,
+  formatIdTime,
   newTimestampedId,
   parseObjectName,
   snapshotRecordName,
@@ -16,12 +17,14 @@ import {
  * deletions leave no such marker. The result is 0 if the storage cannot list older versions.
  *
  * @param includesRecent also counts the recent segments after the last roll-up, which takes several more requests
+ * @param skippedPeriod a part of the change log that is not searched, because a month of it takes 45 requests
  */
 export async function countDeletedNewerBackups(
   cluster: Pick<Cluster, 'store' | 'id'>,
   snapshotId: string,
   signal: AbortSignal | undefined,
   includesRecent = false,
+  skippedPeriod?: { readonly fromMs: number; readonly untilMs: number },
 ): Promise<number> {
   const { versions } = cluster.store.storage;
   if (versions?.removed === undefined) return 0;
@@ -31,6 +34,24 @@ export async function countDeletedNewerBackups(
     toName: (cluster: string, id: string) => string,
   ): Promise<number> =>
     (await listDeletedNamesAfter(toName(cluster.id, ''), toName(cluster.id, snapshotId))).length;
+  const countDeletedSegments = async (): Promise<number> => {
+    if (
+      skippedPeriod === undefined ||
+      skippedPeriod.fromMs >= skippedPeriod.untilMs ||
+      versions.history === undefined
+    )
+      return countDeletedAfterSnapshot(changeLogObjectName);
+    const prefix = changeLogObjectName(cluster.id, '');
+    const end = prefix + formatIdTime(new Date(skippedPeriod.fromMs));
+    let count = (await listDeletedNamesAfter(prefix, prefix + formatIdTime(new Date(skippedPeriod.untilMs))))
+      .length;
+    for (let after = prefix + snapshotId; after < end;) {
+      const page = (await versions.history(prefix, { after, limit: 1000, signal })) ?? [];
+      count += page.filter((history) => history.name < end && isHidden(history)).length;
+      after = page.at(-1)?.name ?? end;
+    }
+    return count;
+  };
   const countDeletedRecentSegments = async (): Promise<number> => {
     const listedObjects = await listSegmentObjects(cluster, { sinceMs: +parseIdTime(snapshotId), signal });
     const lastRollUpTimeMs = +parseIdTime(
@@ -46,7 +67,7 @@ export async function countDeletedNewerBackups(
   try {
     const counts = await Promise.all([
       countDeletedAfterSnapshot(snapshotRecordName),
-      countDeletedAfterSnapshot(changeLogObjectName),
+      countDeletedSegments(),
       includesRecent ? countDeletedRecentSegments() : 0,
     ]);
     return counts.reduce((sum, count) => sum + count);

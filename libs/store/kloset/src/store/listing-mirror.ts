@@ -30,6 +30,8 @@ export class ListingMirror {
   readonly listings = new Map<string, FolderListing>();
   /** The results of other requests for metadata, by `OPERATION NAME`. */
   readonly answers = new Map<string, unknown>();
+  /** The objects that a refresh found missing or overwritten. */
+  readonly lostNames: string[] = [];
   /** The storage itself. */
   readonly source: Storage;
   /** The storage as the operation sees it. */
@@ -68,7 +70,9 @@ export class ListingMirror {
     const { objects } = listing;
     const [from, to] = [countUpTo(objects, start), countUpTo(objects, endOf(prefix))];
     listing.objects = [...objects.slice(0, from), ...current, ...objects.slice(to)];
-    return { added, hasLosses: current.length - added.length < to - from };
+    const lost = objects.slice(from, to).filter((object) => !isSameVersion(object, this.find(object.name)));
+    for (const { name } of lost) this.lostNames.push(name);
+    return { added, hasLosses: lost.length > 0 };
   }
 
   #findListing(prefix: string, after: string): FolderListing | undefined {

@@ -132,6 +132,7 @@ export async function findTampering(
   const recordedNames = await readFindings(cluster, journal, +now - FINDING_LIFETIME_MS);
   for (const name of new Set([
     ...recordedNames,
+    ...(memo?.mirror.lostNames.slice(0, MAX_EXAMINED) ?? []),
     ...(isContinued ? [] : doubtedNames.slice(0, MAX_EXAMINED)),
   ])) {
     const tampered = await confirmAny(storage, await listHistories(storage, name, { limit: 10 }));

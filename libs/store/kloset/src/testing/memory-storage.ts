@@ -190,6 +190,7 @@ export function createMemoryStorage({
         const page = await request(`list-versions ${prefix}`, { signal }, () =>
           allNames.page(prefix, lastName, pageSize).map(describeHistory),
         );
+        for (const { name } of page) download.bytes += name.length + ENTRY_BYTES['list-versions'];
         histories.push(...page.filter(filter));
         if (page.length < pageSize || (limit !== undefined && histories.length > 0)) return histories;
         lastName = page.at(-1)!.name;

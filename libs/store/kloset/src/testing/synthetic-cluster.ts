@@ -76,8 +76,8 @@ export class SyntheticCluster {
     this.newestId = id;
   }
 
-  indexChangeLog(): Promise<void> {
-    return indexNewPeriods(this.cluster, Date.now());
+  async indexChangeLog(): Promise<void> {
+    await indexNewPeriods(this.cluster, Date.now());
   }
 
   /** Stores one minute of the change log. */
