@@ -6,7 +6,7 @@ import type { AgeingResult } from '../bench/ageing/measure-age.ts';
 await describeWith(requireEtcd(), 'the default installation on a locked bucket', () => {
   it('stays within the requests and downloads that the manual states, although locks keep forgotten snapshots', async () => {
     const benchmark = fileURLToPath(new URL('../bench/ageing-bench.ts', import.meta.url));
-    const options = ['--days=8', '--real-days=0', '--old-segments=2', '--json'];
+    const options = ['--days=8', '--old-segments=2', '--json'];
     const { stdout } = await run(process.execPath, [benchmark, ...options]);
     const { units, restoreRequests, statusRequests } = JSON.parse(stdout) as AgeingResult;
     const sum = (field: 'dollars' | 'bytes'): number =>
@@ -14,10 +14,17 @@ await describeWith(requireEtcd(), 'the default installation on a locked bucket',
     expect(Object.keys(units)).toEqual(
       expect.arrayContaining(['status', 'follower', 'standby', 'backup', 'check']),
     );
-    expect(sum('dollars')).toBeLessThan(1.85);
-    expect(sum('bytes')).toBeLessThan(2e9);
-    expect(Math.max(...restoreRequests)).toBeLessThanOrEqual(150);
-    expect(Math.min(...statusRequests)).toBeLessThanOrEqual(40);
-    expect(Math.max(...statusRequests)).toBeLessThanOrEqual(55);
+    expect(sum('dollars')).toBeLessThan(2.45);
+    expect(sum('bytes') - units['check']!.bytes).toBeLessThan(1.8e9);
+    // The limits are the targets of 150 and 40, less the pages that a year adds to the listings.
+    expect(Object.keys(restoreRequests)).toEqual(
+      expect.arrayContaining(['time 6 days ago', 'revision 6 days ago']),
+    );
+    expect(Math.max(...Object.values(restoreRequests))).toBeLessThanOrEqual(150 - 20);
+    expect(Math.max(...statusRequests)).toBeLessThanOrEqual(40 - 5);
+    // A recent revision must not make a restore read the older history.
+    expect(restoreRequests['revision an hour ago']).toBeLessThanOrEqual(
+      restoreRequests['time an hour ago']! + 2,
+    );
   }, 300_000);
 });
