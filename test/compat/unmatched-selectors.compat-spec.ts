@@ -20,6 +20,10 @@ const commands = allCommands.filter(
   ({ name, replacedBy }) => replacedBy === undefined || name in COMMAND_TABLE,
 );
 
+async function countAccessRecords(trial: Trial): Promise<number> {
+  return (await trial.listObjects()).filter((name) => /^journal\/.*-access-/.test(name)).length;
+}
+
 await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the command', ([, redisProgram]) => {
   let etcd: EtcdCluster;
   let redis: RedisServer;
@@ -53,8 +57,12 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the command', 
       expect(attempts).not.toEqual([]);
       const falseReports: string[] = [];
       for (const args of attempts) {
+        const earlierRecords = await countAccessRecords(trial);
         const { code, stdout, stderr, changes } = await trial.run([...name.split(' '), ...args]);
-        if (code === 0 || !(stdout + stderr).includes(UNKNOWN) || Object.keys(changes).length > 0)
+        // A command records its access before it reads a snapshot. It must change nothing else.
+        const newRecords = (await countAccessRecords(trial)) - earlierRecords;
+        expect([args, changes]).toEqual([args, newRecords === 0 ? {} : { '+journal': newRecords }]);
+        if (code === 0 || !(stdout + stderr).includes(UNKNOWN))
           falseReports.push(`${args.join(' ')} exited with ${code}:\n${stdout}${stderr}`);
       }
       expect(falseReports).toEqual([]);

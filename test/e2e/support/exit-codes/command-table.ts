@@ -272,7 +272,10 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     usages: [{ args: (trial) => ['--output', trial.file('writer.key')] }],
     createsCluster: true,
   },
-  'keys maintenance': { usages: [{ args: (trial) => ['--output', trial.file('maintenance.key')] }] },
+  'keys maintenance': {
+    usages: [{ args: (trial) => ['--output', trial.file('maintenance.key')] }],
+    createsCluster: true,
+  },
   'locks list': {
     usages: [{ args: () => [], prepare: extendLocks, prints: () => / 0 unlocked/, needsObjectLock: true }],
   },
