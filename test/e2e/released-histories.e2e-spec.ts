@@ -1,5 +1,5 @@
 /* Version 0.2 wrote this store with real etcd servers, and then restored the wrong data from each cluster, or missed its damage. */
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type CommandResult, runCommand } from './support/command.ts';
@@ -33,6 +33,13 @@ describe('the histories that version 0.2 stored', () => {
   const get = (cluster: string, ...point: string[]): Promise<CommandResult> =>
     run(cluster, 'get', 'latest', 'k', ...point);
 
+  /** Runs a repair that must exit with 0. @returns the losses that it reports */
+  async function repair(...options: string[]): Promise<string[]> {
+    const { code, stdout } = await run('lost-segment', 'repair', ...options, '--yes', '--json');
+    expect(code).toBe(0);
+    return (JSON.parse(stdout) as { losses: { text: string }[] }).losses.map(({ text }) => text);
+  }
+
   // The follower was paused during five writes, a backup, and a rollback to before them. Revision 5 is the first write after that.
   it('keep a rollback apart that the follower missed', async () => {
     expect(await get('missed-rollback', '--time', 'now')).toMatchObject({ stdout: 'after-rollback' });
@@ -64,7 +71,25 @@ describe('the histories that version 0.2 stored', () => {
       stderr: expect.stringContaining('newer changes are stored') as string,
     });
     expect((await get('lost-segment')).stderr).toContain('those that can be restored');
-    expect(await run('lost-segment', 'repair', '--from', copy, '--yes')).toMatchObject({ code: 0 });
+    expect(await repair('--from', copy)).toEqual([]);
     expect(await get('lost-segment', '--time', 'now')).toMatchObject({ stdout: 'three' });
+  });
+
+  it('name the revisions of a lost segment in every repair, until a copy has restored them', async () => {
+    rmSync(path.join(folder, 'store', expected.middleSegment));
+    const losses = await repair();
+    expect(losses).toEqual([expect.stringMatching(/^the change log has lost revision/)]);
+    expect(await repair()).toEqual(losses);
+    expect((await run('lost-segment', 'check')).stdout).toContain('in a gap cannot be restored');
+    const copy = path.join(folder, 'copy');
+    cpSync(path.join(RELEASED, 'store'), copy, { recursive: true });
+    expect(await repair('--from', copy)).toEqual([]);
+  });
+
+  it('name a corrupt last segment as a loss when the repair deletes it', async () => {
+    const changeLog = path.dirname(path.join(folder, 'store', expected.middleSegment));
+    const id = readdirSync(changeLog).sort().at(-1)!;
+    writeFileSync(path.join(changeLog, id), readFileSync(path.join(changeLog, id)).fill(0, 100));
+    expect(await repair('--read-all')).toEqual([expect.stringContaining(id)]);
   });
 });

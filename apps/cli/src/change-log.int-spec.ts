@@ -55,7 +55,7 @@ describe('the change log', () => {
     await follow(9, 11, new Date(Date.now() - 60_000));
     expect(JSON.parse(await kloset('status', '--json'))).toMatchObject({ clusters: [{ followed: null }] });
     expect(await kloset('check')).toMatch(
-      /\n1 gap in the change log, the last one after revision 7 up to 9; this is not damage\n(.*\n)*the store is intact\n/,
+      /\n1 gap in the change log, the last one after revision 7 up to 9; the revisions in a gap cannot be restored\n(.*\n)*the store is intact\n/,
     );
     const bad = changeLogObjectName(cluster.id, '20261124t193145123z-9f86d081');
     await storage.put(bad, Buffer.from('damaged'));

@@ -192,6 +192,12 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
       expect(await program.run(['repair', ...owner, '--yes'])).toMatchObject({
         code: 0,
         stdout: expect.stringMatching(/\d snapshots? could not be repaired; take a backup/) as string,
+        stderr: expect.stringContaining('PERMANENTLY LOST') as string,
+      });
+      expect(await program.run(['repair', ...owner, '--quiet'])).toMatchObject({
+        code: 0,
+        stdout: 'nothing was repaired, and the recorded losses remain\n',
+        stderr: expect.stringContaining(`prod: snapshot ${SECOND} is incomplete`) as string,
       });
       expect((await program.run(['check', ...owner])).stdout).toMatch(
         /is intact, except for \d incomplete snapshot/,

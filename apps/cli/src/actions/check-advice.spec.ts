@@ -20,6 +20,10 @@ describe('the advice for a damaged store', () => {
     );
   });
 
+  it('starts with the repair if a backup would not store the object again', () => {
+    expect(stepsFor({ kind: 'snapshot', neededBy: ['s1'] })).toMatch(/^Repair 1 snapshot: /);
+  });
+
   it('starts with a check with a key if the damage is invisible in a listing and was not recorded', () => {
     expect(stepsFor({}, false)).toMatch(
       /^Record the damage.*etcd-kloset check --store \/srv\/it --key-file FILE\nBack/,

@@ -51,7 +51,8 @@ export function listRepairSteps(
   const changeLogSteps = listChangeLogSteps(problemsNeedingAdvice, store);
   if (snapshotProblems.length === 0) return [...steps, ...changeLogSteps];
   const damagedSnapshotIds = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
-  if (snapshotProblems.some(({ kind: objectKind }) => STORED_AGAIN.has(objectKind))) {
+  const needsBackup = snapshotProblems.some(({ kind }) => STORED_AGAIN.has(kind));
+  if (needsBackup) {
     // Backups reuse any object of the right size unless it has been recorded as corrupt.
     const hasUnrecordedCorruption =
       !isDamageRecorded &&
@@ -71,12 +72,12 @@ export function listRepairSteps(
     const repairTargetPhrase =
       damagedSnapshotIds.size === 0
         ? 'the damage'
-        : formatCountWithNoun(damagedSnapshotIds.size, 'older snapshot');
+        : formatCountWithNoun(damagedSnapshotIds.size, needsBackup ? 'older snapshot' : 'snapshot');
     const keylessCheckNote = isDamageRecorded
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
     steps.push(
-      `Then repair ${repairTargetPhrase}: \`${buildCommandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
+      `${steps.length === 0 ? 'Repair' : 'Then repair'} ${repairTargetPhrase}: \`${buildCommandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
     );
     return [...steps, ...changeLogSteps];
   }

@@ -130,7 +130,7 @@ export function formatCheckResult(
     ...(gaps.length === 0
       ? []
       : [
-          `${formatCountWithNoun(gaps.length, 'gap')} in the change log, the last one after revision ${gaps.at(-1)!.after} up to ${gaps.at(-1)!.to}; this is not damage`,
+          `${formatCountWithNoun(gaps.length, 'gap')} in the change log, the last one after revision ${gaps.at(-1)!.after} up to ${gaps.at(-1)!.to}; the revisions in a gap cannot be restored`,
         ]),
     ...(recordedCorruptDigests.length === 0
       ? []

@@ -8,6 +8,7 @@ import {
   parseObjectName,
   planRepair,
   repair as repairStore,
+  type RecordedLoss,
   type RepairPlan,
   type RepairStep,
   type Store,
@@ -18,6 +19,7 @@ import { toLossDocument } from '../output/snapshot-json.ts';
 import { formatCount, formatCountWithNoun } from '../output/format.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { withStore } from '../store/with-store.ts';
+import { formatLossWarning, listLosses } from './repair-losses.ts';
 
 type RepairInvocation = Invocation<typeof repairOptions>;
 
@@ -30,6 +32,8 @@ interface Outcome {
   /** Steps that were planned but not confirmed. */
   readonly planned: readonly RepairStep[];
   readonly left: RepairPlan['left'];
+  /** The losses that were recorded when the last round was planned. */
+  readonly losses: readonly RecordedLoss[];
 }
 
 export const repair: Action<typeof repairOptions> = async (invocation) => {
@@ -68,6 +72,7 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
   } = outcome;
   for (const { step, error } of failedSteps) report.warn(`${step.object}: ${describeError(error)}`);
   const toStepDocument = (step: RepairStep) => toRepairStepDocument(step, clusterNamesById);
+  const losses = listLosses(outcome.losses, completedSteps, clusterNamesById);
   report.answer(
     {
       done: completedSteps.map(toStepDocument),
@@ -77,9 +82,12 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
       })),
       planned: unexecutedSteps.map(toStepDocument),
       left: unrepairedObjects,
+      losses,
     },
-    () => formatRepairResult(outcome),
+    () => formatRepairResult(outcome, losses.length > 0),
   );
+  if (losses.length > 0) report.warn(formatLossWarning(losses));
+  // Exit code 0 after a recorded loss is part of the released interface.
   return failedSteps.length + unexecutedSteps.length + unrepairedObjects.length === 0 ? 0 : 1;
 };
 
@@ -108,25 +116,22 @@ async function repairUntilDone(
       readAll: options.readAll === true && round === 1,
       progress: (progress) => report.progress({ stage: 'check', ...progress }),
     });
-    const { steps, left: unrepairedObjects } = repairPlan;
+    const { steps, left, losses } = repairPlan;
+    const outcome: Outcome = { done: completedSteps, failed: [], planned: steps, left, losses };
     // Execute an empty plan too, because that clears the record of corruption for objects that are intact again.
     if (steps.length === 0) await repairStore(repairPlan, { signal });
-    if (steps.length === 0 || round > MAX_ROUNDS)
-      return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
+    if (steps.length === 0 || round > MAX_ROUNDS) return outcome;
     if (options.yes !== true) {
-      if (ask === undefined)
-        return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
+      if (ask === undefined) return outcome;
       report.explain(['Repair plan:', ...steps.map((step) => `  ${formatStep(step)}`)].join('\n'));
-      if (!(await askForConsent(ask, 'Continue? Type yes: ')))
-        return { done: completedSteps, failed: [], planned: steps, left: unrepairedObjects };
+      if (!(await askForConsent(ask, 'Continue? Type yes: '))) return outcome;
     }
     const result = await repairStore(repairPlan, { from: sourceStore, signal }, (step) => {
       report.note(formatStep(step));
     });
     completedSteps.push(...result.done);
     // Stop if a step failed, because another round would fail in the same way.
-    if (result.failed.length > 0)
-      return { done: completedSteps, failed: [...result.failed], planned: [], left: unrepairedObjects };
+    if (result.failed.length > 0) return { ...outcome, failed: [...result.failed], planned: [] };
   }
 }
 
@@ -171,12 +176,10 @@ function formatLostKeys(keys: readonly Uint8Array[]): string {
   return `, affecting the keys ${shownKeys.join(', ')}${omittedCount > 0 ? ` and ${formatCount(omittedCount)} more` : ''}`;
 }
 
-function formatRepairResult({
-  done: completedSteps,
-  failed: failedSteps,
-  planned: unexecutedSteps,
-  left: unrepairedObjects,
-}: Outcome): string {
+function formatRepairResult(
+  { done: completedSteps, failed: failedSteps, planned: unexecutedSteps, left: unrepairedObjects }: Outcome,
+  hasLosses: boolean,
+): string {
   const incompleteCount = completedSteps.filter((step) => step.do === 'mark incomplete').length;
   return [
     ...(unexecutedSteps.length === 0
@@ -187,7 +190,11 @@ function formatRepairResult({
           'Add --yes to run them.',
         ]),
     ...unrepairedObjects.map(({ object: objectName, why }) => `not repaired: ${objectName}\n  ${why}`),
-    ...(completedSteps.length === 0 ? [] : [`${formatCountWithNoun(completedSteps.length, 'step')} done`]),
+    ...(completedSteps.length === 0
+      ? []
+      : [
+          `${formatCountWithNoun(completedSteps.length, 'step')} done${hasLosses ? ', but not everything could be repaired' : ''}`,
+        ]),
     ...(incompleteCount === 0
       ? []
       : [
@@ -197,7 +204,11 @@ function formatRepairResult({
       ? []
       : [`${formatCountWithNoun(failedSteps.length, 'step')} failed: see above, then run repair again`]),
     ...(completedSteps.length + failedSteps.length + unexecutedSteps.length + unrepairedObjects.length === 0
-      ? ['there is no known damage to repair; `etcd-kloset check` searches for more']
+      ? [
+          hasLosses
+            ? 'nothing was repaired, and the recorded losses remain'
+            : 'there is no known damage to repair; `etcd-kloset check` searches for more',
+        ]
       : []),
   ].join('\n');
 }

@@ -427,7 +427,7 @@ export { withSharedChangeLogReads } from './prune/shared-change-log.ts';
 export { prune } from './prune/prune.ts';
 export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';
-export { type RepairPlan, type RepairStep } from './repair/repair-types.ts';
+export { type RecordedLoss, type RepairPlan, type RepairStep } from './repair/repair-types.ts';
 export { repair } from './repair/repair.ts';
 export {
   chooseSnapshotsToKeep,

@@ -19,7 +19,7 @@ import { putObject } from '../store/read-object.ts';
 import { type Store } from '../store/store.ts';
 import { findIntactCopy } from './intact-copy.ts';
 import { rejoinIntactSegmentsFromBytes } from './rejoin-segments.ts';
-import { type RepairOptions, type RepairStep } from './repair-types.ts';
+import { type RecordedLoss, type RepairOptions, type RepairStep } from './repair-types.ts';
 import { getObjectMagic } from '../change-log/segment-objects.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 
@@ -32,9 +32,9 @@ export async function planHoleRepairs(
   cluster: Cluster,
   { from: otherStore, signal }: RepairOptions,
   hasOtherSteps: boolean,
-): Promise<RepairStep[]> {
+): Promise<{ steps: RepairStep[]; losses: RecordedLoss[] }> {
   const segments = hasOtherSteps ? [] : await readSegmentOutlines(cluster, new Date(0), signal);
-  if (segments.length === 0) return [];
+  if (segments.length === 0) return { steps: [], losses: [] };
   const snapshots = [
     ...(await listSnapshots([cluster])).snapshots,
     ...(await listSnapshots([cluster], 'forgotten')).snapshots,
@@ -89,7 +89,12 @@ export async function planHoleRepairs(
         next: segmentAfterHole,
       });
   }
-  return [...stepsByObjectName.values()];
+  return {
+    steps: [...stepsByObjectName.values()],
+    losses: holes
+      .filter(({ isAcknowledged }) => isAcknowledged)
+      .map(({ after, to }) => ({ cluster: cluster.id, revisions: { after, to } })),
+  };
 }
 
 /** Records that revisions are lost for good, so that later checks list them as a gap. A copy that turns up later can still fill it. */

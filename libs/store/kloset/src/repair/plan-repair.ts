@@ -39,6 +39,7 @@ import {
 import {
   type UnrepairedDamage,
   type ChunkRebuild,
+  type RecordedLoss,
   type RepairOptions,
   type RepairPlan,
   type RepairStep,
@@ -65,7 +66,7 @@ export async function planRepair(
   store: Store,
   ring: KeyRing,
   options: RepairOptions = {},
-): Promise<RepairPlan> {
+): Promise<RepairPlan & { readonly losses: readonly RecordedLoss[] }> {
   const { from: otherStore, signal } = options;
   if (ring.role !== 'owner') throw needsOwnerError(ring.role);
   if (otherStore !== undefined && otherStore.id !== store.id) {
@@ -81,6 +82,7 @@ export async function planRepair(
   const {
     problems,
     known: knownDamage,
+    incomplete,
     frozen: frozenTotals,
   } = await checkStore(store, {
     ring,
@@ -94,6 +96,7 @@ export async function planRepair(
   });
   const allProblems = [...problems, ...knownDamage];
   const steps: RepairStep[] = [];
+  const losses: RecordedLoss[] = [...incomplete];
   const unrepairedDamage: UnrepairedDamage[] = allProblems
     .filter(({ cluster }) => cluster === undefined)
     .map(({ object, message }) => ({ object, why: message }));
@@ -117,7 +120,9 @@ export async function planRepair(
     const hasChangeLogRepairs = clusterPlan.steps.some(
       ({ object }) => parseObjectName(object).kind === 'followed',
     );
-    steps.push(...clusterPlan.steps, ...(await planHoleRepairs(cluster, options, hasChangeLogRepairs)));
+    const holePlan = await planHoleRepairs(cluster, options, hasChangeLogRepairs);
+    steps.push(...clusterPlan.steps, ...holePlan.steps);
+    losses.push(...holePlan.losses);
     unrepairedDamage.push(...clusterPlan.unrepairedDamage);
     // Keep the damage notes if any object was frozen, because it could not be verified.
     if (frozenTotals.objects === 0)
@@ -126,7 +131,7 @@ export async function planRepair(
   // Mark losses before writing partial replacements, so that an interrupted repair never leaves a snapshot
   // that only seems complete.
   steps.sort((a, b) => STEP_ORDER.indexOf(a.do) - STEP_ORDER.indexOf(b.do));
-  return { steps, left: unrepairedDamage, notes: remainingDamagePerCluster };
+  return { steps, left: unrepairedDamage, notes: remainingDamagePerCluster, losses };
 }
 
 /**

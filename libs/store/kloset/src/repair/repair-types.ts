@@ -66,6 +66,11 @@ export interface UnrepairedDamage {
   readonly why: string;
 }
 
+/** An incomplete snapshot or a part of the change log that an earlier repair has recorded as permanently lost. */
+export type RecordedLoss = { readonly cluster: string } & (
+  { readonly snapshot: string } | { readonly revisions: RevisionSpan }
+);
+
 export interface RepairPlan {
   /** In execution order. */
   readonly steps: readonly RepairStep[];
