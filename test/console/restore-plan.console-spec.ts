@@ -1,6 +1,12 @@
 import path from 'node:path';
 import { describeWith, EtcdCluster } from '@etcd-kloset/testing';
-import { type ArrangedScenario, arrangeScenarios, SCENARIO_NAMES } from '../e2e/support/restore-scenarios.ts';
+import {
+  type ArrangedScenario,
+  arrangeScenarios,
+  BUMP,
+  NOT_BUMPED,
+  SCENARIO_NAMES,
+} from '../e2e/support/restore-scenarios.ts';
 import { goTo } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
 import { requirePrograms } from './support/services.ts';
@@ -33,7 +39,10 @@ await describeWith(requirePrograms(), 'the restore plan on the restore page', (p
       await main.locator('pre').first().waitFor();
       await main.getByText('Checking the data of this restore point').waitFor({ state: 'detached' });
       const status = await main.getByRole('status').filter({ hasText: 'Restores the state of' }).innerText();
-      const { verification, bumpRevision, warnings, notes } = expected;
+      const { verification, notes } = expected;
+      // The first procedure uses `recover`, which always bumps the revision.
+      const bumpRevision = expected.bumpRevision || BUMP;
+      const warnings = expected.warnings.filter((each) => each !== NOT_BUMPED);
       expect(status).toMatch(
         new RegExp(
           `revision ${expected.revision}\\s+${verification === 'verified' ? 'verified' : 'unverified'}`,
@@ -48,9 +57,18 @@ await describeWith(requirePrograms(), 'the restore plan on the restore page', (p
       );
       // The API refuses a mismatch, so no plan with a bump exists for it.
       expect(/bumped by ([\d,]+)/.exec(status)?.[1]).toBe(
-        bumpRevision === 0 || verification === 'mismatch' ? undefined : bumpRevision.toLocaleString('en'),
+        verification === 'mismatch' ? undefined : bumpRevision.toLocaleString('en'),
       );
       for (const note of notes) expect(await main.innerText()).toContain(note);
     }
+  });
+
+  it('warns that the procedure with `restore` does not bump the revision outside Kubernetes', async () => {
+    const { request } = [...scenarios.values()].find(
+      ({ expected }) => 'warnings' in expected && expected.warnings.includes(NOT_BUMPED),
+    )!;
+    const page = await install.open();
+    await goTo(page, `clusters/${request.cluster}?recovery=${request.snapshot}&procedure=folder`);
+    expect(await page.getByText(NOT_BUMPED).innerText()).toContain('--bump-revision');
   });
 });

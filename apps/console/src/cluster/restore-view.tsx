@@ -96,7 +96,8 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     cluster,
     store: point?.store,
     revision: point?.atRevision,
-    bump: procedure?.name === 'restore-run' ? 'always' : 'kubernetes',
+    // Only this procedure uses `restore`. `recover` and a RestoreRun bump the revision of every cluster.
+    bump: procedure?.name === 'folder' ? 'kubernetes' : 'always',
   } as const;
   // The plan decrypts the restore point. That can take minutes, so the commands do not wait for it.
   const restorePlanQuery = useQuery({

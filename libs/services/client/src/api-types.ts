@@ -13226,7 +13226,7 @@ export interface operations {
       query?: {
         /** @description A revision that the cluster has reached, although the store may not know of it. */
         aboveRevision?: number;
-        /** @description Whether to plan a revision bump always, as a RestoreRun does (the default), or only for Kubernetes, as `restore` and `recover` do. */
+        /** @description Whether to plan a revision bump always, as `recover` and a RestoreRun do (the default), or only for Kubernetes, as `restore` does. */
         bump?: 'always' | 'kubernetes';
         cluster?: string;
         /** @description The registered cluster to compare the restore point with. */

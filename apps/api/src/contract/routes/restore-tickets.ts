@@ -118,7 +118,7 @@ export const readRestorePlan = defineRoute({
     }),
     bump: z.enum(['always', 'kubernetes']).optional().meta({
       description:
-        'Whether to plan a revision bump always, as a RestoreRun does (the default), or only for Kubernetes, as `restore` and `recover` do.',
+        'Whether to plan a revision bump always, as `recover` and a RestoreRun do (the default), or only for Kubernetes, as `restore` does.',
     }),
     aboveRevision: optionalIntegerSchema().meta({
       description: 'A revision that the cluster has reached, although the store may not know of it.',

@@ -97,6 +97,6 @@ export function listRevivedLeaseWarnings(report: LeaseReport | undefined): strin
   if (report === undefined || report.expired.count === 0) return [];
   return [
     `the leases of ${formatLeasedKeys(report.expired)} would have expired by now, but etcd gives them their full TTL again, so an old lock or leader can return. ` +
-      'Keep the clients stopped until these keys have expired or you have deleted them',
+      '`recover` ends such leases by default. Otherwise, keep the clients stopped until these keys have expired or you have deleted them',
   ];
 }
