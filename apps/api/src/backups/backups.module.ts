@@ -2,6 +2,7 @@ import { type RedisHandle, Staging } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, getStagingLimits } from '@etcd-kloset/platform';
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
+import { InventoryModule } from '../inventory/inventory.module.ts';
 import { REDIS } from '../redis/redis-monitor.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { BackupsController } from './backups.controller.ts';
@@ -11,7 +12,7 @@ import { IdempotencyService } from './idempotency.service.ts';
 
 /** Backup jobs: from the request to the final event. */
 @Module({
-  imports: [ClusterAccessModule, StoreIndexModule],
+  imports: [ClusterAccessModule, InventoryModule, StoreIndexModule],
   controllers: [BackupsController],
   providers: [
     BackupsService,

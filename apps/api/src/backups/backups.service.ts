@@ -8,6 +8,7 @@ import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/backups.ts';
 import { type JobView } from '../contract/routes/backups.ts';
 import { type Page } from '../http/pagination.ts';
+import { InventoryService } from '../inventory/inventory.service.ts';
 import { Queues, promoteJob } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
@@ -32,6 +33,7 @@ export class BackupsService {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+  @Inject(InventoryService) private readonly inventory!: InventoryService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(IdempotencyService) private readonly idempotency!: IdempotencyService;
@@ -43,7 +45,7 @@ export class BackupsService {
     { labels, newCluster: isRebuiltCluster }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
     idempotencyKey: string | undefined,
   ): Promise<AcceptedBackup> {
-    const cluster = await this.clusterAccess.requireCluster(caller, name);
+    const cluster = await this.#requireClusterToBackUp(caller, name);
     const requestFingerprint = [
       'backup',
       cluster.name,
@@ -94,11 +96,18 @@ export class BackupsService {
         advice: 'To start a new backup of the cluster, use POST /v1/clusters/{cluster}/backups.',
       });
     }
-    const cluster = await this.clusterAccess.requireCluster(caller, job.data.cluster);
+    const cluster = await this.#requireClusterToBackUp(caller, job.data.cluster);
     const { labels, backup: retryOf } = job.data;
     return this.redisMonitor.runIfAvailable(() =>
       requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'retry', labels, retryOf }),
     );
+  }
+
+  async #requireClusterToBackUp(caller: Principal, name: string): Promise<RegisteredCluster> {
+    const cluster = await this.clusterAccess.requireCluster(caller, name);
+    const refusal = this.inventory.findBackupRefusal(cluster);
+    if (refusal !== undefined) throw refusal;
+    return cluster;
   }
 
   /**

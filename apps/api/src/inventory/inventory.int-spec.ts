@@ -100,6 +100,12 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
     await expectListed('abandoned retired, hourly retired', 'true');
   });
 
+  it('accept a backup request, unless they have left the configuration file', async () => {
+    const { body } = await call(api, 'requestBackup', 404, { params: { cluster: 'file' } });
+    expect(JSON.stringify(body)).toContain('has disappeared from the configuration file');
+    await call(api, 'requestBackup', 202, { params: { cluster: 'daily' } });
+  });
+
   it('are not left out while another installation has them in its file', async () => {
     const otherRedis = await RedisServer.start(program);
     const other = await startTestApi({

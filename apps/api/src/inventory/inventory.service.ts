@@ -1,6 +1,6 @@
 import { isAbandoned } from '@etcd-kloset/health';
 import { clusterById, readClusterDefinition } from '@etcd-kloset/kloset';
-import { BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
+import { BOOT, type Boot, PlatformError, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
@@ -114,6 +114,17 @@ export class InventoryService {
     const droppedAt = cluster.origin === 'discovered' ? this.#findDropped(cluster)?.droppedAt : undefined;
     const stored = this.readings.get(cluster).reading?.stored;
     return stored !== undefined && (droppedAt ?? '') > (stored.newest?.time ?? '') ? droppedAt : undefined;
+  }
+
+  /** Returns the error for a backup request that nobody would answer, because the cluster has left the configuration file. */
+  findBackupRefusal(cluster: RegisteredCluster): PlatformError | undefined {
+    const hasOwnHosts = this.readings.get(cluster).reading?.stored.policy?.managedBy === 'setup';
+    if (hasOwnHosts || this.findDropTime(cluster) === undefined) return undefined;
+    return new PlatformError(
+      'cluster.unknown',
+      `The cluster ${JSON.stringify(cluster.name)} has disappeared from the configuration file, so the services cannot back it up.`,
+      { advice: 'Add the cluster to the configuration again, or retire it.' },
+    );
   }
 
   #findDropped({ name, store }: ClusterPlace): ConfiguredCluster | undefined {

@@ -50,7 +50,8 @@ export class RequestTasks extends BackgroundService {
         stores.names.every((store) => this.inventory.isKnown(store)) ||
         performance.now() - this.#startedAt > DISCOVERY_MS,
     );
-    return this.clusterAccess.find(name);
+    const discovered = await this.clusterAccess.find(name);
+    return discovered && this.inventory.findBackupRefusal(discovered) === undefined ? discovered : undefined;
   }
 
   #answerStoreRequests(): BackgroundTask {

@@ -33,6 +33,13 @@ export function backsItselfUp({ endpoints }: Cluster): boolean {
   return endpoints.length === 0;
 }
 
+/** A cluster that has left the configuration file has no endpoints either, but nothing schedules its backups. */
+export function hasOwnSchedule(cluster: Cluster): boolean {
+  return (
+    backsItselfUp(cluster) && !cluster.status.health.problems.some(({ code }) => code === 'cluster.left-out')
+  );
+}
+
 export function hasContinuousBackup({ followSeconds, status }: Cluster): boolean {
   return followSeconds !== undefined || status.followed !== undefined;
 }

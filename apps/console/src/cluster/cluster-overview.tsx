@@ -2,7 +2,7 @@ import { Stack, Text } from '@mantine/core';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
 import { Link } from 'wouter';
-import { backsItselfUp, hasContinuousBackup, type Cluster, isWaitingForRedis } from '../api/clusters.ts';
+import { hasOwnSchedule, hasContinuousBackup, type Cluster, isWaitingForRedis } from '../api/clusters.ts';
 import { listClusterProblems, problemsQuery } from '../api/problems.ts';
 import { RunningJob } from '../jobs/running-job.tsx';
 import { BackupAge, LastDrill } from '../overview/cluster-health.tsx';
@@ -109,7 +109,7 @@ function ClusterFacts({
         <LastDrill cluster={cluster} />
       </Fact>
       <Fact name="Schedule">
-        {backsItselfUp(cluster) ? (
+        {hasOwnSchedule(cluster) ? (
           'set in the cluster'
         ) : cluster.schedule === undefined ? (
           'none'

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { backsItselfUp, hasContinuousBackup, type Cluster, isWaitingForRedis } from '../api/clusters.ts';
+import { hasOwnSchedule, hasContinuousBackup, type Cluster, isWaitingForRedis } from '../api/clusters.ts';
 import { listClusterProblems, type Problem } from '../api/problems.ts';
 import { ClusterProblems, getProblemTone } from '../problems/problem-finding.tsx';
 import { summarizeLabels } from '../ui/cluster-labels.ts';
@@ -116,7 +116,7 @@ function ClusterRows({ cluster, problems }: ClusterRowsProps) {
             <Status tone="busy">{runningJob.state === 'running' ? 'running' : 'queued'}</Status>
           ) : cluster.schedule?.paused === true ? (
             'paused'
-          ) : backsItselfUp(cluster) ? (
+          ) : hasOwnSchedule(cluster) ? (
             'by the cluster'
           ) : nextRun === undefined ? (
             'not scheduled'

@@ -167,7 +167,7 @@ export async function readBackupAnswer(
       : `${host} began the requested backup, and then stopped answering.`,
     {
       advice:
-        "Verify that etcd-kloset-status.timer runs on the cluster's hosts, or the API in its chart, and can write to the store. Releases up to 0.3 and backups by cron answer no requests.",
+        "If the services should back this cluster up themselves, define it with its endpoints. Otherwise verify that etcd-kloset-status.timer runs on the cluster's hosts, or the API in its chart, and can write to the store. Releases up to 0.3 and backups by cron answer no requests.",
     },
   );
 }
