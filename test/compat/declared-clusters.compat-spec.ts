@@ -25,6 +25,7 @@ import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { buildEarlierRelease } from './support/earlier-release.ts';
 import { Kubelet } from './support/kubelet.ts';
 import { schemalessCrd } from './support/schemaless-crd.ts';
+import { expectTranscript } from '../e2e/support/transcript.ts';
 
 const NAMESPACE = 'etcd-kloset';
 const GROUP = '/apis/etcd-kloset.io/v1alpha1';
@@ -587,6 +588,9 @@ await describeWith(
         ...['apps/controller/dist/main.js', '--config', at('controller.yaml'), '--dry-run'],
       ]);
       expect(stdout).toContain('# 2 found in hq');
+      expectTranscript('docs/services/hosted-control-planes.md', 'discovery', stdout, {
+        'shop-1': 'kamaji-system',
+      });
       expect(stdout).toContain('# 0 found in berlin');
       expect(stdout).toContain('hosted-1-2.hosted-1.strangers.svc:2379');
       // Discovery runs at startup and then once a minute. Restart to avoid the wait.

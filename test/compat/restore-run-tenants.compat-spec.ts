@@ -4,6 +4,7 @@ import { pollUntil } from '@etcd-kloset/timing';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { CONTROLLER, type HostedNamespace, requireRestoreTools, RestoreBed } from './support/restore-bed.ts';
 import { schemalessCrd } from './support/schemaless-crd.ts';
+import { expectTranscript } from '../e2e/support/transcript.ts';
 
 /** Two screens of 55 lines. */
 const MAX_DESCRIBE_LINES = 110;
@@ -39,6 +40,19 @@ await describeWith(requireRestoreTools(), 'RestoreRuns under the chart’s permi
     bodyOf(clientOf(bed.system).GET('/v1/clusters/{cluster}', { params: { path: { cluster } } }));
 
   describe('a run', () => {
+    it('and its target look as the manual shows', async () => {
+      await shop.kubectl('wait --for=condition=Protected backuptarget/etcd --timeout=5m');
+      expectTranscript('docs/services/controller.md', 'targets', await shop.kubectl('get backuptargets'), {
+        'NAME ': 'NAME   ',
+        etcd: 'prod-1',
+      });
+      const { plan } = await shop.plan('undo-deletion');
+      await shop.kubectl('delete restorerun undo-deletion --timeout=5m');
+      expectTranscript('docs/services/restore-run.md', 'plan', plan!.summary, {
+        'clusters-shop': 'clusters-prod',
+      });
+    });
+
     it('pauses the backups during the swap, takes one after a rollback, and fits on two screens', async () => {
       const countLines = async (name: string): Promise<number> => {
         return (await shop.kubectl(`describe restorerun ${name}`)).split('\n').length;

@@ -433,6 +433,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     const target = ['--ssh', 'cp3', '--host-root', '.', '--yes'];
     const { code, stdout, stderr } = await runCommand([...words, ...target], { ...ssh, ...keys }, folder);
     expect([code, stderr + stdout]).toEqual([0, expect.stringMatching(/ok +isolation[^]*edge is backed up/)]);
+    expectTranscript('docs/stores/shared.md', 'setup', stdout, { 'cluster edge': 'cluster edge-1' });
     expect(readFile(hosts[2], 'etc/etcd-kloset/writer.key')).toContain('cluster "edge" only');
     expect(globSync(`${folder}/cp3/etc/etcd-kloset/keeper.key`)).toEqual([]);
   });

@@ -1,5 +1,6 @@
 /* Follows "After an intrusion" on a locked bucket. test/cluster/intrusion.cluster-spec.ts runs the steps that need hosts. */
 import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import path from 'node:path';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import {
@@ -14,12 +15,12 @@ import {
 import { text } from '../shipping/support/repository.ts';
 import { type CommandResult, PROGRAM, runCommand, startCommand } from './support/command.ts';
 import { eventually } from './support/eventually.ts';
+import { expectTranscript } from './support/transcript.ts';
 
 const folder = temporaryFolder();
-const BLOCKS = Array.from(
-  text('docs/after-an-intrusion.md').matchAll(/```sh\n([^]*?)```/g),
-  ([, block]) => block!,
-);
+const PAGE = 'docs/after-an-intrusion.md';
+const BLOCKS = Array.from(text(PAGE).matchAll(/```sh\n([^]*?)```/g), ([, block]) => block!);
+const LOCKS_PAGE = 'docs/stores/locks-and-versions.md';
 const LOCK = '&lock=compliance:30d';
 
 type Variables = Record<string, string>;
@@ -51,14 +52,28 @@ await describeWith(
       return names;
     }
 
-    /** Runs the first shell block of the page that contains `words`. @returns its output, which ends with its exit code */
-    async function followPage(words: string, env: Variables): Promise<string> {
+    /**
+     * Runs the first shell block of the page that contains `words`, and compares its output with the named transcript.
+     *
+     * @returns its output, which ends with its exit code
+     */
+    async function followPage(words: string, transcript: string, env: Variables): Promise<string> {
       const block = BLOCKS.find((each) => each.includes(words))!.replaceAll(
         'region=eu-central-1',
         `endpoint=${minio.endpoint}`,
       );
       const script = `cd ${folder}; etcd-kloset() { ${process.execPath} ${PROGRAM} "$@"; }\n(set -e\n${block}) 2>&1; echo "exit $?"`;
-      return (await run('bash', ['-c', script], { env: { ...env, BEFORE: before } })).stdout;
+      const { stdout } = await run('bash', ['-c', script], { env: { ...env, BEFORE: before } });
+      expectOnPage(PAGE, transcript, stdout);
+      return stdout;
+    }
+
+    function expectOnPage(page: string, name: string, output: string): void {
+      expectTranscript(page, name, output, {
+        [`endpoint=${minio.endpoint}`]: 'region=eu-central-1',
+        [`root@${hostname()}`]: 'root@cp2',
+        [folder]: '/home/ann',
+      });
     }
 
     beforeAll(async () => {
@@ -67,6 +82,7 @@ await describeWith(
       const store = minio.url('etcd-backups', 'prod') + LOCK;
       owner = {
         ...minio.credentials,
+        USER: 'root',
         AWS_EC2_METADATA_DISABLED: 'true',
         ETCD_KLOSET_STORE: store,
         ETCD_KLOSET_CLUSTER: 'prod',
@@ -74,7 +90,7 @@ await describeWith(
         ETCD_KLOSET_CACHE_DIR: path.join(folder, 'cache'),
         ETCDCTL_ENDPOINTS: etcd.endpoints.join(),
       };
-      await succeed('init --generate-identity identity.txt', owner);
+      expectOnPage(LOCKS_PAGE, 'init', await succeed('init --generate-identity identity.txt', owner));
       await succeed('keys writer --output writer.key', owner);
       await succeed('keys maintenance --cluster prod --output maintenance.key', owner);
       const policy = await succeed('setup --print-policy', owner);
@@ -111,6 +127,7 @@ await describeWith(
         return stdout === 'in the change log' ? undefined : stdout;
       }).finally(() => follower.process.kill());
       await follower.result;
+      expectOnPage(LOCKS_PAGE, 'extend', await succeed('locks extend --key-file maintenance.key', host));
       for (const line of ['forget --prune', 'locks extend --days 60', 'check', 'status'])
         await succeed(`${line} --key-file maintenance.key`, host);
       before = new Date().toISOString();
@@ -143,7 +160,7 @@ await describeWith(
       await etcd.etcdctl(['put', '/marker', 'forged']);
       await succeed('backup', host);
       await attempt(`forget ${firstSnapshot} --key-file maintenance.key`, host);
-      expect(await followPage('policy show', reader)).toMatch(/maintenance key[^]*exit 1\n$/);
+      expect(await followPage('policy show', 'violations', reader)).toMatch(/maintenance key[^]*exit 1\n$/);
       for (const name of history) await minio.request('DELETE', `/etcd-backups/prod/${name}`);
       // This also fills the cache with the later snapshot.
       expect(await succeed('get latest /marker', reader)).toBe('forged');
@@ -163,9 +180,11 @@ await describeWith(
     });
 
     it('shows read-only credentials what happened, and the last write before it', async () => {
-      const report = await followPage('check --quick', reader);
+      const report = await followPage('check --quick', 'tampering', reader);
       expect(Date.parse(/TAMPERING: .* at (\S+);/.exec(report)![1]!)).toBeGreaterThan(Date.parse(before));
-      expect(await followPage('restore-points', reader)).toMatch(/the store is intact[^]*exit 0\n$/);
+      expect(await followPage('restore-points', 'before', reader)).toMatch(
+        /the store is intact[^]*exit 0\n$/,
+      );
       expect(await succeed(`get latest /marker --time now --as-of ${before}`, reader)).toBe(
         'in the change log',
       );
@@ -175,7 +194,7 @@ await describeWith(
     });
 
     it('is copied into a clean store, with new keys or the same ones', async () => {
-      expect(await followPage('NEW_STORE=', owner)).toMatch(/exit 0\n$/);
+      expect(await followPage('NEW_STORE=', 'copy', owner)).toMatch(/exit 0\n$/);
       await succeed(`init same --copy-keys-from ${owner['ETCD_KLOSET_STORE']!} --as-of ${before}`, reader);
       await succeed(`copy --to same --as-of ${before}`, reader);
       for (const store of ['same', `${minio.url('etcd-backups', 'prod-2')} --key-file new-identity.txt`])
@@ -188,8 +207,8 @@ await describeWith(
     });
 
     it('is repaired in place, although the overwrites are locked', async () => {
-      expect(await followPage('check --undelete', owner)).toMatch(/undeleted: [^]*exit 1\n$/);
-      expect(await followPage('keys rotate', owner)).toMatch(/exit 0\n$/);
+      expect(await followPage('check --undelete', 'undelete', owner)).toMatch(/undeleted: [^]*exit 1\n$/);
+      expect(await followPage('keys rotate', 'repair', owner)).toMatch(/exit 0\n$/);
       expect(await succeed('snapshots', owner)).toContain(firstSnapshot);
       await succeed('backup', owner);
       await succeed('status', owner);

@@ -1,5 +1,6 @@
 /* Follows the manual's task pages with one cluster, so that their transcripts agree. Each test continues the one before. */
-import { globSync, mkdirSync, statSync } from 'node:fs';
+import { globSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { hostname } from 'node:os';
 import path from 'node:path';
 import {
   describeWith,
@@ -56,6 +57,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     expectTranscript(`docs/${page}.md`, name, await runLine(line, exitCode), {
       [`${folder}/srv`]: '/srv',
       [folder]: '/home/ann',
+      [`ann@${hostname()}`]: 'ann@desk',
       [new URL(etcd.endpoints[0]!).host]: '10.0.0.1:2379',
     });
   }
@@ -70,6 +72,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     client = await etcd.createClient();
     mkdirSync(path.dirname(STORE));
     environment = {
+      USER: 'ann',
       PATH: `${path.dirname(tools.etcd)}:${path.dirname(tools.etcdutl!)}:/usr/bin:/bin`,
       XDG_CACHE_HOME: path.join(folder, 'cache'),
       ETCDCTL_ENDPOINTS: etcd.endpoints[0],
@@ -82,7 +85,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     for (let index = 0; index < 40; index++) await client.put(`/app/orders/${index}`, `order ${index}`);
     await client.put('/app/config', 'mode=live');
     for (const [key, fields] of Object.entries(SHOP)) await putObject(key, fields);
-    await runLine('init /srv/backups --generate-identity identity.txt');
+    await expectOnPage('stores/local', 'init', 'init /srv/backups --generate-identity identity.txt');
     await runLine('backup');
   });
   afterAll(() => etcd.stop());
@@ -120,6 +123,8 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     await expectOnPage('check', 'damage', 'check', 1);
     await expectOnPage('check', 'repair', 'repair --from /srv/offsite --yes');
     await expectOnPage('check', 'intact', 'check');
+    rmSync(path.join(folder, 'srv/offsite', chunk!));
+    await expectOnPage('check', 'loss', 'repair --store /srv/offsite --yes');
   });
 
   it('restore a key', async () => {
@@ -133,6 +138,19 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     await expectOnPage('policy', 'show', 'policy show');
     await expectOnPage('policy', 'set', 'policy set --keep-last 2 --yes');
     await expectOnPage('retention', 'prune', 'forget --prune');
+  });
+
+  it('reverse a violation of the policy, and report to an auditor', async () => {
+    await runLine('policy set --max-age 2h --yes');
+    await runLine('keys maintenance --output maintenance.key');
+    const snapshots = await runJson<{ snapshot: string }[]>(['snapshots'], environment);
+    await runLine(
+      `forget ${snapshots.map(({ snapshot }) => snapshot).sort()[0]!} --key-file maintenance.key`,
+      1,
+    );
+    await expectOnPage('policy', 'reverse', 'policy reverse --yes');
+    await runLine('policy show');
+    await expectOnPage('audit', 'report', 'audit');
   });
 
   it('find and restore a deleted namespace', async () => {

@@ -2,9 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
 import { type CommandResult, runCommand, type RunningCommand, startCommand } from './support/command.ts';
 import { makeTestStore, type TestStore } from './support/test-store.ts';
+import { expectTranscript } from './support/transcript.ts';
 
 interface Status {
   readonly problems: readonly { code: string; cause: string; remedy: string }[];
@@ -79,7 +81,11 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     expect(await listDeletions('--ignore-prefix', '/api*/')).toEqual([]);
     expect(await run('status', '--ignore-prefix', '/apisix')).toMatchObject({ code: 2 });
 
-    expect(await runPrinted(remedy, 0, '--yes')).toMatchObject({ code: 0 });
+    const examples = { [pathToFileURL(location[1]!).href]: 'file:///srv/backups' };
+    expectTranscript('docs/mass-deletions.md', 'message', `${cause}\n${remedy}`, examples);
+    const { code, stdout, stderr } = await runPrinted(remedy, 0, '--yes');
+    expect(code).toBe(0);
+    expectTranscript('docs/mass-deletions.md', 'write-back', stderr + stdout, examples);
     expect((await client.range('/', { rangeEnd: '0' })).count).toBe(120);
     expect(JSON.stringify(await dump())).toContain('written later');
     expect(await listDeletions()).toEqual([]);

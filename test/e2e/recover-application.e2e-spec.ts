@@ -14,6 +14,7 @@ import { Etcd3 } from 'etcd3';
 import { clockAheadEnvironment } from './support/clock-ahead.ts';
 import { type CommandResult, runCommand, runJson, runUntilOutput, startCommand } from './support/command.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
+import { expectTranscript } from './support/transcript.ts';
 
 const folder = temporaryFolder();
 /** No lease expires by itself during a test. The commands' clock runs ahead instead. */
@@ -107,6 +108,7 @@ await describeWith(requireEtcd('3.5'), 'an application other than Kubernetes', (
     const seenRevision = await host.put('config', 'lost');
 
     const output = await recoverAfterTtl(host, 'latest');
+    for (const name of ['result', 'leases']) expectTranscript('docs/other-applications.md', name, output);
     expect(output).toMatch(/removes 2 keys \("election\/leader\/\d+", "lock"\)/);
     expect(output).toContain('1 key ("token") cannot have expired yet');
     expect(output).toContain('the data in etcd matches the snapshot');

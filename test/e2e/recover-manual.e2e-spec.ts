@@ -66,6 +66,7 @@ await describeWith(requireEtcd(), 'the recovery in the manual', (tools) => {
     const transcript = `$ etcd-kloset ${line}\n${stderr}${stdout}`;
     const examples = { ' --host-root .': '' };
     expectTranscript('README.md', 'recover', transcript, examples);
+    expectTranscript('docs/kubernetes/kubeadm.md', 'recover', transcript, examples);
     for (const name of ['diagnosis', 'plan', 'result'])
       expectTranscript('docs/disaster-recovery.md', name, transcript, examples);
   });

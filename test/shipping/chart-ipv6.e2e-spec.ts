@@ -19,6 +19,7 @@ import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { makeServicesStore } from '../e2e/support/services/test-store.ts';
 import { parseObjects } from './support/chart.ts';
 import { inRepository } from './support/repository.ts';
+import { expectTranscript } from '../e2e/support/transcript.ts';
 
 const folder = temporaryFolder();
 const at = (name: string): string => path.join(folder, name);
@@ -128,6 +129,7 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
           '--kubeadm-cluster=kubernetes',
         );
         expect(output).toMatch(/^ok +Backup of kubernetes.*\nok +Host files of kubernetes: 1 file/m);
+        expectTranscript('docs/services/kubernetes.md', 'smoke-test', output);
         expect(output).toContain(
           `etcd-kloset recover --ssh default --store ${at('var/lib/store')} --store-id `,
         );

@@ -26,6 +26,7 @@ import { openStorage, type ObjectInfo, type Storage } from '@etcd-kloset/storage
 import { describeWith, MotoServer, requireMoto, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson, type CommandResult } from '../support/command.ts';
 import { writeEtcdFile, type EtcdWrite } from '../support/etcd-file.ts';
+import { expectTranscript } from '../support/transcript.ts';
 
 const folder = temporaryFolder();
 
@@ -200,6 +201,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     const { code, stdout } = await restore();
     expect(code).toBe(FROZEN);
     expect(stdout).toContain('in GLACIER');
+    expectTranscript('docs/stores/cold.md', 'plan', stdout);
     expect(stdout).toContain('not for DEEP_ARCHIVE');
     expect(stdout).toMatch(/standard +\d+ +[\d.]+ kB +in 3 to 12 hours/);
     // There is no built-in price list for this S3 server.

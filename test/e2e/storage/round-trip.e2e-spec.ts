@@ -20,6 +20,7 @@ import {
   type HashKV,
 } from '@etcd-kloset/testing';
 import { runCommand, runJson, startCommand } from '../support/command.ts';
+import { expectTranscript } from '../support/transcript.ts';
 
 interface Stored {
   readonly snapshot: string;
@@ -150,6 +151,28 @@ await describeWith(tools, 'a store', ([etcd, motoProgram, minioProgram, sshd, az
       // All restored files have the same status hash, so starting etcd on the first is enough.
       if (place === PLACES[0]) await expectSameEtcd(restored);
       expect(await json('check', '--store', there, '--read-data', ...owner)).toMatchObject({ sound: true });
+    },
+  );
+
+  it.each([
+    ['s3', 's3://etcd-backups/prod?region=eu-central-1', () => at('MinIO').replace('/prod?', '/manual?')],
+    [
+      'azure',
+      'azblob://etcd-backups/prod?account=mybackups',
+      () => at('Azurite').replace('/prod?', '/manual?'),
+    ],
+    ['sftp', 'sftp://backup@nas.example.com/srv/backups/etcd', () => ssh.url('manual')],
+  ] as const)(
+    'is created with the output that the manual shows for %s',
+    async (page, example, getAddress) => {
+      const keyFile = file(`${page}-owner.key`);
+      const { code, stdout } = await runCommand(
+        ['init', getAddress(), '--generate-identity', keyFile],
+        environment,
+      );
+      expect(code).toBe(0);
+      const output = stdout.replaceAll(/(?:s3|azblob|sftp):\/\/[^\s']+/g, example);
+      expectTranscript(`docs/stores/${page}.md`, 'init', output, { [keyFile]: '/home/ann/etcd-backups.key' });
     },
   );
 

@@ -78,9 +78,9 @@ describe('the metrics for Prometheus', () => {
   });
 });
 
-it('each metric is documented in docs/services/monitoring.md with its type, labels and meaning', async () => {
+it('each metric is documented in docs/reference/metrics.md with its type, labels and meaning', async () => {
   const docs = await readFile(
-    path.join(import.meta.dirname, '../../../../../docs/services/monitoring.md'),
+    path.join(import.meta.dirname, '../../../../../docs/reference/metrics.md'),
     'utf8',
   );
   const rows = docs

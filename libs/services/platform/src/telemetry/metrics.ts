@@ -18,7 +18,7 @@ const REQUEST_DURATION_BUCKETS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.
  * All metrics with their Prometheus names. Labels hold configured names, codes and fixed words, and never
  * ids, paths or messages, which would create unbounded time series.
  *
- * A test keeps docs/services/monitoring.md in step with this list. The dashboard and the alerts use these
+ * A test keeps docs/reference/metrics.md in step with this list. The dashboard and the alerts use these
  * names.
  */
 export const METRICS = {
