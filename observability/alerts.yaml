@@ -92,6 +92,14 @@ groups:
           description: *details
           runbook: docs/runbook.md#klosetbackupsfailing
 
+      - alert: KlosetBackupsBlocked
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="backup.blocked"})
+        labels: *severity
+        annotations:
+          summary: 'Hosts of {{ $labels.cluster }} cannot take a backup'
+          description: *details
+          runbook: docs/runbook.md#klosetbackupsblocked
+
       - alert: KlosetBackupsUnproven
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="backup.unverified"})
         labels: *severity

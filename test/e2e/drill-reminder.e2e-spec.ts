@@ -84,6 +84,8 @@ await describeWith(requireEtcd(), 'the reminder to test a restore', (tools) => {
       cluster.store.folder,
       '--cluster',
       'prod',
+      '--endpoints',
+      cluster.etcd.endpoints.join(),
       '--key-file',
       cluster.store.writerKeyFile,
     ];

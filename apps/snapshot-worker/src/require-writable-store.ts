@@ -1,6 +1,6 @@
 import { parseJobFailure } from '@etcd-kloset/jobs/internal';
-import { clusterPrefix } from '@etcd-kloset/kloset';
-import { FullStores, probeWrite } from '@etcd-kloset/platform';
+import { clusterPrefix, probeWrite } from '@etcd-kloset/kloset';
+import { FullStores } from '@etcd-kloset/platform';
 import { StorageError } from '@etcd-kloset/storage';
 import { type BackupRun } from './context.ts';
 

@@ -5,6 +5,8 @@ import { FAILURES } from '../support/monitoring/failure-table.ts';
 describe('the table of failures', () => {
   it('has a row for every kind of problem', () => {
     const rows = Object.values(FAILURES).flat();
-    expect(PROBLEM_CODES.filter((code) => !rows.some((row) => row.code === code))).toEqual([]);
+    expect(
+      PROBLEM_CODES.filter((code) => !rows.some((row) => [row.code, row.followUp?.code].includes(code))),
+    ).toEqual([]);
   });
 });

@@ -1,48 +1,16 @@
 /* The real programs on a cluster that backs itself up. libs/protection/health tests their readers on many more faults. */
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { text } from '../../shipping/support/repository.ts';
 import { runCommand } from '../support/command.ts';
 import { flipBit } from '../support/monitoring/backup-failures.ts';
+import { HostUnits } from '../support/monitoring/host-units.ts';
 import { Installation } from '../support/monitoring/installation.ts';
-import { WebhookReceiver } from '../support/services/webhook-receiver.ts';
 
 await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the units and the API', () => {
   let site: Installation;
-  let receiver: WebhookReceiver;
-  let hosts: string[];
-  let seenMessages = 0;
-
-  function runUnit(host: string, task: string, env: NodeJS.ProcessEnv = {}): ReturnType<typeof runCommand> {
-    const folder = path.join(site.folder, host, task);
-    mkdirSync(folder, { recursive: true });
-    const secrets = { url: `http://127.0.0.1:${receiver.port}/`, signingSecrets: [], headers: {} };
-    const channels = [
-      { name: 'slack', format: 'slack', allowPrivate: true, timeout: 60_000, source: 'test', secrets },
-    ];
-    writeFileSync(
-      path.join(folder, 'setup.json'),
-      JSON.stringify({ role: 'member', name: host, retention: [], channels }),
-    );
-    return runCommand(['run-unit', task], {
-      ETCD_KLOSET_HOST_CONFIG: folder,
-      STATE_DIRECTORY: folder,
-      ETCD_KLOSET_STORE: site.store.folder,
-      ETCD_KLOSET_CLUSTER: 'prod',
-      ETCD_KLOSET_WRITER_KEY_FILE: site.store.writerKeyFile,
-      ETCD_KLOSET_ENDPOINTS: site.etcd.endpoints.join(),
-      ...env,
-    });
-  }
-
-  /** Runs a monitoring round on each host. @returns the titles of the new messages */
-  async function monitorOn(names = hosts): Promise<string[]> {
-    for (const host of names) await runUnit(host, 'status');
-    const messages = receiver.received.slice(seenMessages);
-    seenMessages += messages.length;
-    return messages.map(({ body }) => /\[[A-Z]+\] [^(".]*[^(". ]/.exec(body.toString())![0]);
-  }
+  let units: HostUnits;
 
   async function expectAgreement(firstCode: string | undefined): Promise<void> {
     const { stdout } = await site.startCommand(['status', '--json']).result;
@@ -64,8 +32,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
   beforeAll(async () => {
     site = new Installation();
     await site.start({ etcd: { members: 3 } });
-    receiver = site.own(await WebhookReceiver.start(() => ({ status: 200 })));
-    hosts = site.etcd.members.map(({ name }) => name).sort();
+    units = await HostUnits.start(site);
     site.configure((configuration) => (configuration.clusters = {}));
     await site.configureSigningKey();
     await site.backUp();
@@ -78,7 +45,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
     await flipBit(chunk!);
     await site.startCommand(['check', '--read-data']).result;
     await expectAgreement('store.damaged');
-    expect(await monitorOn()).toEqual(['[CRITICAL] Damaged backups']);
+    expect(await units.monitor()).toEqual(['[CRITICAL] Damaged backups']);
     await site.end('api', 'kill');
     await site.system.redis.client.flushall();
     await site.run(['api']);
@@ -87,22 +54,22 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
     await site.command(['repair']);
     await site.command(['check', '--read-data']);
     await expectAgreement(undefined);
-    expect(await monitorOn()).toEqual(['[RESOLVED] Damaged backups']);
+    expect(await units.monitor()).toEqual(['[RESOLVED] Damaged backups']);
   });
 
   it('report a backup that fails on every host as one incident', async () => {
-    for (const host of hosts)
+    for (const host of units.names)
       expect(
-        await runUnit(host, 'backup', {
+        await units.run(host, ['run-unit', 'backup'], {
           ETCD_KLOSET_ENDPOINTS: site.etcd.endpoints[0]!.replace(/^(http:\/\/)?/, 'https://'),
           ETCD_KLOSET_CACERT: path.join(site.folder, 'missing'),
         }),
       ).toMatchObject({ code: 1 });
     await expectAgreement('backup.failed');
-    expect(await monitorOn()).toEqual(['[CRITICAL] Backup failed']);
+    expect(await units.monitor()).toEqual(['[CRITICAL] Backup failed']);
     await site.backUp();
     await expectAgreement(undefined);
-    expect(await monitorOn()).toEqual(['[RESOLVED] Backup failed']);
+    expect(await units.monitor()).toEqual(['[RESOLVED] Backup failed']);
   });
 
   it("keep a cluster's labels after the manual's procedure for a lost management cluster", async () => {
@@ -130,12 +97,12 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
 
   it('report an outage of the store from the first host whose member answers', async () => {
     await site.end('api');
-    await site.etcd.members.find(({ name }) => name === hosts[0])!.stop();
+    await site.etcd.members.find(({ name }) => name === units.names[0])!.stop();
     const { folder } = site.store;
     renameSync(folder, `${folder}-moved`);
-    expect(await monitorOn([hosts[2]!])).toEqual([]);
-    expect(await monitorOn([hosts[1]!])).toEqual(['[CRITICAL] Store unavailable']);
+    expect(await units.monitor([units.names[2]!])).toEqual([]);
+    expect(await units.monitor([units.names[1]!])).toEqual(['[CRITICAL] Store unavailable']);
     renameSync(`${folder}-moved`, folder);
-    expect(await monitorOn(hosts.slice(1))).toEqual(['[RESOLVED] Store unavailable']);
+    expect(await units.monitor(units.names.slice(1))).toEqual(['[RESOLVED] Store unavailable']);
   });
 });

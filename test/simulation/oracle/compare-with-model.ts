@@ -1,6 +1,6 @@
 /* Asks the product for restore points, for its catalog and for its verdict on health, and compares the answers with the model. */
 import { readRestorePoints } from '@etcd-kloset/catalog';
-import { readClusterStates } from '@etcd-kloset/health';
+import { readStoreStatus } from '@etcd-kloset/health';
 import { type Random } from '../runtime/random.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { CLUSTER_NAME, type SimulatedStore, type World } from '../world.ts';
@@ -111,7 +111,9 @@ function mayImportHideLoss({ pieces, hasForeignBackup }: StoreFacts, loss: Piece
 }
 
 async function readHealth({ store, keys }: SimulatedStore) {
-  const [state] = await readClusterStates(store, keys.writer, {
+  const {
+    clusters: [state],
+  } = await readStoreStatus(store, keys.writer, {
     cluster: CLUSTER_NAME,
     now: new Date(),
     ...POLICY,

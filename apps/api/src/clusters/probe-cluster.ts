@@ -1,57 +1,40 @@
-import { describeError, isKlosetError, type KlosetError } from '@etcd-kloset/errors';
-import { probeCluster } from '@etcd-kloset/backup';
+import { describeError, type KlosetError } from '@etcd-kloset/errors';
+import { probeForBackup } from '@etcd-kloset/backup';
 import { type ProbeView } from '../contract/routes/clusters.ts';
 
-type Connection = Parameters<typeof probeCluster>[0];
 type Diagnosis = NonNullable<ProbeView['diagnosis']>;
-type Failure = NonNullable<ProbeView['error']>;
-
-/** The probe's timeout is short, because a user is waiting for the response. */
-const TIMEOUT_MS = 20_000;
 
 /**
  * Connects to a cluster and reports its members, and the first problem that would affect a backup. A cluster that cannot be
  * reached is a result, not an error.
  */
-export async function probeAndDiagnose(loadConnection: () => Promise<Connection>): Promise<ProbeView> {
-  try {
-    const { accessError, ...probeResult } = await probeCluster(
-      await loadConnection(),
-      AbortSignal.timeout(TIMEOUT_MS),
-    );
-    const view = {
-      reachable: true,
-      ...probeResult,
-      members: probeResult.members.map((member) => ({
-        ...member,
-        clientUrls: [...member.clientUrls],
-        peerUrls: [...member.peerUrls],
-        status: member.status && { ...member.status, errors: [...member.status.errors] },
-        alarms: [...member.alarms],
-      })),
-      alarms: probeResult.alarms && [...probeResult.alarms],
-      errors: [...probeResult.errors],
-    };
-    return {
-      ...view,
-      diagnosis: accessError === undefined ? findQuorumOrVoterWarning(view) : diagnoseError(accessError),
-    };
-  } catch (error) {
-    const isTimeout = error instanceof DOMException && error.name === 'TimeoutError';
-    if (!isTimeout && !isKlosetError(error)) throw error;
-    const diagnosis = isKlosetError(error) ? diagnoseError(error) : TIMED_OUT;
+export async function probeAndDiagnose(
+  loadConnection: Parameters<typeof probeForBackup>[0],
+): Promise<ProbeView> {
+  const { probe, obstacle } = await probeForBackup(loadConnection);
+  if (probe === undefined) {
+    const diagnosis = diagnoseError(obstacle);
     const { code, message, advice } = diagnosis;
     return { reachable: false, error: { code, message, advice }, diagnosis, members: [], errors: [] };
   }
+  const { accessError, ...facts } = probe;
+  const view = {
+    reachable: true,
+    ...facts,
+    members: facts.members.map((member) => ({
+      ...member,
+      clientUrls: [...member.clientUrls],
+      peerUrls: [...member.peerUrls],
+      status: member.status && { ...member.status, errors: [...member.status.errors] },
+      alarms: [...member.alarms],
+    })),
+    alarms: facts.alarms && [...facts.alarms],
+    errors: [...facts.errors],
+  };
+  // Without a quorum, the services still store an unverified backup.
+  const severity = accessError === undefined ? 'warning' : 'error';
+  return { ...view, diagnosis: obstacle ? { ...diagnoseError(obstacle), severity } : findVoterWarning(view) };
 }
-
-const TIMED_OUT: Diagnosis = {
-  severity: 'error',
-  code: 'etcd.timeout',
-  message: `The cluster did not answer within ${TIMEOUT_MS / 1000} s.`,
-  advice: 'Check the endpoints of the cluster, and that no firewall blocks them.',
-  field: 'endpoints',
-};
 
 /**
  * The field to correct, by the reason or the code of an etcd error. Where the error's own advice names command-line options,
@@ -78,6 +61,7 @@ const CORRECTIONS: Readonly<Record<string, Pick<Diagnosis, 'field' | 'advice'>>>
   },
   'etcd.permission-denied': { field: 'auth.user' },
   'etcd.unreachable': { field: 'endpoints' },
+  'etcd.no-leader': { field: 'endpoints' },
   'etcd.timeout': { field: 'endpoints' },
   'etcd.different-clusters': { field: 'endpoints' },
   'etcd.endpoint-not-allowed': { field: 'endpoints' },
@@ -95,25 +79,15 @@ function getFirstLine(error: KlosetError): string {
   return describeError(error).split('\n', 1)[0]!;
 }
 
-/** Without a quorum, or without an answer from each voter, a backup is stored but cannot be fully verified. */
-function findQuorumOrVoterWarning({ quorum: hasQuorum, members }: ProbeView): Diagnosis | undefined {
-  const toWarning = (failure: Failure): Diagnosis => ({
-    severity: 'warning',
-    ...failure,
-    field: 'endpoints',
-  });
-  if (hasQuorum === false) {
-    return toWarning({
-      code: 'etcd.no-leader',
-      message: 'The cluster has no quorum, so its backups cannot be verified.',
-      advice: 'Check that a majority of the members is running.',
-    });
-  }
+/** Without an answer from each voter, a backup cannot be fully verified. */
+function findVoterWarning({ members }: ProbeView): Diagnosis | undefined {
   const failingVoter = members.find(({ learner, error }) => !learner && error !== undefined);
   if (failingVoter?.error === undefined) return undefined;
-  return toWarning({
+  return {
+    severity: 'warning',
+    field: 'endpoints',
     code: failingVoter.error.code,
     message: `The member ${failingVoter.name || failingVoter.id} cannot take part in verifying backups: ${failingVoter.error.message}`,
     advice: 'Check that the member is running, and add an address that reaches it to the endpoints.',
-  });
+  };
 }

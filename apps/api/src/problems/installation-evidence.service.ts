@@ -1,5 +1,6 @@
 import {
   type ProblemCode,
+  REJECTED_WRITES,
   type ServiceEvidence,
   type StoreEvidence,
   toMaintenanceEvidence,
@@ -38,8 +39,6 @@ const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
 const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
 /** How far back to look for a drill that the drill worker could not run. The worker tries again after a day. */
 const DRILL_RETRY_MS = 25 * 60 * MINUTE_MS;
-/** Only a failed backup shows these errors, because the API's probe only reads and may use other credentials than the workers. */
-const REJECTED_WRITES: readonly string[] = ['storage.denied', 'storage.read-only', 'storage.bad-credentials'];
 const REPORTED_CODES: readonly ProblemCode[] = ['restore.failed', 'restore.stuck', 'restore.refused'];
 const STORED_CODES: readonly ProblemCode[] = [
   'cluster.left-out',
@@ -223,6 +222,7 @@ export class InstallationEvidenceService {
     return {
       awaitsWorkers: mayWorkersStillBeStarting,
       full: (await new FullStores(redis).get(store))?.error,
+      // Only a failed backup shows these errors, because the API may use other credentials than the workers.
       rejectedWrite: retriedBackupFailures.find(({ code }) => REJECTED_WRITES.includes(code)),
       unservedQueues: await findUnservedQueues(redis, backupAndPutQueueNames, maxWaitMs),
       failedTasks: [

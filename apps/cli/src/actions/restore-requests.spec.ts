@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { importFile } from '@etcd-kloset/backup';
 import { readRestorePoints } from '@etcd-kloset/catalog';
-import { readClusterStates } from '@etcd-kloset/health';
+import { readStoreStatus } from '@etcd-kloset/health';
 import {
   checkStore,
   type Cluster,
@@ -160,7 +160,7 @@ describe('the requests for a change log with an interval of one second', () => {
   it('are few for the list of restore points and for the status', async () => {
     for (const read of [
       () => readRestorePoints(cluster),
-      () => readClusterStates(cluster.store, cluster.ring, { now: clock.now, rpoMs: HOUR_MS }),
+      () => readStoreStatus(cluster.store, cluster.ring, { now: clock.now, rpoMs: HOUR_MS }),
     ]) {
       storage.requests.length = 0;
       await read();

@@ -15,8 +15,12 @@ import { redactUrl } from '@etcd-kloset/storage';
 import { type BackupRequest, findOpenBackupRequest } from '@etcd-kloset/tasks';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type runUnitOptions } from '../commands/setup.ts';
-import { backUpIfDue, runDueMaintenance } from '../host/due-tasks.ts';
-import { runMonitoringRound, notifyChannelsOfUnitOutcome } from '../host/notifications.ts';
+import { backUpIfDue, type FailedTask, runDueMaintenance } from '../host/due-tasks.ts';
+import {
+  isReportedAsOutage,
+  runMonitoringRound,
+  notifyChannelsOfUnitOutcome,
+} from '../host/notifications.ts';
 import { takeRequestedBackup } from './requested-backup.ts';
 import { followOrStandBy } from '../host/standby.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
@@ -47,8 +51,8 @@ async function backUp(invocation: UnitInvocation, settings: HostSettings): Promi
     clusters: [{ name: cluster, store: redactUrl(store), policy: {}, backups: undefined, lastFailure }],
     stores: [],
   };
-  // The status unit reports an unreachable store and every stored failure, once for all hosts.
-  if (failure?.code === 'storage.unreachable') return 1;
+  // The status unit reports an outage of the store and every stored failure, once for all hosts.
+  if (failure !== undefined && (await isReportedAsOutage(invocation, failure.code))) return 1;
   const isStored =
     lastFailure &&
     (await withClusterInStore(invocation, (opened) => recordBackupFailure(opened, lastFailure)).then(
@@ -62,9 +66,10 @@ async function backUp(invocation: UnitInvocation, settings: HostSettings): Promi
 async function maintainStore(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
   const failedTasks = await runDueMaintenance(invocation, settings);
   // The status unit reports these failures, but only an etcd member has one.
-  const unreported = failedTasks.filter(
-    ({ isStored, code }) => settings.role !== 'member' || (!isStored && code !== 'storage.unreachable'),
-  );
+  const unreported: FailedTask[] = [];
+  for (const task of failedTasks)
+    if (settings.role !== 'member' || !(task.isStored || (await isReportedAsOutage(invocation, task.code))))
+      unreported.push(task);
   const evidence = {
     clusters: [],
     stores: [{ name: redactUrl(invocation.options.store), failedTasks: unreported }],

@@ -12,7 +12,7 @@ import {
   type StoreStatus,
   toHealthDocument,
 } from '@etcd-kloset/health';
-import { DRILL_REMINDER_MS, isHostOfSetup } from '@etcd-kloset/hosts';
+import { DRILL_REMINDER_MS, findConfigFolder, isHostOfSetup, readHostVariables } from '@etcd-kloset/hosts';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   storeAcknowledgements,
@@ -25,6 +25,7 @@ import {
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
+import { type Environment } from '../options/resolve-options.ts';
 import { exitCodeForError } from '../output/failure.ts';
 import { formatCount, formatDuration, formatTime } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
@@ -51,6 +52,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   const healthPolicy = {
     ...toStatusPolicy(options, now),
     withoutPolicy: isHostOfSetup(invocation.environment) ? { warnDrillAgeMs: DRILL_REMINDER_MS } : undefined,
+    isBackupHost: await backsUpToStore(invocation.environment, options.store),
   };
   const writeMetrics = async (storeStatus: StoreStatus, url: string): Promise<void> => {
     if (textfile === undefined) return;
@@ -124,6 +126,15 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   }
   return printStatusAndCheckHealthy({ clusters, problemList }) ? 0 : 1;
 };
+
+/** Whether `setup` has installed backups to this store here. A user who cannot read the configuration has other credentials. */
+async function backsUpToStore(environment: Environment, store: string): Promise<boolean> {
+  if (!isHostOfSetup(environment)) return false;
+  return readHostVariables({ ETCD_KLOSET_HOST_CONFIG: findConfigFolder(environment) }).then(
+    (variables) => variables['ETCD_KLOSET_STORE'] === store,
+    () => false,
+  );
+}
 
 async function acknowledgeProblems(
   store: Store,

@@ -5,31 +5,28 @@
  * store. A failure that cannot be stored has its notification state in a local file. If the store itself has failed,
  * the hosts' ranks decide which of them reports it.
  */
-import { rename, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import {
   type Evidence,
+  type HostProbe,
   listProblems,
   listProblemsOfUnavailableStore,
+  type Problem,
+  PROBLEM_KINDS,
   type ProblemList,
   readStoreStatus,
+  recordReadiness,
+  type StatusOptions,
 } from '@etcd-kloset/health';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { DRILL_REMINDER_MS, readOptionalFile } from '@etcd-kloset/hosts';
-import {
-  recordTampering,
-  type Cluster,
-  monitorCluster,
-  readMonitoringRecord,
-  writeMonitoringRecord,
-} from '@etcd-kloset/kloset';
-import { Notifier, type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
+import { DRILL_REMINDER_MS } from '@etcd-kloset/hosts';
+import { recordTampering, type Cluster, monitorCluster } from '@etcd-kloset/kloset';
+import { Notifier, type NotifierStateStore } from '@etcd-kloset/notify';
 import { type HostChannel, type HostSettings, toChannelSettings } from '@etcd-kloset/setup';
-import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
+import { isStorageError, redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { type ExitCode } from '../commands/command.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
-import { UsageError } from '../usage-error.ts';
-import { readHostRank } from './host-rank.ts';
+import { openLocalNotifierState, openSharedNotifierState } from './notifier-state.ts';
+import { probeHost } from './probe-host.ts';
 import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
 import { createJournalRecorder } from './record-incidents.ts';
 
@@ -44,51 +41,115 @@ export async function runMonitoringRound(
   alsoRead: (cluster: Cluster) => Promise<void>,
 ): Promise<ExitCode> {
   const { options, report, signal } = invocation;
-  const healthPolicy = {
-    ...toStatusPolicy(options, new Date()),
-    withoutPolicy: { warnDrillAgeMs: DRILL_REMINDER_MS },
+  const probe = await probeHost(invocation, settings.name);
+  if (probe.obstacle !== undefined) report.warn(`this host cannot take a backup: ${probe.obstacle.message}`);
+  const healthPolicy = toUnitPolicy(invocation);
+  const outageState = openLocalNotifierState(invocation, 'failure');
+  const previousOutage = (await outageState.load())?.list;
+  const notifyOfOutage = (list: ProblemList, rank: number): Promise<boolean> => {
+    // An outage stays open while the backups catch up, but no further host begins to report it then.
+    const isSilent = hasOngoingOutage(list)
+      ? defersToOtherHost(rank, list)
+      : rank > 0 && list.problems.length > 0;
+    const channels = settings.channels.filter(({ format }) =>
+      format === 'heartbeat' ? hasOngoingOutage(list) : !isSilent,
+    );
+    return sendNotifications(invocation, outageState, list, channels);
   };
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
-    const stateStore = await openSharedNotifierState(invocation, cluster);
-    const previousProblems = (await stateStore.load())?.list;
-    const { clusters, problemList } = await readStoreStatus(cluster.store, cluster.ring, {
+    const sharedState = await openSharedNotifierState(invocation, cluster);
+    const previous = mergeLists(previousOutage, (await sharedState.load())?.list, cluster.store.storage.url);
+    const list = await assessCluster(invocation, cluster, probe, {
       ...healthPolicy,
       cluster: name,
-      previous: previousProblems,
+      previous,
     });
-    await recordTampering(cluster, clusters[0]?.operations?.tampering?.object, healthPolicy.now);
     await alsoRead(cluster);
-    for (const { cause } of problemList.problems) report.warn(cause);
-    return sendNotifications(invocation, stateStore, problemList, settings.channels);
+    for (const { cause } of list.problems) report.warn(cause);
+    const outageIds = new Set(list.problems.filter(isOutage).map(({ id }) => id));
+    const outage = list.problems.filter(({ id, causedBy }) => outageIds.has(causedBy ?? id));
+    const isOutageDelivered = await notifyOfOutage({ ...list, problems: outage, pending: [] }, probe.rank);
+    // The consequences of the outage stay in this list. They fail the heartbeat, but are no incidents of their own.
+    const problems = list.problems.filter((problem) => !isOutage(problem));
+    const channels = settings.channels.filter(
+      ({ format }) => format !== 'heartbeat' || !hasOngoingOutage(list),
+    );
+    return (
+      (await sendNotifications(invocation, sharedState, { ...list, problems }, channels)) && isOutageDelivered
+    );
   };
-  let areChannelsUpToDate: boolean;
   try {
-    areChannelsUpToDate = await withClusterInStore(invocation, (opened, name) =>
+    const areChannelsUpToDate = await withClusterInStore(invocation, (opened, name) =>
       monitorCluster(opened, (cluster) => notifyOfProblems(cluster, name)),
     );
+    return areChannelsUpToDate ? 0 : 1;
   } catch (error) {
     if (!isKlosetError(error) || signal.aborted) throw error;
-    const storeAccessFailure = {
-      code: error.code,
-      message: `${settings.name} cannot use it: ${error.message}`,
-      advice: error.advice,
-    };
-    const stateStore = openLocalNotifierState(invocation, 'failure');
-    const previousProblems = (await stateStore.load())?.list;
-    const problemList = listProblemsOfUnavailableStore(redactUrl(options.store), storeAccessFailure, {
-      ...healthPolicy,
-      previous: previousProblems,
-    });
-    const isSilent = await defersToOtherHost(invocation, settings, error.code, problemList);
-    await sendNotifications(
-      invocation,
-      stateStore,
-      problemList,
-      settings.channels.filter(({ format }) => !isSilent || format === 'heartbeat'),
+    const { code, message, advice } = error;
+    const list = listProblemsOfUnavailableStore(
+      redactUrl(options.store),
+      { code, message: `${settings.name} cannot use it: ${message}`, advice },
+      { ...healthPolicy, previous: previousOutage },
     );
+    // Any other error, such as a wrong key, may concern only this host.
+    await notifyOfOutage(list, isStorageError(error) ? probe.rank : 0);
     throw error;
   }
-  return (await notifyChannelsOfUnitOutcome(invocation, settings, undefined)) && areChannelsUpToDate ? 0 : 1;
+}
+
+function toUnitPolicy({ options }: UnitInvocation): StatusOptions {
+  return {
+    ...toStatusPolicy(options, new Date()),
+    withoutPolicy: { warnDrillAgeMs: DRILL_REMINDER_MS },
+    isBackupHost: true,
+  };
+}
+
+/** Lists the cluster's problems, and stores what only this host has found. */
+async function assessCluster(
+  { report }: UnitInvocation,
+  cluster: Cluster,
+  probe: HostProbe,
+  options: StatusOptions,
+): Promise<ProblemList> {
+  const { clusters, problemList } = await readStoreStatus(cluster.store, cluster.ring, options);
+  try {
+    await recordTampering(cluster, clusters[0]!.operations?.tampering?.object, options.now);
+    if (!(await recordReadiness(cluster, clusters[0]!, probe, options.now))) return problemList;
+  } catch (error) {
+    if (!isStorageError(error)) throw error;
+    report.warn(`the findings of this host are not in the store yet: ${error.message}`);
+    return problemList;
+  }
+  return (await readStoreStatus(cluster.store, cluster.ring, options)).problemList;
+}
+
+/** Joins this host's outage of the store with the shared problems. @param store the address that the opened store has */
+function mergeLists(
+  outage: ProblemList | undefined,
+  shared: ProblemList | undefined,
+  store: string,
+): ProblemList | undefined {
+  const list = shared ?? outage;
+  const outages = outage?.problems.filter(isOutage).map((problem) => ({ ...problem, store })) ?? [];
+  return list && { ...list, problems: [...outages, ...(shared?.problems ?? [])] };
+}
+
+function isOutage({ code }: Problem): boolean {
+  return PROBLEM_KINDS[code].isOutage === true;
+}
+
+function hasOngoingOutage({ problems }: ProblemList): boolean {
+  return problems.some((problem) => isOutage(problem) && problem.endedAt === undefined);
+}
+
+/** Whether a task has failed because of an outage of the store that this host's status unit sees too, and reports. */
+export async function isReportedAsOutage(invocation: UnitInvocation, errorCode: string): Promise<boolean> {
+  if (errorCode === 'storage.unreachable') return true;
+  if (!errorCode.startsWith('storage.')) return false;
+  return withClusterInStore(invocation, ({ store, ring }) =>
+    readStoreStatus(store, ring, toUnitPolicy(invocation)),
+  ).then(({ problemList }) => hasOngoingOutage(problemList), isStorageError);
 }
 
 /**
@@ -108,27 +169,17 @@ export async function notifyChannelsOfUnitOutcome(
     now: new Date(),
     previous: previousProblems,
   });
-  const code = failure?.clusters[0]?.lastFailure?.code ?? '';
-  const channels = (await defersToOtherHost(invocation, settings, code, problemList))
-    ? []
-    : settings.channels;
-  return sendNotifications(
-    invocation,
-    stateStore,
-    problemList,
-    channels.filter(({ format }) => format !== 'heartbeat'),
-  );
+  const isSilent =
+    failure?.clusters[0]?.lastFailure?.code.startsWith('storage.') === true &&
+    defersToOtherHost((await probeHost(invocation, settings.name)).rank, problemList);
+  const channels = settings.channels.filter(({ format }) => !isSilent && format !== 'heartbeat');
+  return sendNotifications(invocation, stateStore, problemList, channels);
 }
 
-async function defersToOtherHost(
-  invocation: UnitInvocation,
-  { name }: HostSettings,
-  errorCode: string,
-  { problems, time }: ProblemList,
-): Promise<boolean> {
-  if (!errorCode.startsWith('storage.')) return false;
-  const delayMs = RANK_DELAY_MS * (await readHostRank(invocation, name));
-  return delayMs > 0 && problems.every(({ since }) => Date.parse(time) - Date.parse(since) < delayMs);
+function defersToOtherHost(rank: number, { problems, time }: ProblemList): boolean {
+  const isYoung = ({ since, causedBy }: Problem): boolean =>
+    causedBy !== undefined || Date.parse(time) - Date.parse(since) < rank * RANK_DELAY_MS;
+  return rank > 0 && problems.every(isYoung);
 }
 
 function sendNotifications(
@@ -151,66 +202,4 @@ function sendNotifications(
     findStoreAddress: () => toPortableAddress(options.store),
   };
   return notifier.runDeliveryRound(notificationRound, signal);
-}
-
-/**
- * Opens the notification state that the hosts share in the store. A local copy prevents repeated notifications while
- * the store rejects writes. Of the two, the state with the higher `revision` is used.
- */
-async function openSharedNotifierState(
-  invocation: UnitInvocation,
-  cluster: Cluster,
-): Promise<NotifierStateStore> {
-  const localStateStore = openLocalNotifierState(invocation, `cluster-${cluster.id}`);
-  const sharedState = parseNotifierState(await readMonitoringRecord(cluster, 'notified'));
-  let sharedStateVersion = sharedState?.revision ?? 0;
-  return {
-    async load() {
-      const localCopy = await localStateStore.load();
-      return localCopy !== undefined && localCopy.revision >= sharedStateVersion ? localCopy : sharedState;
-    },
-    async save(state) {
-      await localStateStore.save(state);
-      if (state.revision <= sharedStateVersion) return;
-      try {
-        await writeMonitoringRecord(cluster, 'notified', state);
-        sharedStateVersion = state.revision;
-      } catch (error) {
-        if (!isKlosetError(error)) throw error;
-        invocation.report.warn(`other hosts may repeat a notification: ${error.message}`);
-        // Stop writing the state to the store, because further attempts would only delay the notifications of this round.
-        sharedStateVersion = Infinity;
-      }
-    },
-  };
-}
-
-/**
- * Read and write errors are only logged, so a full disk or a damaged state file may cause a duplicate notification, but
- * never prevents one.
- */
-function openLocalNotifierState({ environment, report }: UnitInvocation, name: string): NotifierStateStore {
-  const folder = environment['STATE_DIRECTORY'];
-  if (folder === undefined)
-    throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
-  const file = path.join(folder, `${name}.json`);
-  const warnOfStateFileError = (error: unknown): undefined => {
-    report.warn(`${file}: ${describeError(error)}`);
-    return undefined;
-  };
-  return {
-    load: () =>
-      readOptionalFile(file)
-        .then((text) => parseNotifierState(JSON.parse(text ?? 'null')))
-        .catch(warnOfStateFileError),
-    save: (state) =>
-      writeFile(`${file}.new`, JSON.stringify(state))
-        .then(() => rename(`${file}.new`, file))
-        .catch(warnOfStateFileError),
-  };
-}
-
-function parseNotifierState(value: unknown): NotifierState | undefined {
-  const { revision, channels } = (value ?? {}) as Partial<NotifierState>;
-  return typeof revision === 'number' && typeof channels === 'object' ? (value as NotifierState) : undefined;
 }

@@ -1,4 +1,4 @@
-export { type Intake, StreamIntake } from './1-take/stream-intake.ts';
+export { type Intake, requireUsableSpool, StreamIntake } from './1-take/stream-intake.ts';
 export { type Verdict } from './3-prove/compare-hashes.ts';
 export { type ChunkSink, createLocalSink, buildEncryptionTarget } from './4-store/chunk-sink.ts';
 export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
@@ -12,5 +12,6 @@ export { type ImportedFile, importFile, type ImportOptions, importSnapshot } fro
 export { type FileOutcome, importFolder } from './import/import-folder.ts';
 export { storeChunksAndDraftRecord } from './stream-to-draft.ts';
 export { type ClusterProbe, probeCluster } from './probe/probe-cluster.ts';
+export { probeForBackup } from './probe/probe-for-backup.ts';
 export { verifyChunkMac, computeChunkMac } from './staging/chunk-mac.ts';
 export { readAttachedFiles } from './attachments/read-attachments.ts';

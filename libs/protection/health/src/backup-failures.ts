@@ -11,11 +11,16 @@ import {
 import * as z from 'zod';
 
 const text = z.string().transform((value) => value.slice(0, 4000));
-const schema = z.object({ code: text, message: text, advice: text.optional(), at: z.iso.datetime() });
+export const failureSchema = z.object({
+  code: text,
+  message: text,
+  advice: text.optional(),
+  at: z.iso.datetime(),
+});
 
-export type BackupFailure = z.output<typeof schema>;
+export type BackupFailure = z.output<typeof failureSchema>;
 
-const FAILURE_ENTRY: JournalEntryType<BackupFailure> = { name: 'failure', schema };
+const FAILURE_ENTRY: JournalEntryType<BackupFailure> = { name: 'failure', schema: failureSchema };
 /** More than one entry is read, in case the newest is corrupt. */
 const ENTRIES_READ = 3;
 

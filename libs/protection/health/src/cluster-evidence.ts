@@ -44,7 +44,7 @@ export function toClusterEvidence(
       maxDrillAgeMs: expected.maxDrillAgeMs ?? policy?.maxDrillAgeMs,
       warnDrillAgeMs: expected.warnDrillAgeMs ?? (policy ?? expected.withoutPolicy)?.warnDrillAgeMs,
       isPaused: expected.isPaused ?? policy?.schedule?.paused,
-      hasOtherHosts: policy?.managedBy === 'setup' && (newest?.etcd.members.length ?? 0) > 1,
+      hostCount: policy?.managedBy === 'setup' ? newest?.etcd.members.length : undefined,
     },
     backups: {
       latest: newest && toSnapshotEvidence(newest),
@@ -58,6 +58,7 @@ export function toClusterEvidence(
       },
     },
     lastFailure: stored.lastFailure,
+    readiness: stored.readiness,
     changeLog: stored.changeLog,
     follower: toFollowerEvidence(stored, expected),
   };

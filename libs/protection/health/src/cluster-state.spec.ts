@@ -28,7 +28,7 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { readClusterStates, type StatusOptions } from './cluster-state.ts';
+import { readStoreStatus, type StatusOptions } from './cluster-state.ts';
 
 const HOUR = 3_600_000;
 const now = new Date('2026-11-24T20:00:00Z');
@@ -101,7 +101,7 @@ async function put(
 }
 
 async function state(maxAgeHours: number, more: Partial<StatusOptions> = {}) {
-  const clusters = await readClusterStates(cluster.store, cluster.ring, {
+  const { clusters } = await readStoreStatus(cluster.store, cluster.ring, {
     now,
     rpoMs: maxAgeHours * HOUR,
     ...more,

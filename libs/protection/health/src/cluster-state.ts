@@ -16,7 +16,7 @@ import {
   resolveClusterName,
   type Store,
 } from '@etcd-kloset/kloset';
-import { type ClusterEvidence, type Failure } from './problems/evidence.ts';
+import { type ClusterEvidence, type Failure, type StoreEvidence } from './problems/evidence.ts';
 import {
   assessHealth,
   type DrillState,
@@ -30,6 +30,7 @@ import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
+import { findRejectedWrite } from './rejected-writes.ts';
 import { readStoredEvidence, type StoredEvidence, type ReadOptions } from './stored-evidence.ts';
 import { readTamperingEvidence } from './tampering-evidence.ts';
 
@@ -55,7 +56,8 @@ export interface StoreStatus {
 export interface StatusOptions extends Expectations, ReadOptions {
   /** Restricts the result to this cluster. If the store does not know it, its state is `missing`. */
   readonly cluster?: string | undefined;
-
+  /** The caller has the access to the store that the backups use, so a write that it may not make is a problem. */
+  readonly isBackupHost?: boolean | undefined;
   /** The problem list of the previous run, if the caller keeps it. Problems then keep their start times. */
   readonly previous?: ProblemList | undefined;
 }
@@ -80,7 +82,7 @@ export async function readStoreStatus(
   ring: KeyRing,
   options: StatusOptions,
 ): Promise<StoreStatus> {
-  const { now, previous: previousProblemList } = options;
+  const { now, previous, isBackupHost = false } = options;
   const selectedClusterName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
   const selectedClusters = await selectStoredClusters(store, ring, selectedClusterName);
   const clusterIdsWithChangeLog = await findClustersWithChangeLog(
@@ -118,10 +120,13 @@ export async function readStoreStatus(
       expiringLock && !(honoursRetirement && retiredAt) ? { cluster, ...expiringLock } : [],
     ),
   };
-  const problemList = listProblems(
-    { clusters: clusterEvidenceList, stores: [storeEvidence] },
-    { now, previous: previousProblemList },
-  );
+  const judge = (evidence: StoreEvidence): ProblemList =>
+    listProblems({ clusters: clusterEvidenceList, stores: [evidence] }, { now, previous });
+  let problemList = judge(storeEvidence);
+  const rejectedWrite =
+    selectedClusters[0] &&
+    (await findRejectedWrite(selectedClusters[0].cluster, problemList.problems, isBackupHost));
+  if (rejectedWrite !== undefined) problemList = judge({ ...storeEvidence, ...rejectedWrite });
   return {
     problemList,
     clusters: clusterEvidenceList.map((evidence): ClusterState => {
@@ -171,18 +176,11 @@ async function selectStoredClusters(
   return configs.length + snapshots.length === 0 ? [] : [{ name, cluster }];
 }
 
-/** Like {@link readStoreStatus}, but returns only the cluster states. */
-export async function readClusterStates(
-  ...args: Parameters<typeof readStoreStatus>
-): Promise<readonly ClusterState[]> {
-  return (await readStoreStatus(...args)).clusters;
-}
-
 /** The open problems of a store that cannot be opened. Those of the previous list stay open. */
 export function listProblemsOfUnavailableStore(
   url: string,
   error: Failure,
-  { cluster, now, previous: previousProblemList }: StatusOptions,
+  { cluster, now, previous }: StatusOptions,
 ): ProblemList {
   const clusters =
     cluster === undefined ? [] : [{ name: cluster, store: url, policy: {}, backups: undefined }];
@@ -192,5 +190,5 @@ export function listProblemsOfUnavailableStore(
     hasUnknownClusters: cluster === undefined,
     undecided: PROBLEM_CODES,
   };
-  return listProblems({ clusters, stores: [storeEvidence] }, { now, previous: previousProblemList });
+  return listProblems({ clusters, stores: [storeEvidence] }, { now, previous });
 }

@@ -9,21 +9,27 @@ import {
   planForget,
   prune,
   putReport,
+  recordTampering,
   recordTaskResult,
+  snapshotRecordName,
   storeAcknowledgements,
 } from '@etcd-kloset/kloset';
 import {
   createMemoryStorage,
+  forgeCheckpoint,
   type MemoryStorage,
+  putMarkerUnlessValidExists,
   newStore,
   SyntheticCluster,
 } from '@etcd-kloset/kloset/testing';
+import fc from 'fast-check';
 import { recordBackupFailure } from './backup-failures.ts';
 import { toClusterEvidence } from './cluster-evidence.ts';
 import { readStoreStatus } from './cluster-state.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { type ProblemCode } from './problems/problem-kinds.ts';
 import { type Problem } from './problems/problem.ts';
+import { type HostProbe, recordReadiness } from './readiness.ts';
 import { type ClusterReading, updateReading } from './update-reading.ts';
 
 const MINUTE_MS = 60_000;
@@ -35,7 +41,7 @@ let prod: SyntheticCluster;
 let reading: ClusterReading | undefined;
 const hostCache = new Map<string, Buffer>();
 
-async function createCluster(): Promise<void> {
+async function createCluster(changes?: Parameters<SyntheticCluster['backUp']>[1]): Promise<void> {
   mock.timers.setTime(START_MS - 40 * 60 * MINUTE_MS);
   storage = createMemoryStorage({ lockDays: 30 });
   prod = new SyntheticCluster(await newStore(storage), 'prod');
@@ -43,7 +49,7 @@ async function createCluster(): Promise<void> {
   // The folder must be too large to be listed in every round.
   for (let hours = 0; hours < 40; hours++) {
     mock.timers.tick(60 * MINUTE_MS);
-    await prod.backUp();
+    await prod.backUp(Date.now(), changes);
   }
   await followFor(2);
   reading = undefined;
@@ -58,11 +64,20 @@ async function followFor(minutes: number, deletedSecrets = 0): Promise<void> {
   }
 }
 
+async function readStatus({ store, ring }: Cluster): Promise<readonly Problem[]> {
+  return (await readStoreStatus(store, ring, { cluster: 'prod', now: new Date() })).problemList.problems;
+}
+
+async function readAsApi(): Promise<readonly Problem[]> {
+  const now = new Date();
+  reading = await updateReading(prod.cluster, reading, { now });
+  const clusters = [toClusterEvidence('prod', storage.url, reading.stored, { now })];
+  return listProblems({ clusters, stores: [] }, { now }).problems;
+}
+
 async function listAgreedProblems(): Promise<readonly Problem[]> {
   mock.timers.tick(1000);
-  const [{ cluster }, now] = [prod, new Date()];
-  const readStatus = async ({ store, ring }: Cluster) =>
-    (await readStoreStatus(store, ring, { cluster: 'prod', now })).problemList.problems;
+  const { cluster } = prod;
   const cache: Cluster['store']['cache'] = {
     get: (name) => Promise.resolve(hostCache.get(name)),
     put: (name, parts) => Promise.resolve(void hostCache.set(name, Buffer.concat([parts].flat()))),
@@ -70,12 +85,7 @@ async function listAgreedProblems(): Promise<readonly Problem[]> {
   };
   const status = await readStatus(cluster);
   const unit = await monitorCluster({ ...cluster, store: { ...cluster.store, cache } }, readStatus);
-  reading = await updateReading(cluster, reading, { now });
-  const clusters = [toClusterEvidence('prod', storage.url, reading.stored, { now })];
-  expect({ unit, api: listProblems({ clusters, stores: [] }, { now }).problems }).toEqual({
-    unit: status,
-    api: status,
-  });
+  expect({ unit, api: await readAsApi() }).toEqual({ unit: status, api: status });
   return status;
 }
 
@@ -83,6 +93,16 @@ const backUp = (): Promise<void> => prod.backUp();
 const report = (fields: Record<string, unknown>) => () =>
   putReport(prod.cluster, { snapshot: prod.newestId, ...fields }, new Date());
 const acknowledge = ({ acknowledgement }: Problem) => storeAcknowledgements(prod.cluster, [acknowledgement!]);
+
+/** @returns whether the host has appended an entry */
+async function probeOn(host: string, found: Partial<HostProbe> = {}): Promise<boolean> {
+  const [{ cluster }, now] = [prod, new Date()];
+  const { clusters } = await readStoreStatus(cluster.store, cluster.ring, { cluster: 'prod', now });
+  return recordReadiness(cluster, clusters[0]!, { host, obstacle: undefined, alarms: [], ...found }, now);
+}
+
+const listNames = (part: string): string[] =>
+  [...storage.objects.keys()].filter((name) => name.includes(part)).sort();
 
 /** Lets the monitors follow until the next hourly snapshot, and takes it. */
 async function backUpOnSchedule(changes?: Parameters<SyntheticCluster['backUp']>[1]): Promise<void> {
@@ -131,6 +151,13 @@ const FAULTS: readonly [
     () => recordBackupFailure(prod.cluster, { ...failure, at: new Date().toISOString() }),
     backUp,
   ],
+  [
+    'no host can back up',
+    'backup.blocked',
+    () => probeOn('cp1', { obstacle: failure }).then(() => followFor(4)),
+    () => probeOn('cp1'),
+  ],
+  ['a host sees an alarm', 'etcd.alarm', () => probeOn('cp1', { alarms: ['NOSPACE'] }), () => probeOn('cp2')],
   ['the policy demands newer snapshots', 'backup.too-old', () => prod.setUp({ rpoMs: MINUTE_MS }), backUp],
   [
     'a scheduled snapshot is unverified',
@@ -174,9 +201,55 @@ const FAULTS: readonly [
   ],
 ];
 
+/** Takes the next hourly snapshot, after so few segments that the API can continue its reading. */
+const nextHour = (changes?: () => Parameters<SyntheticCluster['backUp']>[1]) => async () => {
+  for (let round = 0; round < 3; round++) {
+    mock.timers.tick(19 * MINUTE_MS);
+    await followFor(1);
+  }
+  await prod.backUp(Date.now(), changes?.());
+};
+const describeEtcd = (changes: object) => () => ({ etcd: { ...reading!.stored.newest!.etcd, ...changes } });
+
+const EVENTS: Record<string, () => unknown> = {
+  'a segment': () => followFor(1),
+  'a few deletions': () => followFor(1, 12),
+  'many deletions': () => followFor(1, 300),
+  'a reconnection': () => prod.follow(Date.now(), 0, { connectedAt: Date.now() }),
+  'skipped revisions': () => prod.follow(Date.now(), 0, { after: prod.revision + 5 }),
+  'a clean stop of the follower': () => prod.follow(Date.now(), 0, { nextRecordBy: undefined }),
+  'a lost newest segment': () =>
+    listNames('followed/')
+      .slice(-1)
+      .forEach((name) => storage.lose(name)),
+  'a lost newest record': () => storage.lose(listNames('/snapshots/').at(-1)!),
+  'silent minutes': () => mock.timers.tick(6 * MINUTE_MS),
+  'silent hours': () => mock.timers.tick(100 * MINUTE_MS),
+  'a manual snapshot': backUp,
+  'a scheduled snapshot': nextHour(),
+  'an unverified snapshot': nextHour(() => ({ proof: 'unproven' })),
+  'a mismatch': nextHour(() => ({ proof: 'mismatch' })),
+  'a data loss': nextHour(() => ({ lastUnambiguousId: prod.newestId })),
+  'a snapshot with an alarm': nextHour(describeEtcd({ alarms: [{ member: '1', alarm: 'NOSPACE' }] })),
+  'a new timeline': nextHour(describeEtcd({ timeline: 2 })),
+  'a snapshot ahead of the change log': nextHour(() => ({ revision: prod.revision + 50 })),
+  'a failed backup': () => recordBackupFailure(prod.cluster, { ...failure, at: new Date().toISOString() }),
+  'a blocked host': () => probeOn('cp1', { obstacle: failure }),
+  'a ready host': () => probeOn('cp2'),
+  'a failed check': report({ type: 'check', sound: false }),
+  'a passed check': report({ type: 'check', sound: true }),
+  'a failed drill': report({ type: 'drill', passed: false }),
+  'a failed prune': () => recordTaskResult(prod.cluster, 'prune', { failure }),
+  'a stricter policy': () => prod.setUp({ rpoMs: 30 * MINUTE_MS }),
+  'an acknowledgement': async () => {
+    for (const problem of await readStatus(prod.cluster))
+      if (problem.acknowledgement) await acknowledge(problem);
+  },
+};
+
 describe('status, the units and the API', () => {
   beforeAll(() => mock.timers.enable({ apis: ['Date'] }));
-  beforeEach(createCluster);
+  beforeEach(() => createCluster());
   afterAll(() => mock.timers.reset());
 
   it.each(FAULTS)('open and close the same problem if %s', async (_, code, cause, remedy) => {
@@ -185,6 +258,90 @@ describe('status, the units and the API', () => {
     expect(problems).toMatchObject([{ code }]);
     await remedy(problems[0]!);
     expect(await listAgreedProblems()).toEqual([]);
+  });
+
+  it('agree after every round of a random history, whether the API continues its reading or not', async () => {
+    const event = fc.oneof(
+      fc.constantFrom('a segment', 'a few deletions', 'a scheduled snapshot'),
+      fc.constantFrom(...Object.keys(EVENTS)),
+    );
+    let continuedRounds = 0;
+    await fc.assert(
+      fc.asyncProperty(
+        fc.array(fc.array(event, { minLength: 1, maxLength: 2 }), { minLength: 1, maxLength: 8 }),
+        async (rounds) => {
+          await createCluster();
+          for (const events of rounds) {
+            for (const name of events) {
+              await EVENTS[name]!();
+              mock.timers.tick(1000);
+            }
+            expect(await readAsApi()).toEqual(await readStatus(prod.cluster));
+            if (reading!.readAt < reading!.checkedAt) continuedRounds++;
+          }
+        },
+      ),
+      { numRuns: 12 },
+    );
+    expect(continuedRounds).toBeGreaterThan(0);
+  });
+
+  it('report no restart of etcd, warn of one blocked host, and forget a host that was removed', async () => {
+    expect(await probeOn('cp1')).toBe(false);
+    await probeOn('cp1', { obstacle: failure });
+    await followFor(3);
+    expect(await listAgreedProblems()).toEqual([]);
+    expect([await probeOn('cp2'), await probeOn('cp2'), await probeOn('cp1', { obstacle: failure })]).toEqual(
+      [true, false, false],
+    );
+    await backUpOnSchedule();
+    expect(await listAgreedProblems()).toMatchObject([{ code: 'backup.blocked', severity: 'warning' }]);
+    await backUpOnSchedule();
+    expect(await listAgreedProblems()).toEqual([]);
+  });
+
+  it.each([5, 100])('keep reporting tampering after %d false findings', async (count) => {
+    // No sample covers this record.
+    const hidden = listNames('/snapshots/')[22]!;
+    storage.hide(hidden);
+    await recordTampering(prod.cluster, hidden, new Date());
+    for (let index = 0; index < count; index++) {
+      mock.timers.tick(1);
+      await recordTampering(
+        prod.cluster,
+        snapshotRecordName(prod.cluster.id, `20260101t000000000z-${10_000_000 + index}`),
+        new Date(),
+      );
+    }
+    expect(await listAgreedProblems()).toMatchObject([
+      { code: 'store.tampered', cause: expect.stringContaining(count < 100 ? hidden : 'flooded') as string },
+    ]);
+  });
+
+  it('believe a forged checkpoint at most until the next check', async () => {
+    // A check compares this number with the snapshots, which have no rows.
+    await createCluster({ rows: { total: 0, new: 0 } });
+    const { cluster } = prod;
+    const check = () => checkStore(cluster.store, { ring: cluster.ring, reads: 'none', report: true });
+    expect((await check()).problems).toEqual([]);
+    mock.timers.tick(1000);
+    await report({ type: 'drill', passed: false })();
+    const name = listNames('/reports/').at(-1)!;
+    const elsewhere = createMemoryStorage();
+    const forger = { ...cluster, store: { ...cluster.store, storage: elsewhere } };
+    const passed = { type: 'drill', snapshot: prod.newestId, passed: true };
+    await putMarkerUnlessValidExists(forger, 'report', name.split('/').at(-1)!, passed, new Date());
+    await forgeCheckpoint(cluster, name, await elsewhere.get(name));
+    expect([await readStatus(cluster), await readAsApi()]).toEqual([[], []]);
+    mock.timers.tick(1000);
+    await check();
+    for (const problems of [await readStatus(cluster), await readAsApi()])
+      expect(problems[0]).toMatchObject({ code: 'store.damaged', severity: 'critical' });
+    // The prune replaces the checkpoint.
+    await prune(cluster.store, cluster.ring);
+    mock.timers.tick(1000);
+    await check();
+    expect(await listAgreedProblems()).toMatchObject([{ code: 'drill.failed' }]);
   });
 
   it('agree on a healthy cluster, although the API does not read it again', async () => {

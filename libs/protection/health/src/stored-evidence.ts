@@ -43,10 +43,12 @@ import {
   countsTowardsRpo,
   type Failure,
   type MassDeletionEvidence,
+  type Readiness,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
 import { findHostFilesProblem } from './problems/host-files.ts';
 import { listUnloggedDeletions } from './problems/key-loss-evidence.ts';
+import { readReadiness } from './readiness.ts';
 import { readTamperingEvidence } from './tampering-evidence.ts';
 
 /** A verified snapshot that cannot be restored, because objects are missing, truncated or known to be corrupt. */
@@ -92,6 +94,7 @@ export interface StoredEvidence extends LockEvidence {
   readonly ownerRpoMs?: number | undefined;
   readonly taskResults?: TaskResults | undefined;
   readonly lastFailure?: BackupFailure | undefined;
+  readonly readiness?: Readiness | undefined;
   /** The newest recent mass deletion in the change log, even if it was acknowledged. */
   readonly lastLoggedDeletion?: ReturnType<typeof toMassDeletionReport> | undefined;
   readonly operations?: Pick<
@@ -190,6 +193,7 @@ export async function readStoredEvidence(
     retiredAt: await readRetirementTime(cluster, history.length > 0, newestSnapshot?.time),
     taskResults,
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
+    readiness: await readReadiness(cluster, journal, now),
     lastLoggedDeletion,
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
     ...(newestSnapshot &&

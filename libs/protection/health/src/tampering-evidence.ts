@@ -1,4 +1,5 @@
 import {
+  areFindingsFlooded,
   type Cluster,
   describeTampering,
   findTampering,
@@ -34,7 +35,14 @@ export async function readTamperingEvidence(
     ...(newest === undefined ? [] : await listObjectsNewerThanRecord(cluster, newest.id)),
   ];
   const tampered = await findTampering(cluster, journal, doubtedNames, now);
-  return tampered && { object: tampered.name, message: describeTampering(tampered) };
+  if (tampered !== undefined)
+    return {
+      object: tampered.name,
+      message: `${describeTampering(tampered)}. The storage still has its original`,
+    };
+  return areFindingsFlooded(journal, now)
+    ? { message: 'a key has flooded the journal with reports of tampering, which may hide a real one' }
+    : undefined;
 }
 
 /** A host can write any report, so its shape is not trusted. */

@@ -96,7 +96,7 @@ export { reloadOnChange } from './service/reload-configuration.ts';
 export { startService, combineModules } from './service/start-service.ts';
 export { logStartup } from './service/startup-checks.ts';
 export { buildConfiguredStorageOptions } from './stores/configured-storage.ts';
-export { FullStores, probeWrite } from './stores/full-stores.ts';
+export { FullStores } from './stores/full-stores.ts';
 export { type StoreOperation } from './stores/observed-storage.ts';
 export { storeTimeoutError } from './stores/pooled-store.ts';
 export { createStorePool, type OpenedStore, type StorePool } from './stores/store-pool.ts';

@@ -542,9 +542,11 @@ export {
   isDecisionEntry,
   JOURNAL_RETENTION_MS,
 } from './journal/entry-lifetimes.ts';
+export { probeWrite, probeWriteAsMonitor } from './store/probe-write.ts';
 export { describeTampering } from './tampering/tampered-objects.ts';
 export { describeTamperedBackups, rethrowWithTampering } from './tampering/explain-missing-backups.ts';
 export {
+  areFindingsFlooded,
   findTampering,
   listObjectsNewerThanRecord,
   recordTampering,

@@ -202,7 +202,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
   },
   {
     title: 'most keys vanish between two snapshots, so that retention waits for acceptance',
-    code: 'retention.stopped',
+    code: 'etcd.mass-deletion',
     async prepare(site) {
       site.configureStore({ retention: { keepLast: 1 } });
       await site.configureSigningKey();
@@ -219,7 +219,8 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
       await site.call('POST', '/v1/stores/main/maintenance/prune');
       repairs.set(site, () => site.call('POST', '/v1/clusters/prod/retention/accept', { snapshot }));
     },
-    remedy: (site) => repairs.get(site)!(),
+    remedy: (site) => site.call('POST', '/v1/clusters/prod/acknowledgements'),
+    followUp: { code: 'retention.stopped', remedy: (site) => repairs.get(site)!() },
   },
   {
     title: 'a drill fails',

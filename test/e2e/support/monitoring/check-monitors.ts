@@ -23,6 +23,8 @@ export interface FailureRow {
   /** Absent if the failure has happened while no service was running. */
   readonly cause?: (site: Installation) => unknown;
   readonly remedy: (site: Installation) => unknown;
+  /** A consequence that outlasts the remedy, and then becomes an incident of its own. */
+  readonly followUp?: Pick<FailureRow, 'code' | 'remedy'>;
   /** A part of the message that people get. */
   readonly says?: string | RegExp;
   /** What `status` reports, with which options of the manual besides those of its cron job. `false`: only the services can know it. */
@@ -43,42 +45,59 @@ export async function checkMonitors(row: FailureRow, promtool: string): Promise<
       await site.until('the first heartbeat', () => site.receivers.pings.length > 0);
       await row.cause(site);
     }
-    const severity = row.severity ?? PROBLEM_KINDS[row.code].severity;
-    const { title } = PROBLEM_KINDS[row.code];
-    const [opened, resolved] = [formatTitle(severity, title), formatTitle('resolved', title)];
-    // By default, PagerDuty gets no warnings, and no channel gets information.
-    const channels = CHANNELS.filter(
-      (name) => severity !== 'info' && (name !== 'pager' || severity !== 'warning'),
-    );
-    const awaitMessage = async (message: string): Promise<void> => {
-      for (const name of channels)
-        await site.until(`${name} gets ${message}`, () => site.receivers.listTitles(name).includes(message));
-    };
-    const findProblem = async (): Promise<OpenProblem | undefined> =>
-      (await site.listProblems()).find(({ code }) => code === row.code);
-
-    await site.until(`the API lists ${row.code}`, async () => (await findProblem()) !== undefined);
-    await awaitMessage(opened);
-    const problem = (await findProblem())!;
-    if (row.says !== undefined) expect(site.receivers.listBodies('slack')[0]).toMatch(row.says);
-    expect(await findInvalidCommands(problem, { isComplete: true })).toEqual([]);
-    await checkServices(site, row.code, { problem, severity }, promtool);
-    await checkStatus(site, row, true, promtool);
-
-    await row.remedy(site);
-    await site.until(`the API no longer lists ${row.code}`, async () => (await findProblem()) === undefined);
-    await awaitMessage(resolved);
+    const incidents = row.followUp === undefined ? [row] : [row, row.followUp];
+    const messages: Message[] = [];
+    for (const incident of incidents) messages.push(...(await checkAndRemedy(site, incident, promtool)));
     await checkServices(site, row.code, undefined, promtool);
     await checkStatus(site, row, false, promtool);
     await site.awaitRound();
     for (const name of CHANNELS)
       expect([name, site.receivers.listTitles(name)]).toEqual([
         name,
-        channels.includes(name) ? [opened, resolved] : [],
+        messages.flatMap(({ channel, title }) => (channel === name ? title : [])),
       ]);
   } finally {
     await site.stop();
   }
+}
+
+interface Message {
+  readonly channel: string;
+  readonly title: string;
+}
+
+/** Checks that every monitor reports an incident, and ends it. @returns the messages that it must have caused */
+async function checkAndRemedy(
+  site: Installation,
+  row: Omit<FailureRow, 'title'>,
+  promtool: string,
+): Promise<Message[]> {
+  const severity = row.severity ?? PROBLEM_KINDS[row.code].severity;
+  const { title } = PROBLEM_KINDS[row.code];
+  const [opened, resolved] = [formatTitle(severity, title), formatTitle('resolved', title)];
+  // By default, PagerDuty gets no warnings, and no channel gets information.
+  const channels = CHANNELS.filter(
+    (name) => severity !== 'info' && (name !== 'pager' || severity !== 'warning'),
+  );
+  const awaitMessage = async (message: string): Promise<void> => {
+    for (const name of channels)
+      await site.until(`${name} gets ${message}`, () => site.receivers.listTitles(name).includes(message));
+  };
+  const findProblem = async (): Promise<OpenProblem | undefined> =>
+    (await site.listProblems()).find(({ code }) => code === row.code);
+
+  await site.until(`the API lists ${row.code}`, async () => (await findProblem()) !== undefined);
+  await awaitMessage(opened);
+  const problem = (await findProblem())!;
+  if (row.says !== undefined) expect(site.receivers.listBodies('slack')[0]).toMatch(row.says);
+  expect(await findInvalidCommands(problem, { isComplete: true })).toEqual([]);
+  await checkServices(site, row.code, { problem, severity }, promtool);
+  await checkStatus(site, row, true, promtool);
+
+  await row.remedy(site);
+  await site.until(`the API no longer lists ${row.code}`, async () => (await findProblem()) === undefined);
+  await awaitMessage(resolved);
+  return channels.flatMap((channel) => [opened, resolved].map((title) => ({ channel, title })));
 }
 
 /** The heartbeat, the alert rules on the API's metrics, and the controller's condition. */
@@ -111,7 +130,7 @@ async function checkServices(
 /** The cron job of the manual: its exit code, its JSON, and the alert rules on its text file. */
 async function checkStatus(
   site: Installation,
-  row: FailureRow,
+  row: Pick<FailureRow, 'code' | 'status'>,
   isOpen: boolean,
   promtool: string,
 ): Promise<void> {

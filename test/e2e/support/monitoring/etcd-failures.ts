@@ -3,7 +3,8 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { EtcdCluster, run } from '@etcd-kloset/testing';
 import { type FailureRow } from './check-monitors.ts';
-import { HOUR_MS, type Installation, WORKERS } from './installation.ts';
+import { HostUnits } from './host-units.ts';
+import { HOUR_MS, type Installation, MINUTE_MS, WORKERS } from './installation.ts';
 
 export const FOLLOWING = {
   prepare: (site: Installation) => site.configureCluster({ follow: '10s' }),
@@ -27,9 +28,10 @@ export async function falsifyMember({ etcd }: Installation): Promise<() => Promi
   return () => replace('/k/#7', '/k/17');
 }
 
+/** It writes only a few keys, so that deleting them again is no mass deletion. */
 async function fillDatabase({ client }: Installation, bytes: number): Promise<void> {
   for (let index = 0; (await client.status()).dbSize < bytes; index++)
-    await client.put(`/logs/${index}`, 'x'.repeat(20_000));
+    await client.put(`/logs/${index % 10}`, 'x'.repeat(20_000));
 }
 
 async function freeSpace(site: Installation): Promise<void> {
@@ -41,25 +43,29 @@ async function freeSpace(site: Installation): Promise<void> {
 
 const repairs = new WeakMap<Installation, () => Promise<void>>();
 
+async function issueCertificate({ etcd }: Installation, file: string, days: number): Promise<void> {
+  const { ca } = etcd.certificates!;
+  const request = `${file}.csr`;
+  const issuer = ['-CA', ca, '-CAkey', ca.replace(/crt$/, 'key')];
+  await run('openssl', [
+    'req',
+    '-new',
+    '-key',
+    etcd.clientCertificate!.key,
+    '-subj',
+    '/CN=root',
+    '-out',
+    request,
+  ]);
+  await run('openssl', ['x509', '-req', '-in', request, '-days', `${days}`, '-out', file, ...issuer]);
+}
+
 /** Backs up with a new client certificate that is valid for so many days. */
 async function backUpWithCertificate(site: Installation, days: number): Promise<void> {
   const { ca } = site.etcd.certificates!;
   const { key } = site.etcd.clientCertificate!;
   const cert = path.join(site.folder, 'client.crt');
-  const issuer = ['-CA', ca, '-CAkey', ca.replace(/crt$/, 'key')];
-  await run('openssl', [
-    'req',
-    '-x509',
-    '-key',
-    key,
-    '-subj',
-    '/CN=root',
-    '-days',
-    `${days}`,
-    '-out',
-    cert,
-    ...issuer,
-  ]);
+  await issueCertificate(site, cert, days);
   await site.backUp('--cacert', ca, '--cert', cert, '--key', key);
 }
 
@@ -67,7 +73,106 @@ async function putSettings({ client }: Installation): Promise<void> {
   for (let index = 0; index < 40; index++) await client.put(`/settings/${index}`, 'x');
 }
 
+type HostStep = (site: Installation, units: HostUnits) => unknown;
+
+/** A failure that only the hosts' status units can see. All hosts together must report it once, before any backup has failed. */
+function seenByHosts(
+  row: Omit<FailureRow, 'code' | 'cause' | 'remedy'>,
+  cause: HostStep,
+  remedy: HostStep = (_, units) => units.setOnAll({}),
+): FailureRow {
+  const { severity = 'critical' } = row;
+  return {
+    code: 'backup.blocked',
+    ...row,
+    async cause(site) {
+      const units = await HostUnits.start(site);
+      await cause(site, units);
+      expect(await units.monitor()).toEqual([]);
+      await site.jump(3.5 * MINUTE_MS);
+      expect(await units.monitor()).toEqual([`[${severity.toUpperCase()}] Next backup would fail`]);
+      expect(units.lastPing).toBe(severity === 'critical' ? 'fail' : 'success');
+      repairs.set(site, async () => {
+        await remedy(site, units);
+        expect(await units.monitor()).toEqual(['[RESOLVED] Next backup would fail']);
+      });
+    },
+    remedy: (site) => repairs.get(site)!(),
+  };
+}
+
+/** A writer key can declare a new cluster, so that alone must not let retention remove the snapshots that have the lost keys. */
+const ACCEPTING_THE_LOSS: NonNullable<FailureRow['followUp']> = {
+  code: 'retention.stopped',
+  remedy: (site) => site.command(['forget', '--cluster', 'prod', '--keep-last', '9', '--accept']),
+};
+
+const THREE_MEMBERS = () => ({ etcd: { members: 3 } });
+
+function toTlsVariables({ etcd }: Installation, cert = etcd.clientCertificate!.cert): NodeJS.ProcessEnv {
+  return {
+    ETCD_KLOSET_CACERT: etcd.certificates!.ca,
+    ETCD_KLOSET_CERT: cert,
+    ETCD_KLOSET_KEY: etcd.clientCertificate!.key,
+  };
+}
+
 export const ETCD_FAILURES: readonly FailureRow[] = [
+  seenByHosts(
+    {
+      title: 'etcd loses its quorum between two backups',
+      options: THREE_MEMBERS,
+      says: /no quorum|did not answer/,
+    },
+    ({ etcd }) => Promise.all(etcd.members.slice(1).map((member) => member.stop())),
+    ({ etcd }) => Promise.all(etcd.members.slice(1).map((member) => member.start())),
+  ),
+  seenByHosts(
+    {
+      title: 'one of three hosts has no spool folder',
+      options: THREE_MEMBERS,
+      severity: 'warning',
+      status: { severity: 'warning' },
+      says: 'spool',
+    },
+    ({ folder }, units) =>
+      (units.variables[units.names[1]!] = { ETCD_KLOSET_SPOOL_DIR: path.join(folder, 'absent') }),
+  ),
+  seenByHosts({ title: 'an attached file disappears', says: 'absent.yaml' }, ({ folder }, units) =>
+    units.setOnAll({ ETCD_KLOSET_ATTACH: path.join(folder, 'absent.yaml') }),
+  ),
+  ...(['expired', 'missing'] as const).map((state) =>
+    seenByHosts(
+      {
+        title: `the host's client certificate is ${state}`,
+        options: () => ({ etcd: { tls: 'mutual' } }),
+        prepare: (site) => backUpWithCertificate(site, 30),
+        says: state === 'expired' ? 'expired' : 'host.crt',
+      },
+      async (site, units) => {
+        const cert = path.join(site.folder, 'host.crt');
+        if (state === 'expired') await issueCertificate(site, cert, 0);
+        units.setOnAll(toTlsVariables(site, cert));
+      },
+      (site, units) => units.setOnAll(toTlsVariables(site)),
+    ),
+  ),
+  {
+    title: 'etcd raises NOSPACE between two backups',
+    code: 'etcd.alarm',
+    options: () => SMALL_QUOTA,
+    async cause(site) {
+      const units = await HostUnits.start(site);
+      await expect(fillDatabase(site, 5_000_000)).rejects.toThrow('database space exceeded');
+      expect(await units.monitor()).toEqual(['[CRITICAL] etcd alarm']);
+      repairs.set(site, async () => {
+        await site.etcd.etcdctl(['alarm', 'disarm']);
+        expect(await units.monitor()).toEqual(['[RESOLVED] etcd alarm']);
+      });
+    },
+    says: 'NOSPACE',
+    remedy: (site) => repairs.get(site)!(),
+  },
   {
     title: 'etcd starts without its data',
     code: 'etcd.data-lost',
@@ -80,6 +185,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     },
     says: /etcd-kloset recover \S+ --store \S+ --cluster prod --time now/,
     remedy: (site) => site.call('POST', '/v1/clusters/prod/backups', { newCluster: true }),
+    followUp: ACCEPTING_THE_LOSS,
   },
   {
     title: 'another etcd is backed up under the name',
@@ -90,6 +196,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await site.backUp();
     },
     remedy: (site) => site.backUp('--new-cluster'),
+    followUp: ACCEPTING_THE_LOSS,
   },
   {
     title: "a small namespace is deleted under a tenant's prefix, after leases have expired",

@@ -1,5 +1,5 @@
-import { fstatSync, statfsSync } from 'node:fs';
-import { sumAnonymousTempFileBytes } from '@etcd-kloset/mvcc';
+import { closeSync, fstatSync, statfsSync } from 'node:fs';
+import { openAnonymousTempFile, sumAnonymousTempFileBytes } from '@etcd-kloset/mvcc';
 import {
   type FromThread,
   SnapshotOperationError,
@@ -281,6 +281,17 @@ async function rejectAsync(error: Error): Promise<void> {
 const LIMIT_CHECK_BYTES = 16 * SLAB_BYTES;
 /** Extra space beyond the expected size, because the database may grow before its stream starts. */
 const HEADROOM = 64 * 1024 * 1024;
+
+/** Tests the spool folder without taking a backup. @throws SnapshotOperationError `backup.spool-full`, `backup.spool-failed` */
+export function requireUsableSpool(folder: string | undefined, databaseBytes: number): void {
+  folder ??= chooseSpoolFolder(databaseBytes + HEADROOM);
+  requireSpoolSpace(folder, databaseBytes, undefined, 0);
+  try {
+    closeSync(openAnonymousTempFile(folder));
+  } catch (cause) {
+    throw spoolError(folder, cause);
+  }
+}
 
 /** @param otherStreamsBytes the bytes that other streams of this process will still write */
 function requireSpoolSpace(

@@ -13,6 +13,7 @@ import {
 import { buildHostFilesFinding } from './host-files.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
+import { findReadinessProblems } from './readiness-findings.ts';
 import { withTampering } from './tampering.ts';
 
 const DAY_MS = 86_400_000;
@@ -43,7 +44,7 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
   if (lastFailure !== undefined)
     yield {
       code: 'backup.failed',
-      ...(cluster.policy.hasOtherHosts === true &&
+      ...((cluster.policy.hostCount ?? 1) > 1 &&
         +now - Date.parse(lastFailure.at) < TAKEOVER_MS && { severity: 'error' }),
       since: lastFailure.at,
       cause: `The last backup failed: ${asSentence(lastFailure.message)}`,
@@ -51,6 +52,7 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       action: 'back-up',
       hasOwnCause: lastFailure.code.startsWith('etcd.'),
     };
+  yield* findReadinessProblems(cluster, now);
   if (backups !== undefined) yield* findBackupProblems(cluster, backups, now);
   yield* massDeletions.map(buildMassDeletionFinding);
   yield* findChangeLogProblems(cluster, now);

@@ -50,12 +50,13 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly readError?: string | undefined;
   /** Undefined if the store has not been read. */
   readonly backups: BackupEvidence | undefined;
-  /** One object that was hidden or overwritten. There may be more. */
-  readonly tampering?: { readonly object: string; readonly message: string } | undefined;
+  /** One object that was hidden or overwritten. There may be more. No object is named if the findings were flooded. */
+  readonly tampering?: { readonly object?: string; readonly message: string } | undefined;
   /** What other keys have done against the owner's policy, as sentences. */
   readonly policyViolations?: readonly string[] | undefined;
   /** The last backup, if it failed. */
   readonly lastFailure?: (Failure & { readonly at: string }) | undefined;
+  readonly readiness?: Readiness | undefined;
   readonly changeLog?:
     { readonly unusable?: string | undefined; readonly mismatch?: string | undefined } | undefined;
   /** Set if continuous backup is expected. */
@@ -66,6 +67,19 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   /** When the client certificate expires. Default: the expiry recorded in the latest snapshot. */
   readonly certificateExpiresAt?: string | undefined;
   readonly hostFilesProblem?: HostFilesProblem | undefined;
+}
+
+/** What the hosts of `setup` have found out about their next backup. */
+export interface Readiness {
+  /** Why some hosts cannot back up. The host first found that at `since`, and last confirmed it at `at`. */
+  readonly obstacles: readonly (Failure & {
+    readonly host: string;
+    readonly since: string;
+    readonly at: string;
+  })[];
+  /** The hosts that can back up instead. */
+  readonly readyHosts: readonly string[];
+  readonly alarms?: { readonly types: readonly string[]; readonly at: string } | undefined;
 }
 
 /** What the operator expects of a cluster. */
@@ -84,8 +98,8 @@ export interface HealthPolicy {
   readonly registeredAt?: string | undefined;
   /** The id of the newest snapshot that the name had when this cluster was registered. It may belong to a deleted cluster. */
   readonly inheritedSnapshot?: string | undefined;
-  /** Another host takes over a backup that one host has failed to take. */
-  readonly hasOtherHosts?: boolean | undefined;
+  /** The number of hosts of `setup`. Another host takes over a backup that one has failed to take. */
+  readonly hostCount?: number | undefined;
   readonly isPaused?: boolean | undefined;
   /** Why the schedule cannot meet the RPO. */
   readonly scheduleWarning?: string | undefined;

@@ -83,30 +83,39 @@ export function linkProblemsToCauses(candidates: readonly Candidate[], options: 
 
 function isPossibleCauseOf(
   cause: Problem,
-  { problem, hasOwnCause, evidenceAt }: Candidate,
+  candidate: Candidate,
   previousProblem: Problem | undefined,
   { now, clustersByName }: LinkOptions,
 ): boolean {
-  const { explains: explainedCodes = [], isOutage = false } = PROBLEM_KINDS[cause.code];
-  if (!explainedCodes.includes(problem.code)) return false;
-  const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
-  if (!isOutage) return cause.store === (problem.store ?? cause.store) && sharesCluster();
-  if (hasOwnCause === true) return false;
-  const isOwnBackup =
-    clustersByName.get(problem.clusters[0] ?? '')?.backsItselfUp === true &&
-    /^(backup|change-log)\./.test(problem.code);
-  if (isOwnBackup && !cause.code.startsWith('store.')) return false;
-  const outageAffectsStore = cause.store === undefined || cause.store === problem.store;
-  // A replication problem can also be caused by an outage of the store that its clusters are backed up to.
-  if (!outageAffectsStore && !(problem.code.startsWith('copy.') && sharesCluster())) return false;
+  const { problem, evidenceAt } = candidate;
+  const cluster = clustersByName.get(problem.clusters[0] ?? '');
+  if (!PROBLEM_KINDS[cause.code].explains?.includes(problem.code) || !affects(cause, candidate, cluster))
+    return false;
   if (cause.endedAt === undefined) return true;
   const outageEndedAtMs = Date.parse(cause.endedAt);
   // An outage does not explain a backup failure or a missing worker that occurs after the outage has ended.
   if (problem.code === 'backup.failed' && Date.parse(evidenceAt ?? problem.since) > outageEndedAtMs)
     return false;
   if (PROBLEM_KINDS[problem.code].isOutage && problem.endedAt === undefined) return false;
-  const rpoMs = clustersByName.get(problem.clusters[0] ?? '')?.policy.rpoMs ?? 0;
+  const rpoMs = cluster?.policy.rpoMs ?? 0;
   return +now - outageEndedAtMs < Math.max(CATCH_UP_MS, previousProblem?.causedBy === cause.id ? rpoMs : 0);
+}
+
+/** Whether a cause reaches the store and the cluster of another problem. */
+function affects(
+  cause: Problem,
+  { problem, hasOwnCause }: Candidate,
+  cluster: ClusterEvidence | undefined,
+): boolean {
+  const sharesCluster = (): boolean => problem.clusters.some((name) => cause.clusters.includes(name));
+  if (!PROBLEM_KINDS[cause.code].isOutage)
+    return cause.store === (problem.store ?? cause.store) && sharesCluster();
+  if (hasOwnCause === true) return false;
+  const isOwnBackup = cluster?.backsItselfUp === true && /^(backup|change-log)\./.test(problem.code);
+  if (isOwnBackup && !cause.code.startsWith('store.')) return false;
+  const outageAffectsStore = cause.store === undefined || cause.store === problem.store;
+  // A replication problem can also be caused by an outage of the store that its clusters are backed up to.
+  return outageAffectsStore || (problem.code.startsWith('copy.') && sharesCluster());
 }
 
 /** A problem with its consequences. It is what a person is notified of. */

@@ -13,6 +13,7 @@ import { findServiceProblems, findStoreProblems } from './installation-findings.
 import { type Candidate, linkProblemsToCauses } from './link-causes.ts';
 import { PROBLEM_CODES, PROBLEM_KINDS, type ProblemCode, SEVERITIES } from './problem-kinds.ts';
 import { type Finding, type Problem, type ProblemList, type UnconfirmedCluster } from './problem.ts';
+import { computeObstacleSettleMs } from './readiness-findings.ts';
 
 export interface ListOptions {
   readonly now: Date;
@@ -123,7 +124,7 @@ export function listProblems(
   for (const problem of previousProblemList?.problems ?? []) {
     if (candidatesById.has(problem.id)) continue;
     if (lacksEvidenceToClose(problem, evidence, clustersByName)) candidatesById.set(problem.id, { problem });
-    else if (PROBLEM_KINDS[problem.code].isOutage)
+    else if (PROBLEM_KINDS[problem.code].isOutage ?? PROBLEM_KINDS[problem.code].awaitsCatchUp)
       candidatesById.set(problem.id, {
         problem: { ...problem, endedAt: problem.endedAt ?? now.toISOString() },
       });
@@ -164,6 +165,7 @@ function isTooRecentToReport(
   nowMs: number,
   settleMs: number,
 ): boolean {
+  if (code === 'backup.blocked') return nowMs - Date.parse(since) < computeObstacleSettleMs(cluster);
   const isGapAwaitingSnapshot = code === 'change-log.gap' && (cluster?.backups?.latest?.time ?? '') < since;
   const waitMs = isGapAwaitingSnapshot ? GAP_SETTLING_TIMES * settleMs : settleMs;
   return PROBLEM_KINDS[code].settles === true && nowMs - Date.parse(since) < waitMs;

@@ -14,6 +14,8 @@ interface ProblemKind {
   readonly events: readonly string[];
   /** An outage stays open until its consequences are over. */
   readonly isOutage?: true;
+  /** Like an outage, the problem stays open until its consequences are over. But it concerns only one cluster. */
+  readonly awaitsCatchUp?: true;
   /** The kinds that are reported as consequences of this one, if they begin while it is open. */
   readonly explains?: readonly string[];
   /** Kinds with the same family are stages of one problem, and share one problem id. */
@@ -49,7 +51,7 @@ function defineProblemKind(
   severity: Severity,
   title: string,
   events: readonly string[],
-  relations: Pick<ProblemKind, 'explains' | 'family' | 'settles'> = {},
+  relations: Pick<ProblemKind, 'explains' | 'family' | 'settles' | 'awaitsCatchUp'> = {},
 ): ProblemKind {
   return { severity, title, events, ...relations };
 }
@@ -91,6 +93,10 @@ export const PROBLEM_KINDS = {
   }),
   'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up', OVERDUE, {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
+  }),
+  'backup.blocked': defineProblemKind('critical', 'Next backup would fail', ['backup.failed'], {
+    explains: [...LATE_BACKUPS, 'backup.failed', 'backup.unverified', 'change-log.lagging', 'change-log.gap'],
+    awaitsCatchUp: true,
   }),
   'backup.failed': defineProblemKind('critical', 'Backup failed', ['backup.failed'], {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],

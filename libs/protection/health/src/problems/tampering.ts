@@ -20,7 +20,7 @@ export function withTampering(
   return [
     {
       code: 'store.tampered',
-      cause: `The backups were tampered with: ${tampering.message}. The storage still has its original.`,
+      cause: `The backups were tampered with: ${tampering.message}.`,
       remedy: TAMPERING_ADVICE,
     },
     ...Array.from(findings, (finding) => {

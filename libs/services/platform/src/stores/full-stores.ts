@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import {
   emitEvent,
   toJobFailure,
@@ -11,6 +10,7 @@ import {
   redisScript,
   runScript,
 } from '@etcd-kloset/jobs/internal';
+import { probeWrite } from '@etcd-kloset/kloset';
 import { isStorageError, type Storage } from '@etcd-kloset/storage';
 
 /** A store that has rejected a write for lack of space. */
@@ -25,7 +25,6 @@ export interface FullStore {
  * if no storage writer tests the store.
  */
 const FULL_MARKER_TTL_MS = 15 * 60_000;
-const MIN_PROBE_BYTES = 256 * 1024;
 
 /** Which stores are full. All services share this state through Redis. */
 export class FullStores {
@@ -65,18 +64,6 @@ export class FullStores {
   #buildRedisKey(store: string): string {
     return keys.fullStore(this.#redis.prefix, store);
   }
-}
-
-/**
- * Writes an object of random bytes below `prefix` and deletes it again.
- *
- * @throws StorageError if the store rejects the write
- */
-export async function probeWrite(storage: Storage, prefix: string, bytes = 0): Promise<void> {
-  const name = `${prefix}write-probe-${randomBytes(8).toString('hex')}`;
-  await storage.put(name, randomBytes(Math.max(bytes, MIN_PROBE_BYTES)));
-  // If the object is locked, or a writer may not delete it, a later prune does.
-  await storage.delete(name).catch(() => undefined);
 }
 
 const MARK_FULL_SCRIPT = redisScript(`

@@ -38,6 +38,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     pin: DECISION,
     policy: DECISION,
     prune: LOCAL_RECORD,
+    readiness: TRANSIENT,
     replicapolicy: LOCAL_DECISION,
     replication: LOCAL_RECORD,
     request: TRANSIENT,

@@ -41,7 +41,14 @@ const HOUR_MS = 3_600_000;
 /** The longest time for which a monitor continues its listings. */
 const MAX_LISTING_AGE_MS = 13 * HOUR_MS;
 /** The types of journal entry after which the ends of the folders show all changes. */
-const ROUTINE_ENTRY_TYPES: readonly string[] = ['stored', 'checkpoint', 'request', 'answer', 'access'];
+const ROUTINE_ENTRY_TYPES: readonly string[] = [
+  'stored',
+  'checkpoint',
+  'request',
+  'answer',
+  'access',
+  'readiness',
+];
 /** For a snapshot with more objects than this, listing the cluster's folder is cheaper than asking for each. */
 const MAX_PROBED_OBJECTS = 200;
 const PROBE_CONCURRENCY = 16;

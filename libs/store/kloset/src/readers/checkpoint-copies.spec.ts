@@ -2,12 +2,12 @@ import { checkStore } from '../check/check-store.ts';
 import { ensureClusterConfigObject } from '../cluster/cluster-config.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { markerName, newTimestampedId, parseIdTime, snapshotRecordName } from '../format/object-names.ts';
-import { CHECKPOINT_ENTRY, readNewestCheckpoint, toCopiedContent } from '../journal/checkpoint-entry.ts';
-import { appendJournalEntry } from '../journal/journal.ts';
+import { readNewestCheckpoint } from '../journal/checkpoint-entry.ts';
 import { recordForgetting } from '../markers/record-decisions.ts';
 import { prune } from '../prune/prune.ts';
 import { findSnapshot, listSnapshots } from '../snapshots/snapshots.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
+import { forgeCheckpoint } from '../testing/forge-checkpoint.ts';
 import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import { newStore } from '../testing/new-store.ts';
 import { chooseAndConfirmRestorePoint } from './confirm-restore-point.ts';
@@ -34,31 +34,18 @@ beforeEach(async () => {
   await prune(store, ring);
 });
 
-/** Writes a checkpoint that claims other bytes for an object, as a host with a maintenance key could. */
-async function forgeCheckpoint(name: string, bytes: Buffer): Promise<void> {
-  const original = storage.objects.get(name)!;
-  const copy = {
-    name,
-    size: original.bytes.length,
-    modified: +original.modified,
-    ...toCopiedContent(name, bytes),
-  };
-  const copies = new Map((await readNewestCheckpoint(cluster))!.copies).set(name, copy);
-  await appendJournalEntry(cluster, CHECKPOINT_ENTRY, { objects: [...copies.values()] });
-}
-
 async function forgeLaterTime(id: string): Promise<void> {
   const elsewhere = createMemoryStorage();
   const forger = { ...cluster, store: { ...cluster.store, storage: elsewhere } };
   const name = await putRecord(forger, { id, cluster: 'prod', time: '2026-06-01T00:00:00.000Z' });
-  await forgeCheckpoint(name, await elsewhere.get(name));
+  await forgeCheckpoint(cluster, name, await elsewhere.get(name));
 }
 
 /** The store gets an invalid marker, and the checkpoint a valid one. */
 async function forgeForgetting(id: string): Promise<void> {
   await recordForgetting(cluster, [id], 'retention', new Date());
   const marker = storage.objects.get(markerName(cluster.id, 'forgotten', id))!;
-  await forgeCheckpoint(marker.name, marker.bytes);
+  await forgeCheckpoint(cluster, marker.name, marker.bytes);
   marker.bytes = Buffer.alloc(marker.bytes.length);
 }
 

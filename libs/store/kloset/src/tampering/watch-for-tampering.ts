@@ -17,6 +17,7 @@ import {
   snapshotRecordName,
 } from '../format/object-names.ts';
 import {
+  isPostdated,
   listJournal,
   appendJournalEntry,
   type JournalEntryType,
@@ -30,7 +31,9 @@ type ClusterFolder = Pick<Cluster, 'store' | 'id'>;
 const HOUR_MS = 3_600_000;
 /** A finding is examined again for this long. A monitor renews it after half of that time. */
 const FINDING_LIFETIME_MS = 24 * HOUR_MS;
-/** How many journal entries, and how many objects that the caller doubts, are examined. */
+/** Monitors record only a few findings a day. This many are examined, and more are a finding themselves. */
+const MAX_FINDINGS = 100;
+/** How many of the objects that the caller doubts are examined. */
 const MAX_EXAMINED = 5;
 /** A larger object is not downloaded only to confirm that it was restored. */
 const MAX_COMPARED_BYTES = 64 * 1024;
@@ -156,13 +159,24 @@ export async function recordTampering(
   await ignoreObjectError(appendJournalEntry(cluster, TAMPERING_ENTRY, { object }));
 }
 
+/** Whether the journal has too many findings to examine. Any key can add them, and they may hide a real one. */
+export function areFindingsFlooded(journal: readonly JournalObject[], now: Date): boolean {
+  return listFindingEntries(journal, +now - FINDING_LIFETIME_MS).length > MAX_FINDINGS;
+}
+
+function listFindingEntries(journal: readonly JournalObject[], sinceMs: number): JournalObject[] {
+  return journal.filter(
+    (object) => object.type === TAMPERING_ENTRY.name && +object.time >= sinceMs && !isPostdated(object),
+  );
+}
+
 async function readFindings(
   cluster: Cluster,
   journal: readonly JournalObject[],
   sinceMs: number,
 ): Promise<string[]> {
-  const recent = journal.filter(({ type, time }) => type === TAMPERING_ENTRY.name && +time >= sinceMs);
-  const { entries } = await readJournalEntries(cluster, TAMPERING_ENTRY, recent.slice(-MAX_EXAMINED));
+  const recent = listFindingEntries(journal, sinceMs).slice(-MAX_FINDINGS);
+  const { entries } = await readJournalEntries(cluster, TAMPERING_ENTRY, recent);
   return entries.map(({ body }) => body.object).filter((name) => parseObjectName(name).kind !== 'unknown');
 }
 

@@ -14,3 +14,4 @@ export { putRecord } from '../spec-support/forged-objects.ts';
 export { putIncompleteMarker } from '../damage/snapshot-losses.ts';
 export { SyntheticCluster } from './synthetic-cluster.ts';
 export { putMarkerUnlessValidExists } from '../markers/markers.ts';
+export { forgeCheckpoint } from './forge-checkpoint.ts';

@@ -1,0 +1,94 @@
+/*
+ * Only a cluster's hosts can test whether their next backup would work. They store what they find in the journal, so
+ * that every monitor reports the same problem. While all hosts are ready, they store nothing.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import {
+  appendJournalEntry,
+  type Cluster,
+  JOURNAL_TOLERANCE_MS,
+  type JournalEntryType,
+  type JournalObject,
+  readJournalEntries,
+} from '@etcd-kloset/kloset';
+import * as z from 'zod';
+import { failureSchema } from './backup-failures.ts';
+import { type Failure, type Readiness } from './problems/evidence.ts';
+import { READINESS_LIFETIME_MS, selectCurrentReadiness } from './problems/readiness-findings.ts';
+
+/** A host repeats a finding after this time, so that it does not expire. */
+const RENEWAL_MS = 3_600_000;
+const MAX_HOSTS = 32;
+const name = z.string().max(253);
+
+const READINESS_ENTRY: JournalEntryType<Readiness> = {
+  name: 'readiness',
+  schema: z.object({
+    obstacles: z.array(failureSchema.extend({ host: name, since: z.iso.datetime() })).max(MAX_HOSTS),
+    readyHosts: z.array(name).max(MAX_HOSTS),
+    alarms: z.object({ types: z.array(name).max(8), at: z.iso.datetime() }).optional(),
+  }),
+};
+
+/** What one host has just found. */
+export interface HostProbe {
+  readonly host: string;
+  /** Why this host cannot take a verified backup. */
+  readonly obstacle: Failure | undefined;
+  /** The types of etcd's active alarms, sorted. Undefined if the host could not list them. */
+  readonly alarms: readonly string[] | undefined;
+}
+
+/** Only the newest entry applies. If it is wrong or unreadable, each host corrects it in its next round. @throws StorageError */
+export async function readReadiness(
+  cluster: Cluster,
+  journal: readonly JournalObject[],
+  now: Date,
+): Promise<Readiness | undefined> {
+  // An entry that is dated in the future would outrank every correction.
+  const newest = journal.findLast(
+    ({ type, time }) => type === READINESS_ENTRY.name && +time <= +now + JOURNAL_TOLERANCE_MS,
+  );
+  if (newest === undefined || +now - +newest.time > READINESS_LIFETIME_MS) return undefined;
+  return (await readJournalEntries(cluster, READINESS_ENTRY, [newest])).entries[0]?.body;
+}
+
+/**
+ * Stores a host's probe, unless the journal already says the same. The hosts take turns, and one whose update was lost
+ * repeats it in its next round.
+ *
+ * @returns whether an entry was appended
+ * @throws StorageError
+ */
+export async function recordReadiness(
+  cluster: Cluster,
+  stored: {
+    readonly readiness?: Readiness | undefined;
+    readonly newest?: { readonly time: string } | undefined;
+  },
+  { host, obstacle, alarms }: HostProbe,
+  now: Date,
+): Promise<boolean> {
+  const at = now.toISOString();
+  const snapshotTime = stored.newest?.time ?? '';
+  const current = selectCurrentReadiness(stored.readiness, snapshotTime, now);
+  const isRecent = (time: string): boolean => +now - Date.parse(time) < RENEWAL_MS;
+  const known = current.obstacles.find((each) => each.host === host);
+  const obstacles = current.obstacles.filter((each) => each.host !== host);
+  const readyHosts = current.readyHosts.filter((each) => each !== host);
+  if (obstacle === undefined) readyHosts.push(host);
+  else if (known !== undefined && isRecent(known.at) && (readyHosts.length > 0 || known.at > snapshotTime))
+    obstacles.push(known);
+  else obstacles.push({ ...obstacle, host, since: known?.since ?? at, at });
+  const keepsAlarms =
+    alarms === undefined ||
+    (isDeepStrictEqual(alarms, current.alarms?.types) && isRecent(current.alarms!.at));
+  const next: Readiness = {
+    obstacles: obstacles.slice(-MAX_HOSTS).sort((a, b) => (a.host < b.host ? -1 : 1)),
+    readyHosts: obstacles.length === 0 ? [] : readyHosts.slice(-MAX_HOSTS).sort(),
+    alarms: keepsAlarms ? current.alarms : alarms.length === 0 ? undefined : { types: alarms, at },
+  };
+  if (isDeepStrictEqual(next, current)) return false;
+  await appendJournalEntry(cluster, READINESS_ENTRY, next, host);
+  return true;
+}
