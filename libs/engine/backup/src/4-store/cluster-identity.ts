@@ -50,6 +50,12 @@ export async function mayDescendFrom(
   if (overlap === undefined) return undefined;
   const isOtherEtcd = isKnownToBeOtherEtcd(newcomer, earlier);
   if (overlap.storedRows === 0) return !isOtherEtcd;
+  // The earlier snapshot may come from a corrupt member. A few different rows then show its repair, and no loss of data.
+  const isRepaired =
+    earlier.proof === 'mismatch' &&
+    newcomer.revision >= overlap.storedRevision &&
+    2 * overlap.sharedRows > overlap.olderRows;
+  if (isRepaired && !isOtherEtcd) return true;
   if (
     isOtherEtcd ||
     newcomer.isRolledBack ||
