@@ -49,10 +49,10 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   if (options.acknowledgeDeletion !== undefined && cluster === undefined)
     throw new UsageError('--acknowledge-deletion needs --cluster.');
   const now = new Date();
-  const healthPolicy = {
+  const healthPolicy: StatusOptions = {
     ...toStatusPolicy(options, now),
     withoutPolicy: isHostOfSetup(invocation.environment) ? { warnDrillAgeMs: DRILL_REMINDER_MS } : undefined,
-    isBackupHost: await backsUpToStore(invocation.environment, options.store),
+    testsWritesAs: (await backsUpToStore(invocation.environment, options.store)) ? 'backup-host' : 'observer',
   };
   const writeMetrics = async (storeStatus: StoreStatus, url: string): Promise<void> => {
     if (textfile === undefined) return;

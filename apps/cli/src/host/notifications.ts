@@ -101,7 +101,7 @@ function toUnitPolicy({ options }: UnitInvocation): StatusOptions {
   return {
     ...toStatusPolicy(options, new Date()),
     withoutPolicy: { warnDrillAgeMs: DRILL_REMINDER_MS },
-    isBackupHost: true,
+    testsWritesAs: 'backup-host',
   };
 }
 

@@ -56,8 +56,8 @@ export interface StoreStatus {
 export interface StatusOptions extends Expectations, ReadOptions {
   /** Restricts the result to this cluster. If the store does not know it, its state is `missing`. */
   readonly cluster?: string | undefined;
-  /** The caller has the access to the store that the backups use, so a write that it may not make is a problem. */
-  readonly isBackupHost?: boolean | undefined;
+  /** Allows a test write. A `backup-host` has the access that the backups use, while an `observer` may have only read access. */
+  readonly testsWritesAs?: 'backup-host' | 'observer' | undefined;
   /** The problem list of the previous run, if the caller keeps it. Problems then keep their start times. */
   readonly previous?: ProblemList | undefined;
 }
@@ -82,7 +82,7 @@ export async function readStoreStatus(
   ring: KeyRing,
   options: StatusOptions,
 ): Promise<StoreStatus> {
-  const { now, previous, isBackupHost = false } = options;
+  const { now, previous, testsWritesAs } = options;
   const selectedClusterName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
   const selectedClusters = await selectStoredClusters(store, ring, selectedClusterName);
   const clusterIdsWithChangeLog = await findClustersWithChangeLog(
@@ -124,8 +124,13 @@ export async function readStoreStatus(
     listProblems({ clusters: clusterEvidenceList, stores: [evidence] }, { now, previous });
   let problemList = judge(storeEvidence);
   const rejectedWrite =
+    testsWritesAs &&
     selectedClusters[0] &&
-    (await findRejectedWrite(selectedClusters[0].cluster, problemList.problems, isBackupHost));
+    (await findRejectedWrite(
+      selectedClusters[0].cluster,
+      problemList.problems,
+      testsWritesAs === 'backup-host',
+    ));
   if (rejectedWrite !== undefined) problemList = judge({ ...storeEvidence, ...rejectedWrite });
   return {
     problemList,

@@ -136,12 +136,7 @@ export async function readStoredEvidence(
 ): Promise<StoredEvidence> {
   const { now } = options;
   const cluster = withReadMemo(uncachedCluster);
-  const {
-    validSnapshots,
-    intactSnapshots,
-    revoked: revokedKeySnapshotIds,
-    unreadable,
-  } = await readSnapshotCatalog(cluster);
+  const { validSnapshots, intactSnapshots, revoked, unreadable } = await readSnapshotCatalog(cluster);
   const listing = await listClusterObjects(cluster);
   const restorableEvidence = await findNewestRestorable(cluster, listing, validSnapshots);
   // The follower's snapshots must not hide that the scheduled backups have stopped.
@@ -174,7 +169,7 @@ export async function readStoredEvidence(
     ...restorableEvidence,
     restorable: scheduledBackupEvidence.restorable ?? restorableEvidence.restorable,
     newest: newestSnapshot,
-    retiredKeySnapshotIds: revokedKeySnapshotIds,
+    retiredKeySnapshotIds: revoked,
     unreadable: unreadable.map(({ id, error }) => ({ id, error })),
     firstBackupAt: listing.createdAt?.toISOString() ?? intactSnapshots[0]?.time,
     lastDrill: drillReport !== undefined && isDrillReport(drillReport) ? drillReport : undefined,
@@ -243,13 +238,11 @@ async function findAnomalyBlockingRetention(
   cluster: Cluster,
   routineKeys: RoutineDeletions | undefined,
 ): Promise<Failure | undefined> {
-  const { anomaly, history: retentionHistory } = await planForget(cluster, {
+  const { anomaly, history } = await planForget(cluster, {
     rules: { last: -1 },
     routineKeys,
   });
-  return retentionHistory.accepted !== undefined || anomaly?.code === 'retention.collapse'
-    ? anomaly
-    : undefined;
+  return history.accepted !== undefined || anomaly?.code === 'retention.collapse' ? anomaly : undefined;
 }
 
 async function readChangeLogEvidence(

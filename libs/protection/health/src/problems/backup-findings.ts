@@ -10,8 +10,8 @@ export function* findBackupProblems(
   backups: BackupEvidence,
   now: Date,
 ): Generator<Finding> {
-  const { latest: latestSnapshot, restorable, incomplete, revoked: revokedKeySnapshotIds } = backups;
-  if (latestSnapshot !== undefined) yield* findEtcdProblems(latestSnapshot, backups);
+  const { latest, restorable, incomplete, revoked } = backups;
+  if (latest !== undefined) yield* findEtcdProblems(latest, backups);
   yield* findRpoProblems(cluster, backups, now);
   if (incomplete.length > 0)
     yield {
@@ -20,12 +20,12 @@ export function* findBackupProblems(
       remedy: 'Take a new backup, and repair the store with `etcd-kloset repair`.',
       action: 'back-up',
     };
-  if (revokedKeySnapshotIds.length > 0) yield buildRevokedKeyFinding(revokedKeySnapshotIds);
-  if (latestSnapshot?.proof === 'unproven' && !latestSnapshot.isImport && restorable !== undefined)
+  if (revoked.length > 0) yield buildRevokedKeyFinding(revoked);
+  if (latest?.proof === 'unproven' && !latest.isImport && restorable !== undefined)
     yield {
       code: 'backup.unverified',
-      since: latestSnapshot.time,
-      cause: `The newest snapshot, ${latestSnapshot.id}, is unverified.`,
+      since: latest.time,
+      cause: `The newest snapshot, ${latest.id}, is unverified.`,
       remedy: 'Take a backup while a quorum of the members is reachable.',
       action: 'back-up',
     };
@@ -42,7 +42,7 @@ export function buildRevokedKeyFinding(snapshotIds: readonly string[]): Finding 
 }
 
 function* findRpoProblems(
-  { policy: { rpoMs, warnAgeMs, inheritedSnapshot: inheritedSnapshotId } }: ClusterEvidence,
+  { policy: { rpoMs, warnAgeMs, inheritedSnapshot } }: ClusterEvidence,
   { latest, restorable }: BackupEvidence,
   now: Date,
 ): Generator<Finding> {
@@ -64,7 +64,7 @@ function* findRpoProblems(
   const overdueAdvice = restorable.isImport
     ? { remedy: 'Import a new snapshot, and find out why the scheduled imports stopped.' }
     : ({ remedy: 'Take a backup, and find out why the scheduled ones stopped.', action } as const);
-  if (inheritedSnapshotId !== undefined && restorable.id <= inheritedSnapshotId)
+  if (inheritedSnapshot !== undefined && restorable.id <= inheritedSnapshot)
     yield {
       code: 'backup.predates-cluster',
       cause: `${backupDescription} was taken before this cluster was registered, and may belong to another cluster of the same name.`,
@@ -99,7 +99,7 @@ function* findRpoProblems(
 }
 
 function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidence): Generator<Finding> {
-  const { id, time: snapshotTime, lastUnambiguousId, alarms, database: databaseUsage } = latest;
+  const { id, time, lastUnambiguousId, alarms, database } = latest;
   if (dataLoss !== undefined)
     yield {
       code: 'etcd.data-lost',
@@ -113,7 +113,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
   else if (lastUnambiguousId !== undefined)
     yield {
       code: 'name.ambiguous',
-      since: snapshotTime,
+      since: time,
       cause: `Two different clusters may be using this name: snapshot ${id} shares no data with snapshot ${lastUnambiguousId}.`,
       remedy:
         'If the cluster was rebuilt, confirm that it is a new cluster. Otherwise give the other cluster a name of its own.',
@@ -122,7 +122,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
   if (latest.proof === 'mismatch')
     yield {
       code: 'etcd.corrupt',
-      since: snapshotTime,
+      since: time,
       cause: `The etcd members held different data when snapshot ${id} was taken.`,
       remedy: 'Replace the corrupt member, and take a new backup.',
       action: 'back-up',
@@ -130,7 +130,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
   if (alarms.length > 0)
     yield {
       code: 'etcd.alarm',
-      since: snapshotTime,
+      since: time,
       cause: `etcd had raised ${alarms.join(' and ')} when snapshot ${id} was taken.`,
       remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
       action: 'back-up',
@@ -138,13 +138,13 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
   if (latest.v2Data !== undefined)
     yield {
       code: 'etcd.v2-keys',
-      since: snapshotTime,
+      since: time,
       cause: `etcd has ${latest.v2Data === 'keys' ? 'keys' : 'users, and possibly keys,'} of the v2 API. No backup contains them, and a recovery drops them.`,
       remedy:
         'Move the application to the v3 API. Then delete the v2 keys or turn off --enable-v2, and take a new backup.',
       action: 'back-up',
     };
-  if (isNearQuota(databaseUsage)) yield { ...buildNearQuotaFinding(databaseUsage), since: snapshotTime };
+  if (isNearQuota(database)) yield { ...buildNearQuotaFinding(database), since: time };
 }
 
 function buildNearQuotaFinding({

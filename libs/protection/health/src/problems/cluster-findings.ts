@@ -64,8 +64,8 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
 function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
   const {
     since,
-    deleted: deletedCount,
-    kinds: deletedCountByKind,
+    deleted,
+    kinds,
     namespaces = [],
     deletedNamespaces = [],
     prefixes = [],
@@ -73,15 +73,14 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     isOnlyNamespaces = false,
     revisionBefore,
   } = deletion;
-  const kindCountTexts = Object.entries(deletedCountByKind)
+  const kindCountTexts = Object.entries(kinds)
     .sort(([, a], [, b]) => b - a)
     .map(([kind, count]) => `${kind.replace(/^.*\//, '')}: ${count}`);
   const survivingNamespaces = namespaces.filter((name) => !deletedNamespaces.includes(name));
   const formatNamespaces = (names: readonly string[]): string =>
     `namespace${names.length === 1 ? '' : 's'} ${formatTruncatedList(names)}`;
   const wasOrWere = (count: number): string => (count === 1 ? 'was' : 'were');
-  const hasObjects =
-    deletedNamespaces.length > 0 || Object.keys(deletedCountByKind).some((kind) => kind !== OTHER_KEYS);
+  const hasObjects = deletedNamespaces.length > 0 || Object.keys(kinds).some((kind) => kind !== OTHER_KEYS);
   const noun = hasObjects ? 'object' : 'key';
   const kindsText = hasObjects ? ` (${formatTruncatedList(kindCountTexts, 4)})` : '';
   const prefixesText =
@@ -90,8 +89,8 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     isMostKeys && 'The cluster has lost most of its keys.',
     deletedNamespaces.length > 0 &&
       `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted.`,
-    deletedCount > 0 &&
-      `${deletedCount} ${noun}${deletedCount === 1 ? '' : 's'}${prefixesText} ${wasOrWere(deletedCount)} deleted after revision ${revisionBefore}${kindsText}.`,
+    deleted > 0 &&
+      `${deleted} ${noun}${deleted === 1 ? '' : 's'}${prefixesText} ${wasOrWere(deleted)} deleted after revision ${revisionBefore}${kindsText}.`,
     survivingNamespaces.length > 0 && `The ${formatNamespaces(survivingNamespaces)} lost objects.`,
   ];
   return {
@@ -117,12 +116,12 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
 function buildMassDeletionAckToken({
   since,
   revisionBefore,
-  deleted: deletedCount,
+  deleted,
   deletedAgain = 0,
   deletedNamespaces = [],
   isMostKeys = false,
 }: MassDeletionEvidence): string {
-  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deletedCount + deletedAgain}${isMostKeys ? '#most' : ''}`;
+  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deleted + deletedAgain}${isMostKeys ? '#most' : ''}`;
 }
 
 /**
@@ -193,7 +192,7 @@ export function* findMaintenanceProblems(
     drill,
     firstBackupAt,
     damageFoundAt,
-    unreadableRecords: unreadableRecordCount = 0,
+    unreadableRecords = 0,
     retentionStop,
     failedTasks = [],
   }: MaintenanceEvidence,
@@ -224,13 +223,13 @@ export function* findMaintenanceProblems(
       remedy: policy.drillRemedy ?? 'Run a drill.',
       action: 'drill',
     };
-  if (damageFoundAt !== undefined || unreadableRecordCount > 0)
+  if (damageFoundAt !== undefined || unreadableRecords > 0)
     yield {
       code: 'store.damaged',
       since: damageFoundAt,
       cause:
         damageFoundAt === undefined
-          ? `${unreadableRecordCount} of the cluster's snapshot records cannot be read.`
+          ? `${unreadableRecords} of the cluster's snapshot records cannot be read.`
           : `The check of ${formatTime(damageFoundAt)} found corrupt or missing objects.`,
       remedy:
         'Take a new backup, repair the store with `etcd-kloset repair`, and check it again with the owner key or a maintenance key.',

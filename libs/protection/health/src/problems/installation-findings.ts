@@ -6,15 +6,7 @@ import { PROBLEM_KINDS } from './problem-kinds.ts';
 import { asSentence, type Finding } from './problem.ts';
 
 export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<Finding> {
-  const {
-    name,
-    error,
-    full: storeFullError,
-    harmfulRules = [],
-    locks: expiringLocks = [],
-    leftOut: invalidClusterDefinitions = [],
-    failedTasks = [],
-  } = store;
+  const { name, error, full, harmfulRules = [], locks = [], leftOut = [], failedTasks = [] } = store;
   if (error !== undefined)
     yield {
       code: 'store.unavailable',
@@ -23,10 +15,10 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
     };
   if (store.isEmpty === true)
     yield { code: 'backup.missing', cause: 'There is no backup of any cluster.', remedy: 'Take a backup.' };
-  if (storeFullError !== undefined)
+  if (full !== undefined)
     yield {
       code: 'store.full',
-      cause: `The store ${name} is full, so its backups wait: ${asSentence(storeFullError.message)}`,
+      cause: `The store ${name} is full, so its backups wait: ${asSentence(full.message)}`,
       remedy: 'Enlarge the volume or raise the quota, or forget snapshots and prune the store.',
     };
   yield* findMissingWorkerProblems(store);
@@ -36,8 +28,8 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       cause: `Lifecycle rules will delete or archive objects that the store ${name} needs. ${harmfulRules.map(asSentence).join(' ')}`,
       remedy: "Remove the rules, or exclude the store's prefix from them.",
     };
-  if (expiringLocks.length > 0) yield buildExpiringLocksFinding(name, expiringLocks, now);
-  for (const { cluster, message } of invalidClusterDefinitions)
+  if (locks.length > 0) yield buildExpiringLocksFinding(name, locks, now);
+  for (const { cluster, message } of leftOut)
     yield {
       code: 'cluster.left-out',
       subject: cluster,
@@ -85,29 +77,22 @@ function buildExpiringLocksFinding(store: string, locks: readonly ExpiringLock[]
   };
 }
 
-function* findReplicationProblems({
-  name,
-  copies: replicationSources = [],
-}: StoreEvidence): Generator<Finding> {
-  for (const {
-    from: sourceStoreName,
-    late: laggingClusterNames,
-    failed: failedCopies,
-  } of replicationSources) {
-    if (laggingClusterNames.length > 0)
+function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generator<Finding> {
+  for (const { from, late, failed } of copies) {
+    if (late.length > 0)
       yield {
         code: 'copy.lagging',
-        subject: sourceStoreName,
-        clusters: laggingClusterNames,
-        cause: `Replication from the store ${sourceStoreName} to the store ${name} is further behind than replication.lagAfter allows.`,
+        subject: from,
+        clusters: late,
+        cause: `Replication from the store ${from} to the store ${name} is further behind than replication.lagAfter allows.`,
         remedy: `Check that a storage writer serves the store ${name}.`,
       };
-    for (const { cluster, error } of failedCopies)
+    for (const { cluster, error } of failed)
       yield {
         code: 'copy.failed',
-        subject: `${sourceStoreName}/${cluster}`,
+        subject: `${from}/${cluster}`,
         clusters: [cluster],
-        cause: `A snapshot could not be copied from the store ${sourceStoreName} to the store ${name}: ${asSentence(error?.message ?? 'no reason was recorded')}`,
+        cause: `A snapshot could not be copied from the store ${from} to the store ${name}: ${asSentence(error?.message ?? 'no reason was recorded')}`,
         remedy: error?.advice ?? 'Check both stores. The copy is retried every hour.',
       };
   }
@@ -144,12 +129,7 @@ export function* findServiceProblems(
   previousTime: string | undefined,
   now: Date,
 ): Generator<Finding> {
-  const {
-    redisError,
-    failingChannels = [],
-    configurationError,
-    reported: externallyReportedProblems = [],
-  } = services;
+  const { redisError, failingChannels = [], configurationError, reported = [] } = services;
   const endedOutageFields = { remedy: 'Wait for the backups to catch up.', endedAt: now.toISOString() };
   if (redisError !== undefined)
     yield {
@@ -195,7 +175,7 @@ export function* findServiceProblems(
       cause: `The configuration file was rejected, and the previous one is still in use: ${asSentence(configurationError)}`,
       remedy: 'Correct the file. The services would not start with it.',
     };
-  for (const { cluster, ...problem } of externallyReportedProblems)
+  for (const { cluster, ...problem } of reported)
     if (Date.parse(problem.since) <= +now)
       yield { ...problem, clusters: cluster === undefined ? [] : [cluster] };
 }

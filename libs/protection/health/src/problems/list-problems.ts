@@ -28,17 +28,11 @@ interface Place {
   readonly cluster?: string | undefined;
 }
 
-export function listProblems(
-  evidence: Evidence,
-  { now, previous: previousProblemList, settleMs = 0 }: ListOptions,
-): ProblemList {
+export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }: ListOptions): ProblemList {
   const previousProblemsById = new Map(
-    [...(previousProblemList?.problems ?? []), ...(previousProblemList?.pending ?? [])].map((problem) => [
-      problem.id,
-      problem,
-    ]),
+    [...(previous?.problems ?? []), ...(previous?.pending ?? [])].map((problem) => [problem.id, problem]),
   );
-  const previouslyOpenIds = new Set(previousProblemList?.problems.map(({ id }) => id));
+  const previouslyOpenIds = new Set(previous?.problems.map(({ id }) => id));
   const candidatesById = new Map<string, Candidate>();
   const addFinding = (
     finding: Finding,
@@ -111,17 +105,12 @@ export function listProblems(
         ? problem.clusters.filter(isServed)
         : [],
     );
-    for (const finding of findServiceProblems(
-      evidence.services,
-      laggingClusters,
-      previousProblemList?.time,
-      now,
-    ))
+    for (const finding of findServiceProblems(evidence.services, laggingClusters, previous?.time, now))
       addFinding(finding, {}, [...servedNames], hasUnknownClusters);
   }
 
   const clustersByName = new Map(evidence.clusters.map((cluster) => [cluster.name, cluster]));
-  for (const problem of previousProblemList?.problems ?? []) {
+  for (const problem of previous?.problems ?? []) {
     if (candidatesById.has(problem.id)) continue;
     if (lacksEvidenceToClose(problem, evidence, clustersByName)) candidatesById.set(problem.id, { problem });
     else if (PROBLEM_KINDS[problem.code].isOutage ?? PROBLEM_KINDS[problem.code].awaitsCatchUp)
@@ -135,7 +124,7 @@ export function listProblems(
     .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
   const linkedProblems = linkProblemsToCauses(unacknowledgedCandidates, {
     now,
-    previous: previousProblemList,
+    previous,
     settleMs,
     clustersByName,
   });
@@ -202,7 +191,7 @@ function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now:
 }
 
 function explainUnknownHealth(
-  { store, backups, readError, backsItselfUp, undecided: undecidedProblemCodes }: ClusterEvidence,
+  { store, backups, readError, backsItselfUp, undecided }: ClusterEvidence,
   evidence: Evidence,
 ): string | undefined {
   const storeError = evidence.stores.find(({ name }) => name === store)?.error;
@@ -211,7 +200,7 @@ function explainUnknownHealth(
     return evidence.services.redisError.message;
   if (readError !== undefined) return readError;
   if (backups === undefined) return `The store ${store} has not been read yet.`;
-  return undecidedProblemCodes?.includes('change-log.lagging') === true
+  return undecided?.includes('change-log.lagging') === true
     ? 'The position of continuous backup has not been read yet.'
     : undefined;
 }
