@@ -93,6 +93,11 @@ const ROWS: readonly FailureRow[] = [
     async remedy(site) {
       await register(site);
       await site.backUp();
+      // The registration closes the problem, but the cluster is only starting until the API has found that backup.
+      await site.until(
+        'the cluster is healthy',
+        async () => (await site.readCluster()).status.health.status === 'healthy',
+      );
     },
   },
   {
