@@ -28,7 +28,7 @@ const PICTURES: readonly Picture[] = [
     view: '',
     as: 'adminKey',
     schemes: ['light', 'dark'],
-    height: 1100,
+    height: 480,
     act: async (page) => {
       // Wait for the demo's first backups. The rows are sorted again only after a reload.
       await page.getByText('Backup failed').first().waitFor({ timeout: 120_000 });
