@@ -5,7 +5,7 @@ import { findNewestSnapshot } from '@etcd-kloset/kloset';
 import { EtcdCluster } from '@etcd-kloset/testing';
 import { Followers, KEY_COUNT, writeKey } from './followers.ts';
 import { DayGenerator } from './generate-day.ts';
-import { DAY_MS, HOSTS, HOUR_MS, Installation, LOCK_DAYS, MINUTE_MS } from './installation.ts';
+import { DAY_MS, HOSTS, Installation, LOCK_DAYS, MINUTE_MS } from './installation.ts';
 import { type Log, measureRestores, measureStatus } from './measure-commands.ts';
 import { DAILY_TASKS, formatCounts, priceRequests, type Usage } from './meter.ts';
 
