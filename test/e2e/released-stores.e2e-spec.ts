@@ -166,20 +166,41 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
   });
 
   // The follower of version 0.3 stored every second, and was killed before its last roll-up.
-  it('restores points in time from its roll-ups, its index and its recent segments', async () => {
-    open('format-1-roll-ups');
-    const { restorePoints } = JSON.parse(readFileSync(at('expected.json'), 'utf8')) as {
-      readonly restorePoints: readonly { time: string; revision: number; hashKV: number }[];
-    };
-    expect(restorePoints).toHaveLength(3);
-    for (const { time, revision, hashKV } of restorePoints) {
-      const restored = await runJson<Restored>([
-        ...['restore', 'latest', ...store(), '--key-file', at('identity.txt')],
-        ...['--time', time, '--output', at(`${revision}.db`)],
-      ]);
-      expect(restored).toMatchObject({ revision });
-      expect(await readHashKV(restored.file, revision)).toBe(hashKV);
-    }
+  it.each(['format-1-roll-ups', 'format-1-journal'])(
+    'restores points in time from its roll-ups, its index and its recent segments: %s',
+    async (format) => {
+      open(format);
+      const { restorePoints } = JSON.parse(readFileSync(at('expected.json'), 'utf8')) as {
+        readonly restorePoints: readonly { time: string; revision: number; hashKV: number }[];
+      };
+      expect(restorePoints).toHaveLength(3);
+      for (const { time, revision, hashKV } of restorePoints) {
+        const restored = await runJson<Restored>([
+          ...['restore', 'latest', ...store(), '--key-file', at('identity.txt')],
+          ...['--time', time, '--output', at(`${revision}.db`)],
+        ]);
+        expect(restored).toMatchObject({ revision });
+        expect(await readHashKV(restored.file, revision)).toBe(hashKV);
+      }
+    },
+  );
+
+  // The owner pinned the first snapshot, forgot the second and undid that, and agreed to a violation by the maintenance key.
+  it('keeps the policy, the decisions and the audit trail of its journal', async () => {
+    const [pinned] = open('format-1-journal');
+    const asMaintainer = [...store(), '--key-file', at('keeper.key')];
+    expect(await runJson(['policy', 'show', ...asMaintainer])).toMatchObject({
+      clusters: [{ policy: { retention: { last: 2, daily: 365 } }, signer: 'owner', violations: [] }],
+    });
+    const audit = await runCommand(['audit', '--from', '2026-12-31', '--to', '2026-12-31', ...asMaintainer]);
+    expect(audit.stdout).toMatch(/drill: passed[^]*cp1 {2}restore: snapshot file/);
+    await runJson(['forget', ...asMaintainer]);
+    await expect(runJson(['pin', '--undo', pinned!.snapshot, ...asMaintainer])).rejects.toThrow('owner');
+    expect(await runJson(['snapshots', ...asMaintainer])).toMatchObject([
+      { pinned: true },
+      { pinned: false },
+      { pinned: false },
+    ]);
   });
 
   it('keeps apart the timelines of a rollback, although version 0.1 recorded none', async () => {
