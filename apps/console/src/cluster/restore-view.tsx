@@ -232,13 +232,6 @@ function RecoveryProcedures({
           message="The snapshot does not show which distribution runs this etcd, so the selection above is a guess."
         />
       )}
-      {usesCli && store.address === undefined && (
-        <Finding
-          tone="none"
-          title="Store URL hidden"
-          message="Ask an operator for the store’s URL, and use it in place of `STORE`."
-        />
-      )}
       {remarks.map((remark) => (
         <Alert key={remark} variant="default" p="xs" className="long">
           <InlineCode text={remark} />
