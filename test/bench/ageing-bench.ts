@@ -51,7 +51,9 @@ function fileOption(name: string): string | undefined {
 }
 
 function printResult({ units, restoreRequests, statusRequests, versions, turnover }: AgeingResult): void {
-  console.log(`Day ${days}, with ${versions} object versions (${turnover.added} added and ${turnover.deleted} deleted in a day). For a month:`);
+  console.log(
+    `Day ${days}, with ${versions} object versions (${turnover.added} added and ${turnover.deleted} deleted in a day). For a month:`,
+  );
   let [totalDollars, totalBytes] = [0, 0];
   for (const [unit, { requests, dollars, bytes }] of Object.entries(units)) {
     console.log(

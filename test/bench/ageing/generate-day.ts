@@ -161,7 +161,13 @@ export class DayGenerator {
       // The index of the whole day supersedes these, so nothing reads their content.
       const minutes = index === 59 ? [59, 60] : index % 5 === 4 ? [index + 1] : [];
       for (const minute of minutes)
-        await putHeaderIndexIfItFits(writer, { fromMs: hourMs, untilMs: hourMs + minute * MINUTE_MS }, [], [], undefined);
+        await putHeaderIndexIfItFits(
+          writer,
+          { fromMs: hourMs, untilMs: hourMs + minute * MINUTE_MS },
+          [],
+          [],
+          undefined,
+        );
     }
   }
 
@@ -221,5 +227,9 @@ async function writeLastingEntries(cluster: Cluster): Promise<void> {
   for (const task of ['locks', 'retention', 'prune'] as const)
     await appendJournalEntry(cluster, getTaskResultType(task), {});
   if (Math.floor(Date.now() / DAY_MS) % 2 === 0)
-    await appendJournalEntry(cluster, EVIDENCE_ENTRY, { listedAt: new Date().toISOString(), snapshots: [], testRestores: [] });
+    await appendJournalEntry(cluster, EVIDENCE_ENTRY, {
+      listedAt: new Date().toISOString(),
+      snapshots: [],
+      testRestores: [],
+    });
 }

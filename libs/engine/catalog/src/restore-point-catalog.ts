@@ -24,7 +24,12 @@ import { readChangeLogReports } from './change-log-verification-reports.ts';
 import { listChangeLogDamage } from './change-log-damage.ts';
 import { findCurrentTimeline, readRecentHistory } from './current-timeline.ts';
 import { findKnownDamagedIds } from './known-damage.ts';
-import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges, type RestoreRange } from './restore-ranges.ts';
+import {
+  chooseBaseSnapshot,
+  listIntactRanges,
+  listRestoreRanges,
+  type RestoreRange,
+} from './restore-ranges.ts';
 
 export interface SnapshotCatalog {
   /** The snapshots that are not forgotten, backdated or written with a revoked key, in the order of their creation. */
@@ -92,7 +97,9 @@ export async function readRestorePoints(
   const cluster = withReadMemo(uncachedCluster);
   const catalog = await readSnapshotCatalog(cluster);
   const latestSnapshot = catalog.intactSnapshots.at(-1);
-  const history = (await readUnbrokenHistorySince(cluster, catalog.intactSnapshots, sinceRevision, signal)) ?? (await readTimelinesAndAllSegments(cluster, catalog.intactSnapshots, signal));
+  const history =
+    (await readUnbrokenHistorySince(cluster, catalog.intactSnapshots, sinceRevision, signal)) ??
+    (await readTimelinesAndAllSegments(cluster, catalog.intactSnapshots, signal));
   const { timelines } = history;
   const currentTimeline = findCurrentTimeline(timelines);
   const damagedIds = await findKnownDamagedIds(cluster, timelines, signal);
@@ -165,9 +172,15 @@ async function readUnbrokenHistorySince(
   const baseIndex = snapshots.findLastIndex((each) => each.revision < revision);
   const isOneTimeline = snapshots.slice(1).every((each, index) => continuesSnapshot(each, snapshots[index]!));
   if (baseIndex < 1 || !isOneTimeline) return undefined;
-  const history = await readRecentHistory(cluster, snapshots.slice(baseIndex), () => Promise.resolve(snapshots), signal);
+  const history = await readRecentHistory(
+    cluster,
+    snapshots.slice(baseIndex),
+    () => Promise.resolve(snapshots),
+    signal,
+  );
   const { timelines } = history;
-  if (timelines.length > 1 || (await findKnownDamagedIds(cluster, timelines, signal)).size > 0) return undefined;
+  if (timelines.length > 1 || (await findKnownDamagedIds(cluster, timelines, signal)).size > 0)
+    return undefined;
   return chooseBaseSnapshot(listRestoreRanges(timelines[0]!), revision) && history;
 }
 
@@ -176,7 +189,8 @@ function continuesSnapshot(next: SnapshotSummary, previous: SnapshotSummary): bo
     next.lastUnambiguousId === undefined &&
     next.etcd.clusterId === previous.etcd.clusterId &&
     next.etcd.timeline === previous.etcd.timeline &&
-    (next.etcd.linkedRevision ?? 0) > 0 && next.revision >= previous.revision
+    (next.etcd.linkedRevision ?? 0) > 0 &&
+    next.revision >= previous.revision
   );
 }
 

@@ -53,7 +53,8 @@ export async function readLockEvidence(
       ...configNumbers.slice(-1).map((number) => clusterConfigObjectName(cluster.id, Number(number))),
       ...neededObjects
         .map(({ kind, digest }) => (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest))
-.sort((a, b) => getStoredAtMs(a) - getStoredAtMs(b)).slice(0, SAMPLED_OBJECTS),
+        .sort((a, b) => getStoredAtMs(a) - getStoredAtMs(b))
+        .slice(0, SAMPLED_OBJECTS),
     ];
     const locks = await Promise.all(sampledObjectNames.map((name) => lock.getLock(name)));
     // The storage reports an expired lock like no lock at all.

@@ -45,7 +45,14 @@ export class FollowerIndexer {
     const fromMs = timeMs - (timeMs % HOUR_MS);
     const previousHour = this.#hour;
     if (fromMs !== previousHour.fromMs)
-      this.#hour = { fromMs, segments: [], bytes: 0, indexedCount: 0, indexedUntilMs: fromMs, isAlone: false };
+      this.#hour = {
+        fromMs,
+        segments: [],
+        bytes: 0,
+        indexedCount: 0,
+        indexedUntilMs: fromMs,
+        isAlone: false,
+      };
     const hour = this.#hour;
     hour.bytes += segment.headerBytes.length;
     const hasAllHeaders = hour.bytes <= MAX_KEPT_BYTES;
@@ -60,7 +67,8 @@ export class FollowerIndexer {
       const isOwnOrOld = ({ id }: ListedSegment): boolean =>
         ownIds.has(id) || isRecentSegmentId(id) || +parseIdTime(id) < fromMs - SHORTEST_INDEX_MS;
       // If the store's clock is behind, the previous hour has no index yet, and another listing must follow.
-      hour.isAlone = hour !== previousHour && nowMs >= fromMs && objects.length > 0 && objects.every(isOwnOrOld);
+      hour.isAlone =
+        hour !== previousHour && nowMs >= fromMs && objects.length > 0 && objects.every(isOwnOrOld);
     };
   }
 
@@ -68,7 +76,10 @@ export class FollowerIndexer {
   #advanceListingTime(timeMs: number): boolean {
     const getPeriodEndMs = (ms: number): number => ms - (ms % SHORTEST_INDEX_MS) + SHORTEST_INDEX_MS;
     // If the clock has been set back, the next index is due earlier than planned.
-    const dueAtMs = Math.min(this.#nextListingAtMs ?? Infinity, getPeriodEndMs(timeMs + FIRST_INDEX_AFTER_MS));
+    const dueAtMs = Math.min(
+      this.#nextListingAtMs ?? Infinity,
+      getPeriodEndMs(timeMs + FIRST_INDEX_AFTER_MS),
+    );
     this.#nextListingAtMs = timeMs < dueAtMs ? dueAtMs : getPeriodEndMs(timeMs);
     return timeMs >= dueAtMs;
   }
@@ -77,7 +88,10 @@ export class FollowerIndexer {
     const hour = this.#hour;
     // The period ends before the hour does, so that the next listing still writes the index of the whole hour.
     const untilMs = Math.min(timeMs - (timeMs % 60_000) + 60_000, hour.fromMs + HOUR_MS - 60_000);
-    if (hour.segments.length - hour.indexedCount < MIN_NEW_HEADERS || untilMs - hour.indexedUntilMs < MIN_STEP_MS)
+    if (
+      hour.segments.length - hour.indexedCount < MIN_NEW_HEADERS ||
+      untilMs - hour.indexedUntilMs < MIN_STEP_MS
+    )
       return undefined;
     [hour.indexedCount, hour.indexedUntilMs] = [hour.segments.length, untilMs];
     return async (signal) => {

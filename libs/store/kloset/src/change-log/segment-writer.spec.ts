@@ -324,16 +324,19 @@ describe('header indexes', () => {
       if (name.includes('/0-index/')) expect(name).toMatch(/z-(15|60|360|1440)-[0-9a-f]{8}$/);
   });
 
-  it.each([false, true])('are written without a read within an hour, and pass a check (roll-ups: %s)', async (rollsUp) => {
-    const follower = new Follower({ rollsUp });
-    await putEveryMinute([follower], 63);
-    storage.requests.length = 0;
-    await putEveryMinute([follower], 20);
-    expect(storage.requests.filter((each) => !each.startsWith('put'))).toEqual([]);
-    expect(storage.requests.filter((each) => each.includes('/0-index/'))).toHaveLength(4);
-    const { problems } = await checkStore(test.store, { ring: test.ring });
-    expect(problems.filter(({ object }) => object.startsWith('followed/'))).toEqual([]);
-  });
+  it.each([false, true])(
+    'are written without a read within an hour, and pass a check (roll-ups: %s)',
+    async (rollsUp) => {
+      const follower = new Follower({ rollsUp });
+      await putEveryMinute([follower], 63);
+      storage.requests.length = 0;
+      await putEveryMinute([follower], 20);
+      expect(storage.requests.filter((each) => !each.startsWith('put'))).toEqual([]);
+      expect(storage.requests.filter((each) => each.includes('/0-index/'))).toHaveLength(4);
+      const { problems } = await checkStore(test.store, { ring: test.ring });
+      expect(problems.filter(({ object }) => object.startsWith('followed/'))).toEqual([]);
+    },
+  );
 
   it('have the segments of all followers', async () => {
     await putEveryMinute([new Follower({ rollsUp: false }), new Follower({ rollsUp: false })], 106);

@@ -66,7 +66,12 @@ export class SegmentWriter {
    */
   async put(cluster: Cluster, content: SegmentContent, receivedAt: Date): Promise<string> {
     if (!this.#options.rollsUp) {
-      const segment = await writeSegment(cluster, content.description, content.rows, newTimestampedId(receivedAt));
+      const segment = await writeSegment(
+        cluster,
+        content.description,
+        content.rows,
+        newTimestampedId(receivedAt),
+      );
       this.#options.onPut?.(cluster, segment.id, content.description);
       this.#writeHeaderIndexIfDue(cluster, segment);
       return segment.id;

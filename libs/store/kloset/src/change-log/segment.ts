@@ -80,7 +80,12 @@ export interface WrittenSegment {
 }
 
 /** Like {@link putSegment}, for a caller that will index the segment. */
-export async function writeSegment(cluster: Cluster, description: SegmentDescription, rows: RawRows, id: string): Promise<WrittenSegment> {
+export async function writeSegment(
+  cluster: Cluster,
+  description: SegmentDescription,
+  rows: RawRows,
+  id: string,
+): Promise<WrittenSegment> {
   const chunk = encryptSegmentRows(cluster, rows);
   const parts = encodeSegmentObject(cluster, id, description, rows, chunk);
   const size = parts.reduce((sum, { length }) => sum + length, 0);

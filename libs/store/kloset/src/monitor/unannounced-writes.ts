@@ -1,6 +1,13 @@
 import { type ObjectInfo } from '@etcd-kloset/storage';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { clusterPrefix, getIdHourPrefix, journalPrefix, markerName, parseObjectName, snapshotRecordName } from '../format/object-names.ts';
+import {
+  clusterPrefix,
+  getIdHourPrefix,
+  journalPrefix,
+  markerName,
+  parseObjectName,
+  snapshotRecordName,
+} from '../format/object-names.ts';
 import { SMALL_FOLDER_OBJECTS } from '../journal/change-notices.ts';
 import { JOURNAL_TOLERANCE_MS } from '../journal/journal.ts';
 
@@ -25,7 +32,9 @@ export function hasUnannouncedWrites({ store, id }: Cluster, nowMs: number): boo
   const isRecent = ({ modified }: ObjectInfo): boolean => +modified > sinceMs;
   const notices = mirror.getKnownObjects(journalPrefix(id)).filter(({ name }) => name.includes('-stored-'));
   const isAnnounced = ({ modified }: ObjectInfo): boolean =>
-    notices.some((notice) => notice.modified >= modified && +notice.modified - +modified <= JOURNAL_TOLERANCE_MS);
+    notices.some(
+      (notice) => notice.modified >= modified && +notice.modified - +modified <= JOURNAL_TOLERANCE_MS,
+    );
   const recordsByHour = Map.groupBy(
     mirror.getKnownObjects(snapshotRecordName(id, '')).filter(isRecent),
     ({ name }) => getIdHourPrefix(parseObjectName(name).id),

@@ -127,7 +127,9 @@ async function prefetchSegments(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { store } = cluster;
-  const mergedIds = new Set(segments.map(({ chunkLocation }) => chunkLocation.object).filter(isMergedObjectId));
+  const mergedIds = new Set(
+    segments.map(({ chunkLocation }) => chunkLocation.object).filter(isMergedObjectId),
+  );
   await mapConcurrently(mergedIds, READS_AT_ONCE, async (id) => {
     const object = store.memo!.mirror.find(changeLogObjectName(cluster.id, id));
     if (object === undefined || object.size > MAX_PREFETCHED_MERGED_BYTES) return;
