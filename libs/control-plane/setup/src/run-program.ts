@@ -63,5 +63,6 @@ function runWithConfiguration(
     // A host below another root is not this machine, so it must not use this machine's instance role.
     ...(root === '/' ? [] : [`ETCD_KLOSET_ATTACH_ROOT=${root}`, 'AWS_EC2_METADATA_DISABLED=true']),
   ];
-  return runOnHost('env', ['-i', ...assignments, ...command], signal);
+  // The program's messages begin with the cause, so they are not shortened.
+  return runOnHost('env', ['-i', ...assignments, ...command], signal, Infinity);
 }

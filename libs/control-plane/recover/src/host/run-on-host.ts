@@ -18,10 +18,15 @@ export async function runOnHost(
   program: string,
   args: readonly string[],
   signal?: AbortSignal,
+  maxStderrLength = 500,
 ): Promise<ProgramResult> {
   const result = await new Promise<ProgramResult>((resolve) => {
     execFile(program, args, (error, stdout, stderr) => {
-      resolve({ ok: error === null, stdout, stderr: (stderr || (error?.message ?? '')).trim().slice(-500) });
+      resolve({
+        ok: error === null,
+        stdout,
+        stderr: (stderr || (error?.message ?? '')).trim().slice(-maxStderrLength),
+      });
     });
   });
   // Ctrl-C also ends the child process. Report that as an interrupt, not as a failure of the child.
