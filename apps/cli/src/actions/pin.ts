@@ -17,6 +17,8 @@ export const pin: Action<typeof pinOptions> = async (invocation) => {
     const { cluster, id } = await findNamedSnapshot(store, ring, reference, options.cluster);
     const lastExpiry = await pinSnapshot(cluster, id, { until: options.until, signal, onWait: report.note });
     const pinnedUntil = lastExpiry?.toISOString();
+    if (pinnedUntil !== options.until?.toISOString())
+      report.warn('the snapshot also has a longer pin, which only the owner key can shorten');
     report.done({ pinned: id, until: pinnedUntil ?? null }, () =>
       pinnedUntil === undefined ? `pinned ${id}` : `pinned ${id} until ${formatTime(pinnedUntil)}`,
     );

@@ -113,6 +113,12 @@ export function listPolicyChanges(before: ProtectionPolicy, after: ProtectionPol
     .filter(({ from, to }) => from !== to);
 }
 
+/** Returns the requested changes that need a key as strong as the signer's. */
+export function listRefusedChanges(signed: ProtectionPolicy, requested: ProtectionPolicy): PolicyChange[] {
+  const permittedTexts = new Map(describePolicy(strengthenPolicy(signed, requested)));
+  return listPolicyChanges(signed, requested).filter(({ setting, to }) => to !== permittedTexts.get(setting));
+}
+
 export function formatPolicyChanges(changes: readonly PolicyChange[]): string {
   return changes.map(({ setting, from, to }) => `${setting} from "${from}" to "${to}"`).join(', ');
 }

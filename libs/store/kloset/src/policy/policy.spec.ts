@@ -89,6 +89,14 @@ async function settle(verdict: 'agree' | 'reverse'): Promise<void> {
 }
 
 describe('the stored policy', () => {
+  it('is quoted as it was signed when a change is refused', async () => {
+    await recordPolicy(owner, POLICY);
+    const { refused } = await recordPolicy(host, { ...POLICY, retention: { hourly: 1 } });
+    expect(refused).toEqual([
+      { setting: 'retention', from: '--keep-last 4 --keep-daily 3', to: '--keep-hourly 1' },
+    ]);
+  });
+
   it('is recorded once, and a weaker key can strengthen it without taking it over', async () => {
     for (const cluster of [owner, owner, host, writer]) await recordPolicy(cluster, POLICY);
     expect(await listJournal(owner)).toHaveLength(1);

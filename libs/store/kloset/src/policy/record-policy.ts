@@ -4,7 +4,12 @@ import { type KeyRing } from '../keys/key-ring.ts';
 import { type Store } from '../store/store.ts';
 import { clusterById, type Cluster } from '../cluster/cluster-folder.ts';
 import { appendJournalEntry, type JournalObject } from '../journal/journal.ts';
-import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
+import {
+  listPolicyChanges,
+  listRefusedChanges,
+  type PolicyChange,
+  strengthenPolicy,
+} from './compare-policies.ts';
 import { type ProtectionPolicy } from './protection-policy.ts';
 import { ensurePruneFence } from '../journal/prune-fence.ts';
 import {
@@ -79,7 +84,7 @@ export async function recordPolicy(
     for (const entry of isChanged ? entries : [])
       await appendJournalEntry(cluster, entry.type, entry.body, actor);
   }
-  return { policy: after.policy!, isChanged, refused: listPolicyChanges(permitted, requested) };
+  return { policy: after.policy!, isChanged, refused: signed ? listRefusedChanges(signed, requested) : [] };
 }
 
 /** Repeats the policy in entries of the owner's current key epoch. Each layer keeps its role. @throws StorageError */
