@@ -91,6 +91,19 @@ await describeWith(
       expect([await units.monitor(), units.lastPing]).toEqual([[`[RESOLVED] ${title}`], 'success']);
     });
 
+    it('leave a failed backup to the status unit while the store is unavailable too', async () => {
+      const host = units.names[0]!;
+      const broken = { ETCD_KLOSET_CACERT: path.join(site.folder, 'missing.crt') };
+      await minio.removeUser(USER);
+      expect(await units.run(host, ['run-unit', 'backup'], broken)).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('missing.crt') as string,
+      });
+      expect(await units.monitor([host])).toEqual(['[CRITICAL] Store unavailable']);
+      await minio.addUser(USER);
+      expect(await units.monitor([host])).toEqual(['[RESOLVED] Store unavailable']);
+    });
+
     it('report an etcd that has stopped, and the backup that then fails, as one incident', async () => {
       await Promise.all(site.etcd.members.map((member) => member.stop()));
       expect(await units.monitor()).toEqual([]);

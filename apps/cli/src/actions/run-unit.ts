@@ -53,13 +53,14 @@ async function backUp(invocation: UnitInvocation, settings: HostSettings): Promi
   };
   // The status unit reports an outage of the store and every stored failure, once for all hosts.
   if (failure !== undefined && (await isReportedAsOutage(invocation, failure.code))) return 1;
-  const isStored =
+  const storeError =
     lastFailure &&
     (await withClusterInStore(invocation, (opened) => recordBackupFailure(opened, lastFailure)).then(
-      () => true,
-      () => false,
+      () => undefined,
+      toErrorDocument,
     ));
-  await notifyChannelsOfUnitOutcome(invocation, settings, isStored === false ? evidence : undefined);
+  if (storeError !== undefined && (await isReportedAsOutage(invocation, storeError.code))) return 1;
+  await notifyChannelsOfUnitOutcome(invocation, settings, storeError && evidence);
   return failure === undefined ? 0 : 1;
 }
 

@@ -37,6 +37,9 @@ import { UsageError } from '../usage-error.ts';
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
+/** An unavailable store is a result of this command, so it does not wait for the store as long as a backup does. */
+const RETRY_TIMEOUT_MS = 20_000;
+
 export const printStoreStatus: Action<typeof statusOptions> = async (invocation) => {
   const { options, report } = invocation;
   const { cluster, maxAge, warnAge, requireDrill: maxDrillAgeMs, maxLag, textfile } = options;
@@ -76,12 +79,14 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     );
     return isHealthy;
   };
+  const { retryTimeout = RETRY_TIMEOUT_MS } = options;
+  const storeInvocation = { ...invocation, options: { ...options, retryTimeout } };
   const {
     clusters,
     problemList,
     url,
     suggestion: unknownClusterAdvice,
-  } = await withStore(invocation, 'read', async (store, ring) => {
+  } = await withStore(storeInvocation, 'read', async (store, ring) => {
     if (options.acknowledge === true) await acknowledgeProblems(store, ring, healthPolicy, report);
     // The id is stored as it is, because the sender of the message may use other thresholds than this command.
     if (options.acknowledgeDeletion !== undefined) {

@@ -10,8 +10,14 @@ import { confirmationFlag, valueOption, withFormerName } from '../options/option
 import { duration, parseDeletionId } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
+const retryTimeout: typeof storeOption.retryTimeout = {
+  ...storeOption.retryTimeout,
+  about: 'how long to retry temporary storage errors (default: 20s)',
+};
+
 export const statusOptions = {
   ...storeOption,
+  retryTimeout,
   ...clusterOption,
   maxAge: valueOption(
     'TIME',

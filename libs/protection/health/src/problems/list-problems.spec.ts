@@ -52,6 +52,16 @@ const health = (name: string) =>
     evidence.clusters.find((each) => each.name === name)!,
   );
 
+it.each([
+  [[], ['backup.blocked a']],
+  [['cp2'], ['backup.too-old a', 'backup.blocked a']],
+])('a blocked host explains old backups only if no other host is ready: %j', (readyHosts, incidents) => {
+  const obstacles = [
+    { host: 'cp1', code: 'etcd.unreachable', message: 'No answer.', since: at(1), at: at(1) },
+  ];
+  expect(derive(20, [cluster('a', 0, { readiness: { obstacles, readyHosts } })])).toEqual(incidents);
+});
+
 describe('an outage', () => {
   const elsewhere = (minute: number) => cluster('c', minute, { store: 'other' });
 
