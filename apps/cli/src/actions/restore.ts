@@ -56,6 +56,7 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   requireValidDestinationOptions(invocation);
   rejectRevisionWithTime(options);
+  tuneGcForStreaming();
   return withStore<ExitCode>(invocation, 'decrypt', async (store, ring) => {
     // Fails early if the key cannot decrypt.
     ring.dataPrivateKey(ring.epoch);
@@ -210,7 +211,6 @@ async function restoreSnapshotFile(
   const { options, report, signal } = invocation;
   const { summary } = snapshot;
   const attachments = await readAttachmentsAndCheckConflicts(snapshot, invocation);
-  tuneGcForStreaming();
   const restoredFile = await restoreToFile(snapshot, output, {
     bumpRevision: isBumpInFile ? plan.bumpRevision : 0,
     progress: report.progress,

@@ -63,7 +63,7 @@ function chainSegments(
   let reachedRowCrc = base.lastRowCrc;
   const planEndAtRetraction = findFirstRetraction(retractions, reachedRevision);
   const revisionLimit = Math.min(targetRevision, planEndAtRetraction?.reachedRevision ?? Infinity);
-  const segmentsAfterBase = usableSegments.filter(({ to }) => to > reachedRevision);
+  const baseRevision = reachedRevision;
   const continuesChain = ({ after, before: startRowCrc }: SegmentOutline): boolean =>
     after < reachedRevision ||
     startRowCrc === undefined ||
@@ -73,8 +73,8 @@ function chainSegments(
   let nextSegmentCandidates: SegmentOutline[] = [];
   let index = 0;
   while (reachedRevision < revisionLimit) {
-    while (index < segmentsAfterBase.length && segmentsAfterBase[index]!.after <= reachedRevision)
-      nextSegmentCandidates.push(segmentsAfterBase[index++]!);
+    for (; index < usableSegments.length && usableSegments[index]!.after <= reachedRevision; index++)
+      if (usableSegments[index]!.to > reachedRevision) nextSegmentCandidates.push(usableSegments[index]!);
     nextSegmentCandidates = nextSegmentCandidates.filter(
       (each) => each.to > reachedRevision && continuesChain(each),
     );
@@ -88,10 +88,11 @@ function chainSegments(
   }
   if (planEndAtRetraction !== undefined && reachedRevision >= planEndAtRetraction.reachedRevision)
     return { segments: chainedSegments, ...planEndAtRetraction };
+  while (index < usableSegments.length && usableSegments[index]!.to <= baseRevision) index++;
   return {
     segments: chainedSegments,
     reachedRevision,
-    gapEnd: segmentsAfterBase[index]?.after ?? Infinity,
+    gapEnd: usableSegments[index]?.after ?? Infinity,
   };
 }
 

@@ -262,8 +262,13 @@ export function formatIdTime(time: Date): string {
 
 /** Returns the timestamp in an id. */
 export function parseIdTime(id: string): Date {
+  const segmentId = getSegmentId(id);
+  // A week of change log has 10,000 ids, and a replacement pattern is slower.
+  const parts = /^(....)(..)(..)t(..)(..)(..)(...)z-/.exec(segmentId);
   return new Date(
-    getSegmentId(id).replace(/^(....)(..)(..)t(..)(..)(..)(...)z-.*$/, '$1-$2-$3T$4:$5:$6.$7Z'),
+    parts
+      ? `${parts[1]}-${parts[2]}-${parts[3]}T${parts[4]}:${parts[5]}:${parts[6]}.${parts[7]}Z`
+      : segmentId,
   );
 }
 
