@@ -93,11 +93,14 @@ await describeWith(
 
     it('leave a failed backup to the status unit while the store is unavailable too', async () => {
       const host = units.names[0]!;
-      const broken = { ETCD_KLOSET_CACERT: path.join(site.folder, 'missing.crt') };
+      const broken = {
+        ETCD_KLOSET_USER: 'root',
+        ETCD_KLOSET_PASSWORD_FILE: path.join(site.folder, 'lost-password'),
+      };
       await minio.removeUser(USER);
       expect(await units.run(host, ['run-unit', 'backup'], broken)).toMatchObject({
         code: 1,
-        stderr: expect.stringContaining('missing.crt') as string,
+        stderr: expect.stringContaining('lost-password') as string,
       });
       expect(await units.monitor([host])).toEqual(['[CRITICAL] Store unavailable']);
       await minio.addUser(USER);

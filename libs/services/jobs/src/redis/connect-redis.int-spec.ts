@@ -181,8 +181,12 @@ await describeWith(requireRedis(), 'a connection to Redis', (program) => {
       await admin.call('ACL', 'SETUSER', 'modest', 'on', '>secret', '~*', '+@all', '-info');
       const warnings: string[] = [];
       const url = `redis://modest:secret@127.0.0.1:${server.port}`;
+      // ioredis prints a warning of its own.
+      const consoleWarning = jest.spyOn(console, 'warn').mockImplementation(() => undefined);
       const { client } = connect({ url });
-      await assertRedisPolicy(client, { onWarning: (text) => warnings.push(text) });
+      await assertRedisPolicy(client, { onWarning: (text) => warnings.push(text) }).finally(() =>
+        consoleWarning.mockRestore(),
+      );
       expect(warnings).toEqual([expect.stringMatching(/version and maxmemory-policy and appendonly/)]);
     });
   });
