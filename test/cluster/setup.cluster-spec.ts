@@ -134,7 +134,8 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
       `${s3}\nwhile read -r target; do s3 -X DELETE "${BUCKET}/$target" >/dev/null; done`,
       `${targets.join('\n')}\n`,
     );
-    expect(await listVersions()).toEqual(expect.arrayContaining(versions));
+    const remaining = new Set(await listVersions());
+    expect(versions.filter((version) => !remaining.has(version))).toEqual([]);
 
     await tryOnWorkstation(cluster, `etcd-kloset check --undelete ${readStoreOptions()}`);
     await runAsOperator(cluster.desk, `etcd-kloset check --read-data ${readStoreOptions()}`);
