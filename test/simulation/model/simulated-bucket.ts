@@ -44,6 +44,7 @@ export function createSimulatedBucket(
     } finally {
       await travel();
       process.storeClockOffsetMs = scheduler.now - Date.now();
+      process.wallMinusMonotonicMs = Date.now() - performance.now();
     }
   }
 
@@ -69,7 +70,8 @@ export function createSimulatedBucket(
     onPut: () => undefined,
     async now() {
       const process = HostProcess.current;
-      if (process.storeClockOffsetMs === undefined) await send(() => undefined, undefined);
+      const hasJumped = Math.abs(Date.now() - performance.now() - process.wallMinusMonotonicMs) > 1000;
+      if (process.storeClockOffsetMs === undefined || hasJumped) await send(() => undefined, undefined);
       return new Date(Date.now() + process.storeClockOffsetMs!);
     },
   };

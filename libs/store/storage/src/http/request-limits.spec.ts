@@ -1,4 +1,5 @@
-import { createAdaptiveLimiter } from './request-limits.ts';
+import { jest } from '@jest/globals';
+import { createAdaptiveLimiter, createServerClock, readServerTime } from './request-limits.ts';
 
 const SLOW_DOWN = new Error('slow down');
 const isSlowDown = (error: unknown): boolean => error === SLOW_DOWN;
@@ -61,4 +62,29 @@ describe('the adaptive concurrency limit', () => {
     await first;
     await expect(third).resolves.toBe('ran too');
   });
+});
+
+describe("the server's time", () => {
+  afterEach(() => jest.restoreAllMocks());
+
+  it.each([-240_000, 240_000])(
+    'is requested again only after the local clock has jumped by %d ms',
+    async (jumpMs) => {
+      let serverMs = Date.parse('2031-03-01T00:00:00Z');
+      let errorMs = 0;
+      jest.spyOn(Date, 'now').mockImplementation(() => serverMs + errorMs);
+      jest.spyOn(performance, 'now').mockImplementation(() => serverMs % 86_400_000);
+      const clock = createServerClock();
+      const request = jest.fn(() =>
+        Promise.resolve(clock.updateFromDateHeader(new Date(serverMs).toUTCString())),
+      );
+      await readServerTime(clock, request);
+      serverMs += 60_000;
+      expect(+(await readServerTime(clock, request))).toBe(serverMs);
+      expect(request).toHaveBeenCalledTimes(1);
+
+      errorMs = jumpMs;
+      expect(+(await readServerTime(clock, request))).toBe(serverMs);
+    },
+  );
 });

@@ -197,7 +197,7 @@ export function createAdaptiveLimiter(
 export interface ServerClock {
   /** Updates the estimate from a `Date` header. */
   updateFromDateHeader(date: string | undefined): void;
-  /** Server time minus local time in milliseconds, or undefined before the first response. */
+  /** Server time minus local time in milliseconds. It is undefined until a response arrives, also after the local clock has jumped. */
   readonly offset: number | undefined;
   /** The server's current time, by which locks expire. This is the local time until the first response. */
   now(): number;
@@ -209,10 +209,12 @@ export interface ServerClock {
  */
 export function createServerClock(): ServerClock {
   let serverAheadMs: number | undefined;
+  let wallMinusMonotonicMs = 0;
   return {
     updateFromDateHeader(date) {
       const measuredServerAheadMs = Date.parse(date ?? '') - Date.now();
       if (Number.isNaN(measuredServerAheadMs)) return;
+      wallMinusMonotonicMs = Date.now() - performance.now();
       if (
         serverAheadMs === undefined ||
         measuredServerAheadMs > serverAheadMs ||
@@ -221,13 +223,14 @@ export function createServerClock(): ServerClock {
         serverAheadMs = measuredServerAheadMs;
     },
     get offset() {
-      return serverAheadMs;
+      const hasJumped = Math.abs(Date.now() - performance.now() - wallMinusMonotonicMs) > 1000;
+      return hasJumped ? undefined : serverAheadMs;
     },
     now: () => Date.now() + (serverAheadMs ?? 0),
   };
 }
 
-/** @param sendAnyRequest sends any request; it is only called if no response has provided the time yet */
+/** @param sendAnyRequest sends any request; it is only called if the clock's offset is unknown */
 export async function readServerTime(
   clock: ServerClock,
   sendAnyRequest: () => Promise<unknown>,
