@@ -114,9 +114,18 @@ export async function readHistoryEnd(
   };
 }
 
-/** Whether etcd showed a piece while a backup was running, but with a lower revision than that backup had read. */
+/**
+ * Whether etcd showed a piece while a backup was running, and may have been rolled back in between. The piece then has a lower
+ * revision than that backup had read. After a revision bump, it is on a new timeline and begins beyond that revision.
+ *
+ * @param piece a snapshot, or a segment of another timeline than the backup's parent
+ */
 function isAfterLaterRollback(piece: HistoryPiece, backup: RunningBackup | undefined): boolean {
-  if (backup === undefined || getLastRevision(piece) >= backup.revision) return false;
+  if (backup === undefined) return false;
+  const mayFollowBump = isSegment(piece)
+    ? piece.after > backup.revision
+    : piece.etcd.linkedRevision === 0 && piece.compactRevision > backup.revision;
+  if (getLastRevision(piece) >= backup.revision && !mayFollowBump) return false;
   const observedAtMs = getObservationTimeMs(piece) - backup.clockOffsetMs;
   return backup.time.getTime() < observedAtMs && observedAtMs < Date.now() + CLOCK_MARGIN_MS;
 }
