@@ -33,13 +33,14 @@ async function runMonths(script: Script, policy: ProtectionPolicy, days: number)
     world.random.between(5, days - 10),
   );
   const deletionDay = world.random.between(LOCK_DAYS + 5, days - 20);
+  let reinstated: Reinstated | undefined;
   await installation.setUp(policy);
   for (let day = 1; day <= days; day++) {
     if (day === rollbackDay)
       await script.apply({ type: 'roll back', from: 'snapshot with bump', stepsBack: 1, downSeconds: 60 });
     if (day === gapDay || day === rollbackDay) await script.write(3);
     if (day === rotationDay) await script.apply({ type: 'keys rotate' });
-    if (day === deletionDay) primary.storage.deleteUnlocked();
+    if (day === deletionDay) reinstated = deleteUnlockedVersions(script);
     await installation.work();
     if (day === 2) await reverseDecisions(script, installation);
     // The newest points are weakest now, because the locks that they rely on were extended a day ago.
@@ -52,11 +53,27 @@ async function runMonths(script: Script, policy: ProtectionPolicy, days: number)
     await installation.maintainWithoutFailure();
     if (day % 10 === 0 || day === days) await expectPromisesKept(script, installation, policy);
   }
-  expectExpiredDataGone(script, installation, policy);
+  expectExpiredDataGone(script, installation, policy, reinstated!);
   script.expect(
     primary.storage.written.some(({ name }) => name.includes('-checkpoint-')),
     'no prune has written a checkpoint',
   );
+}
+
+/** Forgotten snapshots that count again, because their markers were deleted. They are locked once more before retention forgets them. */
+interface Reinstated {
+  readonly names: readonly string[];
+  readonly atMs: number;
+}
+
+function deleteUnlockedVersions({ primary: { storage } }: Script): Reinstated {
+  const markers = [...storage.objects.keys()].filter((name) => name.includes('/forgotten/'));
+  storage.deleteUnlocked();
+  const deletedMarkers = markers.filter((name) => !storage.objects.has(name));
+  return {
+    names: deletedMarkers.map((name) => name.replace('/forgotten/', '/snapshots/')),
+    atMs: scheduler.now,
+  };
 }
 
 /** The owner reverses decisions whose markers are locked. Only the first snapshot stays pinned. */
@@ -116,6 +133,7 @@ function expectExpiredDataGone(
   script: Script,
   installation: Installation,
   { recoveryWindowMs }: ProtectionPolicy,
+  reinstated: Reinstated,
 ): void {
   const { snapshots } = installation;
   const keptIds = [snapshots[0]!, ...installation.listKeptSnapshots()].map(({ summary }) => summary.id);
@@ -125,7 +143,8 @@ function expectExpiredDataGone(
   for (const { name, modified } of [...script.primary.storage.history.values()].flat())
     if (/^followed\/|\/snapshots\//.test(name) && !keptIds.some((id) => name.endsWith(id)))
       script.expect(
-        +modified > scheduler.now - usedForMs(name) - MAX_LINGERING_MS,
+        (reinstated.names.includes(name) ? reinstated.atMs : +modified + usedForMs(name)) >
+          scheduler.now - MAX_LINGERING_MS,
         `an expired object is still stored: ${name}`,
       );
 }
