@@ -191,6 +191,8 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       path.join(hosts[2].root, 'etc/etcd-kloset/backup.env'),
       `${ownLines}ETCD_KLOSET_STORE=${store}\n`,
     );
+    // The other hosts must stand by even if the first follower starts slowly.
+    writeFileSync(path.join(hosts[0].root, 'run/etcd-follow.service.before'), 'rm "run/$1.before"; sleep 8');
     const { code, stdout, stderr } = await setup(
       ...[
         '--store',
