@@ -17,7 +17,7 @@ const MEMORY_LIMIT_MIB = 600;
 export const TIMEOUT_MS = 3_600_000;
 
 /** The names of the API keys. `undefined` is a caller without a key. */
-export const CALLERS = ['admin', 'operator', 'reader', 'viewer', 'red', undefined] as const;
+export const CALLERS = ['admin', 'operator', 'reader', 'requester', 'viewer', 'red', undefined] as const;
 type Caller = (typeof CALLERS)[number];
 
 interface FuzzedApi {

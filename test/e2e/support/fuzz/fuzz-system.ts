@@ -13,6 +13,7 @@ const ROLES = {
   admin: 'admin',
   operator: 'operator',
   reader: 'reader',
+  requester: 'requester',
   viewer: 'viewer',
   red: 'admin',
 } as const;
