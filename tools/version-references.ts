@@ -10,6 +10,7 @@ const REFERENCES: readonly (readonly [files: string, before: string])[] = [
   ['{apps,libs/*}/*/src/**/version.ts', "^export const version = '"],
   ['Dockerfile', String.raw`org\.opencontainers\.image\.version="`],
   ['charts/etcd-kloset/Chart.yaml', '^(?:version|appVersion): '],
+  ['docs/install.md', '^etcd-kloset '],
   ['k8s/**/kustomization.yaml', String.raw`etcd-kloset(?:/[a-z-]+)?,?\s+newTag: `],
   [
     '{*.md,docker-compose.yml,docker/compose/*.yml,{docs,k8s,charts}/**/*.{md,yaml},{apps,libs/*}/*/README.md}',

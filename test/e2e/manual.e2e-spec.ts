@@ -90,6 +90,8 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
   });
   afterAll(() => etcd.stop());
 
+  it('check an installation', () => expectOnPage('install', 'version', '--version'));
+
   it('back up and inspect', async () => {
     const revision = await putObject('/registry/configmaps/shop/web', {
       kind: 'ConfigMap',
