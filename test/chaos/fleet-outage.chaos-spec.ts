@@ -1,8 +1,10 @@
 import { rename } from 'node:fs/promises';
+import { itemsOf } from '@etcd-kloset/client';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { Installation, MINUTE_MS, WORKERS } from '../e2e/support/monitoring/installation.ts';
 import { CHANNELS, formatTitle } from '../e2e/support/monitoring/receivers.ts';
 import { runStep } from '../e2e/support/monitoring/run-step.ts';
+import { clientOf } from '../e2e/support/services/api-calls.ts';
 
 const NAMES = Array.from({ length: 300 }, (_, index) => `cluster-${index}`);
 const RPO_MINUTES = 30;
@@ -41,6 +43,15 @@ async function startFleet(site: Installation): Promise<void> {
   for (const name of NAMES) await site.call('POST', `/v1/clusters/${name}/backups`);
   const isBackedUp = (): boolean => site.listObjects('snapshots').length >= NAMES.length;
   await site.until('the first backups', isBackedUp, (TIMEOUT_MS * 3) / 4);
+  // If the store failed before the API had read a first backup, that backup would count as missing instead of too old.
+  await site.until('the API knows every backup', async () => {
+    const clusters = await Array.fromAsync(
+      itemsOf((cursor) =>
+        clientOf(site.system).GET('/v1/clusters', { params: { query: { limit: 200, cursor } } }),
+      ),
+    );
+    return clusters.every(({ status }) => status.newestProven !== undefined);
+  });
   await site.awaitRound();
 }
 
