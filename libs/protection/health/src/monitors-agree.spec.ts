@@ -281,7 +281,7 @@ describe('status, the units and the API', () => {
           }
         },
       ),
-      { numRuns: 12 },
+      { numRuns: 13, examples: [[[['a data loss', 'a segment'], ['a segment']]]] },
     );
     expect(continuedRounds).toBeGreaterThan(0);
   });

@@ -146,6 +146,8 @@ async function advance(
   const { problems } = listProblems({ clusters: [evidence], stores: [] }, { now });
   if (problems.some(({ code }) => UNANNOUNCED_ENDS.includes(code)) || stored.unreadable.length > 0)
     return undefined;
+  // A follower can still store writes from before a data loss, and the problem names the last of them.
+  if (stored.dataLoss !== undefined) return undefined;
   const entries = await listJournal(cluster, { since: journal.since });
   options.onJournalListed?.(entries);
   if (digestJournal(entries) !== journal.digest) return undefined;
