@@ -1,6 +1,7 @@
 /** The worker process that `runner.ts` starts. It runs one test file at a time. */
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { keepThreadPoolAwake } from '@etcd-kloset/timing';
 import { jestExpect } from '@jest/expect';
 import { ModernFakeTimers } from '@jest/fake-timers';
 import type { Circus, Config } from '@jest/types';
@@ -15,6 +16,7 @@ import { toTestResult } from './test-result.ts';
 
 // Child processes of tests must not inherit the malloc settings.
 for (const name of Object.keys(MALLOC_SETTINGS)) Reflect.deleteProperty(process.env, name);
+keepThreadPoolAwake();
 const mocker = new ModuleMocker(globalThis);
 const timers = new ModernFakeTimers({
   global: globalThis,

@@ -2,6 +2,7 @@ import { enableCompileCache } from 'node:module';
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { NOHUP_VARIABLE } from '@etcd-kloset/snapshot-io';
+import { keepThreadPoolAwake } from '@etcd-kloset/timing';
 import { CliError } from './cli-error.ts';
 import { getFailureExitCode } from './commands/all-commands.ts';
 import { isUnderNohup } from './detect-nohup.ts';
@@ -28,6 +29,8 @@ setFlagsFromString('--semi-space-growth-factor=1');
 // would load a library.
 const { HOME = '', XDG_CACHE_HOME = path.join(HOME, '.cache') } = process.env;
 if (path.isAbsolute(XDG_CACHE_HOME)) enableCompileCache(path.join(XDG_CACHE_HOME, 'etcd-kloset/compiled'));
+
+keepThreadPoolAwake();
 
 const controller = new AbortController();
 let interruptedAt = 0;

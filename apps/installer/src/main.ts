@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createClient } from '@etcd-kloset/client';
 import { formatFatalError } from '@etcd-kloset/platform';
+import { keepThreadPoolAwake } from '@etcd-kloset/timing';
 import { InstallerError } from './errors.ts';
 import { createInClusterSecretsClient } from './secrets-client.ts';
 import { ensureSecretsAndStore } from './setup.ts';
@@ -13,6 +14,7 @@ function log(line: string): void {
 }
 
 async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
+  keepThreadPoolAwake();
   if (command === 'setup') {
     await ensureSecretsAndStore(args, env, await createInClusterSecretsClient(env), log);
     return 0;

@@ -4,6 +4,7 @@ export {
   mapConcurrently,
   mapConcurrentlyInOrder,
 } from './concurrency.ts';
+export { keepThreadPoolAwake } from './keep-thread-pool-awake.ts';
 export { parseDuration, parseFutureTime, parsePastTime, parseTargetTime } from './parse-time.ts';
 export { pollUntil } from './poll-until.ts';
 export { type Release, Semaphore } from './semaphore.ts';

@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { constants } from 'node:os';
 import { describeError, isKlosetError, escapeForTerminal } from '@etcd-kloset/errors';
+import { keepThreadPoolAwake } from '@etcd-kloset/timing';
 import { loadConfiguration } from '../config/load-configuration.ts';
 import { type Boot, type ServiceName, waitForAbort } from './boot.ts';
 import { createServiceInfrastructure } from './create-boot.ts';
@@ -155,6 +156,7 @@ export function installSignalAndCrashHandlers(
     reload,
   }: { readonly graceMs?: number | undefined; readonly reload?: () => void } = {},
 ): void {
+  keepThreadPoolAwake();
   const hasTerminal = process.stdout.isTTY;
   process.on('SIGHUP', () => {
     // In a terminal, SIGHUP means that the terminal was closed.
