@@ -131,6 +131,8 @@ export async function expectRecovered(world: World): Promise<void> {
   await world.instantly(async () => {
     for (const time of ['now', new Date(scheduler.now - 10_000)] as const) {
       const answer = await restore(world, primary, { time });
+      // The operator must confirm a rollback that looks like a data loss.
+      if ('refusal' in answer && /lost its data/.test(answer.refusal) && facts.hasApparentDataLoss) continue;
       const isExact = !('refusal' in answer) && answer.states.includes(world.etcd.disk.state);
       if (!isExact || (time === 'now' && answer.warnings.length > 0))
         world.report(

@@ -130,8 +130,14 @@ export function* judgeAnswer(
 }
 
 /** Whether a warning names an imported file as the source, and that file holds the restored state. No import excuses a wrong time. */
-function isAnnouncedImport({ pieces }: StoreFacts, { time, revision }: Question, answer: Restored): boolean {
-  if (time !== undefined) return false;
+function isAnnouncedImport(
+  { pieces, livePieces }: StoreFacts,
+  { time, revision }: Question,
+  answer: Restored,
+): boolean {
+  // If the cluster has never stored a write, nothing can show that a file is from another one. See limits.md.
+  const isOnlyData = time === 'now' && livePieces.every(({ state }) => state.revision === 1);
+  if (time !== undefined && !isOnlyData) return false;
   return pieces.some(
     ({ id, kind, state }) =>
       kind === 'import' &&
