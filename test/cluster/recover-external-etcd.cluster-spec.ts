@@ -1,6 +1,7 @@
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { requireEtcd } from '@etcd-kloset/testing';
+import { expectTranscript } from '../e2e/support/transcript.ts';
 import { readSheetCommands } from './support/chart-installation.ts';
 import { installLikeKubespray, installWithExternalEtcd } from './support/external-etcd.ts';
 import { type Host, Hosts } from './support/hosts.ts';
@@ -53,6 +54,7 @@ it('protects a cluster with an external etcd, and reads its encrypted Secrets af
   const complete = await runAsOperator(desk, 'etcd-kloset setup --ssh cp1,cp6,cp7 --yes');
   expect(complete.match(/ok +total loss/g)).toHaveLength(6);
   expect(complete).toContain('The cluster prod is backed up.');
+  expectTranscript('docs/external-etcd.md', 'setup', complete);
 
   // A rollback and its undo stop and start the API server.
   const { stdout } = await tryOnWorkstation(
