@@ -5,7 +5,7 @@ import { prepareForChart, readCommands, runInRepository } from './support/workst
 const PAGE = 'docs/services/kustomize.md';
 const [createStore, createSecrets] = readCommands(PAGE, 'Create the store and the Secrets');
 const [copyExample] = readCommands(PAGE, 'Edit the example');
-const [, createClaim, copyStore] = readCommands(PAGE, 'Copy the store to a volume');
+const [, createClaim, copyStore, keepVolume] = readCommands(PAGE, 'Copy the store to a volume');
 const [start, backUp] = readCommands(PAGE, 'Start the services');
 
 describe('the commands of the kustomize page', () => {
@@ -20,6 +20,7 @@ describe('the commands of the kustomize page', () => {
     const spec = {
       capacity: { storage },
       accessModes: ['ReadWriteOnce'],
+      persistentVolumeReclaimPolicy: 'Delete',
       local: { path: `/var/volumes/${name}` },
       nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [onNode] }] } },
     };
@@ -27,7 +28,7 @@ describe('the commands of the kustomize page', () => {
     await cluster().kubectl('apply -f -', JSON.stringify(volume));
   }
 
-  it('reach a verified backup on a volume, which the owner key reads', async () => {
+  it('reach a verified backup on a volume, which the owner key reads after an uninstallation', async () => {
     const node = cluster().controlPlanes[0]!;
     await prepareForChart(cluster());
     await createVolume('store', '50Gi');
@@ -44,9 +45,11 @@ describe('the commands of the kustomize page', () => {
     await sh(`${copyExample!}
       sed -i 's|- ../overlays/large|- ../overlays/small|' k8s/mine/kustomization.yaml
       sed -i 's|etcd.example.internal|${node.address}|' k8s/mine/etcd-kloset.yaml`);
-    for (const command of [createClaim!, copyStore!, start!]) await sh(command);
+    for (const command of [createClaim!, copyStore!, keepVolume!, start!]) await sh(command);
     expectTranscript(PAGE, 'smoke-test', await sh(`KEY=${apiKey!}\n${backUp!}`));
 
+    await sh('kubectl delete -k k8s/mine');
+    expect(await cluster().kubectl('get pv store')).toMatch(/Retain +Released/);
     await node.sh('cp -r /var/volumes/store /share/volume');
     const store = '--store /share/volume/store --key-file "$KEYS/identity.txt"';
     expect(await sh(`etcd-kloset ls latest /registry/namespaces/ ${store}`)).toContain('etcd-kloset');
