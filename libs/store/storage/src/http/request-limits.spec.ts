@@ -67,7 +67,7 @@ describe('the adaptive concurrency limit', () => {
 describe("the server's time", () => {
   afterEach(() => jest.restoreAllMocks());
 
-  it.each([-240_000, 240_000])(
+  it.each([-240_000, 1500, 240_000])(
     'is requested again only after the local clock has jumped by %d ms',
     async (jumpMs) => {
       let serverMs = Date.parse('2031-03-01T00:00:00Z');

@@ -210,10 +210,12 @@ export interface ServerClock {
 export function createServerClock(): ServerClock {
   let serverAheadMs: number | undefined;
   let wallMinusMonotonicMs = 0;
+  const hasJumped = (): boolean => Math.abs(Date.now() - performance.now() - wallMinusMonotonicMs) > 1000;
   return {
     updateFromDateHeader(date) {
       const measuredServerAheadMs = Date.parse(date ?? '') - Date.now();
       if (Number.isNaN(measuredServerAheadMs)) return;
+      if (hasJumped()) serverAheadMs = undefined;
       wallMinusMonotonicMs = Date.now() - performance.now();
       if (
         serverAheadMs === undefined ||
@@ -223,8 +225,7 @@ export function createServerClock(): ServerClock {
         serverAheadMs = measuredServerAheadMs;
     },
     get offset() {
-      const hasJumped = Math.abs(Date.now() - performance.now() - wallMinusMonotonicMs) > 1000;
-      return hasJumped ? undefined : serverAheadMs;
+      return hasJumped() ? undefined : serverAheadMs;
     },
     now: () => Date.now() + (serverAheadMs ?? 0),
   };

@@ -99,9 +99,12 @@ export function createS3Storage(s3: S3Connection): Storage {
     now: () =>
       readServerTime(s3.clock, () =>
         s3.request('ask the server for the time', undefined, 0, (abortSignal) =>
-          s3.client.send(new ListObjectsV2Command({ Bucket: s3.address.bucket, MaxKeys: 1 }), {
-            abortSignal,
-          }),
+          s3.client.send(
+            new ListObjectsV2Command({ Bucket: s3.address.bucket, Prefix: s3.address.prefix, MaxKeys: 1 }),
+            {
+              abortSignal,
+            },
+          ),
         ),
       ),
 
