@@ -11,13 +11,16 @@ import {
   getLastRevision,
   getObservationTimeMs,
   listCheckpoints,
+  listClusterObjects,
   mergeCheckpoints,
   planReplay,
   readNewestSegments,
   readSegmentsAfterSnapshot,
   readSummary,
+  type SegmentOutline,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
+import { findFirstMatchingSummary } from './find-backup.ts';
 
 /** How many older snapshots are searched for one with a timeline number. */
 const MAX_SNAPSHOTS_READ = 16;
@@ -98,7 +101,8 @@ export async function readHistoryEnd(
         );
   const getTimelineNumber = (piece: HistoryPiece): number =>
     (isSegment(piece) ? piece.timeline : undefined) ?? recordedTimelineNumber ?? 1;
-  const snapshotAndSegments = [snapshot, ...segments].sort(compareByObservationTime);
+  const earlierSegments = await omitLaterTimeline(cluster, snapshot, segments, backup, signal);
+  const snapshotAndSegments = [snapshot, ...earlierSegments].sort(compareByObservationTime);
   const newestSnapshotOrSegment = snapshotAndSegments.at(-1)!;
   const timelineNumber = getTimelineNumber(newestSnapshotOrSegment);
   return {
@@ -114,18 +118,34 @@ export async function readHistoryEnd(
   };
 }
 
+/** Omits the segments of a timeline that began during the backup. Their revisions may be higher, so only its first snapshot shows that. */
+async function omitLaterTimeline(
+  cluster: Cluster,
+  parent: SnapshotSummary,
+  segments: readonly SegmentOutline[],
+  backup: RunningBackup | undefined,
+  signal: AbortSignal | undefined,
+): Promise<readonly SegmentOutline[]> {
+  if (backup === undefined || segments.every(({ timeline = 1 }) => timeline <= (parent.etcd.timeline ?? 1)))
+    return segments;
+  const firstSnapshot = await findFirstMatchingSummary(
+    cluster,
+    (await listClusterObjects(cluster, signal)).snapshots.filter((id) => id > parent.id),
+    (each) => each.etcd.linkedRevision === 0 && isAfterLaterRollback(each, backup),
+    signal,
+  );
+  return segments.filter(({ timeline = 1 }) => timeline !== firstSnapshot?.etcd.timeline);
+}
+
 /**
- * Whether etcd showed a piece while a backup was running, and may have been rolled back in between. The piece then has a lower
- * revision than that backup had read. After a revision bump, it is on a new timeline and begins beyond that revision.
- *
- * @param piece a snapshot, or a segment of another timeline than the backup's parent
+ * Whether etcd showed a piece while a backup was running, and was rolled back in between. The piece then has a lower revision than
+ * that backup had read. After a revision bump, it starts a timeline that is compacted beyond that revision.
  */
 function isAfterLaterRollback(piece: HistoryPiece, backup: RunningBackup | undefined): boolean {
   if (backup === undefined) return false;
-  const mayFollowBump = isSegment(piece)
-    ? piece.after > backup.revision
-    : piece.etcd.linkedRevision === 0 && piece.compactRevision > backup.revision;
-  if (getLastRevision(piece) >= backup.revision && !mayFollowBump) return false;
+  const followsBump =
+    !isSegment(piece) && piece.etcd.linkedRevision === 0 && piece.compactRevision > backup.revision;
+  if (getLastRevision(piece) >= backup.revision && !followsBump) return false;
   const observedAtMs = getObservationTimeMs(piece) - backup.clockOffsetMs;
   return backup.time.getTime() < observedAtMs && observedAtMs < Date.now() + CLOCK_MARGIN_MS;
 }
