@@ -128,11 +128,16 @@ export async function expectRecovered(world: World): Promise<void> {
   const facts = new StoreFacts(world, primary);
   // A backup reuses corrupt chunks until a check has found them.
   if (facts.hasForeignBackup || facts.hasDataLoss || facts.hasUncheckedDamage(/\/(chunks|tables)\//)) return;
+  // The operator must confirm a rollback that looks like a data loss.
+  const mayNeedConfirmation =
+    facts.hasApparentDataLoss &&
+    !facts.livePieces.some(
+      ({ id, era }) => era === world.etcd.period.era && world.declaredSnapshotIds.has(id),
+    );
   await world.instantly(async () => {
     for (const time of ['now', new Date(scheduler.now - 10_000)] as const) {
       const answer = await restore(world, primary, { time });
-      // The operator must confirm a rollback that looks like a data loss.
-      if ('refusal' in answer && /lost its data/.test(answer.refusal) && facts.hasApparentDataLoss) continue;
+      if ('refusal' in answer && /lost its data/.test(answer.refusal) && mayNeedConfirmation) continue;
       const isExact = !('refusal' in answer) && answer.states.includes(world.etcd.disk.state);
       if (!isExact || (time === 'now' && answer.warnings.length > 0))
         world.report(

@@ -131,12 +131,14 @@ export function* judgeAnswer(
 
 /** Whether a warning names an imported file as the source, and that file holds the restored state. No import excuses a wrong time. */
 function isAnnouncedImport(
-  { pieces, livePieces }: StoreFacts,
+  { pieces, world }: StoreFacts,
   { time, revision }: Question,
   answer: Restored,
 ): boolean {
   // If the cluster has never stored a write, nothing can show that a file is from another one. See limits.md.
-  const isOnlyData = time === 'now' && livePieces.every(({ state }) => state.revision === 1);
+  const isOnlyData =
+    time === 'now' &&
+    [...world.inventory.pieces.values()].every(({ isForeign, state }) => isForeign || state.revision === 1);
   if (time !== undefined && !isOnlyData) return false;
   return pieces.some(
     ({ id, kind, state }) =>
