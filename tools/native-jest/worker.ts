@@ -1,7 +1,6 @@
 /** The worker process that `runner.ts` starts. It runs one test file at a time. */
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { keepThreadPoolAwake } from '@etcd-kloset/timing';
 import { jestExpect } from '@jest/expect';
 import { ModernFakeTimers } from '@jest/fake-timers';
 import type { Circus, Config } from '@jest/types';
@@ -16,7 +15,7 @@ import { toTestResult } from './test-result.ts';
 
 // Child processes of tests must not inherit the malloc settings.
 for (const name of Object.keys(MALLOC_SETTINGS)) Reflect.deleteProperty(process.env, name);
-keepThreadPoolAwake();
+let isFirstFile = true;
 const mocker = new ModuleMocker(globalThis);
 const timers = new ModernFakeTimers({
   global: globalThis,
@@ -90,6 +89,9 @@ async function runFile(file: FileToRun): Promise<FileAnswer> {
       file.globals,
     );
     if (file.collectCoverage) await startCoverage();
+    // A static import would load the library before coverage has started.
+    if (isFirstFile) (await import('@etcd-kloset/timing')).keepThreadPoolAwake();
+    isFirstFile = false;
     const start = Date.now();
     await import(pathToFileURL(file.path).href);
     const { testResults, unhandledErrors } = await run();

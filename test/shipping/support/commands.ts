@@ -13,7 +13,7 @@ export function findCommands(markdown: string): string[] {
     each
       .replaceAll(/\\\n\s*/g, ' ')
       .split('\n')
-      .map((line) => /^\s*etcd-kloset (?!<)([^#]+)/.exec(line)?.[1]?.trim())
+      .map((line) => /^\s*etcd-kloset (?![<\d])([^#]+)/.exec(line)?.[1]?.trim())
       .filter((line) => line !== undefined),
   );
 }
