@@ -45,12 +45,11 @@ async function startFleet(site: Installation): Promise<void> {
   await site.until('the first backups', isBackedUp, (TIMEOUT_MS * 3) / 4);
   // If the store failed before the API had read a first backup, that backup would count as missing instead of too old.
   await site.until('the API knows every backup', async () => {
-    const clusters = await Array.fromAsync(
-      itemsOf((cursor) =>
-        clientOf(site.system).GET('/v1/clusters', { params: { query: { limit: 200, cursor } } }),
-      ),
+    const clusters = itemsOf((cursor) =>
+      clientOf(site.system).GET('/v1/clusters', { params: { query: { limit: 200, cursor } } }),
     );
-    return clusters.every(({ status }) => status.newestProven !== undefined);
+    for await (const { status } of clusters) if (status.newestProven === undefined) return false;
+    return true;
   });
   await site.awaitRound();
 }

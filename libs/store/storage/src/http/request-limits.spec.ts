@@ -75,9 +75,10 @@ describe("the server's time", () => {
       jest.spyOn(Date, 'now').mockImplementation(() => serverMs + errorMs);
       jest.spyOn(performance, 'now').mockImplementation(() => serverMs % 86_400_000);
       const clock = createServerClock();
-      const request = jest.fn(() =>
-        Promise.resolve(clock.updateFromDateHeader(new Date(serverMs).toUTCString())),
-      );
+      const request = jest.fn(() => {
+        clock.updateFromDateHeader(new Date(serverMs).toUTCString());
+        return Promise.resolve();
+      });
       await readServerTime(clock, request);
       serverMs += 60_000;
       expect(+(await readServerTime(clock, request))).toBe(serverMs);
