@@ -24,7 +24,7 @@ export class HostProcess extends SimulatedProcess {
   isCutFromEtcd = false;
   /** The store's time minus the wall clock at the last response. The S3 backend keeps this instead of asking again. */
   storeClockOffsetMs: number | undefined;
-  /** Also from the last response. If it has changed since, the wall clock has jumped, and the S3 backend asks again. */
+  /** The wall clock minus the monotonic clock at the last response. A change means that the wall clock has jumped. */
   wallMinusMonotonicMs = 0;
   readonly #maxLatencyMs: number;
   readonly #random: Random;

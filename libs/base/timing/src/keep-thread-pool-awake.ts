@@ -11,6 +11,6 @@ export function keepThreadPoolAwake(): void {
     () => void crypto.subtle.digest('SHA-256', new Uint8Array(1)),
     INTERVAL_MS,
   );
-  // The web console compiles this library without Node's types.
+  // The cast is needed because the web console compiles this library with browser types, where a timer has no `unref`.
   (timer as { unref(): void }).unref();
 }

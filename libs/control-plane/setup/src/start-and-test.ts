@@ -22,7 +22,7 @@ import { listTasks, serviceName, getUnitNameToEnable } from './units.ts';
 
 /** How long to wait for a follower. This is long enough for a standby host to take over from a lost host. */
 const FOLLOWER_TIMEOUT_MS = 300_000;
-/** How long the other hosts wait for the first one to claim the follower role. */
+/** How long `setup` waits for the first host to start continuous backup before it starts the other hosts. */
 const HEAD_START_MS = 30_000;
 const POLL_MS = 2000;
 
@@ -186,7 +186,10 @@ function readStatus(
   return readStoreStatus(store, ring, { ...limits, rpoMs, maxLagMs, cluster });
 }
 
-/** A failure is ignored here, because another host may succeed and the test of continuous backup follows. */
+/**
+ * Waits until the store names a host that runs continuous backup. A timeout or a read error does not fail `setup`, because
+ * another host can still take that role, and `testContinuousBackup` checks the result afterwards.
+ */
 async function waitForFollowerClaim(session: Session, cluster: Cluster): Promise<void> {
   await pollUntil(() => readMonitoringRecord(cluster, 'follower').catch(() => false), {
     intervalMs: POLL_MS,

@@ -118,7 +118,10 @@ export async function readHistoryEnd(
   };
 }
 
-/** Omits the segments of a timeline that began during the backup. Their revisions may be higher, so only its first snapshot shows that. */
+/**
+ * Omits the segments of a new timeline if etcd was rolled back after the running backup had read it. After a revision bump, those
+ * segments look like ordinary later writes, so this function examines the new timeline's first snapshot instead.
+ */
 async function omitLaterTimeline(
   cluster: Cluster,
   parent: SnapshotSummary,
@@ -138,8 +141,8 @@ async function omitLaterTimeline(
 }
 
 /**
- * Whether etcd showed a piece while a backup was running, and was rolled back in between. The piece then has a lower revision than
- * that backup had read. After a revision bump, it starts a timeline that is compacted beyond that revision.
+ * Whether a snapshot or segment comes from a rollback that happened after the running backup had read etcd. Its revision is then
+ * lower than the backup's. With a revision bump, it is instead the first snapshot of a timeline, compacted beyond the backup's revision.
  */
 function isAfterLaterRollback(piece: HistoryPiece, backup: RunningBackup | undefined): boolean {
   if (backup === undefined) return false;

@@ -146,7 +146,7 @@ async function advance(
   const { problems } = listProblems({ clusters: [evidence], stores: [] }, { now });
   if (problems.some(({ code }) => UNANNOUNCED_ENDS.includes(code)) || stored.unreadable.length > 0)
     return undefined;
-  // A follower can still store writes from before a data loss, and the problem names the last of them.
+  // The problem `etcd.data-lost` names the last write before the loss. A delayed follower can still store a newer one.
   if (stored.dataLoss !== undefined) return undefined;
   const entries = await listJournal(cluster, { since: journal.since });
   options.onJournalListed?.(entries);

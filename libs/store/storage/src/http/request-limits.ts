@@ -197,7 +197,10 @@ export function createAdaptiveLimiter(
 export interface ServerClock {
   /** Updates the estimate from a `Date` header. */
   updateFromDateHeader(date: string | undefined): void;
-  /** Server time minus local time in milliseconds. It is undefined until a response arrives, also after the local clock has jumped. */
+  /**
+   * Server time minus local time in milliseconds. It is undefined before the first response, and between a jump of the local
+   * clock and the next response.
+   */
   readonly offset: number | undefined;
   /** The server's current time, by which locks expire. This is the local time until the first response. */
   now(): number;
@@ -231,7 +234,7 @@ export function createServerClock(): ServerClock {
   };
 }
 
-/** @param sendAnyRequest sends any request; it is only called if the clock's offset is unknown */
+/** @param sendAnyRequest gets a response with a `Date` header from the server. It is called only if `clock.offset` is undefined. */
 export async function readServerTime(
   clock: ServerClock,
   sendAnyRequest: () => Promise<unknown>,
