@@ -53,6 +53,17 @@ describe('the approval of a RestoreRun', () => {
     expect([cluster.run.status?.phase, cluster.api.tickets]).toEqual(['AwaitingApproval', []]);
   });
 
+  it('removes only the warnings and the command from the summary, and keeps the list of warnings', async () => {
+    const cluster = new ManagementCluster('HyperShift');
+    const warnings = ['the point is unverified', 'the users are from a later snapshot'];
+    cluster.api.plan = { warnings };
+    await cluster.startRun();
+    const [description, ...rest] = cluster.run.status!.plan!.summary.split('  Warning  ');
+    expect(rest).toHaveLength(2);
+    await cluster.drive({ name: 'undo' });
+    expect(cluster.run.status!.plan).toMatchObject({ summary: description, warnings });
+  });
+
   it('does not carry over to a run that is created again from the same manifest', async () => {
     const cluster = await approveRun();
     const { metadata, spec } = cluster.kube.read<RestoreRun>(runPath())!;

@@ -17,7 +17,7 @@ import { isAdmissionPolicyEnforced } from './admission-policy-check.ts';
 import { runCurrentStep, beginStep } from './run-current-step.ts';
 import { NamespaceLock } from './namespace-lock.ts';
 import { planRestore } from './plan/plan-restore.ts';
-import { removeApprovalCommand } from './plan/format-plan.ts';
+import { shortenApprovedSummary } from './plan/format-plan.ts';
 import { withDecompressedState } from './published-status.ts';
 import { type RestoreEnvironment } from './restore-environment.ts';
 import { toPermanentFailure } from '../restore-failure.ts';
@@ -183,7 +183,7 @@ async function replanAndStartIfApproved(options: DriveOptions, run: RestoreRun):
   const runningStatus = {
     ...status,
     phase: 'Running',
-    plan: { ...status.plan!, summary: removeApprovalCommand(status.plan!.summary) },
+    plan: { ...status.plan!, summary: shortenApprovedSummary(status.plan!) },
     approval: { plan: status.plan!.id, by: approver, at: now.toISOString() },
   } as const;
   return beginStep(runningStatus, listCurrentPhaseSteps(runningStatus)[0]!, now);

@@ -2,8 +2,6 @@ import { APPROVED_BY, APPROVED_PLAN, type Plan, type RestoreRun } from '../../re
 import { buildSpareClaimName } from '../steps/volume-steps.ts';
 import { formatLocation } from '../placement.ts';
 
-const APPROVAL_HEADING = 'To approve it:';
-
 /** Formats a plan for the person who approves it. An API of an earlier release sends no notes. */
 export function formatPlan(
   { metadata }: RestoreRun,
@@ -74,20 +72,28 @@ export function formatPlan(
           ],
         ]),
     ...notes.map((note) => ['Note', note]),
-    ...warnings.map((warning) => ['Warning', warning]),
   ];
   return [
     `Plan ${id}`,
-    ...labeledSummaryLines.map(([label, text]) => `  ${label!.padEnd(8)} ${text!}`),
-    APPROVAL_HEADING,
+    ...labeledSummaryLines.map(([label, text]) => formatLine(label!, text!)),
+    formatWarningsAndApprovalHeading(warnings),
     `  kubectl --namespace ${metadata.namespace!} annotate --overwrite restorerun/${metadata.name} ${APPROVED_PLAN}=${id} \\`,
     `    ${APPROVED_BY}="$(kubectl auth whoami --output 'jsonpath={.status.userInfo.username}')"`,
     '',
   ].join('\n');
 }
 
-export function removeApprovalCommand(summary: string): string {
-  return summary.slice(0, summary.lastIndexOf(APPROVAL_HEADING));
+/** Removes the approval command, and the warnings, which `kubectl describe` also prints from `plan.warnings`. */
+export function shortenApprovedSummary({ summary, warnings }: Plan): string {
+  return summary.slice(0, summary.lastIndexOf(formatWarningsAndApprovalHeading(warnings)));
+}
+
+function formatWarningsAndApprovalHeading(warnings: readonly string[]): string {
+  return [...warnings.map((warning) => formatLine('Warning', warning)), 'To approve it:'].join('\n');
+}
+
+function formatLine(label: string, text: string): string {
+  return `  ${label.padEnd(8)} ${text}`;
 }
 
 function describeFileOwnership({ securityContext: { runAsUser } = {} }: Plan['pod']): string {
