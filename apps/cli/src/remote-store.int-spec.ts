@@ -262,6 +262,71 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     expect(await extend(10)).toMatchObject({ extended: 1 });
   });
 
+  describe('with a policy of compliance locks, and an address without lock=', () => {
+    let url: string;
+    let options: string[];
+    let snapshot: string;
+
+    beforeAll(async () => {
+      url = server.url('locked', 'short-address');
+      const lockedUrl = `${url}&lock=compliance:30d`;
+      const keyFile = path.join(folder, 'short-address.key');
+      options = ['--store', url, '--key-file', keyFile];
+      await json(['init', lockedUrl, '--generate-identity', keyFile]);
+      ({ snapshot } = await backup(lockedUrl, ['--key-file', keyFile]));
+      await json(['policy', 'set', '--keep-last', '5', '--yes', '--store', lockedUrl, '--key-file', keyFile]);
+    });
+
+    /** Returns the lock mode of each object that `work` adds, if its lock lasts for the policy's period. */
+    async function readModesOfNewObjects(work: () => Promise<unknown>): Promise<[string, string][]> {
+      const oldNames = await namesIn(url);
+      await work();
+      const storage = await openStorage(url);
+      const modes: [string, string][] = [];
+      for (const name of (await namesIn(url)).filter((each) => !oldNames.includes(each))) {
+        const lock = await storage.lock!.getLock(name);
+        modes.push([name, +(lock?.until ?? 0) > Date.now() + 30 * 86_400_000 ? lock!.mode : 'unlocked']);
+      }
+      await storage.close();
+      return modes;
+    }
+
+    it.each([
+      ['policy', () => ['policy', 'set', '--keep-last', '9', '--yes']],
+      ['pin', () => ['pin', snapshot]],
+      ['access', () => ['restore', 'latest', '--output', path.join(folder, 'short-address.db')]],
+    ])('locks a new %s entry at once', async (type, getWords) => {
+      expect(await readModesOfNewObjects(() => json([...getWords(), ...options]))).toContainEqual([
+        expect.stringMatching(`^journal/.*-${type}-`),
+        'compliance',
+      ]);
+    });
+
+    it('records an access even if the credentials cannot lock it', async () => {
+      const Action = ['s3:ListBucket*', 's3:GetObject*', 's3:PutObject'];
+      const credentials = await server.addUser('no-retention', {
+        Version: '2012-10-17',
+        Statement: [{ Effect: 'Allow', Action, Resource: 'arn:aws:s3:::locked*' }],
+      });
+      const modes = await readModesOfNewObjects(async () => {
+        const words = ['restore', 'latest', '--output', path.join(folder, 'no-retention.db'), ...options];
+        const { code, stderr } = await program.run(words, { env: { ...env, ...credentials } });
+        expect(code).toBe(0);
+        expect(stderr).not.toContain('not recorded in the audit trail');
+      });
+      expect(modes).toEqual([[expect.stringMatching(/^journal\/.*-access-/), 'unlocked']]);
+    });
+
+    it("locks a new snapshot in the policy's mode with the next extension", async () => {
+      const modes = await readModesOfNewObjects(async () => {
+        await backup(url, options.slice(2));
+        await json(['locks', 'extend', ...options]);
+      });
+      expect(modes).toContainEqual([expect.stringContaining('/snapshots/'), 'compliance']);
+      expect(modes.filter(([, mode]) => mode === 'governance')).toEqual([]);
+    });
+  });
+
   async function namesIn(url: string): Promise<string[]> {
     const storage = await openStorage(url);
     const names: string[] = [];

@@ -141,7 +141,7 @@ function interceptLockRequests({ requestedTerms }: ObjectLock, intercept: Interc
       ),
     extend: (name, until, options = {}) =>
       intercept('lock', options, (targetStorage, requestOptions) =>
-        targetStorage.lock!.extend(name, until, requestOptions),
+        targetStorage.lock!.extend(name, until, { ...options, ...requestOptions }),
       ),
   };
 }

@@ -180,7 +180,12 @@ export interface ObjectLock {
    * Extends an object's lock, and never shortens it. This needs permission to set retention, which writers
    * may lack.
    */
-  extend(name: string, until: Date, options?: RequestOptions): Promise<void>;
+  extend(name: string, until: Date, options?: ExtendLockOptions): Promise<void>;
+}
+
+interface ExtendLockOptions extends RequestOptions {
+  /** The mode to use if the store's address names none. Default: `governance`. */
+  readonly defaultMode?: LockTerms['mode'] | undefined;
 }
 
 export interface LockTerms {

@@ -49,12 +49,12 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
 );
 
 /** A type of a later release may be a decision, so it is kept. */
-function getLifetime({ type }: JournalObject): Lifetime {
+function getLifetime({ type }: Pick<JournalObject, 'type'>): Lifetime {
   return LIFETIMES.get(type) ?? LOCAL_DECISION;
 }
 
 /** A decision is never pruned, and every check reads it. */
-export function isDecisionEntry(object: JournalObject): boolean {
+export function isDecisionEntry(object: Pick<JournalObject, 'type'>): boolean {
   return getLifetime(object).keepMs === Infinity;
 }
 
@@ -72,10 +72,13 @@ export function findExpiredEntries(journal: readonly JournalObject[], now: Date)
   );
 }
 
+export function isDecisionOrAuditEntry(object: Pick<JournalObject, 'type'>): boolean {
+  return isDecisionEntry(object) || getLifetime(object) === RECORD;
+}
+
 /** Returns the decisions and the unexpired audit trail, whose locks are extended. */
 export function findEntriesToLock(journal: readonly JournalObject[], now: Date): JournalObject[] {
   return journal.filter(
-    (object) =>
-      isDecisionEntry(object) || (getLifetime(object) === RECORD && +now - +object.time < RECORD.keepMs),
+    (object) => isDecisionOrAuditEntry(object) && +now - +object.time < getLifetime(object).keepMs,
   );
 }

@@ -5,11 +5,18 @@ import { type ObjectInfo } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import type * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { isObjectError, KlosetStoreError, REPAIR_ADVICE } from '../errors.ts';
-import { formatIdTime, journalPrefix, parseIdTime, parseObjectName } from '../format/object-names.ts';
+import { ignoreObjectError, isObjectError, KlosetStoreError, REPAIR_ADVICE } from '../errors.ts';
+import {
+  clusterConfigObjectName,
+  formatIdTime,
+  journalPrefix,
+  parseIdTime,
+  parseObjectName,
+} from '../format/object-names.ts';
 import { type KeyRole } from '../keys/key-ring.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { listWithinMemoryLimit, putObject, readObject, SMALL_BYTES } from '../store/read-object.ts';
+import { isDecisionOrAuditEntry } from './entry-lifetimes.ts';
 import { decodeEntry, encodeEntry } from './entry-object.ts';
 
 /** The module that interprets a type of entry also declares it. */
@@ -76,8 +83,22 @@ export async function appendJournalEntry<Body>(
   const timeAndType = `${formatIdTime(previous === undefined ? now : new Date(previous.time.getTime() + 1))}-${type.name}`;
   const bytes = encodeEntry(cluster, timeAndType, actor, type.schema.parse(body));
   const id = `${timeAndType}-${computeDigest(bytes)}`;
-  await putObject(cluster.store, journalPrefix(cluster.id) + id, bytes);
+  const name = journalPrefix(cluster.id) + id;
+  await putObject(cluster.store, name, bytes);
+  if (isDecisionOrAuditEntry({ type: type.name })) await ignoreObjectError(inheritClusterLock(cluster, name));
   return id;
+}
+
+/**
+ * An address without `lock=` stores an entry unlocked, so an intruder could delete it before the next lock extension. The
+ * entry takes the lock of the cluster's first configuration, which every extension renews, and which is read without a key.
+ */
+async function inheritClusterLock({ store, id }: Cluster, name: string): Promise<void> {
+  const { lock } = store.storage;
+  if (lock === undefined || lock.requestedTerms !== undefined) return;
+  const { mode, until } = (await lock.getLock(clusterConfigObjectName(id, 1))) ?? {};
+  if (until !== undefined && (mode === 'compliance' || mode === 'governance'))
+    await lock.extend(name, until, { defaultMode: mode });
 }
 
 function describeLocalUser(): string {

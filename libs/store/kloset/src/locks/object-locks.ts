@@ -4,6 +4,7 @@ import {
   isStorageError,
   type LockReport,
   type LockState,
+  type LockTerms,
   type ObjectLock,
   type Storage,
 } from '@etcd-kloset/storage';
@@ -83,6 +84,7 @@ interface LockVisitor {
     state: LockState | undefined,
     schedule: LockSchedule,
     cluster: string | undefined,
+    policyMode: LockTerms['mode'] | undefined,
   ) => Promise<void>;
 }
 
@@ -117,6 +119,7 @@ async function visitLocks(
           state,
           computeLockSchedule(days!, needed.share ?? 'whole', now),
           cluster,
+          plan?.policyLock?.mode,
         );
       });
     // All clusters need the root files, so those get the longest period.
@@ -256,7 +259,8 @@ export async function extendLocks(
 
   await visitLocks({ storage }, { ...options, now: () => now }, before, {
     async chooseDays(plan) {
-      const statedDays = options.days ?? Math.max(plan?.policyDays ?? 0, lock.requestedTerms?.days ?? 0);
+      const statedDays =
+        options.days ?? Math.max(plan?.policyLock?.days ?? 0, lock.requestedTerms?.days ?? 0);
       const days = statedDays > 0 ? statedDays : await (defaultDays ??= getDefaultDays());
       totals.days = Math.max(totals.days, days);
       totals.hasLockedForgotten ||=
@@ -265,7 +269,7 @@ export async function extendLocks(
       noteExpiry(plan?.id, +now + (lock.requestedTerms?.days ?? days) * 86_400_000);
       return days;
     },
-    async visit({ name, info, isUnreadable }, state, { minimum, renewUntil }, cluster) {
+    async visit({ name, info, isUnreadable }, state, { minimum, renewUntil }, cluster, policyMode) {
       if (info === undefined || isUnreadable === true) noteExpiry(cluster, 0);
       if (info === undefined) return;
       // The visible lock belongs to the newest version, which an attacker may have locked to hide that the original is expiring.
@@ -275,7 +279,7 @@ export async function extendLocks(
         return;
       }
       try {
-        await lock.extend(name, renewUntil, { signal });
+        await lock.extend(name, renewUntil, { signal, defaultMode: policyMode });
         totals.extended++;
         noteExpiry(cluster, +renewUntil);
       } catch (error) {

@@ -7,7 +7,7 @@ import {
   probeLockEnforcement,
 } from '../http/probe-lock-enforcement.ts';
 import { assertObjectName } from '../object-name.ts';
-import { type LockReport, type LockState, type ObjectLock } from '../storage.ts';
+import { type LockReport, type LockState, type LockTerms, type ObjectLock } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
 import { getErrorCode, getHttpStatus } from './azblob-error.ts';
@@ -32,14 +32,15 @@ export function createBlobLock(azure: AzblobConnection): ObjectLock {
       );
     },
 
-    async extend(name, until, { signal } = {}) {
+    async extend(name, until, { signal, defaultMode = 'governance' } = {}) {
       assertObjectName(name);
+      const requestedMode = azure.address.lock?.mode ?? defaultMode;
       // Extend every version: if the blob was overwritten, snapshots need an older one.
       const versions = await listVersions(azure, name, signal);
       if (versions.length === 0) throw notFoundError(name);
       for (const { version: versionId } of [...versions].reverse()) {
         await azure.request(`extend the lock of ${name}`, signal, 0, (abortSignal) =>
-          extendVersionLock(azure, name, versionId, until, abortSignal),
+          extendVersionLock(azure, name, versionId, until, requestedMode, abortSignal),
         );
       }
     },
@@ -51,13 +52,14 @@ async function extendVersionLock(
   name: string,
   versionId: string,
   until: Date,
+  requestedMode: LockTerms['mode'],
   abortSignal: AbortSignal,
 ): Promise<void> {
   const properties = await readBlobProperties(azure, name, versionId, abortSignal);
   const { immutabilityPolicyExpiresOn: lockedUntil, immutabilityPolicyMode: mode } = properties ?? {};
   const hasComplianceMode = /^locked$/i.test(mode ?? '');
   // An interrupted upload may have left an unlocked policy although the address asks for compliance mode.
-  const needsComplianceMode = hasComplianceMode || azure.address.lock?.mode === 'compliance';
+  const needsComplianceMode = hasComplianceMode || requestedMode === 'compliance';
   const isLockedLongEnough = lockedUntil !== undefined && lockedUntil >= until;
   if (properties === undefined || (isLockedLongEnough && hasComplianceMode === needsComplianceMode)) return;
   try {

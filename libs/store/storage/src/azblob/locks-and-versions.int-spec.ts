@@ -110,6 +110,16 @@ describe('an immutability policy', () => {
     expect(version).toMatchObject({ mode: 'Locked', until });
   });
 
+  it.each([
+    ['', 'compliance'],
+    ['&lock=governance:3d', 'governance'],
+  ])('gets the default mode of extend unless the address names one ("%s")', async (parameter, mode) => {
+    const storage = await open(parameter);
+    await storage.put('a', Buffer.from('bytes'));
+    await storage.lock!.extend('a', inDays(9), { defaultMode: 'compliance' });
+    expect(await storage.lock!.getLock('a')).toMatchObject({ mode });
+  });
+
   it('that cannot be locked fails the put, and is locked when the put is retried', async () => {
     server.locksAtPut = false;
     server.refusal = { status: 403, code: 'AuthorizationPermissionMismatch' };

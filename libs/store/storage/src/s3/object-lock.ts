@@ -27,9 +27,9 @@ export function createObjectLock(s3: S3Connection): ObjectLock {
       );
     },
 
-    async extend(name, until, { signal } = {}) {
+    async extend(name, until, { signal, defaultMode = 'governance' } = {}) {
       assertObjectName(name);
-      await extendLockOfAllVersions(s3, name, until, signal);
+      await extendLockOfAllVersions(s3, name, until, s3.address.lock?.mode ?? defaultMode, signal);
     },
   };
 }
@@ -65,6 +65,7 @@ async function extendLockOfAllVersions(
   s3: S3Connection,
   name: string,
   until: Date,
+  requestedMode: LockTerms['mode'],
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const key = s3.address.prefix + name;
@@ -75,7 +76,9 @@ async function extendLockOfAllVersions(
     throw notFoundError(name);
   }
   for (const versionId of versionIds.reverse()) {
-    await runLockExtensionRequest((abortSignal) => extendVersionLock(s3, key, versionId, until, abortSignal));
+    await runLockExtensionRequest((abortSignal) =>
+      extendVersionLock(s3, key, versionId, until, requestedMode, abortSignal),
+    );
   }
 }
 
@@ -84,6 +87,7 @@ async function extendVersionLock(
   key: string,
   versionId: string | undefined,
   until: Date,
+  requestedMode: LockTerms['mode'],
   abortSignal: AbortSignal,
 ): Promise<void> {
   try {
@@ -92,7 +96,7 @@ async function extendVersionLock(
     // Leave a held version unchanged, because setting a retention date would replace the hold and so end it.
     const hasEventOrUnknownHold = lock?.mode === 'event-hold' || lock?.mode === 'unknown';
     if (!isLockedLongEnough && !hasEventOrUnknownHold)
-      await putRetention(s3, key, versionId, chooseLockMode(s3, lock), until, abortSignal);
+      await putRetention(s3, key, versionId, chooseLockMode(lock, requestedMode), until, abortSignal);
   } catch (error) {
     throw (await failedForMissingObjectLock(s3, error, abortSignal)) ? noObjectLockError(s3, error) : error;
   }
@@ -118,9 +122,9 @@ async function listVersionIds(
 }
 
 /** Keeps the mode of an existing lock, so that compliance mode is never weakened to governance mode. */
-function chooseLockMode({ address }: S3Connection, lock: LockState | undefined): LockTerms['mode'] {
+function chooseLockMode(lock: LockState | undefined, requestedMode: LockTerms['mode']): LockTerms['mode'] {
   if (lock?.mode === 'compliance' || lock?.mode === 'governance') return lock.mode;
-  return address.lock?.mode ?? 'governance';
+  return requestedMode;
 }
 
 async function putRetention(
