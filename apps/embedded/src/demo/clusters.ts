@@ -20,6 +20,8 @@ export interface DemoCluster {
   readonly lastBackupHoursAgo?: number;
   /** The etcd is stopped after the history is created, so that backups fail. */
   readonly stopped?: true;
+  /** The archive store lacks the snapshots of the last days. */
+  readonly lagsInArchive?: true;
   readonly incidents?: readonly Incident[];
   /** The cluster has continuous backup, and this namespace was deleted a few minutes before the demo started. */
   readonly deletedNamespace?: string;
@@ -58,6 +60,7 @@ export const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
     labels: { team: 'payments', region: 'eu-central', stage: 'staging' },
     apps: { payments: ['ledger', 'gateway', 'fraud'] },
     objective: '1d',
+    lagsInArchive: true,
     probe: 'echo "no ledger in the namespace payments"; exit 1',
   },
   search: {

@@ -21,7 +21,7 @@ import { type DailySizes } from '@etcd-kloset/jobs/internal';
 import { simulateChangeLog } from './simulate-change-log.ts';
 
 const HOUR_MS = 3_600_000;
-/** The archive store received its last copies this many hours ago. */
+/** The archive store received its last copies of a lagging cluster this many hours ago. */
 const LAGGING_HOURS = 100;
 /** The drills ran this many hours ago. */
 const DRILL_HOURS = 8;
@@ -68,13 +68,16 @@ export async function simulateBackupHistory(
         new Date(newestBackupTimeMs - (oldestBackupHoursAgo! + 1) * HOUR_MS),
       ),
     }));
-    const simulateBackupsAtHoursAgo = async (hours: readonly number[]): Promise<void> =>
+    const simulateBackups = async ({ areInArchive }: { readonly areInArchive: boolean }): Promise<void> =>
       forEachConcurrently(
         simulatedClusters,
         { atOnce: CONCURRENCY },
         async ({ name, cluster, kubernetes }) => {
           const endpoint = findEndpoint(name);
-          const { lastBackupHoursAgo = 0, labels, deletedNamespace } = cluster;
+          const { lastBackupHoursAgo = 0, labels, deletedNamespace, lagsInArchive = false } = cluster;
+          const hours = BACKUP_HOURS.filter(
+            (hoursAgo) => (!lagsInArchive || hoursAgo >= LAGGING_HOURS) === areInArchive,
+          );
           for (const hoursAgo of hours.filter((each) => each >= lastBackupHoursAgo)) {
             const backupTimeMs = newestBackupTimeMs - hoursAgo * HOUR_MS;
             const simulatedClock = createClockStartingAt(backupTimeMs);
@@ -124,7 +127,7 @@ export async function simulateBackupHistory(
               ...(probeCommand !== undefined && { probe: { command: probeCommand } }),
             }).finally(() => rm(temporaryFolder, { recursive: true, force: true }));
           }
-          note(`${name}: ${hours.length} backups`);
+          if (hours.length > 0) note(`${name}: ${hours.length} backups`);
         },
       );
     // Copying the folder has the same result as replicating every snapshot. Replication does not copy reports.
@@ -134,9 +137,9 @@ export async function simulateBackupHistory(
         preserveTimestamps: true,
         filter: (file) => !file.endsWith('/reports'),
       });
-    await simulateBackupsAtHoursAgo(BACKUP_HOURS.filter((hoursAgo) => hoursAgo >= LAGGING_HOURS));
+    await simulateBackups({ areInArchive: true });
     await copyMainStoreTo('archive');
-    await simulateBackupsAtHoursAgo(BACKUP_HOURS.filter((hoursAgo) => hoursAgo < LAGGING_HOURS));
+    await simulateBackups({ areInArchive: false });
     await copyMainStoreTo('second-site');
     return await measureDailySizes(storage, backups);
   } finally {
