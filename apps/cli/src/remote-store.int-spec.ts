@@ -247,7 +247,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       '--store',
       url,
     ]);
-    expect(listed).toMatchObject({ objects: names.length, locked: names.length });
+    expect(listed).toMatchObject({ objects: names.length, locked: names.length, governance: names.length });
     expect(Date.parse(listed.soonest)).toBeGreaterThan(Date.now() + 9 * 86_400_000);
 
     // An attacker may overwrite an object with a locked version. The original version must still get its lock
@@ -258,11 +258,12 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     await server.request('PUT', `/locked/keeper/${chunk}`, 'not a chunk');
     const ended = await run(['locks', 'list', '--store', url]);
     expect(ended.code).toBe(1);
+    expect(ended.stdout).toContain('locked in governance mode');
     expect(ended.stdout).toMatch(/suspicious: deleted or overwritten/);
     expect(await extend(10)).toMatchObject({ extended: 1 });
   });
 
-  describe('with a policy of compliance locks, and an address without lock=', () => {
+  describe('with compliance locks, and an address without lock=', () => {
     let url: string;
     let options: string[];
     let snapshot: string;
@@ -302,7 +303,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       ]);
     });
 
-    it('records an access even if the credentials cannot lock it', async () => {
+    it('records an access with a warning if the credentials cannot lock it', async () => {
       const Action = ['s3:ListBucket*', 's3:GetObject*', 's3:PutObject'];
       const credentials = await server.addUser('no-retention', {
         Version: '2012-10-17',
@@ -312,18 +313,46 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
         const words = ['restore', 'latest', '--output', path.join(folder, 'no-retention.db'), ...options];
         const { code, stderr } = await program.run(words, { env: { ...env, ...credentials } });
         expect(code).toBe(0);
-        expect(stderr).not.toContain('not recorded in the audit trail');
+        expect(stderr).toContain('a new journal entry is stored, but may be unlocked');
       });
       expect(modes).toEqual([[expect.stringMatching(/^journal\/.*-access-/), 'unlocked']]);
     });
 
-    it("locks a new snapshot in the policy's mode with the next extension", async () => {
+    it.each([
+      ['with a key', () => options],
+      ['without a key', () => ['--store', url, '--days', '30']],
+    ])('locks a new snapshot in compliance mode with the next extension %s', async (_, getOptions) => {
       const modes = await readModesOfNewObjects(async () => {
         await backup(url, options.slice(2));
-        await json(['locks', 'extend', ...options]);
+        await json(['locks', 'extend', ...getOptions()]);
       });
       expect(modes).toContainEqual([expect.stringContaining('/snapshots/'), 'compliance']);
-      expect(modes.filter(([, mode]) => mode === 'governance')).toEqual([]);
+      expect(await json(['locks', 'list', ...options])).toMatchObject({ governance: 0 });
+    });
+
+    it('does not call the cluster protected while its newest snapshot is unlocked', async () => {
+      const readStatus = async (): Promise<string> => (await run(['status', '--json', ...options])).stdout;
+      await backup(url, options.slice(2));
+      expect(await readStatus()).toMatch(/"protectedUntil": ?null/);
+      await json(['locks', 'extend', ...options]);
+      expect(await readStatus()).toMatch(/"protectedUntil": ?"2/);
+    });
+
+    it('extends the locks of one cluster although others have no lock period, and fails', async () => {
+      for (const name of ['a', 'b'])
+        await json(['backup', ...options, '--cluster', name, '--endpoints', cluster.endpoints[0]!]);
+      const modes = await readModesOfNewObjects(async () => {
+        await backup(url, options.slice(2));
+        const { code, stdout } = await run(['locks', 'extend', ...options]);
+        expect([code, stdout]).toEqual([
+          1,
+          expect.stringContaining('2 could not be locked (The lock period is missing'),
+        ]);
+        expect(stdout).not.toContain('every restore point is protected');
+      });
+      expect(modes).toContainEqual([expect.stringContaining('/snapshots/'), 'compliance']);
+      const alone = await run(['locks', 'extend', ...options, '--cluster', 'a']);
+      expect([alone.code, alone.stderr]).toEqual([2, expect.stringContaining('The lock period is missing')]);
     });
   });
 

@@ -154,6 +154,9 @@ function formatLockSurvey(survey: LockSurvey, cluster: string | undefined): stri
       : [
           `the first lock expires ${formatTime(earliestExpiry.toISOString())}, the last ${formatTime(latestExpiry.toISOString())}`,
         ]),
+    ...(survey.governance === 0
+      ? []
+      : [`${survey.governance} locked in governance mode, which an administrator can bypass`]),
     ...formatObjectList(
       objectsWithUnknownLockMode,
       'locked in a mode that this version does not know, and counted as locked',

@@ -5,6 +5,7 @@ import {
   type ClusterListing,
   ignoreObjectError,
   readRecordWithoutDecrypting,
+  snapshotRecordName,
   STORE_FILE,
   tableName,
   type TaskResult,
@@ -67,10 +68,13 @@ export async function readLockEvidence(
       lockPeriodMs === undefined
         ? Math.min(2 * DAY_MS, (earliestExpiryMs - Date.parse(storeCreatedAt)) / 4)
         : Math.min(7 * DAY_MS, lockPeriodMs / 4);
+    // Without `lock=` in the address, a snapshot from after the last extension has only the bucket's default lock, or none.
+    const newestLocks =
+      lockPeriodMs === undefined ? [await lock.getLock(snapshotRecordName(cluster.id, snapshotId))] : [];
     return {
-      protectedUntil: locks.includes(undefined)
+      protectedUntil: [...locks, ...newestLocks].includes(undefined)
         ? null
-        : toProtectedUntil(Math.min(claimedUntilMs, earliestExpiryMs)),
+        : toProtectedUntil(Math.min(claimedUntilMs, earliestExpiryMs, +(newestLocks[0]?.until ?? Infinity))),
       expiringLock:
         earliestExpiryMs - +now < warnBeforeExpiryMs
           ? { until: new Date(earliestExpiryMs).toISOString() }

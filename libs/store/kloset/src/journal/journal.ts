@@ -1,18 +1,13 @@
 /* A cluster's append-only journal of decisions and results. See docs/decisions/0065-the-journal.md. */
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
-import { type ObjectInfo } from '@etcd-kloset/storage';
+import { isStorageError, type ObjectInfo } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import type * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { ignoreObjectError, isObjectError, KlosetStoreError, REPAIR_ADVICE } from '../errors.ts';
-import {
-  clusterConfigObjectName,
-  formatIdTime,
-  journalPrefix,
-  parseIdTime,
-  parseObjectName,
-} from '../format/object-names.ts';
+import { readInheritedLock } from '../cluster/cluster-lock.ts';
+import { isObjectError, KlosetStoreError, REPAIR_ADVICE } from '../errors.ts';
+import { formatIdTime, journalPrefix, parseIdTime, parseObjectName } from '../format/object-names.ts';
 import { type KeyRole } from '../keys/key-ring.ts';
 import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
 import { listWithinMemoryLimit, putObject, readObject, SMALL_BYTES } from '../store/read-object.ts';
@@ -85,20 +80,25 @@ export async function appendJournalEntry<Body>(
   const id = `${timeAndType}-${computeDigest(bytes)}`;
   const name = journalPrefix(cluster.id) + id;
   await putObject(cluster.store, name, bytes);
-  if (isDecisionOrAuditEntry({ type: type.name })) await ignoreObjectError(inheritClusterLock(cluster, name));
+  if (isDecisionOrAuditEntry({ type: type.name })) await lockEntry(cluster, name);
   return id;
 }
 
 /**
- * An address without `lock=` stores an entry unlocked, so an intruder could delete it before the next lock extension. The
- * entry takes the lock of the cluster's first configuration, which every extension renews, and which is read without a key.
+ * An address without `lock=` stores an entry unlocked, so an intruder could delete it before the next lock extension. A
+ * failure is only a warning, because the entry already applies.
  */
-async function inheritClusterLock({ store, id }: Cluster, name: string): Promise<void> {
-  const { lock } = store.storage;
-  if (lock === undefined || lock.requestedTerms !== undefined) return;
-  const { mode, until } = (await lock.getLock(clusterConfigObjectName(id, 1))) ?? {};
-  if (until !== undefined && (mode === 'compliance' || mode === 'governance'))
-    await lock.extend(name, until, { defaultMode: mode });
+async function lockEntry(cluster: Cluster, name: string): Promise<void> {
+  const { storage, warn } = cluster.store;
+  try {
+    const lock = await readInheritedLock(cluster);
+    if (lock !== undefined) await storage.lock!.extend(name, lock.until, { defaultMode: lock.mode });
+  } catch (error) {
+    if (!isStorageError(error)) throw error;
+    warn?.(
+      `a new journal entry is stored, but may be unlocked until the next \`etcd-kloset locks extend\`: ${error.message}`,
+    );
+  }
 }
 
 function describeLocalUser(): string {

@@ -8,8 +8,9 @@ import {
   type ObjectLock,
   type Storage,
 } from '@etcd-kloset/storage';
+import { readInheritedLock } from '../cluster/cluster-lock.ts';
 import { KlosetStoreError } from '../errors.ts';
-import { KEYS_PREFIX } from '../format/object-names.ts';
+import { clusterPrefix, KEYS_PREFIX } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import {
   type NeededName,
@@ -50,6 +51,8 @@ export interface LockSurvey {
   bytes: number;
   /** The number of objects that are locked now, with or without an end date. */
   locked: number;
+  /** How many of the locked objects are in governance mode, which an administrator can bypass. */
+  governance: number;
   readonly unlocked: CountedNames;
   /** Objects with a lock mode that this version does not know. They count as locked. */
   readonly unknown: CountedNames;
@@ -77,14 +80,15 @@ export async function summarizeObjectLocks(
 }
 
 interface LockVisitor {
-  readonly chooseDays: (plan: ClusterLockPlan | undefined) => Promise<number>;
+  /** @returns undefined to skip the cluster */
+  readonly chooseDays: (plan: ClusterLockPlan | undefined) => Promise<number | undefined>;
   /** @param cluster undefined for a root file */
   readonly visit: (
     needed: NeededName,
     state: LockState | undefined,
     schedule: LockSchedule,
     cluster: string | undefined,
-    policyMode: LockTerms['mode'] | undefined,
+    defaultMode: LockTerms['mode'] | undefined,
   ) => Promise<void>;
 }
 
@@ -107,6 +111,8 @@ async function visitLocks(
   for (const id of clusterIds.size === 0 ? [undefined] : clusterIds) {
     const plan = id === undefined ? undefined : await planClusterLocks(store, id, ring, signal);
     const days = await visitor?.chooseDays(plan);
+    if (visitor !== undefined && days === undefined) continue;
+    const inheritedLock = visitor && plan && (await readInheritedLock(plan, signal));
     const visitAll = (
       objects: Iterable<NeededName> | AsyncIterable<NeededName>,
       cluster?: string,
@@ -119,7 +125,7 @@ async function visitLocks(
           state,
           computeLockSchedule(days!, needed.share ?? 'whole', now),
           cluster,
-          plan?.policyLock?.mode,
+          inheritedLock?.mode,
         );
       });
     // All clusters need the root files, so those get the longest period.
@@ -150,6 +156,7 @@ function addToSurvey(
   if (lockState?.mode === 'unknown') addToCountedNames(survey.unknown, name);
   if (isLocked(lockState, now)) survey.locked++;
   else addToCountedNames(survey.unlocked, name);
+  if (lockState?.mode === 'governance') survey.governance++;
   const lockedUntil = lockState?.until;
   if (lockedUntil === undefined) return;
   if (survey.soonest === undefined || lockedUntil < survey.soonest) survey.soonest = lockedUntil;
@@ -162,6 +169,7 @@ function createLockSurvey(): LockSurvey {
     objects: 0,
     bytes: 0,
     locked: 0,
+    governance: 0,
     unlocked: createEmptyNameList(),
     unknown: createEmptyNameList(),
     missing: createEmptyNameList(),
@@ -228,7 +236,7 @@ export interface ExtendedLocks {
 
 /**
  * Extends the lock of every needed object according to lock-schedule.ts. It is idempotent and safe to interrupt, and it
- * continues after a failure on one object.
+ * continues after a failure on one object, and after a cluster without a lock period.
  *
  * @throws KlosetStoreError `store.no-locks`; StorageError if the storage is unavailable
  */
@@ -256,12 +264,23 @@ export async function extendLocks(
     addToCountedNames(failed, name);
     noteExpiry(cluster, 0);
   };
+  const getDefaultDaysOrRecordFailure = async (cluster: string | undefined): Promise<number | undefined> => {
+    try {
+      return await (defaultDays ??= getDefaultDays());
+    } catch (error) {
+      if (cluster === undefined || isStorageError(error) || signal?.aborted === true) throw error;
+      reason ??= describeError(error);
+      addToCountedNames(failed, clusterPrefix(cluster));
+      noteExpiry(cluster, 0);
+      return undefined;
+    }
+  };
 
   await visitLocks({ storage }, { ...options, now: () => now }, before, {
     async chooseDays(plan) {
-      const statedDays =
-        options.days ?? Math.max(plan?.policyLock?.days ?? 0, lock.requestedTerms?.days ?? 0);
-      const days = statedDays > 0 ? statedDays : await (defaultDays ??= getDefaultDays());
+      const statedDays = options.days ?? Math.max(plan?.policyDays ?? 0, lock.requestedTerms?.days ?? 0);
+      const days = statedDays > 0 ? statedDays : await getDefaultDaysOrRecordFailure(plan?.id);
+      if (days === undefined) return undefined;
       totals.days = Math.max(totals.days, days);
       totals.hasLockedForgotten ||=
         plan !== undefined && plan.cluster === undefined && plan.listing.markers.forgotten.length > 0;
@@ -269,7 +288,7 @@ export async function extendLocks(
       noteExpiry(plan?.id, +now + (lock.requestedTerms?.days ?? days) * 86_400_000);
       return days;
     },
-    async visit({ name, info, isUnreadable }, state, { minimum, renewUntil }, cluster, policyMode) {
+    async visit({ name, info, isUnreadable }, state, { minimum, renewUntil }, cluster, defaultMode) {
       if (info === undefined || isUnreadable === true) noteExpiry(cluster, 0);
       if (info === undefined) return;
       // The visible lock belongs to the newest version, which an attacker may have locked to hide that the original is expiring.
@@ -279,7 +298,7 @@ export async function extendLocks(
         return;
       }
       try {
-        await lock.extend(name, renewUntil, { signal, defaultMode: policyMode });
+        await lock.extend(name, renewUntil, { signal, defaultMode });
         totals.extended++;
         noteExpiry(cluster, +renewUntil);
       } catch (error) {
@@ -287,6 +306,8 @@ export async function extendLocks(
       }
     },
   });
+  // If no cluster has a period, this throws the error that explains how to set one.
+  if (totals.days === 0) await defaultDays;
   // Report a failure if the credentials lack permission to list versions, because then only the locks of the current
   // versions were extended.
   await storage.versions
@@ -301,10 +322,12 @@ export async function extendLocks(
   return { ...totals, before, until, failed, reason, protectedUntil };
 }
 
-function rejectMissingPeriod(): never {
-  throw new KlosetStoreError('store.not-locked', 'neither the policy nor the store URL sets a lock period', {
-    advice: 'Add lock=compliance:30d to the store URL.',
-  });
+function rejectMissingPeriod(): Promise<never> {
+  return Promise.reject(
+    new KlosetStoreError('store.not-locked', 'neither the policy nor the store URL sets a lock period', {
+      advice: 'Add lock=compliance:30d to the store URL.',
+    }),
+  );
 }
 
 function isLockedLongEnough(state: LockState | undefined, minimum: Date): boolean {

@@ -25,8 +25,8 @@ export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
   readonly releasedIds: ReadonlySet<string>;
   readonly discardedNames: ReadonlySet<string>;
   readonly policy: ProtectionPolicy;
-  /** The lock period and mode in the stored policy. */
-  readonly policyLock: ProtectionPolicy['lock'];
+  /** The lock period in the stored policy. */
+  readonly policyDays: number | undefined;
   /** Whether a violation of the owner's policy keeps the whole change log. */
   readonly isSuspended: boolean;
 }
@@ -58,7 +58,7 @@ export async function planClusterLocks(
     releasedIds: new Set(),
     discardedNames: new Set(),
     policy: DEFAULT_POLICY,
-    policyLock: undefined,
+    policyDays: undefined,
     isSuspended: false,
   };
   if (ring === undefined || (ring.clusterOnly !== undefined && ring.clusterOnly.id !== id))
@@ -77,7 +77,7 @@ export async function planClusterLocks(
     discardedNames: await readDiscardedObjects(cluster, journal),
     policy: stored.policy ?? DEFAULT_POLICY,
     // Nobody can shorten a compliance lock, so a weaker key must not lengthen the owner's period.
-    policyLock: (stored.layers.owner ?? stored.policy)?.lock,
+    policyDays: (stored.layers.owner ?? stored.policy)?.lock?.days,
     isSuspended,
   };
 }
