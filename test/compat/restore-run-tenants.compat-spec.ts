@@ -349,11 +349,10 @@ await describeWith(requireRestoreTools(), 'RestoreRuns under the chart’s permi
       const { message } = await hosted.plan('refused', { snapshot });
       const [, uid] = /earlier namespace.*adding (\S+) to inheritBackups/.exec(message)!;
       await bed.installController({ inheritBackups: [uid] });
-      const { phase, plan } = await hosted.restore('allowed', { snapshot });
-      expect([phase, plan!.summary]).toEqual([
-        'Complete',
-        expect.stringContaining('an administrator has allowed that'),
-      ]);
+      const warning: unknown = expect.stringContaining('an administrator has allowed that');
+      expect((await hosted.start('allowed', { snapshot })).plan!.summary).toEqual(warning);
+      const { phase, plan } = await hosted.waitUntil('allowed', () => false);
+      expect([phase, plan!.warnings]).toEqual(['Complete', expect.arrayContaining([warning])]);
     });
 
     it('cannot register the earlier name for another team', async () => {

@@ -48,6 +48,7 @@ export interface RunStatus {
   readonly plan?: {
     readonly id: string;
     readonly summary: string;
+    readonly warnings: readonly string[];
     readonly point: { readonly snapshot: string; readonly revision: number };
   };
   readonly steps?: readonly { readonly name: string }[];
