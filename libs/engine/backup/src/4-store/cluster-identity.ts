@@ -110,6 +110,7 @@ export async function isRestoredFrom(
     return 2 * creations.kept > creations.compared && !hasLostMostKeys(newcomer, keys, summary);
   };
   if (wasBumped || isInSharedHistory(earlier.revision, overlap)) return true;
+  if (overlap.sharedRows === 0 && (await hasOtherFirstWrites(cluster, newcomer, earlier))) return false;
   if (
     isSameEtcd
       ? kept >= recreated && !hasLostMostKeys(newcomer, keys, earlier)
@@ -125,6 +126,29 @@ export async function isRestoredFrom(
   if (base === undefined || isSameEtcd) return base !== undefined;
   const baseOverlap = await newcomer.compareRows(base);
   return baseOverlap !== undefined && keepsMostKeysOf(base, toCertainHistory(baseOverlap));
+}
+
+/**
+ * Whether the histories already differ where the oldest key of the earlier snapshot was created. If etcd had compacted that
+ * revision, only an older snapshot with the same key can show it.
+ */
+async function hasOtherFirstWrites(
+  cluster: Cluster,
+  newcomer: Newcomer,
+  earlier: SnapshotSummary,
+): Promise<boolean> {
+  const [hash, createRevision] = earlier.keys?.oldest[0] ?? [];
+  if (createRevision === undefined || earlier.compactRevision < createRevision) return false;
+  const { snapshots } = await listSnapshots([cluster]);
+  const uncompacted = snapshots.findLast(
+    ({ summary }) =>
+      summary.id < earlier.id &&
+      summary.lastUnambiguousId === undefined &&
+      summary.compactRevision < createRevision &&
+      summary.keys?.oldest.some((each) => each[0] === hash && each[1] === createRevision),
+  );
+  const overlap = uncompacted && (await newcomer.compareRows(uncompacted.summary));
+  return overlap?.sharedRows === 0 && (overlap.divergedRevision ?? Infinity) <= createRevision;
 }
 
 /**
