@@ -158,7 +158,8 @@ export async function findLastUnambiguousSnapshotId(
   const unambiguousSnapshot = await readUnambiguousOrEarlier(cluster, lastUnambiguousId, listing);
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
-  const isRestored = unambiguousSnapshot && (await isRestoredFrom(cluster, newSnapshot, unambiguousSnapshot));
+  const isRestored =
+    unambiguousSnapshot && (await isRestoredFrom(cluster, newSnapshot, unambiguousSnapshot, previous));
   // If the last unambiguous snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only
   // if the two share rows.
   const mustCompareWithImportedFile = isRestored === undefined && previous.source === 'file';

@@ -80,11 +80,16 @@ export function mayDescendFromUnreadable(newcomer: Newcomer, earlier: SnapshotSu
   );
 }
 
-/** Like {@link mayDescendFrom}, but requires positive evidence. */
+/**
+ * Like {@link mayDescendFrom}, but requires positive evidence.
+ *
+ * @param ambiguous a later snapshot that does not descend from `earlier`. If it has the same oldest key, creation revisions prove nothing.
+ */
 export async function isRestoredFrom(
   cluster: Cluster,
   newcomer: Newcomer,
   earlier: SnapshotSummary,
+  ambiguous?: SnapshotSummary,
 ): Promise<boolean | undefined> {
   const { keys } = newcomer;
   const hasSameUid = hasSameKubernetesUid(keys, earlier);
@@ -110,7 +115,10 @@ export async function isRestoredFrom(
     return 2 * creations.kept > creations.compared && !hasLostMostKeys(newcomer, keys, summary);
   };
   if (wasBumped || isInSharedHistory(earlier.revision, overlap)) return true;
-  if (overlap.sharedRows === 0 && (await hasOtherFirstWrites(cluster, newcomer, earlier))) return false;
+  if (overlap.sharedRows === 0) {
+    if (ambiguous !== undefined && hasOldestKeyOf(ambiguous, earlier)) return false;
+    if (await hasOtherFirstWrites(cluster, newcomer, earlier)) return false;
+  }
   if (
     isSameEtcd
       ? kept >= recreated && !hasLostMostKeys(newcomer, keys, earlier)
@@ -137,7 +145,7 @@ async function hasOtherFirstWrites(
   newcomer: Newcomer,
   earlier: SnapshotSummary,
 ): Promise<boolean> {
-  const [hash, createRevision] = earlier.keys?.oldest[0] ?? [];
+  const createRevision = earlier.keys?.oldest[0]?.[1];
   if (createRevision === undefined || earlier.compactRevision < createRevision) return false;
   const { snapshots } = await listSnapshots([cluster]);
   const uncompacted = snapshots.findLast(
@@ -145,10 +153,15 @@ async function hasOtherFirstWrites(
       summary.id < earlier.id &&
       summary.lastUnambiguousId === undefined &&
       summary.compactRevision < createRevision &&
-      summary.keys?.oldest.some((each) => each[0] === hash && each[1] === createRevision),
+      hasOldestKeyOf(summary, earlier),
   );
   const overlap = uncompacted && (await newcomer.compareRows(uncompacted.summary));
   return overlap?.sharedRows === 0 && (overlap.divergedRevision ?? Infinity) <= createRevision;
+}
+
+function hasOldestKeyOf({ keys }: SnapshotSummary, other: SnapshotSummary): boolean {
+  const [hash, createRevision] = other.keys?.oldest[0] ?? [];
+  return keys?.oldest.some((each) => each[0] === hash && each[1] === createRevision) ?? false;
 }
 
 /**

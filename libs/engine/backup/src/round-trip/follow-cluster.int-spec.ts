@@ -321,10 +321,10 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     await writer.put('a', value);
     await writer.put('a', 'a later one');
     const expected = isLoss ? compacted.id : undefined;
-    expect([(await backUp()).lastUnambiguousId, (await backUp()).lastUnambiguousId]).toEqual([
-      expected,
-      expected,
-    ]);
+    expect((await backUp()).lastUnambiguousId).toBe(expected);
+    // The verdict stands after the deciding row has been compacted.
+    for (const later of ['1', '2', '3']) await writer.compact(await writer.put('a', later), true);
+    expect((await backUp()).lastUnambiguousId).toBe(expected);
   });
 
   it('takes a full snapshot when a rollback reused the last stored revision', async () => {
