@@ -117,13 +117,16 @@ export async function splitTimelineIntoBranches(
       return piece.connectedAt === undefined
         ? findSnapshotsDivergingFromSegment(cluster, earlierPieces, piece, signal)
         : [];
-    // Skip a segment that a later segment continues, because only the later one needs comparing. If version 0.2 took
+    // A segment that was observed earlier but ends later can match the snapshot's last row by chance, for example if both delete the
+    // same key. All earlier segments are then compared.
+    const isBehindEarlierSegment = earlierPieces.some((each) => isSegment(each) && each.to > piece.revision);
+    // Otherwise skip a segment that a later segment continues, because only the later one needs comparing. If version 0.2 took
     // this snapshot, skip earlier snapshots too, because it compared them without recording that.
     const uncomparedPieces = earlierPieces.filter(
       (each) =>
         getLastRevision(each) > continuedFromRevision &&
         (isSegment(each)
-          ? !segmentEndsWithSuccessor.has(`${each.to} ${each.lastCrc}`)
+          ? isBehindEarlierSegment || !segmentEndsWithSuccessor.has(`${each.to} ${each.lastCrc}`)
           : piece.etcd.linkedRevision !== undefined),
     );
     for (const uncomparedSnapshot of uncomparedSnapshots)
@@ -136,6 +139,7 @@ export async function splitTimelineIntoBranches(
       piece,
       [...uncomparedPieces, ...comparableSnapshots],
       signal,
+      isBehindEarlierSegment ? Infinity : piece.revision,
     );
   };
 
@@ -281,14 +285,15 @@ async function findSnapshotsDivergingFromSegment(
   return divergingSnapshots;
 }
 
-/** Compares other pieces with the rows that a snapshot still has of their revisions. */
+/** Compares the pieces that end before `endRevision` with the rows that a snapshot still has of their revisions. */
 async function findPiecesDivergingFromSnapshot(
   cluster: Cluster,
   snapshot: SnapshotSummary,
   earlier: readonly HistoryPiece[],
   signal: AbortSignal | undefined,
+  endRevision = snapshot.revision,
 ): Promise<HistoryPiece[]> {
-  const comparablePieces = earlier.filter((each) => getLastRevision(each) < snapshot.revision);
+  const comparablePieces = earlier.filter((each) => getLastRevision(each) < endRevision);
   if (comparablePieces.length === 0 || snapshot.encoding !== 'rows' || snapshot.proof === 'mismatch')
     return [];
   const checkpointRevisions = comparablePieces.flatMap((each) => [...listCheckpoints(each).keys()]);
