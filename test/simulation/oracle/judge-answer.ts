@@ -238,8 +238,12 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
     facts.openDataLoss?.era === era + 1 &&
     ofEra.at(-1)?.state === disk.state &&
     lastOfEra?.state === disk.state;
+  // A rollback to the first writes looks like a new installation that repeats them. See limits.md.
+  const isMistakenForDataLoss =
+    !facts.hasDataLoss && facts.hasApparentDataLoss && ofEra.some(({ hasWarned }) => hasWarned === true);
   const isUnambiguous =
     !facts.hasForeignBackup &&
+    !isMistakenForDataLoss &&
     !(facts.hasDataLoss && facts.wasOvertaken(era)) &&
     !facts.isAfterDataLoss(disk.state, era) &&
     (!facts.hasDataLoss || (facts.openDataLoss?.era ?? -1) > era);
