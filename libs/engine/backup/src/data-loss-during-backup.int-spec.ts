@@ -96,4 +96,14 @@ await describeWith(requireEtcd(), 'a data loss while a backup waits for the stor
     const beforeLoss = await finishSlowBackup();
     expect(await backUp()).toMatchObject({ lastUnambiguousId: beforeLoss.id });
   });
+
+  it('is detected by the next backup if the store had only a snapshot of the empty cluster', async () => {
+    await backUp();
+    await etcd.etcdctl(['put', 'first', '1']);
+    const finishSlowBackup = await startSlowBackup({ canList: true });
+    await loseData();
+    await backUp();
+    const beforeLoss = await finishSlowBackup();
+    expect(await backUp()).toMatchObject({ lastUnambiguousId: beforeLoss.id });
+  });
 });

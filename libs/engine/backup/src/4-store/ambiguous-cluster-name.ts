@@ -23,6 +23,7 @@ import {
   mayDescendFromUnreadable,
   type Newcomer,
 } from './cluster-identity.ts';
+import { hasNoUserData } from './row-overlap.ts';
 
 /*
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the
@@ -169,21 +170,25 @@ export async function findLastUnambiguousSnapshotId(
 }
 
 /**
- * Returns an earlier backup that was still running when the first snapshot of a name was stored. The two were never compared, so the
- * next snapshot is compared with both.
+ * Returns an earlier backup that was still running when the first snapshot of a name, or another snapshot of a still empty cluster, was
+ * stored. The two were never compared, so the next snapshot is compared with both.
  */
 export async function findConcurrentFirstBackup(
   cluster: Cluster,
   previous: SnapshotSummary,
   snapshotIds: readonly string[],
 ): Promise<SnapshotSummary | undefined> {
-  if (previous.parent !== undefined || previous.source !== 'cluster' || previous.copiedFrom !== undefined)
-    return undefined;
+  const isFirstOrEmpty =
+    previous.parent === undefined ||
+    (hasNoUserData(previous) &&
+      previous.etcd.linkedRevision === 1 &&
+      previous.lastUnambiguousId === undefined);
+  if (!isFirstOrEmpty || previous.source !== 'cluster' || previous.copiedFrom !== undefined) return undefined;
   const earlierBackup = await findLastNonImportedSnapshot(
     cluster,
     snapshotIds.filter((id) => id < previous.id),
   );
-  return earlierBackup?.parent === undefined ? earlierBackup : undefined;
+  return earlierBackup?.parent === previous.parent ? earlierBackup : undefined;
 }
 
 /** Like {@link findLastUnambiguousSnapshotId}. `previous` began after `concurrentBackup`, so a lower Raft index shows a rollback in between. */
