@@ -188,6 +188,8 @@ export async function findConcurrentFirstBackup(
     cluster,
     snapshotIds.filter((id) => id < previous.id),
   );
+  // An ambiguous snapshot has the same parent as a later `--new-cluster`, although the two did not overlap.
+  if (previous.parent !== undefined && earlierBackup?.lastUnambiguousId !== undefined) return undefined;
   return earlierBackup?.parent === previous.parent ? earlierBackup : undefined;
 }
 
