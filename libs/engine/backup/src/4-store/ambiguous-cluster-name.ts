@@ -188,7 +188,8 @@ export async function findConcurrentFirstBackup(
     cluster,
     snapshotIds.filter((id) => id < previous.id),
   );
-  // An ambiguous snapshot has the same parent as a later `--new-cluster`, although the two did not overlap.
+  // Two backups with the same parent usually ran at the same time. A backup with `--new-cluster` is an exception: it can skip
+  // another cluster's snapshot and use that snapshot's parent.
   if (previous.parent !== undefined && earlierBackup?.lastUnambiguousId !== undefined) return undefined;
   return earlierBackup?.parent === previous.parent ? earlierBackup : undefined;
 }

@@ -83,7 +83,8 @@ export function mayDescendFromUnreadable(newcomer: Newcomer, earlier: SnapshotSu
 /**
  * Like {@link mayDescendFrom}, but requires positive evidence.
  *
- * @param ambiguous a later snapshot that does not descend from `earlier`. If it has the same oldest key, creation revisions prove nothing.
+ * @param ambiguous a snapshot of other data that was taken after `earlier`. If both created their oldest key at the same revision,
+ * the newcomer could have that key from either, so the key does not show a restore.
  */
 export async function isRestoredFrom(
   cluster: Cluster,

@@ -322,7 +322,7 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     await writer.put('a', 'a later one');
     const expected = isLoss ? compacted.id : undefined;
     expect((await backUp()).lastUnambiguousId).toBe(expected);
-    // The verdict stands after the deciding row has been compacted.
+    // The result must stay the same after etcd has compacted the first write, so that a backup can no longer compare it.
     for (const later of ['1', '2', '3']) await writer.compact(await writer.put('a', later), true);
     expect((await backUp()).lastUnambiguousId).toBe(expected);
   });

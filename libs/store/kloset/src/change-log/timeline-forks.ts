@@ -117,10 +117,10 @@ export async function splitTimelineIntoBranches(
       return piece.connectedAt === undefined
         ? findSnapshotsDivergingFromSegment(cluster, earlierPieces, piece, signal)
         : [];
-    // A segment that was observed earlier but ends later can match the snapshot's last row by chance, for example if both delete the
-    // same key. All earlier segments are then compared.
+    // If an earlier segment has a higher revision than this snapshot, etcd may have been rolled back between them. So far only the
+    // snapshot's last row has been compared, and two histories can have the same row there. In that case, compare every earlier segment.
     const isBehindEarlierSegment = earlierPieces.some((each) => isSegment(each) && each.to > piece.revision);
-    // Otherwise skip a segment that a later segment continues, because only the later one needs comparing. If version 0.2 took
+    // In all other cases, it is enough to compare the last segment of each consecutive run. If version 0.2 took
     // this snapshot, skip earlier snapshots too, because it compared them without recording that.
     const uncomparedPieces = earlierPieces.filter(
       (each) =>
@@ -285,7 +285,11 @@ async function findSnapshotsDivergingFromSegment(
   return divergingSnapshots;
 }
 
-/** Compares the pieces that end before `endRevision` with the rows that a snapshot still has of their revisions. */
+/**
+ * Returns the snapshots and segments in `earlier` that have a different row than `snapshot` at the same revision.
+ *
+ * @param endRevision those that reach this revision are not compared
+ */
 async function findPiecesDivergingFromSnapshot(
   cluster: Cluster,
   snapshot: SnapshotSummary,
