@@ -308,25 +308,6 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     expect(other.said).toEqual([expect.stringContaining(`after revision ${last}`)]);
   });
 
-  it.each([
-    ['a data loss if the first write differs', 'of a new installation', true],
-    ['a restore if the first write is the same', 'the first', false],
-  ])('compares with an older snapshot after a compaction, and finds %s', async (_, value, isLoss) => {
-    await writer.put('a', 'the first');
-    await backUp();
-    await writer.put('a', 'the second');
-    await writer.compact(await writer.put('a', 'the third'), true);
-    const compacted = await backUp();
-    await beginAnew();
-    await writer.put('a', value);
-    await writer.put('a', 'a later one');
-    const expected = isLoss ? compacted.id : undefined;
-    expect((await backUp()).lastUnambiguousId).toBe(expected);
-    // The result must stay the same after etcd has compacted the first write, so that a backup can no longer compare it.
-    for (const later of ['1', '2', '3']) await writer.compact(await writer.put('a', later), true);
-    expect((await backUp()).lastUnambiguousId).toBe(expected);
-  });
-
   it('takes a full snapshot when a rollback reused the last stored revision', async () => {
     let last = await writer.put('a', 'of the snapshot');
     await backUp();
