@@ -4,6 +4,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { listRecentSegmentSeries, listRecentSegmentsWithoutRollUp } from '../change-log/list-change-log.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
 import { findChangeLogRetentionStart, SKEW_MS } from '../change-log/segment-header-summaries.ts';
+import { readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { SERIES_MS } from '../format/change-log-names.ts';
 import {
@@ -18,6 +19,7 @@ import {
   parseObjectName,
 } from '../format/object-names.ts';
 import { extendWindowForMassDeletions } from '../change-log/recovery-window.ts';
+import { supersedesEarlierChangeLog } from '../retention/base-snapshots.ts';
 import { type NeededName } from './list-needed-objects.ts';
 import { computeLockSchedule, type LockShare, tryReadLock } from './lock-schedule.ts';
 import { type ClusterLockPlan } from './plan-cluster-locks.ts';
@@ -44,13 +46,13 @@ export async function listNeededSegments(
   signal: AbortSignal | undefined,
 ): Promise<NeededName[]> {
   if (plan.policy.recoveryWindowMs === 0 && !plan.isSuspended) return [];
-  const baseSnapshotTimes = [...plan.objects.keys()]
+  const snapshotIds = [...plan.objects.keys()]
     .map(parseObjectName)
     .filter(({ kind, id }) => kind === 'snapshot' && !plan.releasedIds.has(id) && !isBackdatedId(id))
-    .map(({ id }) => parseIdTime(id));
+    .map(({ id }) => id);
   const window = {
     now,
-    baseSnapshotTimes,
+    baseSnapshotTimes: snapshotIds.map(parseIdTime),
     keepMs: plan.policy.recoveryWindowMs,
     oldestSnapshotTime: undefined,
   };
@@ -59,8 +61,8 @@ export async function listNeededSegments(
     plan.cluster !== undefined && plan.policy.massDeletion.hold > ((days ?? 0) * DAY_MS) / 2
       ? await extendWindowForMassDeletions(plan.cluster, window, plan.policy.massDeletion, signal)
       : window;
-  const sinceMs = plan.isSuspended ? 0 : findChangeLogRetentionStart(baseSnapshotTimes, +now - keepMs);
-  const openSinceMs = findChangeLogRetentionStart(baseSnapshotTimes, +now);
+  const sinceMs = plan.isSuspended ? 0 : await readChangeLogStart(plan, snapshotIds, +now - keepMs);
+  const openSinceMs = await readChangeLogStart(plan, snapshotIds, +now);
   const segments = (await listSegmentsSince(plan, sinceMs, signal)).map((object): Segment => ({
     ...object,
     share: +parseIdTime(object.id) >= openSinceMs ? 'whole' : 'half',
@@ -73,6 +75,21 @@ export async function listNeededSegments(
       withoutMergedSegments(plan, hour, signal),
   );
   return selected.flat().map((info) => ({ name: info.name, info, share: info.share }));
+}
+
+/** Returns the time from which the restore points since `sinceMs` need segments. Without a key, every snapshot counts as a base. */
+async function readChangeLogStart(
+  { cluster }: ClusterLockPlan,
+  snapshotIds: readonly string[],
+  sinceMs: number,
+): Promise<number> {
+  const candidateIds = snapshotIds.filter((id) => +parseIdTime(id) <= sinceMs);
+  while (cluster !== undefined && candidateIds.length > 1) {
+    const summary = await ignoreObjectError(readSummary(cluster, candidateIds.at(-1)!));
+    if (summary !== undefined && supersedesEarlierChangeLog(summary)) break;
+    candidateIds.pop();
+  }
+  return findChangeLogRetentionStart(candidateIds.map(parseIdTime), sinceMs);
 }
 
 async function listSegmentsSince(

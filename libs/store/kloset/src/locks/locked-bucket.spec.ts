@@ -127,6 +127,22 @@ describe('the lock period', () => {
     },
   );
 
+  it('is extended for the change log before a snapshot of another cluster', async () => {
+    await createStore(30);
+    const { summary } = await backUp();
+    const segment = changeLogObjectName(owner.id, await follow());
+    pass(HOUR);
+    await putSnapshot(test, {
+      cluster: 'prod',
+      chunks: [sampleRows(1, 1)],
+      time: now(),
+      change: (parts) => ({ ...parts, summary: { ...parts.summary, lastUnambiguousId: summary.id } }),
+    });
+    pass(20 * DAY);
+    await extendLocks(test.store, { ring: host.ring });
+    expect(lockEnd(segment)).toBeGreaterThanOrEqual(+now() + 30 * DAY);
+  });
+
   it('costs no request for each segment, and no deletion of a locked object is attempted', async () => {
     await createStore(30);
     const { summary } = await backUp();

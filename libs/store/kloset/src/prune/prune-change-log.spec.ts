@@ -52,12 +52,17 @@ const follow = (): Promise<string> =>
     clock.now,
   );
 /** Stores only the record of a snapshot, and returns its id. */
-async function record({ isDamaged = false, compactRevision = 0, clusterId = ETCD } = {}): Promise<string> {
+async function record({
+  isDamaged = false,
+  compactRevision = 0,
+  clusterId = ETCD,
+  lastUnambiguousId = undefined as string | undefined,
+} = {}): Promise<string> {
   const [id, time] = [newTimestampedId(clock.now), clock.now.toISOString()];
   const etcd = { clusterId, members: [], alarms: [] };
   await putRecord(
     cluster,
-    { id, time, cluster: 'prod', revision: main, compactRevision, proof: 'proven', etcd },
+    { id, time, cluster: 'prod', revision: main, compactRevision, proof: 'proven', etcd, lastUnambiguousId },
     isDamaged ? [{ kind: 'chunk', digest: 'a'.repeat(64), size: 100 }] : [],
   );
   return id;
@@ -133,6 +138,22 @@ describe('pruning the change log', () => {
     await record();
     pass(1);
     const lastWrites = await follow();
+    pass(1000);
+    await run();
+    expect(await left()).toEqual([lastWrites]);
+    await record();
+    await run();
+    expect(await left()).toEqual([]);
+  });
+
+  it.each([
+    ['a backup of another cluster', 'a1'],
+    ['a data loss', ETCD],
+  ])('keeps the last writes before %s until the name is unambiguous again', async (_, clusterId) => {
+    const lastUnambiguousId = await record();
+    const lastWrites = await follow();
+    pass(1);
+    await record({ clusterId, lastUnambiguousId });
     pass(1000);
     await run();
     expect(await left()).toEqual([lastWrites]);

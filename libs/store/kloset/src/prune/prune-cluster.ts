@@ -6,7 +6,7 @@ import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { listDeletionListTimes } from '../pending-deletion/deletion-lists.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
-import { canBeBaseSnapshot } from '../retention/base-snapshots.ts';
+import { canBeBaseSnapshot, supersedesEarlierChangeLog } from '../retention/base-snapshots.ts';
 import { type History } from '../retention/snapshot-history.ts';
 import { getDeletionTimings } from '../store/store.ts';
 import { extendWindowForMassDeletions } from '../change-log/recovery-window.ts';
@@ -189,7 +189,9 @@ async function runChangeLogPrune(
   now: Date,
 ): Promise<void> {
   const { dryRun, signal } = run.options;
-  const baseSnapshots = history.present.filter(canBeBaseSnapshot);
+  const baseSnapshots = history.present
+    .filter(canBeBaseSnapshot)
+    .filter(({ summary }, index) => index === 0 || supersedesEarlierChangeLog(summary));
   const snapshotTimes = baseSnapshots.map(({ time }) => time);
   const recoveryWindow = {
     now,

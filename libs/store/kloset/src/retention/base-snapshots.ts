@@ -28,6 +28,14 @@ export function canBeBaseSnapshot({
 }
 
 /**
+ * Whether the change log before a snapshot may expire with the recovery window. A snapshot of another cluster, or one from after a data
+ * loss, does not contain the writes of that log.
+ */
+export function supersedesEarlierChangeLog(summary: SnapshotSummary): boolean {
+  return canBeBaseSnapshot({ summary, retentionRank: 1 }) && summary.lastUnambiguousId === undefined;
+}
+
+/**
  * Finds the snapshots that retention must keep so that the whole change log stays usable: the first one, the
  * first after each gap, rollback or known damage, one per day, and enough to keep each replay within its limit. It also finds a timeline's last snapshot if that
  * has writes that the follower did not store, for example just before etcd lost its data.
