@@ -478,7 +478,7 @@ export {
   getDeletionPolicy,
   listJournalForPolicy,
 } from './policy/read-policy.ts';
-export { ensurePruneFence, hasPruneFence } from './journal/prune-fence.ts';
+export { ensurePruneFence } from './journal/prune-fence.ts';
 export {
   describePolicy,
   formatPolicyChanges,

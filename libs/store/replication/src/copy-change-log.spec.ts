@@ -7,7 +7,6 @@ import {
   putSegment,
   type Store,
   parseIdTime,
-  ensurePruneFence,
 } from '@etcd-kloset/kloset';
 import { joinSegmentsNow } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
@@ -78,22 +77,23 @@ describe('copying the change log', () => {
   });
 
   it.each([
-    ['if the first restore points of the week need them', false],
-    ['to a new target if the cluster has a policy', true],
-  ])('copies segments older than a week %s', async (_, hasPolicy) => {
-    if (hasPolicy) await ensurePruneFence({ store: stores.from, id: plan.cluster });
-    const ids = [await follow(220), await follow(190), await follow(100)];
-    for (const id of ids)
-      await utimes(
-        path.join(stores.test.folder, changeLogObjectName(plan.cluster, id)),
-        parseIdTime(id),
-        parseIdTime(id),
-      );
+    ['gives a new target the whole change log', [], [240, 220, 190, 100]],
+    ['fills the gap since the last copy', [240], [240, 220, 190, 100]],
+    ['copies older segments if the first restore points of the week need them', [100], [190, 100]],
+    ['does not repeat what the target has pruned', [220], [220, 190, 100]],
+  ])('%s', async (_, hoursInTarget: number[], expectedHours) => {
+    for (const hours of [240, 220, 190, 100]) {
+      const name = changeLogObjectName(plan.cluster, await follow(hours));
+      await utimes(path.join(stores.test.folder, name), ago(hours), ago(hours));
+      if (!hoursInTarget.includes(hours)) continue;
+      await stores.to.storage.put(name, await stores.from.storage.get(name));
+      await utimes(path.join(stores.toFolder, name), ago(hours), ago(hours));
+    }
     await copyChangeLog(stores.from, stores.to, {
       ...which,
-      snapshots: [newTimestampedId(ago(230)), newTimestampedId(ago(200))],
+      snapshots: [newTimestampedId(ago(250)), newTimestampedId(ago(200))],
     });
-    expect(await idsIn(stores.to)).toEqual(hasPolicy ? ids : ids.slice(1));
+    expect((await idsIn(stores.to)).map(parseIdTime)).toEqual(expectedHours.map(ago));
   });
 
   it('skips a corrupt segment with a warning', async () => {

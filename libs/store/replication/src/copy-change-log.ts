@@ -5,20 +5,16 @@ import {
   isObjectError,
   changeLogObjectName,
   getIdHourPrefix,
-  isBackdatedId,
   isMergedObjectId,
   listHeaderIndexes,
   getSegmentId,
   withoutSupersededIndexes,
-  KEEP_CHANGE_LOG_MS,
   KlosetStoreError,
   type ListedSegment,
   listSegmentObjects,
   listSegmentsReplacedByRollUps,
-  findChangeLogRetentionStart,
   putObject,
   readEncryptedChangeLogObject,
-  SKEW_MS,
   type Store,
   listSegmentsInObject,
   parseIdTime,
@@ -26,10 +22,9 @@ import {
   parseObjectName,
   readEpochStartTimes,
   wouldBeIgnoredForRevokedKey,
-  hasPruneFence,
 } from '@etcd-kloset/kloset';
-import { type Storage } from '@etcd-kloset/storage';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
+import { createCopyFilter, findChangeLogCopyStart } from './change-log-range.ts';
 
 export interface ChangeLogCopyOptions {
   /** Only counts what would be copied. Default: false. */
@@ -63,7 +58,6 @@ type Place = Parameters<typeof listSegmentsInObject>[0];
  * timestamp when the upload ends.
  */
 const UPLOAD_ALLOWANCE_MS = 60_000;
-const FIRST_COPY_MS = 86_400_000;
 const LIMITS = { atOnce: 8, bytes: 64 * 1024 * 1024, sizeOf: ({ size }: ListedSegment) => size };
 
 /**
@@ -117,18 +111,14 @@ export async function copyChangeLog(
     if (!dryRun) onCopied?.(size);
   };
   try {
-    const listedInTarget = (await hasPruneFence(sourceCluster))
-      ? await listSegmentObjects(targetCluster)
-      : undefined;
-    const windowMs = listedInTarget && estimateRecoveryWindowMs(listedInTarget, await to.storage.now());
-    const copyCutoffTimes = await findChangeLogCopyStart(from.storage, snapshots, windowMs);
-    if (copyCutoffTimes === undefined) return totals;
+    const minIdTimeMs = findChangeLogCopyStart(snapshots);
+    if (minIdTimeMs === undefined) return totals;
     neededObjects = (await listSegmentObjects(sourceCluster)).filter(
-      ({ id, modified }) =>
-        +modified > copyCutoffTimes.modifiedAfterMs && +parseIdTime(id) >= copyCutoffTimes.minIdTimeMs,
+      ({ id }) => +parseIdTime(id) >= minIdTimeMs,
     );
     if (neededObjects.length === 0) return totals;
-    const targetSegments = listedInTarget ?? (await listSegmentObjects(targetCluster));
+    const targetSegments = await listSegmentObjects(targetCluster);
+    neededObjects = neededObjects.filter(await createCopyFilter(to.storage, snapshots, targetSegments));
     const idsInTarget = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
     const missingObjects = neededObjects.filter(({ id }) => !idsInTarget.has(id));
     if (missingObjects.length > 0) keyEpochStarts = await readKeyEpochStarts(sourceCluster.store);
@@ -157,7 +147,7 @@ export async function copyChangeLog(
       LIMITS,
       copyObject,
     );
-    if (!dryRun) await copyHeaderIndexes(sourceCluster, targetCluster, copyCutoffTimes.minIdTimeMs);
+    if (!dryRun) await copyHeaderIndexes(sourceCluster, targetCluster, minIdTimeMs);
     // A skipped object is no loss if it was signed again with the new key, because the target has that newer object
     // with the same segments.
     const segmentIdsUnderValidKey = new Set(
@@ -187,16 +177,6 @@ export async function copyChangeLog(
     if (neededObjects.length > 0) totals.isIncomplete = true;
   }
   return totals;
-}
-
-/**
- * A copy without a key cannot read the policy. A new target therefore gets the whole change log that the source has kept,
- * also if the first copy is interrupted. Later copies go back to the target's oldest segment, and at least a week, so
- * that they do not repeat what the target has pruned.
- */
-function estimateRecoveryWindowMs(inTarget: readonly ListedSegment[], now: Date): number {
-  if (inTarget.every(({ modified }) => +now - +modified < FIRST_COPY_MS)) return Infinity;
-  return inTarget.reduce((longest, { id }) => Math.max(longest, +now - +parseIdTime(id)), KEEP_CHANGE_LOG_MS);
 }
 
 /** An index only saves requests, so one that is unreadable or that the target would ignore is left out without a warning. */
@@ -251,28 +231,4 @@ async function listSegmentIdsInMergedObjects(
     listSegmentsInObject(place, object),
   );
   return segmentLists.flat().map(({ id }) => id);
-}
-
-/**
- * Determines where a copy of the change log starts: at the segments that the recovery window needs,
- * but not before the target's oldest snapshot.
- *
- * @param snapshots the snapshot ids in the target
- * @returns the start time by the store's clock and by segment id, or undefined if there is no snapshot
- */
-export async function findChangeLogCopyStart(
-  source: Storage,
-  snapshots: readonly string[],
-  recoveryWindowMs = KEEP_CHANGE_LOG_MS,
-): Promise<{ readonly modifiedAfterMs: number; readonly minIdTimeMs: number } | undefined> {
-  const snapshotTimes = snapshots
-    .filter((id) => !isBackdatedId(id))
-    .sort()
-    .map(parseIdTime);
-  if (snapshotTimes.length === 0) return undefined;
-  const now = await source.now().catch(() => new Date());
-  return {
-    modifiedAfterMs: findChangeLogRetentionStart(snapshotTimes, +now - recoveryWindowMs),
-    minIdTimeMs: +snapshotTimes[0]! - SKEW_MS,
-  };
 }

@@ -20,7 +20,8 @@ import {
   readPolicy,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
-import { type ChangeLogCopy, type ChangeLogCopyOptions, findChangeLogCopyStart } from './copy-change-log.ts';
+import { createCopyFilter, findChangeLogCopyStart } from './change-log-range.ts';
+import { type ChangeLogCopy, type ChangeLogCopyOptions } from './copy-change-log.ts';
 
 const LIMITS = {
   atOnce: 4,
@@ -46,23 +47,26 @@ export async function reencryptChangeLog(
 ): Promise<ChangeLogCopy> {
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
   const { policy } = await readPolicy(from);
-  const copyCutoffTimes = await findChangeLogCopyStart(
-    from.store.storage,
-    snapshots,
-    policy?.recoveryWindowMs,
-  );
-  if (copyCutoffTimes === undefined) return totals;
+  const minIdTimeMs = findChangeLogCopyStart(snapshots);
+  if (minIdTimeMs === undefined) return totals;
   const [sourceCluster, targetCluster] = [abortableCluster(from, signal), abortableCluster(to, signal)];
   const reportCorruption = (id: string): void => {
     warn?.(`part of the change log was not copied: ${id} is corrupt`);
     totals.isIncomplete = true;
   };
   try {
-    const segmentIdsInTarget = new Set((await listSegments(targetCluster)).map(({ id }) => id));
+    const targetSegments = await listSegments(targetCluster);
+    const isNeeded = await createCopyFilter(
+      to.store.storage,
+      snapshots,
+      targetSegments,
+      policy?.recoveryWindowMs,
+    );
+    const segmentIdsInTarget = new Set(targetSegments.map(({ id }) => id));
     const segmentsWithCorruptRows: StoredSegment[] = [];
     const copySegment = async (segmentHeader: StoredSegment): Promise<void> => {
       if (
-        +segmentHeader.arrived <= copyCutoffTimes.modifiedAfterMs ||
+        !isNeeded({ id: segmentHeader.id, modified: segmentHeader.arrived }) ||
         segmentIdsInTarget.has(segmentHeader.id)
       )
         return;
@@ -88,7 +92,7 @@ export async function reencryptChangeLog(
       if (!dryRun) onCopied?.(chunk.length);
     };
     await forEachConcurrently(
-      readSegmentHeaders(sourceCluster, new Date(copyCutoffTimes.minIdTimeMs), signal, ({ id, reason }) =>
+      readSegmentHeaders(sourceCluster, new Date(minIdTimeMs), signal, ({ id, reason }) =>
         reason === 'corrupt'
           ? reportCorruption(id)
           : warn?.(`part of the change log was not copied: ${id} was written with a revoked key`),

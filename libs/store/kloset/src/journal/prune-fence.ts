@@ -16,7 +16,7 @@ export async function ensurePruneFence(cluster: Pick<Cluster, 'store' | 'id'>): 
   if (!(await hasPruneFence(cluster))) await cluster.store.storage.put(pruneFenceName(cluster.id), CONTENT);
 }
 
-export async function hasPruneFence({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<boolean> {
+async function hasPruneFence({ store, id }: Pick<Cluster, 'store' | 'id'>): Promise<boolean> {
   return (await store.storage.stat(pruneFenceName(id))) !== undefined;
 }
 

@@ -11,6 +11,7 @@ export interface CopiedStores {
   readonly test: TestStore;
   readonly from: Store;
   readonly to: Store;
+  readonly toFolder: string;
   remove(): Promise<void>;
 }
 
@@ -23,6 +24,7 @@ export async function makeCopiedStores(): Promise<CopiedStores> {
     test,
     from: test.cluster.store,
     to: store,
+    toFolder: folder,
     async remove() {
       await test.remove();
       await storage.close();

@@ -1,0 +1,56 @@
+/* Selects the part of a change log that a copy transfers. */
+import {
+  findChangeLogRetentionStart,
+  isBackdatedId,
+  KEEP_CHANGE_LOG_MS,
+  type ListedSegment,
+  parseIdTime,
+  SKEW_MS,
+} from '@etcd-kloset/kloset';
+import { type Storage } from '@etcd-kloset/storage';
+
+type DatedSegment = Pick<ListedSegment, 'id' | 'modified'>;
+
+/** A target counts as new for this long, so that a second attempt completes an interrupted first copy. */
+const FIRST_COPY_MS = 86_400_000;
+
+/**
+ * A segment from before the target's oldest snapshot would have no base there.
+ *
+ * @param snapshots the snapshot ids in the target
+ * @returns the earliest time of a segment id, or undefined if there is no snapshot
+ */
+export function findChangeLogCopyStart(snapshots: readonly string[]): number | undefined {
+  const [oldestTime] = listSnapshotTimes(snapshots);
+  return oldestTime && +oldestTime - SKEW_MS;
+}
+
+/**
+ * Returns a predicate for the segments that the target should have. Ids do not show which snapshot is a usable base, so a new target
+ * gets all that the source has kept. Later copies go back to the target's oldest segment, and at least cover the recovery window. They
+ * do not repeat what the target has pruned.
+ *
+ * @param snapshots the snapshot ids in the target
+ */
+export async function createCopyFilter(
+  target: Storage,
+  snapshots: readonly string[],
+  inTarget: readonly DatedSegment[],
+  recoveryWindowMs = KEEP_CHANGE_LOG_MS,
+): Promise<(segment: DatedSegment) => boolean> {
+  const nowMs = +(await target.now());
+  if (inTarget.every(({ modified }) => nowMs - +modified < FIRST_COPY_MS)) return () => true;
+  const oldestMs = inTarget.reduce((oldest, { id }) => Math.min(oldest, +parseIdTime(id)), Infinity);
+  const retentionStartMs = findChangeLogRetentionStart(
+    listSnapshotTimes(snapshots),
+    nowMs - recoveryWindowMs,
+  );
+  return ({ id, modified }) => +parseIdTime(id) >= oldestMs || +modified > retentionStartMs;
+}
+
+function listSnapshotTimes(snapshots: readonly string[]): Date[] {
+  return snapshots
+    .filter((id) => !isBackdatedId(id))
+    .sort()
+    .map(parseIdTime);
+}
