@@ -31,7 +31,18 @@ export function replaceModules(fault?: Fault): void {
       if (loaded.format !== 'module-typescript') return loaded;
       const original = Buffer.from(loaded.source as Uint8Array).toString();
       const source = fault !== undefined && url.endsWith(fault.file) ? applyFault(fault, original) : original;
-      return { ...loaded, source: speedUpModule(url.slice(url.lastIndexOf('/libs/')), source) };
+      const path = url.slice(url.lastIndexOf('/libs/'));
+      return { ...loaded, source: separateMemoryBudgets(path, speedUpModule(path, source)) };
     },
   });
+}
+
+/** Simulated processes share their modules, so a paused follower could otherwise hold the memory budget of all the others. */
+function separateMemoryBudgets(path: string, source: string): string {
+  if (path !== '/libs/store/kloset/src/store/read-object.ts') return source;
+  const schedulerUrl = new URL('scheduler.ts', import.meta.url).href;
+  return `${source}
+    import { scheduler } from '${schedulerUrl}';
+    const withSharedBudget = withMemoryBudget;
+    withMemoryBudget = (url, ...rest) => withSharedBudget(url + ' ' + scheduler.process.id, ...rest);`;
 }

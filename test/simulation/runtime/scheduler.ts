@@ -11,7 +11,10 @@ const MAX_TURNS = 1_000_000;
 
 export const START_MS = Date.parse('2031-03-01T00:00:00Z');
 
+let processCount = 0;
+
 export class SimulatedProcess {
+  readonly id: number = processCount++;
   /** How far the wall clock is ahead of the true time. */
   clockErrorMs = 0;
   /** How long the monotonic clock has stood still, as it does in a saved virtual machine. */
