@@ -175,8 +175,10 @@ function describeSnapshot(
     isFirst: !world.inventory
       .list(world.stores.primary)
       .some(
-        ({ kind, isIntact, observedAt }) =>
-          kind === 'snapshot' && isIntact && (file !== undefined || observedAt < at),
+        ({ kind, isIntact, observedAt, storedAt }) =>
+          kind === 'snapshot' &&
+          isIntact &&
+          (file === undefined ? observedAt < at : storedAt! < writer.startedAt),
       ),
     hasWarned: lastUnambiguousId !== undefined,
     startedAt: writer.startedAt,

@@ -1,4 +1,11 @@
-import { isAncestorOrSelf, type Period, type State, stateAt, statesAfter } from '../model/etcd-model.ts';
+import {
+  isAncestorOrSelf,
+  type Period,
+  type Row,
+  type State,
+  stateAt,
+  statesAfter,
+} from '../model/etcd-model.ts';
 import { type SimulatedStore, type World } from '../world.ts';
 import { findRestorableStates, type StoredPiece, type Piece } from './inventory.ts';
 
@@ -188,6 +195,7 @@ export class StoreFacts {
     const couldBeDetected = first.storedAt! < decidingBackup.listedAt!;
     return isFirstLoss &&
       couldBeDetected &&
+      !mayHaveOnlyExpired(before.state, latest.state) &&
       hasLostData(original.state, latest.state) &&
       latest.era === this.newest!.era &&
       hasLostData(before.state, latest.state)
@@ -226,6 +234,16 @@ export class StoreFacts {
 function hasLostData(earlier: State, later: State): boolean {
   const first = statesAfter(earlier, 1).find(hasData);
   return first !== undefined && !isAncestorOrSelf(first, later);
+}
+
+/** Whether a restore with a revision bump removed only transient keys. `recover` leaves the same data when it ends leases. See limits.md. */
+function mayHaveOnlyExpired(earlier: State, later: State): boolean {
+  const isTransient = ({ userKey, lease }: Row): boolean =>
+    lease !== 0 || userKey.startsWith('/registry/leases/');
+  return (
+    (later.keys.get('')?.revision ?? 0) > earlier.revision &&
+    [...earlier.keys.values()].every((row) => row.userKey === '' || isTransient(row))
+  );
 }
 
 /** Whether a snapshot after a rollback has no key in any version that was stored before it. That looks exactly like a data loss. */

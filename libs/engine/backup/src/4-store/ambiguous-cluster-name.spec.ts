@@ -316,6 +316,24 @@ describe('a name stays unambiguous', () => {
     expect((await backUp('a', rows('prod', 10, 215))).lastUnambiguousId).toBeUndefined();
   });
 
+  it.each([
+    ['after a recovery has ended the leases of all keys', 1n, [BUMP], false],
+    ['only if the removed keys had leases', 0n, [BUMP], true],
+    ['only if a revision bump shows that recovery', 1n, [], true],
+  ])('%s', async (_, lease, writes, isLoss) => {
+    const live = (revision: number): Backup => ({
+      ...ON_PROD_HOST,
+      readClusterRevision: () => Promise.resolve(revision),
+    });
+    const locks = await backUp(
+      'a',
+      rows('lock', 10, 12).map((each) => ({ ...each, lease })),
+      live(11),
+    );
+    const { lastUnambiguousId } = await backUp('restored', writes, live(writes[0]?.main ?? 1));
+    expect(lastUnambiguousId).toBe(isLoss ? locks.id : undefined);
+  });
+
   it('when all its rows have been rewritten and compacted since', async () => {
     // The test file is compacted up to revision 4.
     await backUp('a', rows('prod', 2, 4));
