@@ -19,6 +19,12 @@ describe('the simulation of histories', () => {
     ).toMatch(/^10 histories, 0 failed/m);
   });
 
+  it("mixes no histories if a paused follower's undone segments share a row with a later snapshot", async () => {
+    expect(await runSimulation(['--seed', '1748111998', '--histories', '1', '--shrink', '0'])).toMatch(
+      /^1 histories, 0 failed/m,
+    );
+  });
+
   it('repeats a history exactly from its seed, whatever ran before it', async () => {
     const readLastLog = async (seed: number, histories: number): Promise<string | undefined> => {
       const output = await runSimulation(['--seed', String(seed), '--histories', String(histories), '--log']);
