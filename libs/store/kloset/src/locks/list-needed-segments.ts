@@ -19,7 +19,7 @@ import {
   parseObjectName,
 } from '../format/object-names.ts';
 import { extendWindowForMassDeletions } from '../change-log/recovery-window.ts';
-import { supersedesEarlierChangeLog } from '../retention/base-snapshots.ts';
+import { findLastSupersedingId } from '../retention/base-snapshots.ts';
 import { type NeededName } from './list-needed-objects.ts';
 import { computeLockSchedule, type LockShare, tryReadLock } from './lock-schedule.ts';
 import { type ClusterLockPlan } from './plan-cluster-locks.ts';
@@ -84,12 +84,12 @@ async function readChangeLogStart(
   sinceMs: number,
 ): Promise<number> {
   const candidateIds = snapshotIds.filter((id) => +parseIdTime(id) <= sinceMs);
-  while (cluster !== undefined && candidateIds.length > 1) {
-    const summary = await ignoreObjectError(readSummary(cluster, candidateIds.at(-1)!));
-    if (summary !== undefined && supersedesEarlierChangeLog(summary)) break;
-    candidateIds.pop();
-  }
-  return findChangeLogRetentionStart(candidateIds.map(parseIdTime), sinceMs);
+  const baseId =
+    cluster === undefined
+      ? candidateIds.at(-1)
+      : ((await findLastSupersedingId(candidateIds, (id) => ignoreObjectError(readSummary(cluster, id)))) ??
+        candidateIds[0]);
+  return findChangeLogRetentionStart(baseId === undefined ? [] : [parseIdTime(baseId)], sinceMs);
 }
 
 async function listSegmentsSince(

@@ -119,6 +119,21 @@ describe('pruning the change log', () => {
     expect(await left()).toEqual(segments);
   });
 
+  it("keeps the base of the owner's recovery window if another cluster's snapshot follows it", async () => {
+    const host = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
+    await recordPolicy(cluster, { ...DEFAULT_POLICY, retention: { last: 1 } });
+    const base = await record({ compactRevision: main });
+    await follow();
+    pass(1);
+    await record({ clusterId: 'a1', lastUnambiguousId: base });
+    pass(200);
+    await follow();
+    pass(1);
+    await record({ compactRevision: main });
+    await putMarkerUnlessValidExists(host, 'forgotten', base, {}, clock.now);
+    expect((await run({ dryRun: true })).kept).toContainEqual({ snapshot: base, reasons: ['policy'] });
+  });
+
   it('removes the empty folder of a series that has ended', async () => {
     await record();
     const folder = path.join(test.folder, changeLogObjectName(cluster.id, RECENT_FOLDER));

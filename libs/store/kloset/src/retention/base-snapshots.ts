@@ -35,6 +35,18 @@ export function supersedesEarlierChangeLog(summary: SnapshotSummary): boolean {
   return canBeBaseSnapshot({ summary, retentionRank: 1 }) && summary.lastUnambiguousId === undefined;
 }
 
+/** Returns the last of these snapshots that supersedes the change log before it. */
+export async function findLastSupersedingId(
+  oldestFirst: readonly string[],
+  readSummary: (id: string) => Promise<SnapshotSummary | undefined>,
+): Promise<string | undefined> {
+  for (const id of oldestFirst.toReversed()) {
+    const summary = await readSummary(id);
+    if (summary !== undefined && supersedesEarlierChangeLog(summary)) return id;
+  }
+  return undefined;
+}
+
 /**
  * Finds the snapshots that retention must keep so that the whole change log stays usable: the first one, the
  * first after each gap, rollback or known damage, one per day, and enough to keep each replay within its limit. It also finds a timeline's last snapshot if that

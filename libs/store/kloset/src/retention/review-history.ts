@@ -41,7 +41,7 @@ import {
   type PolicyViolation,
   selectSnapshotsOfNewCluster,
 } from './violations.ts';
-import { canBeBaseSnapshot, findRequiredBaseSnapshots } from './base-snapshots.ts';
+import { canBeBaseSnapshot, findLastSupersedingId, findRequiredBaseSnapshots } from './base-snapshots.ts';
 
 export interface HistoryReview {
   readonly stored: StoredPolicy;
@@ -229,17 +229,22 @@ async function findForgottenBases(
   const { recoveryWindowMs, lock } = stored.layers.owner!;
   const forgotten = new Set(forgottenIds);
   const windowStartMs = +(withoutFutureDates(records).at(-1)?.time ?? 0) - recoveryWindowMs;
-  const firstBase = records.findLast(({ id, time }) => +time <= windowStartMs && !forgotten.has(id));
-  const candidateIds = forgottenIds.filter((id) => id > (firstBase?.id ?? ''));
   const findDecision = (id: string) =>
     entriesBySnapshot.get(id)?.findLast(({ body }) => body.action === 'forget');
   // Reading the change log takes many requests. A lock that outlasts the window keeps its base snapshots anyway.
   const isAtRisk = isForRemoval && (lock?.days ?? 0) * DAY_MS < recoveryWindowMs + 2 * DAY_MS;
-  if (!candidateIds.some((id) => isAtRisk || findDecision(id) !== undefined))
-    return { ids: [], violations: [] };
+  const candidateIds = forgottenIds.filter((id) => isAtRisk || findDecision(id) !== undefined);
+  if (candidateIds.length === 0) return { ids: [], violations: [] };
+  const keptBeforeWindow = records.filter(({ id, time }) => +time <= windowStartMs && !forgotten.has(id));
+  const firstBaseId =
+    (await findLastSupersedingId(
+      keptBeforeWindow.map(({ id }) => id),
+      evidence.readSummary,
+    )) ?? '';
+  if (candidateIds.every((id) => id < firstBaseId)) return { ids: [], violations: [] };
   const summaries = await readSummaries(
     evidence,
-    records.filter(({ id }) => id >= (firstBase?.id ?? '')),
+    records.filter(({ id }) => id >= firstBaseId),
   );
   const ids = [
     ...(await findRequiredBaseSnapshots(
