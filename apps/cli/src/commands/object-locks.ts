@@ -22,7 +22,8 @@ export const locksList = defineCommand({
   name: 'locks list',
   about: 'show when the object locks that protect the snapshots expire',
   details: `With a key, it accepts a cluster's name and skips forgotten snapshots, as \`locks extend\` does.
-Needs the permissions s3:ListBucket, s3:GetObject and s3:GetObjectRetention.
+Needs the permissions s3:ListBucket, s3:GetObject, s3:GetObjectRetention, s3:GetObjectLegalHold,
+s3:GetBucketObjectLockConfiguration and s3:GetBucketVersioning.
 The exit code is 1 if an object that a snapshot needs is unlocked or missing.`,
   arguments: [],
   options: locksListOptions,
@@ -54,8 +55,8 @@ export const locksExtend = defineCommand({
 window for at least half of it. Run it daily. It is safe to run at any time. With a maintenance key, the locks of forgotten snapshots are left to
 expire. Without a key, their locks are extended too.
 
-Needs the permissions s3:ListBucket, s3:ListBucketVersions, s3:GetObject, s3:GetObjectRetention and
-s3:PutObjectRetention. The exit code is 1 if an object could not be locked or is missing.`,
+Needs the permissions of \`locks list\`, and s3:PutObjectRetention, s3:ListBucketVersions and
+s3:GetObjectVersion. The exit code is 1 if an object could not be locked or is missing.`,
   arguments: [],
   options: locksExtendOptions,
   examples: [
