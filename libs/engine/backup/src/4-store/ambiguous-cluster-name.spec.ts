@@ -242,6 +242,16 @@ describe('a data loss', () => {
     expect((await backUp('a', rows('new', 10, 150))).lastUnambiguousId).toBe(prod.id);
   });
 
+  it.each([
+    ['stays open after most of the first writes were repeated', rows('prod', 10, 25), true],
+    ['stays open if other writes follow those', [...rows('prod', 10, 25), ...rows('new', 25, 40)], true],
+    ['ends with a restore to an earlier revision that has a bump', [...rows('prod', 10, 25), BUMP], false],
+  ])('%s', async (_, writes, isOpen) => {
+    const prod = await backUp('a', rows('prod', 10, 30));
+    await backUp('a', []);
+    expect((await backUp('a', writes)).lastUnambiguousId).toBe(isOpen ? prod.id : undefined);
+  });
+
   it('is not accepted by the second backup after a week without any', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('a', rows('new', 2, 8), { minutesLater: 8 * 24 * 60 });

@@ -116,6 +116,9 @@ export async function isRestoredFrom(
     return 2 * creations.kept > creations.compared && !hasLostMostKeys(newcomer, keys, summary);
   };
   if (wasBumped || isInSharedHistory(earlier.revision, overlap)) return true;
+  // After a data loss, an application may repeat many of its first writes. Without a bump, only the whole earlier history ends the loss.
+  const isAfterLoss = isSameEtcd && ambiguous !== undefined && sharesClusterIdOrPeerUrl(ambiguous, newcomer);
+  if (isAfterLoss && (overlap.hasDiverged || newcomer.revision < earlier.revision)) return false;
   if (overlap.sharedRows === 0) {
     if (ambiguous !== undefined && hasOldestKeyOf(ambiguous, earlier)) return false;
     if (await hasOtherFirstWrites(cluster, newcomer, earlier)) return false;
