@@ -136,13 +136,14 @@ function isAnnouncedImport(
   answer: Restored,
 ): boolean {
   // If the cluster has never stored a write, nothing can show that a file is from another one. See limits.md.
-  const isOnlyData =
-    time === 'now' &&
-    [...world.inventory.pieces.values()].every(({ isForeign, state }) => isForeign || state.revision === 1);
-  if (time !== undefined && !isOnlyData) return false;
+  const isOnlyData = (importedAt: number): boolean =>
+    [...pieces, ...world.inventory.pieces.values().filter(({ storedAt }) => storedAt! < importedAt)].every(
+      ({ isForeign, state }) => isForeign || state.revision === 1,
+    );
   return pieces.some(
-    ({ id, kind, state }) =>
+    ({ id, kind, state, storedAt }) =>
       kind === 'import' &&
+      (time === undefined || (time === 'now' && isOnlyData(storedAt!))) &&
       answer.states.includes(stateAt(state, revision ?? Infinity)) &&
       answer.warnings.some((each) => FROM_IMPORT.test(each) && each.includes(id)),
   );
