@@ -105,10 +105,10 @@ export async function requireUnambiguousLatest({
     (otherSummary?.keys?.live ?? otherSummary?.rows.total ?? 0)
       ? [lastUnambiguousId, id]
       : [id, lastUnambiguousId];
-  // If the other snapshot is imported or unreadable, its source etcd is unknown, so the message also names data loss as
+  // If either snapshot is imported or unreadable, its source etcd is unknown, so the message also names data loss as
   // a possible cause.
   const message =
-    otherSummary?.source === 'cluster'
+    summary.source === 'cluster' && otherSummary?.source === 'cluster'
       ? `${summary.cluster} may refer to two clusters: the latest snapshot is ${describeSnapshotOrigin(summary)}, and the last one of the other cluster is ${otherSnapshotDescription}`
       : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${otherSnapshotDescription}`;
   throw new KlosetStoreError('snapshot.ambiguous', message, {
