@@ -137,9 +137,10 @@ function isAnnouncedImport(
 ): boolean {
   // If the cluster has never stored a write, nothing can show that a file is from another one. See limits.md.
   const isOnlyData = (importedAt: number): boolean =>
-    [...pieces, ...world.inventory.pieces.values().filter(({ storedAt }) => storedAt! < importedAt)].every(
-      ({ isForeign, state }) => isForeign || state.revision === 1,
-    );
+    [
+      ...pieces,
+      ...[...world.inventory.pieces.values()].filter(({ storedAt }) => storedAt! < importedAt),
+    ].every(({ isForeign, state }) => isForeign || state.revision === 1);
   return pieces.some(
     ({ id, kind, state, storedAt }) =>
       kind === 'import' &&
