@@ -85,7 +85,7 @@ export function startContinuousBackup(
 
   let lastGapEmitPromise: Promise<unknown> = Promise.resolve();
   const reportGap = ({ after: revisionBeforeGap, reason }: ChangeLogGap): void => {
-    log.warn('The change log has a gap. A full backup will be taken.', {
+    log.warn('The change log has a gap.', {
       ...logFields,
       after: revisionBeforeGap,
       reason,

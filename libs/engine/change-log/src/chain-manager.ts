@@ -74,6 +74,11 @@ export class ChainManager {
       resumePoint && (await this.#compareResumePointWithEtcd(client, resumePoint));
     if (resumedRevisionsOrBreak instanceof RecentRevisions) {
       if (this.break?.cause === 'rollback') onGap?.({ after: this.break.after, reason: this.break.reason });
+      else if (resumePoint!.revisionBeforeGap !== undefined)
+        onGap?.({
+          after: resumePoint!.revisionBeforeGap,
+          reason: `The change log ends at revision ${resumePoint!.revisionBeforeGap}, and the next snapshot lacks the changes that followed.`,
+        });
       logNote?.(`resuming continuous backup after revision ${resumedRevisionsOrBreak.revision}`);
       return this.#startChain(
         etcdClusterId,

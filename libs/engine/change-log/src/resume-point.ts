@@ -1,6 +1,7 @@
 import {
   type Cluster,
   findLatestEligibleSnapshot,
+  getSnapshotRevisionSpan,
   hashOfRow,
   ignoreObjectError,
   isSnapshotDamaged,
@@ -28,6 +29,8 @@ export interface ResumePoint extends HistoryTail {
   readonly matchesHash: ((row: WatchedRow) => boolean) | undefined;
   /** The end of the stored history, if it is later than the resume point. That happens after a segment was lost. */
   readonly beyond: HistoryEnd | undefined;
+  /** Set if the change log ended shortly before the snapshot, and the snapshot lacks the revisions in between. */
+  readonly revisionBeforeGap: number | undefined;
 }
 
 /**
@@ -59,11 +62,10 @@ export async function findResumePoint(
   const { summary, snapshotMap } = snapshot;
   const corruptDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   if (await isSnapshotDamaged(cluster, listing, corruptDigests, summary.id)) return undefined;
-  const { segments, retractedBy: retractionId } = planReplay(
-    summary,
-    Infinity,
-    await readSegmentsAfterSnapshot(cluster, summary),
-  );
+  const recentSegments = await readSegmentsAfterSnapshot(cluster, summary);
+  const { segments, retractedBy: retractionId } = planReplay(summary, Infinity, recentSegments);
+  const lastLoggedRevision = recentSegments.reduce((last, { to }) => Math.max(last, to), 0);
+  const hasGap = lastLoggedRevision > 0 && lastLoggedRevision < getSnapshotRevisionSpan(summary).after;
   const timelineNumber = summary.etcd.timeline ?? segments.at(-1)?.timeline ?? 1;
   const historyEnd = await readHistoryEnd(cluster, summary, [], undefined);
   if (retractionId !== undefined || historyEnd?.timeline !== timelineNumber) return undefined;
@@ -93,6 +95,7 @@ export async function findResumePoint(
           Buffer.concat([key, value]),
         ) === lastRowHashAndEpoch.hash),
     beyond: historyEnd.revision > historyTail.revision ? historyEnd : undefined,
+    revisionBeforeGap: hasGap ? lastLoggedRevision : undefined,
   };
 }
 

@@ -273,6 +273,27 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
     expect(other.said.join('\n')).toMatch(/compacted.* Taking a full snapshot/);
   });
 
+  it.each([
+    ['a gap if a backup was taken after the compaction', '3', true],
+    ['no gap if that backup still has all changes', '2', false],
+  ])('resumes from a later snapshot, and reports %s', async (_, compactedValue, hasGap) => {
+    await backUp();
+    const one = follow();
+    const logged = await writer.put('a', '1');
+    await untilReached(logged);
+    await one.stop();
+    for (const value of ['2', '3', '4']) {
+      const revision = await writer.put('a', value);
+      if (value === compactedValue) await writer.compact(revision, true);
+    }
+    await backUp();
+    const gaps: ChangeLogGap[] = [];
+    const { said } = follow({ onGap: (gap) => gaps.push(gap) });
+    await until(() => said.length > 0, 'it begins');
+    expect(said[0]).toContain('resuming');
+    expect(gaps.map(({ after }) => after)).toEqual(hasGap ? [Number(logged)] : []);
+  });
+
   it('takes a full snapshot if the store has only an empty cluster, and etcd compacted its first writes', async () => {
     await backUp();
     await writer.put('a', '1');
