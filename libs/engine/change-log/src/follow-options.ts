@@ -45,7 +45,7 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   /** Called for each segment that was stored. */
   readonly onPut?:
     ((cluster: Cluster, id: string, activity?: readonly SegmentActivity[]) => void) | undefined;
-  /** Called when the follower has missed writes. It then takes a full snapshot, unless the store already has a later one. */
+  /** Called when the follower has missed writes. It then resumes from a snapshot that was taken after those writes, or takes one. */
   readonly onGap?: ((gap: ChangeLogGap) => void) | undefined;
   /**
    * The memory budget for buffered changes, shared by all clusters that this process follows. Default: 64 MiB for this

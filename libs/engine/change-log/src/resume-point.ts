@@ -29,7 +29,10 @@ export interface ResumePoint extends HistoryTail {
   readonly matchesHash: ((row: WatchedRow) => boolean) | undefined;
   /** The end of the stored history, if it is later than the resume point. That happens after a segment was lost. */
   readonly beyond: HistoryEnd | undefined;
-  /** Set if the change log ended shortly before the snapshot, and the snapshot lacks the revisions in between. */
+  /**
+   * The last revision of the change log, if the revisions after it are neither in the log nor in the latest snapshot. The gap is found
+   * only if the log's last segment was stored at most five minutes before that snapshot.
+   */
   readonly revisionBeforeGap: number | undefined;
 }
 

@@ -11,11 +11,15 @@ import { type Storage } from '@etcd-kloset/storage';
 
 type DatedSegment = Pick<ListedSegment, 'id' | 'modified'>;
 
-/** A target counts as new for this long, so that a second attempt completes an interrupted first copy. */
+/**
+ * A target gets the source's whole change log until one of its own segments is this old. If the first copy is interrupted, a retry
+ * therefore still transfers the rest.
+ */
 const FIRST_COPY_MS = 86_400_000;
 
 /**
- * A segment from before the target's oldest snapshot would have no base there.
+ * Returns the time at which a copy of the change log starts. Earlier segments are useless in the target, because it has no snapshot to
+ * replay them on.
  *
  * @param snapshots the snapshot ids in the target
  * @returns the earliest time of a segment id, or undefined if there is no snapshot

@@ -116,7 +116,8 @@ export async function isRestoredFrom(
     return 2 * creations.kept > creations.compared && !hasLostMostKeys(newcomer, keys, summary);
   };
   if (wasBumped || isInSharedHistory(earlier.revision, overlap)) return true;
-  // After a data loss, an application may repeat many of its first writes. Without a bump, only the whole earlier history ends the loss.
+  // After a data loss, an application may repeat many of its first writes, which looks like a restore to an early revision. Without a
+  // revision bump, the cluster therefore counts as restored only if it has reached the earlier snapshot's revision with the same rows.
   const isAfterLoss = isSameEtcd && ambiguous !== undefined && sharesClusterIdOrPeerUrl(ambiguous, newcomer);
   if (isAfterLoss && (overlap.hasDiverged || newcomer.revision < earlier.revision)) return false;
   if (overlap.sharedRows === 0) {

@@ -77,7 +77,10 @@ export async function listNeededSegments(
   return selected.flat().map((info) => ({ name: info.name, info, share: info.share }));
 }
 
-/** Returns the time from which the restore points since `sinceMs` need segments. Without a key, every snapshot counts as a base. */
+/**
+ * Returns the time of the oldest segment that a restore to `sinceMs` or later may need. Without a key, the summaries cannot be read, so
+ * the last snapshot before `sinceMs` is assumed to be a usable base.
+ */
 async function readChangeLogStart(
   { cluster }: ClusterLockPlan,
   snapshotIds: readonly string[],

@@ -35,7 +35,10 @@ export function supersedesEarlierChangeLog(summary: SnapshotSummary): boolean {
   return canBeBaseSnapshot({ summary, retentionRank: 1 }) && summary.lastUnambiguousId === undefined;
 }
 
-/** Returns the last of these snapshots that supersedes the change log before it. */
+/**
+ * Returns the id of the newest snapshot that a restore can use instead of the earlier change log. It skips imported and unreadable
+ * snapshots, those of another cluster, and those from after a data loss.
+ */
 export async function findLastSupersedingId(
   oldestFirst: readonly string[],
   readSummary: (id: string) => Promise<SnapshotSummary | undefined>,
