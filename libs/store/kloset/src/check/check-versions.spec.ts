@@ -53,6 +53,7 @@ const all = async (): Promise<string[]> => {
 describe('a check of a versioned bucket', () => {
   it('reports overwritten and deleted objects, and continues with their intact versions', async () => {
     const overwritten = [needed('chunk'), record(first), clusterConfigObjectName(first.cluster.id, 1)];
+    const intact = test.storage.objects.get(needed('chunk'))!;
     for (const name of overwritten) await corrupt(name);
     test.storage.hide(needed('table'));
     const result = await check();
@@ -64,7 +65,9 @@ describe('a check of a versioned bucket', () => {
     );
     expect(result.problems.find(({ object }) => object === needed('chunk'))).toMatchObject({
       neededBy: [first.summary.id, second.summary.id],
-      message: expect.stringMatching(/version v\d+ of 2026.* is intact, .*--undelete/) as string,
+      message: expect.stringMatching(
+        `version ${intact.version} of ${intact.modified.toISOString()} is intact, .*--undelete`,
+      ) as string,
     });
     expect(result).toMatchObject({ snapshots: 2, orphans: { count: 0 } });
   });

@@ -197,7 +197,8 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
 
   it('is reported with thaw advice if its older version is in cold storage', async () => {
     const name = chunkName(cluster.id, need('chunk'));
-    test.storage.objects.get(name)!.readError = 'storage.frozen';
+    const frozen = test.storage.objects.get(name)!;
+    frozen.readError = 'storage.frozen';
     for (const [tamper, code] of [
       [() => overwriteFrozen(name), 'object.rotten'],
       [() => test.storage.hide(name), 'object.missing'],
@@ -205,10 +206,10 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       await tamper();
       await expect(readEncryptedChunk(cluster, need('chunk'))).rejects.toMatchObject({
         code,
-        message: expect.stringMatching(
-          /\. Its older version v\d+ of 2026.* exists, but is in cold storage\.$/,
+        message: expect.stringContaining(
+          `. Its older version ${frozen.version} of ${frozen.modified.toISOString()} exists, but is in cold storage.`,
         ) as string,
-        advice: expect.stringMatching(/^Thaw v\d+\.$/) as string,
+        advice: `Thaw ${frozen.version}.`,
       });
     }
   });
