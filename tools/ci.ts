@@ -4,7 +4,7 @@
  *   .ci/run                          all steps
  *   .ci/run STEP… [--shard=1/4]      the named steps, with one share of their test files
  *
- * The closing line counts tests. A failed check is named on the line before it, and makes the exit code 1.
+ * The closing line counts tests. Failed test files and failed checks are listed before it, and make the exit code 1.
  */
 import { requireChromium, ToolUnavailableError } from '@etcd-kloset/testing';
 import { runCommand } from './run-command.ts';
@@ -53,6 +53,7 @@ for (const [suite, runSuite] of Object.entries(SUITES)) {
   console.log(`test: the ${suite} suite took ${((performance.now() - start) / 60_000).toFixed(1)} min`);
 }
 const counts = addCounts(results);
+for (const failure of counts.failures ?? []) console.log(`CI FAILED: ${failure}`);
 for (const script of failedChecks)
   console.log(`CI FAILED: \`npm run ${script}\` reported errors (see above).`);
 console.log(formatClosingLine(counts));
