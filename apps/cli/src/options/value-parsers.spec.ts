@@ -101,7 +101,7 @@ describe('pastTime', () => {
     ['2026-05-01T25:00:00Z', 'exists'],
     ['9999-01-01', 'is in the future'],
     ['1969-12-31', 'is before 1970'],
-    ['3000w ago', 'is before 1970'],
+    ['30000w ago', 'is before 1970'],
     ['14880000w ago', 'is before 1970'],
   ])('refuses %j', (text, reason) => {
     expect(() => pastTime(text)).toThrow(new RegExp(reason));
