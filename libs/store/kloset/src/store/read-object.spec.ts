@@ -206,8 +206,8 @@ describe('an object that was overwritten or deleted in a versioned bucket', () =
       await tamper();
       await expect(readEncryptedChunk(cluster, need('chunk'))).rejects.toMatchObject({
         code,
-        message: expect.stringContaining(
-          `. Its older version ${frozen.version} of ${frozen.modified.toISOString()} exists, but is in cold storage.`,
+        message: expect.stringMatching(
+          String.raw`\. Its older version ${frozen.version} of ${frozen.modified.toISOString()} exists, but is in cold storage\.$`,
         ) as string,
         advice: `Thaw ${frozen.version}.`,
       });
