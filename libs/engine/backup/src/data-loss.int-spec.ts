@@ -124,7 +124,7 @@ await describeWith(requireEtcd(), 'a data loss', () => {
     await writer.put('a', 'a later one');
     const expected = isLoss ? compacted.id : undefined;
     expect((await backUp()).lastUnambiguousId).toBe(expected);
-    // The result must stay the same after etcd has compacted the first write, so that a backup can no longer compare it.
+    // After these compactions, a backup can no longer compare the first write. It must still give the same result.
     for (const later of ['1', '2', '3']) await writer.compact(await writer.put('a', later), true);
     expect((await backUp()).lastUnambiguousId).toBe(expected);
   });

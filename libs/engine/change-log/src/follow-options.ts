@@ -45,7 +45,10 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   /** Called for each segment that was stored. */
   readonly onPut?:
     ((cluster: Cluster, id: string, activity?: readonly SegmentActivity[]) => void) | undefined;
-  /** Called when the follower has missed writes. It then resumes from a snapshot that was taken after those writes, or takes one. */
+  /**
+   * Called when the follower has missed writes, which leaves a gap in the change log. The follower continues from a snapshot that is
+   * newer than the gap. If the store has no such snapshot, the follower takes one.
+   */
   readonly onGap?: ((gap: ChangeLogGap) => void) | undefined;
   /**
    * The memory budget for buffered changes, shared by all clusters that this process follows. Default: 64 MiB for this

@@ -12,8 +12,8 @@ import { type Storage } from '@etcd-kloset/storage';
 type DatedSegment = Pick<ListedSegment, 'id' | 'modified'>;
 
 /**
- * A target gets the source's whole change log until one of its own segments is this old. If the first copy is interrupted, a retry
- * therefore still transfers the rest.
+ * Until the target has a segment of this age, each copy transfers the source's whole change log. This lets a retry complete a first
+ * copy that was interrupted.
  */
 const FIRST_COPY_MS = 86_400_000;
 

@@ -116,8 +116,9 @@ export async function isRestoredFrom(
     return 2 * creations.kept > creations.compared && !hasLostMostKeys(newcomer, keys, summary);
   };
   if (wasBumped || isInSharedHistory(earlier.revision, overlap)) return true;
-  // After a data loss, an application may repeat many of its first writes, which looks like a restore to an early revision. Without a
-  // revision bump, the cluster therefore counts as restored only if it has reached the earlier snapshot's revision with the same rows.
+  // When etcd has lost its data, an application may start again and repeat its first writes. The cluster then looks as if someone had
+  // restored it to an early revision, but the data is still lost. The check below therefore rejects a cluster whose history differs
+  // from the snapshot before the loss, or whose revision is lower than that snapshot's.
   const isAfterLoss = isSameEtcd && ambiguous !== undefined && sharesClusterIdOrPeerUrl(ambiguous, newcomer);
   if (isAfterLoss && (overlap.hasDiverged || newcomer.revision < earlier.revision)) return false;
   if (overlap.sharedRows === 0) {
