@@ -59,6 +59,7 @@ COPY libs/control-plane/recover/package.json libs/control-plane/recover/
 COPY libs/store/replication/package.json libs/store/replication/
 COPY libs/engine/restore/package.json libs/engine/restore/
 COPY libs/engine/restore-plan/package.json libs/engine/restore-plan/
+COPY libs/engine/retention/package.json libs/engine/retention/
 COPY libs/control-plane/setup/package.json libs/control-plane/setup/
 COPY libs/engine/snapshot-io/package.json libs/engine/snapshot-io/
 COPY libs/store/storage/package.json libs/store/storage/

@@ -34,7 +34,7 @@ clusters:
       keyFile: /etc/etcd-kloset/secrets/clusters/prod/client.key
     schedule: { cron: '17 * * * *', timeZone: Europe/Berlin, jitter: 10m }
     # The recovery point objective (RPO): alert if the newest verified backup is older.
-    objective: 2h
+    rpo: 2h
     labels: { team: payments, environment: prod }
 
   legacy:
@@ -42,7 +42,7 @@ clusters:
     endpoints: ['legacy.example.net:2379']
     auth: { user: backup, passwordFile: /etc/etcd-kloset/secrets/clusters/legacy/password }
     schedule: { cron: '30 2 * * *', timeZone: Europe/Berlin }
-    objective: 26h
+    rpo: 26h
     labels: { team: platform, environment: prod }
 
 replication:

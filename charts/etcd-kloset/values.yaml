@@ -74,7 +74,7 @@ kubeadm:
       certFile: /etc/etcd-kloset/kubeadm/healthcheck-client.crt
       keyFile: /etc/etcd-kloset/kubeadm/healthcheck-client.key
     schedule: { cron: '17 * * * *' }
-    objective: 2h
+    rpo: 2h
 
 # The configuration file that all services share: see docs/reference/configuration.md. Your values are merged into these
 # defaults, and null removes a key.

@@ -28,7 +28,7 @@ clusters:
     store: main
     endpoints: ['http://etcd-1:2379', 'http://etcd-2:2379', 'http://etcd-3:2379']
     schedule: { cron: '*/15 * * * *' }
-    objective: 1h
+    rpo: 1h
     follow: 1m
 
 limits:

@@ -17,7 +17,7 @@ clusters:
       certFile: /etc/etcd-kloset/secrets/clusters/prod-client.crt
       keyFile: /etc/etcd-kloset/secrets/clusters/prod-client.key
     schedule: { cron: '17 * * * *', jitter: 10m }
-    objective: 2h
+    rpo: 2h
 
 limits:
   # The maxmemory of the chart's Redis is four times this, and at least 1 GiB.

@@ -1,6 +1,7 @@
 /**
  * Measures the API with many clusters that back themselves up. Each has the snapshots that the default retention leaves
- * of 30 days, and stores a segment every minute:
+ * of 30 days, and stores a segment every minute and a snapshot every hour. Its retention runs once a day. The hours and days
+ * of the clusters are spread evenly:
  *
  *   npm run bench -- fleet [--clusters=1000] [--log-minutes=20] [--minutes=6] [--skip-build] [--no-browser]
  */
@@ -19,6 +20,9 @@ import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { median } from './measured-run.ts';
 import { numberOption, printMeasurement } from './report.ts';
 import { secondsUntilShown } from './time-to-first-row.ts';
+import { checkStore } from '@etcd-kloset/kloset';
+import { planForget } from '@etcd-kloset/retention';
+import { runPruneTask, runRetentionTask } from '@etcd-kloset/tasks';
 
 const CLUSTERS = numberOption('clusters', 1000);
 const LOG_MINUTES = numberOption('log-minutes', 20);
@@ -61,7 +65,12 @@ async function generateClusters(): Promise<SyntheticCluster[]> {
   const startMs = Date.now();
   for (const cluster of clusters) {
     await cluster.setUp();
-    await cluster.backUpForAMonth(startMs - (LOG_MINUTES + 1) * MINUTE_MS, (ms) => (clockMs = ms));
+    // The next snapshot is due in the cluster's minute of the hour.
+    const ageMinutes = 60 - (clusters.indexOf(cluster) % 60);
+    await cluster.backUpForAMonth(
+      startMs - Math.max(ageMinutes, LOG_MINUTES + 1) * MINUTE_MS,
+      (ms) => (clockMs = ms),
+    );
     for (clockMs = startMs - LOG_MINUTES * MINUTE_MS; clockMs < startMs; clockMs += MINUTE_MS)
       await cluster.follow(clockMs);
     clockMs = undefined;
@@ -73,13 +82,14 @@ async function generateClusters(): Promise<SyntheticCluster[]> {
 }
 
 async function measure(clusters: readonly SyntheticCluster[]): Promise<void> {
-  let followedAtMs = 0;
+  let [followedAtMs, minute] = [0, 0];
   const followUntil = async (isDone: () => Promise<boolean> | boolean): Promise<void> => {
     do {
       if (Date.now() - followedAtMs < MINUTE_MS) await sleep(5000);
       else {
         followedAtMs = Date.now();
         for (const cluster of clusters) await cluster.follow();
+        await runDueTasks(clusters, minute++);
       }
     } while (!(await isDone()));
   };
@@ -104,6 +114,18 @@ async function measure(clusters: readonly SyntheticCluster[]): Promise<void> {
   printMeasurement('clusters that are not healthy', CLUSTERS - (await countHealthy()), 0);
   const peakKib = /^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${api.pid}/status`, 'latin1'))![1];
   printMeasurement('peak memory of the API, in MiB', Number(peakKib) / 1024, MEMORY_LIMIT_MIB);
+}
+
+/** In each minute, a sixtieth of the clusters takes a snapshot, and a 1,440th is maintained, but at least one. */
+async function runDueTasks(clusters: readonly SyntheticCluster[], minute: number): Promise<void> {
+  for (const [index, each] of clusters.entries()) {
+    const { cluster } = each;
+    if (index % 60 === minute % 60) await each.backUp();
+    if (index % Math.min(1440, clusters.length) !== minute) continue;
+    await runRetentionTask(await planForget(cluster), console.warn, new AbortController().signal);
+    await runPruneTask(cluster.store, cluster.ring, { clusterIds: new Set([cluster.id]) }, console.warn);
+    await checkStore(cluster.store, { ring: cluster.ring, cluster: cluster.id, report: true });
+  }
 }
 
 async function measureOverview(): Promise<void> {

@@ -15,8 +15,6 @@ import {
   listSnapshots,
   type NeededObject,
   newTimestampedId,
-  planForget,
-  prune,
   encryptRecord,
   selectClusters,
   snapshotRecordName,
@@ -26,6 +24,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { newStore } from '@etcd-kloset/kloset/testing';
 import { withRequestCounts, openStorage } from '@etcd-kloset/storage';
+import { planForget, prune } from '@etcd-kloset/retention';
 import { runAndMeasure } from './measured-run.ts';
 import { numberOption, printMeasurement, formatSeconds } from './report.ts';
 

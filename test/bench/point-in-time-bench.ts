@@ -13,7 +13,8 @@ import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { readSnapshotCatalog } from '@etcd-kloset/catalog';
-import { isExtraBaseSnapshot, planForget, readRecordWithoutDecrypting } from '@etcd-kloset/kloset';
+import { isExtraBaseSnapshot, readRecordWithoutDecrypting } from '@etcd-kloset/kloset';
+import { planForget } from '@etcd-kloset/retention';
 import { timeOfRevision } from './generate-week.ts';
 import { median, runAndMeasure } from './measured-run.ts';
 import { buildStores, listFiles, openCluster, PASSPHRASE, type Stores } from './point-in-time-stores.ts';

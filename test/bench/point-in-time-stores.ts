@@ -8,17 +8,15 @@
 import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import {
-  applyForgetPlan,
   type Cluster,
   clusterByName,
   openStore,
   createOwnerRing,
-  planForget,
-  prune,
   parseIdTime,
   decryptMasterKeysAsOwner,
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
+import { applyForgetPlan, planForget, prune } from '@etcd-kloset/retention';
 import { generateHours, HOUR_MS, type Progress, type Week } from './generate-week.ts';
 import { CLUSTER, recordHistory, type Recording } from './record-history.ts';
 

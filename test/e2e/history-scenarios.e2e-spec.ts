@@ -1,6 +1,6 @@
 import { runSimulation } from '../simulation/run-simulation.ts';
 
-it.each(['incident', 'months', 'misuse'])(
+it.each(['incident', 'hold', 'months', 'misuse'])(
   'the simulation passes the scenarios of the group %s',
   async (group) => {
     expect(await runSimulation([group], 'simulate-scenarios.ts')).toMatch(/^(?:\S+ passed\n)+$/);

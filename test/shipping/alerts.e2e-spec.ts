@@ -19,7 +19,9 @@ interface RuleTest {
 const { tests } = parse(text('observability/alerts.test.yaml')) as { tests: RuleTest[] };
 
 /** A paused schedule is a decision of the operator, and raises no alert. */
-const NOTIFIED_CODES = PROBLEM_CODES.filter((code) => code !== 'schedule.paused');
+const NOTIFIED_CODES = PROBLEM_CODES.filter(
+  (code) => code !== 'schedule.paused' && code !== 'retention.held',
+);
 
 describe('the alerts', () => {
   it.each(rules)('$alert uses only metrics and labels that the services export', ({ expr }) => {

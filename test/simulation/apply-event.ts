@@ -6,6 +6,9 @@ import { compareWithModel } from './oracle/compare-with-model.ts';
 import { Random } from './runtime/random.ts';
 import { scheduler } from './runtime/scheduler.ts';
 import { type World } from './world.ts';
+import { moveStore, recordRestore } from './operator.ts';
+import { type OperatorEventOf } from './operator-events.ts';
+import { StoreFacts } from './oracle/store-facts.ts';
 
 /** There are only a few keys, so that two histories often delete the same key at the same revision. */
 const KEYS = ['a', 'b', 'c', 'd', 'e'].map((name) => `/registry/configmaps/shop/${name}`);
@@ -39,6 +42,25 @@ export async function applyEvent(world: World, event: HistoryEvent): Promise<voi
       return restartEtcd(etcd, event.downSeconds, { type: 'wipe' });
     case 'roll back':
       return restartEtcd(etcd, event.downSeconds, chooseRollback(etcd, event));
+    case 'recover':
+      return recover(world, event);
+    case 'move store':
+      // The users of a store are stopped for a move, and started again with the new address.
+      await Promise.all(world.commands.values());
+      for (const each of [...followers.values(), world.savedMachine?.follower]) each?.process.kill();
+      followers.clear();
+      world.savedMachine = undefined;
+      return world.instantly(() => moveStore(world));
+    case 'set store clock': {
+      const setError = (errorMs: number): void => {
+        world.stores.primary.storage.clockErrorMs = errorMs;
+        scheduler.clockErrorMs = event.isShared ? errorMs : 0;
+      };
+      world.hadWrongStoreClock = true;
+      setError(event.errorSeconds * 1000);
+      scheduler.after(event.forSeconds * 1000, () => setError(0));
+      return;
+    }
     case 'save machine':
       saveMachine(world);
       return;
@@ -148,6 +170,31 @@ async function restartEtcd(etcd: EtcdModel, downSeconds: number, operation: Oper
   await scheduler.sleep(downSeconds * 1000);
   etcd.apply(operation);
   etcd.isRunning = true;
+}
+
+/** Restores one of the stored snapshots, as `recover` does. */
+export async function recover(
+  world: World,
+  { fromNewest, hasNewId, hasBump }: OperatorEventOf<'recover'>,
+): Promise<void> {
+  const { etcd } = world;
+  const { livePieces } = new StoreFacts(world, world.stores.primary);
+  const snapshot = livePieces
+    .filter(({ kind, isIntact }) => kind === 'snapshot' && isIntact)
+    .at(-1 - fromNewest);
+  if (snapshot === undefined) return;
+  const isRecorded = await world.instantly(() => recordRestore(world, snapshot.id));
+  const period = etcd.periods.findLastIndex(
+    ({ disk, since }) => disk.state === snapshot.state && since <= snapshot.observedAt,
+  );
+  const clusterId = hasNewId ? 0xc00 + etcd.period.era : etcd.disk.clusterId;
+  await restartEtcd(etcd, 20, {
+    type: 'restore snapshot',
+    period,
+    clusterId,
+    bump: hasBump ? REVISION_BUMP : 0,
+  });
+  if (isRecorded) world.recordedEras.add(etcd.period.era);
 }
 
 /** The earlier state may itself have been undone, so a rollback can also undo a rollback. */

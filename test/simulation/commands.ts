@@ -4,15 +4,12 @@ import { backupCluster, type BackupOptions, importFile } from '@etcd-kloset/back
 import { readSnapshotCatalog, verifyAllChangeLogs } from '@etcd-kloset/catalog';
 import { followCluster } from '@etcd-kloset/change-log';
 import {
-  applyForgetPlan,
   checkStore,
   EXTRA_BASE_FULL_EVERY_MS,
   EXTRA_BASE_LABELS,
   ignoreObjectError,
   listClusterObjects,
-  planForget,
   planRepair,
-  prune,
   repair,
   readSnapshotWithRepairs,
   rotateKeys,
@@ -20,6 +17,7 @@ import {
 } from '@etcd-kloset/kloset';
 import {
   copyChangeLog,
+  copyJournal,
   copyKeyFiles,
   copyPlannedSnapshots,
   planCopy,
@@ -27,17 +25,20 @@ import {
   reencryptSnapshot,
   rethrowUnlessSnapshotError,
 } from '@etcd-kloset/replication';
+import { applyForgetPlan, planForget, prune } from '@etcd-kloset/retention';
 import { type EventOf, type HistoryEvent } from './events.ts';
 import { snapshotFile } from './model/etcd-model.ts';
 import { HostProcess } from './model/host-process.ts';
 import {
   expectCheckResult,
   expectCopied,
+  expectPromisesKept,
   expectRepaired,
   expectWindowKept,
 } from './oracle/command-results.ts';
 import { scheduler } from './runtime/scheduler.ts';
 import { CLUSTER_NAME, Keys, type World } from './world.ts';
+import { maintain, noteRequestedBackup, pin, setPolicy, toPolicy } from './operator.ts';
 
 const CONNECTION = { endpoints: ['etcd.invalid:2379'] };
 const LATENCY_MS = 20;
@@ -128,12 +129,32 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
         prune(store.store, store.keys.owner, { keepChangeLogMs }),
       );
     }
+    case 'policy set':
+      return setPolicy(world, toPolicy(event), event.isDelegated).finally(
+        () => (world.decidedAt = scheduler.now),
+      );
+    case 'request backups':
+      for (let count = 0; count < event.count; count++)
+        noteRequestedBackup(world, await backUp(world, { keepForMs: event.keepSeconds * 1000 }));
+      return;
+    case 'pin': {
+      const id = (await listKeptSnapshots(world)).at(-1 - event.fromNewest);
+      return id && pin(world, id, event.seconds * 1000).finally(() => (world.decidedAt = scheduler.now));
+    }
+    case 'maintain':
+      if (world.promises.policies.length === 0) return;
+      return expectPromisesKept(world, world.stores[event.store], () =>
+        maintain(world, world.stores[event.store]),
+      );
+    case 'replicate':
+      return copyWithSameKeys(world);
     case 'copy':
       return event.reencrypt ? copyReencrypted(world) : copyWithSameKeys(world);
     case 'keys rotate': {
       // The encryption of key files uses Node's thread pool.
       const rotation = world.instantly(() => rotateKeys(primary.store, primary.keys.bundle));
-      return (primary.keys = copy.keys = new Keys(await scheduler.withoutTime(rotation)));
+      primary.keys = copy.keys = new Keys(await scheduler.withoutTime(rotation));
+      return world.instantly(() => Promise.all([primary.openKeys(), copy.openKeys()]));
     }
     case 'check':
       return check(world, event);
@@ -181,15 +202,18 @@ async function listKeptSnapshots({ stores: { primary } }: World): Promise<string
   return snapshots.filter((id) => !markers.forgotten.includes(id));
 }
 
-function copyWithSameKeys(world: World): Promise<void> {
+export function copyWithSameKeys(world: World): Promise<void> {
   const { primary, copy } = world.stores;
   const { id: cluster } = primary.cluster();
   return expectCopied(world, copy, async (warn) => {
+    const startedAt = scheduler.now;
     const plan = await planCopy(primary.store, copy.store, cluster, await listKeptSnapshots(world));
     await copyKeyFiles(primary.store, copy.store, undefined, 'epochs');
+    await world.instantly(() => copy.openKeys());
     const { failed } = await copyPlannedSnapshots(primary.store, copy.store, plan, { warn });
     for (const { snapshot } of [...plan.failed, ...failed]) warn(`${snapshot} was not copied`);
     const snapshots = [...plan.listing.snapshots, ...plan.missing];
+    if (await copyJournal(primary.store, copy.store, cluster, { warn })) copy.copiedAt = startedAt;
     await copyChangeLog(primary.store, copy.store, { cluster, snapshots }, { warn });
   });
 }

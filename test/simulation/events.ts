@@ -1,5 +1,6 @@
 /* The events of a history. Each is meaningful in any state, so that a failing history can be shrunk by leaving events out. */
 import { Random } from './runtime/random.ts';
+import { type OperatorEvent } from './operator-events.ts';
 
 const MINUTE = 60;
 const HOUR = 60 * MINUTE;
@@ -123,7 +124,7 @@ type Generators = typeof GENERATORS;
 export type EventOf<Type extends keyof Generators> = { readonly type: Type } & Readonly<
   ReturnType<Generators[Type][1]>
 >;
-export type HistoryEvent = { [Type in keyof Generators]: EventOf<Type> }[keyof Generators];
+export type HistoryEvent = { [Type in keyof Generators]: EventOf<Type> }[keyof Generators] | OperatorEvent;
 
 const ALWAYS_ENABLED: ReadonlySet<string> = new Set([
   'write',

@@ -25,6 +25,17 @@ it('months of maintenance keep their promises with a new seed', async () => {
   );
 });
 
+// Only clusters with an even seed have a UID.
+it.each([0, 1])(
+  'a year of ordinary operation needs no confirmation, with the new seed plus %i',
+  async (offset) => {
+    expect(
+      await runSimulation(['--seed', String(Number(FIRST_SEED) + offset), 'year'], 'simulate-scenarios.ts'),
+    ).toBe('year passed\n');
+  },
+  1_200_000,
+);
+
 describe.each([
   ['locked stores', []],
   ['--unlocked', ['--unlocked']],

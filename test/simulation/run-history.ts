@@ -48,7 +48,7 @@ export async function runHistory(
 /** Ends the faults of hosts and networks. Damage to a store stays, and the next scheduled backup takes place. */
 async function endFaults(world: World, apply: (event: HistoryEvent) => Promise<void>): Promise<void> {
   world.stores.primary.storage.unavailableUntil = 0;
-  world.backupClockErrorMs = 0;
+  world.backupClockErrorMs = world.stores.primary.storage.clockErrorMs = scheduler.clockErrorMs = 0;
   for (const { process } of world.followers.values()) process.clockErrorMs = 0;
   await apply({ type: 'resume followers' });
   await apply({ type: 'start follower', follower: 0, intervalSeconds: 10 });

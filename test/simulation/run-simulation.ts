@@ -13,4 +13,4 @@ export async function runSimulation(options: readonly string[], script = 'simula
 }
 
 /** `ETCD_KLOSET_SEED` repeats a run. Otherwise each run explores new histories. */
-export const FIRST_SEED = process.env['ETCD_KLOSET_SEED'] ?? String(1e9 + (Date.now() % 1e9));
+export const FIRST_SEED = process.env['ETCD_KLOSET_SEED'] ?? String(2e9 + (Date.now() % 1e9));

@@ -35,6 +35,8 @@ const scenarios = {
   ...(await import('./scenarios/incidents.ts')).INCIDENTS,
   ...(await import('./scenarios/misuse.ts')).MISUSE_SCENARIOS,
   ...(await import('./scenarios/months.ts')).MONTHS,
+  ...(await import('./scenarios/year.ts')).YEAR,
+  ...(await import('./scenarios/holds.ts')).HOLDS,
 };
 
 for (const prefix of positionals.length > 0 ? positionals : [fault?.caughtBy ?? '']) {

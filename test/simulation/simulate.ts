@@ -9,7 +9,7 @@ import { replaceModules } from './runtime/replace-modules.ts';
 
 const { values: options } = parseArgs({
   options: {
-    seed: { type: 'string', default: String(1e9 + (Date.now() % 1e9)) },
+    seed: { type: 'string', default: String(2e9 + (Date.now() % 1e9)) },
     histories: { type: 'string', default: '1000' },
     minutes: { type: 'string', default: '8' },
     events: { type: 'string', default: '30' },
@@ -28,12 +28,18 @@ Error.stackTraceLimit = options.log ? 10 : 0;
 await (await import('./runtime/in-process-threads.ts')).loadThreads();
 const { describeEvent, generateHistory } = await import('./events.ts');
 const { addShortIntervals } = await import('./short-intervals.ts');
-const { FIRST_EXTENDED_SEED } = await import('./world.ts');
+const { addOperatorEvents } = await import('./operator-events.ts');
+const { Random } = await import('./runtime/random.ts');
+const { FIRST_EXTENDED_SEED, FIRST_POLICY_SEED } = await import('./world.ts');
 const { runHistory, shrinkHistory } = await import('./run-history.ts');
 
 function generateEvents(seed: number): ReturnType<typeof generateHistory> {
   const events = generateHistory(seed, Number(options.events));
-  return seed < FIRST_EXTENDED_SEED ? events : addShortIntervals(seed, events);
+  if (seed < FIRST_EXTENDED_SEED) return events;
+  const extended = addShortIntervals(seed, events);
+  return seed < FIRST_POLICY_SEED || seed % 3 === 0
+    ? extended
+    : addOperatorEvents(new Random(`operator ${seed}`), extended);
 }
 
 const isLocked = !options.unlocked;

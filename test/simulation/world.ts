@@ -12,6 +12,7 @@ import {
   type MasterBundle,
   createOwnerRing,
   type Store,
+  withCopyTimes,
 } from '@etcd-kloset/kloset';
 import { type Disk, EtcdModel } from './model/etcd-model.ts';
 import { HostProcess } from './model/host-process.ts';
@@ -19,12 +20,16 @@ import { createSimulatedBucket, type SimulatedBucket } from './model/simulated-b
 import { Inventory } from './oracle/inventory.ts';
 import { Random } from './runtime/random.ts';
 import { scheduler } from './runtime/scheduler.ts';
+import { Promises } from './oracle/promises.ts';
 
 export const CLUSTER_NAME = 'prod';
 export const LOCK_DAYS = 30;
 
 /** Histories from this seed on also exercise what was added after the earlier seeds had been recorded. */
 export const FIRST_EXTENDED_SEED = 5_000_000;
+
+/** Two of three histories from this seed on have a stored policy. */
+export const FIRST_POLICY_SEED = 2_000_000_000;
 
 export type StoreName = 'primary' | 'copy' | 'reencrypted';
 
@@ -40,11 +45,12 @@ export class Keys {
   readonly keeper: KeyRing;
   readonly writer: KeyRing;
 
-  constructor(bundle: MasterBundle) {
+  /** @param copyTimes when the key epochs reached a copy of the store */
+  constructor(bundle: MasterBundle, copyTimes?: Pick<KeyRing, 'epochs'>) {
     this.bundle = bundle;
-    this.owner = createOwnerRing(bundle);
-    this.keeper = createCredentialRing(issueMaintenanceCredential(bundle));
-    this.writer = createCredentialRing(issueWriterCredential(bundle));
+    this.owner = { ...createOwnerRing(bundle), ...copyTimes };
+    this.keeper = { ...createCredentialRing(issueMaintenanceCredential(bundle)), ...copyTimes };
+    this.writer = { ...createCredentialRing(issueWriterCredential(bundle)), ...copyTimes };
   }
 }
 
@@ -57,11 +63,20 @@ export class SimulatedStore {
   checkedAt = 0;
   /** When the last repair ended. It records the losses that it cannot repair, so that checks pass again. */
   repairedAt = 0;
+  /** When the last complete copy to this store began. */
+  copiedAt = 0;
 
   constructor(name: StoreName, keys: Keys, isLocked: boolean) {
     this.storage = createSimulatedBucket(isLocked ? { lockDays: LOCK_DAYS } : { isVersioned: false });
     this.name = name;
     this.keys = keys;
+  }
+
+  /** Opens the keys for this store again, as each command does. */
+  async openKeys(): Promise<void> {
+    const { bundle } = this.keys;
+    const { epochs } = await withCopyTimes(this.store, createOwnerRing(bundle));
+    if (this.keys.bundle === bundle) this.keys = new Keys(bundle, { epochs });
   }
 
   cluster(ring = this.keys.owner): Cluster {
@@ -85,6 +100,13 @@ export class World {
   readonly otherEtcd = new EtcdModel(0xb1);
   readonly stores: Readonly<Record<StoreName, SimulatedStore>>;
   readonly inventory = new Inventory();
+  readonly promises = new Promises();
+  /** When an operator last changed the policy or a pin. */
+  decidedAt = 0;
+  /** The eras that began with a recorded restore. */
+  readonly recordedEras = new Set<number>();
+  /** Whether the clock of the store was ever wrong. Stored times then mean nothing. */
+  hadWrongStoreClock = false;
   readonly followers = new Map<number, Follower>();
   readonly commands = new Map<HostProcess, Promise<unknown>>();
   startedCommands = 0;

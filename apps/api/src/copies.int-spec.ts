@@ -9,8 +9,9 @@ import {
   recordForgottenSnapshots,
   parseEvent,
 } from '@etcd-kloset/jobs/internal';
-import { clusterByName, isAwaited, listJournal, readTaskResults, type TaskResult } from '@etcd-kloset/kloset';
+import { clusterByName, listJournal, readTaskResults, type TaskResult } from '@etcd-kloset/kloset';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { isAwaited } from '@etcd-kloset/retention';
 import { type CopyView } from './contract/routes/snapshots.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
 import { startFakeCopyWorker } from './spec-support/copy-worker.ts';

@@ -1,12 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { drillSnapshot, type DrillTools } from '@etcd-kloset/drill';
-import {
-  type DrillJob,
-  type DrillRun,
-  emitEvent,
-  toJobFailure,
-  recordDrill,
-} from '@etcd-kloset/jobs/internal';
+import { type DrillJob, type DrillRun, emitEvent, recordDrill, reportChangedCluster, toJobFailure } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
   clusterById,
@@ -18,10 +12,10 @@ import {
 import type { Boot } from '@etcd-kloset/platform';
 
 /**
- * Test-restores a cluster's latest snapshot, stores the report, and then emits the result.
+ * Test-restores a cluster's latest snapshot, and stores the report, from which the API derives the event.
  *
- * A drill of a requested restore point only emits its event. It must not count as a drill of the latest
- * snapshot, or postpone one.
+ * A drill of a requested restore point stores no report, because it must not count as a drill of the latest snapshot. The
+ * job itself emits the result of a drill without a report.
  *
  * @returns undefined if the cluster has no snapshot
  */
@@ -70,22 +64,11 @@ export async function drillCluster(
     ...(recoveryMs === undefined ? {} : { recoveryMs }),
     ...(error === undefined ? {} : { error }),
   };
-  if (error === undefined)
-    await emitEvent(redis, 'drill.passed', {
-      ...eventFields,
-      snapshot,
-      recoveryMs: recoveryMs ?? 0,
-      afterDataLoss: result.afterDataLoss,
-    });
-  else {
-    log.error('A drill failed: the snapshot could not be restored.', {
-      ...eventFields,
-      snapshot,
-      error: result.failure,
-    });
-    await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
-  }
-  if (restorePoint === undefined) await recordDrill(redis, storeName, clusterId, drillRunSummary);
+  if (error !== undefined) log.error('A drill failed: the snapshot could not be restored.', { ...eventFields, snapshot, error: result.failure });
+if (result.report !== undefined) await reportChangedCluster(redis, storeName, eventFields.cluster);
+else if (error !== undefined) await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
+else await emitEvent(redis, 'drill.passed', { ...eventFields, snapshot, recoveryMs: recoveryMs ?? 0, afterDataLoss: result.afterDataLoss });
+if (restorePoint === undefined) await recordDrill(redis, storeName, clusterId, drillRunSummary);
   return drillRunSummary;
 }
 

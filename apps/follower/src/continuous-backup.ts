@@ -6,13 +6,7 @@ import {
   type StoredUntil,
   type SharedMemoryBudget,
 } from '@etcd-kloset/change-log';
-import {
-  emitOnce,
-  isJobsError,
-  recordFollowerPosition,
-  requestBackup,
-  waitForBackup,
-} from '@etcd-kloset/jobs/internal';
+import { emitOnce, isJobsError, recordFollowerPosition, reportChangedCluster, requestBackup, waitForBackup } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
   clusterByName,
@@ -30,7 +24,7 @@ import {
 } from '@etcd-kloset/platform';
 import { type createLimiter, unlessAborted } from '@etcd-kloset/timing';
 import { createSegmentReplicator } from './replicate-segments.ts';
-import { MassDeletionAlerts } from './mass-deletion-alerts.ts';
+import { createDeletionWatch } from './deletion-watch.ts';
 
 type Limiter = ReturnType<typeof createLimiter>;
 
@@ -126,10 +120,9 @@ export function startContinuousBackup(
   };
 
   const replicateSegment = createSegmentReplicator(boot, cluster);
-  const massDeletionAlerter = new MassDeletionAlerts(boot, cluster, withClusterInStore);
-  void resumeLookupLimiterByStore[store]!(() => massDeletionAlerter.detectAndEmit());
+  const mayBeMassDeletion = createDeletionWatch(() => stores.config(store).massDeletion);
 
-  return startBackgroundLoop({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
+return startBackgroundLoop({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
     followCluster({
       connection: loadEtcdConnectionSettings,
       withStoredCluster: withClusterInStore,
@@ -149,7 +142,7 @@ export function startContinuousBackup(
       onStored: recordStoredPositionInRedis,
       onPut: (storedCluster, id, activity) => {
         replicateSegment(storedCluster, id);
-        massDeletionAlerter.checkSegmentForMassDeletion(activity);
+        if (mayBeMassDeletion(activity)) reportChangedCluster(redis, store, name).catch(() => undefined);
       },
     }),
   );

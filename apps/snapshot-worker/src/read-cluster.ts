@@ -20,6 +20,7 @@ import { stageDraft } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
 import { createInProcessSink, createStagingChunkSink } from './chunk-sinks.ts';
 import { type ProgressReporter, createProgressReporter } from './progress.ts';
+import { getKeepForMs } from '@etcd-kloset/platform';
 
 /**
  * The `read` step: spools the snapshot stream at etcd's full speed, stages the new rows as chunks as space
@@ -127,6 +128,7 @@ async function readClusterIntoDraft(
       (definition.fullEverySeconds && definition.fullEverySeconds * 1000) ??
       (isExtraBaseSnapshot(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
     labels: { ...definition.labels, ...job.data.labels },
+    keepForMs: getKeepForMs(job.data),
     attach: await resolveAttachments(definition, secretsConfig.folder),
     encryptedAttachments: [...attachments, ...hostFiles],
     spoolFolder: limits.spoolFolder,

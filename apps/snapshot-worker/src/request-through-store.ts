@@ -5,6 +5,7 @@ import { readBackupAnswer, storeBackupRequest } from '@etcd-kloset/tasks';
 import { DelayedError } from 'bullmq';
 import { announceSnapshot } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
+import { getKeepForMs } from '@etcd-kloset/platform';
 
 const POLL_MS = 5000;
 
@@ -19,7 +20,8 @@ export async function requestThroughStore(run: BackupRun): Promise<BackupResult>
   const { store, ring } = await stores.open(job.data.store, 'backup');
   const cluster = clusterByName(store, ring, job.data.cluster);
   const storeRequest =
-    job.data.storeRequest ?? (await storeBackupRequest(cluster, labels, requestedBy ?? trigger));
+    job.data.storeRequest ??
+    (await storeBackupRequest(cluster, labels, requestedBy ?? trigger, getKeepForMs(job.data)));
   await job.updateData({
     ...job.data,
     storeRequest,

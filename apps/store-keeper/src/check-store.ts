@@ -1,4 +1,4 @@
-import { emitEvent, type CheckRun, type MaintenanceJob, recordRun } from '@etcd-kloset/jobs/internal';
+import { type CheckRun, emitEvent, type MaintenanceJob, recordRun, reportChangedCluster } from '@etcd-kloset/jobs/internal';
 import {
   checkStore,
   type CheckResult,
@@ -63,10 +63,9 @@ export async function runScheduledCheck(
     const affectedSnapshotCount = new Set(result.problems.flatMap(({ neededBy }) => neededBy)).size;
     const clusterResult = { cluster, problems: result.problems.length, snapshots: affectedSnapshotCount };
     clusterCheckResults.push({ ...clusterResult, at: new Date().toISOString() });
-    if (result.sound) continue;
-    logProblems(log, store, cluster, result);
-    await emitEvent(redis, 'store.damaged', { ...clusterResult, store });
-  }
+    if (!result.sound) logProblems(log, store, cluster, result);
+await reportChangedCluster(redis, store, cluster);
+}
   const problemCount = clusterCheckResults.reduce((sum, each) => sum + each.problems, 0);
   await emitEvent(redis, 'store.checked', {
     store,

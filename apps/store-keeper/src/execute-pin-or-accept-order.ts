@@ -1,16 +1,15 @@
 import { type Order, type OrderKind } from '@etcd-kloset/jobs/internal';
 import {
   KlosetStoreError,
-  acceptSnapshotAnomalies,
   clusterById,
   listClusterObjects,
-  pinSnapshot,
-  planForget,
   readSummary,
   requireCurrentMaintenanceKey,
   unpinSnapshot,
+  confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { type Boot, PlatformError, isOrderSignedAndUnexpired } from '@etcd-kloset/platform';
+import { pinSnapshot, planForget, reviewHistory, listAcceptableIncidentIds } from '@etcd-kloset/retention';
 
 /**
  * Executes a pin, unpin or accept order if the API has signed it. It is idempotent.
@@ -23,6 +22,7 @@ export async function executePinOrAcceptOrder(
   task: OrderKind,
   { signature, ...order }: Order,
   signal: AbortSignal,
+  actor?: string,
 ): Promise<void> {
   const { store, ring } = await stores.open(storeName, 'keep');
   if (!isOrderSignedAndUnexpired(definitionKeys, { ...order, store: store.id, task }, signature))
@@ -30,7 +30,7 @@ export async function executePinOrAcceptOrder(
   // Warnings about the key are ignored here, because every prune logs them.
   await requireCurrentMaintenanceKey(store, ring, () => undefined);
   const { folder: clusterId, snapshot, until: pinExpiresAt } = order;
-  const cluster = clusterById(store, ring, clusterId);
+  const cluster = { ...clusterById(store, ring, clusterId), actor };
   const now = new Date();
   if (task === 'pin') {
     await readSummary(cluster, snapshot);
@@ -42,8 +42,8 @@ export async function executePinOrAcceptOrder(
     );
     return;
   }
-  const snapshotStoredAt = (await listClusterObjects(cluster, signal)).arrivals.get(snapshot);
-  if (snapshotStoredAt === undefined) {
+  if (task === 'accept' && order.incidents !== undefined) return confirmIncidents(cluster, order.incidents);
+  if (!(await listClusterObjects(cluster, signal)).snapshots.includes(snapshot)) {
     throw new KlosetStoreError('snapshot.not-found', `There is no snapshot ${snapshot} any more.`, {
       advice:
         task === 'unpin'
@@ -52,14 +52,12 @@ export async function executePinOrAcceptOrder(
     });
   }
   if (task === 'unpin') return unpinSnapshot(cluster, snapshot);
-  // Anomalies, such as a burst of backups, block retention until a user accepts them. Only those up to the snapshot
-  // that the user reviewed are accepted, but the normal backup interval is computed from all snapshots.
-  const { current: anomalyDetectionBaseline } = await planForget(cluster, { rules: { last: -1 }, signal });
-  await acceptSnapshotAnomalies(
-    cluster,
-    { upTo: snapshot, arrived: snapshotStoredAt, every: anomalyDetectionBaseline?.every },
-    now,
+  // The user has reviewed only the incidents up to this snapshot.
+  const reviewed = (await reviewHistory(cluster)).incidents.filter(({ evidenceIds }) =>
+    evidenceIds.every((id) => id <= snapshot),
   );
+  const ids = listAcceptableIncidentIds(cluster, reviewed);
+  if (ids.length > 0) await confirmIncidents(cluster, ids);
 }
 
 function unsignedOrderError(task: OrderKind): PlatformError {

@@ -11,7 +11,6 @@ import {
   issueMaintenanceCredential,
   listClusterObjects,
   newTimestampedId,
-  pinSnapshot,
   recordTaskResult,
   renewRootCopyAndIdleFlags,
   snapshotRecordName,
@@ -41,6 +40,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { mapConcurrently, pollUntil } from '@etcd-kloset/timing';
+import { pinSnapshot } from '@etcd-kloset/retention';
 import { type Job } from 'bullmq';
 import { MaintenanceProcessor } from './maintenance.processor.ts';
 

@@ -66,7 +66,15 @@ export class MaintenanceProcessor extends QueueProcessor {
           this.#locksExtendedAtMs,
           signal,
         );
-      else await executePinOrAcceptOrder(this.boot, store, task, signedPinOrAcceptOrder!, signal);
+      else
+        await executePinOrAcceptOrder(
+          this.boot,
+          store,
+          task,
+          signedPinOrAcceptOrder!,
+          signal,
+          job.data.requestedBy,
+        );
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
       throw makeOutageRetryableUntil(

@@ -1,22 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import {
-  emitEvent,
-  toJobFailure,
-  lastRuns,
-  recordForgottenSnapshots,
-  recordRun,
-  type PruneRun,
-} from '@etcd-kloset/jobs/internal';
+import { emitEvent, lastRuns, type PruneRun, recordForgottenSnapshots, recordRun, reportChangedCluster, toJobFailure } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
   clusterById,
   withMarkersBufferedIfFull,
   listClusterIds,
-  type ForgetPlan,
   type PrunedCluster,
   requireCurrentMaintenanceKey,
-  type RetentionAnomaly,
 } from '@etcd-kloset/kloset';
 import {
   type Boot,
@@ -27,14 +18,12 @@ import {
   selectAppliedPolicy,
 } from '@etcd-kloset/platform';
 import { type Executor, readTaskSchedule, runPruneTask, runRetentionTask } from '@etcd-kloset/tasks';
+import { type ForgetPlan, type RetentionAnomaly } from '@etcd-kloset/retention';
 
 type Context = Pick<Boot, 'config' | 'log' | 'metrics' | 'redis' | 'registry' | 'stores'>;
 type StoppedCluster = PruneRun['stopped'][number];
 
 const CLUSTERS_AT_ONCE = 4;
-/** An event lists at most this many snapshot ids. */
-const MAX_EVENT_SNAPSHOTS = 1000;
-
 interface Forgotten {
   /** The cluster's name, or its folder if no snapshot reveals the name. */
   readonly name: string;
@@ -49,8 +38,8 @@ interface Forgotten {
  * - Without a retention policy, no snapshot is forgotten.
  * - Before a snapshot is forgotten, the policy is confirmed against the definition in the store, never only
  *   against Redis.
- * - A suspicious history or an unavailable store leaves the cluster's snapshots untouched.
- * - Events are emitted only after the records are removed.
+ * - An unavailable store leaves the cluster's snapshots untouched.
+ 
  */
 export async function applyRetentionAndPrune(
   context: Context,
@@ -70,6 +59,8 @@ export async function applyRetentionAndPrune(
   );
 
   const dueClusterIds = new Set<string>();
+  // A full store cannot record a weaker policy, so the wait after that would never end.
+  let isStoreFull = false as boolean;
   const forgetResults = await mapConcurrently(
     await listClusterIds(openedStore.store),
     CLUSTERS_AT_ONCE,
@@ -77,11 +68,13 @@ export async function applyRetentionAndPrune(
       signal.throwIfAborted();
       const cluster = clusterById(markerBufferingStore, openedStore.ring, clusterId);
       const definition = definitionsByClusterId.get(clusterId);
-      if (definition !== undefined)
-        await recordConfiguredPolicy(context, store, cluster, definition).catch((error: unknown) => {
+      await recordConfiguredPolicy(context, store, cluster, definition).then(
+        (result) => (isStoreFull ||= result.isStoreFull),
+        (error: unknown) => {
           // The definition may be in another store, whose outage must not stop the prune of this one.
           if (!isStoreOutage(error)) throw error;
-        });
+        },
+      );
       const { isDue } = await readTaskSchedule(cluster, executor);
       if (!(await isDue('prune')) && !(await isDue('retention'))) return [clusterId, undefined] as const;
       dueClusterIds.add(clusterId);
@@ -99,6 +92,7 @@ export async function applyRetentionAndPrune(
     openedStore.ring,
     {
       clusterIds: dueClusterIds,
+      skipsPolicyGrace: isStoreFull,
       choosePolicy: (id, stored) =>
         selectAppliedPolicy(config, store, definitionsByClusterId.get(id), stored),
       signal,
@@ -135,13 +129,13 @@ export async function applyRetentionAndPrune(
         cluster: clusterNamesById.get(cluster) ?? cluster,
         reason: warningText,
       });
-  await emitPruneEvents(
-    context,
-    store,
-    pruneRunSummary,
-    forgetResults.flatMap(([, clusterForgetResult]) => clusterForgetResult ?? []),
-  );
-  await recordRun(redis, store, 'prune', pruneRunSummary);
+  for (const id of dueClusterIds) await reportChangedCluster(redis, store, clusterNamesById.get(id) ?? id);
+const { removed, freed } = pruneRunSummary;
+if (freed.objects > 0) {
+context.metrics.freedBytes.add(freed.bytes, { store });
+await emitEvent(redis, 'store.pruned', { store, snapshots: removed, ...freed });
+}
+await recordRun(redis, store, 'prune', pruneRunSummary);
   return pruneRunSummary;
 }
 
@@ -165,8 +159,7 @@ async function applyRetention(
       const storedDefinition = await registry.getFromStore(name);
       if (
         !isDeepStrictEqual(
-          selectAppliedPolicy(config, store, storedDefinition, rulesAndForgetPlan.plan.review.stored)
-            .retention,
+          selectAppliedPolicy(config, store, storedDefinition, rulesAndForgetPlan.plan.stored).retention,
           rulesAndForgetPlan.rules,
         )
       )
@@ -188,10 +181,9 @@ async function applyRetention(
     (sentence) => log.warn(sentence, { store }),
     signal,
   );
-  if (confirmedForgetPlan.anomaly !== undefined)
-    return { name, snapshots: [], stopped: describeRetentionStop(name, confirmedForgetPlan.anomaly) };
   await recordForgottenSnapshots(redis, store, cluster.id, forgottenSnapshotIds);
-  return { name, snapshots: forgottenSnapshotIds, stopped: undefined };
+  const { anomaly } = confirmedForgetPlan;
+  return { name, snapshots: forgottenSnapshotIds, stopped: anomaly && describeRetentionStop(name, anomaly) };
 }
 
 function describeRetentionStop(cluster: string, { code, message }: RetentionAnomaly): StoppedCluster {
@@ -237,37 +229,3 @@ function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'rem
   return { removed: removedSnapshotCount, freed: freedTotals, waiting: [...waitingTotalsByReason.values()] };
 }
 
-/**
- * Emits the events of a prune. Call it after the records are removed, so that clients no longer find them.
- */
-async function emitPruneEvents(
-  { metrics, redis }: Pick<Context, 'metrics' | 'redis'>,
-  store: string,
-  { removed: removedSnapshotCount, freed, stopped: retentionStops }: PruneRun,
-  forgotten: readonly Forgotten[],
-): Promise<void> {
-  for (const { name: cluster, snapshots } of forgotten) {
-    if (snapshots.length === 0) continue;
-    const snapshotIdsForEvent = snapshots.slice(0, MAX_EVENT_SNAPSHOTS);
-    await emitEvent(redis, 'snapshots.forgotten', {
-      cluster,
-      store,
-      count: snapshots.length,
-      snapshots: snapshotIdsForEvent,
-    });
-  }
-  if (freed.objects > 0) metrics.freedBytes.add(freed.bytes, { store });
-  if (freed.objects > 0)
-    await emitEvent(redis, 'store.pruned', { store, snapshots: removedSnapshotCount, ...freed });
-  const stopReasonKey = ({ cluster, error }: StoppedCluster): string => `${cluster} ${error.code}`;
-  const previousRetentionStops = (await lastRuns(redis, store)).prune?.stopped ?? [];
-  const previousStopReasonKeys = new Set(previousRetentionStops.map(stopReasonKey));
-  for (const stoppedCluster of retentionStops) {
-    const { cluster, error } = stoppedCluster;
-    if (!previousStopReasonKeys.has(stopReasonKey(stoppedCluster)))
-      await emitEvent(redis, 'retention.stopped', { cluster, store, error });
-  }
-  const stoppedClusterNames = new Set(retentionStops.map(({ cluster }) => cluster));
-  for (const cluster of new Set(previousRetentionStops.map((each) => each.cluster)))
-    if (!stoppedClusterNames.has(cluster)) await emitEvent(redis, 'retention.resumed', { cluster, store });
-}

@@ -9,4 +9,4 @@ config:
         certFile: /etc/etcd-kloset/secrets/clusters/prod-client.crt
         keyFile: /etc/etcd-kloset/secrets/clusters/prod-client.key
       schedule: { cron: '17 * * * *', jitter: 10m }
-      objective: 2h
+      rpo: 2h

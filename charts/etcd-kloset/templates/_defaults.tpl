@@ -45,7 +45,9 @@ so every template includes this first. Including it again changes nothing.
 {{- end }}
 {{- if $values.kubeadm.enabled }}
 {{- include "etcd-kloset.setDefault" (list $config "clusters" dict) }}
-{{- include "etcd-kloset.setDefault" (list $config.clusters $values.kubeadm.name $values.kubeadm.cluster) }}
+{{- /* `objective` is the former name of `rpo`, and replaces the chart's default. */}}
+{{- $cluster := hasKey $values.kubeadm.cluster "objective" | ternary (omit $values.kubeadm.cluster "rpo") $values.kubeadm.cluster }}
+{{- include "etcd-kloset.setDefault" (list $config.clusters $values.kubeadm.name $cluster) }}
 {{- include "etcd-kloset.setDefault" (list $values.kubeadm "hostFolders" (list "/etc/kubernetes" "/var/lib/kubelet")) }}
 {{- if $values.kubeadm.hostFolders }}
 {{- include "etcd-kloset.setDefault" (list (get $config.clusters $values.kubeadm.name) "hostFiles" "/etc/etcd-kloset/host-files/files.json") }}

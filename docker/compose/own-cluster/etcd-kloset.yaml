@@ -20,7 +20,7 @@ clusters:
       certFile: /etc/etcd-kloset/secrets/clusters/client.crt
       keyFile: /etc/etcd-kloset/secrets/clusters/client.key
     schedule: { cron: '${SCHEDULE}' }
-    objective: '${RPO}'
+    rpo: '${RPO}'
     follow: 1m
 
 limits:

@@ -8,24 +8,22 @@
  */
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
-  acceptSnapshotAnomalies,
   checkStore,
   clusterByName,
-  applyForgetPlan,
   listClusterObjects,
   decryptMasterKeysAsOwner,
   openStore,
   createOwnerRing,
   type DeletionTimings,
-  planForget,
-  prune,
   readOwnerSecrets,
   type KeyRing,
   type Store,
+  confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import { copySnapshot } from '@etcd-kloset/replication';
 import { openStorage } from '@etcd-kloset/storage';
+import { applyForgetPlan, planForget, prune, reviewHistory } from '@etcd-kloset/retention';
 
 /** Shortens the prune grace period from two days to twenty seconds. */
 const PACE: DeletionTimings = {
@@ -89,9 +87,11 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
   async tidy() {
     for (const store of stores) {
       const cluster = clusterByName(store, ring, 'prod');
-      const plan = await planForget(cluster, { rules: { last: 4 } });
-      if (plan.anomaly !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, new Date());
-      await applyForgetPlan({ ...plan, anomaly: undefined });
+      await confirmIncidents(
+        cluster,
+        (await reviewHistory(cluster)).incidents.map(({ id }) => id),
+      );
+      await applyForgetPlan(await planForget(cluster, { rules: { last: 4 } }));
       for (const { stopped, freed } of (await prune(store, ring)).clusters) {
         if (freed.objects > 0) console.log(`freed ${freed.objects}`);
         if (stopped !== undefined) throw stopped;

@@ -1,25 +1,28 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
-  acceptSnapshotAnomalies,
   checkStore,
-  applyForgetPlan,
-  forgetSnapshot,
   listClusterObjects,
   decryptMasterKeysAsOwner,
   createOwnerRing,
-  pinSnapshot,
-  planForget,
   planRepair,
-  prune,
   readSnapshot,
-  unforget,
   repair,
   type RetentionRules,
   rotateKeys,
   unpinSnapshot,
+  confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import { copyKeyFiles, copyPlannedSnapshots, planCopy } from '@etcd-kloset/replication';
+import {
+  applyForgetPlan,
+  forgetSnapshot,
+  pinSnapshot,
+  planForget,
+  prune,
+  unforget,
+  reviewHistory,
+} from '@etcd-kloset/retention';
 import { type Random } from '../../e2e/support/random.ts';
 import {
   assertInvariant,
@@ -108,9 +111,13 @@ export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules):
     at,
     run: async (stores, isAlone) => {
       const cluster = two.cluster(stores[at]);
-      const plan = await planForget(cluster, { rules });
-      if (plan.anomaly !== undefined) await acceptSnapshotAnomalies(cluster, plan.current!, two.clock.now);
-      for (const id of await applyForgetPlan({ ...plan, anomaly: undefined }, two.clock.now)) {
+      const { incidents } = await reviewHistory(cluster);
+      if (incidents.length > 0)
+        await confirmIncidents(
+          cluster,
+          incidents.map(({ id }) => id),
+        );
+      for (const id of await applyForgetPlan(await planForget(cluster, { rules }), two.clock.now)) {
         const known = two.sides[at].snapshots.get(id)!;
         assertInvariant(!isAlone || !known.isPinned, `${id} was forgotten although it is pinned`);
         known.isForgotten = true;

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
-import { createCredentialRing, openStore, prune, readCredentialFile } from '@etcd-kloset/kloset';
+import { createCredentialRing, openStore, readCredentialFile } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { EtcdCluster, RestoredEtcd, type S3Server, temporaryFolder } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
+import { prune } from '@etcd-kloset/retention';
 import { runCommand, runJson, startCommand } from './command.ts';
 
 interface Snapshot {

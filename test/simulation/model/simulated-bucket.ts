@@ -12,6 +12,8 @@ export interface StoredObject extends MemoryVersion {
   readonly writer: HostProcess;
   /** Differs from `bytes` once the object is corrupt. */
   readonly original: Buffer;
+  /** Differs from `modified` if the store was moved, or its clock was wrong. */
+  readonly writtenAt: number;
   /** When the object was lost or corrupted. */
   damagedAt?: number;
 }
@@ -21,10 +23,12 @@ export interface SimulatedBucket extends MemoryStorage {
   /** Every object that was ever written, in order. */
   readonly written: StoredObject[];
   unavailableUntil: number;
+  /** How far the store's clock is ahead. */
+  clockErrorMs: number;
   onPut: (object: StoredObject) => void;
 }
 
-/** Returns a bucket with a correct clock. A request that is under way when an outage begins may take effect and still fail. */
+/** Returns a bucket. A request that is under way when an outage begins may take effect and still fail. */
 export function createSimulatedBucket(
   settings: Pick<MemoryStorageOptions, 'isVersioned' | 'lockDays'>,
 ): SimulatedBucket {
@@ -43,7 +47,7 @@ export function createSimulatedBucket(
       return handle();
     } finally {
       await travel();
-      process.storeClockOffsetMs = scheduler.now - Date.now();
+      process.storeClockOffsetMs = scheduler.now + bucket.clockErrorMs - Date.now();
       process.wallMinusMonotonicMs = Date.now() - performance.now();
     }
   }
@@ -52,12 +56,16 @@ export function createSimulatedBucket(
     ...settings,
     clock: {
       get now() {
-        return new Date(scheduler.now);
+        return new Date(scheduler.now + bucket.clockErrorMs);
       },
     },
     send,
     onPut(version) {
-      const object = Object.assign(version, { writer: HostProcess.current, original: version.bytes });
+      const object = Object.assign(version, {
+        writer: HostProcess.current,
+        original: version.bytes,
+        writtenAt: scheduler.now,
+      });
       bucket.written.push(object);
       bucket.onPut(object);
     },
@@ -67,6 +75,7 @@ export function createSimulatedBucket(
     objects: storage.objects as SimulatedBucket['objects'],
     written: [],
     unavailableUntil: 0,
+    clockErrorMs: 0,
     onPut: () => undefined,
     async now() {
       const process = HostProcess.current;

@@ -1,11 +1,13 @@
 /* Checks the promises of the maintenance commands. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
-import { type CheckResult } from '@etcd-kloset/kloset';
+import { type CheckResult, parseIdTime } from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
-import { restore } from './ask-product.ts';
+import { describeAnswer, restore } from './ask-product.ts';
 import { compareAge, findRestorableStates, idOfObject, type Piece, type StoredPiece } from './inventory.ts';
 import { StoreFacts } from './store-facts.ts';
+
+const MAX_STORE_CLOCK_ERROR_MS = 16 * 3_600_000;
 
 /** Runs a command. @returns whether it was the only one, and no object was damaged meanwhile */
 async function runsAlone(world: World, command: () => Promise<unknown>): Promise<boolean> {
@@ -45,6 +47,46 @@ export async function expectWindowKept(
       `revision ${state.revision} in ${store.name}`,
     );
     return;
+  }
+}
+
+/** Scheduled maintenance keeps the recovery window, and each promised snapshot stays listed and restores exactly. */
+export async function expectPromisesKept(
+  world: World,
+  store: SimulatedStore,
+  command: () => Promise<unknown>,
+): Promise<void> {
+  const { promises, inventory } = world;
+  const before = new StoreFacts(world, store);
+  let wasAlone = false;
+  // A store with a wrong clock misjudges the age of its objects by up to this time.
+  const windowMs = promises.windowMs - (world.hadWrongStoreClock ? MAX_STORE_CLOCK_ERROR_MS : 0);
+  await expectWindowKept(
+    world,
+    store,
+    store.name === 'primary'
+      ? windowMs
+      : Math.min(...promises.policies.map((each) => each.windowMs), windowMs),
+    async () => (wasAlone = await runsAlone(world, command)),
+  );
+  if (!wasAlone || before.hasUncheckedDamage(/./) || world.hadWrongStoreClock) return;
+  // A replica learns a new policy or pin only with the next copy.
+  if (store.name !== 'primary' && store.copiedAt < world.decidedAt) return;
+  const taken = [...inventory.pieces.values()].flatMap(({ id, kind }) =>
+    kind === 'segment' ? [] : { id, timeMs: +parseIdTime(id) },
+  );
+  const promisedIds = promises.listSnapshotIds(taken.sort((a, b) => a.timeMs - b.timeMs));
+  const after = new StoreFacts(world, store);
+  for (const { id, state } of before.livePieces.filter((each) => each.isIntact && promisedIds.has(each.id))) {
+    const answer = await restore(world, store, { snapshot: id });
+    if (
+      !after.pieces.some((each) => each.id === id) ||
+      !('states' in answer && answer.states.includes(state))
+    )
+      world.report(
+        'maintenance removes a promised snapshot',
+        `${id} in ${store.name} gave ${describeAnswer(answer)}`,
+      );
   }
 }
 

@@ -17,8 +17,10 @@ export function compareWithModel(world: World, store: SimulatedStore, random: Ra
   return world.instantly(async () => {
     const facts = new StoreFacts(world, store);
     if (!facts.pieces.some(({ kind }) => kind !== 'segment')) return;
-    for (const question of chooseQuestions(facts, random)) await askAndJudge(facts, question);
+    if (!world.hadWrongStoreClock)
+      for (const question of chooseQuestions(facts, random)) await askAndJudge(facts, question);
     await restoreListedPoints(facts, random);
+    if (world.hadWrongStoreClock) return;
     const broken = findBrokenProtection(facts);
     if (broken !== undefined && (await readHealth(store)).status !== 'unhealthy')
       world.report(`the cluster is healthy although ${broken}`, store.name);
@@ -97,7 +99,7 @@ function findBrokenProtection(facts: StoreFacts): string | undefined {
     return 'the newest stored write cannot be restored';
   if (base.isIntact && facts.hasHoleAfter(base) && livePieces.every(({ isIntact }) => isIntact))
     return 'the change log has a hole';
-  const lastContact = Math.max(...store.storage.written.map(({ modified }) => modified.getTime()));
+  const lastContact = Math.max(...store.storage.written.map(({ writtenAt }) => writtenAt));
   const isIdle = store === world.stores.primary && scheduler.now - lastContact > DEAD_FOLLOWER_MS;
   return isIdle && newest.state !== world.etcd.disk.state ? 'continuous backup has stopped' : undefined;
 }

@@ -8,6 +8,8 @@ import { zstdDecompressSync } from 'node:zlib';
 import {
   decryptRecordSummary,
   decodeAndVerifySegment,
+  epochAnnouncementName,
+  parseIdTime,
   parseSnapshotRecord,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
@@ -68,8 +70,8 @@ export class Inventory {
   readonly #placements = new Map<StoredObject, readonly Placement[]>();
 
   record(world: World, store: SimulatedStore, object: StoredObject): void {
-    const { name, bytes, modified } = object;
-    const [id, arrivedAt] = [idOfObject(name), modified.getTime()];
+    const { name, bytes, writtenAt } = object;
+    const [id, arrivedAt] = [idOfObject(name), writtenAt];
     if (name.includes('/snapshots/')) {
       const record = parseSnapshotRecord(bytes, name);
       const folder = name.slice(0, name.indexOf('/snapshots/'));
@@ -104,14 +106,26 @@ export class Inventory {
     this.pieces.set(id, piece);
   }
 
-  /** Whether an object was written with keys that had been rotated, so that readers must ignore it. */
-  isRevoked({ keys }: SimulatedStore, object: StoredObject): boolean {
+  /**
+   * Whether an object was written with keys that had been rotated, so that readers must ignore it. A copy of the store gets the
+   * announcement of a rotation late, and accepts older objects for as long again, up to a day.
+   */
+  isRevoked({ keys, storage }: SimulatedStore, object: StoredObject): boolean {
     const endOf = (epoch: number): number => Date.parse(keys.bundle.epochs[epoch]?.created ?? '9999');
+    const isLate = (epoch: number, id: string, arrivedAt: number, graceMs: number): boolean => {
+      if (arrivedAt <= endOf(epoch) + graceMs) return false;
+      const announcedAt = +(
+        storage.history.get(epochAnnouncementName(epoch + 1))?.at(-1)?.modified ?? -Infinity
+      );
+      const isCopied =
+        arrivedAt <= announcedAt + Math.min(announcedAt - endOf(epoch), 24 * ROTATION_GRACE_MS);
+      return !isCopied || +parseIdTime(id) > endOf(epoch) + graceMs;
+    };
     const joinedEpoch = object.name.endsWith('-joined') ? object.original.readUInt32LE(5) : Infinity;
     return (
-      object.modified.getTime() > endOf(joinedEpoch) ||
-      (this.#placements.get(object) ?? []).some(
-        ({ epoch, arrivedAt }) => arrivedAt > endOf(epoch) + ROTATION_GRACE_MS,
+      isLate(joinedEpoch, idOfObject(object.name), object.writtenAt, 0) ||
+      (this.#placements.get(object) ?? []).some(({ id, epoch, arrivedAt }) =>
+        isLate(epoch, id, arrivedAt, ROTATION_GRACE_MS),
       )
     );
   }
@@ -155,7 +169,7 @@ export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era'
 
 function describeSnapshot(
   world: World,
-  { writer, modified }: StoredObject,
+  { writer, writtenAt }: StoredObject,
   { id, revision, lastUnambiguousId }: SnapshotSummary,
 ): Piece {
   const candidates = writer.observations.filter(({ state }) => state.revision === Math.max(1, revision));
@@ -183,7 +197,7 @@ function describeSnapshot(
     hasWarned: lastUnambiguousId !== undefined,
     startedAt: writer.startedAt,
     listedAt: world.commands.has(writer) ? writer.startedAt : at - FOLLOWER_LISTING_LEAD_MS,
-    storedAt: modified.getTime(),
+    storedAt: writtenAt,
     clockErrorMs: Math.max(0, writer.clockErrorMs),
     isUndated: file?.isDated === false,
     timelyStates: [],

@@ -122,10 +122,7 @@ export class StoreFacts {
     const isNameUndecidable =
       this.hasForeignBackup && this.hasRollback && this.damagedObjects(/\/tables\//).length > 0;
     return (
-      this.hasDataLoss ||
-      isNameUndecidable ||
-      this.#hasUnrecognisableRollback ||
-      this.#hasAlternatingClusterIds
+      this.hasDataLoss || isNameUndecidable || this.#hasUnrecordedRollback || this.#hasAlternatingClusterIds
     );
   }
 
@@ -142,23 +139,14 @@ export class StoreFacts {
     );
   }
 
-  /** Whether a cluster without a UID was rolled back to before at least half of its keys were created. A new installation looks the same. */
-  get #hasUnrecognisableRollback(): boolean {
-    const snapshots = [...this.world.inventory.pieces.values()].filter(
-      ({ kind, isForeign }) => kind !== 'segment' && !isForeign,
+  /** Whether a cluster without a UID was rolled back with other tools. The operator is then asked once. */
+  get #hasUnrecordedRollback(): boolean {
+    const { hasUids, etcd, recordedEras } = this.world;
+    const hasSnapshotWithoutUid = [...this.world.inventory.pieces.values()].some(
+      ({ kind, state }) =>
+        kind !== 'segment' && !(hasUids && state.keys.has('/registry/namespaces/kube-system')),
     );
-    const lacksMostKeys = (earlier: State, later: State): boolean =>
-      2 *
-        [...earlier.keys.values()].filter(
-          (row) => row.userKey !== '' && isAncestorOrSelf(stateAt(earlier, row.createRevision), later),
-        ).length <=
-      earlier.keys.size;
-    return (
-      !this.world.hasUids &&
-      snapshots.some((later) =>
-        snapshots.some((earlier) => earlier.era !== later.era && lacksMostKeys(earlier.state, later.state)),
-      )
-    );
+    return hasSnapshotWithoutUid && etcd.period.era > recordedEras.size;
   }
 
   /** Whether a state lacks the data of a piece or an imported file from an earlier era. It must then be restored only by an explicit choice. */

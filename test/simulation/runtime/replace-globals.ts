@@ -32,7 +32,7 @@ export function replaceGlobals(): void {
 }
 
 function replaceClocks(): void {
-  const now = (): number => scheduler.now + scheduler.process.clockErrorMs;
+  const now = (): number => scheduler.now + scheduler.clockErrorMs + scheduler.process.clockErrorMs;
   Date.now = now;
   globalThis.Date = new Proxy(Date, {
     construct: (RealDate, values: unknown[]) =>

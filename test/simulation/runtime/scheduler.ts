@@ -37,6 +37,8 @@ const DRIVER = new SimulatedProcess();
 class Scheduler {
   /** The true time, in milliseconds since 1970. */
   now = START_MS;
+  /** How far the wall clocks of all hosts are ahead. */
+  clockErrorMs = 0;
   /** The next timer is the last. Timers with the same time run in the order of their creation. */
   #queue: { readonly at: number; readonly timer: Timer }[] = [];
 
@@ -48,6 +50,7 @@ class Scheduler {
 
   reset(): void {
     this.now = START_MS;
+    this.clockErrorMs = 0;
     this.#queue = [];
   }
 

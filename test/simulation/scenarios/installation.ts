@@ -1,12 +1,6 @@
 /* A cluster under a policy that the owner has signed, and a host that runs the due tasks of the product's task table. */
 import { readStoreStatus } from '@etcd-kloset/health';
-import {
-  checkStore,
-  DEFAULT_POLICY,
-  planForget,
-  type ProtectionPolicy,
-  recordPolicy,
-} from '@etcd-kloset/kloset';
+import { checkStore, DEFAULT_POLICY, type ProtectionPolicy } from '@etcd-kloset/kloset';
 import {
   type MaintenanceTask,
   readTaskSchedule,
@@ -15,8 +9,10 @@ import {
   runRetentionTask,
   TASKS,
 } from '@etcd-kloset/tasks';
+import { planForget } from '@etcd-kloset/retention';
 import { scheduler } from '../runtime/scheduler.ts';
-import { LOCK_DAYS } from '../world.ts';
+import { setPolicy } from '../operator.ts';
+import { LOCK_DAYS, type SimulatedStore } from '../world.ts';
 import { DAY_MS, HOUR_MS, type RestorePoint, type Script, type SnapshotPoint } from './script.ts';
 
 export const POLICY = {
@@ -34,40 +30,44 @@ export class Installation {
   /** What the last extension of the locks has promised. */
   protectedUntilMs = 0;
   readonly #script: Script;
-  #extendedLocksAtMs = 0;
+  readonly #extendedLocksAtMs = new Map<SimulatedStore, number>();
 
   constructor(script: Script) {
     this.#script = script;
   }
 
   async setUp(policy: ProtectionPolicy): Promise<void> {
-    const { world, primary } = this.#script;
+    const { world } = this.#script;
     this.snapshots.push(await this.#script.backUp());
-    await world.instantly(() => recordPolicy(primary.cluster(), policy));
+    await world.instantly(() => setPolicy(world, policy));
+  }
+
+  waitForDay(daysLater = 1): Promise<void> {
+    return scheduler.sleep(daysLater * DAY_MS - (scheduler.now % DAY_MS) + HOUR_MS);
   }
 
   /** Waits for a later day, and then backs up and writes. etcd compacts first, so that only the change log holds a day's first write. */
   async work(daysLater = 1): Promise<void> {
     const script = this.#script;
-    await scheduler.sleep(daysLater * DAY_MS - (scheduler.now % DAY_MS) + HOUR_MS);
+    await this.waitForDay(daysLater);
     await script.apply({ type: 'compact', keep: 1 });
     this.snapshots.push(await script.backUp({ fullEveryMs: 7 * DAY_MS }));
     this.writes.push(...(await script.writeWithFollower(3)));
   }
 
   /** @returns the failures and warnings of the due tasks */
-  maintain(): Promise<string[]> {
-    const { world, primary } = this.#script;
+  maintain(target = this.#script.primary): Promise<string[]> {
+    const { world } = this.#script;
     return world.instantly(async () => {
-      const { isDue } = await readTaskSchedule(primary.cluster(primary.keys.keeper), {
+      const { isDue } = await readTaskSchedule(target.cluster(target.keys.keeper), {
         looksEveryMs: DAY_MS,
-        extendedLocksAtMs: this.#extendedLocksAtMs,
+        extendedLocksAtMs: this.#extendedLocksAtMs.get(target) ?? 0,
       });
       const failures: string[] = [];
       for (const task of Object.keys(TASKS) as (keyof typeof TASKS)[]) {
         if (task === 'snapshot' || task === 'replication' || task === 'drill' || !(await isDue(task)))
           continue;
-        await this.#runTask(task, (failure) => {
+        await this.#runTask(target, task, (failure) => {
           if (failure !== undefined) failures.push(`${task}: ${failure}`);
         });
         await scheduler.sleep(1000);
@@ -77,25 +77,25 @@ export class Installation {
     });
   }
 
-  async maintainWithoutFailure(): Promise<void> {
-    const failures = await this.maintain();
+  async maintainWithoutFailure(target?: SimulatedStore): Promise<void> {
+    const failures = await this.maintain(target);
     this.#script.expect(failures.length === 0, `maintenance fails: ${failures.join(' ')}`);
   }
 
   /** Runs a task with the weakest key that the table allows. */
   async #runTask(
+    target: SimulatedStore,
     task: Exclude<MaintenanceTask, 'replication' | 'drill'>,
     report: (failure: string | undefined) => void,
   ): Promise<void> {
-    const { primary } = this.#script;
-    const cluster = primary.cluster(primary.keys[TASKS[task].key]);
+    const cluster = target.cluster(target.keys[TASKS[task].key]);
     const { store, ring, id } = cluster;
     switch (task) {
       case 'locks': {
         const until = (await runLockTask(store, { ring, cluster: id }, report)).protectedUntil.get(id);
         if (until === undefined) report('a needed object is not locked');
         this.protectedUntilMs = +(until ?? 0);
-        this.#extendedLocksAtMs = scheduler.now;
+        this.#extendedLocksAtMs.set(target, scheduler.now);
         return;
       }
       case 'retention': {
@@ -109,7 +109,7 @@ export class Installation {
         return;
       case 'check': {
         // Only a maintenance key can store the report. The simulation's key file is a placeholder.
-        const { problems } = await checkStore(store, { ring: primary.keys.keeper, report: true });
+        const { problems } = await checkStore(store, { ring: target.keys.keeper, report: true });
         for (const { kind, message } of problems) if (kind !== 'key') report(message);
       }
     }
@@ -131,18 +131,10 @@ export class Installation {
     this.#script.expect(alarms.length === 0, `there is a false alarm: ${JSON.stringify(alarms)}`);
   }
 
-  /** Works out which snapshots the policy's rules keep, without the product's code. */
+  /** Returns the snapshots that the current policy, a pin or a request keeps. */
   listKeptSnapshots(): SnapshotPoint[] {
-    const keepNewest = (count: number, dateFormat: string): SnapshotPoint[] =>
-      [
-        ...new Map(
-          this.snapshots.map((each) => [
-            new Date(each.createdAtMs).toISOString().slice(0, dateFormat.length),
-            each,
-          ]),
-        ).values(),
-      ].slice(-count);
-    const { daily, monthly } = POLICY.retention;
-    return [...new Set([...keepNewest(monthly, 'YYYY-MM'), ...keepNewest(daily, 'YYYY-MM-DD')])];
+    const taken = this.snapshots.map(({ summary, createdAtMs }) => ({ id: summary.id, timeMs: createdAtMs }));
+    const ids = this.#script.world.promises.listSnapshotIds(taken);
+    return this.snapshots.filter(({ summary }) => ids.has(summary.id));
   }
 }

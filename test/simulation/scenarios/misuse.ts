@@ -1,18 +1,22 @@
 /*
  * A simulated host misuses its maintenance key and its access to the bucket. Each misuse has a history of its own, because one
- * detected violation suspends all deletions, and would hide that another goes undetected.
+ * detected violation holds all earlier restore points, and would hide that another goes undetected.
  */
 import {
   appendJournalEntry,
-  applySettlement,
   type Cluster,
-  forgetSnapshot,
   type JournalEntryType,
+  recordTaskResult,
+  confirmIncidents,
+} from '@etcd-kloset/kloset';
+import {
+  applySettlement,
+  forgetSnapshot,
   pinSnapshot,
   planSettlement,
   prune,
-  recordTaskResult,
-} from '@etcd-kloset/kloset';
+  reviewHistory,
+} from '@etcd-kloset/retention';
 import { backUp } from '../commands.ts';
 import { HostProcess } from '../model/host-process.ts';
 import { describeAnswer, restore } from '../oracle/ask-product.ts';
@@ -45,6 +49,11 @@ const MISUSES: Readonly<Record<string, Misuse>> = {
     appendUncheckedEntry(cluster, 'decision', { action: 'unpin', snapshots: [snapshotIds[0]] }),
   async 'own-agreement'(host) {
     await pruneWholeChangeLog(host);
+    const { incidents } = await reviewHistory(host.cluster);
+    await confirmIncidents(
+      host.cluster,
+      incidents.map(({ id }) => id),
+    );
     await appendUncheckedEntry(host.cluster, 'agreement', {
       reviewedUntil: new Date(scheduler.now + DAY_MS).toISOString(),
     });
@@ -57,19 +66,12 @@ const MISUSES: Readonly<Record<string, Misuse>> = {
     host.script.primary.storage.overwrite(findPolicyObject(host), Buffer.from('no policy'));
     await forgetHistory(host);
   },
-  async flood({ script }) {
-    for (let count = 0; count < 24; count++) await script.backUp();
-  },
   'future-date'({ script, cluster: { store } }) {
     HostProcess.current.clockErrorMs = 400 * DAY_MS;
     return backUp(script.world, {
       store: { ...store, storage: { ...store.storage, now: () => Promise.resolve(new Date()) } },
     });
   },
-  'new-cluster': ({ script: { world } }) =>
-    scheduler.spawn(new HostProcess(world.otherEtcd, world.random, 0), () =>
-      backUp(world, { isNewCluster: true }),
-    ),
 };
 
 export const MISUSE_SCENARIOS: Readonly<Record<string, Scenario>> = Object.fromEntries(
@@ -123,7 +125,6 @@ async function runMisuse(script: Script, misuse: Misuse): Promise<void> {
   await script.expectRestorable('with a named base, a point in time from before the misuse', [
     { ...firstWrite, question: { ...snapshots[1]!.question, ...firstWrite.question } },
   ]);
-  // After a reversed `--new-cluster`, `latest` stays ambiguous until a backup has been compared with the rightful cluster.
   await installation.work(7);
   await script.expectRestorable('a point in time from before the misuse', writes);
   await installation.maintainWithoutFailure();

@@ -1,15 +1,8 @@
 /* Months of daily backups and maintenance. The seed chooses the days of a gap, a rollback, a key rotation and a deletion of all unlocked versions. */
 import { ok } from 'node:assert';
-import {
-  forgetSnapshot,
-  pinSnapshot,
-  type ProtectionPolicy,
-  readPolicy,
-  type Store,
-  unforget,
-  unpinSnapshot,
-} from '@etcd-kloset/kloset';
+import { type ProtectionPolicy, readPolicy, type Store, unpinSnapshot } from '@etcd-kloset/kloset';
 import { createMemoryStorage } from '@etcd-kloset/kloset/testing';
+import { forgetSnapshot, pinSnapshot, unforget } from '@etcd-kloset/retention';
 import { scheduler } from '../runtime/scheduler.ts';
 import { LOCK_DAYS } from '../world.ts';
 import { Installation, POLICY } from './installation.ts';
@@ -37,7 +30,7 @@ async function runMonths(script: Script, policy: ProtectionPolicy, days: number)
   await installation.setUp(policy);
   for (let day = 1; day <= days; day++) {
     if (day === rollbackDay)
-      await script.apply({ type: 'roll back', from: 'snapshot with bump', stepsBack: 1, downSeconds: 60 });
+      await script.apply({ type: 'recover', fromNewest: 0, hasNewId: false, hasBump: true });
     if (day === gapDay || day === rollbackDay) await script.write(3);
     if (day === rotationDay) await script.apply({ type: 'keys rotate' });
     if (day === deletionDay) reinstated = deleteUnlockedVersions(script);

@@ -105,10 +105,11 @@ export class Script {
     subject: string,
     points: readonly RestorePoint[],
     store: Store = this.primary.store,
+    keys = this.primary.keys,
   ): Promise<void> {
-    const { world, primary } = this;
+    const { world } = this;
     for (const { question, state } of points) {
-      const answer = await world.instantly(() => restore(world, { store, keys: primary.keys }, question));
+      const answer = await world.instantly(() => restore(world, { store, keys }, question));
       this.expect(
         'states' in answer && answer.states.includes(state),
         `${subject} is lost: ${describeQuestion(question)} gave ${describeAnswer(answer)}`,
@@ -116,8 +117,8 @@ export class Script {
     }
   }
 
-  async expectListed(snapshots: readonly SnapshotPoint[]): Promise<void> {
-    const { intactSnapshots } = await this.world.instantly(() => readSnapshotCatalog(this.primary.cluster()));
+  async expectListed(snapshots: readonly SnapshotPoint[], store = this.primary): Promise<void> {
+    const { intactSnapshots } = await this.world.instantly(() => readSnapshotCatalog(store.cluster()));
     for (const { summary } of snapshots)
       this.expect(
         intactSnapshots.some(({ id }) => id === summary.id),

@@ -1,20 +1,16 @@
 /* A week of routine work under the product's real backups, followers, retention and list of problems, followed by five losses. */
 import { deepStrictEqual, ok } from 'node:assert';
 import { readStoreStatus } from '@etcd-kloset/health';
-import {
-  applyForgetPlan,
-  DEFAULT_POLICY,
-  planForget,
-  recordPolicy,
-  storeAcknowledgements,
-} from '@etcd-kloset/kloset';
+import { DEFAULT_POLICY, recordPolicy, confirmIncidents } from '@etcd-kloset/kloset';
+import { applyForgetPlan, planForget } from '@etcd-kloset/retention';
 import { applyEvent } from '../apply-event.ts';
 import { backUp, runCommand, startFollower } from '../commands.ts';
-import { type State } from '../model/etcd-model.ts';
+import { isAncestorOrSelf, type State } from '../model/etcd-model.ts';
 import { describeAnswer, restore } from '../oracle/ask-product.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type World } from '../world.ts';
 import { Client, ROUTINE_DELETIONS, type Workload } from './workloads.ts';
+import { recordRestore } from '../operator.ts';
 
 const HOUR_MS = 3_600_000;
 /** The hours between two rounds. The schedule becomes slower after four days, and faster on the last day. */
@@ -57,8 +53,7 @@ export class Week {
       await scheduler.sleep(hours * HOUR_MS);
       const rollback = RESTORES.get(round);
       const work = (): void => this.#workload.work(this.#client, round);
-      if (rollback !== undefined)
-        etcd.apply({ type: 'restore snapshot', period: etcd.periods.length - 8, ...rollback });
+      if (rollback !== undefined) await this.#restore(etcd.periods.length - 8, rollback);
       await this.#follow(rollback === undefined ? 1 + Number(round % 4 === 0) : 0, work);
       await this.#backUp();
       // A mass deletion stays open for a day, so none is missed.
@@ -71,6 +66,20 @@ export class Week {
       });
     }
     ok(forgottenCount > 0, 'Retention has removed nothing.');
+  }
+
+  /** Restores an earlier period, and records that as `recover` does. */
+  async #restore(
+    period: number,
+    identity: { readonly clusterId: number; readonly bump: number },
+  ): Promise<void> {
+    const { etcd, inventory, stores } = this.#world;
+    const { state } = etcd.periods[period]!.disk;
+    const base = inventory
+      .list(stores.primary)
+      .findLast((each) => each.kind === 'snapshot' && isAncestorOrSelf(each.state, state))!;
+    await this.#world.instantly(() => recordRestore(this.#world, base.id, state.revision));
+    etcd.apply({ type: 'restore snapshot', period, ...identity });
   }
 
   async #recordSchedule(hours: number): Promise<void> {
@@ -105,7 +114,7 @@ export class Week {
       await this.#backUp();
       await this.#expectAlarms(name, [code], state);
       await scheduler.sleep(12 * HOUR_MS);
-      etcd.apply({ type: 'restore snapshot', period, clusterId: 0xa1, bump: (index + 1) * 1e9 });
+      await this.#restore(period, { clusterId: 0xa1, bump: (index + 1) * 1e9 });
       await this.#backUp();
       await this.#expectAlarms(`the recovery from ${name}`, []);
     }
@@ -166,7 +175,7 @@ export class Week {
         );
       }
       const tokens = alarms.flatMap(({ acknowledgement }) => acknowledgement ?? []);
-      if (tokens.length > 0) await storeAcknowledgements(primary.cluster(), tokens);
+      if (tokens.length > 0) await confirmIncidents(primary.cluster(), tokens);
     });
   }
 }

@@ -4,9 +4,11 @@ import { annotateActiveSpan, BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { REDIS, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { type UsedBackup } from './request-access.ts';
 
-/** A person who browses a snapshot reads many values, so the reads of this period share one entry. */
-const READ_SESSION_MS = 15 * 60_000;
+const SESSION_MS = 15 * 60_000;
 
 /** Writes the callers' actions to the log, the trace and the cluster's journal. No method throws. */
 @Injectable()
@@ -15,55 +17,75 @@ export class AccessLogService {
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
 
-  readonly #readSessions = new Map<string, Promise<boolean>>();
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  readonly #sessions = new Map<string, Promise<boolean>>();
 
-  /** @returns whether the journal has the entry */
+  log(actor: string, fields: AccessRecord & Partial<UsedBackup>): void {
+    this.boot.log.info('A caller accessed a cluster or its backups.', { caller: actor, ...fields });
+    annotateActiveSpan({
+      'enduser.id': actor,
+      ...(fields.cluster !== undefined && { 'kloset.cluster': fields.cluster }),
+    });
+  }
+
   async record(
     actor: string,
-    { cluster, store }: Omit<FoundSnapshot, 'id'>,
-    record: AccessRecord,
-  ): Promise<boolean> {
-    const { log, stores } = this.boot;
-    const fields = { caller: actor, cluster, store, ...record };
-    log.info('A caller accessed a cluster or its backups.', fields);
-    annotateActiveSpan({ 'enduser.id': actor, 'kloset.cluster': cluster });
-    const warn = (error: unknown): undefined => {
-      log.warn('An access could not be written to the journal.', { ...fields, error });
-      return undefined;
-    };
-    const entryId = await stores
-      .open(store, 'read')
-      .then((opened) =>
-        recordAccess(clusterByName(opened.store, opened.ring, cluster), record, { actor, warn }),
-      )
-      .catch(warn);
-    return entryId !== undefined;
-  }
-
-  async recordRead(actor: string, snapshot: FoundSnapshot, masked: boolean): Promise<void> {
-    const session = JSON.stringify([actor, snapshot.store, snapshot.cluster, snapshot.id, masked]);
-    if (!this.#readSessions.has(session)) {
-      const detail = masked ? 'values, with Secrets masked' : 'values, with Secrets revealed';
-      this.#readSessions.set(
-        session,
-        this.record(actor, snapshot, { action: 'read', detail, snapshot: snapshot.id }),
-      );
-      setTimeout(() => this.#readSessions.delete(session), READ_SESSION_MS).unref();
-    }
-    if (!(await this.#readSessions.get(session))) this.#readSessions.delete(session);
-  }
-
-  async recordDownload(
-    actor: string,
-    { id, cluster, store }: FoundSnapshot,
-    { detail, revision }: Pick<AccessRecord, 'detail' | 'revision'>,
+    backup: UsedBackup,
+    record: Pick<AccessRecord, 'action' | 'detail'>,
+    isOncePerSession = false,
   ): Promise<void> {
-    await this.record(actor, { cluster, store }, { action: 'download', detail, snapshot: id, revision });
-    const data = { cluster, store, snapshot: id, revision, requestedBy: actor };
+    const session = JSON.stringify([actor, backup, record]);
+    if (!isOncePerSession) await this.#append(actor, backup, record);
+    else {
+      if (!this.#sessions.has(session)) {
+        this.#sessions.set(session, this.#append(actor, backup, record));
+        setTimeout(() => this.#sessions.delete(session), SESSION_MS).unref();
+      }
+      if (!(await this.#sessions.get(session))) this.#sessions.delete(session);
+    }
+    if (record.action !== 'download') return;
+    const data = { ...backup, snapshot: backup.snapshot!, requestedBy: actor };
     await this.redisMonitor
       .runIfAvailable(() => withRedisTimeout(emitEvent(this.redis, 'snapshot.downloaded', data)))
       .catch((error: unknown) =>
         this.boot.log.warn('The event of a download could not be emitted.', { ...data, error }),
       );
+  }
+
+  /** The entry goes to the cluster's own store. While that is unavailable, the store that serves the request takes it. */
+  async #append(
+    actor: string,
+    backup: UsedBackup,
+    { action, detail }: Pick<AccessRecord, 'action' | 'detail'>,
+  ): Promise<boolean> {
+    const { cluster, store, snapshot, revision } = backup;
+    this.log(actor, { ...backup, action, detail });
+    const warn = (error: unknown): undefined => {
+      this.boot.log.warn('An access could not be written to the journal.', {
+        caller: actor,
+        ...backup,
+        action,
+        error,
+      });
+      return undefined;
+    };
+    const home = this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store ?? store;
+    const record = {
+      action,
+      detail: home === store ? detail : `${detail}, from the store ${store}`,
+      snapshot,
+      revision,
+    };
+    for (const name of new Set([...(this.storeIndex.get(home)?.error === undefined ? [home] : []), store])) {
+      const entryId = await this.boot.stores
+        .open(name, 'read')
+        .then((opened) =>
+          recordAccess(clusterByName(opened.store, opened.ring, cluster), record, { actor, warn }),
+        )
+        .catch(warn);
+      if (entryId !== undefined) return true;
+    }
+    return false;
   }
 }

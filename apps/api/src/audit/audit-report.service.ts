@@ -1,7 +1,13 @@
 import { type ClusterAudit, type Period, readClusterAudit, resolveReportPeriod } from '@etcd-kloset/audit';
 import { UsageError } from '@etcd-kloset/errors';
-import { clusterByName } from '@etcd-kloset/kloset';
-import { BOOT, type Boot, type Principal, maySeeCluster } from '@etcd-kloset/platform';
+import { type Cluster, clusterByName } from '@etcd-kloset/kloset';
+import {
+  BOOT,
+  type Boot,
+  maySeeCluster,
+  type Principal,
+  type RegisteredCluster,
+} from '@etcd-kloset/platform';
 import { createLimiter, mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -9,6 +15,9 @@ import { ClusterAccessService } from '../cluster-access/cluster-access.service.t
 import { type InputOf } from '../contract/route.ts';
 import { type readAuditReport } from '../contract/routes/audit.ts';
 import { type Page, paginate, compareByKey } from '../http/pagination.ts';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
+import { unscannedStoreError } from '../store-index/index-refresh.service.ts';
+import { listReplicationTargets } from '../copies/replication-targets.ts';
 
 type ReportQuery = InputOf<typeof readAuditReport>['query'];
 
@@ -19,6 +28,7 @@ export class AuditReportService {
   @Inject(BOOT) private readonly boot!: Boot;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
 
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   /** All callers share this limit, because the report of one cluster can take hundreds of requests. */
   readonly #limit = createLimiter(CLUSTERS_AT_ONCE);
 
@@ -34,7 +44,10 @@ export class AuditReportService {
             .sort(compareByKey(({ name }) => name))
         : [await this.clusterAccess.requireClusterOrLastKnown(caller, query.cluster)];
     const page = paginate(
-      clusters.filter(({ store }) => store === (query.store ?? store)),
+      clusters.filter(
+        (each) =>
+          query.store === undefined || [each.store, ...this.#listCopyStores(each)].includes(query.store),
+      ),
       ({ name }) => name,
       query,
     );
@@ -42,11 +55,28 @@ export class AuditReportService {
       this.#limit(async () => {
         // Nobody receives the page of a client that has disconnected.
         if (signal.aborted) return [];
-        const { store, ring } = await this.boot.stores.open(cluster.store, 'read');
-        return readClusterAudit(clusterByName(store, ring, cluster.name), cluster.name, period, now);
+        const open = async (name: string): Promise<Cluster> => {
+          const { store, ring } = await this.boot.stores.open(name, 'read');
+          return clusterByName(store, ring, cluster.name);
+        };
+        const openCopy = (name: string) => (): Promise<Cluster> => {
+          const state = this.storeIndex.get(name)!;
+          // The report does not wait for a store that is known to be unavailable.
+          return state.error === undefined ? open(name) : Promise.reject(unscannedStoreError(state));
+        };
+        const copies = new Map(this.#listCopyStores(cluster).map((name) => [name, openCopy(name)]));
+        return readClusterAudit(await open(cluster.store), cluster.name, period, now, copies);
       }),
     );
     return { ...page, items: items.flat() };
+  }
+
+  #listCopyStores({ name, store }: RegisteredCluster): string[] {
+    const others = this.boot.stores.names.filter(
+      (each) =>
+        each !== store && this.storeIndex.listClusters(each)?.some((place) => place.name === name) === true,
+    );
+    return [...new Set([...listReplicationTargets(this.boot.config, store), ...others])];
   }
 }
 

@@ -80,7 +80,7 @@ export interface AcceptedBackup {
   readonly joined: boolean;
 }
 
-type BackupOptions = Pick<RequestJob, 'trigger' | 'labels' | 'retryOf'>;
+type BackupOptions = Pick<RequestJob, 'trigger' | 'labels' | 'keepForSeconds' | 'retryOf'>;
 
 /** Requests a backup on behalf of an API caller. */
 export async function requestBackup(

@@ -9,10 +9,11 @@ import { BackupsController } from './backups.controller.ts';
 import { BackupsService } from './backups.service.ts';
 import { BackupTasks } from './backups.tasks.ts';
 import { IdempotencyService } from './idempotency.service.ts';
+import { OrdersModule } from '../orders/orders.module.ts';
 
 /** Backup jobs: from the request to the final event. */
 @Module({
-  imports: [ClusterAccessModule, InventoryModule, StoreIndexModule],
+  imports: [ClusterAccessModule, InventoryModule, OrdersModule, StoreIndexModule],
   controllers: [BackupsController],
   providers: [
     BackupsService,

@@ -1,5 +1,5 @@
 import { type RedisHandle, isFinished, requestCancel } from '@etcd-kloset/jobs/internal';
-import { storeAcknowledgements, clusterByName, buildNewClusterConfirmationToken } from '@etcd-kloset/kloset';
+import { clusterByName, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -24,11 +24,13 @@ import {
   noSuchJobError,
   describeJob,
 } from './job-view.ts';
+import { OrdersService } from '../orders/orders.service.ts';
+import { noteUsedBackup } from '../audit/request-access.ts';
 
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()
 export class BackupsService {
-  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(OrdersService) private readonly orders!: OrdersService;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
@@ -42,7 +44,11 @@ export class BackupsService {
   async queueBackup(
     caller: Principal,
     name: string,
-    { labels, newCluster: isRebuiltCluster }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
+    {
+      labels,
+      keepForSeconds,
+      newCluster: isRebuiltCluster,
+    }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
     idempotencyKey: string | undefined,
   ): Promise<AcceptedBackup> {
     const cluster = await this.#requireClusterToBackUp(caller, name);
@@ -51,11 +57,16 @@ export class BackupsService {
       cluster.name,
       labels,
       ...(isRebuiltCluster === true ? ['new cluster'] : []),
+      ...(keepForSeconds === undefined ? [] : [keepForSeconds]),
     ];
     return this.redisMonitor.runIfAvailable(() =>
       this.idempotency.runOnce(caller, idempotencyKey, requestFingerprint, async () => {
-        if (isRebuiltCluster === true) await this.#confirmRebuiltCluster(cluster);
-        return requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'api', labels });
+        if (isRebuiltCluster === true) await this.#confirmRebuiltCluster(caller, cluster);
+        return requestBackup(this.redis, this.queues, caller, cluster, {
+          trigger: 'api',
+          labels,
+          keepForSeconds,
+        });
       }),
     );
   }
@@ -85,6 +96,7 @@ export class BackupsService {
   async cancel(caller: Principal, id: string): Promise<JobView> {
     const foundJob = await this.#findVisibleJob(caller, id);
     await this.redisMonitor.runIfAvailable(() => cancelBackup(this.redis, this.queues, foundJob));
+    noteUsedBackup({ cluster: foundJob.job.data.cluster, store: foundJob.job.data.store });
     return this.#describeJob(foundJob);
   }
 
@@ -97,9 +109,14 @@ export class BackupsService {
       });
     }
     const cluster = await this.#requireClusterToBackUp(caller, job.data.cluster);
-    const { labels, backup: retryOf } = job.data;
+    const { labels, keepForSeconds, backup: retryOf } = job.data;
     return this.redisMonitor.runIfAvailable(() =>
-      requestBackup(this.redis, this.queues, caller, cluster, { trigger: 'retry', labels, retryOf }),
+      requestBackup(this.redis, this.queues, caller, cluster, {
+        trigger: 'retry',
+        labels,
+        keepForSeconds,
+        retryOf,
+      }),
     );
   }
 
@@ -114,14 +131,14 @@ export class BackupsService {
    * Confirms that the name now refers to a different etcd cluster. The confirmation is written to the store, because
    * workers do not trust job data in Redis. @throws StorageError
    */
-  async #confirmRebuiltCluster({ name, store }: RegisteredCluster): Promise<void> {
-    const openedStore = await this.boot.stores.open(store, 'backup');
-    await this.storeIndex.scanCluster(store, name);
-    const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
-    if (newestSnapshot === undefined) return;
-    await storeAcknowledgements(clusterByName(openedStore.store, openedStore.ring, name), [
-      buildNewClusterConfirmationToken(newestSnapshot.insteadOf ?? newestSnapshot.id),
-    ]);
+  async #confirmRebuiltCluster(caller: Principal, cluster: RegisteredCluster): Promise<void> {
+    const { name, store } = cluster;
+    await this.storeIndex.updateCluster(store, name);
+    const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
+    if (newest !== undefined)
+      await this.orders.confirm(caller, cluster, newest.id, [
+        buildNewClusterIncidentId(newest.lastUnambiguousId ?? newest.id),
+      ]);
   }
 
   /** Finds a job that the caller may see. @throws ApiError `job.not-found` */

@@ -19,7 +19,7 @@ export class BackupTasks extends BackgroundService implements OnApplicationShutd
       startBackupFinalizer(
         this.backgroundQueues,
         { redis, staging: this.staging, metrics, log },
-        (store, cluster) => this.indexRefresh.indexReportedSnapshots({ store, cluster }),
+        (store, cluster) => this.indexRefresh.readReportedChanges({ store, cluster }),
       ),
       sweepStagingPeriodically(this.boot, this.staging, this.backgroundQueues),
     ];

@@ -19,6 +19,7 @@ import { pollUntil } from '@etcd-kloset/timing';
 import { type Job } from 'bullmq';
 import { ApiError } from '../api-error.ts';
 import { type BackupsQueue, promoteJob } from '../queues/queues.ts';
+import { getKeepForMs } from '@etcd-kloset/platform';
 
 type QueuedJob = Job<BackupJob, unknown>;
 
@@ -115,7 +116,7 @@ export class ClusterBackupQueue {
     previous: QueuedJob | undefined,
     throughStore: true | undefined,
   ): Promise<void> {
-    const { request: backupId, trigger, labels, requestedBy, retryOf } = request;
+    const { request: backupId, trigger, labels, keepForSeconds, requestedBy, retryOf } = request;
     const now = Date.now();
     const data: BackupJob = {
       version: 1,
@@ -123,6 +124,7 @@ export class ClusterBackupQueue {
       ...this.#storeAndCluster,
       trigger,
       labels,
+      keepForSeconds,
       requestedBy,
       retryOf,
       requestedAt: new Date(now).toISOString(),
@@ -252,9 +254,11 @@ function mergeRequestIntoJob(job: BackupJob, request: RequestJob, delayMs: numbe
   const requesters = [job.requestedBy, ...(job.alsoRequestedBy ?? []), request.requestedBy];
   const [requestedBy, ...otherRequesters] = new Set(requesters.filter((name) => name !== undefined));
   if (otherRequesters.length >= MAX_REQUESTERS) return undefined;
+  const keepForMs = getKeepForMs(request) ?? -1;
   return {
     ...job,
     labels,
+    keepForSeconds: keepForMs > (getKeepForMs(job) ?? -1) ? keepForMs / 1000 : job.keepForSeconds,
     requestedBy,
     alsoRequestedBy: otherRequesters.length > 0 ? otherRequesters : undefined,
     retryOf: job.retryOf ?? request.retryOf,

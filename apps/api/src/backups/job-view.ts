@@ -15,8 +15,9 @@ import { type JobView } from '../contract/routes/backups.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { findIndexedCluster, includesSorted } from '../store-index/store-state.ts';
+import { findIndexedCluster, hasSnapshot, includesSorted } from '../store-index/store-state.ts';
 import { ClusterBackupQueue, waitsForEarlierBackup } from './cluster-backup-queue.ts';
+import { toSnapshotView } from '../snapshots/snapshot-view.ts';
 
 /** The API's view of a backup job, or undefined if the job was removed in the meantime. */
 export async function describeJob(
@@ -189,7 +190,7 @@ export async function verifyResultsAgainstIndex(
   const unindexedJobs = jobs.filter((job) => findContradictingProof(storeIndex, job) === 'missing');
   // A snapshot that was just committed may not be indexed yet.
   const stores = new Set(unindexedJobs.map(({ store }) => store));
-  await Promise.all(Array.from(stores, (store) => indexRefresh.indexReportedSnapshots({ store })));
+  await Promise.all(Array.from(stores, (store) => indexRefresh.readReportedChanges({ store })));
   return jobs.map((job) => {
     const contradictingProof = findContradictingProof(storeIndex, job);
     return contradictingProof === undefined
@@ -218,8 +219,9 @@ function findContradictingProof(
   if (result?.proof !== 'proven' || storeState?.scannedAt === undefined || storeState.error !== undefined)
     return undefined;
   const indexedCluster = findIndexedCluster(storeState.clustersByFolder, cluster);
-  if (indexedCluster === undefined || !includesSorted(indexedCluster.ids, result.snapshot)) return 'missing';
+  if (indexedCluster === undefined || !hasSnapshot(indexedCluster, result.snapshot)) return 'missing';
   // For older snapshots the index holds only the id.
-  const { proof, proofReason } = indexedCluster.newest.get(result.snapshot) ?? result;
+  const kept = indexedCluster.newest.get(result.snapshot);
+const { proof, proofReason } = kept === undefined ? result : toSnapshotView(kept, store);
   return proof === 'proven' ? undefined : { proof, proofReason };
 }

@@ -10,6 +10,7 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { InventoryService } from '../inventory/inventory.service.ts';
 import { redisUnavailableError, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
+import { noteUsedBackup } from '../audit/request-access.ts';
 
 type Inventory = Pick<InventoryService, 'isRetired' | 'listDiscovered'>;
 
@@ -180,8 +181,9 @@ function requireVisibleCluster(
   name: string,
   cluster: RegisteredCluster | undefined,
 ): RegisteredCluster {
-  if (cluster !== undefined && maySeeCluster(principal, cluster.labels)) return cluster;
-  throw noSuchClusterError(name);
+  if (cluster === undefined || !maySeeCluster(principal, cluster.labels)) throw noSuchClusterError(name);
+  noteUsedBackup({ cluster: name, store: cluster.store });
+  return cluster;
 }
 
 /** The same error is used for a missing and for a hidden cluster, so that callers cannot tell them apart. */

@@ -5,7 +5,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { findCurrentBackup, describeJob } from '../backups/job-view.ts';
 import { type JobView } from '../contract/routes/backups.ts';
 import { type ClusterView } from '../contract/routes/clusters.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { listNextRuns } from '../schedules/due-times.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type RedisHandle, emitEvent } from '@etcd-kloset/jobs/internal';
+import { emitEvent, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import {
   BOOT,
   type Boot,
@@ -22,7 +22,7 @@ import * as routes from '../contract/routes/clusters.ts';
 import { type ClusterView } from '../contract/routes/clusters.ts';
 import { type ScheduleView } from '../contract/routes/schedules.ts';
 import { type Page, type PageRequest, paginate } from '../http/pagination.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { describeSchedule } from '../schedules/due-times.ts';
 import { resetScheduleState } from '../schedules/start-due-backups.ts';
@@ -39,6 +39,12 @@ import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
 import { ClusterEvidenceService } from '../problems/cluster-evidence.service.ts';
 import { AccessLogService } from '../audit/access-log.service.ts';
+import { noteAccess, noteUsedBackup } from '../audit/request-access.ts';
+import { describeDefinitionChange } from './describe-change.ts';
+import { hash } from 'node:crypto';
+
+/** All replicas see a changed file within this time. */
+const RELOAD_SPREAD_MS = 10 * 60_000;
 
 /** Registers, changes, lists and removes clusters and their schedules. */
 @Injectable()
@@ -67,13 +73,13 @@ export class ClustersService {
         labelFilter.every(([name, value]) => Object.hasOwn(labels, name) && labels[name] === value),
     );
     const page = paginate(clusters, ({ name }) => name, query);
-    await this.indexRefresh.indexReportedSnapshots({ store: query.store });
+    await this.indexRefresh.readReportedChanges({ store: query.store });
     return { ...page, items: await this.clusterViews.describeAll(caller, page.items) };
   }
 
   async read(caller: Principal, name: string): Promise<ClusterView> {
     const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, name);
-    await this.indexRefresh.indexReportedAndRescan({ store: cluster.store, cluster: cluster.name });
+    await this.indexRefresh.readChanges({ store: cluster.store, cluster: cluster.name });
     return this.clusterViews.describe(caller, cluster);
   }
 
@@ -129,7 +135,9 @@ export class ClustersService {
         secretsFolder,
       }),
     );
-    await this.#recordChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster, principal.name);
+    noteUsedBackup({ cluster: name, store });
+    noteAccess({ details: { cluster: describeDefinitionChange(existingCluster, cluster) } });
+    await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster, principal.name);
     return { view: await this.#describeWithWarnings(principal, cluster), isNew };
   }
 
@@ -165,7 +173,7 @@ export class ClustersService {
     }
     this.readings.markChanged(cluster);
     await this.readings.catchUp([cluster], STORE_SCAN_TIMEOUT_MS);
-    await this.#recordChange('cluster.removed', cluster, principal.name);
+    await this.#emitChange('cluster.removed', cluster, principal.name);
   }
 
   async listSchedules(
@@ -206,34 +214,52 @@ export class ClustersService {
         cluster,
       ),
     );
-    await this.#recordChange('cluster.changed', updatedCluster, principal.name);
+    await this.#emitChange('cluster.changed', updatedCluster, principal.name);
     return describeSchedule(updatedCluster, new Date())!;
   }
 
-  /** Emits the events for the clusters that a reload of the configuration added, changed or removed. */
+  /** Records and announces the clusters that a reload of the configuration has added, changed or removed. */
   async emitReloadEvents(before: Configuration['clusters'], after: Configuration['clusters']): Promise<void> {
+    const actor = 'the configuration file';
     for (const [name, cluster] of Object.entries({ ...before, ...after })) {
-      if (after[name] === undefined) await this.#recordChange('cluster.removed', cluster);
-      else if (before[name] === undefined) await this.#recordChange('cluster.registered', cluster);
-      else if (!isDeepStrictEqual(before[name], cluster))
-        await this.#recordChange('cluster.changed', cluster);
+      if (isDeepStrictEqual(before[name], after[name]) || !(await this.#claimReload(name, after[name])))
+        continue;
+      const detail = after[name] === undefined ? 'removed' : describeDefinitionChange(before[name], cluster);
+      await this.accessLog.record(
+        actor,
+        { cluster: name, store: cluster.store },
+        { action: 'cluster', detail },
+      );
+      const type =
+        after[name] === undefined
+          ? 'cluster.removed'
+          : before[name] === undefined
+            ? 'cluster.registered'
+            : 'cluster.changed';
+      await this.#emitChange(type, cluster, actor);
     }
   }
 
-  /**
-   * Records a change and emits its event. The change is already stored, so a failure is logged and does not fail the
-   * request.
-   */
-  async #recordChange(
+  /** Every replica reloads the file, but only the first reports a change. Without Redis, each does. */
+  async #claimReload(name: string, definition: object | undefined): Promise<boolean> {
+    const { client, prefix } = this.boot.fastRedis;
+    const digest = hash('sha256', JSON.stringify(definition ?? null));
+    const claim = client.set(
+      keys.schedule(prefix, `reloaded/${name}`),
+      digest,
+      'PX',
+      RELOAD_SPREAD_MS,
+      'GET',
+    );
+    return (await orRedisError(claim).catch(() => null)) !== digest;
+  }
+
+  /** The change is already stored, so a failure is logged and does not fail the request. */
+  async #emitChange(
     type: 'cluster.registered' | 'cluster.changed' | 'cluster.removed',
     { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
-    requestedBy = 'the configuration file',
+    requestedBy: string,
   ): Promise<void> {
-    await this.accessLog.record(
-      requestedBy,
-      { cluster: name, store },
-      { action: 'cluster', detail: type.replace('cluster.', '') },
-    );
     try {
       await emitEvent(this.redis, type, { cluster: name, store, requestedBy });
     } catch (error) {
@@ -310,11 +336,11 @@ async function requireAccessToExistingBackups(
   cluster: string,
 ): Promise<void> {
   if (principal.clusters === undefined) return;
-  const [unscannedStore] = await retryAndListUnscannedStores(storeIndex, () => true);
+  const [unscannedStore] = await retryAndListUnscannedStores(storeIndex, { cluster });
   if (unscannedStore !== undefined) throw unscannedStoreError(unscannedStore);
   // A snapshot may have been written since the last scan.
   await waitForAllWithTimeout(
-    storeIndex.listStoreStates().map(({ name }) => storeIndex.scanCluster(name, cluster)),
+    storeIndex.listStoreStates().map(({ name }) => storeIndex.updateCluster(name, cluster)),
     STORE_SCAN_TIMEOUT_MS,
   );
   const newestSnapshots = storeIndex

@@ -144,3 +144,18 @@ describe('the OpenAPI document', () => {
     },
   );
 });
+
+describe('the audit trail', () => {
+  it('is declared by every route that changes something or reveals data', () => {
+    const undeclared = ROUTES.filter(
+      ({ method, role, path, audit }) =>
+        audit === undefined &&
+        (method !== 'get' || !['public', 'viewer'].includes(role) || path.includes('download')),
+    );
+    expect(undeclared.map(({ operationId }) => operationId)).toEqual([]);
+  });
+
+  it('has an entry for every route that needs the role for reading keys', () => {
+    expect(ROUTES.filter(({ role, audit }) => role === 'reader' && !Array.isArray(audit))).toEqual([]);
+  });
+});

@@ -1,6 +1,7 @@
 import { type Role } from '@etcd-kloset/platform';
 import { type z } from 'zod';
 import { type ProblemCode } from './problems.ts';
+import { type AccessRecord } from '@etcd-kloset/kloset';
 
 export type Method = 'get' | 'post' | 'put' | 'patch' | 'delete';
 
@@ -13,6 +14,21 @@ export interface AnswerShape {
   readonly type?: string;
   readonly headers?: Readonly<Record<string, { readonly description: string; readonly schema: z.ZodType }>>;
 }
+
+/** An entry that a successful request adds to the audit trail of each cluster that it has used. */
+export interface AuditEntry {
+  readonly action: AccessRecord['action'];
+  /** A handler can replace it with `noteAccess`. */
+  readonly detail: string;
+  /** Equal entries of one caller within 15 minutes are recorded once, because a person who browses makes many requests. */
+  readonly isOncePerSession?: true;
+}
+
+/** What a route records, or why the interceptor records nothing for it. */
+export type AuditDeclaration = readonly AuditEntry[] | { readonly exempt: string };
+
+/** If the request has also read values, `auditRead` says so in the detail. */
+export const READS_KEYS: AuditDeclaration = [{ action: 'read', detail: 'key names', isOncePerSession: true }];
 
 /**
  * The definition of one operation. The OpenAPI document, the router, the guard, the validation and the access
@@ -27,6 +43,8 @@ export interface Route {
   readonly description?: string;
   /** The minimum role. A `public` route needs no API key. */
   readonly role: Role | 'public';
+  /** Required for a route that changes something or reveals data. See audit.interceptor.ts. */
+  readonly audit?: AuditDeclaration;
   /** The route concerns all clusters, so it rejects API keys that are limited to some. */
   readonly unlimited?: boolean;
   /** Exempts the route from the guard's rate limit, for example for health probes. */

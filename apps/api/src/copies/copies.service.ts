@@ -19,6 +19,7 @@ import { type CopyState, readCopyState, mayHaveFinishedSinceScan } from './copy-
 import { type StoreComparison } from './reconcile-copies.ts';
 import { isInStore, listReplicationTargets } from './replication-targets.ts';
 import { type IsCopyDue, createDueCopyCheck } from './target-retention.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 
 /** Reports the replication state of snapshots, and retries failed copies. */
 @Injectable()
@@ -37,10 +38,11 @@ export class CopiesService {
     @Inject(BOOT) boot: Boot,
     @Inject(ClusterAccessService) clusterAccess: ClusterAccessService,
     @Inject(StoreIndexService) storeIndex: StoreIndexService,
+@Inject(ReadingsService) readings: ReadingsService,
   ) {
     this.#boot = boot;
     this.#storeIndex = storeIndex;
-    this.isCopyDue = createDueCopyCheck(boot.config, clusterAccess, storeIndex);
+    this.isCopyDue = createDueCopyCheck(boot.config, clusterAccess, storeIndex, readings);
   }
 
   /** Adds the state of the snapshot's copy in each replication target. */
@@ -96,7 +98,7 @@ export class CopiesService {
     if (clusterFolder === undefined || queue === undefined) return { state: 'waiting' };
     const snapshotLocation = { folder: clusterFolder, snapshot: view.id };
     if (isInStore(targetStoreState, snapshotLocation)) {
-      const arrivedAt = targetStoreState?.clustersByFolder.get(clusterFolder)?.arrived.get(view.id);
+      const arrivedAt = targetStoreState?.clustersByFolder.get(clusterFolder)?.newest.get(view.id)?.arrivedAt;
       return { state: 'copied', at: arrivedAt?.toISOString() };
     }
     if (!this.isCopyDue({ from: view.store, to: targetStore }, snapshotLocation)) return { state: 'skipped' };

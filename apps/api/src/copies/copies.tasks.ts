@@ -1,12 +1,12 @@
 import { startBackgroundLoop } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { BACKGROUND_QUEUES, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { CopiesService } from './copies.service.ts';
-import { emitLagEventOnChange, queueDueCopies } from './reconcile-copies.ts';
+import {  queueDueCopies } from './reconcile-copies.ts';
 import { recordCopyResults } from './record-copy-results.ts';
 import { listReplications } from './replication-targets.ts';
 
@@ -43,9 +43,7 @@ export class CopyTasks extends BackgroundService {
         // The source or target store is reachable again, so delayed copy jobs run now instead of after their back-off.
         if (recoveredStores.includes(from) || recoveredStores.includes(to)) await queue.promoteJobs();
         const comparison = await queueDueCopies(context, queue, { from, to }, signal);
-        if (comparison === undefined) continue;
-        comparisons.set(`${from}/${to}`, comparison);
-        await emitLagEventOnChange(redis, comparison, config.replication.lagAfter);
+        if (comparison !== undefined) comparisons.set(`${from}/${to}`, comparison);
       }
     });
     const listeners = [...this.backgroundQueues.copies].map(([store, queue]) => ({
@@ -54,7 +52,7 @@ export class CopyTasks extends BackgroundService {
         queue
           .getJob(copy)
           .then(
-            (job) => job && this.indexRefresh.indexReportedSnapshots({ store, cluster: job.data.cluster }),
+            (job) => job && this.indexRefresh.readReportedChanges({ store, cluster: job.data.cluster }),
           )
           .then(() => loop.wake())
           .catch((error: unknown) => {

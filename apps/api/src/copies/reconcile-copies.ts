@@ -12,7 +12,7 @@ import { type Boot } from '@etcd-kloset/platform';
 import { TASKS } from '@etcd-kloset/tasks';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { COPY_STATES } from '../contract/routes/snapshots.ts';
-import { type ReadingsService } from '../inventory/readings.service.ts';
+import { type ReadingsService } from '../store-index/readings.service.ts';
 import { type CopyJobQueue } from '../queues/queues.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { countSnapshots, type StoreState } from '../store-index/store-state.ts';
@@ -134,25 +134,3 @@ async function emitCopyFailed(
   if (error !== undefined) await emitOnce(redis, 'copy.failed', { cluster, store, from, snapshot, error });
 }
 
-/** Emits `copy.lagging` or `copy.recovered` when the state changes, once across all replicas. */
-export async function emitLagEventOnChange(
-  redis: RedisHandle,
-  { from, to, late: lateCopies }: StoreComparison,
-  lagAfterMs: number,
-): Promise<void> {
-  const lagState = lateCopies.length > 0 ? 'lagging' : 'current';
-  const previousLagState = await orRedisError(
-    redis.client.set(keys.lagging(redis.prefix, from, to), lagState, 'GET'),
-  );
-  if (previousLagState === lagState) return;
-  if (lateCopies.length > 0) {
-    const oldestLateCopyAgeMs = Date.now() - Math.min(...lateCopies.map(({ time }) => time.getTime()));
-    await emitEvent(redis, 'copy.lagging', {
-      store: to,
-      from,
-      snapshots: lateCopies.length,
-      ageMs: oldestLateCopyAgeMs,
-      lagAfterMs,
-    });
-  } else if (previousLagState === 'lagging') await emitEvent(redis, 'copy.recovered', { store: to, from });
-}

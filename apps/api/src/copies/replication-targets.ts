@@ -1,7 +1,7 @@
 import { parseIdTime } from '@etcd-kloset/kloset';
 import { type Configuration } from '@etcd-kloset/platform';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { hasSnapshot, listUnreadableIds, type StoreState } from '../store-index/store-state.ts';
+import { includesSorted, type StoreState } from '../store-index/store-state.ts';
 
 /** One store whose snapshots are copied to another. */
 export interface Replication {
@@ -72,7 +72,7 @@ export function isInStore(
   { folder, snapshot }: Pick<SourceSnapshot, 'folder' | 'snapshot'>,
 ): boolean {
   const indexedCluster = state?.clustersByFolder.get(folder);
-  return indexedCluster !== undefined && hasSnapshot(indexedCluster, snapshot);
+  return indexedCluster !== undefined && includesSorted(indexedCluster.ids, snapshot);
 }
 
 /** The snapshots of `from` that the last scan did not find in `to`, newest first. */
@@ -83,12 +83,9 @@ export function listMissingCopies(
   const targetContents = storeIndex.get(to)?.clustersByFolder;
   return [...(storeIndex.get(from)?.clustersByFolder ?? [])]
     .flatMap(([folder, indexedCluster]) => {
-      const copiedOrUnreadableIds = new Set([
-        ...(targetContents?.get(folder)?.ids ?? []),
-        ...listUnreadableIds(indexedCluster),
-      ]);
+      const target = targetContents?.get(folder);
       return indexedCluster.ids
-        .filter((id) => !copiedOrUnreadableIds.has(id))
+        .filter((id) => target === undefined || !(includesSorted(target.ids, id) || target.unreadableIds.includes(id)))
         .map((id) => ({ folder, cluster: indexedCluster.cluster, snapshot: id, time: parseIdTime(id) }));
     })
     .sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));

@@ -1,11 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { findForgottenSnapshots, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type RetentionRules } from '@etcd-kloset/kloset';
+import { type RetentionRules, DEFAULT_POLICY } from '@etcd-kloset/kloset';
 import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform';
-import { listDueCopies } from '@etcd-kloset/tasks';
+import { listDueCopies } from '@etcd-kloset/retention';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { type Replication, type SourceSnapshot } from './replication-targets.ts';
+import { type ReadingsService } from '../store-index/readings.service.ts';
 
 /** Whether the copy of a snapshot is due, according to the index of both stores. */
 export type IsCopyDue = (
@@ -23,21 +24,24 @@ export function createDueCopyCheck(
   config: Pick<Configuration, 'stores'>,
   clusterAccess: Pick<ClusterAccessService, 'listLastKnown'>,
   storeIndex: Pick<StoreIndexService, 'get'>,
+readings: Pick<ReadingsService, 'get'>,
 ): IsCopyDue {
-  // The array of ids keeps its identity until a snapshot is added or removed, so it works as a cache key.
+  // The array of ids changes with each reading, so it works as a cache key.
   const cache = new WeakMap<readonly string[], Map<string, DueCopies>>();
   return ({ from, to }, { folder, snapshot }) => {
     const [source, target] = [from, to].map((store) => storeIndex.get(store)?.clustersByFolder.get(folder));
-    if (source === undefined || snapshot === source.latest?.id) return true;
+    if (target?.forgottenIds.includes(snapshot) === true) return false;
+if (source === undefined || snapshot === source.latest?.id) return true;
     const definition = clusterAccess.listLastKnown().find(({ name }) => name === source.cluster);
     const rules = selectRetentionRules(config, to, definition);
     let due = cache.get(source.ids)?.get(to);
     if (due === undefined || due.targetIds !== target?.ids || !isDeepStrictEqual(due.rules, rules)) {
-      const ids = listDueCopies(source.ids, target?.ids ?? [], rules, (id) => {
-        const indexed = source.newest.get(id) ?? target?.newest.get(id);
-        return indexed && { proof: indexed.proof, lastUnambiguousId: indexed.insteadOf };
-      });
-      due = { targetIds: target?.ids, rules, ids };
+      const { changeLog, policy } = readings.get({ name: source.cluster, store: from }).reading?.stored ?? {};
+const ids = listDueCopies(source.ids, target?.ids ?? [], rules, (id) => source.newest.get(id) ?? target?.newest.get(id), {
+pinnedIds: source.pinnedIds,
+recoveryWindowMs: changeLog && (policy ?? DEFAULT_POLICY).recoveryWindowMs,
+});
+due = { targetIds: target?.ids, rules, ids };
       cache.set(source.ids, new Map(cache.get(source.ids)).set(to, due));
     }
     return due.ids.has(snapshot);

@@ -1,4 +1,5 @@
 import { type Writable } from 'node:stream';
+import { currentAccess } from '../audit/request-access.ts';
 
 /** A client that reads nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 60_000;
@@ -30,6 +31,7 @@ export async function streamBodyAndEnd(
   options: SendOptions = {},
 ): Promise<void> {
   for await (const part of parts) {
+    await currentAccess.getStore()?.record();
     if (response.destroyed) return;
     await sendPart(response, part, options);
   }

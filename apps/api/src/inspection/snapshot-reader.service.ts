@@ -27,6 +27,7 @@ import {
 import { decodeValue, type DecodedValue } from './decode-value.ts';
 import { type CachedView, restrictView, KeyViewCache } from './key-view-cache.ts';
 import { AccessLogService } from '../audit/access-log.service.ts';
+import { noteAccess } from '../audit/request-access.ts';
 
 export interface ViewQuery extends SnapshotScope {
   /** An id, or `latest`. */
@@ -50,7 +51,7 @@ export interface ValueQuery extends ViewQuery, KeyQuery {
 @Injectable()
 export class SnapshotReaderService {
   @Inject(BOOT) private readonly boot!: Boot;
-  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
+
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
@@ -127,7 +128,7 @@ export class SnapshotReaderService {
   }
 
   /**
-   * Records a read, and emits `values.read`. Await it before sending the values, so that no read goes unrecorded.
+   * Notes a read for the audit trail, and emits `values.read`. Await it before sending the values, so that no read goes unrecorded.
    *
    * @throws JobsError
    */
@@ -138,7 +139,9 @@ export class SnapshotReaderService {
     masked: boolean,
   ): Promise<void> {
     if (entries.length > 0)
-      await this.accessLog.recordRead(requestedBy, { cluster, store, id: snapshot }, masked);
+      noteAccess({
+        details: { read: masked ? 'values, with Secrets masked' : 'values, with Secrets revealed' },
+      });
     for (const keys of batchKeyNames(entries)) {
       await this.redisMonitor.runIfAvailable(() =>
         emitEvent(this.redis, 'values.read', { cluster, store, snapshot, requestedBy, keys, masked }),

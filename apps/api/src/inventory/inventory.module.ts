@@ -1,12 +1,12 @@
 import { Module } from '@nestjs/common';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { InventoryService } from './inventory.service.ts';
-import { ReadingsService } from './readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 
-/** Which clusters the stores hold, and the stored state of each. */
+/** Which clusters the stores hold. */
 @Module({
   imports: [StoreIndexModule],
-  providers: [InventoryService, ReadingsService],
-  exports: [InventoryService, ReadingsService],
+  providers: [InventoryService],
+  exports: [InventoryService, StoreIndexModule],
 })
 export class InventoryModule {}

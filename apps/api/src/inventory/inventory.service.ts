@@ -1,4 +1,4 @@
-import { isAbandoned } from '@etcd-kloset/health';
+import { isAbandoned, type Problem } from '@etcd-kloset/health';
 import { clusterById, readClusterDefinition } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, PlatformError, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -9,7 +9,7 @@ import {
   openInstallationFolder,
   recordConfiguredClusters,
 } from './configured-clusters.ts';
-import { type ClusterPlace, ReadingsService } from './readings.service.ts';
+import { type ClusterPlace, ReadingsService } from '../store-index/readings.service.ts';
 
 const WITHOUT_DEFINITION = {
   origin: 'discovered',
@@ -38,34 +38,28 @@ export class InventoryService {
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
 
-  /** The clusters' names by store and folder. A name stays if its folder is deleted, so that the loss is reported. */
-  readonly #names = new Map<string, Map<string, string>>();
   readonly #droppedByStore = new Map<string, readonly ConfiguredCluster[]>();
   /** The clusters of the configuration file as they were last recorded in each store, as JSON, and for how many rounds. */
   readonly #recordedByStore = new Map<string, { json: string; rounds: number }>();
 
-  /** Learns the names of the folders that the index has found. @throws StorageError */
-  async update(store: string): Promise<void> {
-    const opened = await this.boot.stores.open(store, 'read');
-    const { clustersByFolder } = this.storeIndex.get(store)!;
-    const names = new Map(this.#names.get(store));
-    for (const folder of [...clustersByFolder.keys(), ...this.storeIndex.listEmptyFolders(store)]) {
-      const name =
-        names.get(folder) ??
-        clustersByFolder.get(folder)?.latest?.cluster ??
-        (await readClusterDefinition(clusterById(opened.store, opened.ring, folder)))?.name;
-      if (name !== undefined) names.set(folder, name);
-    }
-    await this.#recordConfiguration(store);
-    this.#names.set(store, names);
-  }
-
   isKnown(store: string): boolean {
-    return this.#names.has(store);
+    return this.#droppedByStore.has(store);
   }
 
   listInStore(store: string): ClusterPlace[] {
-    return Array.from(this.#names.get(store)?.values() ?? [], (name) => ({ name, store }));
+    return (this.isKnown(store) ? this.storeIndex.listClusters(store) : undefined) ?? [];
+  }
+
+  /**
+   * Keeps the clusters whose backups were reported as gone, so that a restart does not close that problem. A cluster that has
+   * left the configuration file before its first backup has lost nothing.
+   */
+  async rememberLostClusters(store: string, problems: readonly Problem[]): Promise<void> {
+    for (const { code, clusters: [name], ...problem } of problems) {
+      if (problem.store !== store || name === undefined || this.listInStore(store).some((each) => each.name === name)) continue;
+      const wasConfigured = Object.hasOwn(this.boot.config.clusters, name) || this.#findDropped({ name, store }) !== undefined;
+      if (code === 'store.tampered' || (code === 'backup.missing' && !wasConfigured)) await this.storeIndex.rememberCluster({ name, store });
+    }
   }
 
   /** The clusters without a definition, including the retired ones. @param isSelected must reject every defined name */
@@ -131,7 +125,8 @@ export class InventoryService {
     return this.#droppedByStore.get(store)?.find((each) => each.name === name);
   }
 
-  async #recordConfiguration(store: string): Promise<void> {
+  /** Records the clusters of the configuration file in a store, and learns which have left it. */
+async recordConfiguration(store: string): Promise<void> {
     const configured = Object.values(this.boot.config.clusters)
       .filter((each) => each.store === store)
       .map(({ name, labels }) => ({ name, labels: { ...labels } }));
@@ -159,10 +154,8 @@ export class InventoryService {
       this.#recordedByStore.set(store, { json, rounds: rounds + 1 });
     } catch (error) {
       // A store that rejects writes must still be monitored. The next round tries again.
-      this.boot.log.warn('The clusters of the configuration file could not be recorded in the store.', {
-        store,
-        error,
-      });
-    }
-  }
+      this.boot.log.warn('The clusters of the configuration file could not be recorded in the store.', { store, error });
+}
+if (!this.isKnown(store)) this.#droppedByStore.set(store, []);
+}
 }

@@ -12,6 +12,7 @@ import {
 import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { MaintenanceService } from './maintenance.service.ts';
 import { DrillsService } from './drills.service.ts';
+import { noteAccess } from '../audit/request-access.ts';
 
 @Controller()
 export class MaintenanceController {
@@ -28,6 +29,7 @@ export class MaintenanceController {
     @Input() { params: { store, task } }: InputOf<typeof routes.runMaintenance>,
     @Caller() { name: requestedBy }: Principal,
   ): Promise<Answer<MaintenanceView>> {
+    noteAccess({ details: { task: `requested the ${task} of the store ${store}` } });
     return acceptedResponse(await this.maintenance.queueTask(store, task, requestedBy));
   }
 

@@ -8,10 +8,11 @@ import { MaintenanceService } from './maintenance.service.ts';
 import { RetentionController } from './retention.controller.ts';
 import { RetentionService } from './retention.service.ts';
 import { DrillsService } from './drills.service.ts';
+import { OrdersModule } from '../orders/orders.module.ts';
 
 /** Retention, pruning, checks and drills. The maintenance worker and the drill worker do the work. */
 @Module({
-  imports: [ClusterAccessModule, InventoryModule, SnapshotsModule, StoreIndexModule],
+  imports: [ClusterAccessModule, InventoryModule, OrdersModule, SnapshotsModule, StoreIndexModule],
   controllers: [RetentionController, MaintenanceController],
   providers: [RetentionService, MaintenanceService, DrillsService],
 })

@@ -18,11 +18,12 @@ import {
   type queuedDrillSchema,
 } from '../contract/routes/maintenance.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { Queues, requireQueue } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
+import { noteUsedBackup } from '../audit/request-access.ts';
 
 /** Queues prunes, checks and drills, and reports their status. */
 @Injectable()
@@ -68,6 +69,7 @@ export class MaintenanceService {
       restorePoint === undefined
         ? clusterFolder
         : `${clusterFolder}-${restorePoint.snapshot}-${restorePoint.revision}`;
+    noteUsedBackup({ cluster, store, ...restorePoint });
     const drillJobData = {
       version: 1,
       store,

@@ -6,7 +6,7 @@ import {
   orRedisError,
   parseJobFailure,
 } from '@etcd-kloset/jobs/internal';
-import { clusterByName, planForget } from '@etcd-kloset/kloset';
+import { clusterByName } from '@etcd-kloset/kloset';
 import {
   BOOT,
   type Boot,
@@ -16,6 +16,7 @@ import {
   signMaintenanceOrder,
 } from '@etcd-kloset/platform';
 import { pollUntil } from '@etcd-kloset/timing';
+import { planForget } from '@etcd-kloset/retention';
 import { Inject, Injectable } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -25,13 +26,14 @@ import { type PageRequest, paginate } from '../http/pagination.ts';
 import { Queues, requireQueue } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
-import { describeRetentionRules } from './retention-rules.ts';
+import { toKeepSettings } from '@etcd-kloset/kloset/policy-settings';
+import { OrdersService } from '../orders/orders.service.ts';
 
 /** Previews retention, and sends signed orders to pin, unpin or accept snapshots to the maintenance worker. */
 @Injectable()
 export class RetentionService {
   @Inject(BOOT) private readonly boot!: Boot;
-  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(OrdersService) private readonly orders!: OrdersService;
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
@@ -56,7 +58,7 @@ export class RetentionService {
     const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
     const orderTarget = { store: query.store ?? store, cluster: name, snapshot };
     requireQueue(this.queues.maintenance, orderTarget.store);
-    return this.#queueSignedOrder(caller, 'accept', orderTarget);
+    return this.orders.send(caller, 'accept', orderTarget);
   }
 
   async pin(
@@ -66,12 +68,12 @@ export class RetentionService {
     pinExpiresAt: string | undefined,
   ): Promise<OrderView> {
     const { id: snapshot, cluster, store } = await this.finder.find(caller, reference, query);
-    return this.#queueSignedOrder(caller, 'pin', { store, cluster, snapshot, until: pinExpiresAt });
+    return this.orders.send(caller, 'pin', { store, cluster, snapshot, until: pinExpiresAt });
   }
 
   async unpin(caller: Principal, reference: string, query: SnapshotScope): Promise<OrderView> {
     const { id: snapshot, cluster, store } = await this.finder.find(caller, reference, query);
-    return this.#queueSignedOrder(caller, 'unpin', { store, cluster, snapshot });
+    return this.orders.send(caller, 'unpin', { store, cluster, snapshot });
   }
 
   /** The retention plan that the maintenance worker would apply now. */
@@ -100,73 +102,19 @@ export class RetentionService {
       }))
       .sort((a, b) => (a.id < b.id ? 1 : -1));
     const forgetCount = forgetPlan.decisions.filter(({ keep }) => !keep).length;
-    const { anomaly, current: currentHistory } = forgetPlan;
+    const { anomaly } = forgetPlan;
+    const newest = decisionsNewestFirst[0]?.id;
     return {
       ...paginate(decisionsNewestFirst, ({ id }) => id, query, { descending: true }),
       cluster: definition.name,
       store,
       ...(configuredRulesAndPlan === undefined
         ? {}
-        : { rules: describeRetentionRules(configuredRulesAndPlan.rules) }),
+        : { rules: toKeepSettings(configuredRulesAndPlan.rules) }),
       stays: forgetPlan.decisions.length - forgetCount,
       goes: forgetCount,
       ...(configuredRulesAndPlan === undefined || anomaly === undefined ? {} : { stopped: { ...anomaly } }),
-      ...(currentHistory === undefined ? {} : { newest: currentHistory.upTo }),
+      ...(newest === undefined ? {} : { newest }),
     };
   }
-
-  /**
-   * Queues a signed order for the store's maintenance worker, and waits briefly for the result. The API has
-   * no maintenance key itself, so a compromised API cannot delete backups.
-   *
-   * @throws PlatformError `definitions.no-key`; the error of the worker
-   */
-  async #queueSignedOrder(
-    caller: Principal,
-    task: OrderKind,
-    { store, cluster, snapshot, until: pinExpiresAt }: OrderTarget,
-  ): Promise<OrderView> {
-    const openedStore = await this.boot.stores.open(store, 'read');
-    const orderFields = {
-      folder: openedStore.ring.getClusterId(cluster),
-      snapshot,
-      requestedAt: new Date().toISOString(),
-      ...(pinExpiresAt === undefined ? {} : { until: pinExpiresAt }),
-    };
-    const signature = signMaintenanceOrder(this.boot.definitionKeys, {
-      ...orderFields,
-      store: openedStore.store.id,
-      task,
-    });
-    const queue = requireQueue(this.queues.maintenance, store);
-    const order = { cluster, ...orderFields, signature };
-    const jobId = `${task}-${randomUUID()}`;
-    await this.redisMonitor.runIfAvailable(() =>
-      orRedisError(
-        queue.add(JOB_NAMES.keeping, { version: 1, store, task, order, requestedBy: caller.name }, { jobId }),
-      ),
-    );
-    const finishedJob = await pollUntil(
-      async () => {
-        const polledJob = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
-        return polledJob?.finishedOn !== undefined && polledJob;
-      },
-      { intervalMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS, onTimeout: () => undefined },
-    );
-    if (finishedJob === undefined) return { state: 'waiting' };
-    const failure = (await finishedJob.isFailed()) ? parseJobFailure(finishedJob) : undefined;
-    if (failure !== undefined) throw failureToError(failure);
-    return { state: 'done' };
-  }
-}
-
-/** How long to wait for the maintenance worker before answering 202. */
-const TIMEOUT_MS = 10_000;
-const POLL_INTERVAL_MS = 100;
-
-interface OrderTarget {
-  readonly store: string;
-  readonly cluster: string;
-  readonly snapshot: string;
-  readonly until?: string | undefined;
 }

@@ -4,7 +4,7 @@ import { BackgroundService, type BackgroundTask } from '../background-service.ba
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { CopiesService } from '../copies/copies.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { type ClusterPlace, ReadingsService } from '../inventory/readings.service.ts';
+import { type ClusterPlace, ReadingsService } from '../store-index/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';

@@ -20,7 +20,7 @@ import { type Boot } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreComparison } from '../copies/reconcile-copies.ts';
 import { listReplications } from '../copies/replication-targets.ts';
-import { type ClusterPlace } from '../inventory/readings.service.ts';
+import { type ClusterPlace } from '../store-index/readings.service.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
 import { type RunHistoryService } from '../store-index/run-history.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
@@ -103,7 +103,7 @@ export function registerStoreAndQueueGauges(
     metrics.snapshotsEndedKeys.observe(() =>
       storeIndex.listStoreStates().flatMap(({ name: store, clustersByFolder }) =>
         Array.from(clustersByFolder.values(), ({ cluster, newest: recentSnapshotsById }) => ({
-          value: [...recentSnapshotsById.values()].filter(({ endedKeys }) => endedKeys === true).length,
+          value: [...recentSnapshotsById.values()].filter(({ hasRetiredKey }) => hasRetiredKey).length,
           labels: { cluster, store },
         })),
       ),
@@ -165,7 +165,10 @@ function registerMaintenanceGauges(
       sample(({ lastLoggedDeletion }) => toSeconds(lastLoggedDeletion?.until)),
     ),
     metrics.retentionStopped.observe(
-      sample((stored) => toMaintenanceEvidence(stored, new Date()).retentionStop && 1),
+      sample((stored) => {
+        const { retentionStop, holds = [] } = toMaintenanceEvidence(stored, new Date());
+        return retentionStop !== undefined || holds.some(({ isSilenced }) => !isSilenced) ? 1 : undefined;
+      }),
     ),
     metrics.maintenanceTime.observe(async () =>
       (

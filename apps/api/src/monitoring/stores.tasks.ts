@@ -7,13 +7,12 @@ import { createIsReplicaCheck } from '../copies/copy-state.ts';
 import { EventHubService } from '../events/event-hub.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
-import { createScanCoordinator } from '../store-index/scan-coordinator.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { updateReadings } from './update-readings.ts';
-import { watchStores } from './watch-stores.ts';
+import { updateMeasures } from './update-measures.ts';
 
 const MINUTE_MS = 60_000;
 /** The retry interval for a store that could not be read. */
@@ -21,14 +20,13 @@ const TRY_AGAIN_MS = 5 * MINUTE_MS;
 
 const REBUILD_INTERVAL_MS = 24 * 60 * MINUTE_MS;
 
-/** After these events, the stored state of their cluster is read again at once. */
-const STATE_CHANGES =
-  /^(drill\.|retention\.|cluster\.(gap|mass-deletion|registered|removed)$|store\.(checked|damaged)$)/;
+/** A measurement that has failed is repeated after this time. */
+const MEASURE_AGAIN_MS = 60 * MINUTE_MS;
 
 /** Keeps the store index, the clusters' readings and the cluster registry in step with the stores. */
 @Injectable()
 export class StoreScanTasks extends BackgroundService {
-  @Inject(BACKGROUND_QUEUES) private readonly backgroundQueues!: Queues;
+  
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(EventHubService) private readonly eventHub!: EventHubService;
@@ -37,50 +35,54 @@ export class StoreScanTasks extends BackgroundService {
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
 
   protected start(): BackgroundTask[] {
-    const { redis, config, log, stores } = this.boot;
+    const { config, log, stores } = this.boot;
     const registrySync = startClusterRegistrySync(this.boot);
-    const readingLoops = new Map(
-      stores.names.map((store) => [
-        store,
-        startBackgroundLoop(
-          { name: `clusters in store ${store}`, log, everyMs: config.api.storeScan },
-          (signal) => unlessAborted(this.#readClusters(store, signal), signal),
-        ),
-      ]),
-    );
-    return [
-      ...readingLoops.values(),
-      registrySync,
-      watchStores(this.boot, {
-        redis,
-        queues: this.backgroundQueues,
-        storeIndex: this.storeIndex,
-        indexRefresh: this.indexRefresh,
-        coordinator: createScanCoordinator(redis),
-        isReplicatedSnapshot: createIsReplicaCheck(config, this.storeIndex, this.backgroundQueues),
-        onDefinitionsChanged: () => registrySync.wake(),
-        onScanned: (store) => readingLoops.get(store)!.wake(),
+    const startLoop = (name: string, runRound: (signal: AbortSignal) => Promise<void>): Rounds =>
+      startBackgroundLoop({ name, log, everyMs: config.api.storeScan }, (signal) => unlessAborted(runRound(signal), signal));
+    const loopsByStore = new Map(
+      stores.names.map((store) => {
+        const reading = startLoop(`clusters in store ${store}`, (signal) => this.#readClusters(store, signal));
+        const measuring = startLoop(`sizes of store ${store}`, this.#createMeasurer(store, registrySync));
+        const scanning = startLoop(`store ${store}`, async (signal) => {
+          await this.storeIndex.scan(store, signal);
+          reading.wake();
+          measuring.wake();
+        });
+        return [store, { reading, measuring, scanning }];
       }),
+    );
+    this.storeIndex.onListed = (store) => loopsByStore.get(store)!.reading.wake();
+return [ ...[...loopsByStore.values()].flatMap((loops) => Object.values(loops)),
+      registrySync,
+      
       this.eventHub.listen(({ event: { type, data } }) => {
-        if (type === 'snapshots.forgotten')
-          this.storeIndex.removeSnapshots(data as EventData<'snapshots.forgotten'>);
-        if (!STATE_CHANGES.test(type)) return;
-        const { store, cluster } = data as { readonly store: string; readonly cluster?: string };
-        for (const place of cluster === undefined
-          ? this.inventory.listInStore(store)
-          : [{ name: cluster, store }])
-          // A check of the whole store is urgent only where it may have closed a problem.
-          if (type !== 'store.checked' || this.readings.get(place).reading?.stored.lastCheck?.sound === false)
-            this.readings.markChanged(place);
-        readingLoops.get(store)?.wake();
+        if (!['cluster.gap', 'cluster.registered', 'cluster.removed'].includes(type)) return;
+        const { store, cluster } = data as { store: string; cluster: string };
+        this.readings.markChanged({ name: cluster, store });
+        loopsByStore.get(store)?.reading.wake();
       }),
     ];
   }
 
+  #createMeasurer(store: string, registrySync: Rounds): (signal: AbortSignal) => Promise<void> {
+    let failedAt = -Infinity;
+    return async (signal) => {
+      if (performance.now() - failedAt < MEASURE_AGAIN_MS) return;
+      const before = this.storeIndex.get(store)!.measures;
+      await updateMeasures(this.boot, this.boot.redis, this.storeIndex, store, signal).catch((error: unknown) => {
+        failedAt = performance.now();
+        throw error;
+      });
+      if (before !== undefined && before.configurations !== this.storeIndex.get(store)!.measures!.configurations) registrySync.wake();
+    };
+  }
+
   async #readClusters(store: string, signal: AbortSignal): Promise<void> {
     const { scannedAt, error } = this.storeIndex.get(store)!;
-    if (scannedAt === undefined || error !== undefined) return;
-    await this.inventory.update(store);
+    if (this.storeIndex.listClusters(store) === undefined || error !== undefined) return;
+    await this.inventory.recordConfiguration(store);
+    if (scannedAt === undefined) return;
+    await this.indexRefresh.readReportedChanges({ store });
     const active = (await this.clusterAccess.listAll()).filter((each) => each.store === store);
     const activeNames = new Set(active.map(({ name }) => name));
     const others = this.inventory.listInStore(store).filter(({ name }) => !activeNames.has(name));

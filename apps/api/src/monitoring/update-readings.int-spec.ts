@@ -3,7 +3,7 @@ import { connectRedis } from '@etcd-kloset/jobs/internal';
 import { createMemoryStorage, newStore, SyntheticCluster } from '@etcd-kloset/kloset/testing';
 import { type Boot, buildConfigurationFromObject, type RegisteredCluster } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { updateReadings } from './update-readings.ts';
@@ -45,9 +45,7 @@ await describeWith(
           log: { warn: () => undefined },
         } as unknown as Boot;
         const place = { name: 'prod', store: 'main', endpoints: [] } as unknown as RegisteredCluster;
-        const indexes = [new StoreIndexService(boot), new StoreIndexService(boot)];
-        for (const index of indexes) await index.scan('main', NEVER);
-        const replicas = indexes.map((index) => new ReadingsService(boot, redisMonitor, index));
+        const replicas = [0, 1].map(() => new ReadingsService(boot, redisMonitor));
         const runRound = async (): Promise<number> => {
           // Redis measures the life of a claim in real time.
           for (const claim of await redis.client.keys('*/claim')) await redis.client.del(claim);

@@ -1,11 +1,11 @@
 /* Decides how often each cluster of a store is read. See "Requests of the API" in docs/stores/requests.md. */
 import { backsItselfUp, type Configuration, type RegisteredCluster } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { type ClusterPlace, type ReadingsService } from '../inventory/readings.service.ts';
+import { type ClusterPlace, type ReadingsService } from '../store-index/readings.service.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
-/** A cluster that backs itself up emits no events, so it is checked at least in every third round. */
+/** No worker reports the changes of a cluster that backs itself up, so it is checked at least in every third round. */
 const ROUNDS_BETWEEN_CHECKS = 2.5;
 const CLUSTERS_AT_ONCE = 4;
 
@@ -25,7 +25,9 @@ export async function updateReadings(
   const clustersPerRound = storeListings * Math.max(1, storeScan / MINUTE_MS);
   const budgetRounds = Math.ceil((active.length + others.length) / clustersPerRound) - 0.5;
   const chooseRounds = (cluster: RegisteredCluster): number => {
-    if (!backsItselfUp(cluster)) return budgetRounds;
+    // The follower reports a mass deletion, but not its end.
+const hasDeletion = readings.get(cluster).reading?.stored.operations?.massDeletions?.some(({ isRestored }) => isRestored !== true);
+if (!backsItselfUp(cluster) && hasDeletion !== true) return budgetRounds;
     const awaitsFirstBackup = readings.get(cluster).reading?.stored.newest === undefined;
     return Math.min(budgetRounds, awaitsFirstBackup ? 0.5 : ROUNDS_BETWEEN_CHECKS);
   };

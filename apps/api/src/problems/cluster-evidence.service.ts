@@ -5,11 +5,12 @@ import {
   toClusterEvidence,
 } from '@etcd-kloset/health';
 import { type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
-import { storeAcknowledgements, type Cluster, clusterByName } from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName, findNewestSnapshot } from '@etcd-kloset/kloset';
 import {
   backsItselfUp,
   BOOT,
   type Boot,
+  type Principal,
   getEffectiveRpoSeconds,
   findScheduleMissesRpoWarning,
   haveDifferentBackupTargets,
@@ -18,7 +19,7 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { type ClusterPlace, ReadingsService } from '../inventory/readings.service.ts';
+import { type ClusterPlace, ReadingsService } from '../store-index/readings.service.ts';
 import { listStoresExpectingDrills } from '../maintenance/drilled-stores.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
@@ -27,6 +28,7 @@ import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type ClusterRecord, readClusterRecord, recordRegistration } from './cluster-records.ts';
+import { OrdersService } from '../orders/orders.service.ts';
 
 /** The timeout for store operations, so that a store that hangs does not block a request or a round of the problem monitor. */
 export const STORE_TIMEOUT_MS = 5000;
@@ -41,6 +43,7 @@ const DRILL_DELAY_MS = 6 * 3_600_000;
 @Injectable()
 export class ClusterEvidenceService {
   @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(OrdersService) private readonly orders!: OrdersService;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
@@ -193,7 +196,7 @@ export class ClusterEvidenceService {
 
   /** Records which snapshot a name already has when a cluster is registered under it. That snapshot does not make the new cluster healthy. */
   async recordRegistration({ name, store }: Pick<RegisteredCluster, 'name' | 'store'>): Promise<void> {
-    await waitForAllWithTimeout([this.storeIndex.scanCluster(store, name)], STORE_TIMEOUT_MS);
+    await waitForAllWithTimeout([this.storeIndex.updateCluster(store, name)], STORE_TIMEOUT_MS);
     const { newest: newestSnapshot } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     // A snapshot that is dated in the future is not recorded, because it would sort after all of the new cluster's snapshots.
     const hasNonFutureSnapshot =
@@ -201,9 +204,14 @@ export class ClusterEvidenceService {
     await recordRegistration(this.redis, name, hasNonFutureSnapshot ? newestSnapshot.id : undefined);
   }
 
-  /** Stores acknowledgements in the cluster's store. @throws StorageError */
-  async acknowledge(cluster: RegisteredCluster, added: readonly string[]): Promise<void> {
-    await storeAcknowledgements(await this.#openClusterInStore(cluster), added);
+  /** @throws StorageError */
+  async acknowledge(
+    caller: Principal,
+    cluster: RegisteredCluster,
+    incidents: readonly string[],
+  ): Promise<void> {
+    const newest = await findNewestSnapshot(await this.#openClusterInStore(cluster), () => true);
+    await this.orders.confirm(caller, cluster, newest?.id, incidents);
     await this.readings.update(cluster);
   }
 

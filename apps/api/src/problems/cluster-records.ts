@@ -42,7 +42,7 @@ export async function recordRegistration(
   inheritedSnapshot: string | undefined,
 ): Promise<void> {
   const redisPipeline = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
-  for (const hashName of [CONTINUOUS_SINCE, INHERITED, 'objectives'])
+  for (const hashName of [CONTINUOUS_SINCE, INHERITED])
     redisPipeline.hdel(keys.schedule(prefix, hashName), name);
   if (inheritedSnapshot !== undefined)
     redisPipeline.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);

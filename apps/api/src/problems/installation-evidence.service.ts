@@ -21,13 +21,13 @@ import {
   STORE_TASKS,
   toRedisError,
 } from '@etcd-kloset/jobs/internal';
-import { BOOT, type Boot, FullStores } from '@etcd-kloset/platform';
+import { backsItselfUp, BOOT, type Boot, FullStores } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { CopiesService } from '../copies/copies.service.ts';
 import { listReplications } from '../copies/replication-targets.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
@@ -43,6 +43,7 @@ const REPORTED_CODES: readonly ProblemCode[] = ['restore.failed', 'restore.stuck
 const STORED_CODES: readonly ProblemCode[] = [
   'cluster.left-out',
   'drill.failed',
+  'key.expiring',
   'lock.expiring',
   'maintenance.failed',
   'retention.stopped',
@@ -107,9 +108,19 @@ export class InstallationEvidenceService {
     const clusters = places.flatMap((place) => {
       const stored = this.readings.get(place).reading?.stored;
       return stored
-        ? { name: place.name, expiringLock: stored.expiringLock, ...toMaintenanceEvidence(stored, now) }
+        ? {
+            name: place.name,
+            expiringLock: stored.expiringLock,
+            oldKeyRetiresAt: stored.oldKeyRetiresAt,
+            ...toMaintenanceEvidence(stored, now),
+          }
         : [];
     });
+    const selfBackedNames = new Set(
+      this.clusterAccess
+        .listLastKnown()
+        .flatMap((each) => (each.store === name && backsItselfUp(each) ? each.name : [])),
+    );
     const hasReadAll =
       storeByRegisteredCluster !== undefined &&
       this.inventory.isKnown(name) &&
@@ -127,6 +138,12 @@ export class InstallationEvidenceService {
       harmfulRules: harmfulLifecycleRules?.map(({ message }) => message),
       locks: clusters.flatMap(({ name, expiringLock }) =>
         expiringLock ? { cluster: name, ...expiringLock } : [],
+      ),
+      // The services take their own backups with the key with which they read.
+      oldKeys: clusters.flatMap((each) =>
+        each.oldKeyRetiresAt !== undefined && selfBackedNames.has(each.name)
+          ? { cluster: each.name, retiresAt: each.oldKeyRetiresAt }
+          : [],
       ),
       // A cluster that falls back to an older definition is not reported as left out, because it is still backed up.
       leftOut: registry
@@ -146,6 +163,8 @@ export class InstallationEvidenceService {
           // The comparison of the stores reports on replication.
           .map((each) => ({
             ...each,
+            // The incident of a registered cluster is reported for its own store, and its confirmation is replicated.
+            holds: storeByRegisteredCluster.has(each.name) ? undefined : each.holds,
             failedTasks: each.failedTasks?.filter(({ task }) => task !== 'replication' && task !== 'copies'),
           })),
       failedTasks: [

@@ -41,7 +41,7 @@ export class ProblemsController {
       query.cluster === undefined
         ? await this.clusterAccess.listVisible(caller)
         : [await this.clusterAccess.requireClusterOrLastKnown(caller, query.cluster)];
-    await this.indexRefresh.indexReportedSnapshots({ cluster: query.cluster });
+    await this.indexRefresh.readReportedChanges({ cluster: query.cluster });
     const { problemList } = await this.problems.assessOpenProblems(clusters);
     const selectedClusterNames = new Set(clusters.map(({ name }) => name));
     const isFilteredByCluster = caller.clusters !== undefined || query.cluster !== undefined;
@@ -79,7 +79,7 @@ export class ProblemsController {
         advice:
           'GET /v1/problems lists the open problems. Only those with the action `acknowledge` can be acknowledged.',
       });
-    await this.clusterEvidence.acknowledge(cluster, acknowledgementTokens);
+    await this.clusterEvidence.acknowledge(caller, cluster, acknowledgementTokens);
     this.problems.requestMonitorRound();
     return noContentResponse();
   }

@@ -7,12 +7,14 @@ import { ClusterEvidenceService } from './cluster-evidence.service.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { ProblemsController } from './problems.controller.ts';
 import { ProblemsService } from './problems.service.ts';
+import { OrdersModule } from '../orders/orders.module.ts';
+import { DerivedEventsService } from '../events/derived-events.service.ts';
 
 /** The list of open problems, and the notifications and heartbeats that follow from it. */
 @Module({
-  imports: [ClusterAccessModule, InventoryModule, CopiesModule, StoreIndexModule],
+  imports: [ClusterAccessModule, InventoryModule, OrdersModule, CopiesModule, StoreIndexModule],
   controllers: [ProblemsController],
-  providers: [ClusterEvidenceService, InstallationEvidenceService, ProblemsService],
+  providers: [DerivedEventsService, ClusterEvidenceService, InstallationEvidenceService, ProblemsService],
   exports: [ClusterEvidenceService, ProblemsService],
 })
 export class ProblemsModule {}

@@ -11,7 +11,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { repeatFailedBackup } from '../schedules/start-due-backups.ts';
@@ -20,7 +20,8 @@ import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.ser
 import { recordClusterFirstSeenTimes } from './cluster-records.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
-import { emitRpoAndLagEvents } from './problem-events.ts';
+import { DerivedEventsService } from '../events/derived-events.service.ts';
+import { InventoryService } from '../inventory/inventory.service.ts';
 import { ProblemMonitor } from './problem-monitor.ts';
 
 export interface Assessment {
@@ -39,7 +40,9 @@ export class ProblemsService extends BackgroundService {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
-  @Inject(ReadingsService) private readonly readings!: ReadingsService;
+  @Inject(DerivedEventsService) private readonly derivedEvents!: DerivedEventsService;
+@Inject(InventoryService) private readonly inventory!: InventoryService;
+@Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
   @Inject(InstallationEvidenceService) private readonly installationEvidence!: InstallationEvidenceService;
@@ -47,7 +50,9 @@ export class ProblemsService extends BackgroundService {
   /** What the last round found out about the stores and the services. */
   #lastInstallationEvidence: Omit<Evidence, 'clusters'> | undefined;
   #lastClusterEvidence: readonly ClusterEvidence[] = [];
-  #storingFailures: Promise<void> | undefined;
+  /** The stores whose clusters have been compared with the problems from before this process started. */
+readonly #searchedStores = new Set<string>();
+#storingFailures: Promise<void> | undefined;
   #wake: (() => void) | undefined;
 
   /** The open problems of some clusters, from their current evidence. Those of their stores and of the services are included. */
@@ -78,7 +83,7 @@ export class ProblemsService extends BackgroundService {
       deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
       findStore: (cluster) => this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store,
       afterRound: async (list) => {
-        await emitRpoAndLagEvents(this.redis, list, this.#lastClusterEvidence);
+        await this.derivedEvents.emitAfterRound({ list, clusters: this.#lastClusterEvidence, stores: this.#lastInstallationEvidence!.stores });
         await this.#repeatBackupsLostToOutage(list);
         // The round does not wait, because a store that hangs must not delay the notifications.
         this.#storingFailures ??= this.clusterEvidence
@@ -93,7 +98,11 @@ export class ProblemsService extends BackgroundService {
   async #probeAndAssessAllClusters(redisEvidence: RedisEvidence, previous: ProblemList | undefined) {
     const { config, stores } = this.boot;
     const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
-    const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
+    for (const store of stores.names.filter((name) => this.inventory.isKnown(name) && !this.#searchedStores.has(name))) {
+await this.inventory.rememberLostClusters(store, previous?.problems ?? []);
+this.#searchedStores.add(store);
+}
+const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
     const registeredClusters = clusters ?? [];
     const mapClustersToStoresIfKnown = (store: string) =>
       storesAwaitingDefinitions.includes(store)
@@ -104,7 +113,7 @@ export class ProblemsService extends BackgroundService {
       await recordClusterFirstSeenTimes(this.redis, registeredClusters, new Date()).catch(ignoreRedisError);
     const [serviceEvidence, , ...gatheredStoreEvidence] = await Promise.all([
       this.installationEvidence.gatherServiceEvidence(maxWorkerWaitMs, new Date()),
-      this.indexRefresh.indexReportedSnapshots({}),
+      this.indexRefresh.readReportedChanges({}),
       ...stores.names.map((name) =>
         this.installationEvidence.gatherStoreEvidence(
           name,

@@ -22,7 +22,7 @@ import {
 } from '../contract/routes/recovery.ts';
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
-import { readSummaryFlaggingRotatedKey } from '../store-index/read-snapshot-list-entry.ts';
+import { readSummaryFlaggingRotatedKey } from '../snapshots/snapshot-view.ts';
 
 type InspectionQuery = InputOf<typeof routes.readLookCommands>['query'];
 

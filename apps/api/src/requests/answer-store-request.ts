@@ -1,5 +1,5 @@
 import { type CloudEvent, failureToError, followBackup, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Cluster, type JournalObject, parseIdTime } from '@etcd-kloset/kloset';
+import { type Cluster, type JournalObject, parseIdTime, DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { answerBackupRequest, findOpenBackupRequest } from '@etcd-kloset/tasks';
 import { assignRequestToBackup } from '../backups/assign-request-to-backup.ts';
@@ -26,6 +26,8 @@ export async function answerStoreRequest(
       cluster: definition.name,
       trigger: 'queue',
       labels: { ...request.labels, ...definition.labels },
+      keepForSeconds:
+        request.keepForMs === DEFAULT_KEEP_FOR_MS ? undefined : Math.ceil(request.keepForMs / 1000),
       // Any writer of the cluster can choose the actor's name, so it must not pass for a local API key.
       requestedBy: `store:${request.actor}`.slice(0, 100),
     });

@@ -4,7 +4,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { ReadingsService } from '../inventory/readings.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { answerStoreRequest } from './answer-store-request.ts';
 import { emitRefusalsForFailedJobs } from './refuse-request.ts';

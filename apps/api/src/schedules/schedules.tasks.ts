@@ -59,10 +59,10 @@ export class ScheduleTasks extends BackgroundService {
     const { log, stores } = this.boot;
     const deadlines = new Map<string, AbortSignal>();
     return async ({ name, store, schedule }, knownSince, now) => {
-      const { scannedAt, error } = this.storeIndex.get(store)!;
+      const { id, error } = this.storeIndex.get(store)!;
       const deadline = deadlines.get(store) ?? AbortSignal.timeout(STORE_TIME_MS);
       deadlines.set(store, deadline);
-      if (scannedAt === undefined || error !== undefined || deadline.aborted) return undefined;
+      if (id === undefined || error !== undefined || deadline.aborted) return undefined;
       const answer = stores
         .open(store, 'read')
         .then((opened) =>

@@ -27,12 +27,13 @@ import { ReadLimitsService } from './read-limits.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
 import { SnapshotFinderService, requireThawed } from './snapshot-finder.service.ts';
 import { AccessLogService } from '../audit/access-log.service.ts';
+import { noteAccess } from '../audit/request-access.ts';
 
 /** Operations that decrypt a whole snapshot: downloading it and counting its keys. */
 @Injectable()
 export class DownloadService {
   @Inject(BOOT) private readonly boot!: Boot;
-  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
+
   @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
@@ -72,7 +73,7 @@ export class DownloadService {
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       await this.#sendFile(
         foundSnapshot,
-        { ...resolvedQuery, caller, prefix, downloadSlot, disconnectSignal },
+        { ...resolvedQuery, prefix, downloadSlot, disconnectSignal },
         request,
         response,
       );
@@ -111,7 +112,6 @@ export class DownloadService {
   async #sendFile(
     view: FoundSnapshot,
     {
-      caller,
       downloadSlot,
       disconnectSignal: signal,
       prefix,
@@ -152,8 +152,7 @@ export class DownloadService {
       });
       if (request.method === 'HEAD') response.end();
       else {
-        const detail = prefix === undefined ? 'whole database' : 'one prefix';
-        await this.accessLog.recordDownload(caller.name, view, { detail, revision });
+        noteAccess({ revision, ...(prefix && { details: { download: 'one prefix' } }) });
         const spooledBodyChunks = streamThroughSpool(snapshotStream, {
           folder: config.limits.spoolFolder,
           releaseRequest: downloadSlot.releaseRequest,
@@ -181,7 +180,6 @@ export function tooManyDownloadsError(): ApiError {
 }
 
 interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
-  readonly caller: Principal;
   /** Restricts the file to keys with this prefix. */
   readonly prefix: Uint8Array | undefined;
   /** Changes a snapshot that is sent without a prefix. */

@@ -22,6 +22,7 @@ import {
 } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type ClusterSnapshots, hasSnapshot, includesSorted } from '../store-index/store-state.ts';
+import { noteUsedBackup } from '../audit/request-access.ts';
 
 /** Limits the search for a snapshot to one cluster or store. */
 export interface SnapshotScope {
@@ -55,13 +56,11 @@ export class SnapshotFinderService {
     const scope = { cluster, store };
     let indexedSnapshot = id === LATEST ? undefined : findInIndex(this.storeIndex, id, scope);
     if (indexedSnapshot === undefined && id !== LATEST) {
-      await this.indexRefresh.indexReportedSnapshots(scope);
+      await this.indexRefresh.readReportedChanges(scope);
       indexedSnapshot = findInIndex(this.storeIndex, id, scope);
     }
     const unscannedStores =
-      indexedSnapshot === undefined
-        ? await retryAndListUnscannedStores(this.storeIndex, (name) => store === undefined || name === store)
-        : [];
+      indexedSnapshot === undefined ? await retryAndListUnscannedStores(this.storeIndex, scope) : [];
     const foundSnapshot = indexedSnapshot ?? (await rescanAndFind(this.storeIndex, id, scope));
     const isVisible =
       foundSnapshot !== undefined && this.clusterAccess.maySee(principal, foundSnapshot.cluster);
@@ -72,7 +71,14 @@ export class SnapshotFinderService {
     if (requiredUnscannedStore !== undefined) throw unscannedStoreError(requiredUnscannedStore);
     const resolvedSnapshot =
       isVisible && id === LATEST ? await this.#resolveLatestWithCatalog(foundSnapshot) : foundSnapshot;
-    if (isVisible && resolvedSnapshot !== undefined) return resolvedSnapshot;
+    if (isVisible && resolvedSnapshot !== undefined) {
+      noteUsedBackup({
+        cluster: resolvedSnapshot.cluster,
+        store: resolvedSnapshot.store,
+        snapshot: resolvedSnapshot.id,
+      });
+      return resolvedSnapshot;
+    }
     throw new KlosetStoreError(
       'snapshot.not-found',
       `There is no snapshot ${id}${cluster === undefined ? '' : ` of ${cluster}`}${store === undefined ? '' : ` in ${store}`}.`,
@@ -118,7 +124,7 @@ function findInIndex(
         !isNewerThanFoundSnapshot(latestSnapshot, indexedCluster, newestCandidate, candidateClusterIndex)
       )
         continue;
-      newestCandidate = latestSnapshot;
+      newestCandidate = { id: latestSnapshot.id, cluster: indexedCluster.cluster, store: storeState.name };
       candidateClusterIndex = indexedCluster;
     }
   }
@@ -130,7 +136,7 @@ function findInIndex(
  * accounts for clock errors. Otherwise the higher id wins, because ids sort by time.
  */
 function isNewerThanFoundSnapshot(
-  { id }: FoundSnapshot,
+  { id }: Pick<FoundSnapshot, 'id'>,
   indexedCluster: ClusterSnapshots,
   foundSnapshot: FoundSnapshot | undefined,
   foundSnapshotCluster: ClusterSnapshots | undefined,
@@ -155,11 +161,9 @@ async function rescanAndFind(
   const { cluster, store } = scope;
   const rescanPromises = storeIndex
     .listStoreStates()
-    .filter(({ name, scannedAt }) => scannedAt !== undefined && (store === undefined || name === store))
+    .filter(({ name, id }) => id !== undefined && (store === undefined || name === store))
     .map(({ name }) =>
-      cluster === undefined
-        ? storeIndex.searchAndIndexSnapshot(name, id)
-        : storeIndex.scanCluster(name, cluster),
+      cluster === undefined ? storeIndex.searchSnapshot(name, id) : storeIndex.updateCluster(name, cluster),
     );
   await waitForAllWithTimeout(rescanPromises, TIMEOUT_MS);
   return findInIndex(storeIndex, id, scope);

@@ -24,9 +24,9 @@ import {
   unscannedStoreError,
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
-import { readSnapshotView, readSummaryFlaggingRotatedKey } from '../store-index/read-snapshot-list-entry.ts';
+import { readSnapshotView, readSummaryFlaggingRotatedKey, toSnapshotView } from './snapshot-view.ts';
+import { type ClusterSnapshots, countBefore, hasSnapshot, includesSorted } from '../store-index/store-state.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type ClusterSnapshots, countBefore, hasSnapshot } from '../store-index/store-state.ts';
 
 type Query = InputOf<typeof route>['query'];
 
@@ -48,11 +48,8 @@ export class SnapshotsService {
   async list(principal: Principal, query: Query): Promise<SnapshotPage> {
     const { cluster, store, since, until, cursor, limit } = query;
     if (principal.clusters !== undefined) await this.clusterAccess.listAll();
-    const unscannedStores = await retryAndListUnscannedStores(
-      this.storeIndex,
-      (name) => store === undefined || name === store,
-    );
-    await this.indexRefresh.indexReportedAndRescan({ store, cluster });
+    const unscannedStores = await retryAndListUnscannedStores(this.storeIndex, { store, cluster });
+    await this.indexRefresh.readChanges({ store, cluster });
     const snapshotIterator = mergeNewestFirst(this.#selectClusters(principal, query), {
       since: parseOptionalDate(since),
       until: parseOptionalDate(until),
@@ -208,10 +205,8 @@ async function loadSnapshotView(
 ): Promise<SnapshotView | undefined> {
   const readView = async (): Promise<SnapshotView | undefined> =>
     readSnapshotView(await stores.open(store, 'read'), clusterFolder, id);
-  return (
-    snapshots.newest.get(id) ??
-    (await withTimeout(readView(), TIMEOUT_MS, (ms) => storeTimeoutError(store, ms)))
-  );
+  const kept = snapshots.newest.get(id);
+return kept === undefined ? withTimeout(readView(), TIMEOUT_MS, (ms) => storeTimeoutError(store, ms)) : toSnapshotView(kept, store);
 }
 
 /** One cluster's part of a store. */
@@ -266,7 +261,7 @@ export function* mergeNewestFirst(
     if (newestCursor.key === '') return;
     const { part: clusterInStore } = newestCursor;
     const id = clusterInStore.snapshots.ids[newestCursor.to]!;
-    if (clusterInStore.originals?.some((indexedCluster) => hasSnapshot(indexedCluster, id)) !== true)
+    if (clusterInStore.originals?.some(({ ids }) => includesSorted(ids, id)) !== true)
       yield { id, clusterInStore };
     advanceCursor(newestCursor);
   }

@@ -1,126 +1,117 @@
 import { KlosetError } from '@etcd-kloset/errors';
-import { type RecentArrival, recentArrivals, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { withTimeoutOr } from '@etcd-kloset/timing';
+import {
+  listChangedClusters,
+  type RecentArrival,
+  recentArrivals,
+  type RedisHandle,
+} from '@etcd-kloset/jobs/internal';
+import { mapConcurrently, withTimeoutOr } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
 import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from './store-index.service.ts';
-import { findIndexedCluster, includesSorted, type StoreState } from './store-state.ts';
+import { findIndexedCluster, hasSnapshot, includesSorted, type StoreState } from './store-state.ts';
+import { ReadingsService } from './readings.service.ts';
 
 /** If a store does not answer within this time, the request uses the last scan. */
 const LIMIT_MS = 5000;
-/** A request for a cluster rescans it if its last scan is older than this. */
+/** A request for a cluster updates its reading if that is older than this. */
 const FRESH_MS = 60_000;
+
+const CLUSTERS_AT_ONCE = 4;
 
 interface Where {
   readonly store?: string | undefined;
   readonly cluster?: string | undefined;
 }
 
-/** Brings the store index up to date before a request reads it. */
+/** Brings the readings up to date before a request uses them. */
 @Injectable()
 export class IndexRefreshService {
-  readonly #runningIndexUpdates = new Map<string, Promise<void>>();
-  readonly #recentlyRescannedClusters = new LRUCache<string, true>({ max: 10_000, ttl: FRESH_MS });
+  /** The reports of workers that have been acted on. Redis keeps each for ten minutes. */
+  readonly #handledReports = new LRUCache<string, true>({ max: 100_000, ttl: 11 * 60_000 });
   readonly #redis: RedisHandle;
   readonly #redisMonitor: RedisMonitor;
   readonly #storeIndex: StoreIndexService;
+  readonly #readings: ReadingsService;
 
   constructor(
     @Inject(REDIS) redis: RedisHandle,
     @Inject(RedisMonitor) redisMonitor: RedisMonitor,
     @Inject(StoreIndexService) storeIndex: StoreIndexService,
+    @Inject(ReadingsService) readings: ReadingsService,
   ) {
     this.#redis = redis;
     this.#redisMonitor = redisMonitor;
     this.#storeIndex = storeIndex;
+    this.#readings = readings;
   }
 
   /**
-   * Indexes the snapshots that workers have recently recorded in Redis. A client that learns of a snapshot
+   * Reads the clusters for which workers have reported a new snapshot or another change. A client that learns of a snapshot
    * from a job or an event therefore finds it on any replica.
    */
-  async indexReportedSnapshots({ store, cluster }: Where): Promise<void> {
+  async readReportedChanges({ store, cluster }: Where): Promise<void> {
     await waitForAllWithTimeout(
-      this.#listReachableStores(store).map((state) => this.#indexReportedInStore(state, cluster)),
+      this.#listReachableStores(store).map((state) => this.#readReportedInStore(state, cluster)),
       LIMIT_MS,
     );
   }
 
-  /**
-   * Like `indexReportedSnapshots`, and also rescans the given cluster for snapshots from other programs, at most once a minute.
-   */
-  async indexReportedAndRescan({ store, cluster }: Where): Promise<void> {
-    await waitForAllWithTimeout(
-      this.#listReachableStores(store).flatMap((state) => [
-        this.#indexReportedInStore(state, cluster),
-        ...(cluster === undefined ? [] : [this.#rescanIfStale(state, cluster)]),
-      ]),
-      LIMIT_MS,
+  /** Like {@link readReportedChanges}, and also looks for other programs' changes to the given cluster, at most once a minute. */
+  async readChanges({ store, cluster }: Where): Promise<void> {
+    const updates = this.#listReachableStores(store).flatMap(({ name }) =>
+      cluster !== undefined && this.#readings.get({ name: cluster, store: name }).reading !== undefined
+        ? this.#readings.update({ name: cluster, store: name }, { checkMs: FRESH_MS, readMs: Infinity })
+        : [],
     );
+    await waitForAllWithTimeout([this.readReportedChanges({ store, cluster }), ...updates], LIMIT_MS);
   }
 
-  /**
-   * Concurrent requests share one lookup. That is safe, because the lookup started after the snapshot
-   * arrived.
-   */
-  #indexArrivals(store: string, reportedSnapshots: readonly RecentArrival[]): Promise<void> {
-    const { cluster, snapshot } = reportedSnapshots.at(-1)!;
-    const scanKey = `${store} ${snapshot}`;
-    const startIndexing = (): Promise<void> =>
-      reportedSnapshots.length === 1
-        ? this.#storeIndex.addSnapshot(store, reportedSnapshots[0]!)
-        : this.#storeIndex.scanCluster(store, cluster);
-    const runningScan =
-      this.#runningIndexUpdates.get(scanKey) ??
-      startIndexing().finally(() => this.#runningIndexUpdates.delete(scanKey));
-    this.#runningIndexUpdates.set(scanKey, runningScan);
-    return runningScan;
-  }
-
-  /** Unavailable stores are left out. They are scanned completely when they are back. */
   #listReachableStores(store: string | undefined): StoreState[] {
     return this.#storeIndex
       .listStoreStates()
-      .filter(({ scannedAt, error }) => scannedAt !== undefined && error === undefined)
-      .filter(({ name }) => store === undefined || name === store);
+      .filter(
+        ({ name, checkedAt, error }) =>
+          checkedAt !== undefined && error === undefined && (store ?? name) === name,
+      );
   }
 
-  async #indexReportedInStore(state: StoreState, requestedCluster: string | undefined): Promise<void> {
-    const reportedSnapshots = await this.#redisMonitor.runIfAvailable(() =>
-      recentArrivals(this.#redis, state.name),
+  async #readReportedInStore(
+    { name: store, clustersByFolder }: StoreState,
+    onlyCluster: string | undefined,
+  ): Promise<void> {
+    const [arrivals, changes] = await this.#redisMonitor.runIfAvailable(() =>
+      Promise.all([recentArrivals(this.#redis, store), listChangedClusters(this.#redis, store)]),
     );
-    const unindexedSnapshots = reportedSnapshots.filter(
-      (arrival) =>
-        (requestedCluster === undefined || arrival.cluster === requestedCluster) &&
-        !isIndexed(state, arrival),
-    );
-    const unindexedSnapshotsByCluster = Map.groupBy(unindexedSnapshots, ({ cluster }) => cluster);
-    await Promise.all(
-      [...unindexedSnapshotsByCluster.values()].map((clusterArrivals) =>
-        this.#indexArrivals(state.name, clusterArrivals),
+    for (const [name, time] of changes) {
+      if (!this.#handledReports.has(`${store} ${time} ${name}`)) this.#readings.markChanged({ name, store });
+      this.#handledReports.set(`${store} ${time} ${name}`, true, { noUpdateTTL: true });
+    }
+    const isNew = ({ cluster, snapshot }: RecentArrival): boolean => {
+      const indexed = findIndexedCluster(clustersByFolder, cluster);
+      return (
+        (onlyCluster ?? cluster) === cluster &&
+        !this.#handledReports.has(`${store} ${snapshot}`) &&
+        !(indexed && hasSnapshot(indexed, snapshot))
+      );
+    };
+    await Promise.all([
+      this.#readings.catchUp(
+        [...changes.keys()].filter((name) => (onlyCluster ?? name) === name).map((name) => ({ name, store })),
+        LIMIT_MS,
       ),
-    );
+      mapConcurrently(
+        [...Map.groupBy(arrivals.filter(isNew), ({ cluster }) => cluster)],
+        CLUSTERS_AT_ONCE,
+        async ([name, reported]) => {
+          await this.#storeIndex.updateCluster(store, name);
+          if (this.#readings.get({ name, store }).error === undefined)
+            for (const { snapshot } of reported) this.#handledReports.set(`${store} ${snapshot}`, true);
+        },
+      ),
+    ]);
   }
-
-  async #rescanIfStale({ name, clustersByFolder }: StoreState, cluster: string): Promise<void> {
-    const indexedCluster = findIndexedCluster(clustersByFolder, cluster);
-    const rescanThrottleKey = `${name} ${cluster}`;
-    if (
-      indexedCluster === undefined ||
-      performance.now() - indexedCluster.scanStartedAt < FRESH_MS ||
-      this.#recentlyRescannedClusters.has(rescanThrottleKey)
-    )
-      return;
-    this.#recentlyRescannedClusters.set(rescanThrottleKey, true);
-    await this.#storeIndex.scanCluster(name, cluster);
-  }
-}
-
-function isIndexed({ clustersByFolder }: StoreState, { cluster, snapshot }: RecentArrival): boolean {
-  return [...clustersByFolder.values()].some(
-    (indexedCluster) => indexedCluster.cluster === cluster && includesSorted(indexedCluster.ids, snapshot),
-  );
 }
 
 /** A request retries an unscanned store at most this often, and waits this long for it. */
@@ -131,24 +122,35 @@ const NEVER = new AbortController().signal;
  * The stores that have not been scanned since startup, after one more attempt. Their contents are unknown, so
  * they must not be reported as empty.
  *
- * @param isRelevantStore whether a store is relevant to the request
+ * @param scope a store counts as scanned if the one cluster that the request is about has been read
  */
 export async function retryAndListUnscannedStores(
   storeIndex: StoreIndexService,
-  isRelevantStore: (store: string) => boolean,
+  { store, cluster }: Where,
 ): Promise<readonly StoreState[]> {
   const listUnscanned = (): StoreState[] =>
     storeIndex
       .listStoreStates()
-      .filter(({ name, scannedAt }) => scannedAt === undefined && isRelevantStore(name));
+      .filter(
+        ({ name, scannedAt }) =>
+          (store ?? name) === name &&
+          (cluster === undefined
+            ? scannedAt === undefined
+            : !storeIndex.isKnown({ name: cluster, store: name })),
+      );
   const storesDueForScanRetry = listUnscanned().filter(
     ({ checkedAt: lastScanAttemptAt }) =>
       lastScanAttemptAt === undefined || Date.now() - lastScanAttemptAt.getTime() > SCAN_RETRY_MS,
   );
   await waitForAllWithTimeout(
     storesDueForScanRetry.map(({ name }) => storeIndex.scan(name, NEVER)),
-    SCAN_RETRY_MS,
+    cluster === undefined ? SCAN_RETRY_MS : 0,
   );
+  if (cluster !== undefined)
+    await waitForAllWithTimeout(
+      listUnscanned().map(({ name }) => storeIndex.updateCluster(name, cluster)),
+      SCAN_RETRY_MS,
+    );
   return listUnscanned();
 }
 

@@ -2,10 +2,11 @@ import { Module } from '@nestjs/common';
 import { IndexRefreshService } from './index-refresh.service.ts';
 import { RunHistoryService } from './run-history.service.ts';
 import { StoreIndexService } from './store-index.service.ts';
+import { ReadingsService } from './readings.service.ts';
 
-/** The in-memory index of what each store contains, and the latest results of work on it. */
+/** The readings of each store's clusters, and the latest results of work on it. */
 @Module({
-  providers: [StoreIndexService, IndexRefreshService, RunHistoryService],
-  exports: [StoreIndexService, IndexRefreshService, RunHistoryService],
+  providers: [ReadingsService, StoreIndexService, IndexRefreshService, RunHistoryService],
+  exports: [ReadingsService, StoreIndexService, IndexRefreshService, RunHistoryService],
 })
 export class StoreIndexModule {}

@@ -1,334 +1,179 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { type EventData, type RecentArrival } from '@etcd-kloset/jobs/internal';
-import { listClusterIds, findHarmfulRules, snapshotRecordName } from '@etcd-kloset/kloset';
-import { type Boot, BOOT } from '@etcd-kloset/platform';
+import {
+  type Cluster,
+  clusterById,
+  listAccessibleClusterIds,
+  listDeletedClusters,
+  readClusterDefinition,
+  readClusterName,
+  snapshotRecordName,
+} from '@etcd-kloset/kloset';
+import { BOOT, type Boot } from '@etcd-kloset/platform';
+import { isStorageError } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
-import { digestOfIds, measureStore } from './measure-store.ts';
-import { type ScanReport } from './scan-coordinator.ts';
-import { tryIndexReportedSnapshot, scanFolder, scanStore, chooseFoldersToScan } from './scan-store.ts';
-import {
-  type StoreContents,
-  type StoreState,
-  listUnreadableIds,
-  applyFolderScans,
-  withOlderSnapshotSummaries,
-} from './store-state.ts';
-import { summarizeOlderSnapshots } from './summarize-older-snapshots.ts';
+import { type StoreMeasures } from './measure-store.ts';
+import { type ClusterPlace, ReadingsService } from './readings.service.ts';
+import { type StoreState } from './store-state.ts';
+
+const CLUSTERS_AT_ONCE = 4;
+const REQUESTS_AT_ONCE = 16;
+const SEEK_AGAIN_MS = 5000;
+const IF_UNREAD = { checkMs: Infinity, readMs: Infinity };
 
 /**
- * An in-memory index of all stores: the id of every snapshot, and details of the newest. It stays readable
- * while a store or Redis is unavailable, and one unresponsive store does not affect the others.
+ * Knows whether each store answers, and which clusters it has. Their snapshots come from their readings. It stays
+ * readable while a store or Redis is unavailable, and one unresponsive store does not affect the others.
  */
 @Injectable()
 export class StoreIndexService {
-  readonly #states: Map<string, StoreState>;
+  /** Called when a store's clusters are first known, which is before they have been read. */
+  onListed: ((store: string) => void) | undefined;
+  readonly #states = new Map<string, Partial<StoreState>>();
+  /** The clusters' names by store and folder. A name stays if its folder is deleted, so that the loss is reported. */
+  readonly #names = new Map<string, Map<string, string>>();
+  readonly #listedStores = new Set<string>();
   readonly #runningScansByStore = new Map<string, Promise<StoreState>>();
-  /** When each folder without snapshots was last listed, by store. */
-  readonly #emptyFolderScanTimes = new Map<string, ReadonlyMap<string, number>>();
-  readonly #lastReports = new Map<string, ScanReport>();
   readonly #lastSearchMsByStore = new Map<string, number>();
-  readonly #boot: Pick<Boot, 'stores' | 'redis'>;
+  readonly #boot: Pick<Boot, 'stores'>;
+  readonly #readings: ReadingsService;
 
-  constructor(@Inject(BOOT) boot: Pick<Boot, 'stores' | 'redis'>) {
+  constructor(@Inject(BOOT) boot: Pick<Boot, 'stores'>, @Inject(ReadingsService) readings: ReadingsService) {
     this.#boot = boot;
-    this.#states = new Map(boot.stores.names.map((name) => [name, createEmptyStoreState(name)]));
+    this.#readings = readings;
+    for (const name of boot.stores.names) this.#names.set(name, new Map());
   }
 
   get(name: string): StoreState | undefined {
-    return this.#states.get(name);
+    if (!this.#names.has(name)) return undefined;
+    const { id, scannedAt, checkedAt, error, measures, lock } = this.#states.get(name) ?? {};
+    const clustersByFolder = this.#readings.listSnapshots(name);
+    return {
+      name,
+      id,
+      clustersByFolder,
+      scannedAt,
+      checkedAt,
+      error,
+      measures,
+      lock,
+      endangeredBy: measures?.harmfulRules,
+    };
   }
 
-  /** The cluster folders of a store that have no snapshot. */
-  listEmptyFolders(name: string): string[] {
-    return [...(this.#emptyFolderScanTimes.get(name)?.keys() ?? [])];
+  listStoreStates(): StoreState[] {
+    return Array.from(this.#names.keys(), (name) => this.get(name)!);
   }
 
-  listStoreStates(): readonly StoreState[] {
-    return [...this.#states.values()];
+  /** @returns undefined until the store's folders have been listed */
+  listClusters(store: string): ClusterPlace[] | undefined {
+    return this.#listedStores.has(store)
+      ? Array.from(this.#names.get(store)!.values(), (name) => ({ name, store }))
+      : undefined;
   }
 
-  /**
-   * Scans a whole store, or joins the scan in progress. A store error is returned in `error` and not thrown.
-   */
-  async scan(name: string, signal: AbortSignal): Promise<StoreState> {
+  /** Whether the snapshots of a cluster in a store are known, which may be the case before those of the others are. */
+  isKnown(place: ClusterPlace): boolean {
+    return (
+      this.get(place.store)!.scannedAt !== undefined ||
+      this.#readings.get(place).reading !== undefined ||
+      this.listClusters(place.store)?.some(({ name }) => name === place.name) === false
+    );
+  }
+
+  /** Lists a store's clusters and reads the new ones, or joins the scan in progress. A store error is returned in `error`. */
+  scan(name: string, signal: AbortSignal): Promise<StoreState> {
     const runningScan =
       this.#runningScansByStore.get(name) ??
-      this.#scanFolders(name, (folders) => folders, signal).finally(() =>
-        this.#runningScansByStore.delete(name),
-      );
+      this.#scan(name, signal).finally(() => this.#runningScansByStore.delete(name));
     this.#runningScansByStore.set(name, runningScan);
     return runningScan;
   }
 
-  /** Scans the new clusters and the `maxFolders` clusters that are most overdue for a scan. */
-  async scanDueClusters(name: string, maxFolders: number, signal: AbortSignal): Promise<StoreState> {
-    const { clustersByFolder } = this.#states.get(name)!;
-    const findLastScan = (folder: string) => {
-      const scanStartedAt = this.#emptyFolderScanTimes.get(name)?.get(folder);
-      return clustersByFolder.get(folder) ?? (scanStartedAt === undefined ? undefined : { scanStartedAt });
-    };
-    return this.#scanFolders(
-      name,
-      (folders) => chooseFoldersToScan(folders, findLastScan, maxFolders),
-      signal,
-    );
+  /** Brings the reading of one cluster up to date, if the store has that cluster. @throws StorageError */
+  async updateCluster(store: string, name: string): Promise<void> {
+    const opened = await this.#boot.stores.open(store, 'read');
+    await this.#updateFolder(store, clusterById(opened.store, opened.ring, opened.ring.getClusterId(name)));
   }
 
-  /** Rescans one cluster. It does nothing if the store has never been scanned. */
-  async scanCluster(name: string, cluster: string): Promise<void> {
-    if (this.#states.get(name)?.scannedAt === undefined) await this.#runningScansByStore.get(name);
-    if (this.#states.get(name)?.scannedAt === undefined) return;
-    const openedStore = await this.#boot.stores.open(name, 'read');
-    const folder = openedStore.ring.getClusterId(cluster);
-    const scan = await scanFolder(
-      openedStore,
-      folder,
-      this.#states.get(name)!.clustersByFolder.get(folder),
-      [],
-      NEVER,
-    );
-    if (scan.ids.length === 0) return;
-    this.#update(name, {
-      clustersByFolder: applyFolderScans(this.#states.get(name)!.clustersByFolder, new Map([[folder, scan]])),
-    });
-  }
-
-  /** Indexes one snapshot that a worker has reported, normally without a listing. */
-  async addSnapshot(name: string, arrival: RecentArrival): Promise<void> {
-    const openedStore = await this.#boot.stores.open(name, 'read');
-    const folder = openedStore.ring.getClusterId(arrival.cluster);
-    const getIndexedCluster = () => this.#states.get(name)!.clustersByFolder.get(folder);
-    const isAdded = await tryIndexReportedSnapshot(
-      openedStore,
-      folder,
-      arrival,
-      getIndexedCluster,
-      (newScan) => {
-        const folderScan = { ...newScan, older: getIndexedCluster()?.older };
-        this.#update(name, {
-          clustersByFolder: new Map([...this.#states.get(name)!.clustersByFolder, [folder, folderScan]]),
-        });
-      },
-    );
-    if (!isAdded) await this.scanCluster(name, arrival.cluster);
-  }
-
-  /**
-   * Searches for a snapshot of an unknown cluster, at most every five seconds. It checks one object per
-   * cluster, which is cheaper than listing.
-   */
-  async searchAndIndexSnapshot(name: string, snapshot: string): Promise<void> {
+  /** Searches for a snapshot of an unknown cluster, at most every five seconds. It asks for one object per cluster. */
+  async searchSnapshot(name: string, snapshot: string): Promise<void> {
     if (performance.now() - (this.#lastSearchMsByStore.get(name) ?? -Infinity) < SEEK_AGAIN_MS) return;
     this.#lastSearchMsByStore.set(name, performance.now());
     const { store, ring } = await this.#boot.stores.open(name, 'read');
-    const folders = ring.clusterOnly === undefined ? await listClusterIds(store) : [ring.clusterOnly.id];
-    const recordStatPerFolder = await mapConcurrently(folders, ASKED_AT_ONCE, (folder) =>
-      store.storage.stat(snapshotRecordName(folder, snapshot)),
-    );
-    await this.#rescanFolders(
-      name,
-      folders.filter((_, at) => recordStatPerFolder[at] !== undefined),
-      NEVER,
-    );
-  }
-
-  /** Removes snapshots that retention has just deleted, without waiting for the next scan. */
-  removeSnapshots({
-    store: name,
-    cluster,
-    snapshots,
-  }: Pick<EventData<'snapshots.forgotten'>, 'store' | 'cluster' | 'snapshots'>): void {
-    const { clustersByFolder } = this.#states.get(name) ?? createEmptyStoreState(name);
-    const folderAndCluster = [...clustersByFolder].find(
-      ([, indexedCluster]) => indexedCluster.cluster === cluster,
-    );
-    if (folderAndCluster === undefined) return;
-    const [folder, indexedCluster] = folderAndCluster;
-    const removedIds = new Set(snapshots);
-    const ids = indexedCluster.ids.filter((id) => !removedIds.has(id));
-    const newestViews = new Map([...indexedCluster.newest].filter(([id]) => !removedIds.has(id)));
-    // Retention never removes the newest snapshot, so an event that would remove all of them is ignored.
-    if (newestViews.size > 0)
-      this.#update(name, {
-        clustersByFolder: new Map([
-          ...clustersByFolder,
-          [folder, { ...indexedCluster, ids, newest: newestViews }],
-        ]),
-      });
-  }
-
-  /** Adopts another replica's scan results, and rescans only the folders that differ. */
-  async adoptReplicaScan(name: string, report: ScanReport, signal: AbortSignal): Promise<void> {
-    // There is nothing to compare until this replica has scanned the store once.
-    if (this.#states.get(name)!.scannedAt === undefined) return;
-    const previousReport = this.#lastReports.get(name);
-    // Ignore differences that are due to snapshots indexed here since the other replica's scan.
-    const changedFolders = this.#findChangedFolders(name, new Map(Object.entries(report.ids))).filter(
-      (folder) => previousReport === undefined || report.ids[folder] !== previousReport.ids[folder],
-    );
-    const { at: reportCheckedAt, error, measures, endangeredBy: harmfulLifecycleRules } = report;
-    if (error === undefined) await this.#rescanFolders(name, changedFolders, signal);
-    this.#update(name, {
-      checkedAt: reportCheckedAt,
-      error,
-      endangeredBy: harmfulLifecycleRules,
-      ...(error === undefined ? { scannedAt: reportCheckedAt } : {}),
+    await mapConcurrently(await listAccessibleClusterIds(store, ring), REQUESTS_AT_ONCE, async (folder) => {
+      if ((await store.storage.stat(snapshotRecordName(folder, snapshot))) !== undefined)
+        await this.#updateFolder(name, clusterById(store, ring, folder));
     });
-    if (measures !== undefined && measures.at.getTime() !== previousReport?.measures?.at.getTime()) {
-      const indexedClustersByFolder = await this.#refreshOlderSnapshotSummaries(name, signal);
-      const folderSizeEntries = Object.entries(measures.folders).map(
-        ([folder, [objectCount, storedBytes]]) =>
-          [folder, { objects: objectCount, kept: storedBytes }] as const,
-      );
-      this.#update(name, {
-        measures: {
-          ...measures,
-          folders: new Map(folderSizeEntries),
-          contents: indexedClustersByFolder,
-        },
-      });
-    }
-    // Keep the old digests during an outage, so that the differences are scanned when the store is back.
-    this.#lastReports.set(name, error === undefined ? report : { ...report, ids: previousReport?.ids ?? {} });
   }
 
-  /** Lists the whole store, which is slow. It sums the sizes, and checks the bucket's lifecycle rules. */
-  async measureAndCheckStore(name: string, signal: AbortSignal): Promise<void> {
-    const openedStore = await this.#boot.stores.open(name, 'read');
-    if (this.#states.get(name)!.scannedAt === undefined) await this.scan(name, signal);
-    await this.#refreshOlderSnapshotSummaries(name, signal);
-    const { ids: idDigestsByFolder, ...storeMeasurement } = await measureStore(
-      openedStore,
-
-      signal,
-    );
-    const clustersWithUnreadableRecords = [...this.#states.get(name)!.clustersByFolder].filter(
-      ([, indexedCluster]) => listUnreadableIds(indexedCluster).length > 0,
-    );
-    const foldersToScan = [
-      ...this.#findChangedFolders(name, idDigestsByFolder),
-      ...clustersWithUnreadableRecords.map(([folder]) => folder),
-    ];
-    await this.#rescanFolders(name, [...new Set(foldersToScan)], signal);
-    const indexedClustersByFolder =
-      foldersToScan.length === 0
-        ? this.#states.get(name)!.clustersByFolder
-        : await this.#refreshOlderSnapshotSummaries(name, signal);
-    this.#update(name, {
-      measures: { ...storeMeasurement, contents: indexedClustersByFolder },
-    });
-    const harmfulLifecycleRules = await findHarmfulRules(openedStore.storage, signal);
-    this.#update(name, { endangeredBy: harmfulLifecycleRules?.filter(({ isFatal }) => isFatal) });
+  /** Adds a cluster whose objects may all be gone. @throws StorageError */
+  async rememberCluster({ name, store }: ClusterPlace): Promise<void> {
+    this.#names.get(store)!.set((await this.#boot.stores.open(store, 'read')).ring.getClusterId(name), name);
   }
 
-  #update(name: string, changes: Partial<StoreState>): StoreState {
-    const state = { ...this.#states.get(name)!, ...changes };
-    this.#states.set(name, state);
-    return state;
+  setMeasures(name: string, measures: StoreMeasures): void {
+    this.#update(name, { measures });
   }
 
-  async #scanFolders(
-    name: string,
-    choose: (folders: readonly string[]) => readonly string[],
-    signal: AbortSignal,
-  ): Promise<StoreState> {
+  async #updateFolder(store: string, cluster: Cluster): Promise<void> {
+    const name = await this.#learnName(store, cluster);
+    if (name !== undefined) await this.#readings.update({ name, store });
+  }
+
+  async #learnName(store: string, cluster: Cluster): Promise<string | undefined> {
+    const names = this.#names.get(store)!;
+    const name =
+      names.get(cluster.id) ??
+      (await readClusterDefinition(cluster))?.name ??
+      (await readClusterName(cluster));
+    if (name === undefined || name === cluster.id) return undefined;
+    names.set(cluster.id, name);
+    return name;
+  }
+
+  async #scan(name: string, signal: AbortSignal): Promise<StoreState> {
+    const before = this.get(name)!;
     try {
-      const openedStore = await this.#boot.stores.open(name, 'read');
-      const startedAt = performance.now();
-      const { folderScans, emptyFolders } = await scanStore(
-        openedStore,
-        this.#states.get(name)!.clustersByFolder,
-        choose,
-        signal,
-      );
-      const previousEmptyFolderScanTimes = this.#emptyFolderScanTimes.get(name);
-      this.#emptyFolderScanTimes.set(
-        name,
-        new Map(
-          emptyFolders.map(([folder, scanStartedAt]) => [
-            folder,
-            scanStartedAt ?? previousEmptyFolderScanTimes?.get(folder) ?? startedAt,
-          ]),
-        ),
-      );
-      const indexedClustersByFolder = applyFolderScans(
-        this.#states.get(name)!.clustersByFolder,
-        folderScans,
-        startedAt,
-      );
-      const scanTime = new Date();
-      const { id, storage } = openedStore.store;
-      return this.#update(name, {
-        id,
-        lock: storage.lock?.requestedTerms,
-        clustersByFolder: indexedClustersByFolder,
-        scannedAt: scanTime,
-        checkedAt: scanTime,
+      const { store, ring } = await this.#boot.stores.open(name, 'read');
+      await mapConcurrently(await listAccessibleClusterIds(store, ring), REQUESTS_AT_ONCE, (folder) => {
+        signal.throwIfAborted();
+        return this.#learnName(name, clusterById(store, ring, folder));
+      });
+      const isFirst = !this.#listedStores.has(name);
+      for (const deleted of isFirst ? await listDeletedClusters(store, ring) : [])
+        this.#names.get(name)!.set(deleted.cluster.id, deleted.name);
+      this.#listedStores.add(name);
+      this.#update(name, {
+        id: store.id,
+        lock: store.storage.lock?.requestedTerms,
+        checkedAt: new Date(),
         error: undefined,
       });
+      if (isFirst) this.onListed?.(name);
+      // After an outage, any cluster may have changed.
+      const readsAll = before.scannedAt === undefined || before.error !== undefined;
+      const unread = this.listClusters(name)!.filter(
+        (place) =>
+          readsAll || (this.#readings.get(place).reading ?? this.#readings.get(place).error) === undefined,
+      );
+      await mapConcurrently(unread, CLUSTERS_AT_ONCE, async (place) => {
+        signal.throwIfAborted();
+        await this.#readings.update(place, before.error === undefined ? IF_UNREAD : undefined);
+        const { cause } = this.#readings.get(place);
+        if (isStorageError(cause) && cause.retryable) throw cause;
+      });
+      return this.#update(name, { scannedAt: new Date() });
     } catch (error) {
       if (signal.aborted) throw error;
       return this.#update(name, { checkedAt: new Date(), error: toPublicError(error) });
     }
   }
 
-  /** Lists the given folders completely and updates the index. */
-  async #rescanFolders(name: string, folders: readonly string[], signal: AbortSignal): Promise<void> {
-    if (folders.length === 0) return;
-    const openedStore = await this.#boot.stores.open(name, 'read');
-    const scans = await mapConcurrently(folders, FOLDERS_AT_ONCE, (folder) =>
-      scanFolder(openedStore, folder, this.#states.get(name)!.clustersByFolder.get(folder), [], signal),
-    );
-    const newScansByFolder = new Map(scans.map((newScan, at) => [folders[at]!, newScan]));
-    const updatedContents = applyFolderScans(this.#states.get(name)!.clustersByFolder, newScansByFolder);
-    this.#update(name, {
-      clustersByFolder: new Map([...updatedContents].filter(([, { ids }]) => ids.length > 0)),
-    });
+  #update(name: string, changes: Partial<StoreState>): StoreState {
+    this.#states.set(name, { ...this.#states.get(name), ...changes });
+    return this.get(name)!;
   }
-
-  #findChangedFolders(name: string, digests: ReadonlyMap<string, string>): string[] {
-    const { clustersByFolder } = this.#states.get(name)!;
-    return [...new Set([...digests.keys(), ...clustersByFolder.keys()])].filter((folder) => {
-      const indexedCluster = clustersByFolder.get(folder);
-      return digests.get(folder) !== (indexedCluster && digestOfIds(indexedCluster.ids));
-    });
-  }
-
-  async #refreshOlderSnapshotSummaries(name: string, signal: AbortSignal): Promise<StoreContents> {
-    const openedStore = await this.#boot.stores.open(name, 'read');
-    const olderSnapshotStats = await summarizeOlderSnapshots(
-      openedStore,
-      this.#boot.redis,
-      this.#states.get(name)!.clustersByFolder,
-      signal,
-    );
-    return this.#update(name, {
-      clustersByFolder: withOlderSnapshotSummaries(
-        this.#states.get(name)!.clustersByFolder,
-        olderSnapshotStats,
-      ),
-    }).clustersByFolder;
-  }
-}
-
-const FOLDERS_AT_ONCE = 4;
-const ASKED_AT_ONCE = 16;
-const SEEK_AGAIN_MS = 5000;
-const NEVER = new AbortController().signal;
-
-function createEmptyStoreState(name: string): StoreState {
-  return {
-    name,
-    id: undefined,
-    clustersByFolder: new Map(),
-    scannedAt: undefined,
-    checkedAt: undefined,
-    error: undefined,
-    measures: undefined,
-    lock: undefined,
-    endangeredBy: undefined,
-  };
 }
 
 /** The parts of an error that are safe to return to callers. */

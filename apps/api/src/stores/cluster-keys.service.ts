@@ -6,24 +6,27 @@ import {
   listClusterPrefixes,
   readCredentialFile,
 } from '@etcd-kloset/kloset';
-import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
+import { backsItselfUp, BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
 import { describeStore } from '@etcd-kloset/restore';
 import { withExplicitEndpoint } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
 import { AccessLogService } from '../audit/access-log.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type ClusterKeyView } from '../contract/routes/stores.ts';
+import { noteAccess, noteUsedBackup } from '../audit/request-access.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
 
 const KEY_FILE = 'writer.key';
 
-/** Derives a new cluster's writer key from that of the services, so that adding the cluster needs no owner key. */
+/** Derives a cluster's writer key from that of the services, so that adding the cluster or renewing its key needs no owner key. */
 @Injectable()
 export class ClusterKeysService {
   @Inject(BOOT) private readonly boot!: Boot;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
-  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
 
-  async create(caller: Principal, storeName: string, cluster: string): Promise<ClusterKeyView> {
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
+
+  async create(storeName: string, cluster: string): Promise<ClusterKeyView> {
     const { config, store, ring } = await this.boot.stores.open(storeName, 'backup');
     if (config.writerKeyFile === undefined) {
       throw new PlatformError('store.no-key', `The store ${storeName} is configured without a writer key.`, {
@@ -31,11 +34,13 @@ export class ClusterKeysService {
       });
     }
     const clusterId = ring.getClusterId(cluster);
-    // The key of an existing cluster could forge its backups and decrypt its stored credentials.
-    if (
-      (await this.clusterAccess.find(cluster)) !== undefined ||
-      (await listClusterIds(store)).includes(clusterId)
-    ) {
+    const existing = await this.clusterAccess.find(cluster);
+    // The key of an existing cluster could forge its backups and decrypt its stored credentials. It is issued only to replace an old one.
+    const isRenewal =
+      existing !== undefined &&
+      backsItselfUp(existing) &&
+      this.readings.get({ name: cluster, store: storeName }).reading?.stored.oldKeyRetiresAt !== undefined;
+    if (!isRenewal && (existing !== undefined || (await listClusterIds(store)).includes(clusterId))) {
       throw new PlatformError('cluster.exists', `There is a cluster ${JSON.stringify(cluster)} already.`, {
         advice:
           "Choose another name, or ask the store's owner for a key: `etcd-kloset keys writer --cluster NAME`.",
@@ -45,11 +50,8 @@ export class ClusterKeysService {
     const description = await describeStore(store);
     const address = await withExplicitEndpoint(description.address!);
     const policy = description.kind === 's3' ? await formatHostPolicy(address, clusterId) : undefined;
-    await this.accessLog.record(
-      caller.name,
-      { cluster, store: storeName },
-      { action: 'keys', detail: 'issued a writer key' },
-    );
+    noteUsedBackup({ cluster, store: storeName });
+    if (isRenewal) noteAccess({ details: { keys: 'renewed the writer key' } });
     return {
       key: encodeCredential({
         ...limitCredentialToCluster(credential, cluster),
@@ -63,9 +65,9 @@ export class ClusterKeysService {
         storeId: store.id,
         cluster,
         keyFile: KEY_FILE,
-        hostCredentials: policy && 'ACCESS_KEY_FILE',
+        hostCredentials: isRenewal ? undefined : policy && 'ACCESS_KEY_FILE',
       }),
-      policy,
+      policy: isRenewal ? undefined : policy,
     };
   }
 }

@@ -32,9 +32,8 @@ export class StoresController {
   @Operation(routes.createClusterKey)
   async createClusterKey(
     @Input() { params, body }: InputOf<typeof routes.createClusterKey>,
-    @Caller() caller: Principal,
   ): Promise<Answer<ClusterKeyView>> {
-    return okResponse(await this.clusterKeys.create(caller, params.store, body.cluster));
+    return okResponse(await this.clusterKeys.create(params.store, body.cluster));
   }
 
   @Operation(routes.readGrowth)

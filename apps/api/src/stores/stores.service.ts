@@ -7,13 +7,8 @@ import { CopiesService } from '../copies/copies.service.ts';
 import { type Page, type PageRequest, compareByKey, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import {
-  type StoreState,
-  countReadableSnapshots,
-  sumMeasuredStoreSizes,
-  listUnreadableIds,
-} from '../store-index/store-state.ts';
-import { describeRetentionRules } from '../maintenance/retention-rules.ts';
+import { type StoreState, sumMeasuredStoreSizes } from '../store-index/store-state.ts';
+import { toKeepSettings } from '@etcd-kloset/kloset/policy-settings';
 
 /** Reports the state, contents and growth of stores. */
 @Injectable()
@@ -85,24 +80,18 @@ export class StoresService {
       checkedAt: checkedAt?.toISOString(),
       scannedAt: scannedAt?.toISOString(),
       ownerKey: hasOwnerKey(this.boot, name),
-      retention: defaultRetentionRules && describeRetentionRules(defaultRetentionRules),
+      retention: defaultRetentionRules && toKeepSettings(defaultRetentionRules),
       retentionFor: labelRetentionPolicies
         // Omit policies that contradict the caller's label limit, because they apply to another team's clusters.
         .filter(({ labels }) =>
           Object.entries(labels).every(([key, value]) => (principal.clusters?.[key] ?? value) === value),
         )
-        .map(({ labels, rules }) => ({ labels, rules: describeRetentionRules(rules) })),
+        .map(({ labels, rules }) => ({ labels, rules: toKeepSettings(rules) })),
       lock: state.lock && { ...state.lock },
       clusters: visibleClusters.length,
-      snapshots: visibleClusters.reduce(
-        (sum, [, indexedCluster]) => sum + countReadableSnapshots(indexedCluster),
-        0,
-      ),
+      snapshots: visibleClusters.reduce((sum, [, indexedCluster]) => sum + indexedCluster.ids.length, 0),
       unreadable: seesAllClusters
-        ? visibleClusters.reduce(
-            (sum, [, indexedCluster]) => sum + listUnreadableIds(indexedCluster).length,
-            0,
-          )
+        ? visibleClusters.reduce((sum, [, indexedCluster]) => sum + indexedCluster.unreadableIds.length, 0)
         : 0,
       sizes: sumMeasuredStoreSizes(
         state,

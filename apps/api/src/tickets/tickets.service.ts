@@ -13,6 +13,7 @@ import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DownloadService } from '../snapshots/download.service.ts';
 import { RestoreAccessService } from '../snapshots/restore-access.service.ts';
 import { AccessLogService } from '../audit/access-log.service.ts';
+import { noteAccess, noteUsedBackup } from '../audit/request-access.ts';
 
 /** The one restore point that a ticket grants. */
 type TicketContent = {
@@ -23,13 +24,15 @@ type TicketContent = {
   readonly revision?: number | undefined;
   readonly prefix?: string | undefined;
   readonly users?: FoundSnapshot | 'none' | undefined;
+  /** Its purpose and approver, for the audit trail. */
+  readonly detail?: string | undefined;
 };
 
 /** Issues and redeems download tickets. A ticket is encrypted with the API's own key, so Redis can neither read nor forge one. */
 @Injectable()
 export class TicketsService {
   @Inject(REDIS) private readonly redis!: RedisHandle;
-  @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
+
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
   @Inject(DownloadService) private readonly downloads!: DownloadService;
@@ -73,15 +76,11 @@ export class TicketsService {
     const detail = ['download ticket', purpose && `for ${purpose}`, approvedBy && `approved by ${approvedBy}`]
       .filter(Boolean)
       .join(' ');
-    await this.accessLog.record(caller.name, foundSnapshot, {
-      action: 'restore',
-      detail,
-      snapshot,
-      revision,
-    });
+    noteUsedBackup({ cluster, store, snapshot });
+    noteAccess({ revision, details: { ticket: detail } });
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
-      ticket: await this.#ticketCipher.encrypt({ ...ticketClaims, users: usersSource }, expiresAt),
+      ticket: await this.#ticketCipher.encrypt({ ...ticketClaims, users: usersSource, detail }, expiresAt),
       expiresAt: new Date(expiresAt).toISOString(),
     };
   }
@@ -96,6 +95,7 @@ export class TicketsService {
       });
     }
     const { requestedBy, cluster, store, snapshot, revision, prefix, users: usersSource } = ticketClaims;
+    noteAccess({ actor: requestedBy, details: { restore: ticketClaims.detail ?? 'download ticket' } });
     const ticketPrincipal: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
     const query = { cluster, store, revision, prefix, base64: false };
     const replaceUsersTransform =

@@ -1,6 +1,6 @@
 import { type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import { DISTRIBUTIONS } from '@etcd-kloset/hosts/distributions';
-import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type SnapshotSummary, DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
 import { backupCluster, type BackupOptions, requireProof } from '@etcd-kloset/backup';
 import { type ChangeLogGap } from '@etcd-kloset/change-log';
 import { type backupOptions } from '../commands/backup.ts';
@@ -18,6 +18,7 @@ import {
   createStageTimer,
   type StageClock,
 } from './backup-result.ts';
+import { isHostOfSetup } from '@etcd-kloset/hosts';
 
 export const backup: Action<typeof backupOptions> = async (invocation) => {
   const { options, report } = invocation;
@@ -36,6 +37,9 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   const changeLogGaps: ChangeLogGap[] = [];
   const summary = await takeSnapshot(invocation, etcdConnectionSettings, stageTimer, {
     isNewCluster: options.newCluster,
+    keepForMs:
+      options.keepFor ??
+      (options.scheduled !== true && isHostOfSetup(invocation.environment) ? DEFAULT_KEEP_FOR_MS : undefined),
     fullEveryMs: options.fullEvery,
     verifyChangeLog: options.verifyChangeLog,
     onGap: (gap) => changeLogGaps.push(gap),
@@ -71,7 +75,10 @@ export async function takeSnapshot(
   invocation: Pick<BackupInvocation, 'options' | 'sourceOf' | 'environment' | 'report' | 'signal'>,
   connection: EtcdConnection,
   { stageDone: recordStageDuration }: StageClock,
-  extraOptions: Pick<BackupOptions, 'isNewCluster' | 'fullEveryMs' | 'verifyChangeLog' | 'onGap'> = {},
+  extraOptions: Pick<
+    BackupOptions,
+    'isNewCluster' | 'fullEveryMs' | 'verifyChangeLog' | 'onGap' | 'keepForMs'
+  > = {},
 ): Promise<SnapshotSummary> {
   const { options, report, signal } = invocation;
   const labels = collectLabels(options.label);

@@ -1,25 +1,29 @@
 import {
-  acceptSnapshotAnomalies,
   withMarkersBufferedIfFull,
   withSharedChangeLogReads,
   findSnapshot,
-  forgetSnapshot,
-  type ForgetPlan,
-  type KeepReason,
   type KeyRing,
-  planForget,
-  unforget,
   requireKnownClusterName,
-  requireForgettable,
   type RetentionRules,
   selectClusters,
   type Store,
   type Cluster,
   readPolicy,
-  reviewHistory,
-  VIOLATION_ADVICE,
+  confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { runRetentionTask } from '@etcd-kloset/tasks';
+import {
+  forgetSnapshot,
+  type ForgetPlan,
+  type KeepReason,
+  planForget,
+  unforget,
+  requireForgettable,
+  reviewHistory,
+  VIOLATION_ADVICE,
+  type Incident,
+  listAcceptableIncidentIds,
+} from '@etcd-kloset/retention';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { forgetOptions } from '../commands/forget.ts';
@@ -32,6 +36,7 @@ import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { type PruneDocument, runPrune } from './prune.ts';
 import { formatLabels } from './snapshots.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
+import { mapCountRules } from '@etcd-kloset/kloset/policy-settings';
 
 type ForgetInvocation = Invocation<typeof forgetOptions>;
 
@@ -66,33 +71,19 @@ async function requireStoredPolicy(clusters: readonly Cluster[]): Promise<void> 
   );
 }
 
-/** @returns whether one of the clusters has an open violation */
-async function warnAboutViolations(
-  clusters: readonly Cluster[],
-  report: ForgetInvocation['report'],
-): Promise<boolean> {
-  let isViolated = false;
-  for (const cluster of new Map(clusters.map((each) => [each.id, each])).values())
-    for (const { message } of (await reviewHistory(cluster)).violations) {
-      report.warn(
-        `nothing is deleted until the owner has settled a violation of the policy. ${message} ${VIOLATION_ADVICE}`,
-      );
-      isViolated = true;
-    }
-  return isViolated;
+/** @returns whether one of the incidents is a violation */
+function warnAboutViolations(incidents: readonly Incident[], report: ForgetInvocation['report']): boolean {
+  const violations = incidents.filter(({ isViolation }) => isViolation);
+  for (const { message } of violations)
+    report.warn(
+      `the earlier restore points are held until the owner has settled a violation of the policy. ${message} ${VIOLATION_ADVICE}`,
+    );
+  return violations.length > 0;
 }
 
-/** Tells a dry run which of the snapshots only the owner may forget. */
-async function warnAboutProtectedSnapshots(
-  cluster: Cluster,
-  ids: readonly string[],
-  report: ForgetInvocation['report'],
-): Promise<void> {
-  if (cluster.ring.role === 'owner' || ids.length === 0) return;
-  const { protectedIds } = await reviewHistory(cluster);
-  const keptIds = ids.filter((id) => protectedIds.has(id));
-  if (keptIds.length === 0) return;
-  const subject = keptIds.length === 1 ? keptIds[0]! : formatCountWithNoun(keptIds.length, 'snapshot');
+/** Tells a dry run that only the owner may forget these snapshots. */
+function warnAboutProtectedSnapshots(ids: readonly string[], report: ForgetInvocation['report']): void {
+  const subject = ids.length === 1 ? ids[0]! : formatCountWithNoun(ids.length, 'snapshot');
   report.warn(`forgetting ${subject} would violate the owner's policy, unless you use the owner key`);
 }
 
@@ -109,9 +100,9 @@ async function forgetById(
   // validates it anyway.
   const shouldValidateFirst = !isUndo && (options.dryRun === true || foundSnapshots.length > 1);
   if (shouldValidateFirst)
-    for (const { cluster, id } of foundSnapshots) await requireForgettable(cluster, id);
-  if (!isUndo && options.dryRun === true)
-    for (const { cluster, id } of foundSnapshots) await warnAboutProtectedSnapshots(cluster, [id], report);
+    for (const { cluster, id } of foundSnapshots)
+      if ((await requireForgettable(cluster, id)).isViolation && options.dryRun === true)
+        warnAboutProtectedSnapshots([id], report);
   const snapshotsByCluster = Map.groupBy(
     options.dryRun === true ? [] : foundSnapshots,
     ({ cluster }) => cluster.id,
@@ -127,12 +118,11 @@ async function forgetById(
     else for (const { id } of snapshots) await forgetSnapshot(cluster, id);
   }
   const ids = foundSnapshots.map(({ id }) => id);
-  const isViolated =
-    !isUndo &&
-    (await warnAboutViolations(
-      foundSnapshots.map(({ cluster }) => cluster),
-      report,
-    ));
+  let isViolated = false;
+  for (const cluster of isUndo
+    ? []
+    : new Map(foundSnapshots.map((each) => [each.cluster.id, each.cluster])).values())
+    if (warnAboutViolations((await reviewHistory(cluster)).incidents, report)) isViolated = true;
   const pruneResult = isUndo ? undefined : await pruneIfRequested(options, store, ring, report, signal);
   // --json: with snapshot ids
   report.done(
@@ -171,19 +161,17 @@ async function forgetByRules(
   for (const cluster of clusters) {
     const forgetOptions = {
       rules,
-      every: options.backupInterval,
+      snapshotIntervalMs: options.backupInterval,
       labels,
       signal,
       routineKeys: toRoutineDeletions(options),
     };
     const initialPlan = await planForget(cluster, forgetOptions);
-    if (initialPlan.anomaly === undefined || options.accept !== true) {
-      plans.push(initialPlan);
-      continue;
-    }
-    const history = { ...initialPlan.current!, every: options.backupInterval ?? initialPlan.current!.every };
-    if (options.dryRun !== true) await acceptSnapshotAnomalies(cluster, history, new Date());
-    plans.push(await planForget(cluster, { ...forgetOptions, assumeAccepted: history }));
+    const ids = options.accept === true ? listAcceptableIncidentIds(cluster, initialPlan.incidents) : [];
+    if (ids.length > 0 && options.dryRun !== true) await confirmIncidents(cluster, ids);
+    plans.push(
+      ids.length === 0 ? initialPlan : await planForget(cluster, { ...forgetOptions, assumeConfirmed: ids }),
+    );
   }
   const areAllPlansUnobstructed = plans.every(
     ({ anomaly, unreadable }) => anomaly === undefined && unreadable.length === 0,
@@ -197,26 +185,19 @@ async function forgetByRules(
       advice: '`etcd-kloset snapshots` shows the labels.',
     });
   const forgottenIdsByPlan = new Map<ForgetPlan, readonly string[]>();
+  let isViolated = false;
   for (const plan of plans) {
     forgottenIdsByPlan.set(
       plan,
       options.dryRun === true ? [] : await runRetentionTask(plan, report.warn, signal),
     );
     warnAboutPlan(plan, report);
-    if (options.dryRun === true && plan.anomaly === undefined) {
-      const ids = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-      await warnAboutProtectedSnapshots(plan.cluster, ids, report);
-    }
+    const overrulesOwner =
+      plan.overruledIds.length > 0 && plan.stored.signer === 'owner' && ring.role !== 'owner';
+    if (overrulesOwner && options.dryRun === true) warnAboutProtectedSnapshots(plan.overruledIds, report);
+    const { incidents } = overrulesOwner ? await reviewHistory(plan.cluster) : plan;
+    if (warnAboutViolations(incidents, report)) isViolated = true;
   }
-  const plansAgainstPolicy = plans.filter(
-    ({ review, decisions }) =>
-      review.isSuspended ||
-      decisions.some(({ snapshot, keep }) => !keep && review.protectedIds.has(snapshot.id)),
-  );
-  const isViolated = await warnAboutViolations(
-    plansAgainstPolicy.map(({ cluster }) => cluster),
-    report,
-  );
   const pruneResult = await pruneIfRequested(options, store, ring, report, signal);
   // --json: with --keep options
   report.answer(
@@ -244,7 +225,13 @@ async function pruneIfRequested(
   signal: ForgetInvocation['signal'],
 ): Promise<{ document: PruneDocument; lines: readonly string[]; exitCode: ExitCode } | undefined> {
   if (prune !== true) return undefined;
-  return runPrune(store, ring, options, report, signal);
+  return runPrune(
+    store,
+    ring,
+    { ...options, skipsPolicyGrace: parseRetentionRules(options) !== undefined },
+    report,
+    signal,
+  );
 }
 
 function getClusterName({ decisions, cluster }: ForgetPlan): string {
@@ -252,13 +239,22 @@ function getClusterName({ decisions, cluster }: ForgetPlan): string {
 }
 
 function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): void {
-  const { anomaly, unreadable } = plan;
+  const { incidents, revivedIds, unreadable } = plan;
+  const name = getClusterName(plan);
   for (const id of unreadable)
     report.warn(`snapshot ${id} cannot be read, so it is kept. See \`etcd-kloset check\``);
-  if (anomaly === undefined) return;
-  report.warn(
-    `no snapshot of ${getClusterName(plan)} is forgotten: ${anomaly.message}. Review these snapshots; if they are as expected, run this command again with --accept`,
-  );
+  if (revivedIds.length > 0)
+    report.note(
+      `the policy of ${name} needs ${formatCountWithNoun(revivedIds.length, 'forgotten snapshot')} again`,
+    );
+  for (const { message, isSilenced, needsOwner } of incidents.filter(({ isViolation }) => !isViolation)) {
+    const advice = needsOwner
+      ? 'run `etcd-kloset policy agree` with the owner key'
+      : 'run this command again with --accept';
+    const sentence = `the earlier restore points of ${name} are held: ${message}. If that was intended, ${advice}`;
+    if (isSilenced) report.note(sentence);
+    else report.warn(sentence);
+  }
 }
 
 function toForgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
@@ -279,14 +275,11 @@ function toForgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
 }
 
 const REASONS: Readonly<Record<KeepReason, string>> = {
-  last: 'last',
+  ...mapCountRules((rule) => rule),
   within: 'within --keep-within',
-  hourly: 'hourly',
-  daily: 'daily',
-  weekly: 'weekly',
-  monthly: 'monthly',
-  yearly: 'yearly',
-  'close-together': 'unscheduled',
+  requested: 'requested',
+  held: 'held by an incident',
+  future: 'dated in the future',
   newest: 'newest',
   'newest-proven': 'newest verified',
   pinned: 'pinned',
@@ -294,23 +287,19 @@ const REASONS: Readonly<Record<KeepReason, string>> = {
   followed: 'base of the change log',
   'host-files': 'newest host files',
   'ended-keys': 'made with a replaced key',
-  policy: "the owner's policy",
+  policy: 'the policy',
   unreadable: 'unreadable',
 };
 
 function formatDecisions(plans: readonly ForgetPlan[]): string {
-  const rows = plans.flatMap(({ decisions, anomaly }) =>
+  const rows = plans.flatMap(({ decisions }) =>
     decisions.map(({ snapshot: { id, cluster, time, proof }, keep, reasons }) => [
       id,
       cluster,
       formatTime(time),
       PROOF_LABELS[proof],
-      keep || anomaly !== undefined ? 'keep' : 'forget',
-      keep
-        ? reasons.map((reason) => REASONS[reason]).join(', ')
-        : anomaly === undefined
-          ? 'no rule keeps it'
-          : 'stopped by a safety check',
+      keep ? 'keep' : 'forget',
+      keep ? reasons.map((reason) => REASONS[reason]).join(', ') : 'no rule keeps it',
     ]),
   );
   if (rows.length === 0) return 'there are no snapshots';
@@ -321,9 +310,7 @@ function formatDecisions(plans: readonly ForgetPlan[]): string {
 }
 
 function formatSummary(plans: readonly ForgetPlan[], dryRun: boolean): string {
-  const isKeptFlags = plans.flatMap(({ decisions, anomaly }) =>
-    decisions.map(({ keep }) => keep || anomaly !== undefined),
-  );
+  const isKeptFlags = plans.flatMap(({ decisions }) => decisions.map(({ keep }) => keep));
   const forgottenCount = isKeptFlags.filter((keep) => !keep).length;
   const keptText = formatCountWithNoun(isKeptFlags.length - forgottenCount, 'snapshot');
   return dryRun

@@ -4,10 +4,11 @@ import {
   type CountedNames,
   openStore,
   requireLockSupport,
-  summarizeObjectLocks,
+  describeLongerLock,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { runLockTask } from '@etcd-kloset/tasks';
+import { summarizeObjectLocks } from '@etcd-kloset/retention';
 import { type Action } from '../commands/command.ts';
 import { type locksExtendOptions, type locksListOptions } from '../commands/object-locks.ts';
 import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
@@ -15,6 +16,7 @@ import { buildStoreOpeningOptions } from '../store/store-identity.ts';
 import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
+import { requireUserConfirmation } from '../output/confirmation.ts';
 
 export const locksList: Action<typeof locksListOptions> = async ({
   options,
@@ -51,6 +53,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
   environment,
   report,
   signal,
+  ask,
 }) =>
   withStorage(options.store, { report, signal, retryTimeoutMs: options.retryTimeout }, async (storage) => {
     const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
@@ -62,6 +65,15 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       {
         days: options.days,
         getDefaultDays: () => readBucketLockDays(storage, signal),
+        async allowsLongerLock(days, policyDays) {
+          if (options.days === undefined && options.yes !== true) {
+            report.warn(describeLongerLock(days, policyDays));
+            return false;
+          }
+          const plan = `The policy's lock period is ${formatCountWithNoun(policyDays, 'day')}. This locks the backups for ${days} days, and nobody can shorten a compliance lock.`;
+          await requireUserConfirmation({ options, report, ask }, plan, 'policy.not-agreed');
+          return true;
+        },
         cluster,
         ring,
         signal,

@@ -1,8 +1,9 @@
-import { pinSnapshot, unpinSnapshot } from '@etcd-kloset/kloset';
+import { unpinSnapshot } from '@etcd-kloset/kloset';
 import type { Action, ExitCode } from '../commands/command.ts';
 import type { pinOptions, unpinOptions } from '../commands/forget.ts';
 import { formatTime } from '../output/format.ts';
 import { findNamedSnapshot } from '@etcd-kloset/catalog';
+import { pinSnapshot } from '@etcd-kloset/retention';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 

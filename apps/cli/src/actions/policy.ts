@@ -1,28 +1,33 @@
 import { formatFields } from '@etcd-kloset/errors';
 import {
-  applySettlement,
   type Cluster,
   DEFAULT_POLICY,
   describePolicy,
   formatPolicyChanges,
-  formatPolicyPreview,
-  type HistoryReview,
-  KEY_NAMES,
   type KeyRing,
   KlosetStoreError,
   listClusters,
-  planSettlement,
-  previewPolicy,
   type ProtectionPolicy,
   readPolicy,
   recordPolicy,
   requireKnownClusterName,
-  reviewHistory,
   selectClusters,
-  type Settlement,
   type Store,
   withRoutineDeletions,
+  listWitnessedPolicyIds,
 } from '@etcd-kloset/kloset';
+import {
+  applySettlement,
+  formatPolicyPreview,
+  type HistoryReview,
+  KEY_NAMES,
+  planSettlement,
+  previewPolicy,
+  reviewHistory,
+  type Settlement,
+  type Incident,
+  reviveNeededSnapshots,
+} from '@etcd-kloset/retention';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { policySetOptions, policySettleOptions, policyShowOptions } from '../commands/policy.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
@@ -31,6 +36,8 @@ import { parseRetentionRules } from '../store/retention-rules.ts';
 import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
+import { DURATION_ROWS } from '@etcd-kloset/kloset/policy-settings';
+import type { policyDurationOptions } from '../options/policy-options.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -62,21 +69,32 @@ export const showPolicy: Action<typeof policyShowOptions> = (invocation) =>
       reviews.push({ ...(await reviewHistory(cluster)), name });
     report.answer(
       {
-        clusters: reviews.map(({ name, stored, violations }) => ({
+        clusters: reviews.map(({ name, stored, incidents }) => ({
           cluster: name,
           policy: stored.policy ?? null,
           signer: stored.signer ?? null,
-          violations: violations.map((each) => ({ ...each, time: each.time.toISOString() })),
+          violations: incidents.filter(({ isViolation }) => isViolation).map(toIncidentDocument),
+          holds: incidents.filter(({ isViolation }) => !isViolation).map(toIncidentDocument),
         })),
       },
       () => reviews.map((each) => formatReview(each.name, each)).join('\n\n') || 'the store has no clusters',
     );
-    return reviews.some(({ violations }) => violations.length > 0) ? 1 : 0;
+    return reviews.some(({ incidents }) => incidents.some(({ isViolation }) => isViolation)) ? 1 : 0;
   });
+
+function toIncidentDocument({ kind, time, message, snapshots }: Incident) {
+  // Release 0.4 also had these two kinds.
+  return {
+    kind: kind as Incident['kind'] | 'flood' | 'accepted-loss',
+    time: time.toISOString(),
+    message,
+    snapshots,
+  };
+}
 
 function formatReview(
   name: string,
-  { stored: { policy, signer, history }, violations }: HistoryReview,
+  { stored: { policy, signer, history }, incidents }: HistoryReview,
 ): string {
   const lines =
     policy === undefined
@@ -85,7 +103,10 @@ function formatReview(
           `${name}: recorded ${formatTime(history.at(-1)!.time.toISOString())}; weakening it needs ${KEY_NAMES[signer!]}`,
           formatSettings(policy),
         ];
-  return [...lines, ...violations.map(({ message }) => `VIOLATION: ${message}`)].join('\n');
+  return [
+    ...lines,
+    ...incidents.map(({ message, isViolation }) => `${isViolation ? 'VIOLATION' : 'HOLD'}: ${message}`),
+  ].join('\n');
 }
 
 function formatSettings(policy: ProtectionPolicy): string {
@@ -93,64 +114,78 @@ function formatSettings(policy: ProtectionPolicy): string {
 }
 
 export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
-  withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
-    const { options, report } = invocation;
-    // This throws for a writer key.
-    ring.maintenancePrivateKey(ring.epoch);
-    if (options.delegate === true && ring.role !== 'owner')
-      throw new UsageError('--delegate needs the owner key.');
-    const { cluster, name } = await findOneCluster(store, ring, options.cluster);
-    const stored = await readPolicy(cluster);
-    const base = (options.reset === true ? undefined : stored.policy) ?? DEFAULT_POLICY;
-    const requested = applyOptions(
-      { ...base, lock: store.storage.lock?.requestedTerms ?? base.lock },
-      options,
-    );
-    if (requested.managedBy === 'setup' && !Number.isInteger((requested.snapshotIntervalMs ?? NaN) / HOUR_MS))
-      throw new UsageError(
-        'The hosts of `setup` take snapshots at intervals of whole hours.',
-        'Give an interval such as --backup-interval 6h.',
+  withStore<ExitCode>(
+    invocation,
+    'keep',
+    async (store, ring) => {
+      const { options, report } = invocation;
+      // This throws for a writer key.
+      ring.maintenancePrivateKey(ring.epoch);
+      if (options.delegate === true && ring.role !== 'owner')
+        throw new UsageError('--delegate needs the owner key.');
+      const { cluster, name } = await findOneCluster(store, ring, options.cluster);
+      const stored = await readPolicy(cluster, undefined, await listWitnessedPolicyIds(cluster));
+      const base = (options.reset === true ? undefined : stored.policy) ?? DEFAULT_POLICY;
+      const requested = applyOptions(
+        { ...base, lock: store.storage.lock?.requestedTerms ?? stored.policy?.lock },
+        options,
       );
-    const scope = { isReplica: options.replica ?? stored.isReplica, isDelegated: options.delegate };
-    const { policy, isChanged, refused } = await recordPolicy(cluster, requested, { ...scope, dryRun: true });
-    if (refused.length > 0)
-      throw new KlosetStoreError(
-        'key.needs-owner',
-        `the owner signed the policy of ${name}, so this key cannot change ${formatPolicyChanges(refused)}`,
-        {
-          advice: 'Nothing was changed. Run the command with the owner key.',
-        },
+      if (
+        requested.managedBy === 'setup' &&
+        !Number.isInteger((requested.snapshotIntervalMs ?? NaN) / HOUR_MS)
+      )
+        throw new UsageError(
+          'The hosts of `setup` take snapshots at intervals of whole hours.',
+          'Give an interval such as --backup-interval 6h.',
+        );
+      const scope = { isReplica: options.replica ?? stored.isReplica, isDelegated: options.delegate };
+      const { policy, isChanged, refused } = await recordPolicy(cluster, requested, {
+        ...scope,
+        dryRun: true,
+      });
+      if (refused.length > 0)
+        throw new KlosetStoreError(
+          'key.needs-owner',
+          `the owner signed the policy of ${name}, so this key cannot change ${formatPolicyChanges(refused)}`,
+          {
+            advice: 'Nothing was changed. Run the command with the owner key.',
+          },
+        );
+      if (policy.managedBy === 'services')
+        report.warn(`the services record the policy of ${name} from their configuration, so change that too`);
+      if (policy.retention === undefined && ring.role === 'owner' && options.delegate !== true)
+        report.warn('this policy has no --keep rules, so any `forget` with a maintenance key violates it');
+      if ((policy.snapshotIntervalMs ?? 0) > (policy.rpoMs ?? Infinity))
+        report.warn('the backups will miss the RPO, because --backup-interval is longer than --max-age');
+      // If an entry is unreadable, the readable policy may be outdated, so a comparison with it would hide removals.
+      const before = stored.rejected.length > 0 ? undefined : stored.policy;
+      const preview = await previewPolicy(cluster, before, policy);
+      if (isChanged) {
+        const plan = [
+          `Plan for ${name}:`,
+          ...(before === undefined ? [formatSettings(policy)] : []),
+          ...formatPolicyPreview(preview).map((line) => `  ${line}`),
+        ];
+        await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
+      }
+      await recordPolicy(cluster, requested, scope);
+      if (preview.revivedIds.length > 0) await reviveNeededSnapshots(cluster);
+      report.done({ cluster: name, changed: isChanged, policy, ...preview }, () =>
+        isChanged ? `recorded the policy of ${name}` : `the policy of ${name} is unchanged`,
       );
-    if (policy.managedBy === 'services')
-      report.warn(`the services record the policy of ${name} from their configuration, so change that too`);
-    if (policy.retention === undefined && ring.role === 'owner' && options.delegate !== true)
-      report.warn('this policy has no --keep rules, so any `forget` with a maintenance key violates it');
-    if ((policy.snapshotIntervalMs ?? 0) > (policy.rpoMs ?? Infinity))
-      report.warn('the backups will miss the RPO, because --backup-interval is longer than --max-age');
-    // If an entry is unreadable, the readable policy may be outdated, so a comparison with it would hide removals.
-    const before = stored.rejected.length > 0 ? undefined : stored.policy;
-    const preview = await previewPolicy(cluster, before, policy);
-    if (isChanged) {
-      const plan = [
-        `Plan for ${name}:`,
-        ...(before === undefined ? [formatSettings(policy)] : []),
-        ...formatPolicyPreview(preview).map((line) => `  ${line}`),
-      ];
-      await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
-    }
-    await recordPolicy(cluster, requested, scope);
-    report.done({ cluster: name, changed: isChanged, policy, ...preview }, () =>
-      isChanged ? `recorded the policy of ${name}` : `the policy of ${name} is unchanged`,
-    );
-    return 0;
-  });
+      return 0;
+    },
+    { usesAddressLock: true },
+  );
 
 function applyOptions(
   base: ProtectionPolicy,
   options: Invocation<typeof policySetOptions>['options'],
 ): ProtectionPolicy {
-  const choose = (given: number | undefined, stored: number | undefined): number | undefined =>
-    given === Infinity ? undefined : (given ?? stored);
+  const durations = DURATION_ROWS.flatMap(([name, { option }]) => {
+    const given = options[option as keyof typeof policyDurationOptions];
+    return given === undefined ? [] : [[name, given === Infinity ? undefined : given] as const];
+  });
   const rules = parseRetentionRules(options);
   if (rules === undefined && options.timeZone !== undefined)
     throw new UsageError(
@@ -160,13 +195,7 @@ function applyOptions(
   return {
     ...base,
     retention: rules ?? base.retention,
-    recoveryWindowMs: options.keepChangeLog ?? base.recoveryWindowMs,
-    snapshotIntervalMs: choose(options.backupInterval, base.snapshotIntervalMs),
-    rpoMs: choose(options.maxAge, base.rpoMs),
-    warnAgeMs: choose(options.warnAge, base.warnAgeMs),
-    maxLagMs: choose(options.maxLag, base.maxLagMs),
-    maxDrillAgeMs: choose(options.requireDrill, base.maxDrillAgeMs),
-    warnDrillAgeMs: choose(options.warnDrill, base.warnDrillAgeMs),
+    ...Object.fromEntries(durations),
     massDeletion: withRoutineDeletions(base.massDeletion, toRoutineDeletions(options)),
   };
 }
@@ -177,7 +206,7 @@ export const reverseViolations: Action<typeof policySettleOptions> = (invocation
   settle(invocation, 'reverse');
 
 /** A settlement gives up the unreadable policy entries, which may have kept more than the last readable one. */
-async function describeFallbackPolicy({ cluster, review: { stored } }: Settlement): Promise<string[]> {
+async function describeFallbackPolicy({ cluster, stored }: Settlement): Promise<string[]> {
   if (stored.rejected.length === 0) return [];
   const policy = stored.layers.owner ?? stored.policy;
   if (policy === undefined) return ['No readable policy remains. Store one with `etcd-kloset policy set`.'];
@@ -196,8 +225,8 @@ function settle(
   return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
     const { cluster, name } = await findOneCluster(store, ring, options.cluster);
     const settlement = await planSettlement(cluster, verdict);
-    const { review, forget, unforget, unpin } = settlement;
-    const settled = review.violations.map(({ message }) => message);
+    const { incidents, forget, unforget, unpin } = settlement;
+    const settled = incidents.map(({ message }) => message);
     if (settled.length > 0) {
       const listSteps = (verb: string, ids: readonly string[]): string[] =>
         ids.map((id) => `  ${verb} ${id}`);
@@ -207,13 +236,15 @@ function settle(
         ...listSteps('restore', unforget),
         ...listSteps('unpin', unpin),
         ...listSteps('release for deletion', forget),
-        '  resume retention',
+        '  release the held restore points',
         ...(await describeFallbackPolicy(settlement)),
       ];
       await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
       await applySettlement(settlement, { signal, onWait: report.note });
     }
-    const open = (await reviewHistory(cluster)).violations.map(({ message }) => message);
+    const open = (await reviewHistory(cluster)).incidents
+      .filter(({ isViolation }) => isViolation)
+      .map(({ message }) => message);
     for (const message of open)
       report.warn(`this violation was not in the plan, and is still open: ${message}`);
     report.done(
@@ -221,7 +252,7 @@ function settle(
       () =>
         settled.length === 0
           ? `nothing was done against the policy of ${name}`
-          : `${verdict === 'agree' ? 'agreed to' : 'reversed'} ${formatCountWithNoun(settled.length, 'violation')}`,
+          : `${verdict === 'agree' ? 'agreed to' : 'reversed'} ${formatCountWithNoun(settled.length, incidents.every(({ isViolation }) => isViolation) ? 'violation' : 'incident')}`,
     );
     return open.length === 0 ? 0 : 1;
   });

@@ -35,11 +35,12 @@ export async function runPrune(
     cluster,
     dryRun,
     keepChangeLog: keepChangeLogMs,
+    skipsPolicyGrace,
     ...routineOptions
   }: Pick<
     OptionValues<typeof pruneOptions>,
     'cluster' | 'dryRun' | 'keepChangeLog' | 'ignoreNamespace' | 'ignorePrefix'
-  >,
+  > & { readonly skipsPolicyGrace?: boolean },
   report: Report,
   signal?: AbortSignal,
 ) {
@@ -50,6 +51,7 @@ export async function runPrune(
       cluster,
       dryRun,
       keepChangeLogMs,
+      skipsPolicyGrace,
       routineKeys: toRoutineDeletions(routineOptions),
       signal,
     },
@@ -134,8 +136,10 @@ function formatClusterPruneResult(
         `  ${formatCountWithNoun(objectCount, 'object')} (${formatBytes(bytes)}) kept ${DEFERRAL_REASONS[deferralReason]}` +
         (deletableFrom === undefined ? '' : `; deletable from ${formatTime(deletableFrom.toISOString())}`),
     ),
-    ...keptForgottenSnapshots.map(
-      ({ snapshot, reasons }) => `  ${snapshot} is forgotten but not deleted: ${reasons.join(', ')}`,
+    ...Array.from(
+      Map.groupBy(keptForgottenSnapshots, ({ reasons }) => reasons.join(', ')),
+      ([reasons, kept]) =>
+        `  ${kept.length === 1 ? `${kept[0]!.snapshot} is` : `${kept.length} snapshots are`} forgotten but not deleted: ${reasons}`,
     ),
   ];
 }

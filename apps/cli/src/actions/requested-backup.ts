@@ -17,7 +17,11 @@ export function takeRequestedBackup(invocation: UnitInvocation, request: BackupR
         { ...invocation, options: { ...options, label } },
         await buildEtcdConnectionSettings(invocation),
         stageTimer,
-        { fullEveryMs: options.fullEvery, verifyChangeLog: options.verifyChangeLog },
+        {
+          fullEveryMs: options.fullEvery,
+          verifyChangeLog: options.verifyChangeLog,
+          keepForMs: request.keepForMs,
+        },
       );
       reportBackupResult(summary, report, stageTimer);
       return summary.id;

@@ -11,7 +11,6 @@ import {
   encryptRecord,
   listSegmentObjects,
   changeLogObjectName,
-  prune,
   putRetraction,
   readSnapshot,
   type SegmentDescription,
@@ -22,6 +21,7 @@ import { type MemoryStorage, createMemoryStorage, forgeIndexes, newStore } from 
 import { streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { planRestore, type RestoreRequest, selectRestorePoint } from '@etcd-kloset/restore-plan';
 import { buildEtcdFile, encodeRow } from '@etcd-kloset/snapshot-io/testing';
+import { prune } from '@etcd-kloset/retention';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

@@ -15,12 +15,12 @@ import {
 import { DRILL_REMINDER_MS, findConfigFolder, isHostOfSetup, readHostVariables } from '@etcd-kloset/hosts';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
-  storeAcknowledgements,
   clusterByName,
   findNewestSnapshot,
   type KeyRing,
   type Store,
   buildUnknownClusterAdvice,
+  confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
@@ -92,7 +92,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     if (options.acknowledgeDeletion !== undefined) {
       const storedCluster = clusterByName(store, ring, cluster!);
       if ((await findNewestSnapshot(storedCluster, () => true)) !== undefined) {
-        await storeAcknowledgements(storedCluster, [options.acknowledgeDeletion]);
+        await confirmIncidents(storedCluster, [options.acknowledgeDeletion]);
         report.note(`acknowledged for ${cluster!}: ${options.acknowledgeDeletion}`);
       }
     }
@@ -150,9 +150,12 @@ async function acknowledgeProblems(
   const { problems } = (await readStoreStatus(store, ring, policy)).problemList;
   const problemsToAcknowledge = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
   if (problemsToAcknowledge.length === 0) report.note('no open problem needs to be acknowledged');
-  for (const { clusters, acknowledgement, cause } of problemsToAcknowledge) {
-    await storeAcknowledgements(clusterByName(store, ring, clusters[0]!), [acknowledgement!]);
-    report.note(`acknowledged for ${clusters[0]!}: ${cause}`);
+  for (const [cluster, ofCluster] of Map.groupBy(problemsToAcknowledge, ({ clusters }) => clusters[0]!)) {
+    await confirmIncidents(
+      clusterByName(store, ring, cluster),
+      ofCluster.map(({ acknowledgement }) => acknowledgement!),
+    );
+    for (const { cause } of ofCluster) report.note(`acknowledged for ${cluster}: ${cause}`);
   }
 }
 
@@ -160,8 +163,9 @@ async function acknowledgeProblems(
 const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
   'confirm-new-cluster': 'To confirm, run `etcd-kloset backup --new-cluster`.',
   acknowledge: 'To acknowledge, run `etcd-kloset status --acknowledge`.',
+  'renew-key': 'Run `etcd-kloset setup --ssh HOSTS` for each, with the owner key or a new writer key.',
   'accept-retention':
-    'To accept, run `etcd-kloset forget` with your rules and --accept. If the owner signed the policy, then run `etcd-kloset policy agree` with the owner key.',
+    'To accept, run `etcd-kloset forget --accept`, with the owner key if that signed the policy.',
   drill: 'The command is `etcd-kloset drill`.',
 };
 

@@ -5,6 +5,7 @@ import {
   KlosetStoreError,
   type SnapshotSummary,
   recordAccess,
+  DEFAULT_KEEP_FOR_MS,
 } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
@@ -419,6 +420,7 @@ async function backUpBeforeWriting(
 ): Promise<SnapshotSummary> {
   report.note('backing the cluster up before the first write');
   const backup = await backupCluster({
+    keepForMs: DEFAULT_KEEP_FOR_MS,
     // Corrupt objects are stored again instead of being read from older versions.
     store: { ...store, onRecovered: undefined },
     ring,

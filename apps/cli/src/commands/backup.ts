@@ -69,6 +69,14 @@ export const backupOptions = {
   ),
   requireProof: flagOption('fail if the snapshot could not be verified (it is still stored)'),
   newCluster: newClusterOption,
+  keepFor: valueOption(
+    'TIME',
+    'keep this snapshot for so long, regardless of the retention rules (default: 7d on a host of `setup`)',
+    parsePositiveDuration,
+  ),
+  scheduled: flagOption(
+    'on a host of `setup`: apply the retention rules to this snapshot instead of --keep-for',
+  ),
   ...spoolOption,
   ...cacheOptions,
   ...keyOptions,

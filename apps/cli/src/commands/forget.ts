@@ -9,15 +9,13 @@ import {
 import { confirmationFlag, flagOption, listOption, valueOption, withFormerName } from '../options/option.ts';
 import { duration, futureTime, parseKeepCount, parseLabel, parseTimeout } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
+import { keepPeriodOptions } from '../options/policy-options.ts';
 
 const sharedOptions = {
   ...cacheOptions,
   ...keyOptions,
   ...outputOptions,
 } as const;
-
-const defineKeepOption = (periods: string) =>
-  valueOption('N', `keep one snapshot for each of the last N ${periods}`, parseKeepCount);
 
 const keepChangeLogOption = {
   keepChangeLog: withFormerName(
@@ -36,11 +34,7 @@ export const keepOptions = {
     'keep the last N snapshots; -1 means unlimited, in all --keep options that take N',
     parseKeepCount,
   ),
-  keepHourly: defineKeepOption('hours that have snapshots'),
-  keepDaily: defineKeepOption('days'),
-  keepWeekly: defineKeepOption('weeks'),
-  keepMonthly: defineKeepOption('months'),
-  keepYearly: defineKeepOption('years'),
+  ...keepPeriodOptions,
   keepWithin: valueOption(
     'TIME',
     'keep all snapshots from this period, counted back from the newest snapshot, such as 2y5m7d3h',
@@ -60,7 +54,7 @@ export const forgetOptions = {
     'every',
     valueOption(
       'TIME',
-      'expected time between backups, used to detect a flood of snapshots (default: the stored policy, or the past average)',
+      'the time between scheduled backups; further snapshots in that time displace no older ones (default: the stored policy)',
       parseTimeout,
     ),
   ),
@@ -71,9 +65,12 @@ export const forgetOptions = {
   prune: flagOption('run `prune` afterwards'),
   ...keepChangeLogOption,
   undo: flagOption('unmark the given snapshots, if `prune` has not deleted them yet'),
-  accept: flagOption('continue after a safety check has stopped `forget` and you have reviewed the cause', {
-    commandLineOnly: true,
-  }),
+  accept: flagOption(
+    'confirm a loss of keys or a new cluster, which releases the restore points from before it',
+    {
+      commandLineOnly: true,
+    },
+  ),
   ...sharedOptions,
 } as const;
 

@@ -1,5 +1,5 @@
 import { keyOptions, outputOptions, storeOption } from '../options/shared-options.ts';
-import { withHelpGroup, valueOption } from '../options/option.ts';
+import { withHelpGroup, confirmationFlag, valueOption } from '../options/option.ts';
 import { parseClusterName, parsePositiveInteger } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -44,6 +44,7 @@ export const locksExtendOptions = {
     'the lock period in days, to which a margin of up to 9 days is added (default: the period in the policy, in the store URL or of the bucket)',
     parsePositiveInteger,
   ),
+  yes: confirmationFlag("lock for longer than the policy's period without asking"),
   ...keyOptions,
   ...outputOptions,
 } as const;

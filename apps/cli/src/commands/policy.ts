@@ -7,9 +7,10 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { duration } from '../options/value-parsers.ts';
+import { duration, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { forgetOptions, keepOptions } from './forget.ts';
+import { policyDurationOptions } from '../options/policy-options.ts';
 
 export const policyShowOptions = {
   ...storeOption,
@@ -34,21 +35,10 @@ export const policySettleOptions = {
   yes: confirmationFlag('carry out the plan without asking'),
 } as const;
 
-const defineLimitOption = (about: string) =>
-  valueOption('TIME', `${about}, or \`none\``, (text) => (text === 'none' ? Infinity : duration(text)), {
-    commandLineOnly: true,
-  });
-
 export const policySetOptions = {
   ...policySettleOptions,
   ...keepOptions,
-  keepChangeLog: forgetOptions.keepChangeLog,
-  backupInterval: defineLimitOption('the time between your scheduled backups'),
-  maxAge: defineLimitOption('the RPO: the greatest age of the newest verified backup'),
-  warnAge: defineLimitOption('the age from which the next backup is late'),
-  maxLag: defineLimitOption('how far continuous backup may be behind'),
-  requireDrill: defineLimitOption('the time within which a drill must have passed'),
-  warnDrill: defineLimitOption('the time after which a missing drill causes a warning'),
+  ...policyDurationOptions,
   ...routineDeletionOptions,
   reset: confirmationFlag('start from the defaults instead of the stored policy'),
   replica: flagOption('set the policy of this store alone, which `copy` writes to', {
@@ -82,8 +72,8 @@ what it keeps.`,
 export const policyAgree = defineCommand({
   name: 'policy agree',
   about: "agree to what other keys have done against the owner's policy",
-  details: `The snapshots that they have forgotten are released for deletion, and those that they have added stay. The
-policy does not change. Shows a plan and asks first. Needs the owner key.`,
+  details: `The snapshots that they have forgotten are released for deletion, and those that they have added stay. The restore
+points that an incident holds are released too. The policy does not change. Shows a plan and asks first. Needs the owner key.`,
   arguments: [],
   options: policySettleOptions,
   examples: [
@@ -98,8 +88,8 @@ policy does not change. Shows a plan and asks first. Needs the owner key.`,
 export const policyReverse = defineCommand({
   name: 'policy reverse',
   about: "undo what other keys have done against the owner's policy",
-  details: `Restores the forgotten snapshots that the policy keeps. Forgets the snapshots of a flood, those with a future date,
-and those of a newly declared cluster. Shows a plan and asks first. Needs the owner key.`,
+  details: `Restores the forgotten snapshots that the policy keeps. Forgets the snapshots with a future date, and those of a
+newly declared cluster. Shows a plan and asks first. Needs the owner key.`,
   arguments: [],
   options: policySettleOptions,
   examples: [

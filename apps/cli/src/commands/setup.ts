@@ -14,14 +14,9 @@ import { parseInterval } from './follow.ts';
 import { forgetOptions } from './forget.ts';
 import { agentOptions, recoverOptions } from './recover.ts';
 import { statusOptions } from './status.ts';
+import { keepPeriodOptions, limitOptions } from '../options/policy-options.ts';
 
-export const retentionOptions = {
-  keepHourly: forgetOptions.keepHourly,
-  keepDaily: forgetOptions.keepDaily,
-  keepWeekly: forgetOptions.keepWeekly,
-  keepMonthly: forgetOptions.keepMonthly,
-  keepYearly: forgetOptions.keepYearly,
-} as const;
+export const retentionOptions = keepPeriodOptions;
 
 const hostRoot: typeof recoverOptions.hostRoot = { ...recoverOptions.hostRoot, hidden: true };
 
@@ -117,11 +112,7 @@ export const setupAgent = defineCommand({
 });
 
 export const healthOptions = {
-  maxAge: statusOptions.maxAge,
-  warnAge: statusOptions.warnAge,
-  maxLag: statusOptions.maxLag,
-  warnDrill: statusOptions.warnDrill,
-  requireDrill: statusOptions.requireDrill,
+  ...limitOptions,
   ignoreNamespace: statusOptions.ignoreNamespace,
   ignorePrefix: statusOptions.ignorePrefix,
 } as const;

@@ -9,6 +9,7 @@ import {
 import { confirmationFlag, valueOption, withFormerName } from '../options/option.ts';
 import { duration, parseDeletionId } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
+import { limitOptions } from '../options/policy-options.ts';
 
 const retryTimeout: typeof storeOption.retryTimeout = {
   ...storeOption.retryTimeout,
@@ -19,34 +20,7 @@ export const statusOptions = {
   ...storeOption,
   retryTimeout,
   ...clusterOption,
-  maxAge: valueOption(
-    'TIME',
-    'fail if the newest verified backup is older than this, such as 90s, 2h or 1d (default: no limit)',
-    duration,
-  ),
-  warnAge: valueOption(
-    'TIME',
-    'warn if the newest verified backup is older than this; the exit code stays 0',
-    duration,
-  ),
-  requireDrill: valueOption(
-    'TIME',
-    'fail unless the last drill passed within this time, such as 30d',
-    duration,
-  ),
-  warnDrill: valueOption(
-    'TIME',
-    'warn if no restore was tested within this time (default: 90d on a host of `setup`)',
-    duration,
-  ),
-  maxLag: withFormerName(
-    'maxBehind',
-    valueOption(
-      'TIME',
-      'fail if the newest change stored by continuous backup is older than this; 5m suits Kubernetes, which writes constantly',
-      duration,
-    ),
-  ),
+  ...limitOptions,
   acknowledge: confirmationFlag(
     'close the open mass deletions, and the alert for a follower that was stopped on purpose',
   ),

@@ -2,11 +2,9 @@ import {
   type Cluster,
   clusterById,
   clusterByName,
-  findUncopiedPins,
   listClustersWithChangeLog,
   type KeyRing,
   listClusterObjects,
-  pinSnapshot,
   readSnapshotWithRepairs,
   type Store,
   isCopiedEntry,
@@ -20,6 +18,7 @@ import {
   reencryptSnapshot,
 } from '@etcd-kloset/replication';
 import { listSnapshotChunks } from '@etcd-kloset/restore';
+import { findUncopiedPins, pinSnapshot } from '@etcd-kloset/retention';
 import { type ExitCode } from '../commands/command.ts';
 import { type CopyOutcome, NO_KEY_FILES, type SnapshotOutcome } from './copy-outcome.ts';
 import { type ClusterChunks, type CopyWork } from './copy-same-keys.ts';

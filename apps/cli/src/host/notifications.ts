@@ -19,7 +19,7 @@ import {
 } from '@etcd-kloset/health';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { DRILL_REMINDER_MS } from '@etcd-kloset/hosts';
-import { recordTampering, type Cluster, monitorCluster } from '@etcd-kloset/kloset';
+import { recordTampering, type Cluster } from '@etcd-kloset/kloset';
 import { Notifier, type NotifierStateStore } from '@etcd-kloset/notify';
 import { type HostChannel, type HostSettings, toChannelSettings } from '@etcd-kloset/setup';
 import { isStorageError, redactUrl, toPortableAddress } from '@etcd-kloset/storage';
@@ -79,9 +79,7 @@ export async function runMonitoringRound(
     );
   };
   try {
-    const areChannelsUpToDate = await withClusterInStore(invocation, (opened, name) =>
-      monitorCluster(opened, (cluster) => notifyOfProblems(cluster, name)),
-    );
+    const areChannelsUpToDate = await withClusterInStore(invocation, notifyOfProblems);
     return areChannelsUpToDate ? 0 : 1;
   } catch (error) {
     if (!isKlosetError(error) || signal.aborted) throw error;

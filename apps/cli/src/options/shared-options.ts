@@ -50,6 +50,10 @@ export const asOfOption = withHelpGroup('Store', {
     pastTime,
     { commandLineOnly: true },
   ),
+  allowRetiredKeys: flagOption(
+    'also use the snapshots and changes that arrived after their key was retired, although a thief may have forged them',
+    { commandLineOnly: true },
+  ),
 });
 
 export const timeOption = {

@@ -9,6 +9,7 @@ import {
   type MasterBundle,
   type OwnerSecrets,
   type Store,
+  withCopyTimes,
 } from '@etcd-kloset/kloset';
 import { type Source } from '../options/resolve-options.ts';
 import { type Report } from '../output/report.ts';
@@ -126,6 +127,8 @@ export async function openGivenKeyIfAny(
 ): Promise<KeyRing | undefined> {
   requireStoreId(store, keyContext.given.storeId);
   const role = chooseKeyRole(keyContext.given, keyContext.sourceOf, keyPurpose);
+  const allowsRetiredKeys =
+    'allowRetiredKeys' in keyContext.given && keyContext.given.allowRetiredKeys === true;
   switch (role) {
     case 'writer':
     case 'keeper': {
@@ -134,10 +137,12 @@ export async function openGivenKeyIfAny(
       // A writer or maintenance key is valid for one store only, so this store is authentic.
       await addToKnownStores(store, keyContext.environment);
       await store.restoreRootFiles?.();
-      return ring;
+      return { ...(await withCopyTimes(store, ring)), allowsRetiredKeys };
     }
-    case 'owner':
-      return createOwnerRing(await openMasterKeysAsOwner(store, keyContext, keyPurpose === 'read'));
+    case 'owner': {
+      const ring = createOwnerRing(await openMasterKeysAsOwner(store, keyContext, keyPurpose === 'read'));
+      return { ...(await withCopyTimes(store, ring)), allowsRetiredKeys };
+    }
     case undefined:
       return undefined;
   }

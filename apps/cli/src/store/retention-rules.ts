@@ -3,24 +3,14 @@ import { type RetentionRules, validateRetentionRules } from '@etcd-kloset/kloset
 import type { keepOptions } from '../commands/forget.ts';
 import { type OptionValues } from '../options/option.ts';
 import { UsageError } from '../usage-error.ts';
+import { toRetentionRules } from '@etcd-kloset/kloset/policy-settings';
 
 /** @returns undefined if no --keep option is given */
 export function parseRetentionRules(
   options: Partial<OptionValues<typeof keepOptions>>,
 ): RetentionRules | undefined {
-  const { keepLast, keepHourly, keepDaily, keepWeekly, keepMonthly, keepYearly, keepWithin, timeZone } =
-    options;
-  const keepSettings = {
-    last: keepLast,
-    hourly: keepHourly,
-    daily: keepDaily,
-    weekly: keepWeekly,
-    monthly: keepMonthly,
-    yearly: keepYearly,
-    within: keepWithin,
-  };
-  if (Object.values(keepSettings).every((each) => each === undefined)) return undefined;
-  const rules = { ...keepSettings, timeZone };
+  const rules = toRetentionRules(options);
+  if (Object.values({ ...rules, timeZone: undefined }).every((each) => each === undefined)) return undefined;
   try {
     validateRetentionRules(rules);
   } catch (error) {

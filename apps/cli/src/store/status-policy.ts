@@ -2,16 +2,10 @@ import { type StatusOptions } from '@etcd-kloset/health';
 import { type Invocation } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
 import { toRoutineDeletions } from './routine-deletions.ts';
+import { DURATION_SETTINGS, mapLimits } from '@etcd-kloset/kloset/policy-settings';
+import type { limitOptions } from '../options/policy-options.ts';
 
-type PolicyOption =
-  | 'cluster'
-  | 'maxAge'
-  | 'warnAge'
-  | 'maxLag'
-  | 'requireDrill'
-  | 'warnDrill'
-  | 'ignoreNamespace'
-  | 'ignorePrefix';
+type PolicyOption = 'cluster' | keyof typeof limitOptions | 'ignoreNamespace' | 'ignorePrefix';
 
 const DRILL_REMEDY =
   'Only a test restore reveals a lost owner key. With the store and the key of the recovery sheet, run ' +
@@ -24,11 +18,7 @@ export function toStatusPolicy(
   return {
     cluster: options.cluster,
     now,
-    rpoMs: options.maxAge,
-    warnAgeMs: options.warnAge,
-    maxLagMs: options.maxLag,
-    maxDrillAgeMs: options.requireDrill,
-    warnDrillAgeMs: options.warnDrill,
+    ...mapLimits((name) => options[DURATION_SETTINGS[name].option]),
     drillRemedy: DRILL_REMEDY,
     routineDeletions: toRoutineDeletions(options),
   };

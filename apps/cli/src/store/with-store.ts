@@ -6,6 +6,8 @@ import {
   type KeyRing,
   type RecoveredObject,
   type Store,
+  selectClusters,
+  applyPolicyLock,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import { type Source } from '../options/resolve-options.ts';
@@ -28,6 +30,7 @@ interface StoreInvocation {
       readonly store: string;
       readonly retryTimeout: number | undefined;
       readonly asOf?: Date | undefined;
+      readonly cluster?: string | undefined;
     };
   readonly sourceOf: (option: keyof GivenKeys) => Source;
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -44,6 +47,7 @@ export async function withStore<T>(
   invocation: StoreInvocation,
   keyPurpose: KeyPurpose,
   work: (store: Store, ring: KeyRing) => Promise<T>,
+  { usesAddressLock = false } = {},
 ): Promise<T> {
   const { options, sourceOf, environment, report, signal } = invocation;
   return withStorage(options.store, buildStorageOptions(invocation), async (storage) => {
@@ -53,8 +57,21 @@ export async function withStore<T>(
     const store = await openStoreWithCache(storage, invocation, onOlderVersionUsed);
     const ring = await openGivenKey(store, keyPurpose, { ...keyContext, keyFiles: keyFilesPromise });
     if (keyPurpose === 'keep') await requireCurrentMaintenanceKey(store, ring, report.warn);
+    if (!usesAddressLock && (keyPurpose === 'keep' || keyPurpose === 'backup'))
+      await useLockPeriodOfPolicy(store, ring, invocation);
     return work(store, ring);
   });
+}
+
+/** A command for several clusters keeps the period of the address, and the next lock extension applies each policy. */
+async function useLockPeriodOfPolicy(
+  store: Store,
+  ring: KeyRing,
+  { options, report }: StoreInvocation,
+): Promise<void> {
+  if (store.storage.lock === undefined) return;
+  const [cluster, ...others] = await selectClusters(store, ring, options.cluster);
+  if (cluster !== undefined && others.length === 0) await applyPolicyLock(cluster, report.warn);
 }
 
 /**
@@ -77,6 +94,7 @@ export async function withStorePromiseForBackup<T>(
       requireKeyBelongsToStore(openedStore, ring, writerKeyPath);
       await addToKnownStores(openedStore, environment);
       await openedStore.restoreRootFiles?.();
+      await useLockPeriodOfPolicy(openedStore, ring, invocation);
       return openedStore;
     });
     storePromise.catch(() => undefined);

@@ -34,6 +34,14 @@ export const ClusterReport = memo(function ClusterReport({ audit, user }: Cluste
       <Title order={2}>
         <ClusterLink name={audit.cluster} />
       </Title>
+      {audit.unreadStores !== undefined && (
+        <Finding
+          tone="error"
+          title="Incomplete evidence"
+          advice="Check those stores."
+          message={`Access to the copies in ${audit.unreadStores.join(', ')} may be missing, because they could not be read.`}
+        />
+      )}
       {audit.unreadable > 0 && (
         <Finding
           tone="error"

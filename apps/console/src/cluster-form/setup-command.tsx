@@ -13,12 +13,7 @@ import { chooseDefaultStore } from './form-values.ts';
 export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) {
   const [cluster, setCluster] = useState('');
   const [store, setStore] = useState(() => chooseDefaultStore(stores));
-  const { data, error, isPending, mutate, reset } = useMutation({
-    mutationFn: () =>
-      bodyOf(api.POST('/v1/stores/{store}/cluster-keys', { params: { path: { store } }, body: { cluster } })),
-    // Do not keep the mutation in the cache, because its response holds a key.
-    gcTime: 0,
-  });
+  const { data, error, isPending, mutate, reset } = useClusterKey(store, cluster);
   return (
     <Card withBorder>
       <Stack gap="sm">
@@ -55,15 +50,7 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
         {data && (
           <>
             <Title order={2}>Run on your workstation</Title>
-            <Group>
-              <Button variant="default" onClick={() => downloadFile(data.key, data.keyFile)}>
-                Download {data.keyFile}
-              </Button>
-              <Text size="sm">
-                This key can back up only this cluster, and cannot decrypt or delete a backup.
-              </Text>
-            </Group>
-            <Command text={data.command} />
+            <ClusterKeyCommand issued={data} />
             <Text size="sm">The cluster appears in the overview after its first backup.</Text>
             {data.policy !== undefined && (
               <>
@@ -79,5 +66,32 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
         )}
       </Stack>
     </Card>
+  );
+}
+
+export function useClusterKey(store: string, cluster: string) {
+  return useMutation({
+    mutationFn: () =>
+      bodyOf(api.POST('/v1/stores/{store}/cluster-keys', { params: { path: { store } }, body: { cluster } })),
+    // Do not keep the mutation in the cache, because its response holds a key.
+    gcTime: 0,
+  });
+}
+
+export function ClusterKeyCommand({
+  issued,
+}: {
+  readonly issued: Readonly<Record<'key' | 'keyFile' | 'command', string>>;
+}) {
+  return (
+    <>
+      <Group>
+        <Button variant="default" onClick={() => downloadFile(issued.key, issued.keyFile)}>
+          Download {issued.keyFile}
+        </Button>
+        <Text size="sm">This key can back up only this cluster, and cannot decrypt or delete a backup.</Text>
+      </Group>
+      <Command text={issued.command} />
+    </>
   );
 }

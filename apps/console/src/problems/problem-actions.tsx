@@ -13,6 +13,7 @@ import { useBackUp, useStartDrill, useRunMaintenanceTask, useSetSchedulePaused }
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { useMutationWithNotification } from '../ui/use-action.ts';
+import { RenewKeysButton } from './renew-keys-button.tsx';
 
 interface ProblemProps {
   readonly problem: Problem;
@@ -24,7 +25,7 @@ export function ProblemActions(props: ProblemProps) {
   const [currentRoute] = useLocation();
   const { action, clusters } = props.problem;
   const canApplyRemedy = useHasRole(
-    action === 'accept-retention' || action === 'check'
+    action === 'accept-retention' || action === 'check' || action === 'renew-key'
       ? 'admin'
       : action === 'back-up'
         ? 'requester'
@@ -89,6 +90,7 @@ const REMEDIES: Record<NonNullable<Problem['action']>, (props: RemedyProps) => R
   drill: RunDrillButton,
   check: CheckStoreButton,
   'resume-schedule': ResumeScheduleButton,
+  'renew-key': RenewKeysButton,
 };
 
 interface RemedyButtonProps {

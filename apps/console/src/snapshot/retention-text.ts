@@ -7,7 +7,9 @@ const REASONS: Readonly<Record<string, string>> = {
   'not-copied': 'awaiting replication',
   followed: 'base for the change log',
   'host-files': 'newest host files',
-  'close-together': 'frequent backups',
+  requested: 'requested',
+  held: 'held by an incident',
+  future: 'dated in the future',
   'ended-keys': 'retired key',
   policy: 'the owner’s policy',
   within: 'within the keep period',
@@ -21,18 +23,11 @@ export function formatKeepReasons(reasons: readonly string[]): string {
 /** Formats retention rules: `Keep 24 hourly, 7 daily, all monthly`. Without rules, every snapshot is kept. */
 export function formatRetentionRules(rules: RetentionRules | undefined): string {
   if (rules === undefined) return 'Keep all snapshots';
-  const { keepLast, keepHourly, keepDaily, keepWeekly, keepMonthly, keepYearly, keepWithin, timeZone } =
-    rules;
-  const keepCountByRule = {
-    latest: keepLast,
-    hourly: keepHourly,
-    daily: keepDaily,
-    weekly: keepWeekly,
-    monthly: keepMonthly,
-    yearly: keepYearly,
-  };
-  const ruleTexts = Object.entries(keepCountByRule).flatMap(([name, count = 0]) =>
-    count === 0 ? [] : `${count === -1 ? 'all' : count} ${name}`,
+  const { keepWithin, timeZone, ...counts } = rules;
+  const ruleTexts = Object.entries(counts).flatMap(([name, count = 0]) =>
+    count === 0
+      ? []
+      : `${count === -1 ? 'all' : count} ${name === 'keepLast' ? 'latest' : name.slice('keep'.length).toLowerCase()}`,
   );
   if (keepWithin !== undefined) ruleTexts.push(`all within ${keepWithin}`);
   return `Keep ${ruleTexts.join(', ')}${timeZone === undefined || timeZone === 'UTC' ? '' : ` (days in ${timeZone})`}`;

@@ -93,7 +93,7 @@ async function fetchExpiredCountsByCluster(store: string, clusters: readonly str
         stays: keptCount,
         stopped: retentionStopCause,
       } = await bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params, signal }));
-      if (expiredCount > 0 && retentionStopCause === undefined)
+      if (expiredCount > 0)
         clustersWithExpiredSnapshots.push({ cluster, goes: expiredCount, stays: keptCount });
     } catch (error) {
       // This error means that the store's key is limited to another cluster.

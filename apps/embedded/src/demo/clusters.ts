@@ -13,7 +13,7 @@ export interface DemoCluster {
   readonly members?: number;
   /** The applications in each namespace. */
   readonly apps: Readonly<Record<string, readonly string[]>>;
-  readonly objective: string;
+  readonly rpo: string;
   /** The schedule is paused. */
   readonly paused?: true;
   /** Backups stopped this many hours ago. By default they never stopped. */
@@ -37,7 +37,7 @@ export const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
     labels: { team: 'shop', region: 'eu-central', stage: 'production' },
     members: 3,
     apps: { shop: ['web', 'cart', 'catalogue', 'prices'], checkout: ['checkout', 'vouchers'] },
-    objective: '2h',
+    rpo: '2h',
     incidents: [
       { hoursAgo: 30, apply: (kubernetes) => kubernetes.putConfigMap('shop', 'prices', { CURRENCY: 'USD' }) },
       { hoursAgo: 5, apply: (kubernetes) => kubernetes.deleteNamespace('checkout') },
@@ -46,34 +46,34 @@ export const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
   'shop-us': {
     labels: { team: 'shop', region: 'us-east', stage: 'production' },
     apps: { shop: ['web', 'cart', 'catalogue', 'prices'], checkout: ['checkout', 'vouchers'] },
-    objective: '2h',
+    rpo: '2h',
     deletedNamespace: 'checkout',
   },
   payments: {
     labels: { team: 'payments', region: 'eu-central', stage: 'production' },
     apps: { payments: ['ledger', 'gateway', 'fraud'], invoices: ['invoices'] },
-    objective: '4h',
+    rpo: '4h',
     paused: true,
     lastBackupHoursAgo: 78,
   },
   'payments-staging': {
     labels: { team: 'payments', region: 'eu-central', stage: 'staging' },
     apps: { payments: ['ledger', 'gateway', 'fraud'] },
-    objective: '1d',
+    rpo: '1d',
     lagsInArchive: true,
     probe: 'echo "no ledger in the namespace payments"; exit 1',
   },
   search: {
     labels: { team: 'search', region: 'eu-west', stage: 'production' },
     apps: { search: ['index', 'query', 'suggest'] },
-    objective: '1d',
+    rpo: '1d',
     lastBackupHoursAgo: 9,
     stopped: true,
   },
   'machine-learning': {
     labels: { team: 'search', region: 'eu-west', stage: 'production' },
     apps: { training: ['trainer', 'features'], notebooks: ['hub'] },
-    objective: '6h',
+    rpo: '6h',
     incidents: [11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0].map((hoursAgo) => ({
       hoursAgo,
       apply: (kubernetes) => kubernetes.emitCrashLoopEvents('training', 'trainer', 60 + 40 * (12 - hoursAgo)),
@@ -82,7 +82,7 @@ export const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
   tools: {
     labels: { team: 'platform', region: 'eu-central', stage: 'production' },
     apps: { monitoring: ['grafana', 'alerts'], ci: ['runner', 'registry'] },
-    objective: '6h',
+    rpo: '6h',
   },
 };
 

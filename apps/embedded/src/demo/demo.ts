@@ -161,13 +161,13 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
       archive: { url: 'archive', ...sharedStoreSettings },
     },
     clusters: Object.fromEntries(
-      Object.entries(CLUSTERS).map(([name, { labels, objective: rpo, paused, deletedNamespace }]) => [
+      Object.entries(CLUSTERS).map(([name, { labels, rpo, paused, deletedNamespace }]) => [
         name,
         {
           store: 'main',
           endpoints: listEndpoints(ports[name]!),
           labels,
-          objective: rpo,
+          rpo,
           ...(deletedNamespace !== undefined && { follow: '10s' }),
           schedule: { cron: `${MINUTE} * * * *`, ...(paused && { paused }) },
         },

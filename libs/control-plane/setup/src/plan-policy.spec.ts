@@ -56,9 +56,10 @@ describe('setup for a cluster with 60 daily snapshots', () => {
 
   it('shows what new rules change and remove', async () => {
     await recordPolicy(cluster, stored);
-    expect(describePlannedPolicies([await plan({ retention: { daily: 7 } })])).toEqual([
+    expect(describePlannedPolicies([await plan({ retention: { daily: 7 } })]).slice(0, 3)).toEqual([
       ['policy', 'retention: --keep-daily 365 -> --keep-daily 7'],
-      ['policy', 'THIS REMOVES 53 of 60 snapshots when retention runs next'],
+      ['policy', 'THIS REMOVES 53 of 60 snapshots when retention runs next:'],
+      ['policy', expect.stringMatching(/^ {2}20260101t/)],
     ]);
   });
 

@@ -6,11 +6,8 @@ import {
   DEFAULT_POLICY,
   DEFAULT_SETUP_POLICY,
   formatPolicyChanges,
-  formatPolicyPreview,
   getDeletionPolicy,
   mergeRulesKeepingMost,
-  type PolicyPreview,
-  previewPolicy,
   type ProtectionPolicy,
   readPolicy,
   recordPolicy,
@@ -18,10 +15,17 @@ import {
   type StoredPolicy,
   withRoutineDeletions,
 } from '@etcd-kloset/kloset';
+import {
+  formatPolicyPreview,
+  type PolicyPreview,
+  previewPolicy,
+  reviveNeededSnapshots,
+} from '@etcd-kloset/retention';
 import { SetupError } from './errors.ts';
 import { chooseDefaultRetention, listRulesThatHostsApply, withRetentionVariables } from './plan-retention.ts';
 import { type Plan } from './plan.ts';
 import { type Session, type StoreSurvey } from './session.ts';
+import { mapLimits } from '@etcd-kloset/kloset/policy-settings';
 
 export interface PlannedPolicy {
   readonly cluster: string;
@@ -184,11 +188,7 @@ function buildPolicy(
   );
   return {
     ...base,
-    rpoMs: limits.rpoMs ?? base.rpoMs,
-    warnAgeMs: limits.warnAgeMs ?? base.warnAgeMs,
-    maxLagMs: limits.maxLagMs ?? base.maxLagMs,
-    maxDrillAgeMs: limits.maxDrillAgeMs ?? base.maxDrillAgeMs,
-    warnDrillAgeMs: limits.warnDrillAgeMs ?? base.warnDrillAgeMs,
+    ...mapLimits((name) => limits[name] ?? base[name]),
     massDeletion: withRoutineDeletions((earlier ?? base).massDeletion, limits.routineDeletions),
     followIntervalMs: given.followIntervalMs ?? DEFAULT_SETUP_POLICY.followIntervalMs,
     recoveryWindowMs,
@@ -221,6 +221,9 @@ export async function recordPlannedPolicies(
   { store, ring }: Pick<Cluster, 'store' | 'ring'>,
   policies: readonly PlannedPolicy[],
 ): Promise<void> {
-  for (const { cluster, policy, isDelegated } of policies)
+  for (const { cluster, policy, isDelegated, preview } of policies) {
     await recordPolicy(clusterByName(store, ring, cluster), policy, { isDelegated });
+    if (preview !== undefined && preview.revivedIds.length > 0)
+      await reviveNeededSnapshots(clusterByName(store, ring, cluster));
+  }
 }

@@ -2,6 +2,7 @@
 import { DEFAULT_SETUP_POLICY, mergeRulesKeepingMost, type RetentionRules } from '@etcd-kloset/kloset';
 import { type Host } from './hosts.ts';
 import { type Session } from './session.ts';
+import { mapCountRules } from '@etcd-kloset/kloset/policy-settings';
 
 /** The rules for a cluster without a stored policy. */
 export function chooseDefaultRetention(session: Session, hosts: readonly Host[]): RetentionRules {
@@ -36,24 +37,9 @@ export function withRetentionVariables(
 function parseRetentionArguments(words: readonly string[]): RetentionRules {
   const find = (flag: string): string | undefined =>
     words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined;
-  const [last, hourly, daily, weekly, monthly, yearly] = [
-    'last',
-    'hourly',
-    'daily',
-    'weekly',
-    'monthly',
-    'yearly',
-  ]
-    .map((rule) => find(`--keep-${rule}`))
-    .map((text) => (text === 'unlimited' ? -1 : Number(text ?? 0)));
-  return {
-    last,
-    hourly,
-    daily,
-    weekly,
-    monthly,
-    yearly,
-    within: find('--keep-within'),
-    timeZone: find('--time-zone'),
-  };
+  const counts = mapCountRules((rule) => {
+    const text = find(`--keep-${rule}`);
+    return text === 'unlimited' ? -1 : Number(text ?? 0);
+  });
+  return { ...counts, within: find('--keep-within'), timeZone: find('--time-zone') };
 }

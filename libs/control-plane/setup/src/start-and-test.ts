@@ -112,7 +112,7 @@ async function testBackup({ hosts }: Plan, cluster: Cluster): Promise<Outcome> {
   if ((await findNewestVerifiedSnapshot(cluster))?.id === earlierBackup?.id) {
     const { ok, stderr } = await operations.runProgram({
       program: program.path,
-      words: ['backup', '--require-proof', '--quiet'],
+      words: ['backup', '--require-proof', '--scheduled', '--quiet'],
     });
     if (!ok) return { status: 'failed', detail: `${name}: ${stderr}` };
   }

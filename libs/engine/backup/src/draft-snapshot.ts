@@ -56,6 +56,8 @@ export interface BackupOptions extends Observer, AttachOptions {
    */
   readonly fullEveryMs?: number | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Marks a backup that was requested outside the schedule, and says how long retention keeps it. */
+  readonly keepForMs?: number | undefined;
   /**
    * Declares that the name refers to this cluster from now on. By default, the backup tries to detect whether
    * it is the same cluster.
@@ -348,8 +350,8 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   return { ...draftResult, cluster, sink };
 }
 
-function buildLiveBackupMetadata({ cluster, labels = {} }: BackupOptions) {
-  return { clusterName: cluster, source: 'cluster', labels } as const;
+function buildLiveBackupMetadata({ cluster, labels = {}, keepForMs }: BackupOptions) {
+  return { clusterName: cluster, source: 'cluster', labels, keepForMs } as const;
 }
 
 async function withCertificateExpiry(

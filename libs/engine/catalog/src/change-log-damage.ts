@@ -26,7 +26,7 @@ export interface ChangeLogDamage {
 const VERDICTS = {
   missing: 'is missing',
   corrupt: 'is corrupt',
-  'revoked-key': 'was written with a revoked key, and is ignored',
+  'revoked-key': 'was written with a revoked key, and is ignored without --allow-retired-keys',
 } as const;
 
 /**

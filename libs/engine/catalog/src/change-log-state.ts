@@ -7,7 +7,6 @@ import {
   findEndCheckpoint,
   findLatestEligibleSnapshot,
   recordsEtcdHistory,
-  KEEP_CHANGE_LOG_MS,
   getLastRevision,
   type HistoryPiece,
   getLastWriteTime,
@@ -22,6 +21,7 @@ import {
   type SnapshotSummary,
   type StoredHistory,
   type Timeline,
+  DEFAULT_POLICY,
 } from '@etcd-kloset/kloset';
 import { type ChangeLogDamage, listChangeLogDamage } from './change-log-damage.ts';
 import {
@@ -111,7 +111,7 @@ export async function readChangeLogState(
   const followerLiveness = findFollowerLiveness(
     history.segments.length > 0
       ? history.segments
-      : await readNewestSegments(cluster, new Date(Date.now() - KEEP_CHANGE_LOG_MS), signal),
+      : await readNewestSegments(cluster, new Date(Date.now() - DEFAULT_POLICY.recoveryWindowMs), signal),
   );
   return {
     revision,

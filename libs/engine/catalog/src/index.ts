@@ -27,7 +27,12 @@ export {
   type RestorePoint,
   type TargetTime,
 } from './resolve-restore-point.ts';
-export { chooseBaseSnapshot, listRestoreRanges, getRangeEndTime } from './restore-ranges.ts';
+export {
+  chooseBaseSnapshot,
+  listRestoreRanges,
+  getRangeEndTime,
+  type RestoreRange,
+} from './restore-ranges.ts';
 export { findRevisionAtTime, type RevisionAtTime } from './revision-at-time.ts';
 export { listDeletedKeys } from './deleted-keys.ts';
 export { toMassDeletionReport, summarizeTimeline } from './timeline-summary.ts';

@@ -32,6 +32,7 @@ import { resolveRestorePointAtRevision } from './resolve-revision.ts';
 import { resolveRestorePointAtTime } from './resolve-time.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 import { type RevisionAtTime } from './revision-at-time.ts';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 
 /** A point in time, or `now` for the newest stored write. */
 export type TargetTime = Date | 'now';
@@ -81,6 +82,40 @@ export async function findNamedSnapshot(
   }
 }
 
+/** Doubt about the origin of intact data is no dead end, so a refusal says if the owner's consent would lift it. */
+async function offerRetiredKeys(
+  error: unknown,
+  { store, ring }: Opened,
+  request: RestorePointRequest,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  if (
+    !(error instanceof SnapshotOperationError) ||
+    ring.epochs.length === 1 ||
+    ring.allowsRetiredKeys === true
+  )
+    return error;
+  const withConsent = withReadMemo({
+    store: { ...store, memo: undefined },
+    ring: { ...ring, allowsRetiredKeys: true },
+  });
+  const isRestorable = await resolveUnconfirmedRestorePoint(withConsent, request, signal).then(
+    () => true,
+    () => false,
+  );
+  return isRestorable
+    ? new SnapshotOperationError(
+        error.code,
+        'this restore point needs data that reached the store after its key was retired',
+        {
+          advice:
+            'That happens in a late copy of a store, but a thief of the old key could also have forged the data. To use it, add --allow-retired-keys.',
+          context: error.context,
+        },
+      )
+    : error;
+}
+
 /** @throws SnapshotOperationError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason */
 export async function resolveRestorePoint(
   opened: Opened,
@@ -90,8 +125,12 @@ export async function resolveRestorePoint(
   const { store } = withReadMemo(opened);
   const resolvePoint = () => resolveUnconfirmedRestorePoint({ store, ring: opened.ring }, request, signal);
   const point = await chooseAndConfirmRestorePoint(store, request.time, resolvePoint, signal).catch(
-    (error: unknown) =>
-      rethrowWithTampering(error, { ...opened, cluster: request.cluster, time: request.time }),
+    async (error: unknown) =>
+      rethrowWithTampering(await offerRetiredKeys(error, opened, request, signal), {
+        ...opened,
+        cluster: request.cluster,
+        time: request.time,
+      }),
   );
   // The caller may write through the cluster, or keep it for long, so the result has the caller's original store handle
   // instead of the caching one.

@@ -7,7 +7,6 @@ import {
   iterateLiveRows,
   markRowLive,
   readSnapshotWithRepairs,
-  readRejectedSnapshotIds,
   readSummary,
   type SnapshotSummary,
   type Store,
@@ -19,6 +18,7 @@ import {
   SKEW_MS,
   type StoredSegment,
   parseIdTime,
+  readRejectedSnapshotIds,
 } from '@etcd-kloset/kloset';
 import {
   createEventLoopYielder,

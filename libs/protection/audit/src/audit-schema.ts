@@ -74,7 +74,11 @@ export const clusterAuditSchema = z.object({
       time,
       actor: z.string().describe('The user or API key, as the program that wrote the entry named it.'),
       key: z.string().describe('The role of the store key that wrote the entry.'),
-      action: z.string().describe('`download`, `read`, `restore`, `recover`, `policy`, `cluster` or `keys`.'),
+      action: z
+        .string()
+        .describe(
+          '`download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`.',
+        ),
       detail: z.string(),
       snapshot: z.string().nullable(),
       revision: z.number().nullable(),
@@ -83,6 +87,10 @@ export const clusterAuditSchema = z.object({
   unreadable: z
     .int()
     .describe('The journal entries and snapshot records that are corrupt, forged, or need a newer key.'),
+  unreadStores: z
+    .array(z.string())
+    .optional()
+    .describe('The stores with a copy that were unavailable. Access to them may be missing.'),
 });
 
 export type ClusterAudit = z.infer<typeof clusterAuditSchema>;

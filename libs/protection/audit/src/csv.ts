@@ -68,6 +68,8 @@ function* listRows(audit: ClusterAudit): Generator<Row> {
     yield { type: 'incident', start: since, end: endedAt, result: severity, detail: `${code}: ${cause}` };
   for (const { time, actor, key, action, detail, snapshot } of audit.access)
     yield { type: 'access', start: time, result: action, actor, snapshot, detail: `${detail} (${key} key)` };
+  for (const store of audit.unreadStores ?? [])
+    yield { type: 'unreadable', ...period, result: 'unknown', detail: `store: ${store}` };
   if (audit.unreadable > 0)
     yield { type: 'unreadable', ...period, result: 'unknown', detail: `objects: ${audit.unreadable}` };
 }

@@ -1,6 +1,5 @@
 import {
   appendJournalEntry,
-  applyForgetPlan,
   type Cluster,
   clusterByName,
   createCredentialRing,
@@ -10,8 +9,6 @@ import {
   listJournal,
   markerName,
   newTimestampedId,
-  planForget,
-  prune,
   putReport,
   recordAccess,
   recordPolicy,
@@ -22,6 +19,7 @@ import {
 import { createMemoryStorage, newStore, putRecord } from '@etcd-kloset/kloset/testing';
 import * as z from 'zod';
 import { UsageError } from '@etcd-kloset/errors';
+import { applyForgetPlan, planForget, prune } from '@etcd-kloset/retention';
 import { clusterAuditSchema } from './audit-schema.ts';
 import { formatAuditAsCsv } from './csv.ts';
 import { recordIncidentChanges } from './incidents.ts';
@@ -139,7 +137,10 @@ describe('the audit report', () => {
     expect(await readAudit()).toMatchObject({
       rpo: { metSeconds: 20 * HOUR, missedSeconds: 4 * HOUR, objectivesSeconds: [2 * HOUR, 24 * HOUR] },
       testRestores: [{ result: 'after-data-loss' }],
-      access: [{ action: 'policy' }, { actor: 'ann', key: 'owner', detail: 'changed RPO from "2h" to "1d"' }],
+      access: [
+        { action: 'policy' },
+        { actor: 'ann', key: 'owner', detail: 'changed RPO from "2 hours" to "1 day"' },
+      ],
     });
   });
 

@@ -13,25 +13,34 @@ import {
   readPolicy,
   type StoredPolicy,
   type TaskResult,
-  AGREEMENT_ENTRY,
   JOURNAL_RETENTION_MS,
-  OVERRIDE_ENTRY,
   readRetirementTime,
+  AGREEMENT_ENTRY,
+  CONFIRMATION_ENTRY,
 } from '@etcd-kloset/kloset';
+import { OVERRIDE_ENTRY } from '@etcd-kloset/retention';
 import { type ClusterAudit } from './audit-schema.ts';
 import { INCIDENT_ENTRY, joinIncidentEntries } from './incidents.ts';
 import { measureWithin, type Period, toTimestamp } from './periods.ts';
 import { assessRpo } from './rpo-history.ts';
+import { describePolicyEntries, readActions } from './read-actions.ts';
+import { isKlosetError } from '@etcd-kloset/errors';
 
 /** The lock extensions before a period that are read, because one of them covers its beginning. */
 const EARLIER_LOCK_RESULTS = 10;
 
-/** Reads the audit report of one cluster. It needs no owner key, and writes nothing. @throws StorageError */
+/**
+ * Reads the audit report of one cluster. It needs no owner key, and writes nothing.
+ *
+ * @param copies opens the cluster in each further store that has it, by the store's name
+ * @throws StorageError of the cluster's own store
+ */
 export async function readClusterAudit(
   cluster: Cluster,
   name: string,
   period: Period,
   now: Date,
+  copies: ReadonlyMap<string, () => Promise<Cluster>> = new Map(),
 ): Promise<ClusterAudit> {
   const listing = await listClusterObjects(cluster);
   // The journal is listed second, because a prune stores the evidence before it deletes the records.
@@ -39,18 +48,35 @@ export async function readClusterAudit(
   const isInPeriod = ({ time }: { readonly time: Date | string }): boolean =>
     +new Date(time) >= period.start && +new Date(time) < period.end;
   const earlierLockResults = journal.filter(({ type, time }) => type === 'locks' && +time < period.start);
-  const [evidence, policy, access, overrides, agreements, incidents, locks] = await Promise.all([
+  const [evidence, policy, actions, incidents, locks] = await Promise.all([
     readBackupEvidence(cluster, listing, journal, new Date(period.start)),
     readPolicy(cluster, journal),
-    readJournalEntries(cluster, ACCESS_ENTRY, journal.filter(isInPeriod)),
-    readJournalEntries(cluster, OVERRIDE_ENTRY, journal.filter(isInPeriod)),
-    readJournalEntries(cluster, AGREEMENT_ENTRY, journal.filter(isInPeriod)),
+    readActions(cluster, journal.filter(isInPeriod)),
     readJournalEntries(cluster, INCIDENT_ENTRY, journal),
     readJournalEntries(cluster, getTaskResultType('locks'), [
       ...earlierLockResults.slice(-EARLIER_LOCK_RESULTS),
       ...journal.filter(isInPeriod),
     ]),
   ]);
+  const testRestores = new Map(evidence.testRestores.map((each) => [each.id, each]));
+  const seenIds = new Set(journal.map(({ id }) => id));
+  const unreadStores: string[] = [];
+  for (const [store, open] of copies)
+    try {
+      const copy = await open();
+      const copyJournal = await listJournal(copy, { includeHidden: true });
+      const own = copyJournal.filter(({ id }) => !seenIds.has(id));
+      const { entries, rejected } = await readActions(copy, own.filter(isInPeriod));
+      actions.entries.push(...entries);
+      actions.rejected.push(...rejected);
+      const reports = { ...(await listClusterObjects(copy)), snapshots: [] };
+      for (const each of (await readBackupEvidence(copy, reports, own, new Date(period.start))).testRestores)
+        testRestores.set(each.id, each);
+      for (const { id } of own) seenIds.add(id);
+    } catch (error) {
+      if (!isKlosetError(error)) throw error;
+      unreadStores.push(store);
+    }
   const { snapshots } = evidence;
   const { history } = policy;
   const knownSinceMs = findEarliest([listing.createdAt, history[0]?.time, snapshots[0]?.time]);
@@ -68,7 +94,8 @@ export async function readClusterAudit(
     to: toTimestamp(period.end),
     ...assessRpo({ snapshots, rpoPeriods: listRpoPeriods(history), knownSinceMs, retiredAtMs }, period),
     locks: assessLocks(locks.entries, period),
-    testRestores: evidence.testRestores
+    testRestores: [...testRestores.values()]
+      .sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
       .filter(isInPeriod)
       .map(({ time, method, snapshot, passed, afterDataLoss, code, recoveryMs }) => ({
         time,
@@ -84,14 +111,7 @@ export async function readClusterAudit(
         Date.parse(since) < period.end && (endedAt === null || Date.parse(endedAt) >= period.start),
     ),
     accessRecordedSince: findRecordingStart([journal[0]?.time]),
-    access: [
-      ...access.entries,
-      ...describePolicyEntries(history).filter(isInPeriod),
-      ...overrides.entries.map((entry) =>
-        toPolicyAccess(entry, `departed from the policy: ${entry.body.kind}`),
-      ),
-      ...agreements.entries.map((entry) => toPolicyAccess(entry, 'settled the violations of the policy')),
-    ]
+    access: [...actions.entries, ...describePolicyEntries(history).filter(isInPeriod)]
       .sort((a, b) => +a.time - +b.time)
       .map(({ time, actor, signer, body }) => ({
         time: time.toISOString(),
@@ -101,10 +121,11 @@ export async function readClusterAudit(
         revision: null,
         ...body,
       })),
-    unreadable: [policy, access, overrides, agreements, incidents, locks].reduce(
+    unreadable: [policy, actions, incidents, locks].reduce(
       (sum, { rejected }) => sum + rejected.length,
       evidence.unreadableCount,
     ),
+    ...(unreadStores.length > 0 && { unreadStores }),
   };
 }
 
@@ -122,26 +143,6 @@ function listRpoPeriods(history: StoredPolicy['history']): (Period & { readonly 
           rpoMs: Math.round(policy.rpoMs),
         },
   );
-}
-
-type PolicyAccess = JournalEntry<{ action: 'policy'; detail: string }>;
-
-function toPolicyAccess(entry: JournalEntry<unknown>, detail: string): PolicyAccess {
-  return { ...entry, body: { action: 'policy', detail } };
-}
-
-function describePolicyEntries(history: StoredPolicy['history']): PolicyAccess[] {
-  return history.map((entry, index) => {
-    const before = history[index - 1]?.policy;
-    const changes = before && entry.policy && formatPolicyChanges(listPolicyChanges(before, entry.policy));
-    const detail =
-      changes === undefined
-        ? 'recorded the first policy'
-        : changes === ''
-          ? 'recorded a policy that changed no setting'
-          : `changed ${changes}`;
-    return toPolicyAccess(entry, detail);
-  });
 }
 
 function assessLocks(results: readonly JournalEntry<TaskResult>[], period: Period): ClusterAudit['locks'] {

@@ -26,6 +26,8 @@ export interface ChangeLogPosition {
   readonly sinceMs: number;
   /** The ids of the objects since that time. */
   readonly objects: readonly string[];
+  /** When the last of them was stored, by the store's clock. */
+  readonly lastStoredMs: number;
   /** Whether a follower may store recent segments, whose folders cost further listings. */
   readonly listsSeries: boolean;
   /** The uninterrupted watches that have stored the last segments. */
@@ -37,20 +39,24 @@ export interface ChangeLogPosition {
 /** Reading more new objects than this costs as much as reading the whole cluster. */
 const MAX_NEW_OBJECTS = 30;
 const MINUTE_MS = 60_000;
+/** A monitor notices at once that an object of this period is lost or overwritten. */
+const WATCHED_MS = 60 * MINUTE_MS;
 
 export async function readChangeLogPosition(cluster: Cluster, now: Date): Promise<ChangeLogPosition> {
-  const sinceMs = +now - MASS_DELETION_LOOKBACK_MS;
+  const sinceMs = +now - WATCHED_MS;
+  const activitySinceMs = +now - MASS_DELETION_LOOKBACK_MS;
   const { objects = [], series = [] } =
     (await ignoreObjectError(listChangeLog(cluster, sinceMs, undefined))) ?? {};
-  const segments = objects.length === 0 ? [] : await readSegmentOutlines(cluster, new Date(sinceMs));
+  const segments = objects.length === 0 ? [] : await readSegmentOutlines(cluster, new Date(activitySinceMs));
   return {
     sinceMs,
     objects: objects.map(({ id }) => id),
+    lastStoredMs: findLastStoredMs(objects),
     listsSeries: series.length > 0 || objects.length === 0,
     watches: [...new Set(segments.map(identifyWatch))],
     activity: encodeActivity(
       segments.flatMap(({ activity = [] }) => activity),
-      sinceMs,
+      activitySinceMs,
     ),
   };
 }
@@ -71,7 +77,9 @@ export async function advanceChangeLog(
   const ids = listed.map(({ id }) => id);
   // A recent segment disappears when it is rolled up.
   if (position.objects.some((id) => !ids.includes(id) && !isRecentSegmentId(id))) return undefined;
-  const added = listed.filter(({ id }) => !position.objects.includes(id));
+  const known = listed.filter(({ id }) => position.objects.includes(id));
+  if (findLastStoredMs(known) > position.lastStoredMs) return undefined;
+  const added = listed.filter((object) => !known.includes(object));
   if (added.length === 0) return { position, state };
   if (state?.follower === undefined || added.length > MAX_NEW_OBJECTS) return undefined;
   const headers = await ignoreObjectError(
@@ -99,20 +107,23 @@ export async function advanceChangeLog(
   if (deletions.some(({ until }) => newActivity.some(({ minute }) => +until > minute * MINUTE_MS)))
     return undefined;
 
-  const sinceMs = Math.max(
-    position.sinceMs,
-    Math.min(+parseIdTime(ids.at(-1)!), +listed.at(-1)!.modified) - MASS_DELETION_LOOKBACK_MS,
-  );
+  const endMs = Math.min(+parseIdTime(ids.at(-1)!), +listed.at(-1)!.modified);
+  const sinceMs = Math.max(position.sinceMs, endMs - WATCHED_MS);
   const upToDateAt = new Date(Math.max(+follower.upToDateAt, +state.follower.upToDateAt));
   return {
     position: {
       ...position,
       sinceMs,
       objects: ids.filter((id) => +parseIdTime(id) >= sinceMs),
-      activity: encodeActivity(activity, sinceMs),
+      lastStoredMs: findLastStoredMs(listed),
+      activity: encodeActivity(activity, sinceMs + WATCHED_MS - MASS_DELETION_LOOKBACK_MS),
     },
     state: { ...state, revision, time, follower: { ...follower, upToDateAt } },
   };
+}
+
+function findLastStoredMs(objects: readonly { readonly modified: Date }[]): number {
+  return objects.reduce((latestMs, { modified }) => Math.max(latestMs, +modified), 0);
 }
 
 function identifyWatch({ etcdCluster, timeline, connectedAt }: SegmentOutline): string {

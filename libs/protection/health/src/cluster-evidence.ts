@@ -1,5 +1,6 @@
 /* Combines what a store holds about a cluster with what is expected of it. It makes no request. */
-import { type RecordedTask, RECORDED_TASKS, VIOLATION_ADVICE } from '@etcd-kloset/kloset';
+import { type RecordedTask, RECORDED_TASKS } from '@etcd-kloset/kloset';
+import { VIOLATION_ADVICE } from '@etcd-kloset/retention';
 import {
   type ClusterEvidence,
   type HealthPolicy,
@@ -7,11 +8,10 @@ import {
   toSnapshotEvidence,
 } from './problems/evidence.ts';
 import { type StoredEvidence } from './stored-evidence.ts';
+import { mapLimits } from '@etcd-kloset/kloset/policy-settings';
 
-/** Each threshold that is set replaces that of the stored policy. */
+/** Each limit that is set replaces that of the stored policy. With `maxLagMs`, the cluster must have continuous backup. */
 export interface Expectations extends HealthPolicy {
-  /** How far the change log may be behind. If this is set, the cluster must have continuous backup. */
-  readonly maxLagMs?: number | undefined;
   /** Applies to a cluster without a stored policy. */
   readonly withoutPolicy?: Pick<HealthPolicy, 'warnDrillAgeMs'> | undefined;
   /** When the store was read. */
@@ -39,9 +39,9 @@ export function toClusterEvidence(
     store,
     policy: {
       ...expected,
-      rpoMs: expected.rpoMs ?? policy?.rpoMs,
+      ...mapLimits((limit) => expected[limit] ?? policy?.[limit]),
       warnAgeMs: expected.warnAgeMs ?? (expected.rpoMs === undefined ? policy?.warnAgeMs : undefined),
-      maxDrillAgeMs: expected.maxDrillAgeMs ?? policy?.maxDrillAgeMs,
+
       warnDrillAgeMs: expected.warnDrillAgeMs ?? (policy ?? expected.withoutPolicy)?.warnDrillAgeMs,
       isPaused: expected.isPaused ?? policy?.schedule?.paused,
       hostCount: policy?.managedBy === 'setup' ? newest?.etcd.members.length : undefined,
@@ -77,7 +77,7 @@ export function isAbandoned(
 export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): MaintenanceEvidence {
   const { lastCheck, policy, taskResults = {} } = stored;
   let damageFoundAt = lastCheck?.sound === false ? lastCheck.time : undefined;
-  let retentionStop = stored.operations?.retentionStop;
+  let retentionStop: MaintenanceEvidence['retentionStop'];
   const failedTasks: NonNullable<MaintenanceEvidence['failedTasks']>[number][] = [];
   // Only these tasks are certain to recur. The others may have been run once by hand.
   const intervals: Partial<Record<RecordedTask, number>> = {
@@ -90,9 +90,9 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
     const reportedAt = task === 'check' ? lastCheck?.time : undefined;
     const isReportNewer = reportedAt !== undefined && Date.parse(reportedAt) >= +(result?.time ?? 0);
     const time = isReportNewer ? reportedAt : result?.time.toISOString();
-    // A violation that stopped the last run may have been settled since.
-    const isSettled =
-      result?.body.failure?.advice === VIOLATION_ADVICE && stored.operations?.policyViolations?.length === 0;
+    // Incidents are derived from the history, because one may have been confirmed since the task last ran.
+    const { code = '', advice } = result?.body.failure ?? {};
+    const isSettled = code.startsWith('retention.') || advice === VIOLATION_ADVICE;
     const failure = isReportNewer || isSettled ? undefined : result?.body.failure;
     if (time === undefined) continue;
     const ageMs = +now - Date.parse(time);
@@ -113,6 +113,7 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
     damageFoundAt,
     unreadableRecords: stored.unreadable.length,
     retentionStop,
+    holds: stored.operations?.holds,
     failedTasks,
   };
 }

@@ -15,6 +15,7 @@ import {
   listClustersWithChangeLog,
   resolveClusterName,
   type Store,
+  listDeletedClusters,
 } from '@etcd-kloset/kloset';
 import { type ClusterEvidence, type Failure, type StoreEvidence } from './problems/evidence.ts';
 import {
@@ -82,7 +83,7 @@ export async function readStoreStatus(
   ring: KeyRing,
   options: StatusOptions,
 ): Promise<StoreStatus> {
-  const { now, previous, testsWritesAs } = options;
+  const { now } = options;
   const selectedClusterName = options.cluster && (await resolveClusterName(store, ring, options.cluster));
   const selectedClusters = await selectStoredClusters(store, ring, selectedClusterName);
   const clusterIdsWithChangeLog = await findClustersWithChangeLog(
@@ -103,9 +104,20 @@ export async function readStoreStatus(
       name,
       await readStoredEvidence(cluster, clusterIdsWithChangeLog?.has(cluster.id) === true, options),
     );
+  return assessStore(store, evidenceByCluster, selectedClusters[0]?.cluster, options);
+}
+
+/** @param testedCluster receives the test write */
+export async function assessStore(
+  store: Store,
+  evidenceByCluster: ReadonlyMap<string, StoredEvidence>,
+  testedCluster: Cluster | undefined,
+  options: StatusOptions,
+): Promise<StoreStatus> {
+  const { now, previous, testsWritesAs } = options;
   const { url } = store.storage;
   // A caller that names a cluster or an RPO expects backups, whatever the store says.
-  const honoursRetirement = selectedClusterName === undefined && options.rpoMs === undefined;
+  const honoursRetirement = options.cluster === undefined && options.rpoMs === undefined;
   const clusterEvidenceList = Array.from(evidenceByCluster, ([name, storedEvidence]) => ({
     ...toClusterEvidence(name, url, storedEvidence, options),
     isRetired: honoursRetirement && storedEvidence.retiredAt !== undefined,
@@ -113,6 +125,9 @@ export async function readStoreStatus(
   const storeEvidence = {
     name: url,
     isEmpty: clusterEvidenceList.length === 0,
+    oldKeys: [...evidenceByCluster].flatMap(([cluster, { oldKeyRetiresAt, retiredAt }]) =>
+      oldKeyRetiresAt === undefined || retiredAt !== undefined ? [] : { cluster, retiresAt: oldKeyRetiresAt },
+    ),
     harmfulRules: (await findHarmfulRules(store.storage))?.flatMap((rule) =>
       rule.isFatal ? rule.message : [],
     ),
@@ -125,12 +140,8 @@ export async function readStoreStatus(
   let problemList = judge(storeEvidence);
   const rejectedWrite =
     testsWritesAs &&
-    selectedClusters[0] &&
-    (await findRejectedWrite(
-      selectedClusters[0].cluster,
-      problemList.problems,
-      testsWritesAs === 'backup-host',
-    ));
+    testedCluster &&
+    (await findRejectedWrite(testedCluster, problemList.problems, testsWritesAs === 'backup-host'));
   if (rejectedWrite !== undefined) problemList = judge({ ...storeEvidence, ...rejectedWrite });
   return {
     problemList,
@@ -175,7 +186,10 @@ async function selectStoredClusters(
   ring: KeyRing,
   name: string | undefined,
 ): ReturnType<typeof listClusters> {
-  if (name === undefined) return listClusters(store, ring);
+  if (name === undefined)
+    return [...(await listClusters(store, ring)), ...(await listDeletedClusters(store, ring))].sort((a, b) =>
+      a.name < b.name ? -1 : 1,
+    );
   const cluster = withReadMemo(clusterByName(store, ring, name));
   const { configs, snapshots } = await listClusterObjects(cluster);
   return configs.length + snapshots.length === 0 ? [] : [{ name, cluster }];

@@ -12,3 +12,6 @@ export { REJECTED_WRITES } from './rejected-writes.ts';
 export { isAbandoned, toClusterEvidence, toMaintenanceEvidence } from './cluster-evidence.ts';
 export { type ClusterReading, updateReading } from './update-reading.ts';
 export * from './problems/index.ts';
+export { type KeptSnapshot, type KeptSnapshots, toKeptSnapshot } from './kept-snapshots.ts';
+export { type StoredResult } from './stored-results.ts';
+export { HostMonitor } from './host-monitor.ts';

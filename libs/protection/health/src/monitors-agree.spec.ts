@@ -1,18 +1,14 @@
 /* The three ways of reading a locked bucket: `status` reads it afresh, while a host's unit and the API continue from their last round. */
 import { mock } from 'node:test';
 import {
-  applyForgetPlan,
   checkStore,
   type Cluster,
   DEFAULT_SETUP_POLICY,
-  monitorCluster,
-  planForget,
-  prune,
   putReport,
   recordTampering,
   recordTaskResult,
   snapshotRecordName,
-  storeAcknowledgements,
+  confirmIncidents,
 } from '@etcd-kloset/kloset';
 import {
   createMemoryStorage,
@@ -22,6 +18,7 @@ import {
   newStore,
   SyntheticCluster,
 } from '@etcd-kloset/kloset/testing';
+import { applyForgetPlan, planForget, prune } from '@etcd-kloset/retention';
 import fc from 'fast-check';
 import { recordBackupFailure } from './backup-failures.ts';
 import { toClusterEvidence } from './cluster-evidence.ts';
@@ -31,6 +28,7 @@ import { type ProblemCode } from './problems/problem-kinds.ts';
 import { type Problem } from './problems/problem.ts';
 import { type HostProbe, recordReadiness } from './readiness.ts';
 import { type ClusterReading, updateReading } from './update-reading.ts';
+import { HostMonitor } from './host-monitor.ts';
 
 const MINUTE_MS = 60_000;
 const START_MS = Date.parse('2026-11-24T12:00:10Z');
@@ -39,7 +37,7 @@ const failure = { code: 'storage.denied', message: 'Access is denied.' };
 let storage: MemoryStorage;
 let prod: SyntheticCluster;
 let reading: ClusterReading | undefined;
-const hostCache = new Map<string, Buffer>();
+let monitor: HostMonitor;
 
 async function createCluster(changes?: Parameters<SyntheticCluster['backUp']>[1]): Promise<void> {
   mock.timers.setTime(START_MS - 40 * 60 * MINUTE_MS);
@@ -53,7 +51,7 @@ async function createCluster(changes?: Parameters<SyntheticCluster['backUp']>[1]
   }
   await followFor(2);
   reading = undefined;
-  hostCache.clear();
+  monitor = new HostMonitor();
   expect(await listAgreedProblems()).toEqual([]);
 }
 
@@ -78,13 +76,8 @@ async function readAsApi(): Promise<readonly Problem[]> {
 async function listAgreedProblems(): Promise<readonly Problem[]> {
   mock.timers.tick(1000);
   const { cluster } = prod;
-  const cache: Cluster['store']['cache'] = {
-    get: (name) => Promise.resolve(hostCache.get(name)),
-    put: (name, parts) => Promise.resolve(void hostCache.set(name, Buffer.concat([parts].flat()))),
-    evict: (name) => Promise.resolve(void hostCache.delete(name)),
-  };
   const status = await readStatus(cluster);
-  const unit = await monitorCluster({ ...cluster, store: { ...cluster.store, cache } }, readStatus);
+  const unit = (await monitor.readStatus(cluster, { cluster: 'prod', now: new Date() })).problemList.problems;
   expect({ unit, api: await readAsApi() }).toEqual({ unit: status, api: status });
   return status;
 }
@@ -92,7 +85,7 @@ async function listAgreedProblems(): Promise<readonly Problem[]> {
 const backUp = (): Promise<void> => prod.backUp();
 const report = (fields: Record<string, unknown>) => () =>
   putReport(prod.cluster, { snapshot: prod.newestId, ...fields }, new Date());
-const acknowledge = ({ acknowledgement }: Problem) => storeAcknowledgements(prod.cluster, [acknowledgement!]);
+const acknowledge = ({ acknowledgement }: Problem) => confirmIncidents(prod.cluster, [acknowledgement!]);
 
 /** @returns whether the host has appended an entry */
 async function probeOn(host: string, found: Partial<HostProbe> = {}): Promise<boolean> {

@@ -23,8 +23,6 @@ import {
   isExtraBaseSnapshot,
   listClusterObjects,
   type Marker,
-  planForget,
-  readAcknowledgements,
   readDamagedDigests,
   readMassDeletions,
   type RoutineDeletions,
@@ -32,9 +30,11 @@ import {
   type UnreadableSnapshot,
   listMissingObjects,
   withReadMemo,
-  reviewHistory,
   readRetirementTime,
+  ignoreObjectError,
+  readSummaryAndEpoch,
 } from '@etcd-kloset/kloset';
+import { planForget, reviewHistory } from '@etcd-kloset/retention';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
 import { type LockEvidence, readLockEvidence } from './expiring-locks.ts';
 import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
@@ -85,6 +85,8 @@ export interface StoredEvidence extends LockEvidence {
   /** The size of all objects of the cluster. */
   readonly bytes: number;
   readonly dataLoss?: DataLoss | undefined;
+  /** Set if the newest snapshot was made with the key of an earlier epoch than the reader's: when that key is retired. */
+  readonly oldKeyRetiresAt?: string | undefined;
   readonly policy?: ProtectionPolicy | undefined;
   /** Since when the policy has limited the lag of continuous backup. */
   readonly followerExpectedSince?: string | undefined;
@@ -99,7 +101,7 @@ export interface StoredEvidence extends LockEvidence {
   readonly lastLoggedDeletion?: ReturnType<typeof toMassDeletionReport> | undefined;
   readonly operations?: Pick<
     ClusterEvidence,
-    'massDeletions' | 'acknowledged' | 'retentionStop' | 'policyViolations' | 'tampering' | 'hostFilesProblem'
+    'massDeletions' | 'acknowledged' | 'holds' | 'policyViolations' | 'tampering' | 'hostFilesProblem'
   >;
 }
 
@@ -109,6 +111,8 @@ export interface ReadOptions {
   readonly routineDeletions?: RoutineDeletions | undefined;
   /** Applies to a cluster without a stored policy. */
   readonly massDeletion?: MassDeletionPolicy | undefined;
+  /** The objects that have vanished or changed since a monitor's previous reading. */
+  readonly lostNames?: readonly string[] | undefined;
 }
 
 export function chooseMassDeletionPolicy(
@@ -155,7 +159,12 @@ export async function readStoredEvidence(
   );
   const newestSnapshot = intactSnapshots.at(-1);
   const journal = await listJournal(cluster, { includeHidden: true });
-  const { policy, layers, history } = await readPolicy(cluster, journal);
+  const { stored, incidents, confirmations } = await reviewHistory(cluster, {
+    listing,
+    journal,
+    chooseRoutine: (policy) => chooseMassDeletionPolicy(policy, options),
+  });
+  const { policy, layers, history } = stored;
   const deletionPolicy = chooseMassDeletionPolicy(policy, options);
   const { massDeletions, lastLoggedDeletion } = await readOpenMassDeletions(
     cluster,
@@ -190,23 +199,43 @@ export async function readStoredEvidence(
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
     readiness: await readReadiness(cluster, journal, now),
     lastLoggedDeletion,
+    oldKeyRetiresAt: newestSnapshot && (await readKeyRetirementTime(cluster, newestSnapshot.id)),
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
     ...(newestSnapshot &&
       (await readLockEvidence(cluster, listing, newestSnapshot.id, now, taskResults.locks?.body))),
     operations: {
-      retentionStop: await findAnomalyBlockingRetention(cluster, deletionPolicy),
-      policyViolations: (await reviewHistory(cluster, { listing })).violations.map(({ message }) => message),
+      holds: incidents
+        .filter(({ isViolation }) => !isViolation)
+        .map(({ id, kind, message, isSilenced, needsOwner }) => ({
+          id,
+          kind,
+          message,
+          isSilenced,
+          needsOwner,
+        })),
+      policyViolations: incidents.filter(({ isViolation }) => isViolation).map(({ message }) => message),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       massDeletions,
       tampering: await readTamperingEvidence(
         cluster,
-        { ...restorableEvidence, newest: newestSnapshot, unreadable, checkReport },
+        {
+          ...restorableEvidence,
+          newest: newestSnapshot,
+          unreadable,
+          checkReport,
+          lostNames: options.lostNames,
+        },
         now,
       ),
-      acknowledged:
-        hasChangeLog || massDeletions.length > 0 ? await readAcknowledgements(cluster) : undefined,
+      acknowledged: confirmations.flatMap((each) => each.incidents),
     },
   };
+}
+
+async function readKeyRetirementTime(cluster: Cluster, snapshot: string): Promise<string | undefined> {
+  if (cluster.ring.epochs.length === 1) return undefined;
+  const record = await ignoreObjectError(readSummaryAndEpoch(cluster, snapshot));
+  return cluster.ring.epochs.find(({ epoch }) => epoch > (record?.epoch ?? Infinity))?.created;
 }
 
 async function readOpenMassDeletions(
@@ -228,21 +257,6 @@ async function readOpenMassDeletions(
     massDeletions: [...recent, ...listUnloggedDeletions(losses, logged)],
     lastLoggedDeletion: recent.at(-1),
   };
-}
-
-/**
- * The anomaly that would stop `forget`. Until retention has run, frequent backups do not count as an anomaly, because
- * the usual backup interval is unknown.
- */
-async function findAnomalyBlockingRetention(
-  cluster: Cluster,
-  routineKeys: RoutineDeletions | undefined,
-): Promise<Failure | undefined> {
-  const { anomaly, history } = await planForget(cluster, {
-    rules: { last: -1 },
-    routineKeys,
-  });
-  return history.accepted !== undefined || anomaly?.code === 'retention.collapse' ? anomaly : undefined;
 }
 
 async function readChangeLogEvidence(

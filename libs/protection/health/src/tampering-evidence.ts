@@ -17,17 +17,19 @@ interface Signs {
   readonly incomplete?: readonly { readonly missing: readonly string[] }[];
   readonly unreadable?: readonly { readonly id: string }[];
   readonly checkReport?: Marker | undefined;
+  readonly lostNames?: readonly string[] | undefined;
 }
 
 /** @throws StorageError */
 export async function readTamperingEvidence(
   cluster: Cluster,
-  { newest, incomplete = [], unreadable = [], checkReport }: Signs,
+  { newest, incomplete = [], unreadable = [], checkReport, lostNames = [] }: Signs,
   now: Date,
 ): Promise<ClusterEvidence['tampering']> {
   if (cluster.store.storage.versions === undefined) return undefined;
   const journal = await listJournal(cluster, { includeHidden: true });
   const doubtedNames = [
+    ...lostNames,
     ...listTamperedNames(checkReport),
     ...incomplete.flatMap(({ missing }) => missing),
     ...unreadable.map(({ id }) => snapshotRecordName(cluster.id, id)),

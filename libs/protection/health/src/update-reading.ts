@@ -1,5 +1,6 @@
 /*
- * Keeps the result of `readStoredEvidence` current with three listings, for a monitor of many clusters.
+ * The one incremental reader, for the hosts and the API. It keeps the result of `readStoredEvidence` and the list of snapshots
+ * current with three listings.
  *
  * This file detects no problem. It only recognizes the changes that cannot open or close one: the next scheduled
  * snapshot and the next ordinary segments. After any other change, it reads the cluster again.
@@ -20,7 +21,6 @@ import {
   listWithinMemoryLimit,
   parseIdTime,
   parseObjectName,
-  readAcknowledgements,
   readSummaryAndEpoch,
   SKEW_MS,
   SMALL_FOLDER_OBJECTS,
@@ -28,6 +28,7 @@ import {
   type SnapshotSummary,
   withReadMemo,
   type JournalObject,
+  readConfirmations,
 } from '@etcd-kloset/kloset';
 import { type ObjectInfo } from '@etcd-kloset/storage';
 import { advanceChangeLog, type ChangeLogPosition, readChangeLogPosition } from './change-log-position.ts';
@@ -41,21 +42,26 @@ import {
   readStoredEvidence,
   type StoredEvidence,
 } from './stored-evidence.ts';
+import { addKeptSnapshot, type KeptSnapshots, readKeptSnapshots } from './kept-snapshots.ts';
+import { addRestores, readStoredResults, type StoredResult } from './stored-results.ts';
+import { chooseSentinels, hasLostSentinel, listLostRecords } from './unannounced-changes.ts';
 
 /** The evidence about a cluster, and what is needed to tell whether it still holds. */
 export interface ClusterReading {
   readonly stored: StoredEvidence;
+  readonly snapshots: KeptSnapshots;
+  /** Oldest first. It is empty without the option `resultsSince`. */
+  readonly results: readonly StoredResult[];
   /** When the whole cluster was last read. */
   readonly readAt: Date;
   /** When the evidence was last known to be current. */
   readonly checkedAt: Date;
-  /** The highest id of any snapshot record, even one that does not count. */
-  readonly lastRecordId: string | undefined;
   readonly epoch: number;
   readonly journal: { readonly since: Date; readonly digest: string };
   /** The watched objects: the newest snapshot records, or all objects of a small folder, whose changes the journal does not announce. */
   readonly folder: { readonly prefix: string; readonly after?: string | undefined; readonly digest: string };
   readonly reportsDigest: string;
+  readonly sentinels: readonly ObjectInfo[];
   readonly changeLog: ChangeLogPosition;
 }
 
@@ -69,12 +75,18 @@ const UNANNOUNCED_ENDS: readonly ProblemCode[] = [
   'etcd.mass-deletion',
   'store.tampered',
 ];
-/** A worker can die after it has stored a report or a damage note, but before it has announced that in the journal. */
-const REPORTS_LISTED_EVERY_MS = 30 * 60_000;
+/** How often the reports, the damage notes and the older records are listed. A worker can die before it announces a report. */
+const SWEEP_MS = 20 * 60_000;
 /** A snapshot that follows its parent sooner than this was probably taken by hand, to fix something. */
 const MIN_SCHEDULED_GAP_MS = 4 * 60_000;
 
 interface UpdateOptions extends ReadOptions {
+  /** Reads the whole cluster, whatever has changed. */
+  readonly readsAll?: boolean | undefined;
+  /** Set on the cluster's own hosts. */
+  readonly isHost?: boolean | undefined;
+  /** A complete reading includes the results that were stored from this time on. */
+  readonly resultsSince?: Date | undefined;
   /** Receives the journal, or at least its entries since the previous reading, so that the caller need not list it too. */
   readonly onJournalListed?: (journal: readonly JournalObject[]) => void;
 }
@@ -85,13 +97,24 @@ export async function updateReading(
   previous: ClusterReading | undefined,
   options: UpdateOptions,
 ): Promise<ClusterReading> {
-  const advanced =
-    previous?.epoch === cluster.ring.epoch ? await advance(cluster, previous, options) : undefined;
-  return advanced ?? readCompletely(withReadMemo(cluster), options);
+  const canAdvance = previous?.epoch === cluster.ring.epoch && options.readsAll !== true;
+  const advanced = canAdvance ? await advance(cluster, previous, options) : undefined;
+  if (advanced !== undefined) return advanced;
+  const handle = withReadMemo(cluster);
+  if (options.isHost === true) {
+    // A forged checkpoint must not mislead the alarms, and a host's cache already has what a checkpoint would supply.
+    handle.store.memo!.usesCheckpoints = false;
+    handle.store.memo!.readIndexedSummaries = undefined;
+  }
+  return readCompletely(handle, previous, options);
 }
 
 /** @param cluster lists each folder only once, so the positions and the evidence describe the same objects */
-async function readCompletely(cluster: Cluster, options: UpdateOptions): Promise<ClusterReading> {
+async function readCompletely(
+  cluster: Cluster,
+  previous: ClusterReading | undefined,
+  options: UpdateOptions,
+): Promise<ClusterReading> {
   const { now } = options;
   // The journal is listed first, because a change is announced there after it was stored.
   const entries = await listJournal(cluster);
@@ -104,7 +127,8 @@ async function readCompletely(cluster: Cluster, options: UpdateOptions): Promise
   const hasChangeLog =
     changeLog.objects.length > 0 ||
     (await listClustersWithChangeLog(cluster.store))?.has(cluster.id) === true;
-  const stored = await readStoredEvidence(cluster, hasChangeLog, options);
+  const lostNames = previous && (await listLostRecords(cluster, previous.snapshots));
+  const stored = await readStoredEvidence(cluster, hasChangeLog, { ...options, lostNames });
   await recordTampering(cluster, stored.operations?.tampering?.object, now);
   const recordPrefix = snapshotRecordName(cluster.id, '');
   const watched =
@@ -119,12 +143,15 @@ async function readCompletely(cluster: Cluster, options: UpdateOptions): Promise
     stored,
     readAt: now,
     checkedAt: now,
-    lastRecordId: objects
-      .findLast(({ name }) => parseObjectName(name).kind === 'snapshot')
-      ?.name.slice(recordPrefix.length),
+    snapshots: await readKeptSnapshots(cluster),
+    results:
+      options.resultsSince === undefined
+        ? []
+        : await readStoredResults(cluster, entries, options.resultsSince),
     epoch: cluster.ring.epoch,
     journal,
     reportsDigest: await digestReports(cluster),
+    sentinels: await chooseSentinels(cluster, stored.restorable?.id),
     folder: {
       ...watched,
       digest: digest(objects.filter(({ name }) => name.startsWith(prefix) && name > after)),
@@ -141,7 +168,7 @@ async function advance(
 ): Promise<ClusterReading | undefined> {
   const { now } = options;
   const { journal, folder } = previous;
-  let { stored, lastRecordId } = previous;
+  let { stored, snapshots } = previous;
   const evidence = toClusterEvidence(cluster.id, '', stored, { now: previous.checkedAt });
   const { problems } = listProblems({ clusters: [evidence], stores: [] }, { now });
   if (problems.some(({ code }) => UNANNOUNCED_ENDS.includes(code)) || stored.unreadable.length > 0)
@@ -151,12 +178,7 @@ async function advance(
   const entries = await listJournal(cluster, { since: journal.since });
   options.onJournalListed?.(entries);
   if (digestJournal(entries) !== journal.digest) return undefined;
-  // The hosts of `setup` take these samples themselves, and record a finding in the journal.
-  if (stored.policy?.managedBy !== 'setup' && (await sampleForTampering(cluster, previous.checkedAt, now)))
-    return undefined;
-  const areReportsDue =
-    Math.floor(+now / REPORTS_LISTED_EVERY_MS) !== Math.floor(+previous.checkedAt / REPORTS_LISTED_EVERY_MS);
-  if (areReportsDue && (await digestReports(cluster)) !== previous.reportsDigest) return undefined;
+  if (await hasUnannouncedChange(cluster, previous, options)) return undefined;
 
   const objects = await listObjects(cluster, folder);
   if (digest(objects) !== folder.digest) {
@@ -174,8 +196,9 @@ async function advance(
       restorable: summary,
       verifiedUpTo: summary.revision,
       retiredAt: undefined,
+      oldKeyRetiresAt: undefined,
     };
-    lastRecordId = id;
+    snapshots = addKeptSnapshot(snapshots, summary, objects.at(-1)!.modified);
   }
 
   const advanced = await advanceChangeLog(
@@ -185,19 +208,48 @@ async function advance(
     chooseMassDeletionPolicy(stored.policy, options),
   );
   if (advanced === undefined) return undefined;
-  if (problems.some(({ acknowledgement }) => acknowledgement !== undefined))
-    stored = {
-      ...stored,
-      operations: { ...stored.operations, acknowledged: await readAcknowledgements(cluster) },
-    };
+  // Release 0.4 acknowledges a problem outside the journal.
+  if (problems.some(({ acknowledgement }) => acknowledgement !== undefined)) {
+    const acknowledged = [
+      ...(stored.operations?.acknowledged ?? []),
+      ...(await readConfirmations(cluster, [])).flatMap(({ incidents }) => incidents),
+    ];
+    stored = { ...stored, operations: { ...stored.operations, acknowledged: [...new Set(acknowledged)] } };
+  }
   return {
     ...previous,
     stored: { ...stored, changeLog: advanced.state },
+    snapshots,
+    results:
+      options.resultsSince === undefined
+        ? []
+        : await addRestores(
+            cluster,
+            previous.results,
+            entries.filter(({ time }) => +time >= +previous.checkedAt - JOURNAL_TOLERANCE_MS),
+          ),
     checkedAt: now,
-    lastRecordId,
     folder: { ...folder, digest: digest(objects) },
     changeLog: advanced.position,
   };
+}
+
+async function hasUnannouncedChange(
+  cluster: Cluster,
+  previous: ClusterReading,
+  { now, isHost }: UpdateOptions,
+): Promise<boolean> {
+  const { checkedAt, stored, snapshots, sentinels } = previous;
+  const isSweepDue = Math.floor(+now / SWEEP_MS) !== Math.floor(+checkedAt / SWEEP_MS);
+  if (isSweepDue && (await digestReports(cluster)) !== previous.reportsDigest) return true;
+  // The hosts of `setup` look for tampering themselves, and record a finding in the journal.
+  if (stored.policy?.managedBy === 'setup' && isHost !== true) return false;
+  return (
+    (await sampleForTampering(cluster, checkedAt, now)) !== undefined ||
+    (isHost === true &&
+      ((await hasLostSentinel(cluster, sentinels)) ||
+        (isSweepDue && (await listLostRecords(cluster, snapshots)).length > 0)))
+  );
 }
 
 /** Whether a snapshot is verified, on time, and differs from the newest known one only in ordinary writes. */

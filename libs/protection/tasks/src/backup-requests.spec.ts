@@ -51,7 +51,12 @@ async function answerWith(work: () => Promise<string>): Promise<void> {
 describe('a backup request in the store', () => {
   it('is taken up by one host, and ends with its snapshot', async () => {
     const id = await storeBackupRequest(cluster, { reason: 'upgrade', ...EXTRA_BASE_LABELS }, 'ci');
-    expect(await findOpenBackupRequest(cluster)).toEqual({ id, actor: 'ci', labels: { reason: 'upgrade' } });
+    expect(await findOpenBackupRequest(cluster)).toEqual({
+      id,
+      actor: 'ci',
+      keepForMs: 604_800_000,
+      labels: { reason: 'upgrade' },
+    });
     expect(await readBackupAnswer(cluster, id)).toBe('waiting');
     await answerWith(async () => {
       expect(await findOpenBackupRequest(cluster)).toBeUndefined();

@@ -1,5 +1,5 @@
 /*
- * Requests a backup through the journal, for a cluster that backs itself up. A request holds only labels, so it cannot
+ * Requests a backup through the journal, for a cluster that backs itself up. A request holds only labels and a lifetime, so it cannot
  * choose files, endpoints or any other option of the backup.
  */
 import { KlosetError } from '@etcd-kloset/errors';
@@ -16,6 +16,7 @@ import {
   readSummary,
   snapshotRecordName,
   type SnapshotSummary,
+  DEFAULT_KEEP_FOR_MS,
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { toTaskFailure } from './task-results.ts';
@@ -38,7 +39,10 @@ const REPEAT_RUNNING_MS = 2 * 60_000;
 /** Some storages report whole seconds. */
 const TIMESTAMP_PRECISION_MS = 1000;
 
-const requestSchema = z.object({ labels: z.record(z.string().max(100), z.string().max(500)) });
+const requestSchema = z.object({
+  labels: z.record(z.string().max(100), z.string().max(500)),
+  keepForMs: z.number().nonnegative().optional(),
+});
 const answerSchema = z.object({
   request: z.string(),
   /** An answer with neither a snapshot nor a failure says that the backup is running. */
@@ -51,7 +55,7 @@ const answerSchema = z.object({
 type Labels = z.infer<typeof requestSchema>['labels'];
 type Answer = z.infer<typeof answerSchema>;
 
-const REQUEST: JournalEntryType<{ labels: Labels }> = { name: 'request', schema: requestSchema };
+const REQUEST: JournalEntryType<z.infer<typeof requestSchema>> = { name: 'request', schema: requestSchema };
 const ANSWER: JournalEntryType<Answer> = { name: 'answer', schema: answerSchema };
 
 /** The labels become part of a snapshot's record, which every listing of snapshots reads. */
@@ -63,11 +67,17 @@ export interface BackupRequest {
   readonly id: string;
   readonly actor: string;
   readonly labels: Labels;
+  readonly keepForMs: number;
 }
 
 /** @returns the request's id @throws StorageError */
-export function storeBackupRequest(cluster: Cluster, labels: Labels, actor?: string): Promise<string> {
-  return appendJournalEntry(cluster, REQUEST, { labels }, actor);
+export function storeBackupRequest(
+  cluster: Cluster,
+  labels: Labels,
+  actor?: string,
+  keepForMs?: number,
+): Promise<string> {
+  return appendJournalEntry(cluster, REQUEST, { labels, keepForMs }, actor);
 }
 
 /**
@@ -94,7 +104,12 @@ export async function findOpenBackupRequest(
   const labels = Object.entries(open.body.labels)
     .filter(([key, value]) => !isExtraBaseSnapshot({ labels: { [key]: value } }))
     .slice(0, MAX_LABELS);
-  return { id: open.id, actor: open.actor, labels: Object.fromEntries(labels) };
+  return {
+    id: open.id,
+    actor: open.actor,
+    labels: Object.fromEntries(labels),
+    keepForMs: open.body.keepForMs ?? DEFAULT_KEEP_FOR_MS,
+  };
 }
 
 /**
@@ -167,7 +182,7 @@ export async function readBackupAnswer(
       : `${host} began the requested backup, and then stopped answering.`,
     {
       advice:
-        "If the services should back this cluster up themselves, define it with its endpoints. Otherwise verify that etcd-kloset-status.timer runs on the cluster's hosts, or the API in its chart, and can write to the store. Releases up to 0.3 and backups by cron answer no requests.",
+        "If the services should back this cluster up themselves, define it with its endpoints. Otherwise verify that etcd-kloset-status.timer runs on the cluster's hosts, or the API in its chart, and can write to the store.  Backups by cron answer no requests.",
     },
   );
 }

@@ -1,4 +1,5 @@
-import { isAwaited, newTimestampedId } from '@etcd-kloset/kloset';
+import { newTimestampedId } from '@etcd-kloset/kloset';
+import { isAwaited } from '@etcd-kloset/retention';
 import { findDueCopyResult, type PendingCopy } from './due-copies.ts';
 
 const atHour = (hour: number): Date => new Date(Date.UTC(2026, 0, 1, hour));

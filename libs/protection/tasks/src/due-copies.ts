@@ -1,45 +1,13 @@
-/* Decides which snapshots the services replicate, and when they store the result. */
+/* Decides when the services store the result of replication. */
 import {
-  chooseSnapshotsToKeep,
-  isAwaited,
   DEFAULT_POLICY,
   parseIdTime,
-  rankCompleteSnapshot,
   type RetentionRules,
   type SnapshotSummary,
   type TaskResult,
 } from '@etcd-kloset/kloset';
+import { chooseSnapshotsToKeep, isAwaited } from '@etcd-kloset/retention';
 import { TASKS } from './task-table.ts';
-
-/**
- * The snapshots that a target lacks, and would keep if each had arrived on time. Replication copies these, and the
- * source's retention waits for them.
- *
- * @param rules the target's retention rules, or undefined if it keeps everything
- * @param findSummary a snapshot for which it returns undefined counts as verified
- */
-export function listDueCopies(
-  sourceIds: readonly string[],
-  targetIds: readonly string[],
-  rules: RetentionRules | undefined,
-  findSummary: (id: string) => Pick<SnapshotSummary, 'proof' | 'lastUnambiguousId'> | undefined,
-): Set<string> {
-  const copiedIds = new Set(targetIds);
-  const missingIds = sourceIds.filter((id) => !copiedIds.has(id));
-  if (rules === undefined) return new Set(missingIds);
-  const candidates = [...missingIds, ...targetIds].sort().map((id) => {
-    const time = parseIdTime(id);
-    return {
-      id,
-      time,
-      arrived: time,
-      retentionRank: rankCompleteSnapshot(findSummary(id) ?? { proof: 'proven' }),
-    };
-  });
-  const newest = [candidates.at(-1), candidates.findLast(({ retentionRank }) => retentionRank === 2)];
-  const kept = chooseSnapshotsToKeep(candidates, rules);
-  return new Set(missingIds.filter((id) => kept.has(id) || newest.some((each) => each?.id === id)));
-}
 
 /** A due copy, with the error of its job if that has failed. */
 export interface PendingCopy {

@@ -7,7 +7,7 @@ export {
 } from './backup-requests.ts';
 export { type Executor, type MaintenanceTask, readLastResult, readTaskSchedule } from './due-tasks.ts';
 export { findLastDueTime, listNextDueTimes } from './cron-times.ts';
-export { findDueCopyResult, listDueCopies, type PendingCopy } from './due-copies.ts';
+export { findDueCopyResult, type PendingCopy } from './due-copies.ts';
 export {
   findSufficientSnapshotId,
   GRACE_MS,

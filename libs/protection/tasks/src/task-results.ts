@@ -1,19 +1,16 @@
 /* Runs the tasks that store no report of their own, and stores their results. Commands and workers both use this. */
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
-  applyForgetPlan,
   type Cluster,
   clusterById,
-  extendLocks,
-  type ForgetPlan,
   type KeyRing,
-  prune,
   type RecordedTask,
   recordTaskResult,
   type Store,
   type TaskResult,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
+import { applyForgetPlan, extendLocks, type ForgetPlan, prune } from '@etcd-kloset/retention';
 import { TASKS } from './task-table.ts';
 
 type Warn = (sentence: string) => void;
@@ -53,7 +50,7 @@ export async function storeTaskResult(
 /** @returns the ids of the forgotten snapshots */
 export async function runRetentionTask(plan: ForgetPlan, warn: Warn, signal: AbortSignal): Promise<string[]> {
   const forgottenIds = await applyForgetPlan(plan, new Date(), signal);
-  await storeTaskResult(plan.cluster, 'retention', { failure: plan.anomaly }, warn);
+  await storeTaskResult(plan.cluster, 'retention', forgottenIds.length === 0 ? {} : { forgotten: forgottenIds }, warn);
   return forgottenIds;
 }
 

@@ -31,7 +31,7 @@ export const TASKS: Readonly<Record<TaskName, Task>> = {
     key: 'writer',
     intervalMs: ({ snapshotIntervalMs = HOUR_MS }) => snapshotIntervalMs,
     retryMs: 0,
-    command: ['backup', '--require-proof'],
+    command: ['backup', '--require-proof', '--scheduled'],
   },
   locks: {
     label: 'lock extension',

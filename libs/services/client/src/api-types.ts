@@ -408,8 +408,8 @@ export interface paths {
     get?: never;
     put?: never;
     /**
-     * Accept a cluster’s snapshots and resume retention
-     * @description Retention stops if most keys disappear or if far more snapshots arrive than are scheduled, so that bad snapshots cannot push out good ones. This confirms that the snapshots are legitimate.
+     * Accept a cluster’s snapshots and release the held ones
+     * @description If most keys disappear or another cluster uses the name, retention holds the earlier restore points. This confirms the incidents up to a snapshot, for the store and its replicas.
      *
      *     Needs the role `admin`.
      */
@@ -1247,8 +1247,10 @@ export interface paths {
     get?: never;
     put?: never;
     /**
-     * Get the key and the command for a new cluster that backs itself up
-     * @description Needs the role `admin`. Not for keys that are limited to some clusters.
+     * Get the key and the command for a cluster that backs itself up
+     * @description The cluster must be new, or its last backup must have used the key from before a rotation.
+     *
+     *     Needs the role `admin`. Not for keys that are limited to some clusters.
      */
     post: operations['createClusterKey'];
     delete?: never;
@@ -1477,6 +1479,8 @@ export interface components {
       next?: string;
     };
     BackupRequest: {
+      /** @description How long retention keeps the snapshot, within the limit of the cluster’s policy. Default: a week. */
+      keepForSeconds?: number;
       /** @description Labels to store with the snapshot. */
       labels?: {
         [key: string]: string;
@@ -1646,7 +1650,7 @@ export interface components {
     };
     ClusterAudit: {
       access: {
-        /** @description `download`, `read`, `restore`, `recover`, `policy`, `cluster` or `keys`. */
+        /** @description `download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`. */
         action: string;
         /** @description The user or API key, as the program that wrote the entry named it. */
         actor: string;
@@ -1728,6 +1732,8 @@ export interface components {
       to: string;
       /** @description The journal entries and snapshot records that are corrupt, forged, or need a newer key. */
       unreadable: number;
+      /** @description The stores with a copy that were unavailable. Access to them may be missing. */
+      unreadStores?: string[];
     };
     ClusterChange: {
       /** @description The only addresses that services connect to, advertised member URLs included: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`. Default: any address. */
@@ -1871,6 +1877,7 @@ export interface components {
           | 'etcd.v2-keys'
           | 'certificate.expiring'
           | 'lock.expiring'
+          | 'key.expiring'
           | 'host-files.missing'
           | 'schedule.too-slow'
           | 'retention.stopped'
@@ -1882,6 +1889,7 @@ export interface components {
           | 'thaw.failed'
           | 'channel.failing'
           | 'configuration.invalid'
+          | 'retention.held'
           | 'schedule.paused';
         message: string;
       }[];
@@ -1935,6 +1943,7 @@ export interface components {
           | 'etcd.v2-keys'
           | 'certificate.expiring'
           | 'lock.expiring'
+          | 'key.expiring'
           | 'host-files.missing'
           | 'schedule.too-slow'
           | 'retention.stopped'
@@ -1946,6 +1955,7 @@ export interface components {
           | 'thaw.failed'
           | 'channel.failing'
           | 'configuration.invalid'
+          | 'retention.held'
           | 'schedule.paused';
         message: string;
       }[];
@@ -5732,7 +5742,8 @@ export interface components {
         | 'accept-retention'
         | 'drill'
         | 'check'
-        | 'resume-schedule';
+        | 'resume-schedule'
+        | 'renew-key';
       cause: string;
       /** @description The id of the problem that explains this one. Notifications report only that problem. */
       causedBy?: string;
@@ -5780,6 +5791,7 @@ export interface components {
         | 'etcd.v2-keys'
         | 'certificate.expiring'
         | 'lock.expiring'
+        | 'key.expiring'
         | 'host-files.missing'
         | 'schedule.too-slow'
         | 'retention.stopped'
@@ -5791,6 +5803,7 @@ export interface components {
         | 'thaw.failed'
         | 'channel.failing'
         | 'configuration.invalid'
+        | 'retention.held'
         | 'schedule.paused';
       /** @description The command that restores the whole cluster to that state. */
       command?: string;
@@ -6220,7 +6233,7 @@ export interface components {
       keep: boolean;
       /** @enum {string} */
       proof: 'proven' | 'mismatch' | 'unproven';
-      /** @description Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `host-files`: it has the newest copy of the host files. `close-together`: it was taken sooner after another than the schedule explains. More reasons may be added. */
+      /** @description Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `host-files`: it has the newest copy of the host files. `requested`: its own lifetime has not ended. `held`: an incident has not been confirmed. More reasons may be added. */
       reasons: string[];
       revision: number;
       /**

@@ -28,4 +28,5 @@ export {
 } from './stores/last-runs.ts';
 export { type MaintenanceJob } from './stores/store-jobs.ts';
 export { massDeletionSchema } from './events/event-types.ts';
-export { readRecordedMassDeletion, recordMassDeletion } from './stores/last-runs.ts';
+export { listChangedClusters, reportChangedCluster } from './stores/changed-clusters.ts';
+export { recordMassDeletion } from './stores/last-runs.ts';

@@ -135,3 +135,4 @@ export {
   monitorWorker,
   startQueueWorker,
 } from './workers/queue-processor.ts';
+export { getKeepForMs } from './retention/backup-lifetime.ts';

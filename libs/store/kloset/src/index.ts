@@ -125,12 +125,8 @@ export {
   type ListAfterCommitOptions,
   listReusableObjects,
   protectFromPrune,
+  requireSnapshotSurvivesPrune,
 } from './pending-deletion/concurrent-prune.ts';
-export {
-  storeAcknowledgements,
-  buildNewClusterConfirmationToken,
-  readAcknowledgements,
-} from './cluster/acknowledgements.ts';
 export {
   createMonitoringRecordPoller,
   readMonitoringRecord,
@@ -154,6 +150,8 @@ export {
   requireIntactClusterConfigObject,
   type StoredDefinition,
   writeClusterDefinition,
+  listAccessibleClusterIds,
+  readClusterName,
 } from './cluster/cluster-config.ts';
 export {
   type Cluster,
@@ -211,7 +209,7 @@ export { SegmentWriter } from './change-log/segment-writer.ts';
 export { chooseAndConfirmRestorePoint, LEASE_LOOKBACK_MS } from './readers/confirm-restore-point.ts';
 export { withReadMemo } from './readers/reader-handles.ts';
 export { listForBackup, withNeededObjects } from './cluster/partial-listings.ts';
-export { monitorCluster } from './monitor/monitor-cluster.ts';
+
 export { announceChange } from './journal/change-notices.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
 export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-headers.ts';
@@ -228,7 +226,6 @@ export {
   type SegmentDescription,
 } from './change-log/segment-schema.ts';
 export {
-  findChangeLogRetentionStart,
   readSegmentOutlines,
   type SegmentOutline,
   SKEW_MS,
@@ -280,6 +277,7 @@ export {
   hasHostFiles,
   type HostFilePart,
   listHostFileParts,
+  selectSnapshotsForHostFiles,
 } from './snapshots/host-files.ts';
 export { cacheKeyList, readCachedKeyList, readChunkIndexSection } from './snapshots/key-list-cache.ts';
 export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
@@ -338,7 +336,7 @@ export {
   isLossOfMostKeys,
   findKeyLosses,
   type KeyLoss,
-} from './retention/key-losses.ts';
+} from './snapshots/key-losses.ts';
 export {
   isMissingOrCorrupt,
   applyReplacementsToMap,
@@ -397,6 +395,7 @@ export {
   type KeyRole,
   computeMac,
   needsOwnerError,
+  type EpochStart,
 } from './keys/key-ring.ts';
 export { addEpoch, createMasterBundle, type MasterBundle, createOwnerRing } from './keys/master-bundle.ts';
 export { parseRemovedKeyFileDigest, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
@@ -412,45 +411,42 @@ export {
   writeSecretFile,
 } from './keys/secret-file.ts';
 export {
-  extendLocks,
+  type ExtendedLocks,
+  type ExtendOptions,
+  lockNeededObjects,
+  type LockOptions,
   type LockSurvey,
   type CountedNames,
   requireLockSupport,
   requireRequestedLocksEnforced,
-  summarizeObjectLocks,
+  surveyLocks,
   testLockEnforcement,
 } from './locks/object-locks.ts';
-export { KEEP_CHANGE_LOG_MS } from './prune/prune-change-log.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
-export { withMarkersBufferedIfFull } from './markers/deferred-markers.ts';
+export { withMarkersBufferedIfFull, isStoreFull } from './markers/deferred-markers.ts';
 export { withSharedChangeLogReads } from './prune/shared-change-log.ts';
-export { prune } from './prune/prune.ts';
 export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';
 export { type RecordedLoss, type RepairPlan, type RepairStep } from './repair/repair-types.ts';
 export { repair } from './repair/repair.ts';
-export {
-  chooseSnapshotsToKeep,
-  rankCompleteSnapshot,
-  type KeepReason,
-} from './retention/choose-snapshots-to-keep.ts';
-export { acceptSnapshotAnomalies, applyForgetPlan, type ForgetPlan, planForget } from './retention/forget.ts';
-export {
-  findUncopiedPins,
-  forgetSnapshot,
-  pinSnapshot,
-  requireForgettable,
-  unforget,
-} from './retention/pin-or-forget-one.ts';
 export { usesObjectLocks } from './locks/lock-schedule.ts';
 export { replaceObject } from './store/replace-object.ts';
-export { unpinSnapshot } from './markers/record-decisions.ts';
+export {
+  unpinSnapshot,
+  recordForgetting,
+  recordPin,
+  recordUndoOfForgetting,
+} from './markers/record-decisions.ts';
+export { type RetentionRules, PERIODS, type Period } from './policy/policy-settings.ts';
 export {
   keepsNothing,
   validateRetentionRules,
-  type RetentionRules,
   formatRetentionRules,
   mergeRulesKeepingMost,
+  type PeriodKeys,
+  createPeriodClassifier,
+  keepsAtLeastAsMuch,
+  subtractDuration,
 } from './policy/retention-rules.ts';
 export {
   EXTRA_BASE_FULL_EVERY_MS,
@@ -460,36 +456,38 @@ export {
   estimateReplayCost,
   MIN_REPLAY_LIMIT_BYTES,
 } from './change-log/replay-limit.ts';
-export { type RetentionAnomaly } from './retention/anomalies.ts';
-export { KEY_NAMES, VIOLATION_ADVICE } from './retention/violations.ts';
-export { applySettlement, planSettlement, type Settlement } from './retention/settle-violations.ts';
-export { type HistoryReview, reviewHistory } from './retention/review-history.ts';
-export {
-  AGREEMENT_ENTRY,
-  OVERRIDE_ENTRY,
-  recordPolicyOverride,
-  readRejectedSnapshotIds,
-} from './policy/overrides.ts';
-export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './retention/preview-policy.ts';
-export { recordPolicy } from './policy/record-policy.ts';
+export { recordPolicy, signPolicyAgain, recordStoreRules } from './policy/record-policy.ts';
 export {
   readPolicy,
   type StoredPolicy,
   getDeletionPolicy,
   listJournalForPolicy,
+  foldLayers,
+  resolveLayers,
+  withStoreRules,
 } from './policy/read-policy.ts';
-export { ensurePruneFence } from './journal/prune-fence.ts';
+export {
+  ensurePruneFence,
+  listWitnessedPolicyIds,
+  putPolicyWitness,
+  selectWitnessedPolicyIds,
+  tolerateDeniedJournal,
+} from './journal/prune-fence.ts';
 export {
   describePolicy,
   formatPolicyChanges,
   listPolicyChanges,
   strengthenPolicy,
+  type PolicyChange,
+  formatPolicyDuration,
 } from './policy/compare-policies.ts';
 export {
   DEFAULT_POLICY,
   DEFAULT_SETUP_POLICY,
   type ProtectionPolicy,
   withRoutineDeletions,
+  DEFAULT_MAX_KEEP_FOR_MS,
+  DEFAULT_KEEP_FOR_MS,
 } from './policy/protection-policy.ts';
 export {
   DEFAULT_MASS_DELETION_THRESHOLDS,
@@ -535,6 +533,7 @@ export {
   readJournalEntries,
   isPostdated,
   readEncryptedJournalEntry,
+  type JournalEntries,
 } from './journal/journal.ts';
 export {
   findExpiredEntries,
@@ -552,6 +551,30 @@ export {
   recordTampering,
   sampleForTampering,
 } from './tampering/watch-for-tampering.ts';
-export { isAwaited } from './retention/awaited-copies.ts';
 export { listIds } from './store/list-ids.ts';
-export { readSnapshotDecisions } from './markers/snapshot-decisions.ts';
+export {
+  readSnapshotDecisions,
+  type SnapshotDecisions,
+  isAboutPin,
+  parsePinExpiry,
+  DECISION_ENTRY,
+  PIN_ENTRY,
+} from './markers/snapshot-decisions.ts';
+export { type PruneOptions, type PruneReport, pruneStore } from './prune/prune.ts';
+export { type DecidePrune, type NeededChangeLog } from './prune/prune-decision.ts';
+export { type DecideLocks } from './locks/plan-cluster-locks.ts';
+export { readSnapshotHistory, type SnapshotHistory } from './snapshots/snapshot-history.ts';
+export {
+  buildNewClusterIncidentId,
+  type Confirmation,
+  CONFIRMATION_ENTRY,
+  confirmIncidents,
+  readConfirmations,
+  AGREEMENT_ENTRY,
+  readRejectedSnapshotIds,
+} from './journal/confirmations.ts';
+export { type ReadSummary, withSummaryCache } from './snapshots/summary-cache.ts';
+export { applyPolicyLock, describeLongerLock, getPolicyLock } from './locks/policy-lock.ts';
+export { readCopyTimes, withCopyTimes } from './key-management/copy-times.ts';
+export { listDeletedClusters } from './cluster/deleted-clusters.ts';
+export { isSameVersion } from './store/listing-mirror.ts';

@@ -1,13 +1,7 @@
 /* Selects the part of a change log that a copy transfers. */
-import {
-  findChangeLogRetentionStart,
-  isBackdatedId,
-  KEEP_CHANGE_LOG_MS,
-  type ListedSegment,
-  parseIdTime,
-  SKEW_MS,
-} from '@etcd-kloset/kloset';
+import { isBackdatedId, type ListedSegment, parseIdTime, SKEW_MS } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
+import { findChangeLogStartByIds } from '@etcd-kloset/retention';
 
 type DatedSegment = Pick<ListedSegment, 'id' | 'modified'>;
 
@@ -40,15 +34,12 @@ export async function createCopyFilter(
   target: Storage,
   snapshots: readonly string[],
   inTarget: readonly DatedSegment[],
-  recoveryWindowMs = KEEP_CHANGE_LOG_MS,
+  recoveryWindowMs?: number,
 ): Promise<(segment: DatedSegment) => boolean> {
   const nowMs = +(await target.now());
   if (inTarget.every(({ modified }) => nowMs - +modified < FIRST_COPY_MS)) return () => true;
   const oldestMs = inTarget.reduce((oldest, { id }) => Math.min(oldest, +parseIdTime(id)), Infinity);
-  const retentionStartMs = findChangeLogRetentionStart(
-    listSnapshotTimes(snapshots),
-    nowMs - recoveryWindowMs,
-  );
+  const retentionStartMs = findChangeLogStartByIds(snapshots, new Date(nowMs), recoveryWindowMs);
   return ({ id, modified }) => +parseIdTime(id) >= oldestMs || +modified > retentionStartMs;
 }
 

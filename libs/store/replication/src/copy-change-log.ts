@@ -22,6 +22,8 @@ import {
   parseObjectName,
   readEpochStartTimes,
   wouldBeIgnoredForRevokedKey,
+  type EpochStart,
+  readCopyTimes,
 } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { createCopyFilter, findChangeLogCopyStart } from './change-log-range.ts';
@@ -77,7 +79,8 @@ export async function copyChangeLog(
   const objectsWithRevokedKey: ListedSegment[] = [];
   const corruptSegments: ListedSegment[] = [];
   let neededObjects: readonly ListedSegment[] = [];
-  let keyEpochStarts: Awaited<ReturnType<typeof readKeyEpochStarts>> = [];
+  let keyEpochStarts: readonly EpochStart[] = [];
+  let sourceEpochs: readonly EpochStart[] = [];
   // Bypass the cache, because this process will not read the copied objects again.
   const sourceCluster = { store: { ...abortableStore(from, signal), cache: undefined }, id: cluster };
   const targetCluster = { store: abortableStore(to, signal), id: cluster };
@@ -93,7 +96,9 @@ export async function copyChangeLog(
         keyEpochStarts.length === 0 ? undefined : new Date(+(await to.storage.now()) + UPLOAD_ALLOWANCE_MS);
       if (
         expectedArrivalTime !== undefined &&
-        wouldBeIgnoredForRevokedKey(id, bytes!, keyEpochStarts, expectedArrivalTime)
+        (wouldBeIgnoredForRevokedKey(id, bytes!, keyEpochStarts, expectedArrivalTime) ||
+          // A copy must not make an object valid that the source ignores.
+          wouldBeIgnoredForRevokedKey(id, bytes!, sourceEpochs, object.modified))
       )
         return void objectsWithRevokedKey.push(object);
       if (!dryRun) await putObject(targetCluster.store, changeLogObjectName(cluster, id), bytes!);
@@ -121,7 +126,10 @@ export async function copyChangeLog(
     neededObjects = neededObjects.filter(await createCopyFilter(to.storage, snapshots, targetSegments));
     const idsInTarget = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
     const missingObjects = neededObjects.filter(({ id }) => !idsInTarget.has(id));
-    if (missingObjects.length > 0) keyEpochStarts = await readKeyEpochStarts(sourceCluster.store);
+    if (missingObjects.length > 0) {
+      const epochs = await readKeyEpochStarts(sourceCluster.store);
+      [keyEpochStarts, sourceEpochs] = [await readCopyTimes(to, epochs), await readCopyTimes(from, epochs)];
+    }
     await forEachConcurrently(
       missingObjects.filter(({ id }) => isMergedObjectId(id)),
       LIMITS,

@@ -4,13 +4,10 @@ import {
   DEFAULT_POLICY,
   journalPrefix,
   listJournal,
-  forgetSnapshot,
   listClusterObjects,
-  pinSnapshot,
   readSnapshotDecisions,
   unpinSnapshot,
   planRepair,
-  prune,
   readPolicy,
   recordPolicy,
   recordTaskResult,
@@ -21,6 +18,7 @@ import {
   makeTestStore,
   putSnapshotWithRandomChunks,
 } from '@etcd-kloset/snapshot-io/testing';
+import { forgetSnapshot, pinSnapshot, prune } from '@etcd-kloset/retention';
 import { copyJournal, copyPolicyToOtherKeys } from './copy-journal.ts';
 import { copySnapshot } from './copy-snapshot.ts';
 import { type CopiedStores, makeCopiedStores } from './spec-support/copied-stores.ts';

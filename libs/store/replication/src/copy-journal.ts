@@ -19,6 +19,8 @@ import {
   readPolicy,
   recordPolicy,
   type Store,
+  listWitnessedPolicyIds,
+  putPolicyWitness,
 } from '@etcd-kloset/kloset';
 import { abortableStore } from '@etcd-kloset/snapshot-io';
 import { forEachConcurrently } from '@etcd-kloset/timing';
@@ -55,6 +57,8 @@ export async function copyJournal(
   await forEachConcurrently(missing, { atOnce: 8 }, ({ id }) =>
     copy('journal entry', journalPrefix(clusterId) + id, () => readEncryptedJournalEntry(source, id)),
   );
+  for (const id of missing.some(isDecisionEntry) ? await listWitnessedPolicyIds(source) : [])
+    if (missing.some((each) => each.id === id)) await putPolicyWitness(target, id);
   // The markers follow the entries, because an entry may have reversed a locked marker.
   for (const name of await listMissingPinMarkers(source, target))
     await copy('pin', name, () =>

@@ -46,7 +46,7 @@ export async function reencryptChangeLog(
   { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
-  const { policy } = await readPolicy(from);
+
   const minIdTimeMs = findChangeLogCopyStart(snapshots);
   if (minIdTimeMs === undefined) return totals;
   const [sourceCluster, targetCluster] = [abortableCluster(from, signal), abortableCluster(to, signal)];
@@ -60,7 +60,7 @@ export async function reencryptChangeLog(
       to.store.storage,
       snapshots,
       targetSegments,
-      policy?.recoveryWindowMs,
+      (await readPolicy(from)).policy?.recoveryWindowMs,
     );
     const segmentIdsInTarget = new Set(targetSegments.map(({ id }) => id));
     const segmentsWithCorruptRows: StoredSegment[] = [];

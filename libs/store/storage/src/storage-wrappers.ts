@@ -128,9 +128,12 @@ function interceptColdStorageRequests(cold: ColdObjects, intercept: Interceptor)
   };
 }
 
-function interceptLockRequests({ requestedTerms }: ObjectLock, intercept: Interceptor): ObjectLock {
+function interceptLockRequests(lock: ObjectLock, intercept: Interceptor): ObjectLock {
   return {
-    requestedTerms,
+    get requestedTerms() {
+      return lock.requestedTerms;
+    },
+    requestTerms: (terms) => lock.requestTerms(terms),
     verifyEnforcement: (options = {}) =>
       intercept('lock', options, (targetStorage, requestOptions) =>
         targetStorage.lock!.verifyEnforcement(requestOptions),

@@ -169,6 +169,8 @@ export interface ObjectLock {
    * The lock that the store address sets on each new object, or undefined to rely on the bucket's default.
    */
   readonly requestedTerms: LockTerms | undefined;
+  /** Locks the following new objects with these terms instead. */
+  requestTerms(terms: LockTerms): void;
   /**
    * Reads the bucket's lock configuration and tests it: a briefly locked test object must be impossible to
    * delete.

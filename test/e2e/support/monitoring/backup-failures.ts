@@ -1,5 +1,5 @@
 /* The rows of the table of failures that concern the snapshots and the change log of a cluster. */
-import { cp, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, readFile, rm, utimes, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { hasLiveFollower } from '@etcd-kloset/jobs/internal';
 import { clockAheadEnvironment } from '../clock-ahead.ts';
@@ -201,7 +201,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     },
   },
   {
-    title: 'most keys vanish between two snapshots, so that retention waits for acceptance',
+    title: 'most keys vanish between two snapshots, and one confirmation settles that',
     code: 'etcd.mass-deletion',
     async prepare(site) {
       site.configureStore({ retention: { keepLast: 1 } });
@@ -215,12 +215,46 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     async cause(site) {
       await site.client.delete('/many/', '/many0');
       await site.client.compact(await site.client.put('/k/0', 'second'), true);
-      const snapshot = await site.backUp();
+      await site.backUp();
       await site.call('POST', '/v1/stores/main/maintenance/prune');
-      repairs.set(site, () => site.call('POST', '/v1/clusters/prod/retention/accept', { snapshot }));
     },
     remedy: (site) => site.call('POST', '/v1/clusters/prod/acknowledgements'),
-    followUp: { code: 'retention.stopped', remedy: (site) => repairs.get(site)!() },
+  },
+  {
+    title: 'a snapshot is dated in the future',
+    code: 'retention.stopped',
+    async cause(site) {
+      const id = await site.backUp();
+      const past = new Date(site.clock.now() - HOUR_MS);
+      await utimes(
+        site.listObjects('snapshots').find((file) => file.endsWith(id))!,
+        past,
+        past,
+      );
+      await site.backUp();
+    },
+    remedy: (site) => site.command(['forget', '--cluster', 'prod', '--keep-last', '9', '--accept']),
+  },
+  {
+    title: 'a cluster that backs itself up still uses the key from before a rotation',
+    code: 'key.expiring',
+    async prepare(site) {
+      const { writerKeyFile } = site.store;
+      site.configure((configuration) => (configuration.clusters = {}));
+      await site.backUp();
+      await site.command(['policy', 'set', '--cluster', 'prod', '--max-age', '2h', '--yes']);
+      await site.command(['keys', 'rotate', '--overlap', '7d']);
+      await rm(writerKeyFile);
+      await site.command(['keys', 'writer', '--output', writerKeyFile]);
+    },
+    async remedy(site) {
+      const keyFile = path.join(site.folder, 'renewed.key');
+      const { key } = await site.call<{ key: string }>('POST', '/v1/stores/main/cluster-keys', {
+        cluster: 'prod',
+      });
+      await writeFile(keyFile, key, { mode: 0o600 });
+      await site.backUp('--key-file', keyFile);
+    },
   },
   {
     title: 'a drill fails',

@@ -101,10 +101,10 @@ function seenByHosts(
   };
 }
 
-/** A writer key can declare a new cluster, so that alone must not let retention remove the snapshots that have the lost keys. */
-const ACCEPTING_THE_LOSS: NonNullable<FailureRow['followUp']> = {
-  code: 'retention.stopped',
-  remedy: (site) => site.command(['forget', '--cluster', 'prod', '--keep-last', '9', '--accept']),
+/** The API has only a writer key, whose confirmation releases nothing. */
+const RELEASING_THE_HOLD: NonNullable<FailureRow['followUp']> = {
+  code: 'retention.held',
+  remedy: (site) => site.command(['policy', 'agree', '--cluster', 'prod', '--yes']),
 };
 
 const THREE_MEMBERS = () => ({ etcd: { members: 3 } });
@@ -185,7 +185,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     },
     says: /etcd-kloset recover \S+ --store \S+ --cluster prod --time now/,
     remedy: (site) => site.call('POST', '/v1/clusters/prod/backups', { newCluster: true }),
-    followUp: ACCEPTING_THE_LOSS,
+    followUp: RELEASING_THE_HOLD,
   },
   {
     title: 'another etcd is backed up under the name',
@@ -196,7 +196,6 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await site.backUp();
     },
     remedy: (site) => site.backUp('--new-cluster'),
-    followUp: ACCEPTING_THE_LOSS,
   },
   {
     title: "a small namespace is deleted under a tenant's prefix, after leases have expired",

@@ -66,6 +66,16 @@ const jobPage = buildPageSchema('JobPage', jobSchema);
 const backupRequestSchema = z
   .strictObject({
     labels: labelsSchema.optional().meta({ description: 'Labels to store with the snapshot.' }),
+    keepForSeconds: z
+      .number()
+      .int()
+      .min(0)
+      .max(36_500 * 86_400)
+      .optional()
+      .meta({
+        description:
+          'How long retention keeps the snapshot, within the limit of the cluster’s policy. Default: a week.',
+      }),
     newCluster: z.boolean().optional().meta({
       description:
         'Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role.',
@@ -94,6 +104,7 @@ export const requestBackup = defineRoute({
   description:
     'The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response.',
   role: 'requester',
+  audit: { exempt: 'The snapshot and the event `backup.requested` record it.' },
   params: clusterParams,
   headers: z.object({
     'idempotency-key': z
@@ -168,6 +179,7 @@ export const cancelJob = defineRoute({
   summary: 'Cancel a backup',
   description: 'The workers stop within seconds, and the job’s state becomes `cancelled`.',
   role: 'operator',
+  audit: [{ action: 'task', detail: 'cancelled a backup' }],
   params: jobParams,
   answers: { 202: { description: 'Cancellation was requested.', schema: jobSchema } },
   problems: ['job.not-found', 'job.finished', 'redis.unreachable', 'redis.full'],
@@ -180,6 +192,7 @@ export const retryJob = defineRoute({
   summary: 'Repeat a backup that failed or was cancelled',
   description: 'Queues a new backup whose `retryOf` names this job.',
   role: 'operator',
+  audit: { exempt: 'The snapshot and the event `backup.requested` record it.' },
   params: jobParams,
   answers: {
     202: {

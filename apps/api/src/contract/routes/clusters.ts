@@ -330,6 +330,7 @@ export const createCluster = defineRoute({
   description:
     'The definition is encrypted and written to the cluster’s store before the response is sent. Send certificates and passwords in `credentials`, or name files in the secrets folder. An API key that is limited to some clusters can register only clusters that it would see.',
   role: 'admin',
+  audit: [{ action: 'cluster', detail: 'registered' }],
   body: { schema: newClusterSchema, example: { name: 'prod-1', ...example } },
   answers: {
     201: { description: 'The registered cluster.', schema: clusterSchema, headers: { ...location, ...etag } },
@@ -362,6 +363,7 @@ export const putCluster = defineRoute({
   summary: 'Register a cluster, or replace its definition',
   description: 'For `attachments`, the body may be 2 MiB larger than `api.bodyLimit`.',
   role: 'admin',
+  audit: [{ action: 'cluster', detail: 'changed' }],
   params: clusterParams,
   headers: z.object({ 'if-match': ifMatch, 'if-none-match': ifNoneMatch }),
   body: { schema: clusterChangeSchema, example, extraBytes: 2 * MAX_ATTACHMENT_BYTES },
@@ -392,6 +394,7 @@ export const patchCluster = defineRoute({
   tag,
   summary: 'Change some fields of a cluster',
   role: 'admin',
+  audit: [{ action: 'cluster', detail: 'changed' }],
   params: clusterParams,
   headers: z.object({ 'if-match': ifMatch }),
   body: {
@@ -411,6 +414,7 @@ export const deleteCluster = defineRoute({
   description:
     'This removes its definition and ends its alerts. Its backups stay in the store, and can be listed and restored. If the cluster is backed up again, it is listed again.',
   role: 'admin',
+  audit: [{ action: 'cluster', detail: 'removed' }],
   params: clusterParams,
   headers: z.object({ 'if-match': ifMatch }),
   answers: { 204: { description: 'The cluster was retired.' } },
@@ -430,6 +434,7 @@ export const probeCluster = defineRoute({
   summary: 'Test the connection to a cluster and its members',
   description: 'An unreachable cluster also returns 200: `reachable` is false, and `error` gives the reason.',
   role: 'operator',
+  audit: { exempt: 'It changes nothing, and reveals no keys.' },
   params: clusterParams,
   answers: { 200: { description: 'The status of the members.', schema: probeSchema } },
   problems: ['cluster.unknown', 'redis.unreachable'],
@@ -443,6 +448,7 @@ export const testConnection = defineRoute({
   description:
     'Connects as a backup would, and stores nothing. A failed connection is a result too: `diagnosis` says what is wrong, and in which field.',
   role: 'admin',
+  audit: { exempt: 'It changes nothing, and reveals no keys.' },
   body: { schema: connectionTestSchema, example },
   answers: { 200: { description: 'The result of the test.', schema: probeSchema } },
   problems: [

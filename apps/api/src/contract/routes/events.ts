@@ -130,6 +130,7 @@ export const listWebhooks = defineRoute({
   tag,
   summary: 'The webhooks and notification channels of the configuration, without their secrets',
   role: 'admin',
+  audit: { exempt: 'It reveals no keys.' },
   unlimited: true,
   query: z.strictObject(pageQuery),
   answers: {
@@ -149,6 +150,7 @@ export const testWebhook = defineRoute({
   description:
     'Makes one attempt and waits for its result. If the receiver fails, `delivered` is false and `error` says why.',
   role: 'admin',
+  audit: [{ action: 'task', detail: 'tested a webhook' }],
   unlimited: true,
   params: z.object({
     webhook: z.string().min(1).max(64).meta({ description: 'The name of the webhook in the configuration.' }),
@@ -163,6 +165,7 @@ export const listDeadLetters = defineRoute({
   tag,
   summary: 'List events that could not be delivered, newest first',
   role: 'admin',
+  audit: { exempt: 'It reveals no keys.' },
   unlimited: true,
   query: z.strictObject(pageQuery),
   answers: { 200: { description: 'One page of dead letters.', schema: deadLetterPage } },
@@ -175,6 +178,7 @@ export const retryDeadLetter = defineRoute({
   tag,
   summary: 'Deliver a dead letter again',
   role: 'admin',
+  audit: [{ action: 'task', detail: 'retried the delivery of an event' }],
   unlimited: true,
   params: z.object({
     letter: z.string().min(1).max(200).meta({ description: 'The id of the dead letter.' }),

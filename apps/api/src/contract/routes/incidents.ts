@@ -16,7 +16,7 @@ import {
   time,
   snapshotParams,
 } from '../common.ts';
-import { defineRoute } from '../route.ts';
+import { defineRoute, READS_KEYS } from '../route.ts';
 import { massDeletionSchema } from '@etcd-kloset/jobs/internal';
 
 const tag = 'Incidents';
@@ -114,6 +114,7 @@ export const buildRestoreManifest = defineRoute({
   description:
     'Every selected key appears in either `included` or `leftOut`. The request changes nothing, and is audited by a `values.read` event. The objects may have 32 MiB in total.',
   role: 'reader',
+  audit: READS_KEYS,
   params: clusterParams,
   body: {
     schema: manifestRequestSchema,
@@ -271,6 +272,7 @@ export const searchDeleted = defineRoute({
   description:
     'No values are read. Without continuous backup, the result has only the deletions that etcd had not compacted when a snapshot was taken.',
   role: 'reader',
+  audit: READS_KEYS,
   params: clusterParams,
   query: z.strictObject({
     store: snapshotScope.store,

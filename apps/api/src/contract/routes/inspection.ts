@@ -18,7 +18,7 @@ import {
   time,
   snapshotScope,
 } from '../common.ts';
-import { defineRoute } from '../route.ts';
+import { defineRoute, READS_KEYS } from '../route.ts';
 
 const keyFields = {
   key: z.string().optional(),
@@ -229,6 +229,7 @@ export const listSnapshotLevels = defineRoute({
   summary: 'List the keys directly under a prefix, like a directory',
   description: 'No values are read. The API needs the store’s owner key.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({
     ...pageQuery,
@@ -262,6 +263,7 @@ export const listKeyVersions = defineRoute({
   summary: 'List the versions of a key within one snapshot',
   description: 'No values are read. Use `/value` with `revision` to read a version.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({ ...pageQuery, cursor, ...snapshotScope, ...oneKey }),
   answers: { 200: { description: 'One page of versions.', schema: versionsPage } },
@@ -276,6 +278,7 @@ export const readKeyHistory = defineRoute({
   description:
     'Covers older and newer snapshots in the same store. With continuous backup it also includes versions that were written and compacted between two snapshots. To read a version, use `/value` with its `snapshot` and `revision`.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
@@ -297,6 +300,7 @@ export const readKeyValue = defineRoute({
   description:
     'A Kubernetes object is decoded, and decrypted with the EncryptionConfiguration that is attached to the snapshot. Each read emits the audit event `values.read`.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
@@ -321,6 +325,7 @@ export const readManifest = defineRoute({
   description:
     'Server-set fields are removed. So are `ownerReferences`, because Kubernetes deletes an object whose owner no longer exists. Comments at the top list what was removed. A Secret needs `showSecrets=true`.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({ ...snapshotScope, ...oneKey, revision: atRevision, time: atTime, showSecrets }),
   answers: { 200: { description: 'The manifest.', type: 'application/yaml', headers: restorePointHeaders } },
@@ -335,6 +340,7 @@ export const readManifests = defineRoute({
   description:
     'The objects can be from any namespace. Each is prepared as in `/manifest`, and they are ordered so that they can be applied. Comments list what was omitted, such as Secrets without `showSecrets=true`. For more than 32 MiB, use `/export`.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
@@ -361,6 +367,7 @@ export const exportObjects = defineRoute({
   description:
     'Returns a tar archive with one YAML file per object, prepared as in `/manifest` and arranged by namespace and kind in an order that can be applied. Other keys are exported as raw values. `NOTES.txt` lists omissions and warnings. Secrets need `showSecrets=true`. After an error the connection is closed, and `tar` reports a truncated archive.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
@@ -392,6 +399,7 @@ export const diffSnapshots = defineRoute({
   description:
     'Returns JSON Lines, sorted by key. Each line has `change` (`added`, `removed` or `changed`), the key, its Kubernetes name, and the values `before` and `after` in the format of `/value`. The last line has `change: null` and the number of changes in `differ`. Without that line the response is incomplete. Within one response, identical secret values get the same mask.',
   role: 'reader',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,

@@ -149,6 +149,7 @@ export const runMaintenance = defineRoute({
   description:
     'The `store-keeper` service does the work. A task that is already queued or running is not queued again.',
   role: 'admin',
+  audit: [{ action: 'task', detail: 'requested maintenance' }],
   unlimited: true,
   params: z.object({ store, task: z.enum(STORE_TASKS) }),
   answers: { 202: { description: 'The task is queued or running.', schema: maintenanceSchema } },
@@ -163,6 +164,7 @@ export const drillCluster = defineRoute({
   description:
     'A `drill-worker` restores the snapshot, starts a local etcd on it, and verifies its contents. It then emits `drill.passed` or `drill.failed` and updates the cluster’s `status.drill`. A drill of a restore point only emits the event, which includes the `revision`.',
   role: 'operator',
+  audit: [{ action: 'task', detail: 'requested a drill' }],
   params: clusterParams,
   query: z.strictObject({
     store: store.optional().meta({ description: 'Default: the cluster’s own store.' }),

@@ -88,6 +88,7 @@ export const acknowledgeProblem = defineRoute({
   tag,
   summary: 'Acknowledge a mass deletion, which closes the problem',
   role: 'operator',
+  audit: { exempt: 'The confirmation entry names the caller.' },
   params: clusterParams,
   body: {
     schema: z
@@ -133,6 +134,7 @@ export const reportProblems = defineRoute({
   description:
     'A problem that the new report omits is resolved. A report that is not renewed expires after a week.',
   role: 'operator',
+  audit: { exempt: 'The controller repeats it every minute, and its problems are recorded as incidents.' },
   params: z.object({
     source: z
       .string()

@@ -103,6 +103,7 @@ export const readRestorePlan = defineRoute({
   summary: 'Plan a restore, and check that its restore point can be downloaded',
   description: `The API needs the store’s owner key. ${UNREGISTERED}`,
   role: 'operator',
+  audit: { exempt: 'It reveals no keys.' },
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
@@ -140,6 +141,7 @@ export const createTicket = defineRoute({
   summary: 'Issue a ticket for downloading one restore point without an API key',
   description: `The ticket is valid for ${TICKET_LIFETIME_MINUTES} minutes, and is recorded in the audit event \`ticket.issued\`. ${UNREGISTERED}`,
   role: 'operator',
+  audit: [{ action: 'ticket', detail: 'download ticket' }],
   params: snapshotParams,
   body: {
     schema: z
@@ -174,6 +176,10 @@ export const downloadWithTicket = defineRoute({
   summary: 'Download the restore point that a ticket names',
   description: 'The file is the same as that of `/v1/snapshots/{snapshot}/download`.',
   role: 'public',
+  audit: [
+    { action: 'restore', detail: 'download ticket', isOncePerSession: true },
+    { action: 'download', detail: 'whole database' },
+  ],
   headers: z.object({
     'x-kloset-ticket': z.string().max(8000).optional().meta({ description: 'The ticket.' }),
   }),

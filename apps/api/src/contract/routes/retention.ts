@@ -14,17 +14,13 @@ import {
   time,
 } from '../common.ts';
 import { defineRoute } from '../route.ts';
+import { COUNT_RULES, mapKeepNames } from '@etcd-kloset/kloset/policy-settings';
 
 const keepCountSchema = z.number().int().min(-1).optional();
 
 export const retentionRulesSchema = z
   .object({
-    keepLast: keepCountSchema,
-    keepHourly: keepCountSchema,
-    keepDaily: keepCountSchema,
-    keepWeekly: keepCountSchema,
-    keepMonthly: keepCountSchema,
-    keepYearly: keepCountSchema,
+    ...mapKeepNames(COUNT_RULES, () => keepCountSchema),
     keepWithin: z.string().optional(),
     timeZone: z.string().optional(),
   })
@@ -39,7 +35,7 @@ const decisionSchema = z
     keep: z.boolean().meta({ description: 'False if the next prune removes the snapshot.' }),
     reasons: z.array(z.string()).meta({
       description:
-        'Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `host-files`: it has the newest copy of the host files. `close-together`: it was taken sooner after another than the schedule explains. More reasons may be added.',
+        'Why the snapshot is kept. `last`, `hourly`, `daily`, `weekly`, `monthly`, `yearly` and `within` are rules of the policy. `newest` and `newest-proven` are always kept. `pinned`: it is pinned. `not-copied`: replication is pending. `followed`: it is a base for the change log. `host-files`: it has the newest copy of the host files. `requested`: its own lifetime has not ended. `held`: an incident has not been confirmed. More reasons may be added.',
     }),
   })
   .meta({ id: 'RetentionDecision' });
@@ -119,10 +115,11 @@ export const acceptRetention = defineRoute({
   method: 'post',
   path: '/v1/clusters/{cluster}/retention/accept',
   tag,
-  summary: 'Accept a cluster’s snapshots and resume retention',
+  summary: 'Accept a cluster’s snapshots and release the held ones',
   description:
-    'Retention stops if most keys disappear or if far more snapshots arrive than are scheduled, so that bad snapshots cannot push out good ones. This confirms that the snapshots are legitimate.',
+    'If most keys disappear or another cluster uses the name, retention holds the earlier restore points. This confirms the incidents up to a snapshot, for the store and its replicas.',
   role: 'admin',
+  audit: { exempt: 'The confirmation entry names the caller.' },
   params: clusterParams,
   query: z.strictObject({ store: storeParameter }),
   body: { schema: acceptRequestSchema, example: { snapshot: '20261124t193145123z-9f86d081' } },
@@ -138,6 +135,7 @@ export const pinSnapshot = defineRoute({
   tag,
   summary: 'Pin a snapshot, so that retention keeps it',
   role: 'operator',
+  audit: { exempt: 'The entry of the pin names the caller.' },
   params: snapshotParams,
   query: z.strictObject(scopeFields),
   body: { schema: pinRequestSchema, optional: true, example: { until: '2027-12-31T00:00:00Z' } },
@@ -151,6 +149,7 @@ export const unpinSnapshot = defineRoute({
   tag,
   summary: 'Unpin a snapshot',
   role: 'admin',
+  audit: { exempt: 'The entry of the pin names the caller.' },
   params: snapshotParams,
   query: z.strictObject(scopeFields),
   answers: orderResponses,

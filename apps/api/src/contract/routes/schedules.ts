@@ -72,10 +72,12 @@ export const pauseSchedule = defineRoute({
   summary: 'Pause a cluster’s schedule',
   description: 'The pause is saved in the cluster’s definition, so it survives a restart.',
   ...pauseResumeRouteFields,
+  audit: [{ action: 'cluster', detail: 'paused the schedule' }],
 });
 
 export const resumeSchedule = defineRoute({
   path: '/v1/clusters/{cluster}/schedule/resume',
   summary: 'Resume a cluster’s schedule',
   ...pauseResumeRouteFields,
+  audit: [{ action: 'cluster', detail: 'resumed the schedule' }],
 });

@@ -55,6 +55,7 @@ export const beginSession = defineRoute({
   description:
     'Sets a session cookie that every route accepts instead of the API key. The cookie does not contain the key. Programs should send their key with each request instead.',
   role: 'public',
+  audit: { exempt: 'The log records each sign-in.' },
   uncounted: true,
   body: {
     schema: z
@@ -112,6 +113,7 @@ export const endSession = defineRoute({
   tag,
   summary: 'Sign the browser out',
   role: 'public',
+  audit: { exempt: 'It changes only the session of the caller.' },
   uncounted: true,
   answers: {
     204: {

@@ -22,7 +22,7 @@ import {
   time,
   snapshotScope,
 } from '../common.ts';
-import { defineRoute } from '../route.ts';
+import { defineRoute, READS_KEYS } from '../route.ts';
 import { prefixFields } from './inspection.ts';
 
 export const COPY_STATES = ['copied', 'waiting', 'running', 'failed', 'skipped'] as const;
@@ -269,6 +269,7 @@ export const retryCopy = defineRoute({
   description:
     'A failed copy is queued again with a full set of attempts. A copy that waits for a retry runs immediately.',
   role: 'operator',
+  audit: [{ action: 'task', detail: 'retried a copy' }],
   params: z.object({ ...snapshotParams.shape, store }),
   query: z.strictObject({ cluster: snapshotScope.cluster }),
   answers: { 202: { description: 'The current state of the copy.', schema: copySchema } },
@@ -288,6 +289,7 @@ export const downloadSnapshot = defineRoute({
   description:
     'Like etcd’s own snapshots, the file ends with a SHA-256 that `etcdutl` verifies. The hash is sent only if the contents matched the backup. Otherwise the connection is closed, and the file is shorter than `Content-Length`. The API needs the store’s owner key. A snapshot in cold storage must be retrieved first: see `/thaw`.',
   role: 'operator',
+  audit: [{ action: 'download', detail: 'whole database' }],
   params: snapshotParams,
   query: z.strictObject({
     ...snapshotScope,
@@ -353,6 +355,7 @@ export const countSnapshotKeys = defineRoute({
   summary: 'Count the keys, rows and bytes of a snapshot by prefix',
   description: 'The API needs the store’s owner key. No values are decrypted.',
   role: 'operator',
+  audit: READS_KEYS,
   params: snapshotParams,
   query: z.strictObject({ ...pageQuery, ...snapshotScope }),
   answers: { 200: { description: 'One page of prefixes.', schema: keysPage } },

@@ -160,8 +160,10 @@ export const createClusterKey = defineRoute({
   method: 'post',
   path: '/v1/stores/{store}/cluster-keys',
   tag: 'Stores',
-  summary: 'Get the key and the command for a new cluster that backs itself up',
+  summary: 'Get the key and the command for a cluster that backs itself up',
+  description: 'The cluster must be new, or its last backup must have used the key from before a rotation.',
   role: 'admin',
+  audit: [{ action: 'keys', detail: 'issued a writer key' }],
   unlimited: true,
   params: storeParams,
   body: {

@@ -97,6 +97,7 @@ export const planThaw = defineRoute({
   description:
     'Covers all chunks of the snapshot, including attachments. Each chunk in cold storage costs one small request to the store.',
   role: 'operator',
+  audit: { exempt: 'It reveals no keys.' },
   params: snapshotParams,
   query: z.strictObject({ ...scopeFields, days: z.coerce.number().multipleOf(1).min(1).max(365).default(7) }),
   answers: { 200: { description: 'The storage state of the chunks, with estimates.', schema: thawSchema } },
@@ -111,6 +112,7 @@ export const thawSnapshot = defineRoute({
   description:
     'Queues a job that requests all archived chunks and polls until they are readable. It then emits `thaw.completed`. A retrieval that is already running is not started again. No owner key is needed. The storage provider charges for retrieval.',
   role: 'operator',
+  audit: [{ action: 'task', detail: 'requested a retrieval from cold storage' }],
   params: snapshotParams,
   query: z.strictObject(scopeFields),
   body: { schema: thawRequestSchema, example: { tier: 'standard', days: 7 } },

@@ -1,13 +1,15 @@
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import {
-  storeAcknowledgements,
-  buildNewClusterConfirmationToken,
   createOwnerRing,
   findKeyLosses,
   planRepair,
   repair,
   type SnapshotSummary,
+  confirmIncidents,
+  buildNewClusterIncidentId,
+  recordAccess,
+  clusterByName,
 } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
@@ -153,7 +155,7 @@ describe('a name that is used for another cluster', () => {
   it('refers to the new cluster after a confirmation in the store, which does not cover the next change', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('rebuilt', 10, 150));
-    await storeAcknowledgements(test.cluster, [buildNewClusterConfirmationToken(prod.id)]);
+    await confirmIncidents(test.cluster, [buildNewClusterIncidentId(prod.id)]);
     const confirmed = await backUp('b', rows('rebuilt', 10, 160));
     expect(confirmed.lastUnambiguousId).toBeUndefined();
     expect((await backUp('c', rows('again', 10, 100))).lastUnambiguousId).toBe(confirmed.id);
@@ -218,21 +220,14 @@ describe('a data loss', () => {
     expect(warnings.join()).not.toContain('two clusters');
   });
 
-  it.each([
-    { rowCount: 10, isDetected: true },
-    { rowCount: 100, isDetected: false },
-  ])(
-    'is assumed without tables after a rollback from 190 to $rowCount rows: $isDetected',
-    async ({ rowCount, isDetected }) => {
-      const prod = await backUp('a', rows('prod', 10, 200));
-      await rm(objectPath('tables'), { recursive: true });
-      const readClusterRevision = () => Promise.resolve(9 + rowCount);
-      const { lastUnambiguousId } = await backUp('a', rows('prod', 10, 10 + rowCount), {
-        readClusterRevision,
-      });
-      expect(lastUnambiguousId).toBe(isDetected ? prod.id : undefined);
-    },
-  );
+  it('is assumed after a rollback if the tables are lost', async () => {
+    const prod = await backUp('a', rows('prod', 10, 200));
+    await rm(objectPath('tables'), { recursive: true });
+    const { lastUnambiguousId } = await backUp('a', rows('prod', 10, 110), {
+      readClusterRevision: () => Promise.resolve(109),
+    });
+    expect(lastUnambiguousId).toBe(prod.id);
+  });
 
   it('is detected after a repair has marked the previous snapshot as incomplete', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
@@ -293,10 +288,38 @@ describe('a data loss', () => {
   });
 });
 
+const recordRestore = ({ id, revision }: SnapshotSummary) =>
+  recordAccess(
+    test.cluster,
+    { action: 'restore', detail: '', snapshot: id, revision },
+    { warn: () => undefined },
+  );
+
+describe('a rollback to before the last snapshot', () => {
+  it.each([true, false])('needs a confirmation unless its restore was recorded: %s', async (isRecorded) => {
+    const old = await backUp('a', rows('prod', 10, 200));
+    const last = await backUp('a', rows('prod', 10, 900));
+    if (isRecorded) await recordRestore(old);
+    const restored = await backUp('a', [...rows('prod', 10, 200), ...rows('new', 200, 210)], {
+      readClusterRevision: () => Promise.resolve(209),
+    });
+    expect([restored.lastUnambiguousId, restored.restoredFrom]).toEqual(
+      isRecorded ? [undefined, old.id] : [last.id, undefined],
+    );
+  });
+
+  it('is not confused with a data loss by the record of an unrelated restore', async () => {
+    const last = await backUp('a', rows('prod', 10, 200));
+    await recordRestore(last);
+    expect((await backUp('a', rows('new', 10, 300))).lastUnambiguousId).toBe(last.id);
+  });
+});
+
 describe('a name stays unambiguous', () => {
-  it('after a restore under a new id, even from an old snapshot', async () => {
-    await backUp('a', rows('prod', 10, 200));
+  it('after a recorded restore under a new id, even from an old snapshot', async () => {
+    const old = await backUp('a', rows('prod', 10, 200));
     await backUp('a', rows('prod', 10, 900));
+    await recordRestore(old);
     const restored = [...rows('prod', 10, 200), ...rows('new', 1_000_000, 1_000_100)];
     expect((await backUp('restored', restored)).lastUnambiguousId).toBeUndefined();
     // It also stays unambiguous after the restore is undone.
@@ -328,7 +351,7 @@ describe('a name stays unambiguous', () => {
 
   it.each([
     ['after a recovery has ended the leases of all keys', 1n, [BUMP], false],
-    ['only if the removed keys had leases', 0n, [BUMP], true],
+    ['only if that recovery was recorded', 0n, [BUMP], true],
     ['only if a revision bump shows that recovery', 1n, [], true],
   ])('%s', async (_, lease, writes, isLoss) => {
     const live = (revision: number): Backup => ({
@@ -340,6 +363,7 @@ describe('a name stays unambiguous', () => {
       rows('lock', 10, 12).map((each) => ({ ...each, lease })),
       live(11),
     );
+    if (lease !== 0n) await recordRestore(locks);
     const { lastUnambiguousId } = await backUp('restored', writes, live(writes[0]?.main ?? 1));
     expect(lastUnambiguousId).toBe(isLoss ? locks.id : undefined);
   });
@@ -370,7 +394,10 @@ describe.each([false, true])(
     });
 
     it('survives a restore onto other hosts that keeps only kube-system', async () => {
+      const old = await backUp('a', [systemNamespace(9, 1)], { isOldRelease });
       await backUp('a', [systemNamespace(9, 1), ...rows('prod', 10, 900)], { isOldRelease });
+      // Releases up to 0.3 recorded no UID.
+      if (isOldRelease) await recordRestore(old);
       expect(
         (await backUp('b', [systemNamespace(9, 1), ...rows('new', 10, 50)])).lastUnambiguousId,
       ).toBeUndefined();

@@ -9,20 +9,16 @@ import { suggestCommand } from '@etcd-kloset/errors';
 import {
   type Cluster,
   ignoreObjectError,
-  buildNewClusterConfirmationToken,
-  readAcknowledgements,
   readSummary,
   type SnapshotSummary,
   readRejectedSnapshotIds,
+  readConfirmations,
+  listJournalForPolicy,
+  buildNewClusterIncidentId,
 } from '@etcd-kloset/kloset';
 import { type Observer } from '@etcd-kloset/snapshot-io';
 import { readFirstReadableParent, type ReadParent } from './parent-snapshot.ts';
-import {
-  isRestoredFrom,
-  mayDescendFrom,
-  mayDescendFromUnreadable,
-  type Newcomer,
-} from './cluster-identity.ts';
+import { isSameCluster, mayContinueUnreadable, type Newcomer } from './cluster-identity.ts';
 import { hasNoUserData } from './row-overlap.ts';
 
 /*
@@ -128,7 +124,7 @@ export async function findLastUnambiguousSnapshotId(
           (earlierSummary.lastUnambiguousId !== undefined || earlierSummary.source === 'file'))
       )
         continue;
-      const verdict = await mayDescendFrom(cluster, newSnapshot, earlierSummary);
+      const verdict = await isSameCluster(newSnapshot, earlierSummary);
       if (verdict !== undefined) return verdict;
     }
     return undefined;
@@ -142,7 +138,7 @@ export async function findLastUnambiguousSnapshotId(
     (otherClusterSnapshot && newSnapshot.isRolledBack
       ? await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)
       : undefined) ??
-    (mayDescendFromUnreadable(newSnapshot, previous) &&
+    (mayContinueUnreadable(newSnapshot, previous) &&
       (ambiguousSnapshot === undefined ||
         (await descendsFrom(ambiguousSnapshot.id, ambiguousSnapshot)) === false));
   if (otherClusterSnapshot !== undefined) {
@@ -151,7 +147,11 @@ export async function findLastUnambiguousSnapshotId(
     const isReturnToEarlierCluster = isDescendant && lastUnambiguousId === undefined;
     if (isReturnToEarlierCluster && (await areClustersAlternating(cluster, otherClusterSnapshot, previous)))
       return otherClusterSnapshot.id;
-    return ((await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)) ?? isReturnToEarlierCluster)
+    const undoesRestore =
+      isReturnToEarlierCluster &&
+      (otherClusterSnapshot.restoredFrom !== undefined ||
+        (await newSnapshot.compareRows(otherClusterSnapshot))?.sharedRows !== 0);
+    return undoesRestore || (await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)) === true
       ? undefined
       : otherClusterSnapshot.id;
   }
@@ -160,7 +160,7 @@ export async function findLastUnambiguousSnapshotId(
   // The cluster may have been restored from the last unambiguous snapshot. Its id cannot show that, because a cluster that loses its
   // disk keeps the id.
   const isRestored =
-    unambiguousSnapshot && (await isRestoredFrom(cluster, newSnapshot, unambiguousSnapshot, previous));
+    unambiguousSnapshot && (await isSameCluster({ ...newSnapshot, isRolledBack: true }, unambiguousSnapshot));
   // If the last unambiguous snapshot cannot be read, an ambiguous imported file makes the new snapshot ambiguous only
   // if the two share rows.
   const mustCompareWithImportedFile = isRestored === undefined && previous.source === 'file';
@@ -273,9 +273,16 @@ export async function skipRejectedCluster(
   });
 }
 
-/** Whether an operator has confirmed through the services that the name belongs to another cluster than it did at this snapshot. */
+/** Whether an operator has confirmed that the name belongs to another cluster than it did at this snapshot. */
 export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
-  return (await readAcknowledgements(cluster)).includes(buildNewClusterConfirmationToken(snapshot));
+  const confirmations = await readConfirmations(cluster, await listJournalForPolicy(cluster));
+  const id = buildNewClusterIncidentId(snapshot);
+  // After the owner's reversal, the confirmation that it has reversed no longer counts.
+  const lastReversal = confirmations.findLastIndex(
+    ({ signer, incidents, rejected }) =>
+      signer === 'owner' && rejected !== undefined && incidents.includes(id),
+  );
+  return confirmations.slice(lastReversal + 1).some(({ incidents }) => incidents.includes(id));
 }
 
 /** @param unambiguousId the snapshot that `lastUnambiguousId` names */

@@ -81,9 +81,8 @@ export async function commitSnapshotRecord(input: CommitInput): Promise<Snapshot
     since: startTimeWithMaxSkew,
     backup: { parent: summary.parent, needs: neededObjects },
   });
-  // Monitors look for the first snapshot of each hour by themselves.
-  if (listing.snapshots.some((id) => id !== summary.id && id > getIdHourPrefix(summary.id)))
-    await announceChange(cluster, 'stored', listing);
+  // Monitors list the records after the newest one that they know.
+  if (listing.snapshots.some((id) => id > summary.id)) await announceChange(cluster, 'stored', listing);
   return finalSummary;
 }
 

@@ -1,5 +1,6 @@
 import { hasRevisionBumpAfter, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
-import { recordPolicyOverride } from '@etcd-kloset/kloset';
+import { type SnapshotSummary, confirmIncidents, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
+import { findRestoredSnapshotId } from '../4-store/recorded-restores.ts';
 import {
   findAmbiguityWithConcurrentBackup,
   findConcurrentFirstBackup,
@@ -7,15 +8,12 @@ import {
   isNewClusterConfirmed,
   skipRejectedCluster,
 } from '../4-store/ambiguous-cluster-name.ts';
-import { hasSameKubernetesUid } from '../4-store/cluster-identity.ts';
+import { hasSameKubernetesUid, type Newcomer } from '../4-store/cluster-identity.ts';
 import { type CompareRows, compareWithSnapshotAndChangeLog } from '../4-store/row-overlap.ts';
 import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 
-/**
- * Determines the summary's `lastUnambiguousId`: the last unambiguous snapshot, if the cluster name has become
- * ambiguous.
- */
-export async function findLastUnambiguousIdIfAmbiguous(
+/** Determines the fields of a summary that say whether it continues the cluster of the earlier snapshots. */
+export async function identifyCluster(
   { cluster, facts: snapshotMetadata, isAlreadyCompared, isNewCluster, signal }: RecordOptions,
   parent: ChosenParent,
   {
@@ -24,12 +22,12 @@ export async function findLastUnambiguousIdIfAmbiguous(
     compareRows,
   }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
   { revision, compactRevision, keys, sequence: rowSequence }: ScannedContent,
-): Promise<string | undefined> {
+): Promise<Pick<SnapshotSummary, 'lastUnambiguousId' | 'newClusterAfter' | 'restoredFrom'>> {
   // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
   // the name refers to.
   const previousSnapshot = storedHistoryEnd?.snapshot ?? parent.summary;
   if (isAlreadyCompared === true || snapshotMetadata.isDoubted === true || previousSnapshot === undefined)
-    return undefined;
+    return {};
   // Every etcd starts empty at revision 1. If two clusters may share this name, a match at only that revision does not
   // show that this backup and the previous snapshot come from the same cluster.
   const continuesPreviousTimeline =
@@ -47,7 +45,7 @@ export async function findLastUnambiguousIdIfAmbiguous(
     continuesPreviousTimeline &&
     (previousSnapshot.lastUnambiguousId ?? parent.read.otherClusterSnapshot ?? concurrentBackup) === undefined
   )
-    return undefined;
+    return { restoredFrom: previousSnapshot.restoredFrom };
   const compareRowsIncludingChangeLog: CompareRows = (snapshot) =>
     rowSequence && storedHistoryEnd
       ? compareWithSnapshotAndChangeLog(
@@ -58,7 +56,12 @@ export async function findLastUnambiguousIdIfAmbiguous(
           signal,
         )
       : compareRows(snapshot);
-  const newSnapshot = {
+  const restoredData = {
+    revision,
+    compareRows: compareRowsIncludingChangeLog,
+    wasBumpedAfter: (earlierRevision: number) => hasRevisionBumpAfter(rowSequence, earlierRevision),
+  };
+  const newSnapshot: Newcomer = {
     etcd: snapshotMetadata.etcd,
     // The new snapshot may continue a timeline that began after the previous snapshot.
     isRolledBack:
@@ -69,7 +72,7 @@ export async function findLastUnambiguousIdIfAmbiguous(
     revision,
     compactRevision,
     keys,
-    wasBumpedAfter: (earlierRevision: number) => hasRevisionBumpAfter(rowSequence, earlierRevision),
+    findRestoredSnapshotId: (earlier) => findRestoredSnapshotId(cluster, restoredData, earlier),
     compareRows: compareRowsIncludingChangeLog,
   };
   const foundId =
@@ -83,8 +86,14 @@ export async function findLastUnambiguousIdIfAmbiguous(
         parent.listing,
       )));
   const unambiguousId = foundId && (await skipRejectedCluster(cluster, newSnapshot, foundId, parent.listing));
-  if (unambiguousId === undefined) return undefined;
-  if (isNewCluster !== true && !(await isNewClusterConfirmed(cluster, unambiguousId))) return unambiguousId;
-  await recordPolicyOverride(cluster, 'new-cluster', snapshotMetadata.time);
-  return undefined;
+  if (unambiguousId === undefined)
+    return {
+      restoredFrom: newSnapshot.isRolledBack
+        ? await newSnapshot.findRestoredSnapshotId(previousSnapshot)
+        : undefined,
+    };
+  if (isNewCluster === true) await confirmIncidents(cluster, [buildNewClusterIncidentId(unambiguousId)]);
+  else if (!(await isNewClusterConfirmed(cluster, unambiguousId)))
+    return { lastUnambiguousId: unambiguousId };
+  return { newClusterAfter: unambiguousId };
 }

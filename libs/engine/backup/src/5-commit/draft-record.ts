@@ -1,4 +1,13 @@
-import { CLOCK_MARGIN_MS, getObservationTimeMs, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  CLOCK_MARGIN_MS,
+  getObservationTimeMs,
+  type SnapshotSummary,
+  ensurePruneFence,
+  DEFAULT_MAX_KEEP_FOR_MS,
+  readPolicy,
+  DEFAULT_KEEP_FOR_MS,
+  formatPolicyDuration,
+} from '@etcd-kloset/kloset';
 import { type Observer, version } from '@etcd-kloset/snapshot-io';
 import {
   detectTimeline,
@@ -15,7 +24,7 @@ import { type CompareRows, createRowComparison } from '../4-store/row-overlap.ts
 import { type StoredRowsResult } from '../4-store/store-rows.ts';
 import { warnIfMostKeysAreGone, warnIfOtherCluster } from '../1-take/source-warnings.ts';
 import { completeCensus } from './complete-census.ts';
-import { findLastUnambiguousIdIfAmbiguous } from './detect-ambiguous-name.ts';
+import { identifyCluster } from './detect-ambiguous-name.ts';
 import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 import { newSnapshotId, chooseIdTimeAfterCorruptRecord, chooseIdTimeAfterParent } from './snapshot-id.ts';
 import { verifyChangeLogAndRetractWrong } from './verify-change-log.ts';
@@ -50,7 +59,7 @@ export async function buildSnapshotDraft(
     scannedContent.compactRevision,
     new Set([scannedContent.revision]),
   ).get(scannedContent.revision);
-  const lastUnambiguousId = await findLastUnambiguousIdIfAmbiguous(
+  const { lastUnambiguousId, newClusterAfter, restoredFrom } = await identifyCluster(
     options,
     parent,
     { end: storedHistoryEnd, link: timelineLink, compareRows },
@@ -76,6 +85,7 @@ export async function buildSnapshotDraft(
         scannedContent,
       );
   }
+  await prepareRequestedBackup(options);
   options.signal?.throwIfAborted();
   const { time, isDoubted: isKnownCorrupt } = options.facts;
   const timeAfterParent = chooseIdTimeAfterParent(
@@ -111,8 +121,10 @@ export async function buildSnapshotDraft(
       laterRowsCrc: lastRevisionChecksums?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,
       lastUnambiguousId,
+      newClusterAfter,
+      restoredFrom,
       contestedBy:
-        options.isNewCluster === true
+        options.isNewCluster === true || newClusterAfter !== undefined
           ? undefined
           : findContestingSnapshotId(
               options.facts,
@@ -127,6 +139,16 @@ export async function buildSnapshotDraft(
     attachmentChunks: [...storedAttachments.sizes].map(([digest, size]) => ({ digest, size })),
     newestConfig: parent.listing.configs.at(-1),
   };
+}
+
+async function prepareRequestedBackup({ cluster, facts: { keepForMs }, warn }: RecordOptions): Promise<void> {
+  if (keepForMs === undefined) return;
+  await ensurePruneFence(cluster);
+  const { maxKeepForMs = DEFAULT_MAX_KEEP_FOR_MS } = (await readPolicy(cluster)).policy ?? {};
+  if (keepForMs > Math.max(maxKeepForMs, DEFAULT_KEEP_FOR_MS))
+    warn?.(
+      `the policy keeps a requested backup for at most ${formatPolicyDuration(maxKeepForMs)}. To keep this one for longer, pin it`,
+    );
 }
 
 /**
@@ -227,6 +249,7 @@ function buildSummary(
     proofReason: verdict.reason,
     parent: parent.summary?.id,
     labels: { ...snapshotMetadata.labels },
+    keepForMs: snapshotMetadata.keepForMs,
     attachments: attached.attachments,
     kubernetes: kubernetesFindings && {
       keys: kubernetesFindings.keys,

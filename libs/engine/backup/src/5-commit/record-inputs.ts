@@ -20,6 +20,7 @@ export interface SnapshotFacts {
   /** The file is known to be corrupt. It is stored, but never counts as the latest snapshot. */
   readonly isDoubted?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
+  readonly keepForMs?: number | undefined;
 }
 
 /** What a snapshot record needs besides the content of the etcd database, which is in {@link ScannedContent}. */

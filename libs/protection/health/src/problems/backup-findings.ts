@@ -1,6 +1,6 @@
 /* The rules that detect problems in the snapshots of one cluster. */
 import { formatBytes, formatTime } from '@etcd-kloset/errors';
-import { type DatabaseUsage, isNearQuota, SKEW_MS } from '@etcd-kloset/kloset';
+import { type DatabaseUsage, isNearQuota, SKEW_MS, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
 import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence } from './evidence.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
@@ -11,7 +11,7 @@ export function* findBackupProblems(
   now: Date,
 ): Generator<Finding> {
   const { latest, restorable, incomplete, revoked } = backups;
-  if (latest !== undefined) yield* findEtcdProblems(latest, backups);
+  if (latest !== undefined) yield* findEtcdProblems(latest, backups, cluster.acknowledged);
   yield* findRpoProblems(cluster, backups, now);
   if (incomplete.length > 0)
     yield {
@@ -98,9 +98,15 @@ function* findRpoProblems(
   }
 }
 
-function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidence): Generator<Finding> {
+function* findEtcdProblems(
+  latest: SnapshotEvidence,
+  { dataLoss }: BackupEvidence,
+  acknowledged: readonly string[] = [],
+): Generator<Finding> {
   const { id, time, lastUnambiguousId, alarms, database } = latest;
-  if (dataLoss !== undefined)
+  const isUnconfirmed =
+    lastUnambiguousId === undefined || !acknowledged.includes(buildNewClusterIncidentId(lastUnambiguousId));
+  if (dataLoss !== undefined && isUnconfirmed)
     yield {
       code: 'etcd.data-lost',
       since: dataLoss.detectedAt,
@@ -110,7 +116,7 @@ function* findEtcdProblems(latest: SnapshotEvidence, { dataLoss }: BackupEvidenc
       restorePoint: { snapshot: dataLoss.snapshot },
       action: 'confirm-new-cluster',
     };
-  else if (lastUnambiguousId !== undefined)
+  else if (lastUnambiguousId !== undefined && isUnconfirmed)
     yield {
       code: 'name.ambiguous',
       since: time,

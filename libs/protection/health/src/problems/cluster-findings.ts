@@ -15,6 +15,7 @@ import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
 import { findReadinessProblems } from './readiness-findings.ts';
 import { withTampering } from './tampering.ts';
+import { findHoldProblems } from './hold-findings.ts';
 
 const DAY_MS = 86_400_000;
 /** A mass deletion that no operator has acknowledged is reported for this long. */
@@ -194,6 +195,7 @@ export function* findMaintenanceProblems(
     damageFoundAt,
     unreadableRecords = 0,
     retentionStop,
+    holds = [],
     failedTasks = [],
   }: MaintenanceEvidence,
   policy: HealthPolicy,
@@ -249,16 +251,14 @@ export function* findMaintenanceProblems(
           remedy:
             advice ?? 'Read the log of the maintenance worker, or of the maintenance unit on the hosts.',
         };
-  if (retentionStop === undefined) return;
-  const isRetentionAnomaly = retentionStop.code.startsWith('retention.');
-  yield {
-    code: 'retention.stopped',
-    cause: `Retention removes no snapshots: ${asSentence(retentionStop.message)}`,
-    remedy: isRetentionAnomaly
-      ? 'Review the snapshots. If they are legitimate, accept them.'
-      : (retentionStop.advice ?? 'Check the store.'),
-    action: isRetentionAnomaly ? 'accept-retention' : 'check',
-  };
+  if (retentionStop !== undefined)
+    yield {
+      code: 'retention.stopped',
+      cause: `Retention removes no snapshots: ${asSentence(retentionStop.message)}`,
+      remedy: retentionStop.advice ?? 'Check the store.',
+      action: 'check',
+    };
+  yield* findHoldProblems(holds);
 }
 
 function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {

@@ -1,7 +1,10 @@
 import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Hold } from '@etcd-kloset/retention';
+import { type Incident } from './link-causes.ts';
 import { type HostFilesProblem } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
+import { type LimitName } from '@etcd-kloset/kloset/policy-settings';
 
 /** Everything that the list of problems is derived from. All times are RFC 3339. */
 export interface Evidence {
@@ -33,6 +36,8 @@ export interface MaintenanceEvidence {
   /** The number of snapshot records that cannot be read. */
   readonly unreadableRecords?: number | undefined;
   readonly retentionStop?: Failure | undefined;
+  /** The ordinary incidents that hold restore points. */
+  readonly holds?: readonly Hold[] | undefined;
   readonly failedTasks?: StoreEvidence['failedTasks'];
 }
 
@@ -83,15 +88,7 @@ export interface Readiness {
 }
 
 /** What the operator expects of a cluster. */
-export interface HealthPolicy {
-  /** The recovery point objective: the greatest allowed age of the newest backup. */
-  readonly rpoMs?: number | undefined;
-  /** The age from which the next backup is late. */
-  readonly warnAgeMs?: number | undefined;
-  /** A cluster is unhealthy unless a drill has passed within this period. */
-  readonly maxDrillAgeMs?: number | undefined;
-  /** A cluster gets a warning unless a drill has run within this period. */
-  readonly warnDrillAgeMs?: number | undefined;
+export interface HealthPolicy extends Readonly<Partial<Record<LimitName, number | undefined>>> {
   /** How the users of this installation run a drill that is overdue. */
   readonly drillRemedy?: string | undefined;
   /** When the cluster was registered. Its health status is `starting` until its first backup is due. */
@@ -142,6 +139,7 @@ export interface FollowerEvidence {
 
 export interface MassDeletionEvidence {
   readonly since: string;
+  readonly until?: string | undefined;
   readonly deleted: number;
   readonly kinds: Readonly<Record<string, number>>;
   /** The namespaces that lost objects, and those of them that were deleted. */
@@ -201,6 +199,8 @@ export interface StoreEvidence extends PartialEvidence {
   /** The queues of this store's backups that have jobs and no worker. */
   readonly unservedQueues?: readonly string[] | undefined;
   /** Descriptions of the lifecycle rules that would destroy the store. */
+  /** The clusters whose last backup used a key of an earlier epoch. */
+  readonly oldKeys?: readonly { readonly cluster: string; readonly retiresAt: string }[] | undefined;
   readonly harmfulRules?: readonly string[] | undefined;
   readonly locks?: readonly ExpiringLock[] | undefined;
   /** Registered clusters whose definitions cannot be read or verified. */

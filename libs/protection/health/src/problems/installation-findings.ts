@@ -3,7 +3,7 @@ import { formatTime } from '@etcd-kloset/errors';
 import { findMaintenanceProblems } from './cluster-findings.ts';
 import { type ExpiringLock, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
 import { PROBLEM_KINDS } from './problem-kinds.ts';
-import { asSentence, type Finding } from './problem.ts';
+import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<Finding> {
   const { name, error, full, harmfulRules = [], locks = [], leftOut = [], failedTasks = [] } = store;
@@ -29,6 +29,18 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       remedy: "Remove the rules, or exclude the store's prefix from them.",
     };
   if (locks.length > 0) yield buildExpiringLocksFinding(name, locks, now);
+  const oldKeys = store.oldKeys?.filter(({ retiresAt }) => Date.parse(retiresAt) > +now) ?? [];
+  if (oldKeys.length > 0) {
+    const clusters = oldKeys.map(({ cluster }) => cluster).sort();
+    yield {
+      code: 'key.expiring',
+      clusters,
+      action: 'renew-key',
+      cause: `The last backup of ${formatTruncatedList(clusters)} used a key that is retired at ${formatTime(oldKeys.map(({ retiresAt }) => retiresAt).sort()[0]!)}.`,
+      remedy:
+        'Give each of these clusters a new key, and run `etcd-kloset setup` with it. The problem closes with their next backups.',
+    };
+  }
   for (const { cluster, message } of leftOut)
     yield {
       code: 'cluster.left-out',
@@ -55,7 +67,10 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
         subject: finding.subject === undefined ? cluster.name : `${cluster.name}/${finding.subject}`,
         clusters: [cluster.name],
         // The problem is not critical, because a registered cluster can still be restored from its own store.
-        severity: PROBLEM_KINDS[finding.code].severity === 'warning' ? 'warning' : 'error',
+        severity:
+          PROBLEM_KINDS[finding.code].severity === 'critical'
+            ? 'error'
+            : PROBLEM_KINDS[finding.code].severity,
         cause: `Store ${name}: ${finding.cause}`,
       };
 }

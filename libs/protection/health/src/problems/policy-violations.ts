@@ -1,5 +1,5 @@
-import { VIOLATION_ADVICE } from '@etcd-kloset/kloset';
 import { type Finding } from './problem.ts';
+import { VIOLATION_ADVICE } from '@etcd-kloset/retention';
 
 const MAX_MESSAGES = 5;
 
@@ -12,7 +12,7 @@ export function* findPolicyProblems(messages: readonly string[] = []): Generator
     cause: [
       ...messages.slice(0, MAX_MESSAGES),
       ...omitted,
-      'Nothing is deleted until the owner decides.',
+      'The earlier restore points are held until the owner decides.',
     ].join(' '),
     remedy: `${VIOLATION_ADVICE} If nobody on your team did it, treat it as an intrusion.`,
   };

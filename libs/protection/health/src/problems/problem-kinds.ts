@@ -143,6 +143,7 @@ export const PROBLEM_KINDS = {
   'etcd.v2-keys': defineProblemKind('warning', 'Keys of the v2 API are not backed up', []),
   'certificate.expiring': defineProblemKind('warning', 'Client certificate expires', []),
   'lock.expiring': defineProblemKind('warning', 'Object locks expire', ['store.endangered']),
+  'key.expiring': defineProblemKind('warning', 'Clusters still use the old key', ['store.endangered']),
   'host-files.missing': defineProblemKind('warning', 'Host files are not backed up', []),
   'schedule.too-slow': defineProblemKind('warning', 'Schedule cannot meet the RPO', ['cluster.due']),
   'retention.stopped': defineProblemKind('warning', 'Retention stopped', ['retention.stopped']),
@@ -156,6 +157,7 @@ export const PROBLEM_KINDS = {
     settles: true,
   }),
   'configuration.invalid': defineProblemKind('warning', 'Invalid configuration', []),
+  'retention.held': defineProblemKind('info', 'Restore points are held', []),
   'schedule.paused': defineProblemKind('info', 'Schedule paused', []),
 } as const;
 

@@ -10,6 +10,7 @@ export const PROBLEM_ACTIONS = [
   'drill',
   'check',
   'resume-schedule',
+  'renew-key',
 ] as const;
 export type ProblemAction = (typeof PROBLEM_ACTIONS)[number];
 

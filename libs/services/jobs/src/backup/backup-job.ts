@@ -19,6 +19,8 @@ export const requestJobSchema = z.strictObject({
   cluster: clusterName,
   trigger: z.enum(TRIGGERS),
   labels: labels.optional(),
+  /** How long retention keeps a requested backup, within the limit of the cluster's policy. */
+  keepForSeconds: z.number().int().nonnegative().optional(),
   /** The name of the requesting API key or team. It must not contain a secret. */
   requestedBy: z.string().max(100).optional(),
   /** When the scheduled backup was due (RFC 3339). */
@@ -41,6 +43,8 @@ export const backupJobSchema = z.strictObject({
   store: storeName,
   trigger: z.enum(TRIGGERS),
   labels: labels.optional(),
+  /** How long retention keeps a requested backup, within the limit of the cluster's policy. */
+  keepForSeconds: z.number().int().nonnegative().optional(),
   requestedBy: z.string().max(100).optional(),
   /** The requesters of the other requests that joined this backup. */
   alsoRequestedBy: z.array(z.string().max(100)).optional(),

@@ -14,6 +14,8 @@ export interface BackupRequest {
   readonly cluster: string;
   /** Labels to store in the snapshot record. */
   readonly labels?: Readonly<Record<string, string>>;
+  /** How long retention keeps the snapshot, within the limit of the cluster's policy. Default: a week. */
+  readonly keepForSeconds?: number;
   /** The name of the requesting team or program, for display. */
   readonly requestedBy?: string;
   /** A UUID that makes the request idempotent. Default: a random one. */
@@ -35,8 +37,16 @@ export async function requestBackup(
   redis: RedisHandle | RequestsQueue,
   options: BackupRequest,
 ): Promise<{ readonly request: string }> {
-  const { cluster, labels, requestedBy, request: requestId = randomUUID() } = options;
-  const jobData = { version: 1, request: requestId, cluster, trigger: 'queue', labels, requestedBy } as const;
+  const { cluster, labels, keepForSeconds, requestedBy, request: requestId = randomUUID() } = options;
+  const jobData = {
+    version: 1,
+    request: requestId,
+    cluster,
+    trigger: 'queue',
+    labels,
+    keepForSeconds,
+    requestedBy,
+  } as const;
   const queue = isRequestsQueue(redis) ? redis : openQueue(redis, REQUESTS_QUEUE);
   try {
     await waitUntilQueued(

@@ -212,15 +212,6 @@ export async function findForgottenSnapshots(
   return new Set(snapshotIds.filter((_, at) => forgottenAtScores[at] !== null));
 }
 
-export async function readRecordedMassDeletion(
-  { client, prefix }: RedisHandle,
-  store: string,
-  cluster: string,
-): Promise<RecordedMassDeletion | undefined> {
-  const json = await orRedisError(client.hget(keys.kept(prefix, store), `deletion ${cluster}`));
-  return json === null ? undefined : schemas.deletion.safeParse(JSON.parse(json)).data;
-}
-
 export async function recordMassDeletion(
   { client, prefix }: RedisHandle,
   store: string,

@@ -27,6 +27,8 @@ const orderSchema = z.strictObject({
   snapshot,
   /** When the pin expires. Without this, the snapshot stays pinned until it is unpinned. */
   until: time.optional(),
+  /** The incidents that an `accept` order confirms. Default: those up to the snapshot. */
+  incidents: z.array(z.string().max(200)).max(1000).optional(),
   requestedAt: time,
   /** The API's signature, which prevents other Redis clients from forging commands. */
   signature: z.string().max(200),

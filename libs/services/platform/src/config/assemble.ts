@@ -11,6 +11,8 @@ import {
 import { detectStoreKind } from './schema/stores-schema.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
 import { type RetentionInFile } from './schema/retention-schema.ts';
+import { toRetentionRules } from '@etcd-kloset/kloset/policy-settings';
+import { readDurations } from './schema/policy-settings-schema.ts';
 
 interface AssembleOptions {
   readonly file: string | undefined;
@@ -130,7 +132,7 @@ function toStoreConfig(name: string, store: StoreInFile, resolvePath: Absolute):
       labels,
       rules: toRulesOrKeepAll(rules),
     })),
-    maintenance,
+    maintenance: { ...readDurations('maintenance', maintenance), paused: maintenance.paused },
   };
 }
 
@@ -140,19 +142,6 @@ function toStoreConfig(name: string, store: StoreInFile, resolvePath: Absolute):
 function toRulesOrKeepAll(retention: RetentionInFile): RetentionRules {
   const rules = toRetentionRules(retention);
   return keepsNothing(rules) ? { last: -1 } : rules;
-}
-
-export function toRetentionRules({
-  keepLast: last,
-  keepHourly: hourly,
-  keepDaily: daily,
-  keepWeekly: weekly,
-  keepMonthly: monthly,
-  keepYearly: yearly,
-  keepWithin,
-  timeZone,
-}: RetentionInFile): RetentionRules {
-  return { last, hourly, daily, weekly, monthly, yearly, within: keepWithin, timeZone };
 }
 
 function toS3Credentials(s3: NonNullable<StoreInFile['s3']>, resolvePath: Absolute): StoreConfig['s3'] {
@@ -204,7 +193,7 @@ function toClusterDefinition(
     tls,
     auth,
     schedule,
-    objective: rpoMs,
+
     follow: followIntervalMs,
     fullEvery: fullSnapshotIntervalMs,
   } = cluster;
@@ -225,7 +214,7 @@ function toClusterDefinition(
       jitterSeconds: Math.round(jitter / 1000),
       paused,
     })),
-    objectiveSeconds: mapIfDefined(rpoMs, (ms) => Math.round(ms / 1000)),
+    objectiveSeconds: mapIfDefined(readDurations('cluster', cluster).rpo, (ms) => Math.round(ms / 1000)),
     followSeconds: mapIfDefined(followIntervalMs, (ms) => Math.round(ms / 1000)),
     labels: cluster.labels,
     proof: cluster.proof,

@@ -3,7 +3,8 @@ import { suggestClosestName } from '@etcd-kloset/errors';
 import { keepsNothing } from '@etcd-kloset/kloset';
 import { isFrozenClass } from '@etcd-kloset/storage';
 import { detectStoreKind } from './schema/stores-schema.ts';
-import { toRetentionRules } from './assemble.ts';
+import { toRetentionRules } from '@etcd-kloset/kloset/policy-settings';
+import { findNameConflicts } from './schema/policy-settings-schema.ts';
 import { findMissingEndpointsMessage, NEEDS_PROOF } from './cluster-definition.ts';
 import { isInsideFolder } from './file-paths.ts';
 import { type Finding } from './problems/validation-messages.ts';
@@ -300,11 +301,21 @@ function checkWorkerStoresExist({ workers }: ValidSections, stores: readonly str
 }
 
 /** A setting is refused if it is given under both its name and its former name. */
-function checkDeprecatedNameConflicts({ workers, stores = {} }: ValidSections): Finding[] {
+function checkDeprecatedNameConflicts({ workers, stores = {}, clusters = {} }: ValidSections): Finding[] {
   const buildConflictFindings = (formerPath: Finding['path'], name: string): Finding[] => [
     { path: formerPath, message: `is the former name of ${name}: give only one of them.` },
   ];
   return [
+    ...Object.entries(clusters).flatMap(([cluster, settings]) =>
+      findNameConflicts('cluster', settings).flatMap(([formerName, name]) =>
+        buildConflictFindings(['clusters', cluster, formerName], name),
+      ),
+    ),
+    ...Object.entries(stores).flatMap(([store, { maintenance }]) =>
+      findNameConflicts('maintenance', maintenance).flatMap(([formerName, name]) =>
+        buildConflictFindings(['stores', store, 'maintenance', formerName], name),
+      ),
+    ),
     ...(workers?.keeper.stores && workers.maintenance.stores
       ? buildConflictFindings(['workers', 'keeper', 'stores'], 'workers.maintenance.stores')
       : []),

@@ -4,6 +4,7 @@ import { redactUrl } from '@etcd-kloset/storage';
 import { type Problem } from '../errors.ts';
 import { type ClusterDefinition } from './cluster-definition.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
+import { type MaintenanceDurations } from './schema/policy-settings-schema.ts';
 
 /** A deeply read-only type. */
 type DeepGiven<T> = T extends object ? { readonly [Key in keyof T]: DeepGiven<T[Key]> } : T;
@@ -51,9 +52,10 @@ type StoreInFile = File['stores'][string];
 
 export interface StoreConfig extends Pick<
   StoreInFile,
-  'id' | 'writerKeyFile' | 'maintenanceKeyFile' | 'identityFile' | 'passphraseFile' | 'maintenance'
+  'id' | 'writerKeyFile' | 'maintenanceKeyFile' | 'identityFile' | 'passphraseFile'
 > {
   readonly name: string;
+  readonly maintenance: MaintenanceDurations & { readonly paused: boolean };
   /** An absolute path, or a URL that includes the SFTP and Azure settings. S3 credentials are in `s3`. */
   readonly url: string;
   readonly kind: DestinationKind;

@@ -13,7 +13,6 @@ import { labelsSchema, storedDefinitionSchema } from '../config/definition-schem
 import { isCanonicalRelativePath } from '../config/file-paths.ts';
 import { type Author } from './registry-types.ts';
 import { type DefinitionKeys } from './definition-signing-keys.ts';
-import { buildDefinitionForOlderReleases } from './definition-for-older-releases.ts';
 import { type RegistryEntry } from './registry-cache.ts';
 
 /**
@@ -39,8 +38,7 @@ const envelopeSchema = z.object({
 });
 
 /**
- * With `full`, the outer envelope holds only a fallback for older releases (see `buildDefinitionForOlderReleases`), and `full` holds the
- * definition. Each of the two has its own MACs and signature.
+ * Releases 0.3 and 0.4 stored some definitions in `full`, with a fallback for release 0.2 in the outer envelope.
  */
 const storedSchema = envelopeSchema.extend({ full: envelopeSchema.optional() });
 
@@ -83,13 +81,8 @@ export function buildSignedEnvelope(
   definition: unknown,
   { secretsFolder }: Pick<Author, 'secretsFolder'> = {},
   signing?: Signing,
-  olderReleaseDefinition?: unknown,
 ): DefinitionEnvelope {
-  const wrapInSignedEnvelope = (value: unknown): Envelope =>
-    buildEnvelope(ring, clusterName, JSON.stringify(value), secretsFolder, signing);
-  return olderReleaseDefinition === undefined
-    ? wrapInSignedEnvelope(definition)
-    : { ...wrapInSignedEnvelope(olderReleaseDefinition), full: wrapInSignedEnvelope(definition) };
+  return buildEnvelope(ring, clusterName, JSON.stringify(definition), secretsFolder, signing);
 }
 
 /** Re-signs an existing definition with the API's key. @throws TypeError if it is not a definition */
@@ -101,17 +94,7 @@ export function signExistingDefinition(
 ): DefinitionEnvelope {
   const envelope = readEnvelope(rawEnvelope);
   if (envelope === undefined) throw new TypeError('this is no definition');
-  const signedEnvelope = buildEnvelope(ring, clusterName, envelope.text, envelope.secretsFolder, signing);
-  // The stored fallback is not what the administrator reviewed, so it is built again.
-  const { data: definition } = storedDefinitionSchema.safeParse(tryParseJson(envelope.text));
-  const olderReleaseDefinition =
-    definition && buildDefinitionForOlderReleases(definition, envelope.secretsFolder);
-  return olderReleaseDefinition === undefined
-    ? signedEnvelope
-    : {
-        ...buildSignedEnvelope(ring, clusterName, olderReleaseDefinition, envelope, signing),
-        full: signedEnvelope,
-      };
+  return buildEnvelope(ring, clusterName, envelope.text, envelope.secretsFolder, signing);
 }
 
 function buildEnvelope(

@@ -92,7 +92,7 @@ function badKeyError(message: string): PlatformError {
  */
 
 /** The signed fields of an order. `store` is the store's id. */
-interface Ordered extends Pick<Order, 'folder' | 'snapshot' | 'until' | 'requestedAt'> {
+interface Ordered extends Pick<Order, 'folder' | 'snapshot' | 'until' | 'incidents' | 'requestedAt'> {
   readonly store: string;
   readonly task: OrderKind;
 }
@@ -134,6 +134,7 @@ function toSignedBytes({
   folder: clusterFolderId,
   snapshot,
   until,
+  incidents,
   requestedAt,
 }: Ordered): Buffer {
   const signedFields = [
@@ -144,6 +145,7 @@ function toSignedBytes({
     snapshot,
     until ?? null,
     requestedAt,
+    ...(incidents === undefined ? [] : [incidents]),
   ];
   return Buffer.from(JSON.stringify(signedFields));
 }

@@ -8,7 +8,6 @@ import {
   type SecretsPayload,
   readSecretsFolder,
 } from './definition-envelope.ts';
-import { buildDefinitionForOlderReleases } from './definition-for-older-releases.ts';
 import { mergeCredentials } from './merge-credentials.ts';
 import { parseDefinition, parseDefinitionFromRequest } from './parse-definition.ts';
 import { type SecretsCipher } from './secrets-cipher.ts';
@@ -17,7 +16,6 @@ import { type SecretsCipher } from './secrets-cipher.ts';
 export interface PreparedDefinition {
   /** The definition to sign. It contains no secret. */
   readonly input: StoredDefinitionInput;
-  readonly fallback: StoredDefinitionInput | undefined;
   readonly payload: SecretsPayload | undefined;
 }
 
@@ -59,7 +57,6 @@ export async function splitDefinitionAndEncryptSecrets(
   return {
     input: definitionToSign,
     payload,
-    fallback: buildDefinitionForOlderReleases(definitionToSign, author.secretsFolder, previousDefinition),
   };
 }
 

@@ -69,14 +69,7 @@ export async function writeDefinitionChange(
       const { author } = change;
       const isSigning = keys.signing !== undefined && author.isSigned !== false;
       const signingOptions = isSigning ? { key: keys.signing, number } : undefined;
-      envelope = buildSignedEnvelope(
-        ring,
-        name,
-        preparedChange.input,
-        author,
-        signingOptions,
-        preparedChange.fallback,
-      );
+      envelope = buildSignedEnvelope(ring, name, preparedChange.input, author, signingOptions);
       return { ...envelope, payload: preparedChange.payload };
     };
     try {

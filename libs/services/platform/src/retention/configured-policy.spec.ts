@@ -59,6 +59,19 @@ describe('the services', () => {
     expect(await readRules('offsite')).toBeUndefined();
   });
 
+  it('record the rules that they apply to a policy of a writer key, so that every interface shows them', async () => {
+    const { worker, writer } = await createCluster();
+    await recordPolicy(writer, { ...DEFAULT_SETUP_POLICY, retention: { hourly: 5, daily: 1 } });
+    for (const cluster of [worker, worker]) await recordConfiguredPolicy(context, 'main', cluster, undefined);
+    expect(await listJournal(worker)).toHaveLength(2);
+    await recordPolicy(writer, { ...DEFAULT_SETUP_POLICY, retention: { hourly: 3 } });
+    expect(await readPolicy(writer)).toMatchObject({
+      signer: 'writer',
+      refused: [],
+      policy: { retention: { hourly: 3, daily: 2 } },
+    });
+  });
+
   it('keep all snapshots of a cluster without a policy when it gets labels through the API', async () => {
     const { readRules } = await createCluster();
     const inFile = { ...prod, endpoints: [], schedule: undefined, retention: undefined };

@@ -12,6 +12,11 @@ import {
   type RetentionRules,
   type StoredPolicy,
   strengthenPolicy,
+  resolveLayers,
+  foldLayers,
+  withStoreRules,
+  describePolicy,
+  recordStoreRules,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { hasLabels } from '../auth/authorize.ts';
@@ -20,6 +25,7 @@ import { type Configuration } from '../config/configuration.ts';
 import { computeShortestIntervalMs } from '../config/definition-schema.ts';
 import { getEffectiveRpoSeconds } from '../config/schedule-warning.ts';
 import { type Logger } from '../logs/logger.ts';
+import { toPolicyDurations } from '../config/schema/policy-settings-schema.ts';
 
 type Stores = Pick<Configuration, 'stores'>;
 
@@ -39,11 +45,8 @@ function buildConfiguredPolicy(
     schedule: schedule && { cron: schedule.cron, timeZone: schedule.timeZone, paused: schedule.paused },
     followIntervalMs: followSeconds && followSeconds * 1000,
     retention: selectRetentionRules(config, store, definition),
-    recoveryWindowMs: maintenance.keepFollowed,
+    ...toPolicyDurations(maintenance),
     massDeletion,
-    pruneEveryMs: maintenance.pruneEvery,
-    checkWithinMs: maintenance.checkWithin,
-    drillEveryMs: maintenance.drillEvery,
   };
 }
 
@@ -64,6 +67,22 @@ function isConfigured(
   return !backsItselfUp(definition) && policy?.managedBy !== 'setup';
 }
 
+/** Returns the rules that the configuration adds to a policy that the cluster's hosts or a user have recorded. */
+function selectStoreRules(
+  config: Stores,
+  store: string,
+  definition: ClusterDefinition | undefined,
+  stored: StoredPolicy,
+): ProtectionPolicy | undefined {
+  if (stored.signer === undefined || isConfigured(store, definition, stored)) return undefined;
+  // The source's policy must not shorten the retention of a replication target.
+  const isTarget =
+    !stored.isReplica && Object.values(config.stores).some(({ replicateTo }) => replicateTo.includes(store));
+  if (stored.signer !== 'writer' && !isTarget && definition?.retention === undefined) return undefined;
+  const { retention, recoveryWindowMs } = buildConfiguredPolicy(config, store, definition);
+  return { ...DEFAULT_POLICY, retention, recoveryWindowMs };
+}
+
 /**
  * The policy by which the services delete a cluster's data from a store. It never keeps less than the owner's. A cluster
  * with neither a definition nor a stored policy keeps all snapshots, because nobody has reviewed the store's rules for it.
@@ -75,19 +94,21 @@ export function selectAppliedPolicy(
   stored: StoredPolicy,
 ): ProtectionPolicy {
   const configured = buildConfiguredPolicy(config, store, definition);
-  const { owner, writer } = stored.layers;
-  if (isConfigured(store, definition, stored) || definition?.retention !== undefined)
+  const { owner } = stored.layers;
+  if (isConfigured(store, definition, stored))
     return owner ? strengthenPolicy(owner, configured) : configured;
-  const signed = getDeletionPolicy(stored);
-  if (signed !== undefined) {
-    // The source's policy must not shorten the retention of a replication target.
-    const isTarget = Object.values(config.stores).some(({ replicateTo }) => replicateTo.includes(store));
-    return isTarget && !stored.isReplica ? strengthenPolicy(signed, configured) : signed;
-  }
-  if (writer !== undefined) return strengthenPolicy(configured, writer);
+  const recorded = resolveLayers(foldLayers(stored.history));
+  const applied = withStoreRules(recorded, selectStoreRules(config, store, definition, stored));
+  if (applied !== undefined) return applied;
+  if (definition?.retention !== undefined) return configured;
   return definition === undefined || definition.origin === 'discovered' || isOnlyLabelled(definition)
     ? { ...configured, retention: undefined }
     : configured;
+}
+
+interface RecordingResult {
+  /** Whether the store had no space for a changed policy. */
+  readonly isStoreFull: boolean;
 }
 
 interface Context {
@@ -97,7 +118,7 @@ interface Context {
 }
 
 /**
- * Records the policy of a configured cluster, at most with the authority of a maintenance key. A store that rejects the
+ * Records the policy that the services apply to a cluster, at most with the authority of a maintenance key. A store that rejects the
  * entry causes only a warning, because a full store must still be pruned.
  *
  * @throws StorageError
@@ -106,12 +127,42 @@ export async function recordConfiguredPolicy(
   { config, log, registry }: Context,
   store: string,
   cluster: Cluster,
-  definition: ClusterDefinition,
-): Promise<void> {
+  definition: ClusterDefinition | undefined,
+): Promise<RecordingResult> {
   const journal = await listJournalForPolicy(cluster);
   const stored = await readPolicy(cluster, journal);
+  const tolerateRejection = (writing: Promise<unknown>): Promise<RecordingResult> =>
+    writing.then(
+      () => ({ isStoreFull: false }),
+      (error: unknown) => {
+        if (!isStorageError(error) || !['storage.full', 'storage.denied'].includes(error.code)) throw error;
+        log.warn('The policy of a cluster could not be recorded.', {
+          store,
+          cluster: definition?.name ?? cluster.id,
+          error,
+        });
+        return { isStoreFull: error.code === 'storage.full' };
+      },
+    );
+  const storeRules = selectStoreRules(config, store, definition, stored);
+  const describe = (rules: ProtectionPolicy | undefined): string =>
+    JSON.stringify(rules && describePolicy(rules));
+  if (
+    cluster.ring.role !== 'writer' &&
+    stored.rejected.length === 0 &&
+    describe(storeRules) !== describe(stored.storeRules)
+  ) {
+    const result = await tolerateRejection(recordStoreRules(cluster, storeRules, 'services'));
+    if (storeRules !== undefined) return result;
+  }
   const wouldOverruleOwner = cluster.ring.role === 'owner' && stored.signer === 'owner';
-  if (!isConfigured(store, definition, stored) || wouldOverruleOwner || stored.rejected.length > 0) return;
+  if (
+    definition === undefined ||
+    !isConfigured(store, definition, stored) ||
+    wouldOverruleOwner ||
+    stored.rejected.length > 0
+  )
+    return { isStoreFull: false };
   const record = (from: ClusterDefinition, dryRun: boolean) =>
     recordPolicy(
       cluster,
@@ -131,12 +182,7 @@ export async function recordConfiguredPolicy(
     });
   // Redis is not trusted, so a change is recorded only from the definition in the store.
   const confirmed = isChanged ? await registry.getFromStore(definition.name) : undefined;
-  try {
-    if (confirmed !== undefined) await record(confirmed, false);
-  } catch (error) {
-    if (!isStorageError(error) || !['storage.full', 'storage.denied'].includes(error.code)) throw error;
-    log.warn('The policy of a cluster could not be recorded.', { ...fields, error });
-  }
+  return confirmed === undefined ? { isStoreFull: false } : tolerateRejection(record(confirmed, false));
 }
 
 /**

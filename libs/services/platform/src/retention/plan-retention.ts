@@ -1,13 +1,13 @@
 import {
   type Cluster,
-  type ForgetPlan,
   listIds,
-  planForget,
   type RetentionRules,
   readPolicy,
   snapshotRecordName,
+  type SnapshotSummary,
 } from '@etcd-kloset/kloset';
-import { listDueCopies } from '@etcd-kloset/tasks/due-copies';
+
+import { type ForgetPlan, planForget, listDueCopies } from '@etcd-kloset/retention';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { type StorePool } from '../stores/store-pool.ts';
@@ -48,52 +48,46 @@ export async function planRetention(
   const rules = policy.retention;
   if (rules === undefined) return undefined;
 
-  const options = {
-    rules,
-    every: definition?.store === store && definition.schedule ? policy.snapshotIntervalMs : undefined,
-    routineKeys: policy.massDeletion,
+  const plan = await planForget(cluster, {
+    policy,
     // The targets themselves are more current than the stored result of replication.
-    wantedElsewhere: context.config.stores[store]!.replicateTo.length > 0 ? new Set<string>() : undefined,
+    findAwaitedIds:
+      context.config.stores[store]!.replicateTo.length === 0
+        ? undefined
+        : (summaries, expiringIds) =>
+            findSnapshotsAwaitingReplication(
+              context,
+              store,
+              definition,
+              cluster,
+              summaries,
+              expiringIds,
+              signal,
+            ),
     signal,
-  };
-  const planIgnoringReplication = await planForget(cluster, options);
-  const idsAwaitingReplication = await findSnapshotsAwaitingReplication(
-    context,
-    store,
-    definition,
-    planIgnoringReplication,
-    signal,
-  );
-  if (idsAwaitingReplication.size === 0) return { rules, plan: planIgnoringReplication };
-  return {
-    rules,
-    plan: await planForget(cluster, { ...options, wantedElsewhere: idsAwaitingReplication }),
-  };
+  });
+  return { rules, plan };
 }
 
-/**
- * The expired snapshots that a replication target still needs. A snapshot that the target's own policy would
- * remove is not waited for.
- */
+/** The expiring snapshots that a replication target still needs. One that the target's own policy would remove is not waited for. */
 async function findSnapshotsAwaitingReplication(
   { config, stores }: Context,
   store: string,
   definition: ClusterDefinition | undefined,
-  { cluster, decisions }: Pick<ForgetPlan, 'cluster' | 'decisions'>,
+  cluster: Cluster,
+  summaries: ReadonlyMap<string, SnapshotSummary>,
+  expiringIds: readonly string[],
   signal: AbortSignal | undefined,
 ): Promise<ReadonlySet<string>> {
-  const idsAwaitingReplication = new Set<string>();
-  const expiringIds = decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-  if (expiringIds.length === 0) return idsAwaitingReplication;
-  const summariesById = new Map(decisions.map(({ snapshot }) => [snapshot.id, snapshot]));
+  const awaitedIds = new Set<string>();
   for (const target of config.stores[store]!.replicateTo) {
     const dueIds = listDueCopies(
-      [...summariesById.keys()],
+      [...summaries.keys()],
       await listIds(await stores.openWithoutKey(target), snapshotRecordName(cluster.id, ''), signal),
       selectRetentionRules(config, target, definition),
-      (id) => summariesById.get(id),
+      (id) => summaries.get(id),
     );
-    for (const id of expiringIds) if (dueIds.has(id)) idsAwaitingReplication.add(id);
+    for (const id of expiringIds) if (dueIds.has(id)) awaitedIds.add(id);
   }
-  return idsAwaitingReplication;
+  return awaitedIds;
 }

@@ -71,7 +71,8 @@ export class LocalStore {
       massDeletion: { minKeys: 20, minPercent: 2, hold: 0 },
       maintenance: {
         pruneEvery: 3_600_000,
-        keepFollowed: 604_800_000,
+        maxKeepFor: 90 * 86_400_000,
+        recoveryWindow: 604_800_000,
         checkWithin: 86_400_000,
         drillEvery: 86_400_000,
         paused: false,

@@ -39,15 +39,14 @@ export class FullStores {
     return reason === undefined ? undefined : { error: parseFailedReason(reason), bytes: Number(bytes) };
   }
 
-  /** Records a write that failed with `storage.full`, and emits `store.full` for the first one. */
+  /** Records a write that failed with `storage.full`. */
   async markFull(store: string, cause: unknown, bytes = 0): Promise<void> {
     const error = toJobFailure(cause);
     const scriptArgs = [formatFailure(error), bytes, FULL_MARKER_TTL_MS];
-    if ((await runScript(this.#redis.client, MARK_FULL_SCRIPT, this.#buildRedisKey(store), scriptArgs)) === 0)
-      await emitEvent(this.#redis, 'store.full', { store, error });
-  }
+    await runScript(this.#redis.client, MARK_FULL_SCRIPT, this.#buildRedisKey(store), scriptArgs);
+}
 
-  /** If the store is marked as full, tries a write as large as the one that failed. Success emits `store.writable`. */
+  /** If the store is marked as full, tries a write as large as the one that failed.  */
   async clearIfWritableAgain(store: string, open: () => Promise<Storage>): Promise<void> {
     const storeFullState = await this.get(store);
     if (storeFullState === undefined) return;
@@ -57,9 +56,8 @@ export class FullStores {
       if (isStorageError(error) && error.code === 'storage.full') return;
       throw error;
     }
-    if ((await orRedisError(this.#redis.client.del(this.#buildRedisKey(store)))) === 1)
-      await emitEvent(this.#redis, 'store.writable', { store });
-  }
+    await orRedisError(this.#redis.client.del(this.#buildRedisKey(store)));
+}
 
   #buildRedisKey(store: string): string {
     return keys.fullStore(this.#redis.prefix, store);
@@ -67,9 +65,7 @@ export class FullStores {
 }
 
 const MARK_FULL_SCRIPT = redisScript(`
-local existed = redis.call('EXISTS', KEYS[1])
 local bytes = math.max(tonumber(ARGV[2]), tonumber(redis.call('HGET', KEYS[1], 'bytes') or 0))
 redis.call('HSET', KEYS[1], 'reason', ARGV[1], 'bytes', bytes)
 redis.call('PEXPIRE', KEYS[1], ARGV[3])
-return existed
 `);

@@ -12,6 +12,7 @@ import {
   readOwnerSecrets,
   requireKeyBelongsToStore,
   type Store,
+  withCopyTimes,
 } from '@etcd-kloset/kloset';
 import { decodeText, withoutLineEnding } from '@etcd-kloset/errors';
 import { type S3Credentials, StorageError } from '@etcd-kloset/storage';
@@ -133,13 +134,16 @@ export class StoreKeys {
   async #readRing(store: Store, role: Role): Promise<KeyRing> {
     const { identityFile, passphraseFile } = this.#config;
     if (role !== 'owner')
-      return openCredentialFile(store, this.#listKeyFilesForRole(role)[0]!, role, this.#onWarning);
+      return withCopyTimes(
+        store,
+        await openCredentialFile(store, this.#listKeyFilesForRole(role)[0]!, role, this.#onWarning),
+      );
     await this.#requireExpectedStore(store);
     const secrets = await readOwnerSecrets(
       { identityFiles: toFileList(identityFile), passphraseFiles: toFileList(passphraseFile) },
       this.#onWarning,
     );
-    return createOwnerRing(await decryptMasterKeysAsOwner(store, secrets));
+    return withCopyTimes(store, createOwnerRing(await decryptMasterKeysAsOwner(store, secrets)));
   }
 
   /**

@@ -24,7 +24,7 @@ export const ACCESS_ENTRY: JournalEntryType<z.infer<typeof accessSchema>> = {
 
 export interface AccessRecord extends z.infer<typeof accessSchema> {
   /** Readers also accept other actions, which a later release may add. */
-  action: 'download' | 'read' | 'restore' | 'recover' | 'cluster' | 'keys';
+  action: 'download' | 'read' | 'restore' | 'recover' | 'ticket' | 'task' | 'cluster' | 'keys';
 }
 
 interface AccessRecorder {

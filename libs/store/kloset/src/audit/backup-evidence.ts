@@ -16,7 +16,7 @@ import {
   readJournalEntries,
 } from '../journal/journal.ts';
 import { readValidMarkers } from '../markers/markers.ts';
-import { type History, readSnapshotHistory } from '../retention/snapshot-history.ts';
+import { readSnapshotHistory, type SnapshotHistory } from '../snapshots/snapshot-history.ts';
 
 const snapshotSchema = z.object({
   id: z.string(),
@@ -66,16 +66,17 @@ export function isIntactDecodedImport({ id, source, encoding, proof }: SnapshotS
 export async function preserveBackupEvidence(
   cluster: Cluster,
   { arrivals, markers }: Pick<ClusterListing, 'arrivals' | 'markers'>,
-  history: History,
+  history: SnapshotHistory,
   listedAt: Date,
 ): Promise<void> {
-  if (history.forgotten.length === 0) return;
+  const forgottenIds = [...history.decisions.forgottenIds].filter((id) => history.summaries.has(id));
+  if (forgottenIds.length === 0) return;
   const newest = (await listJournal(cluster)).filter(({ type }) => type === EVIDENCE_ENTRY.name).slice(-1);
   const [previous] = (await readSignedEvidence(cluster, newest)).bodies;
   const sinceMs = previous === undefined ? 0 : Date.parse(previous.listedAt) - JOURNAL_TOLERANCE_MS;
   const preservedIds = new Set(previous?.snapshots.map(({ id }) => id));
-  const snapshots = listSnapshotFacts(history).filter(({ id }) => +arrivals.get(id)! >= sinceMs);
-  if (history.forgotten.every(({ id, arrived }) => +arrived < sinceMs || preservedIds.has(id))) return;
+  const snapshots = listSnapshotFacts(history, arrivals).filter(({ id }) => +arrivals.get(id)! >= sinceMs);
+  if (forgottenIds.every((id) => +arrivals.get(id)! < sinceMs || preservedIds.has(id))) return;
   const testRestores = await readTestRestores(
     cluster,
     markers.report.filter((id) => +parseIdTime(id) >= sinceMs),
@@ -136,7 +137,7 @@ export async function readBackupEvidence(
   }));
   const reportIds = listing.markers.report.filter((id) => !preservedIds.has(id) && parseIdTime(id) >= since);
   return {
-    snapshots: sortUnique([...snapshots, ...listSnapshotFacts(history), ...unreadable]),
+    snapshots: sortUnique([...snapshots, ...listSnapshotFacts(history, listing.arrivals), ...unreadable]),
     testRestores: sortUnique([...testRestores, ...(await readTestRestores(cluster, reportIds))]),
     unreadableCount: reads.reduce((sum, each) => sum + each.unreadableCount, unreadable.length),
   };
@@ -149,22 +150,23 @@ async function readSignedEvidence(cluster: Cluster, objects: readonly JournalObj
   return { bodies, unreadableCount: rejected.length + entries.length - bodies.length };
 }
 
-function listSnapshotFacts({ present, forgotten, retiredKeySnapshots }: History): SnapshotFact[] {
-  const revokedIds = new Set(retiredKeySnapshots.map(({ id }) => id));
-  return [...present, ...forgotten, ...retiredKeySnapshots].map(
-    ({ id, time, arrived, retentionRank, summary }) => ({
-      id,
-      // A host whose clock is ahead must not cover a later period.
-      time: (time < arrived ? time : arrived).toISOString(),
-      parent: summary.parent,
-      countsTowardsRpo:
-        (summary.proof === 'proven' || isIntactDecodedImport(summary)) &&
-        retentionRank > 0 &&
-        summary.lastUnambiguousId === undefined &&
-        !isExtraBaseSnapshot(summary) &&
-        !revokedIds.has(id),
-    }),
-  );
+function listSnapshotFacts(
+  { summaries, incomplete, retiredKeyIds }: SnapshotHistory,
+  arrivals: ClusterListing['arrivals'],
+): SnapshotFact[] {
+  return Array.from(summaries, ([id, summary]) => ({
+    id,
+    // A host whose clock is ahead must not cover a later period.
+    time: new Date(Math.min(Date.parse(summary.time), +arrivals.get(id)!)).toISOString(),
+    parent: summary.parent,
+    countsTowardsRpo:
+      (summary.proof === 'proven' || isIntactDecodedImport(summary)) &&
+      !incomplete.has(id) &&
+      !isBackdatedId(id) &&
+      summary.lastUnambiguousId === undefined &&
+      !isExtraBaseSnapshot(summary) &&
+      !retiredKeyIds.has(id),
+  }));
 }
 
 async function readTestRestores(cluster: Cluster, reportIds: readonly string[]): Promise<TestRestoreFact[]> {

@@ -42,7 +42,6 @@ const PARTIAL_OBJECTS = /\/(key-sections|followed-heads)\//;
 function isCacheable(name: string): boolean {
   return (
     isSummariesOrKeyListEntry(name) ||
-    name.endsWith('/monitor') ||
     PARTIAL_OBJECTS.test(name) ||
     CACHED_KINDS.has(parseObjectName(name).kind)
   );

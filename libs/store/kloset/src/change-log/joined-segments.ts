@@ -11,7 +11,7 @@ import { type KeyRing } from '../keys/key-ring.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';
 import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 
 /**
  * A week of segments is ten thousand objects, so a prune merges the segments of each hour into one object.
@@ -172,7 +172,7 @@ export function verifyAndListSegmentsUnlessRevoked(
   firstBytes: Uint8Array,
 ): readonly Placed[] {
   const { epoch, segments } = verifyAndListMergedSegments(cluster, id, firstBytes);
-  if (!arrivedAfterEpochEnd(cluster.ring, epoch, modified, 0)) return segments;
+  if (!isChangeLogObjectRevoked(cluster.ring, epoch, id, modified)) return segments;
   const objectName = changeLogObjectName(cluster.id, id);
   throw new KlosetStoreError(
     'key.ended',

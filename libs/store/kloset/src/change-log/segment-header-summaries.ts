@@ -3,6 +3,7 @@ import { checksumRowsAfterFirst } from './checkpoints.ts';
 import { readSegmentHeadersByHour, type SkippedObject } from './segment-headers.ts';
 import { type StoredSegment } from './segment.ts';
 import { getLastReceivedMs, getEncodedWriteTimes } from './write-times.ts';
+import { correctMisdatedSegments } from './misdated-pieces.ts';
 
 /** The largest tolerated difference between the clocks of two hosts. */
 export const SKEW_MS = 5 * 60_000;
@@ -106,17 +107,5 @@ export async function readSegmentOutlines(
   const outlines: SegmentOutline[] = [];
   for await (const headers of readSegmentHeadersByHour(cluster, new Date(sinceMs), signal, onSkipped))
     for (const header of headers) outlines.push(toSegmentOutline(header));
-  return outlines;
-}
-
-/**
- * Returns the time from which segments are needed to restore every point of a recovery window. This is the time of the
- * last snapshot before the window.
- *
- * @param snapshotTimes of the possible base snapshots, oldest first
- * @returns milliseconds since 1970
- */
-export function findChangeLogRetentionStart(snapshotTimes: readonly Date[], windowStart: number): number {
-  const baseSnapshotTime = snapshotTimes.findLast((time) => +time <= windowStart);
-  return baseSnapshotTime === undefined ? windowStart : +baseSnapshotTime - SKEW_MS;
+  return correctMisdatedSegments(outlines);
 }

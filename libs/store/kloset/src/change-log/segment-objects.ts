@@ -1,4 +1,5 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
+import { type EpochStart } from '../keys/key-ring.ts';
 import { isObjectError, ignoreObjectError } from '../errors.ts';
 import { isIndexId, isRecentSegmentId } from '../format/change-log-names.ts';
 import {
@@ -11,7 +12,7 @@ import { verifyAndStripChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { CHUNK_PREFIX_BYTES } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
 import { findHeadersEnd, listUnverifiedMergedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
@@ -138,9 +139,9 @@ export function sortUniqueById<Of extends { readonly id: string }>(all: readonly
 export function wouldBeIgnoredForRevokedKey(
   id: string,
   bytes: Uint8Array,
-  epochs: Parameters<typeof arrivedAfterEpochEnd>[0]['epochs'],
+  epochs: readonly EpochStart[],
   arrived: Date,
 ): boolean {
   const epoch = decodeHeader(getObjectMagic(id), bytes, id);
-  return arrivedAfterEpochEnd({ epochs }, epoch, arrived, isMergedObjectId(id) ? 0 : undefined);
+  return isChangeLogObjectRevoked({ epochs }, epoch, id, arrived);
 }

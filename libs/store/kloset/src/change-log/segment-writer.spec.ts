@@ -8,7 +8,7 @@ import { isIndexId, isRecentSegmentId } from '../format/change-log-names.ts';
 import { changeLogObjectName, isMergedObjectId, newTimestampedId } from '../format/object-names.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
-import { prune } from '../prune/prune.ts';
+import { pruneForgotten } from '../testing/prune-forgotten.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { withReadMemo } from '../readers/reader-handles.ts';
@@ -108,7 +108,7 @@ function flipByte(name: string, position: number): void {
 
 async function pruneAfter(delayMs: number): Promise<void> {
   clock.now = new Date(+clock.now + delayMs);
-  await prune(test.store, test.ring, { now: () => clock.now });
+  await pruneForgotten(test.store, test.ring, { now: () => clock.now });
 }
 
 /** Makes the storage pass the uploads of roll-ups and indexes to a function first. */

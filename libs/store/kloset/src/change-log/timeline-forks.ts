@@ -27,6 +27,7 @@ import {
 import { readCheckpoints } from './row-checksums.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 import { decodeWriteTimes } from './write-times.ts';
+import { findMisdatedSnapshots } from './misdated-pieces.ts';
 
 /** Snapshots and segments that do not contradict each other. */
 export interface Branch {
@@ -159,7 +160,16 @@ export async function splitTimelineIntoBranches(
   };
 
   const branches = [new PieceList()];
-  for (const piece of [...snapshots, ...historySegments].sort(compareByObservationTime)) {
+  const misdated = findMisdatedSnapshots(snapshots);
+  const orderedPieces = [...snapshots.filter((each) => !misdated.has(each)), ...historySegments].sort(
+    compareByObservationTime,
+  );
+  // Such a snapshot takes the place that its revision gives it.
+  for (const snapshot of misdated) {
+    const index = orderedPieces.findIndex((each) => getLastRevision(each) > snapshot.revision);
+    orderedPieces.splice(index === -1 ? orderedPieces.length : index, 0, snapshot);
+  }
+  for (const piece of orderedPieces) {
     const currentBranch = branches.at(-1)!;
     const conflictingPieces = await findConflictingPieces(currentBranch, piece);
     const continuedBranch =

@@ -20,6 +20,7 @@ import { planReplay } from './replay-plan.ts';
 import { type SkippedObject } from './segment-headers.ts';
 import { type Branch, splitTimelineIntoBranches } from './timeline-forks.ts';
 import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
+import { correctMisdatedSegments } from './misdated-pieces.ts';
 
 /** One history of a cluster. A timeline has at least one snapshot. */
 export interface Timeline extends Branch {
@@ -69,12 +70,13 @@ export async function readTimelinesAndAllSegments(
     : snapshots.reduce((least, { time }) => Math.min(least, Date.parse(time)), sinceMs);
   const skippedObjects: SkippedObject[] = [];
   // Start reading before the oldest snapshot, because the write times of its last revisions are in earlier segments.
-  const segments = await readSegmentOutlines(
+  const outlines = await readSegmentOutlines(
     cluster,
     new Date(Math.max(1, readFromMs - 2 * SKEW_MS)),
     signal,
     (each) => skippedObjects.push(each),
   );
+  const segments = correctMisdatedSegments(outlines, snapshots);
   return {
     timelines: await groupIntoTimelines(cluster, snapshots, segments, signal),
     segments,

@@ -37,6 +37,8 @@ const schema = z.object({
   /** The total number of problems. `found` lists the first of them. */
   problems: count,
   found: z.array(z.object({ object: z.string(), problem: z.string(), snapshots: count })),
+/** How many snapshots need a damaged object. Release 0.4 did not record it. */
+affectedSnapshots: count.optional(),
   snapshots: count,
   /** Snapshots with a known permanent loss. They do not count as problems. */
   incomplete: count,
@@ -147,7 +149,8 @@ export async function putCheckReport(
     type: 'check',
     sound: problems.length === 0,
     problems: problems.length,
-    found: problems
+affectedSnapshots: new Set(problems.flatMap(({ neededBy }) => neededBy)).size,
+found: problems
       .slice(0, MAX_NAMED)
       .map(({ object, problem, neededBy }) => ({ object, problem, snapshots: neededBy.length })),
     ...clusterResult,

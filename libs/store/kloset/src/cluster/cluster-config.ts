@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { KlosetStoreError } from '../errors.ts';
+import { KlosetStoreError, ignoreObjectError } from '../errors.ts';
 import {
   clusterPrefix,
   CLUSTERS_PREFIX,
@@ -42,7 +42,7 @@ export const MAX_CONFIG_BYTES = 1024 * 1024;
 /** The largest configuration number that fits into the eight digits of an object name. */
 const LAST_NUMBER = 99_999_999;
 
-interface NamedCluster {
+export interface NamedCluster {
   readonly cluster: Cluster;
   readonly name: string;
 }
@@ -64,9 +64,9 @@ export async function ensureClusterConfigObject(
   const newestConfigNumber = configIds.at(-1);
   const createdAt = now.toISOString();
   if (newestConfigNumber === undefined) {
-    await putClusterConfigObject(cluster, 1, { name, created: createdAt });
-    return;
-  }
+// A new configuration would take the place of a hidden definition, which `check --undelete` can still restore.
+if ((await listHiddenConfigNumbers(cluster)).length === 0) await putClusterConfigObject(cluster, 1, { name, created: createdAt });
+return; }
   if (!(await isClusterConfigObjectCorrupt(cluster, newestConfigNumber))) return;
   // Another process may have repaired the configuration or written a new definition since `configs` was listed.
   const relistedNewestNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfigNumber;
@@ -170,7 +170,7 @@ async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promi
 }
 
 /** Skips unreadable objects. `check` reports them. */
-async function readClusterName(cluster: Cluster): Promise<string | undefined> {
+export async function readClusterName(cluster: Cluster): Promise<string | undefined> {
   const listSnapshotIds = (): Promise<string[]> =>
     listIds(cluster.store, snapshotRecordName(cluster.id, ''), undefined);
   const configIds = await listClusterConfigNumbers(cluster);
@@ -227,7 +227,7 @@ const schema = z.object({
 
 /**
  * Reads the definition from the newest readable configuration that sets or deletes one. A configuration with
- * only a name, as the command line writes it, leaves the earlier definition in effect.
+ * only a name, as the command line writes it, leaves the earlier definition in effect. So does hiding all configurations.
  *
  * @param beforeConfigNumber only configurations with a lower number are read. Default: all
  * @returns undefined if the cluster has no readable configuration
@@ -238,10 +238,9 @@ export async function readClusterDefinition(
 ): Promise<StoredDefinition | undefined> {
   const unreadableConfigNumbers: number[] = [];
   let nameOnlyDefinition: StoredDefinition | undefined;
-  for (const id of (await listClusterConfigNumbers(cluster)).reverse()) {
-    const configNumber = Number(id);
-    if (configNumber >= beforeConfigNumber) continue;
-    const config = await tryReadClusterConfigObject(cluster, id);
+  const visibleIds = await listClusterConfigNumbers(cluster);
+const store = visibleIds.length > 0 ? cluster.store : { ...cluster.store, onRecovered: () => undefined };
+for (const id of (visibleIds.length > 0 ? visibleIds : await listHiddenConfigNumbers(cluster)).reverse()) { const configNumber = Number(id); if (configNumber >= beforeConfigNumber) continue; const config = await tryReadClusterConfigObject({ ...cluster, store }, id);
     if (config === undefined) {
       unreadableConfigNumbers.push(configNumber);
       continue;
@@ -289,7 +288,7 @@ export async function writeClusterDefinition(
           ),
         };
   // List before reading: a concurrent write then takes the number that we try below, and we get a conflict.
-  const newestConfigNumber = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? 0);
+  const newestConfigNumber = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? (await listHiddenConfigNumbers(cluster)).at(-1) ?? 0);
   if (
     expectedConfigNumber !== undefined &&
     expectedConfigNumber !== ((await readClusterDefinition(cluster))?.number ?? 0)
@@ -378,6 +377,12 @@ export async function listClusterConfigNumbers({
     if (parsedName.kind === 'config') configNumbers.push(parsedName.id);
   }
   return configNumbers.sort();
+}
+
+async function listHiddenConfigNumbers({ store, id }: Cluster): Promise<string[]> {
+const listing = store.storage.versions?.removed?.(`${clusterPrefix(id)}config/`);
+const names = ((listing && (await ignoreObjectError(listing))) ?? []).map(({ name }) => parseObjectName(name));
+return names.flatMap(({ kind, id }) => (kind === 'config' ? id : [])).sort();
 }
 
 /** @throws `object.missing`, and the errors of {@link decryptClusterConfigObject} */

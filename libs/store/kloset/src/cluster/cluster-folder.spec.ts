@@ -65,6 +65,8 @@ describe('objects of a cluster', () => {
     await putTable();
     expect(await listClusterObjects(other)).toEqual({
       classes: new Map(),
+      fences: [],
+      forgottenAt: new Map(),
       chunks: new Map([
         [digest('a'), 5],
         [digest('b'), 6],

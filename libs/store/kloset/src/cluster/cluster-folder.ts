@@ -30,6 +30,10 @@ export interface Cluster {
   readonly ring: KeyRing;
   /** The name of its folder: 32 hex digits. */
   readonly id: string;
+  /** Set if the cluster was opened by its name. Journal entries repeat it, so that it outlasts the folder. */
+  readonly name?: string | undefined;
+  /** For whom the handle is used, as journal entries name it. Default: the user and host of this process. */
+  readonly actor?: string | undefined;
 }
 
 export function clusterById(store: Store, ring: KeyRing, id: string): Cluster {
@@ -38,7 +42,7 @@ export function clusterById(store: Store, ring: KeyRing, id: string): Cluster {
 
 /** @throws `key.wrong-cluster` when the key is another cluster's. */
 export function clusterByName(store: Store, ring: KeyRing, name: string): Cluster {
-  return { store, ring, id: ring.getClusterId(name) };
+  return { store, ring, id: ring.getClusterId(name), name };
 }
 
 interface StoredClass {
@@ -84,6 +88,10 @@ export interface ClusterListing {
    * The snapshot ids or object digests that have a marker of each kind. The signatures are not verified yet.
    */
   readonly markers: Readonly<Record<MarkerKind, readonly string[]>>;
+  /** When each `forgotten` marker was written, by the store's clock. */
+  readonly forgottenAt: ReadonlyMap<string, Date>;
+  /** See `pruneFenceName`. */
+  readonly fences: readonly string[];
   /** The ids of the deletion lists, and when each was written, by the store's clock. */
   readonly deletionLists: ReadonlyMap<string, Date>;
   readonly notes: readonly string[];
@@ -127,9 +135,12 @@ export function createListingBuilder(): {
   const deletionListWriteTimes = new Map<string, Date>();
   const rootCopyWriteTimes = new Map<string, Date>();
   const markerIdsByKind = createEmptyMarkerIds();
+  const forgottenAt = new Map<string, Date>();
+  const fences: string[] = [];
   let totalSizeBytes = 0;
   const addObject = (object: ObjectInfo, name: ParsedName): void => {
     totalSizeBytes += object.size;
+    if (name.kind === 'forgotten') forgottenAt.set(name.id, object.modified);
     if (name.kind === 'chunk') {
       chunkSizesByDigest.set(name.id, object.size);
       const { storageClass, modified } = object;
@@ -144,6 +155,7 @@ export function createListingBuilder(): {
       if (createdAt === undefined || object.modified < createdAt) createdAt = object.modified;
     } else if (name.kind === 'doomed') deletionListWriteTimes.set(name.id, object.modified);
     else if (name.kind === 'roots') rootCopyWriteTimes.set(name.id, object.modified);
+    else if (name.kind === 'fence') fences.push(name.id);
     else if (name.kind in markerIdsByKind) markerIdsByKind[name.kind as MarkerKind].push(name.id);
   };
   const buildListing = (): ClusterListing => ({
@@ -153,6 +165,8 @@ export function createListingBuilder(): {
     snapshots: snapshotIds.sort(),
     arrivals: recordWriteTimes,
     markers: markerIdsByKind,
+    forgottenAt,
+    fences,
     deletionLists: deletionListWriteTimes,
     notes: damageNoteIds.sort(),
     configs: configIds.sort(),

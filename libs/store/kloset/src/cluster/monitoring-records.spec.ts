@@ -10,8 +10,8 @@ import {
   createStore,
   createOwnerRing,
 } from '../index.ts';
-import { storeAcknowledgements, readAcknowledgements } from './acknowledgements.ts';
-import { readMonitoringRecord, writeMonitoringRecord } from './monitoring-records.ts';
+
+import { readMonitoringRecord, writeMonitoringRecord, updateMonitoringRecord } from './monitoring-records.ts';
 
 let folder: string;
 let cluster: Cluster;
@@ -39,8 +39,12 @@ describe('a monitoring record', () => {
   });
 
   it('loses no update of concurrent writers', async () => {
-    await Promise.all(['a', 'b', 'c'].map((token) => storeAcknowledgements(cluster, [token])));
-    expect((await readAcknowledgements(cluster)).sort()).toEqual(['a', 'b', 'c']);
+    await Promise.all(
+      ['a', 'b', 'c'].map((item) =>
+        updateMonitoringRecord(cluster, 'configured', (record) => [...((record ?? []) as string[]), item]),
+      ),
+    );
+    expect(((await readMonitoringRecord(cluster, 'configured')) as string[]).sort()).toEqual(['a', 'b', 'c']);
   });
 
   it('can be written without the permission to delete', async () => {

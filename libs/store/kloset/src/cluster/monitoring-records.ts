@@ -37,15 +37,16 @@ export async function readMonitoringRecord(cluster: Cluster, topic: MonitoringTo
 /**
  * Whether an earlier listing certainly still has the newest record of a topic. This is much cheaper than a new listing.
  *
- * @param listedIds sorted. They may include other topics
+  * @param listedIds sorted
+
  * @throws StorageError
  */
-export async function isNewestMonitoringRecord(
+async function isNewestMonitoringRecord(
   { store: { storage }, id: clusterId }: Cluster,
   topic: MonitoringTopic,
   listedIds: readonly string[],
 ): Promise<boolean> {
-  const nextNumber = computeNextNumber(listedIds.filter((id) => id.startsWith(`${topic}-`)));
+  const nextNumber = computeNextNumber(listedIds);
   const exists = async (number: number): Promise<boolean> =>
     (await storage.stat(monitoringPrefix(clusterId) + formatRecordId(topic, number))) !== undefined;
   try {

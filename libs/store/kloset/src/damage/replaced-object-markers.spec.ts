@@ -9,7 +9,7 @@ import { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
 import { chunkName, markerName } from '../format/object-names.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
-import { prune } from '../prune/prune.ts';
+import { pruneForgotten } from '../testing/prune-forgotten.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker } from './snapshot-losses.ts';
@@ -94,7 +94,7 @@ describe('a replacement object', () => {
   it('does not stop a prune if it is missing and unneeded, and the prune removes its marker', async () => {
     const table = { digest: 'ab'.repeat(32), size: 9 };
     await putReplacementMarker(cluster, original.digest, { ...partialReplacement(), table }, now);
-    const { clusters } = await prune(test.store, test.ring);
+    const { clusters } = await pruneForgotten(test.store, test.ring);
     expect(clusters.map(({ stopped }) => stopped)).toEqual([undefined]);
     expect((await listClusterObjects(cluster)).markers.replaced).toEqual([]);
   });

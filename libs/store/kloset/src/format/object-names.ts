@@ -29,7 +29,7 @@ export const ROOT_PREFIXES: readonly string[] = [KEYS_PREFIX, EPOCHS_PREFIX];
 /**
  * A marker is a small object signed with the maintenance key. It states one of the following:
  * - `forgotten`, `pinned`: a snapshot is to be removed, or must be kept.
- * - `accepted`: an operator has reviewed the anomalies in the snapshots up to this one.
+ * - `accepted`: release 0.4 or earlier has confirmed the incidents up to this snapshot.
  * - `incomplete`: a snapshot has permanently lost data.
  * - `replaced`: a lost object has a replacement object.
  * - `report`: the result of a check or a drill.
@@ -99,12 +99,18 @@ export function monitoringPrefix(cluster: string): string {
 }
 
 export function journalPrefix(cluster: string): string {
-  return `journal/${cluster}/`;
+  return `${JOURNALS_PREFIX}${cluster}/`;
 }
 
-/** See `ensurePruneFence`. */
-export function pruneFenceName(cluster: string): string {
-  return `${clusterPrefix(cluster)}uses-journal`;
+export const JOURNALS_PREFIX = 'journal/';
+
+/**
+ * See journal/prune-fence.ts.
+ *
+ * @param id `retention-2`, `uses-journal` as release 0.4 wrote it, or `policies/` and the id of a policy entry
+ */
+export function pruneFenceName(cluster: string, id: string): string {
+  return clusterPrefix(cluster) + id;
 }
 
 export function changeLogPrefix(cluster: string): string {
@@ -165,11 +171,6 @@ export function summariesCacheName(cluster: string): string {
   return `${clusterPrefix(cluster)}summaries`;
 }
 
-/** The cache entry for a monitor's previous round. It exists only in the local cache. */
-export function monitorCacheName(cluster: string): string {
-  return `${clusterPrefix(cluster)}monitor`;
-}
-
 /**
  * The cache entry for a chunk's bytes up to the end of its index section. It exists only in the local cache.
  */
@@ -218,7 +219,10 @@ const PATTERNS: readonly (readonly [ObjectKind, RegExp])[] = [
     /^followed\/([0-9a-f]{32})\/(0-recent\/\d{8}t\d{9}z-[0-9a-f]{8}\/\d{4}-\d{8}t\d{9}z-[0-9a-f]{8})$/,
   ],
   ['followed', /^followed\/([0-9a-f]{32})\/(0-index\/\d{8}t\d{9}z-(?:15|60|360|1440)-[0-9a-f]{8})$/],
-  ['fence', /^clusters\/([0-9a-f]{32})\/(uses-journal)$/],
+  [
+    'fence',
+    /^clusters\/([0-9a-f]{32})\/(uses-journal|retention-2|policies\/\d{8}t\d{9}z-[a-z]+-[0-9a-f]{32})$/,
+  ],
   ['replaced', /^clusters\/([0-9a-f]{32})\/replaced\/([0-9a-f]{64})$/],
   ['config', /^clusters\/([0-9a-f]{32})\/config\/([0-9]{8})$/],
   ['epoch', /^clusters\/([0-9a-f]{32})\/epochs\/([0-9]{8})$/],

@@ -129,6 +129,12 @@ export const summarySchema = z.object({
    * cluster was the right one.
    */
   contestedBy: z.string().optional(),
+  /** Set in the first snapshot of a cluster that has taken over the name: the last snapshot of the cluster before. */
+  newClusterAfter: z.string().optional(),
+  /** The snapshot from which a recorded restore began this timeline. */
+  restoredFrom: z.string().optional(),
+  /** Set if the backup was requested outside the schedule: how long after `time` retention keeps it. */
+  keepForMs: z.number().nonnegative().optional(),
   /** The original store and snapshot, for a copy that was re-encrypted with other keys. */
   copiedFrom: z.object({ store: z.string(), snapshot: z.string() }).optional(),
   labels: z.record(z.string(), z.string()),

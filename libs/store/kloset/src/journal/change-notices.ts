@@ -35,9 +35,9 @@ export async function announceChange(
 }
 
 function showsSmallFolder(listing: ClusterListing): boolean {
-  const { chunks, tables, deletionLists, roots, snapshots, notes, configs, markers } = listing;
-  const ids = [snapshots, notes, configs, ...Object.values(markers)].flat();
-  // The comparison leaves space for the prune fence, which a listing omits.
+  const { chunks, tables, deletionLists, roots, snapshots, notes, configs, fences, markers } = listing;
+  const ids = [snapshots, notes, configs, fences, ...Object.values(markers)].flat();
+
   return (
     listing.omitsData !== true &&
     ids.length + chunks.size + tables.size + deletionLists.size + roots.size < SMALL_FOLDER_OBJECTS

@@ -27,6 +27,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     changed: TRANSIENT,
     check: LOCAL_RECORD,
     checkpoint: TRANSIENT,
+    confirmation: DECISION,
     copies: LOCAL_RECORD,
     decision: LOCAL_DECISION,
     discard: LOCAL_DECISION,
@@ -44,6 +45,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     request: TRANSIENT,
     retention: LOCAL_RECORD,
     stored: TRANSIENT,
+    storerules: LOCAL_DECISION,
     tampering: LOCAL_RECORD,
   }),
 );

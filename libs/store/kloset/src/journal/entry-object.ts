@@ -12,21 +12,30 @@ import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/met
 const contentSchema = z.object({
   signer: z.enum(['writer', 'keeper', 'owner']),
   actor: z.string(),
+cluster: z.string().optional(),
   body: z.unknown(),
+  follows: z.array(z.string()).optional(),
 });
 
 interface EntryContent {
   readonly epoch: number;
   readonly signer: KeyRole;
   readonly actor: string;
+readonly cluster?: string | undefined;
   readonly body?: unknown;
+  /** The entries that existed before this one, although their names sort later. */
+  readonly follows?: readonly string[] | undefined;
 }
 
 /** Encrypts an entry, and signs it with every signing key that the key ring has. */
-export function encodeEntry(cluster: Cluster, timeAndType: string, actor: string, body: unknown): Buffer {
+export function encodeEntry(
+  cluster: Cluster,
+  timeAndType: string,
+  content: Omit<EntryContent, 'epoch' | 'signer'>,
+): Buffer {
   const { ring } = cluster;
   const context = buildContext(cluster, timeAndType, ring.epoch);
-  const json = Buffer.from(JSON.stringify({ signer: ring.role, actor, body }));
+  const json = Buffer.from(JSON.stringify({ signer: ring.role, ...content }));
   const signed = Buffer.concat([
     encodeHeader('KLE', ring.epoch),
     encryptMetadata(

@@ -9,10 +9,11 @@ import { readInheritedLock } from '../cluster/cluster-lock.ts';
 import { isObjectError, KlosetStoreError, REPAIR_ADVICE } from '../errors.ts';
 import { formatIdTime, journalPrefix, parseIdTime, parseObjectName } from '../format/object-names.ts';
 import { type KeyRole } from '../keys/key-ring.ts';
-import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { arrivedAfterEpochEnd, usedRetiredKey } from '../keys/late-writes-with-retired-keys.ts';
 import { listWithinMemoryLimit, putObject, readObject, SMALL_BYTES } from '../store/read-object.ts';
-import { isDecisionOrAuditEntry } from './entry-lifetimes.ts';
+import { isDecisionEntry, isDecisionOrAuditEntry } from './entry-lifetimes.ts';
 import { decodeEntry, encodeEntry } from './entry-object.ts';
+import { withOldestValidEpoch } from '../keys/overlap.ts';
 
 /** The module that interprets a type of entry also declares it. */
 export interface JournalEntryType<Body> {
@@ -40,7 +41,15 @@ export interface JournalEntry<Body> extends JournalObject {
   readonly signer: KeyRole;
   /** The user, host or API caller, as the writer named it. */
   readonly actor: string;
+  /** The cluster's name, if the writer knew it. It is not verified. */
+  readonly clusterName?: string | undefined;
   readonly body: Body;
+  /** Entries apply in the order of this text. It is the id, unless the entry follows one with a later name. */
+  readonly order: string;
+}
+
+export function compareEntries(a: JournalEntry<unknown>, b: JournalEntry<unknown>): number {
+  return a.order < b.order ? -1 : 1;
 }
 
 /**
@@ -68,15 +77,27 @@ export async function appendJournalEntry<Body>(
   cluster: Cluster,
   type: JournalEntryType<Body>,
   body: Body,
-  actor: string = describeLocalUser(),
+  actor: string = cluster.actor ?? describeLocalUser(),
+  epoch: 'oldest-valid' | 'newest' = 'oldest-valid',
 ): Promise<string> {
   const now = await cluster.store.storage.now();
   // Two writers can read the store's clock differently. An entry that is far ahead must not invalidate this one.
-  const previous = (await listJournal(cluster, { since: now })).findLast(
+  const laterObjects = await listJournal(cluster, { since: now });
+  const previous = laterObjects.findLast(
     ({ time }) => time.getTime() < now.getTime() + JOURNAL_TOLERANCE_MS / 2,
   );
   const timeAndType = `${formatIdTime(previous === undefined ? now : new Date(previous.time.getTime() + 1))}-${type.name}`;
-  const bytes = encodeEntry(cluster, timeAndType, actor, type.schema.parse(body));
+  // If the store's clock was ahead and has been corrected, only this link shows which decision is the newer one.
+  const follows = laterObjects
+    .filter((each) => each.id > timeAndType && isDecisionEntry(each) && !isPostdated(each))
+    .map(({ id }) => id);
+  const ring = epoch === 'newest' ? cluster.ring : withOldestValidEpoch(cluster.ring, now);
+  const bytes = encodeEntry({ ...cluster, ring }, timeAndType, {
+    actor,
+    cluster: cluster.name,
+    body: type.schema.parse(body),
+    follows: follows.length > 0 ? follows : undefined,
+  });
   const id = `${timeAndType}-${computeDigest(bytes)}`;
   const name = journalPrefix(cluster.id) + id;
   await putObject(cluster.store, name, bytes);
@@ -160,7 +181,7 @@ export async function readJournalEntries<Body>(
     READ_CONCURRENCY,
     async (object) => {
       try {
-        return await readEntry(cluster, type, object);
+        return await readEntry(cluster, type, object, objects);
       } catch (error) {
         if (!isObjectError(error)) throw error;
         return { ...object, error };
@@ -177,6 +198,7 @@ async function readEntry<Body>(
   cluster: Cluster,
   type: JournalEntryType<Body>,
   object: JournalObject,
+  objects: readonly JournalObject[],
 ): Promise<JournalEntry<Body>> {
   const { store, ring } = cluster;
   const name = journalPrefix(cluster.id) + object.id;
@@ -189,7 +211,7 @@ async function readEntry<Body>(
     storedAt = recovered.modified;
     store.onRecovered?.(recovered);
   };
-  const { epoch, signer, actor, body } = await readObject(
+  const { epoch, signer, actor, body, follows, ...envelope } = await readObject(
     { ...store, onRecovered },
     name,
     ENTRY_BYTES,
@@ -205,9 +227,21 @@ async function readEntry<Body>(
   const parsed = type.schema.safeParse(body);
   if (!parsed.success)
     throw new KlosetStoreError('object.malformed', `${name} is not a valid ${type.name} entry.`, { context });
-  // Such an entry is either a copy, or was backdated with a stolen key. It stays readable, but has no authority.
-  const isRetired = signer === 'keeper' && arrivedAfterEpochEnd(ring, epoch, storedAt, 0);
-  return { ...object, storedAt, epoch, signer: isRetired ? 'writer' : signer, actor, body: parsed.data };
+  // Such an entry is either a late copy, or was backdated with a stolen key. It stays readable, but has no authority.
+  const isRetired =
+    signer === 'keeper' && usedRetiredKey(ring, epoch, { statedAt: object.time, arrivedAt: storedAt }, 0);
+  const predecessor = follows && objects.findLast(({ id }) => id > object.id && follows.includes(id));
+  const order = predecessor === undefined ? object.id : `${predecessor.id} ${object.id}`;
+  return {
+    ...object,
+    storedAt,
+    order,
+    epoch,
+    signer: isRetired ? 'writer' : signer,
+    actor,
+    clusterName: envelope.cluster,
+    body: parsed.data,
+  };
 }
 
 /** A postdated entry is invalid, because it would override the decisions that are made until its time. */

@@ -27,7 +27,9 @@ export interface KeyRing {
   /** The current epoch: new objects are written in it. */
   readonly epoch: number;
   /** All epochs whose objects can be opened, ascending, and when each began (RFC 3339). */
-  readonly epochs: readonly { readonly epoch: number; readonly created: string }[];
+  readonly epochs: readonly EpochStart[];
+  /** The owner has agreed to read the snapshots and changes that were written with retired keys. */
+  readonly allowsRetiredKeys?: boolean | undefined;
 
   /**
    * Returns the id of a cluster's folder.
@@ -55,6 +57,13 @@ export interface KeyRing {
   ownerPrivateKey(epoch: number): Uint8Array;
   /** Returns the public key of `ownerPrivateKey`. Credentials from earlier releases may lack it. */
   ownerPublicKey(epoch: number): Uint8Array | undefined;
+}
+
+export interface EpochStart {
+  readonly epoch: number;
+  readonly created: string;
+  /** Set in a copy of the store: the objects that arrived up to this time may have come with that copy. See `withCopyTimes`. */
+  readonly copiedUntilMs?: number | undefined;
 }
 
 /** A role's keys for one epoch. Keys that the role lacks are absent. */

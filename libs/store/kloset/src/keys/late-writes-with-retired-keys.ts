@@ -1,5 +1,6 @@
-import { parseIdTime } from '../format/object-names.ts';
+import { parseIdTime, isMergedObjectId } from '../format/object-names.ts';
 import { type KeyRing } from './key-ring.ts';
+import { isIndexId } from '../format/change-log-names.ts';
 
 /** How long after a key rotation the writes of operations that were already running are accepted. */
 const GRACE_MS = 60 * 60_000;
@@ -17,14 +18,15 @@ export const COMMIT_GRACE_MS = GRACE_MS / 2;
  */
 export type LateArrival = 'after' | 'backdated';
 
+type Epochs = Pick<KeyRing, 'epochs'>;
+
 /**
- * Whether an object was written after its key epoch had ended, allowing for a grace period.
+ * Whether a time is after the end of a key epoch, allowing for a grace period.
  *
- * @param arrivedAt when it was written, by the store's clock
  * @param graceMs Default: one hour
  */
 export function arrivedAfterEpochEnd(
-  { epochs }: { readonly epochs: readonly { readonly epoch: number; readonly created: string }[] },
+  { epochs }: Epochs,
   epoch: number,
   arrivedAt: Date,
   graceMs = GRACE_MS,
@@ -34,17 +36,49 @@ export function arrivedAfterEpochEnd(
 }
 
 /**
+ * Whether an object was written with a retired key. Its storage timestamp shows that, unless the object came with a copy of
+ * the store. Only the time that it states itself is left then.
+ *
+ * @param graceMs Default: one hour
+ */
+export function usedRetiredKey(
+  ring: Epochs,
+  epoch: number,
+  { statedAt, arrivedAt }: { readonly statedAt: Date; readonly arrivedAt: Date },
+  graceMs?: number,
+): boolean {
+  const isCopy = +arrivedAt <= (ring.epochs.find((each) => each.epoch > epoch)?.copiedUntilMs ?? -Infinity);
+  return arrivedAfterEpochEnd(ring, epoch, isCopy && statedAt < arrivedAt ? statedAt : arrivedAt, graceMs);
+}
+
+/** Like {@link usedRetiredKey}, for an object of the change log. */
+export function isChangeLogObjectRevoked(
+  ring: Pick<KeyRing, 'epochs' | 'allowsRetiredKeys'>,
+  epoch: number,
+  id: string,
+  arrivedAt: Date,
+): boolean {
+  // An index has the end of its period in its name, but is only a cache.
+  const statedAt = isIndexId(id) ? arrivedAt : parseIdTime(id);
+  return (
+    ring.allowsRetiredKeys !== true &&
+    usedRetiredKey(ring, epoch, { statedAt, arrivedAt }, isMergedObjectId(id) ? 0 : undefined)
+  );
+}
+
+/**
  * @param epoch the key epoch of the record
  * @param arrivedAt when it was written, by the store's clock
  * @returns undefined if the record arrived in time
  */
 export function classifyRetiredKeyWrite(
-  ring: Pick<KeyRing, 'epochs'>,
+  ring: Pick<KeyRing, 'epochs' | 'allowsRetiredKeys'>,
   epoch: number,
   id: string,
   arrivedAt: Date | undefined,
 ): LateArrival | undefined {
-  if (arrivedAt === undefined || !arrivedAfterEpochEnd(ring, epoch, arrivedAt)) return undefined;
+  if (arrivedAt === undefined || ring.allowsRetiredKeys === true) return undefined;
+  if (!usedRetiredKey(ring, epoch, { statedAt: parseIdTime(id), arrivedAt })) return undefined;
   return arrivedAfterEpochEnd(ring, epoch, parseIdTime(id)) ? 'after' : 'backdated';
 }
 

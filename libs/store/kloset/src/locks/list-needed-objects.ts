@@ -83,7 +83,8 @@ export async function* listNeededInCluster(
   now: Date,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<NeededName> {
-  const { store, id: clusterId, objects, releasedIds, listing } = plan;
+  const { store, id: clusterId, objects, listing } = plan;
+  const { releasedIds } = plan.decision;
   const records = [...objects.values()].filter(({ name }) => {
     const { kind, id } = parseObjectName(name);
     return kind === 'snapshot' && !releasedIds.has(id);
@@ -130,7 +131,7 @@ export async function* listNeededInCluster(
 
 /** Selects the configurations, the decisions that still apply, and the newest copy of the root files. */
 function selectNeededMetadata(
-  { id: clusterId, objects, journal, releasedIds, discardedNames }: ClusterLockPlan,
+  { id: clusterId, objects, journal, decision: { releasedIds }, discardedNames }: ClusterLockPlan,
   now: Date,
 ): VersionedObject[] {
   const entries = new Set(findEntriesToLock(journal, now));

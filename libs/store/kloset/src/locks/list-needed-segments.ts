@@ -3,7 +3,7 @@ import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { listRecentSegmentSeries, listRecentSegmentsWithoutRollUp } from '../change-log/list-change-log.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
-import { findChangeLogRetentionStart, SKEW_MS } from '../change-log/segment-header-summaries.ts';
+import { SKEW_MS } from '../change-log/segment-header-summaries.ts';
 import { readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { SERIES_MS } from '../format/change-log-names.ts';
@@ -18,8 +18,6 @@ import {
   parseIdTime,
   parseObjectName,
 } from '../format/object-names.ts';
-import { extendWindowForMassDeletions } from '../change-log/recovery-window.ts';
-import { findLastSupersedingId } from '../retention/base-snapshots.ts';
 import { type NeededName } from './list-needed-objects.ts';
 import { computeLockSchedule, type LockShare, tryReadLock } from './lock-schedule.ts';
 import { type ClusterLockPlan } from './plan-cluster-locks.ts';
@@ -45,28 +43,14 @@ export async function listNeededSegments(
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<NeededName[]> {
-  if (plan.policy.recoveryWindowMs === 0 && !plan.isSuspended) return [];
-  const snapshotIds = [...plan.objects.keys()]
-    .map(parseObjectName)
-    .filter(({ kind, id }) => kind === 'snapshot' && !plan.releasedIds.has(id) && !isBackdatedId(id))
-    .map(({ id }) => id);
-  const window = {
-    now,
-    baseSnapshotTimes: snapshotIds.map(parseIdTime),
-    keepMs: plan.policy.recoveryWindowMs,
-    oldestSnapshotTime: undefined,
-  };
-  // Finding the holds reads many headers, and a hold within half of the period needs no extension.
-  const { keepMs } =
-    plan.cluster !== undefined && plan.policy.massDeletion.hold > ((days ?? 0) * DAY_MS) / 2
-      ? await extendWindowForMassDeletions(plan.cluster, window, plan.policy.massDeletion, signal)
-      : window;
-  const sinceMs = plan.isSuspended ? 0 : await readChangeLogStart(plan, snapshotIds, +now - keepMs);
-  const openSinceMs = await readChangeLogStart(plan, snapshotIds, +now);
-  const segments = (await listSegmentsSince(plan, sinceMs, signal)).map((object): Segment => ({
-    ...object,
-    share: +parseIdTime(object.id) >= openSinceMs ? 'whole' : 'half',
-  }));
+  const { changeLogSinceMs, openSinceMs } = plan.decision;
+  if (changeLogSinceMs === Infinity) return [];
+  const segments = (await listSegmentsSince(plan, Math.max(0, changeLogSinceMs), signal)).map(
+    (object): Segment => ({
+      ...object,
+      share: +parseIdTime(object.id) >= openSinceMs ? 'whole' : 'half',
+    }),
+  );
   const selected = await mapConcurrently(
     Map.groupBy(segments, ({ id }) => getIdHourPrefix(id)).values(),
     HOURS_AT_ONCE,
@@ -75,24 +59,6 @@ export async function listNeededSegments(
       withoutMergedSegments(plan, hour, signal),
   );
   return selected.flat().map((info) => ({ name: info.name, info, share: info.share }));
-}
-
-/**
- * Returns the time of the oldest segment that a restore to `sinceMs` or later may need. Without a key, the summaries cannot be read, so
- * the last snapshot before `sinceMs` is assumed to be a usable base.
- */
-async function readChangeLogStart(
-  { cluster }: ClusterLockPlan,
-  snapshotIds: readonly string[],
-  sinceMs: number,
-): Promise<number> {
-  const candidateIds = snapshotIds.filter((id) => +parseIdTime(id) <= sinceMs);
-  const baseId =
-    cluster === undefined
-      ? candidateIds.at(-1)
-      : ((await findLastSupersedingId(candidateIds, (id) => ignoreObjectError(readSummary(cluster, id)))) ??
-        candidateIds[0]);
-  return findChangeLogRetentionStart(baseId === undefined ? [] : [parseIdTime(baseId)], sinceMs);
 }
 
 async function listSegmentsSince(

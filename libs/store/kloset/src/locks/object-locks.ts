@@ -21,7 +21,7 @@ import {
 import { type Store, readStoreClock } from '../store/store.ts';
 import { listNeededSegments } from './list-needed-segments.ts';
 import { computeLockSchedule, type LockSchedule } from './lock-schedule.ts';
-import { type ClusterLockPlan, planClusterLocks } from './plan-cluster-locks.ts';
+import { type ClusterLockPlan, type DecideLocks, planClusterLocks } from './plan-cluster-locks.ts';
 
 /** Lock requests run concurrently, because they are small and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;
@@ -29,7 +29,7 @@ const REQUEST_CONCURRENCY = 8;
 /** The maximum number of object names in each list of a report. Further objects are only counted. */
 const MAX_NAMED = 20;
 
-interface LockOptions {
+export interface LockOptions {
   /** The folder id of the only cluster to examine. Default: all clusters. */
   readonly cluster?: string | undefined;
   /** With a key, forgotten snapshots are skipped. Without one, all snapshots count. */
@@ -70,12 +70,13 @@ export interface LockSurvey {
 }
 
 /** @throws KlosetStoreError `store.no-locks`, StorageError */
-export async function summarizeObjectLocks(
+export async function surveyLocks(
   store: Pick<Store, 'storage'>,
+  decide: DecideLocks,
   options: LockOptions = {},
 ): Promise<LockSurvey> {
   const survey = createLockSurvey();
-  await visitLocks(store, options, survey);
+  await visitLocks(store, decide, options, survey);
   return survey;
 }
 
@@ -95,6 +96,7 @@ interface LockVisitor {
 /** Reads the lock of every needed object, adds it to the survey, and passes it to the visitor. */
 async function visitLocks(
   store: Pick<Store, 'storage'>,
+  decide: DecideLocks,
   options: LockOptions,
   survey: LockSurvey,
   visitor?: LockVisitor,
@@ -109,7 +111,7 @@ async function visitLocks(
       : new Set([options.cluster]);
   let rootFileDays = -1;
   for (const id of clusterIds.size === 0 ? [undefined] : clusterIds) {
-    const plan = id === undefined ? undefined : await planClusterLocks(store, id, ring, signal);
+    const plan = id === undefined ? undefined : await planClusterLocks(store, id, ring, decide, signal);
     const days = await visitor?.chooseDays(plan);
     if (visitor !== undefined && days === undefined) continue;
     const inheritedLock = visitor && plan && (await readInheritedLock(plan, signal));
@@ -125,7 +127,7 @@ async function visitLocks(
           state,
           computeLockSchedule(days!, needed.share ?? 'whole', now),
           cluster,
-          inheritedLock?.mode,
+          inheritedLock?.mode ?? plan?.decision.policyLock?.mode,
         );
       });
     // All clusters need the root files, so those get the longest period.
@@ -205,9 +207,11 @@ function isLocked(lockState: LockState | undefined, now: Date): boolean {
   return lockState !== undefined && (lockState.until === undefined || lockState.until > now);
 }
 
-interface ExtendOptions extends LockOptions {
+export interface ExtendOptions extends LockOptions {
   /** The lock period. Default: the longer of those in each cluster's policy and in the store's address. */
   readonly days?: number | undefined;
+  /** Decides whether a longer period than the policy's applies. Default: it does. */
+  readonly allowsLongerLock?: ((days: number, policyDays: number) => Promise<boolean>) | undefined;
   /** Provides the period if none of those is set. */
   readonly getDefaultDays?: (() => Promise<number>) | undefined;
 }
@@ -240,8 +244,9 @@ export interface ExtendedLocks {
  *
  * @throws KlosetStoreError `store.no-locks`; StorageError if the storage is unavailable
  */
-export async function extendLocks(
+export async function lockNeededObjects(
   { storage }: Pick<Store, 'storage'>,
+  decide: DecideLocks,
   options: ExtendOptions,
 ): Promise<ExtendedLocks> {
   const { signal, getDefaultDays = rejectMissingPeriod } = options;
@@ -276,9 +281,18 @@ export async function extendLocks(
     }
   };
 
-  await visitLocks({ storage }, { ...options, now: () => now }, before, {
+  await visitLocks({ storage }, decide, { ...options, now: () => now }, before, {
     async chooseDays(plan) {
-      const statedDays = options.days ?? Math.max(plan?.policyDays ?? 0, lock.requestedTerms?.days ?? 0);
+      const policyDays = plan?.decision.policyLock?.days;
+      const requestedDays = options.days ?? Math.max(policyDays ?? 0, lock.requestedTerms?.days ?? 0);
+      const isRefused =
+        policyDays !== undefined &&
+        requestedDays > policyDays &&
+        (await options.allowsLongerLock?.(requestedDays, policyDays)) === false;
+      const statedDays = isRefused ? policyDays : requestedDays;
+      // The task's result is a new object too.
+      if (isRefused && lock.requestedTerms !== undefined)
+        lock.requestTerms({ ...lock.requestedTerms, days: policyDays });
       const days = statedDays > 0 ? statedDays : await getDefaultDaysOrRecordFailure(plan?.id);
       if (days === undefined) return undefined;
       totals.days = Math.max(totals.days, days);

@@ -11,10 +11,10 @@ import { type KeyRing } from '../keys/key-ring.ts';
 import { readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 import { DEFAULT_POLICY, type ProtectionPolicy } from '../policy/protection-policy.ts';
-import { reviewHistory } from '../retention/review-history.ts';
 import { type Store } from '../store/store.ts';
 import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
+import { type LockTerms } from '@etcd-kloset/storage';
 
 export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
   /** Undefined without a key for this cluster. No decision can be verified then, so everything is kept. */
@@ -22,20 +22,32 @@ export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
   readonly objects: ReadonlyMap<string, VersionedObject>;
   readonly listing: ClusterListing;
   readonly journal: readonly (JournalObject & VersionedObject)[];
-  readonly releasedIds: ReadonlySet<string>;
   readonly discardedNames: ReadonlySet<string>;
-  readonly policy: ProtectionPolicy;
-  /** The lock period in the stored policy. */
-  readonly policyDays: number | undefined;
-  /** Whether a violation of the owner's policy keeps the whole change log. */
-  readonly isSuspended: boolean;
+  readonly decision: LockDecision;
 }
+
+/** Lock extension only finds the objects of what its caller wants to keep. */
+export interface LockDecision {
+  /** The snapshots whose locks may expire. */
+  readonly releasedIds: ReadonlySet<string>;
+  /** The earliest time in the id of a needed segment. */
+  readonly changeLogSinceMs: number;
+  /** Future restore points build on the segments from this time on. */
+  readonly openSinceMs: number;
+  /** The lock period in the stored policy. */
+  readonly policyLock: LockTerms | undefined;
+}
+
+export type DecideLocks = (
+  contents: Pick<ClusterLockPlan, 'cluster' | 'listing' | 'journal'>,
+) => Promise<LockDecision>;
 
 /** @throws StorageError */
 export async function planClusterLocks(
   { storage }: Pick<Store, 'storage'>,
   id: string,
   ring: KeyRing | undefined,
+  decide: DecideLocks,
   signal: AbortSignal | undefined,
 ): Promise<ClusterLockPlan> {
   const store = { storage, id: ring?.store ?? '', created: '' };
@@ -48,36 +60,16 @@ export async function planClusterLocks(
     const entry = toJournalObject(object, object.isHidden);
     return entry === undefined ? [] : [{ ...object, ...entry }];
   });
-  const planWithoutKey: ClusterLockPlan = {
+  const cluster =
+    ring !== undefined && (ring.clusterOnly?.id ?? id) === id ? clusterById(store, ring, id) : undefined;
+  return {
     store,
     id,
-    cluster: undefined,
+    cluster,
     listing,
     journal,
     objects: new Map(objects.map((object) => [object.name, object])),
-    releasedIds: new Set(),
-    discardedNames: new Set(),
-    policy: DEFAULT_POLICY,
-    policyDays: undefined,
-    isSuspended: false,
-  };
-  if (ring === undefined || (ring.clusterOnly !== undefined && ring.clusterOnly.id !== id))
-    return planWithoutKey;
-  const cluster = clusterById(store, ring, id);
-  const { releasedIds } = await readSnapshotDecisions(cluster, listing, { journal, isForRemoval: true });
-  const { stored, isReleased, isSuspended } = await reviewHistory(cluster, {
-    listing,
-    journal,
-    isForRemoval: true,
-  });
-  return {
-    ...planWithoutKey,
-    cluster,
-    releasedIds: new Set([...releasedIds].filter(isReleased)),
-    discardedNames: await readDiscardedObjects(cluster, journal),
-    policy: stored.policy ?? DEFAULT_POLICY,
-    // Nobody can shorten a compliance lock, so a weaker key must not lengthen the owner's period.
-    policyDays: (stored.layers.owner ?? stored.policy)?.lock?.days,
-    isSuspended,
+    discardedNames: cluster === undefined ? new Set() : await readDiscardedObjects(cluster, journal),
+    decision: await decide({ cluster, listing, journal }),
   };
 }

@@ -51,7 +51,6 @@ export function withMarkersBufferedIfFull(store: Store): Store {
         deferredMarkers.delete(name);
       } catch (error) {
         if (!isStoreFull(error)) throw error;
-        // An `accepted` marker can be skipped, because the next `forget` writes it again or asks for the acceptance again.
         // Without its journal entry, a snapshot is at worst still kept.
         if (parsedMarkerName.kind !== 'forgotten') continue;
         throw new KlosetStoreError(
@@ -88,6 +87,6 @@ export function withMarkersBufferedIfFull(store: Store): Store {
 function isWrittenByForget(name: string): boolean {
   const { kind, id } = parseObjectName(name);
   return (
-    kind === 'forgotten' || kind === 'accepted' || (kind === 'journal' && /-(agreement|decision)-/.test(id))
+    kind === 'forgotten' || kind === 'fence' || (kind === 'journal' && /-(confirmation|decision)-/.test(id))
   );
 }

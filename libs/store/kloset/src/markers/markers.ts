@@ -9,11 +9,12 @@ import { verifySignedObject, parseSignedObject, signObject } from '../objects/si
 import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { arrivedAfterEpochEnd, usedRetiredKey } from '../keys/late-writes-with-retired-keys.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 import { replaceObject } from '../store/replace-object.ts';
 import { announceChange } from '../journal/change-notices.ts';
 import { readThroughMemo } from '../store/read-memo.ts';
+import { withOldestValidEpoch } from '../keys/overlap.ts';
 
 /**
  * Snapshots and objects are immutable, so later decisions about them are stored as markers (see
@@ -82,7 +83,9 @@ function encodeMarker(
   fields: Readonly<Record<string, unknown>>,
   now: Date,
 ): Uint8Array[] {
-  const { ring } = cluster;
+  // The other kinds are copied to other stores, where they may arrive after the old epoch has ended.
+  const ring =
+    kind === 'forgotten' || kind === 'report' ? withOldestValidEpoch(cluster.ring, now) : cluster.ring;
   const plaintext = Buffer.from(JSON.stringify({ ...fields, format: 1, time: now.toISOString() }));
   const context = buildMarkerEncryptionContext(cluster, kind, id, ring.epoch);
   const compressedBytes = compressWithSizePrefix([plaintext]);
@@ -213,12 +216,16 @@ const DESTRUCTIVE_KINDS: ReadonlySet<MarkerKind> = new Set([
 async function requireWrittenBeforeEpochEnd(
   { store, ring }: Cluster,
   name: string,
-  { epoch }: Marker,
+  { epoch, time }: Marker,
 ): Promise<void> {
   if (epoch === ring.epoch) return;
   const modifiedAt = (await store.storage.stat(name))?.modified;
   // No tolerance is needed: both times come from the store's clock, and a marker is a single write.
-  if (modifiedAt === undefined || !arrivedAfterEpochEnd(ring, epoch, modifiedAt, 0)) return;
+  if (
+    modifiedAt === undefined ||
+    !usedRetiredKey(ring, epoch, { statedAt: new Date(time), arrivedAt: modifiedAt }, 0)
+  )
+    return;
   throw new KlosetStoreError(
     'key.ended',
     `${name} was written with a maintenance key whose epoch had ended, so it is ignored.`,

@@ -1,13 +1,10 @@
-/*
- * Writes the decisions that snapshot-decisions.ts reads. Releases up to 0.3 read only markers, so a reversed marker is
- * also deleted. If a lock prevents that, a fence stops their prune instead.
- */
+/* Writes the decisions that snapshot-decisions.ts reads. A reversed marker is deleted unless it is locked. */
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError, KlosetStoreError } from '../errors.ts';
 import { journalPrefix } from '../format/object-names.ts';
 import { appendJournalEntry, isAtLeastAsStrong, type JournalEntry, listJournal } from '../journal/journal.ts';
-import { ensurePruneFence, tolerateDeniedJournal } from '../journal/prune-fence.ts';
+import { tolerateDeniedJournal, ensurePruneFence } from '../journal/prune-fence.ts';
 import { isStoreFull } from './deferred-markers.ts';
 import { deleteMarker, putMarkerUnlessValidExists, readValidMarkers } from './markers.ts';
 import {
@@ -22,7 +19,6 @@ import {
 } from './snapshot-decisions.ts';
 
 const WRITE_CONCURRENCY = 16;
-const LONGEST_PRUNE_MS = 86_400_000;
 
 /**
  * Marks snapshots as forgotten.
@@ -39,34 +35,32 @@ export async function recordForgetting(
 ): Promise<void> {
   if (ids.length === 0) return;
   const entries = await readEntries(cluster);
+  const undoneIds = ids.filter((id) => isForgettingUndone(entries.get(id) ?? []));
+  const snapshots = cause === 'operator' ? [...ids] : undoneIds;
+  // The entry precedes the markers, so that a monitor never takes the owner's markers for a violation.
+  const isRecorded =
+    snapshots.length === 0 || (await appendUnlessStoreFull(cluster, { action: 'forget', snapshots, cause }));
+  // In a full store, the markers are enough unless an undo overrides them.
+  if (!isRecorded && undoneIds.length > 0)
+    await appendJournalEntry(cluster, DECISION_ENTRY, { action: 'forget', snapshots, cause });
   await forEachConcurrently(ids, { atOnce: WRITE_CONCURRENCY }, async (id) => {
     signal?.throwIfAborted();
     await putMarkerUnlessValidExists(cluster, 'forgotten', id, {}, now);
   });
-  const undoneIds = ids.filter((id) => isForgettingUndone(entries.get(id) ?? []));
-  const snapshots = cause === 'operator' ? [...ids] : undoneIds;
-  if (snapshots.length === 0) return;
-  try {
-    await appendJournalEntry(cluster, DECISION_ENTRY, { action: 'forget', snapshots });
-  } catch (error) {
-    // In a full store, the markers are enough unless an undo overrides them.
-    if (!isStoreFull(error) || undoneIds.length > 0) throw error;
-  }
 }
 
 /** @throws `key.needs-keeper`; StorageError */
-export async function recordUndoOfForgetting(cluster: Cluster, ids: readonly string[]): Promise<void> {
-  if (!(await appendUnlessStoreFull(cluster, { action: 'unforget', snapshots: [...ids] }))) {
-    for (const id of ids) await deleteMarker(cluster, 'forgotten', id);
-    return;
-  }
-  const now = new Date();
+export async function recordUndoOfForgetting(
+  cluster: Cluster,
+  ids: readonly string[],
+  cause: 'operator' | 'retention' = 'operator',
+): Promise<void> {
+  if (ids.length === 0) return;
+  const isRecorded = await appendUnlessStoreFull(cluster, { action: 'unforget', snapshots: [...ids], cause });
   await forEachConcurrently(ids, { atOnce: WRITE_CONCURRENCY }, async (id) => {
-    if (await tryDeleteMarker(cluster, 'forgotten', id)) return;
-    await ensurePruneFence(cluster);
-    // An older prune that is already running does not see the fence, but it reads the pins again before it deletes.
-    const until = new Date(+now + LONGEST_PRUNE_MS).toISOString();
-    await putMarkerUnlessValidExists(cluster, 'pinned', id, { until, undo: true }, now);
+    if (!isRecorded) await deleteMarker(cluster, 'forgotten', id);
+    // The fence tells a reader that may not list the journal that the locked marker may be out of date.
+    else if (!(await tryDeleteMarker(cluster, 'forgotten', id))) await ensurePruneFence(cluster);
   });
 }
 
@@ -85,9 +79,10 @@ export async function recordPin(
   const strongerUntilMs = findEndOfStrongerPins(cluster, entries);
   const lastExpiryMs = Math.max(strongerUntilMs, +(until ?? Infinity));
   const lastExpiry = lastExpiryMs === Infinity ? undefined : new Date(lastExpiryMs);
-  const putMarker = (): Promise<'created' | 'exists'> =>
-    putMarkerUnlessValidExists(cluster, 'pinned', id, { until: lastExpiry?.toISOString() }, now);
-  const hasOlderMarker = (await putMarker()) === 'exists';
+  // The marker shows in a listing that a reader needs the journal.
+  const hasOlderMarker =
+    (await putMarkerUnlessValidExists(cluster, 'pinned', id, { until: lastExpiry?.toISOString() }, now)) ===
+    'exists';
   await appendJournalEntry(cluster, PIN_ENTRY, {
     action: 'pin',
     ends: listPinIds(entries),
@@ -95,8 +90,6 @@ export async function recordPin(
     until: until?.toISOString(),
     supersedes: [now.toISOString(), ...(hasOlderMarker ? await readPinMarkerTimes(cluster, id) : [])],
   });
-  if (hasOlderMarker)
-    await ((await tryDeleteMarker(cluster, 'pinned', id)) ? putMarker() : ensurePruneFence(cluster));
   return lastExpiry;
 }
 

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import {
+  compareEntries,
   isAtLeastAsStrong,
   type JournalEntries,
   type JournalEntry,
@@ -21,6 +22,8 @@ import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 const decisionSchema = z.object({
   action: z.enum(['forget', 'unforget', 'pin', 'unpin']),
   snapshots: z.array(z.string()),
+  /** Whether a user asked for a `forget` or `unforget`, or the rules did. Release 0.4 did not record it. */
+  cause: z.enum(['operator', 'retention']).optional(),
   /** When a pin expires. Default: never. */
   until: z.string().optional(),
   /** The `time` of each `pinned` marker that this entry overrides. Any other marker is a pin by an older release. */
@@ -47,7 +50,7 @@ export interface Pin {
 export interface SnapshotDecisions {
   /** The snapshots that listings and `latest` omit. A pinned snapshot is never among them. */
   readonly forgottenIds: ReadonlySet<string>;
-  /** The forgotten snapshots that prune may delete, and whose locks may expire. Empty without `isForRemoval`. */
+  /** The forgotten snapshots that no unreadable entry may have pinned. Empty without `isForRemoval`. */
   readonly releasedIds: ReadonlySet<string>;
   /** The snapshots that would be forgotten if they had no pin. */
   readonly keptByPinIds: ReadonlySet<string>;
@@ -91,6 +94,8 @@ export async function readSnapshotDecisions(
         : []),
   );
 
+  // One wrong clock must not end a pin.
+  const nowMs = Math.min(Date.now(), isForRemoval ? +(await cluster.store.storage.now()) : Infinity);
   const forgottenIds = new Set<string>();
   const releasedIds = new Set<string>();
   const keptByPinIds = new Set<string>();
@@ -98,7 +103,7 @@ export async function readSnapshotDecisions(
   const doubts = new Set<(typeof rejected)[number]>();
   for (const id of snapshots) {
     const entries = entriesBySnapshot.get(id) ?? [];
-    const unexpiredPins = findUnexpiredPins(entries, pinMarkers.get(id));
+    const unexpiredPins = findUnexpiredPins(entries, pinMarkers.get(id), nowMs);
     if (unexpiredPins.length > 0) pins.set(id, unexpiredPins);
     if (!forgottenMarkers.has(id) || isForgettingUndone(entries)) continue;
     (pins.has(id) ? keptByPinIds : forgottenIds).add(id);
@@ -134,7 +139,7 @@ export async function readDecisionEntries(
   const results = await Promise.all(
     [DECISION_ENTRY, PIN_ENTRY].map((type) => readJournalEntries(cluster, type, journal)),
   );
-  const entries = results.flatMap((each) => each.entries).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const entries = results.flatMap((each) => each.entries).sort(compareEntries);
   const rejected = results.flatMap((each) => each.rejected);
   const entriesBySnapshot = new Map<string, JournalEntry<Decision>[]>();
   for (const entry of entries.filter(({ signer }) => signer !== 'writer'))
@@ -156,6 +161,7 @@ export function isAboutPin({ action }: Decision): boolean {
 export function findUnexpiredPins(
   entries: readonly JournalEntry<Decision>[],
   marker: Marker | undefined,
+  nowMs = Date.now(),
 ): Pin[] {
   let pinEntries: JournalEntry<Decision>[] = [];
   for (const entry of entries.filter(({ body }) => isAboutPin(body))) {
@@ -171,7 +177,7 @@ export function findUnexpiredPins(
     !entries.some(({ body }) => body.supersedes?.includes(marker.time))
   )
     pins.push({ signer: 'keeper', untilMs: parsePinExpiry(marker['until']) });
-  return pins.filter(({ untilMs }) => untilMs > Date.now());
+  return pins.filter(({ untilMs }) => untilMs > nowMs);
 }
 
 export function parsePinExpiry(until: unknown): number {

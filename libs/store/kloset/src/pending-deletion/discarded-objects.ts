@@ -11,7 +11,7 @@ import {
   listJournal,
   readJournalEntries,
 } from '../journal/journal.ts';
-import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { arrivedAfterEpochEnd, usedRetiredKey } from '../keys/late-writes-with-retired-keys.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 
 const schema = z.object({ objects: z.array(z.string()) });
@@ -37,8 +37,9 @@ export async function readDiscardedObjects(
     entries
       // A revoked owner could otherwise backdate an entry that discards the key files of the remaining owners.
       .filter(
-        ({ signer, epoch, storedAt }) =>
-          signer === 'owner' && !arrivedAfterEpochEnd(cluster.ring, epoch, storedAt, 0),
+        ({ signer, epoch, time, storedAt }) =>
+          signer === 'owner' &&
+          !usedRetiredKey(cluster.ring, epoch, { statedAt: time, arrivedAt: storedAt }, 0),
       )
       .flatMap(({ body }) => body.objects),
   );

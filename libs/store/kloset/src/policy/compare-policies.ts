@@ -1,6 +1,13 @@
 /* Defines, for each setting of a policy, which of two values protects more and how it is shown. */
+import {
+  DURATION_ROWS,
+  type DurationName,
+  type DurationSetting,
+  type RetentionRules,
+} from './policy-settings.ts';
 import { formatRetentionRules, mergeRulesKeepingMost } from './retention-rules.ts';
-import { type ProtectionPolicy } from './protection-policy.ts';
+import { DEFAULT_MAX_KEEP_FOR_MS, type ProtectionPolicy } from './protection-policy.ts';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 
 type SettingName = keyof ProtectionPolicy;
 
@@ -20,52 +27,69 @@ export function formatPolicyDuration(ms: number): string {
   return `${ms / unitMs}${unit}`;
 }
 
-const formatLimit = (ms: number | undefined): string =>
-  ms === undefined ? 'none' : formatPolicyDuration(ms);
+const UNIT_NAMES: Readonly<Record<string, string>> = { d: 'day', h: 'hour', m: 'minute', s: 'second' };
+
+/** `m` means minutes in most options but months in `--keep-within`, so a plan spells the units out. */
+function formatInWords(ms: number): string {
+  const text = formatPolicyDuration(ms);
+  return formatCountWithNoun(Number(text.slice(0, -1)), UNIT_NAMES[text.at(-1)!]!);
+}
+
+function formatRulesInWords(rules: RetentionRules): string {
+  const units: Readonly<Record<string, string>> = { ...UNIT_NAMES, y: 'year', m: 'month' };
+  const within = rules.within?.replace(
+    /(\d+)([ymdh])/g,
+    (_, count: string, unit: string) => ` ${formatCountWithNoun(Number(count), units[unit]!)}`,
+  );
+  return formatRetentionRules({ ...rules, within: within && `${rules.within!} (${within.trim()})` }).join(
+    ' ',
+  );
+}
+
 const formatNames = (names: readonly string[]): string => names.toSorted().join(', ') || 'none';
 const keepSigned = <Value>(signed: Value): Value => signed;
 const intersect = (a: readonly string[] = [], b: readonly string[] = []): string[] =>
   a.filter((each) => b.includes(each));
 
-const upperLimit = <Value extends number | undefined>(label: string): Setting<Value> => ({
-  label,
-  format: formatLimit,
-  strengthen: (signed, requested) => ((requested ?? Infinity) < (signed ?? Infinity) ? requested : signed),
-});
+function defineDuration({ label, stricter, defaultMs }: DurationSetting): Setting<number | undefined> {
+  // Without a limit, a cluster has the weakest one.
+  const rank = (ms = defaultMs ?? Infinity): number =>
+    stricter === 'shorter' ? -ms : stricter === 'longer' ? ms : 0;
+  return {
+    label,
+    format: (ms = defaultMs) => (ms === undefined ? 'none' : formatInWords(ms)),
+    strengthen: (signed, requested) => (rank(requested) > rank(signed) ? requested : signed),
+  };
+}
 
 const SETTINGS: { readonly [Name in SettingName]: Setting<ProtectionPolicy[Name]> } = {
   managedBy: { label: 'managed by', format: String, strengthen: keepSigned },
-  rpoMs: upperLimit('RPO'),
-  // A shorter interval is not stronger, because it would make a flood of snapshots look scheduled.
-  snapshotIntervalMs: { label: 'snapshot interval', format: formatLimit, strengthen: keepSigned },
   schedule: {
     label: 'schedule',
     format: (value) =>
       value ? `${value.cron} (${value.timeZone}${value.paused ? ', paused' : ''})` : 'none',
     strengthen: keepSigned,
   },
-  followIntervalMs: upperLimit('change-log interval'),
+
   retention: {
     label: 'retention',
-    format: (rules) => (rules ? formatRetentionRules(rules).join(' ') : 'keep everything'),
+    format: (rules) => (rules ? formatRulesInWords(rules) : 'keep everything'),
     strengthen: (signed, requested) => signed && requested && mergeRulesKeepingMost(signed, requested),
   },
-  recoveryWindowMs: { label: 'recovery window', format: formatPolicyDuration, strengthen: Math.max },
   // A weaker key cannot lengthen the lock period, because even the owner could not reverse the resulting locks.
   lock: {
     label: 'lock period',
-    format: (lock) => (lock ? `${lock.days}d (${lock.mode})` : 'none'),
+    format: (lock) => (lock ? `${formatCountWithNoun(lock.days, 'day')} (${lock.mode})` : 'none'),
     strengthen: keepSigned,
   },
-  warnAgeMs: upperLimit('backup is late after'),
-  maxLagMs: upperLimit('change-log lag limit'),
-  maxDrillAgeMs: upperLimit('drill required within'),
-  warnDrillAgeMs: upperLimit('drill reminder after'),
+  ...(Object.fromEntries(DURATION_ROWS.map(([name, row]) => [name, defineDuration(row)])) as {
+    [Name in DurationName]: Setting<ProtectionPolicy[Name]>;
+  }),
   massDeletion: {
     label: 'mass deletion',
     format: ({ minKeys, minPercent, hold, ignoreNamespaces = [], ignorePrefixes = [] }) => {
       const routine = [...ignoreNamespaces, ...ignorePrefixes];
-      return `${minKeys} keys and ${minPercent}%, held for ${formatPolicyDuration(hold)}${routine.length === 0 ? '' : `, except ${formatNames(routine)}`}`;
+      return `${minKeys} keys and ${minPercent}%, held for ${formatInWords(hold)}${routine.length === 0 ? '' : `, except ${formatNames(routine)}`}`;
     },
     strengthen: (signed, requested) => ({
       minKeys: Math.min(signed.minKeys, requested.minKeys),
@@ -75,11 +99,6 @@ const SETTINGS: { readonly [Name in SettingName]: Setting<ProtectionPolicy[Name]
       ignorePrefixes: intersect(signed.ignorePrefixes, requested.ignorePrefixes),
     }),
   },
-  // A weaker key cannot make tasks more frequent, because the workers that run them also serve other clusters.
-  pruneEveryMs: { label: 'prune every', format: formatLimit, strengthen: keepSigned },
-  checkEveryMs: { label: 'check every', format: formatLimit, strengthen: keepSigned },
-  checkWithinMs: { label: 'read all data within', format: formatLimit, strengthen: keepSigned },
-  drillEveryMs: { label: 'drill every', format: formatLimit, strengthen: keepSigned },
   channels: { label: 'channels', format: formatNames, strengthen: keepSigned },
   credentials: { label: 'credentials', format: formatNames, strengthen: keepSigned },
 };

@@ -1,7 +1,15 @@
 /* The one definition of how a cluster is protected. See "Policy" in docs/reference/store-format.md. */
 import * as z from 'zod';
 import { DEFAULT_MASS_DELETION_THRESHOLDS } from '../change-log/mass-deletions.ts';
-import { areRetentionRulesValid, type RetentionRules } from './retention-rules.ts';
+import {
+  DURATION_ROWS,
+  DURATION_SETTINGS,
+  type DurationName,
+  type DurationsWith,
+  mapCountRules,
+  type RetentionRules,
+} from './policy-settings.ts';
+import { areRetentionRulesValid } from './retention-rules.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 
 const MINUTE_MS = 60_000;
@@ -14,16 +22,17 @@ const duration = (minMs = 1) =>
     .min(minMs)
     .max(36_600 * DAY_MS);
 const names = z.array(z.string().max(1000)).max(1000).readonly();
-const keepCount = z.int().optional();
+const durationSchemas = Object.fromEntries(
+  DURATION_ROWS.map(([name, { stricter, isRequired }]) => {
+    const schema = duration(stricter === 'longer' ? 0 : 1);
+    return [name, isRequired ? schema : schema.optional()];
+  }),
+) as { [Name in DurationName]: Name extends RequiredDuration ? z.ZodNumber : z.ZodOptional<z.ZodNumber> };
+type RequiredDuration = DurationsWith<{ isRequired: true }>;
 
 const retentionSchema: z.ZodType<RetentionRules> = z
   .object({
-    last: keepCount,
-    hourly: keepCount,
-    daily: keepCount,
-    weekly: keepCount,
-    monthly: keepCount,
-    yearly: keepCount,
+    ...mapCountRules(() => z.int().optional()),
     within: z.string().optional(),
     timeZone: z.string().optional(),
   })
@@ -32,25 +41,10 @@ const retentionSchema: z.ZodType<RetentionRules> = z
 export const protectionPolicySchema = z.object({
   /** The program that takes the backups. `cli` stands for the user's own scheduler. */
   managedBy: z.enum(['setup', 'services', 'cli']),
-  /** The recovery point objective: the greatest allowed age of the newest verified snapshot. */
-  rpoMs: duration().optional(),
-  /** The age from which the next snapshot is late. */
-  warnAgeMs: duration().optional(),
-  /** How far the change log may be behind. */
-  maxLagMs: duration().optional(),
-  /** A drill must have passed within this period. */
-  maxDrillAgeMs: duration().optional(),
-  /** The cluster gets a warning unless a drill has run within this period. */
-  warnDrillAgeMs: duration().optional(),
-  /** The time between scheduled snapshots. For a `schedule`, it is the shortest such time. */
-  snapshotIntervalMs: duration().optional(),
+  ...durationSchemas,
   schedule: z.object({ cron: z.string(), timeZone: z.string(), paused: z.boolean() }).optional(),
-  /** How often continuous backup stores changes. It is absent if continuous backup is off. */
-  followIntervalMs: duration().optional(),
   /** Without rules, every snapshot is kept. */
   retention: retentionSchema.optional(),
-  /** How long the change log is kept for point-in-time recovery. */
-  recoveryWindowMs: duration(0),
   lock: z.object({ mode: z.enum(['governance', 'compliance']), days: z.number().positive() }).optional(),
   /** See `MassDeletionPolicy`. */
   massDeletion: z.object({
@@ -60,13 +54,6 @@ export const protectionPolicySchema = z.object({
     ignoreNamespaces: names.optional(),
     ignorePrefixes: names.optional(),
   }),
-  /** How often retention and prune run. */
-  pruneEveryMs: duration(),
-  checkEveryMs: duration(),
-  /** How long the checks take to read all data once. */
-  checkWithinMs: duration(),
-  /** It is absent if the installation runs no drills. */
-  drillEveryMs: duration().optional(),
   /** The names of the notification channels, without their addresses or secrets. */
   channels: names,
   /** The names of the credentials that a new installation needs again, without their secrets. */
@@ -75,14 +62,18 @@ export const protectionPolicySchema = z.object({
 
 export type ProtectionPolicy = Readonly<z.output<typeof protectionPolicySchema>>;
 
+/** The lifetime of a requested backup whose request names none. */
+export const DEFAULT_KEEP_FOR_MS = 7 * DAY_MS;
+export const DEFAULT_MAX_KEEP_FOR_MS: number = DURATION_SETTINGS.maxKeepForMs.defaultMs;
+
 /** The values of the settings that a user leaves out. No snapshot expires, and no schedule is expected. */
 export const DEFAULT_POLICY: ProtectionPolicy = {
   managedBy: 'cli',
-  recoveryWindowMs: 7 * DAY_MS,
+  ...(Object.fromEntries(
+    DURATION_ROWS.flatMap(([name, { isRequired, defaultMs }]) => (isRequired ? [[name, defaultMs]] : [])),
+  ) as Record<RequiredDuration, number>),
   massDeletion: { ...DEFAULT_MASS_DELETION_THRESHOLDS, hold: 14 * DAY_MS },
-  pruneEveryMs: DAY_MS,
-  checkEveryMs: DAY_MS,
-  checkWithinMs: 30 * DAY_MS,
+
   channels: [],
   credentials: [],
 };

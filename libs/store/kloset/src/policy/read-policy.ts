@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import {
+  compareEntries,
   isAtLeastAsStrong,
   JOURNAL_TOLERANCE_MS,
   type JournalEntries,
@@ -13,11 +14,14 @@ import {
   type JournalObject,
   listJournal,
   readJournalEntries,
+  toJournalObject,
 } from '../journal/journal.ts';
 import { type KeyRole } from '../keys/key-ring.ts';
 import { listPolicyChanges, type PolicyChange, strengthenPolicy } from './compare-policies.ts';
 import { DEFAULT_POLICY, type ProtectionPolicy, protectionPolicySchema } from './protection-policy.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
+import { KlosetStoreError } from '../errors.ts';
+import { journalPrefix } from '../format/object-names.ts';
 
 export type PolicyLayers = Readonly<Partial<Record<KeyRole, ProtectionPolicy>>>;
 
@@ -28,6 +32,12 @@ export const POLICY_ENTRY: JournalEntryType<PolicyLayers> = { name: 'policy', sc
 /** A replication target's own policy. It takes precedence over the policy that `copy` brings, and is never copied. */
 export const REPLICA_POLICY_ENTRY: JournalEntryType<PolicyLayers> = { name: 'replicapolicy', schema };
 
+/**
+ * The retention that the services' configuration adds to a policy that others record. It only keeps more, except that it
+ * gives the rules of a writer key the authority to delete.
+ */
+export const STORE_RULES_ENTRY: JournalEntryType<PolicyLayers> = { name: 'storerules', schema };
+
 type PolicyEntry = JournalEntry<PolicyLayers>;
 
 export interface StoredPolicy {
@@ -36,45 +46,59 @@ export interface StoredPolicy {
   /** The role that a key needs to weaken the policy. */
   readonly signer: KeyRole | undefined;
   readonly layers: PolicyLayers;
+  /** See `STORE_RULES_ENTRY`. They are included in `policy`, but not in `layers`. */
+  readonly storeRules?: ProtectionPolicy | undefined;
   /** Whether this store has a policy of its own as a replication target. */
   readonly isReplica: boolean;
   /** The valid entries, oldest first, each with the policy that applied from then on. */
   readonly history: readonly (PolicyEntry & { readonly policy: ProtectionPolicy | undefined })[];
   /** The attempts to weaken the policy since its signer's role last recorded it. They had no effect. */
   readonly refused: readonly (PolicyEntry & { readonly changes: readonly PolicyChange[] })[];
-  /** The unreadable entries since the owner's last one. The real policy may be stronger, so nothing may be deleted. */
+  /** The unreadable and missing entries since the owner's last one. The real policy may be stronger, so nothing may be deleted. */
   readonly rejected: JournalEntries<PolicyLayers>['rejected'];
 }
 
 /**
  * @param journal a listing with all policy entries. Default: a new listing that includes hidden entries
+ * @param witnessedIds the entries that must exist. Give them for any decision that can remove data
  * @throws StorageError
  */
 export async function readPolicy(
   cluster: Cluster,
   journal?: readonly JournalObject[],
+  witnessedIds: readonly string[] = [],
 ): Promise<StoredPolicy> {
   const objects = journal ?? (await listJournalForPolicy(cluster));
   const results = await Promise.all(
-    [POLICY_ENTRY, REPLICA_POLICY_ENTRY].map((type) => readJournalEntries(cluster, type, objects)),
+    [POLICY_ENTRY, REPLICA_POLICY_ENTRY, STORE_RULES_ENTRY].map((type) =>
+      readJournalEntries(cluster, type, objects),
+    ),
   );
-  const entries = results.flatMap((each) => each.entries).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const entries = results.flatMap((each) => each.entries).sort(compareEntries);
   const history: StoredPolicy['history'][number][] = [];
   let refused: StoredPolicy['refused'][number][] = [];
   let state = NO_LAYERS;
+  let storeRules: ProtectionPolicy | undefined;
   for (const entry of entries) {
     state = applyEntry(state, entry);
     const { policy, signer } = resolveLayers(state);
-    history.push({ ...entry, policy });
+    const isStoreRules = entry.type === STORE_RULES_ENTRY.name;
+    if (isStoreRules && entry.signer !== 'writer') storeRules = entry.body.keeper;
+    history.push({ ...entry, policy: withStoreRules(resolveLayers(state), storeRules) });
+    if (isStoreRules) continue;
     if (policy === undefined || isAtLeastAsStrong(entry.signer, signer!)) refused = [];
     else {
       const changes = listPolicyChanges(policy, combineLayers(entry.body) ?? policy);
       if (changes.length > 0) refused.push({ ...entry, changes });
     }
   }
-  const lastOwnerId = entries.findLast(({ signer }) => signer === 'owner')?.id ?? '';
-  const rejected = results
-    .flatMap((each) => each.rejected)
+  const lastOwnerId =
+    entries.findLast(({ signer, type }) => signer === 'owner' && type !== STORE_RULES_ENTRY.name)?.id ?? '';
+  const missing = await findMissingEntries(
+    cluster,
+    witnessedIds.filter((id) => id > lastOwnerId && !objects.some((each) => each.id === id)),
+  );
+  const rejected = [...results.flatMap((each) => each.rejected), ...missing]
     // An entry that is dated in the future or was written with a retired key is certainly not a decision.
     .filter(
       ({ id, error, time, storedAt }) =>
@@ -82,11 +106,28 @@ export async function readPolicy(
     );
   return {
     ...resolveLayers(state),
+    policy: history.at(-1)?.policy,
+    storeRules,
     isReplica: findStrongestRole(state.replica) !== undefined,
     history,
     refused,
     rejected,
   };
+}
+
+/** The journal may have been listed before the witnesses, so each entry is requested once more. */
+async function findMissingEntries(
+  { store, id }: Cluster,
+  entryIds: readonly string[],
+): Promise<StoredPolicy['rejected']> {
+  const missing: StoredPolicy['rejected'] = [];
+  for (const entryId of entryIds) {
+    const name = journalPrefix(id) + entryId;
+    const object = toJournalObject({ name, size: 0, modified: await store.storage.now() }, false);
+    if (object !== undefined && (await store.storage.stat(name)) === undefined)
+      missing.push({ ...object, error: new KlosetStoreError('object.missing', `${name} is missing.`) });
+  }
+  return missing;
 }
 
 type LayerChange = Pick<PolicyEntry, 'type' | 'signer' | 'body'>;
@@ -98,6 +139,7 @@ export function foldLayers(entries: readonly LayerChange[]): LayersByScope {
 }
 
 function applyEntry(state: LayersByScope, { type, signer, body }: LayerChange): LayersByScope {
+  if (type === STORE_RULES_ENTRY.name) return state;
   const scope = type === REPLICA_POLICY_ENTRY.name ? 'replica' : 'shared';
   const claimsStrongerRole = !isAtLeastAsStrong(signer, findStrongestRole(body) ?? signer);
   const layers = claimsStrongerRole ? { [signer]: combineLayers(body) } : body;
@@ -116,6 +158,15 @@ export function resolveLayers({
   // A writer key cannot delete or lock, so its policy must not make a stronger key do so.
   const recoveryWindowMs = Math.max(policy.recoveryWindowMs, DEFAULT_POLICY.recoveryWindowMs);
   return { policy: { ...policy, retention: undefined, lock: undefined, recoveryWindowMs }, signer, layers };
+}
+
+export function withStoreRules(
+  { policy, layers }: Pick<StoredPolicy, 'policy' | 'layers'>,
+  storeRules: ProtectionPolicy | undefined,
+): ProtectionPolicy | undefined {
+  if (policy === undefined || storeRules === undefined) return policy;
+  const { retention, recoveryWindowMs } = strengthenPolicy(combineLayers(layers)!, storeRules);
+  return { ...policy, retention, recoveryWindowMs };
 }
 
 function findStrongestRole(layers: PolicyLayers): KeyRole | undefined {
@@ -139,18 +190,10 @@ export function listJournalForPolicy(cluster: Cluster): Promise<JournalObject[]>
 }
 
 /** The policy by which data may be deleted. A writer key cannot sign it. */
-export function getDeletionPolicy({ policy, signer }: StoredPolicy): ProtectionPolicy | undefined {
-  return signer === 'writer' ? undefined : policy;
-}
-
-/** The shortest snapshot interval that a maintenance key or the owner has had in force since a time. */
-export function findShortestIntervalSince(
-  { history }: StoredPolicy,
-  since = new Date(0),
-): number | undefined {
-  const intervalsMs = history
-    .filter(({ signer }) => signer !== 'writer')
-    .filter((_, index, entries) => +(entries[index + 1]?.time ?? Infinity) >= +since)
-    .flatMap(({ policy }) => policy?.snapshotIntervalMs ?? []);
-  return intervalsMs.length === 0 ? undefined : Math.min(...intervalsMs);
+export function getDeletionPolicy({
+  policy,
+  signer,
+  storeRules,
+}: StoredPolicy): ProtectionPolicy | undefined {
+  return signer === 'writer' && storeRules === undefined ? undefined : policy;
 }

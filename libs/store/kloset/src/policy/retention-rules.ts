@@ -1,24 +1,5 @@
 import { KlosetStoreError } from '../errors.ts';
-
-/**
- * Retention rules, with the same names and meaning as in restic. A number counts only the hours, days and so
- * on that have snapshots. -1 means all of them.
- */
-export interface RetentionRules {
-  readonly last?: number | undefined;
-  readonly hourly?: number | undefined;
-  readonly daily?: number | undefined;
-  readonly weekly?: number | undefined;
-  readonly monthly?: number | undefined;
-  readonly yearly?: number | undefined;
-  /** Keep all snapshots taken within this duration of the newest one, such as `2y5m7d3h`. */
-  readonly within?: string | undefined;
-  /** The time zone in which days begin, such as `Europe/Berlin`. Default: UTC. */
-  readonly timeZone?: string | undefined;
-}
-
-export const PERIODS = ['hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
-export type Period = (typeof PERIODS)[number];
+import { COUNT_RULES, mapCountRules, type Period, type RetentionRules } from './policy-settings.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -35,7 +16,7 @@ export function keepsNothing({ timeZone: _, within = '', ...keepCountsByRule }: 
 
 /** @throws KlosetStoreError `retention.bad-rules` */
 export function validateRetentionRules(rules: RetentionRules): void {
-  const keepCounts = [rules.last, ...PERIODS.map((period) => rules[period])];
+  const keepCounts = COUNT_RULES.map((rule) => rules[rule]);
   for (const count of keepCounts) {
     if (count !== undefined && (!Number.isSafeInteger(count) || count < -1)) {
       throw badRulesError(
@@ -141,7 +122,7 @@ export function areRetentionRulesValid(rules: RetentionRules): boolean {
 /** Returns the rules as arguments of `forget`. */
 export function formatRetentionRules(rules: RetentionRules): string[] {
   return [
-    ...(['last', ...PERIODS, 'within'] as const).flatMap((rule) =>
+    ...([...COUNT_RULES, 'within'] as const).flatMap((rule) =>
       rules[rule] ? [`--keep-${rule}`, rules[rule] === -1 ? 'unlimited' : String(rules[rule])] : [],
     ),
     ...(rules.timeZone === undefined || rules.timeZone === 'UTC' ? [] : ['--time-zone', rules.timeZone]),
@@ -152,12 +133,7 @@ export function formatRetentionRules(rules: RetentionRules): string[] {
 export function mergeRulesKeepingMost(first: RetentionRules, second: RetentionRules): RetentionRules {
   const largerKeepCount = (a = 0, b = 0): number => (a === -1 || b === -1 ? -1 : Math.max(a, b));
   return {
-    last: largerKeepCount(first.last, second.last),
-    hourly: largerKeepCount(first.hourly, second.hourly),
-    daily: largerKeepCount(first.daily, second.daily),
-    weekly: largerKeepCount(first.weekly, second.weekly),
-    monthly: largerKeepCount(first.monthly, second.monthly),
-    yearly: largerKeepCount(first.yearly, second.yearly),
+    ...mapCountRules((rule) => largerKeepCount(first[rule], second[rule])),
     within: toHours(first.within) >= toHours(second.within) ? first.within : second.within,
     timeZone: first.timeZone,
   };

@@ -1,60 +1,26 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { markerName, snapshotRecordName } from '../format/object-names.ts';
-import { type History, findAlwaysKeptSnapshots } from '../retention/snapshot-history.ts';
-import { findAnomaly, chooseBackupInterval } from '../retention/anomalies.ts';
 import { buildDeletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
 import { announceByDeletingIdleFlag, filterDeletableWithoutNewList } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
 import { deletionNeedsWritableStoreError, notDeletedError, pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { readSnapshotDecisions, type SnapshotDecisions } from '../markers/snapshot-decisions.ts';
-import { type PruneSettings } from './prune-settings.ts';
-import { findShortestIntervalSince } from '../policy/read-policy.ts';
+import { type SnapshotHistory } from '../snapshots/snapshot-history.ts';
+import { type PruneDecision } from './prune-decision.ts';
 
 export async function deleteForgottenRecords(
   run: PruneRun,
   listing: PruneListing,
-  history: History,
-  { review, routineKeys }: PruneSettings,
+  { decisions }: SnapshotHistory,
+  { snapshots }: PruneDecision,
 ): Promise<void> {
-  const { forgotten: forgottenSnapshots, decisions, present: presentSnapshots } = history;
   reportKeptSnapshots(run, decisions);
   // A forgotten record is deleted even if it cannot be decrypted.
-  const forgottenRecordIds = listing.snapshots.filter(
-    (id) => decisions.releasedIds.has(id) && review.isReleased(id),
-  );
-  for (const snapshot of decisions.releasedIds)
-    if (!review.isReleased(snapshot)) run.kept.push({ snapshot, reasons: ['policy'] });
-  if (forgottenRecordIds.length === 0) return;
-  const anomaly = findAnomaly(
-    presentSnapshots,
-    {
-      accepted: history.lastAccepted?.arrived,
-      every: chooseBackupInterval(
-        [],
-        undefined,
-        history.lastAccepted,
-        findShortestIntervalSince(review.stored, history.lastAccepted?.arrived),
-      ),
-    },
-    routineKeys,
-  );
-  if (anomaly !== undefined) {
-    const advice = 'Review the snapshots. If they are as expected, run `forget` with --accept.';
-    run.recordFailure(notDeletedError(`no forgotten snapshot was deleted: ${anomaly.message}`, advice));
-    return;
-  }
-  const allSnapshots = [...presentSnapshots, ...forgottenSnapshots].sort((a, b) => +a.time - +b.time);
-  const keepReasonsById = await findAlwaysKeptSnapshots(run.cluster, allSnapshots, listing.snapshots);
-  const hasVerifiedSnapshot = presentSnapshots.some(
-    ({ id, retentionRank }) => retentionRank === 2 && !decisions.keptByPinIds.has(id),
-  );
-  const removableIds = forgottenRecordIds.filter((id) => {
-    const reasons = (keepReasonsById.get(id) ?? []).filter(
-      (reason) => reason !== 'newest-proven' || !hasVerifiedSnapshot,
-    );
-    if (reasons.length > 0) run.kept.push({ snapshot: id, reasons });
-    return reasons.length === 0;
+  const removableIds = [...decisions.releasedIds].filter((snapshot) => {
+    const reasons = snapshots.get(snapshot);
+    if (reasons !== undefined) run.kept.push({ snapshot, reasons });
+    return reasons === undefined;
   });
   // A locked record is not announced, or every `pin` and undo would have to wait for this prune.
   let remainingIds = await run.deleter.withoutLocked(removableIds, (id) => listing.record.get(id)!);
@@ -98,10 +64,6 @@ export async function deleteForgottenRecords(
         (id) => deleteRecord(run, id, listing),
       );
       remainingIds = remainingIds.slice(DELETE_CONCURRENCY);
-      // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the markers again
-      // after each batch, to notice a pin by that version as early as possible.
-      if (flagDeletedAt !== undefined && remainingIds.length > 0)
-        remainingIds = await filterStillReleased(run, listing, remainingIds);
     }
     if (remainingIds.length > 0 && remainingIds.length === countBeforeDeleting)
       throw pruneTooSlowError(run.cluster);

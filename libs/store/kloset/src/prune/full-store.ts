@@ -160,10 +160,6 @@ export async function deleteFreeableObjects(
         deleteChunkOrTable(run, object),
       );
       for (const { kind, digest } of batch) remainingListing[kind].delete(digest);
-      // Version 0.2.0 does not wait for a prune that announced itself by deleting an idle flag. Read the records again
-      // after each batch, to notice as early as possible that version 0.2.0 has copied a snapshot.
-      if (objectsLeftToDelete.length > 0)
-        objectsLeftToDelete = await refreshAndFilterUnneeded(run, objectsLeftToDelete);
     }
     if (objectsLeftToDelete.length > 0 && objectsLeftToDelete.length === countBeforeDeleting)
       throw pruneTooSlowError(run.cluster);

@@ -16,7 +16,7 @@ import { readSegment, readSegmentChunk } from '../change-log/segment-rows.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { withTestClock, type TestClock } from '../testing/index.ts';
-import { prune } from './prune.ts';
+import { pruneForgotten } from '../testing/prune-forgotten.ts';
 import { type PrunedCluster } from './prune-run.ts';
 
 const MINUTE = 60_000;
@@ -63,7 +63,7 @@ const readForJoining = (ids: readonly string[], by = cluster) =>
   );
 async function run(): Promise<PrunedCluster> {
   const keeper = createCredentialRing(issueMaintenanceCredential(test.bundle));
-  return (await prune(test.store, keeper, { now: () => clock.now })).clusters[0]!;
+  return (await pruneForgotten(test.store, keeper, { now: () => clock.now })).clusters[0]!;
 }
 const objects = async (): Promise<{ single: string[]; joined: string[] }> => {
   const ids = (await listSegmentObjects(cluster)).map(({ id }) => id);
@@ -204,7 +204,9 @@ describe('joining change-log segments', () => {
     const late = [await follow(thief), await follow(thief)].sort();
     expect(await validSegmentIds()).toEqual(good);
     const keep = async (): Promise<unknown> =>
-      prune(test.store, createCredentialRing(issueMaintenanceCredential(ended)), { now: () => clock.now });
+      pruneForgotten(test.store, createCredentialRing(issueMaintenanceCredential(ended)), {
+        now: () => clock.now,
+      });
     for (let hour = 0; hour < 2; hour++) {
       advanceMinutes(60);
       await keep();
@@ -235,7 +237,7 @@ describe('joining change-log segments', () => {
     for (let hour = 0; hour < 2; hour++) {
       advanceMinutes(60);
       const keeper = createCredentialRing(issueMaintenanceCredential(ended));
-      await prune(test.store, keeper, { now: () => clock.now });
+      await pruneForgotten(test.store, keeper, { now: () => clock.now });
     }
     expect((await objects()).single).toEqual([]);
     expect(await validSegmentIds()).toEqual(ids);
@@ -245,7 +247,7 @@ describe('joining change-log segments', () => {
     const ids = await followTimes(3);
     const keep = async (bundle = test.bundle): Promise<void> => {
       advanceMinutes(60);
-      await prune(test.store, createCredentialRing(issueMaintenanceCredential(bundle)), {
+      await pruneForgotten(test.store, createCredentialRing(issueMaintenanceCredential(bundle)), {
         now: () => clock.now,
       });
     };
@@ -289,7 +291,7 @@ describe('joining change-log segments', () => {
     await put(thief, all.slice(0, 2));
     for (let hour = 0; hour < 3; hour++) {
       advanceMinutes(60);
-      await prune(test.store, createCredentialRing(issueMaintenanceCredential(rotated)), {
+      await pruneForgotten(test.store, createCredentialRing(issueMaintenanceCredential(rotated)), {
         now: () => clock.now,
       });
     }

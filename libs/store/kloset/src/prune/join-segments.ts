@@ -8,7 +8,7 @@ import {
   parseIdTime,
 } from '../format/object-names.ts';
 import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
-import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { SEGMENT_BYTES, decodeAndVerifySegment, splitSegmentObject } from '../change-log/segment.ts';
 import { buildMergedObject, type JoinedSegment } from '../change-log/joined-segments.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
@@ -206,7 +206,7 @@ async function writeJoinedObjectIfUseful(
     );
     // Segments written with a retired key are invalid. They stay single until they expire.
     const validSegments = segments.filter(
-      ({ epoch, arrived }) => !arrivedAfterEpochEnd(cluster.ring, epoch, arrived),
+      ({ id, epoch, arrived }) => !isChangeLogObjectRevoked(cluster.ring, epoch, id, arrived),
     );
     if (
       validSegments.length < (hasRecentSegment ? 1 : 2) &&

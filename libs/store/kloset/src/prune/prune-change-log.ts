@@ -1,5 +1,4 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
-import { findChangeLogRetentionStart } from '../change-log/segment-header-summaries.ts';
 import { ignoreObjectError, isObjectError } from '../errors.ts';
 import { changeLogObjectName, parseIdTime, STORE_FILE } from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -21,48 +20,33 @@ import {
 import { deleteRolledUpSegments } from './delete-rolled-up-segments.ts';
 import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
-import { type RecoveryWindow } from '../change-log/recovery-window.ts';
 import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
 import { computeFirstLockEnd } from '@etcd-kloset/storage';
 import { DEFAULT_POLICY } from '../policy/protection-policy.ts';
-
-const DAY_MS = 86_400_000;
-
-/** The default retention period of the change log. */
-export const KEEP_CHANGE_LOG_MS = DEFAULT_POLICY.recoveryWindowMs;
+import { type NeededChangeLog, type PruneDecision } from './prune-decision.ts';
+import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
 
 const DELETE_CONCURRENCY = 16;
 const VERSIONS_PER_LISTING = 8 * DELETE_CONCURRENCY;
 
 interface Options {
+  /** The store's time. */
+  readonly now: Date;
   readonly dryRun: boolean;
   readonly signal: AbortSignal | undefined;
   readonly warn: (sentence: string) => void;
 }
 
 /**
- * Returns a predicate for the change-log objects that have expired. An object expires in two cases:
- * - It is older than the recovery window, and the window does not need it. The first restore points of the
- *   window need all segments since the base snapshot before them. If the window has no segment, only those
- *   since the newest snapshot are needed, because they are the only copy of the cluster's last writes.
- * - It is at least a day older than every snapshot, so it has no base snapshot. The day allows for clock
- *   skew.
- *
  * The age of a joined object counts from when it was joined, which is an hour or more after its segments. It expires earlier
  * if a later object does, so that the change log never gets a hole.
  */
 function createExpiryPredicate(
-  { now, keepMs, oldestSnapshotTime, baseSnapshotTimes }: RecoveryWindow,
+  { sinceMs, arrivedSinceMs, orphanedBeforeMs }: NeededChangeLog,
   listed: readonly ListedSegment[],
 ): (object: ListedSegment) => boolean {
-  const isOutsideRecoveryWindow = ({ modified }: ListedSegment): boolean =>
-    keepMs === 0 || +now - +modified >= keepMs;
-  const windowStart = listed.every(isOutsideRecoveryWindow) ? Infinity : +now - keepMs;
-  const retentionStartMs =
-    keepMs === 0 ? Infinity : findChangeLogRetentionStart(baseSnapshotTimes, windowStart);
-  const isExpired = (object: ListedSegment): boolean =>
-    (isOutsideRecoveryWindow(object) && +object.modified <= retentionStartMs) ||
-    (oldestSnapshotTime !== undefined && +oldestSnapshotTime - +object.modified >= DAY_MS);
+  const isExpired = ({ id, modified }: ListedSegment): boolean =>
+    (+parseIdTime(id) < sinceMs && +modified <= arrivedSinceMs) || +modified <= orphanedBeforeMs;
   const expiredUntilMs = listed
     .filter(isExpired)
     .reduce((latest, { id, modified }) => Math.max(latest, Math.min(+parseIdTime(id), +modified)), 0);
@@ -78,19 +62,20 @@ function createExpiryPredicate(
  */
 export async function pruneChangeLog(
   cluster: Cluster,
-  window: RecoveryWindow,
+  { changeLog, lockDays }: PruneDecision,
   deleter: ObjectDeleter,
-  { dryRun, signal, warn }: Options,
+  { now, dryRun, signal, warn }: Options,
 ): Promise<number> {
   const allObjects = await listAllChangeLogObjects(cluster, signal);
   const segmentObjects = sortBySegmentId(allObjects.filter(({ id }) => !isIndexId(id)));
-  const isExpired = createExpiryPredicate(window, segmentObjects);
+  const isExpired = createExpiryPredicate(changeLog, segmentObjects);
   let removedCount = 0;
   const deletableObjects = await takeUntilFirstLock(
     cluster,
     segmentObjects.filter(isExpired),
     deleter,
-    window.now,
+    now,
+    lockDays,
   );
   await tryDeleteInBatches(cluster, deletableObjects, deleter, ({ size }) => {
     deleter.addToFreedTotals(size);
@@ -99,7 +84,7 @@ export async function pruneChangeLog(
   if (dryRun) return removedCount;
   const remainingObjects = segmentObjects.filter((each) => !isExpired(each));
   const indexObjects = allObjects.filter(({ id }) => isIndexId(id));
-  await tryDeleteInBatches(cluster, findObsoleteIndexes(indexObjects, remainingObjects, window.now), deleter);
+  await tryDeleteInBatches(cluster, findObsoleteIndexes(indexObjects, remainingObjects, now), deleter);
   try {
     const recentSegments = remainingObjects.filter(({ id }) => isRecentSegmentId(id));
     const nonRecentObjects = remainingObjects.filter(({ id }) => !isRecentSegmentId(id));
@@ -109,14 +94,14 @@ export async function pruneChangeLog(
       await deleteRolledUpSegments(
         cluster,
         { recent: recentSegments, ordinary: nonRecentObjects },
-        window.now,
+        now,
         removeSegments,
         signal,
       );
     const redundantObjectGroups = await joinOldSegments(
       cluster,
       sortBySegmentId([...nonRecentObjects, ...segmentsWithoutRollUp]),
-      window.now,
+      now,
       signal,
     );
     for (const { containingObject, segments } of redundantObjectGroups) {
@@ -125,9 +110,9 @@ export async function pruneChangeLog(
       if (!(await isJoinedObjectIntact(cluster, containingObject, signal))) continue;
       if (!(await tryDeleteInBatches(cluster, segments, deleter))) break;
     }
-    await removeEmptySeriesFolders(cluster, window.now, signal);
+    await removeEmptySeriesFolders(cluster, now, signal);
     if (remainingObjects.length > 0)
-      await indexAllPeriods(cluster, +window.now, signal, +parseIdTime(remainingObjects[0]!.id));
+      await indexAllPeriods(cluster, +now, signal, +parseIdTime(remainingObjects[0]!.id));
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw error;
     warn(`the change-log segments could not be merged: ${error.message}`);
@@ -137,20 +122,20 @@ export async function pruneChangeLog(
 
 /**
  * Returns the objects before the first locked one, because deleting later ones would leave a hole in the change log. A
- * hold, or a lock that is far longer than the store's own, is skipped, or it would stop all deletions.
+ * hold, or a lock that is far longer than the policy's, is skipped, or it would stop all deletions.
  */
 async function takeUntilFirstLock(
   cluster: Cluster,
   oldestFirst: readonly ListedSegment[],
   deleter: ObjectDeleter,
   now: Date,
+  lockDays = cluster.store.storage.lock?.requestedTerms?.days,
 ): Promise<ListedSegment[]> {
   if (oldestFirst.length === 0) return [];
-  const terms = cluster.store.storage.lock?.requestedTerms;
-  const storeLockEndMs = Math.max(
-    +((await deleter.readLock(STORE_FILE))?.until ?? now),
-    +(terms ? computeFirstLockEnd(terms, +now) : now),
-  );
+  const storeLockEndMs =
+    lockDays === undefined
+      ? +((await deleter.readLock(STORE_FILE))?.until ?? now)
+      : +now + lockDays * 86_400_000 + LOCK_MARGIN_MS;
   const unlocked: ListedSegment[] = [];
   for (let offset = 0; offset < oldestFirst.length; offset += DELETE_CONCURRENCY) {
     const batch = oldestFirst.slice(offset, offset + DELETE_CONCURRENCY);

@@ -6,10 +6,7 @@ import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { listDeletionListTimes } from '../pending-deletion/deletion-lists.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';
-import { canBeBaseSnapshot, supersedesEarlierChangeLog } from '../retention/base-snapshots.ts';
-import { type History } from '../retention/snapshot-history.ts';
 import { getDeletionTimings } from '../store/store.ts';
-import { extendWindowForMassDeletions } from '../change-log/recovery-window.ts';
 import { pruneChangeLog } from './prune-change-log.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { notDeletedError, retiredKeyError, unknownNamesError } from './prune-errors.ts';
@@ -26,9 +23,10 @@ import { type PruneClusterOptions, type PrunedCluster, PruneRun } from './prune-
 import { loadHistoryAndNeededObjects, requireNeededObjectsPresent } from './read-records.ts';
 import { writeCheckpointIfDue } from './write-checkpoint.ts';
 import { parseObjectName } from '../format/object-names.ts';
-import { choosePruneSettings, type PruneSettings } from './prune-settings.ts';
-import { reviewHistory } from '../retention/review-history.ts';
 import { preserveBackupEvidence } from '../audit/backup-evidence.ts';
+import { createListingBuilder } from '../cluster/cluster-folder.ts';
+import { type SnapshotHistory } from '../snapshots/snapshot-history.ts';
+import { type PruneDecision } from './prune-decision.ts';
 
 /**
  * Prune deletes the records of forgotten snapshots and, two days later, the chunks and tables that no record
@@ -42,7 +40,7 @@ import { preserveBackupEvidence } from '../audit/backup-evidence.ts';
  *   minutes of it. Other operations wait that long and then check what exists (see
  *   pending-deletion/concurrent-prune.ts).
  * - A record is deleted only if it has a valid `forgotten` marker and no pin. Both are read again after the
- *   announcement. The newest snapshot and the last verified snapshot are never deleted.
+ *   announcement. A snapshot that the caller's decision needs is never deleted.
  * - A chunk or table is deleted only on the basis of a listing of the records that is less than a minute old.
  * - An object that no record has ever needed is left alone for 24 hours, because a running backup may own it.
  * - If the folder contains an unknown name or an unreadable record, or a needed object is missing, no chunk
@@ -75,15 +73,19 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   if (listing.unknown.length > 0) throw unknownNamesError(listing.unknown);
   const history = await loadHistoryAndNeededObjects(run, listing);
   await run.deletionLists.refresh(getModificationTimes(listing.deletionLists));
-  const settings = await choosePruneSettings(
-    run,
-    await reviewHistory(run.cluster, { listing, isForRemoval: true }),
+  const { add, buildListing } = createListingBuilder();
+  for (const object of listing.objects) add(object, parseObjectName(object.name));
+  const decision = await run.options.decide(
+    run.cluster,
+    { listing: buildListing(), history, hasChangeLog: run.options.hasChangeLog },
     startedAt,
   );
+  for (const failure of decision.failures ?? []) run.recordFailure(failure);
+  for (const warning of decision.warnings ?? []) run.warnings.add(warning);
   let evidenceError = await tryPreserveEvidence(run, listing, history, startedAt);
-  await deleteForgottenRecords(run, listing, history, settings);
+  await deleteForgottenRecords(run, listing, history, decision);
   if (run.options.hasChangeLog)
-    await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, history, settings, startedAt));
+    await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, decision, startedAt));
   await requireNeededObjectsPresent(run, listing, history);
   if (!run.isStoreFull)
     await run.runStepCatchingStoreFull(() => deleteDueAndScheduleUnneeded(run, listing, startedAt));
@@ -115,7 +117,7 @@ async function tryWriteCheckpoint(run: PruneRun, { objects }: PruneListing): Pro
 async function tryPreserveEvidence(
   run: PruneRun,
   listing: PruneListing,
-  history: History,
+  history: SnapshotHistory,
   now: Date,
 ): Promise<Error | undefined> {
   try {
@@ -160,99 +162,32 @@ async function pruneObjectsOfFullStore(run: PruneRun, listing: PruneListing, now
   run.warnings.add('the store still rejects writes. A server may need a few minutes to notice freed space');
 }
 
-/** Returns the damaged snapshots after the last intact one. The recovery window needs the change log from that intact snapshot on. */
-async function findTrailingDamagedSnapshots(
-  cluster: Cluster,
-  { chunk: chunksByDigest, table: tablesByDigest, markers, notes: damageNoteIds }: PruneListing,
-  oldestFirst: History['present'],
-): Promise<History['present']> {
-  if (oldestFirst.length < 2) return [];
-  const toSizesByDigest = (objects: PruneListing['chunk']): Map<string, number> =>
-    new Map(Array.from(objects, ([digest, { size }]) => [digest, size]));
-  const listing = {
-    markers,
-    chunks: toSizesByDigest(chunksByDigest),
-    tables: toSizesByDigest(tablesByDigest),
-  };
-  const corruptDigests = await readDamagedDigests(cluster, damageNoteIds, () => undefined);
-  for (let index = oldestFirst.length - 1; index >= 0; index--)
-    if (!(await isSnapshotDamaged(cluster, listing, corruptDigests, oldestFirst[index]!.id)))
-      return oldestFirst.slice(index + 1);
-  return [];
-}
-
 async function runChangeLogPrune(
   run: PruneRun,
   listing: PruneListing,
-  history: History,
-  { keepChangeLogMs, massDeletion }: PruneSettings,
+  decision: PruneDecision,
   now: Date,
 ): Promise<void> {
   const { dryRun, signal } = run.options;
-  const baseSnapshots = history.present
-    .filter(canBeBaseSnapshot)
-    .filter(({ summary }, index) => index === 0 || supersedesEarlierChangeLog(summary));
-  const snapshotTimes = baseSnapshots.map(({ time }) => time);
-  const recoveryWindow = {
-    now,
-    keepMs: keepChangeLogMs,
-    baseSnapshotTimes: snapshotTimes,
-    oldestSnapshotTime: findOldestSnapshotTime(run, listing, history),
-  };
+  const warn = (sentence: string): void => void run.warnings.add(sentence);
+  // A record that was deleted outside of prune may be undeleted, and is then a base snapshot again.
+  const hasHiddenRecord = [...run.records].some((id) => !listing.record.has(id));
+  const changeLog = hasHiddenRecord
+    ? { ...decision.changeLog, orphanedBeforeMs: -Infinity }
+    : decision.changeLog;
   try {
-    const warn = (sentence: string): void => void run.warnings.add(sentence);
-    const options = { dryRun, signal, warn };
-    const extendedWindow = await extendWindowForMassDeletions(
-      run.cluster,
-      recoveryWindow,
-      massDeletion,
+    run.deletedChangeLogObjects = await pruneChangeLog(run.cluster, { ...decision, changeLog }, run.deleter, {
+      now,
+      dryRun,
       signal,
-    );
-    const snapshotsBeforeWindow = baseSnapshots.filter(({ time }) => +time <= +now - extendedWindow.keepMs);
-    const damagedBases = await findTrailingDamagedSnapshots(run.cluster, listing, snapshotsBeforeWindow);
-    run.deletedChangeLogObjects = await pruneChangeLog(
-      run.cluster,
-      {
-        ...extendedWindow,
-        baseSnapshotTimes: baseSnapshots
-          .filter((each) => !damagedBases.includes(each))
-          .map(({ time }) => time),
-      },
-      run.deleter,
-      options,
-    );
+      warn,
+    });
   } catch (error) {
     // Storage permissions that were set up before the change log existed may not cover its prefix.
     if (!isObjectError(error)) throw error;
     const reason = error.message.replace(/\.$/, '');
     run.recordFailure(notDeletedError(`the change log could not be listed: ${reason}`, error.advice));
   }
-}
-
-/**
- * Returns when the oldest remaining snapshot was taken. Undefined if there is none or one is unreadable.
- */
-function findOldestSnapshotTime(
-  run: PruneRun,
-  listing: PruneListing,
-  { present, forgotten, retiredKeySnapshots }: History,
-): Date | undefined {
-  const snapshotTimesMsById = new Map(
-    [...present, ...forgotten, ...retiredKeySnapshots].map(({ id, time, arrived }) => [
-      id,
-      Math.min(+time, +arrived),
-    ]),
-  );
-  const removedIds = new Set(run.deletedSnapshotIds);
-  // `run.records` includes records that were deleted outside of prune and may be undeleted.
-  const remainingIds = [...new Set([...listing.snapshots, ...run.records])].filter(
-    (id) => !removedIds.has(id),
-  );
-  const oldestMs = remainingIds.reduce(
-    (first, id) => Math.min(first, snapshotTimesMsById.get(id) ?? -Infinity),
-    Infinity,
-  );
-  return Number.isFinite(oldestMs) ? new Date(oldestMs) : undefined;
 }
 
 function getModificationTimes(lists: PruneListing['deletionLists']): ReadonlyMap<string, Date> {

@@ -5,13 +5,13 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { getDeletionTimings, readStoreClock } from '../store/store.ts';
 import { applyReplacementsToNeededObjects, type Replacements } from '../damage/replaced-object-markers.ts';
 import { isStoreFull } from '../markers/deferred-markers.ts';
-import { type KeepReason } from '../retention/choose-snapshots-to-keep.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
 import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-deleter.ts';
 import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { type ProtectionPolicy } from '../policy/protection-policy.ts';
 import { type StoredPolicy } from '../policy/read-policy.ts';
+import { type DecidePrune } from './prune-decision.ts';
 
 export interface PrunedCluster {
   /** The cluster's folder id. */
@@ -19,7 +19,7 @@ export interface PrunedCluster {
   /** Ids of forgotten snapshots whose records were removed. */
   readonly removed: readonly string[];
   /** Forgotten snapshots that were not deleted, with the reasons. */
-  readonly kept: readonly { readonly snapshot: string; readonly reasons: readonly KeepReason[] }[];
+  readonly kept: readonly { readonly snapshot: string; readonly reasons: readonly string[] }[];
   /** The number of expired change-log objects that were deleted. */
   readonly followed: number;
   readonly freed: Amount;
@@ -35,12 +35,7 @@ export interface PruneClusterOptions {
   readonly isStoreTooFullForChunk: () => Promise<boolean>;
   /** Whether the cluster may have a change log. */
   readonly hasChangeLog: boolean;
-  readonly keepChangeLogMs: number | undefined;
-  readonly massDeletion?: MassDeletionPolicy | undefined;
-  /** Replaces a cluster's stored policy, as far as the owner's allows. */
-  readonly choosePolicy?: ((clusterId: string, stored: StoredPolicy) => ProtectionPolicy) | undefined;
-  /** The loss of these keys does not stop the deletion of forgotten snapshots. */
-  readonly routineKeys?: RoutineDeletions | undefined;
+  readonly decide: DecidePrune;
   readonly signal: AbortSignal | undefined;
   readonly now: () => Date;
 }

@@ -11,6 +11,7 @@ import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { deleteStoreProbes } from './delete-leftovers.ts';
 import { type ProtectionPolicy } from '../policy/protection-policy.ts';
 import { type StoredPolicy } from '../policy/read-policy.ts';
+import { type DecidePrune } from './prune-decision.ts';
 
 export interface PruneOptions {
   /** The name of the only cluster to prune. Default: all clusters. */
@@ -19,22 +20,11 @@ export interface PruneOptions {
   readonly clusterIds?: ReadonlySet<string> | undefined;
   /** Report what would be deleted, without changing anything. Default: false. */
   readonly dryRun?: boolean | undefined;
-  /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: the policy's, or one week. */
-  readonly keepChangeLogMs?: number | undefined;
-  /**
-   * Extends the change log's retention period (`keepChangeLogMs`) while the restore point before a mass deletion is on
-   * hold. Default: the policy's, or no hold.
-   */
-  readonly massDeletion?: MassDeletionPolicy | undefined;
-  /** Replaces a cluster's stored policy, as far as the owner's allows. */
-  readonly choosePolicy?: ((clusterId: string, stored: StoredPolicy) => ProtectionPolicy) | undefined;
-  /** The loss of these keys does not stop the deletion of forgotten snapshots. */
-  readonly routineKeys?: RoutineDeletions | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly now?: (() => Date) | undefined;
 }
 
-interface PruneReport {
+export interface PruneReport {
   readonly clusters: readonly PrunedCluster[];
 }
 
@@ -47,15 +37,13 @@ const CLUSTER_CONCURRENCY = 4;
  * @throws KlosetStoreError `key.needs-keeper`; StorageError if the storage is unavailable; the signal's
  * reason
  */
-export async function prune(store: Store, ring: KeyRing, options: PruneOptions = {}): Promise<PruneReport> {
-  const {
-    dryRun = false,
-    keepChangeLogMs,
-    massDeletion: massDeletionPolicy,
-    routineKeys = massDeletionPolicy,
-    signal,
-    now = () => new Date(),
-  } = options;
+export async function pruneStore(
+  store: Store,
+  ring: KeyRing,
+  decide: DecidePrune,
+  options: PruneOptions = {},
+): Promise<PruneReport> {
+  const { dryRun = false, signal, now = () => new Date() } = options;
   // This throws before anything is read if the ring has no maintenance key.
   ring.maintenancePrivateKey(ring.epoch);
   const clusters = (await selectClusters(store, ring, options.cluster)).filter(
@@ -72,10 +60,7 @@ export async function prune(store: Store, ring: KeyRing, options: PruneOptions =
         dryRun,
         isStoreTooFullForChunk: () => (isStoreFullPromise ??= isStoreTooFullForChunk(store, signal)),
         hasChangeLog,
-        keepChangeLogMs,
-        choosePolicy: options.choosePolicy,
-        massDeletion: massDeletionPolicy,
-        routineKeys,
+        decide,
         signal,
         now,
       });

@@ -10,14 +10,17 @@ import { readObject } from '../store/read-object.ts';
 import { readActiveReplacements } from '../damage/replaced-object-markers.ts';
 import { type ReadSummary } from '../snapshots/summary-cache.ts';
 import { readObjectsNeededByAnyVersion } from '../locks/list-needed-objects.ts';
-import { type History, readSnapshotHistory } from '../retention/snapshot-history.ts';
+import { readSnapshotHistory, type SnapshotHistory } from '../snapshots/snapshot-history.ts';
 import { listDeletionListTimes } from '../pending-deletion/deletion-lists.ts';
 import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { unreadableRecordError } from './prune-errors.ts';
 import { type PruneRun } from './prune-run.ts';
 
 /** Reads every record once. Its needed objects are protected even if its summary cannot be decrypted. */
-export async function loadHistoryAndNeededObjects(run: PruneRun, listing: PruneListing): Promise<History> {
+export async function loadHistoryAndNeededObjects(
+  run: PruneRun,
+  listing: PruneListing,
+): Promise<SnapshotHistory> {
   const { signal } = run.options;
   const { store, id: clusterId } = run.cluster;
   run.replacements = await readActiveReplacements(run.cluster, listing.markers.replaced, {
@@ -68,7 +71,7 @@ export async function loadHistoryAndNeededObjects(run: PruneRun, listing: PruneL
 export async function requireNeededObjectsPresent(
   run: PruneRun,
   listing: PruneListing,
-  { incomplete }: History,
+  { incomplete }: SnapshotHistory,
 ): Promise<void> {
   const unreadableRecordIds = listing.snapshots.filter(
     (id) => !run.records.has(id) && !run.deletedSnapshotIds.includes(id),

@@ -4,7 +4,7 @@ import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { markerName, newTimestampedId, parseIdTime, snapshotRecordName } from '../format/object-names.ts';
 import { readNewestCheckpoint } from '../journal/checkpoint-entry.ts';
 import { recordForgetting } from '../markers/record-decisions.ts';
-import { prune } from '../prune/prune.ts';
+import { pruneForgotten } from '../testing/prune-forgotten.ts';
 import { findSnapshot, listSnapshots } from '../snapshots/snapshots.ts';
 import { putRecord } from '../spec-support/forged-objects.ts';
 import { forgeCheckpoint } from '../testing/forge-checkpoint.ts';
@@ -31,7 +31,7 @@ beforeEach(async () => {
     await putRecord(cluster, { id: ids.at(-1)!, cluster: 'prod', time: time.toISOString() });
   }
   await recordForgetting(cluster, ids.slice(0, 20), 'retention', clock.now);
-  await prune(store, ring);
+  await pruneForgotten(store, ring);
 });
 
 async function forgeLaterTime(id: string): Promise<void> {
@@ -64,7 +64,7 @@ describe('a checkpoint', () => {
 
   it('is not written again while nothing changes', async () => {
     const { name } = (await readNewestCheckpoint(cluster))!;
-    await prune(cluster.store, cluster.ring);
+    await pruneForgotten(cluster.store, cluster.ring);
     expect(await readNewestCheckpoint(cluster)).toMatchObject({ name });
   });
 
@@ -118,7 +118,7 @@ describe('a forged checkpoint', () => {
     };
     await forgeLaterTime(ids[30]!);
     expect(await findDamagedEntries()).toEqual([(await readNewestCheckpoint(cluster))!.name]);
-    await prune(cluster.store, cluster.ring);
+    await pruneForgotten(cluster.store, cluster.ring);
     expect(await findDamagedEntries()).toEqual([]);
   });
 });

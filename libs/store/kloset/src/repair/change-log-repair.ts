@@ -12,7 +12,7 @@ import {
   getSegmentId,
   parseIdTime,
 } from '../format/object-names.ts';
-import { arrivedAfterEpochEnd } from '../keys/late-writes-with-retired-keys.ts';
+import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { putObject } from '../store/read-object.ts';
@@ -133,7 +133,7 @@ export async function putWithCurrentSignature(
     await rejoinIntactSegmentsFromBytes(cluster, { id, modified: arrivedAt }, bytes, undefined);
     return true;
   }
-  if (arrivedAfterEpochEnd(cluster.ring, epoch, arrivedAt)) return true;
+  if (isChangeLogObjectRevoked(cluster.ring, epoch, id, arrivedAt)) return true;
   const { head, chunkAt: chunkOffset } = splitSegmentObject(bytes, name);
   const joinedObject = buildMergedObject(cluster, [
     {

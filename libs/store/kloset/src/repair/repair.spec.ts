@@ -12,7 +12,7 @@ import { createCredentialRing, issueMaintenanceCredential } from '../keys/creden
 import { listClusterObjects } from '../cluster/cluster-folder.ts';
 import { decryptLostEtcdKeyNames, readIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { readMarker } from '../markers/markers.ts';
-import { prune } from '../prune/prune.ts';
+import { pruneForgotten } from '../testing/prune-forgotten.ts';
 import { findSnapshot, readSnapshotWithRepairs } from '../snapshots/snapshots.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { createMemoryStorage } from '../testing/memory-storage.ts';
@@ -301,13 +301,13 @@ describe('a corrupt chunk that is still in the store', () => {
     await backUp(laterRows);
     await runRepair();
     for (const snapshot of [first, second]) await test.storage.delete(record(snapshot));
-    await prune(test.store, test.ring);
+    await pruneForgotten(test.store, test.ring);
     expect(await test.storage.stat(chunk(first))).toBeDefined();
     expect(await isIntact()).toBe(true);
     expect(await runRepair()).toMatchObject({ failed: [], left: [] });
 
     await test.storage.delete(chunk(first));
-    await prune(test.store, test.ring);
+    await pruneForgotten(test.store, test.ring);
     expect((await listClusterObjects(first.cluster)).markers.replaced).toEqual([]);
   });
 });

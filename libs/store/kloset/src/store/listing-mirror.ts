@@ -9,16 +9,9 @@ import {
 import { listWithinMemoryLimit } from './read-object.ts';
 
 /** The objects of a folder whose names sort after `after`, in the order of their names. */
-export interface FolderListing {
+interface FolderListing {
   after: string;
   objects: readonly ObjectInfo[];
-}
-
-/** How a part of a folder differs from its earlier listing. */
-export interface ListingChanges {
-  readonly added: readonly ObjectInfo[];
-  /** Whether an object has disappeared or was overwritten. */
-  readonly hasLosses: boolean;
 }
 
 export function isSameVersion(a: ObjectInfo | undefined, b: ObjectInfo | undefined): boolean {
@@ -30,8 +23,6 @@ export class ListingMirror {
   readonly listings = new Map<string, FolderListing>();
   /** The results of other requests for metadata, by `OPERATION NAME`. */
   readonly answers = new Map<string, unknown>();
-  /** The objects that a refresh found missing or overwritten. */
-  readonly lostNames: string[] = [];
   /** The storage itself. */
   readonly source: Storage;
   /** The storage as the operation sees it. */
@@ -60,21 +51,6 @@ export class ListingMirror {
     return objects.slice(countUpTo(objects, prefix), countUpTo(objects, endOf(prefix)));
   }
 
-  /** Lists the end of a folder again. A folder that has not been listed yet costs no request. */
-  async refresh(prefix: string, after = prefix): Promise<ListingChanges> {
-    const listing = this.#findListing(prefix, endOf(prefix));
-    if (listing === undefined) return { added: [], hasLosses: false };
-    const start = after > listing.after ? after : listing.after;
-    const current = await this.#listSource(prefix, { after: start });
-    const added = current.filter((object) => !isSameVersion(object, this.find(object.name)));
-    const { objects } = listing;
-    const [from, to] = [countUpTo(objects, start), countUpTo(objects, endOf(prefix))];
-    listing.objects = [...objects.slice(0, from), ...current, ...objects.slice(to)];
-    const lost = objects.slice(from, to).filter((object) => !isSameVersion(object, this.find(object.name)));
-    for (const { name } of lost) this.lostNames.push(name);
-    return { added, hasLosses: lost.length > 0 };
-  }
-
   #findListing(prefix: string, after: string): FolderListing | undefined {
     for (const [listedPrefix, listing] of this.listings)
       if (prefix.startsWith(listedPrefix) && listing.after <= after) return listing;
@@ -98,7 +74,8 @@ export class ListingMirror {
       const knownEnd = this.listings.get(prefix);
       const earlierObjects = await this.#listSource(prefix, options, knownEnd?.after);
       listing = { after, objects: [...earlierObjects, ...(knownEnd?.objects ?? [])] };
-      // No name may be in two listings, because only one of them would be refreshed.
+      // No name may be in two listings, because they could differ.
+
       for (const [subfolder, covered] of this.listings)
         if (subfolder.startsWith(prefix) && covered.after >= after) this.listings.delete(subfolder);
       this.listings.set(prefix, listing);

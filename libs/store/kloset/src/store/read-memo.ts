@@ -43,8 +43,6 @@ export class ReadMemo {
   readonly copies: ObjectCopies;
   usesIndexes = true;
   usesCheckpoints = true;
-  /** Whether the listings continue those of a monitor's previous round, which means that nothing unusual has changed. */
-  isContinued = false;
   /** Reads snapshot summaries from a checkpoint and from header indexes. */
   readIndexedSummaries:
     | ((cluster: ClusterHandle, ids: readonly string[]) => Promise<ReadonlyMap<string, SummaryWithEpoch>>)

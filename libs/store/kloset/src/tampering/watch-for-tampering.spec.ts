@@ -11,7 +11,7 @@ import { openStore } from '../open/open-store.ts';
 import { withReadMemo } from '../readers/reader-handles.ts';
 import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import { newStore } from '../testing/new-store.ts';
-import { findTampering, recordTampering } from './watch-for-tampering.ts';
+import { findTampering, recordTampering, sampleForTampering } from './watch-for-tampering.ts';
 
 const MINUTE_MS = 60_000;
 const now = new Date();
@@ -38,11 +38,10 @@ const restore = (name: string): Promise<void> => storage.versions!.putOver!(name
 
 /** Runs the rounds of a monitor that has seen no change. @returns `x` for each minute with a finding, and `.` otherwise */
 async function runQuietRounds(minutes: number): Promise<string> {
-  const continued = withReadMemo(cluster);
-  continued.store.memo!.isContinued = true;
+  const at = (minute: number): Date => new Date(+now + minute * MINUTE_MS);
   let findings = '';
   for (let minute = 0; minute < minutes; minute++)
-    findings += (await findTampering(continued, [], [], new Date(+now + minute * MINUTE_MS))) ? 'x' : '.';
+    findings += (await sampleForTampering(cluster, at(minute - 1), at(minute))) ? 'x' : '.';
   return findings;
 }
 

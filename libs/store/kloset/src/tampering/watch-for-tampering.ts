@@ -70,9 +70,7 @@ type Sample = keyof typeof SAMPLES;
 
 /** A monitor notices changes to the newest objects by itself. Between its complete readings, it takes only these samples. */
 const PERIODIC_SAMPLES: readonly Sample[] = ['oldestSnapshots', 'oldestSegments'];
-/** This is no whole number of minutes, so that the samples rotate among hosts that take turns every minute. */
 const SAMPLE_PERIOD_MS = 230_000;
-const ROUND_MS = 60_000;
 
 /** Takes the periodic samples if they have become due since the previous round. @throws StorageError */
 export function sampleForTampering(
@@ -130,20 +128,13 @@ export async function findTampering(
   doubtedNames: readonly string[],
   now: Date,
 ): Promise<TamperedObject | undefined> {
-  const { storage, memo } = cluster.store;
-  const isContinued = memo?.isContinued === true;
+  const { storage } = cluster.store;
   const recordedNames = await readFindings(cluster, journal, +now - FINDING_LIFETIME_MS);
-  for (const name of new Set([
-    ...recordedNames,
-    ...(memo?.mirror.lostNames.slice(0, MAX_EXAMINED) ?? []),
-    ...(isContinued ? [] : doubtedNames.slice(0, MAX_EXAMINED)),
-  ])) {
+  for (const name of new Set([...recordedNames, ...doubtedNames.slice(0, MAX_EXAMINED)])) {
     const tampered = await confirmAny(storage, await listHistories(storage, name, { limit: 10 }));
     if (tampered !== undefined) return tampered;
   }
-  if (!isContinued) return searchSamples(cluster, now, Object.keys(SAMPLES) as Sample[]);
-  const minuteMs = +now - (+now % ROUND_MS);
-  return sampleForTampering(cluster, new Date(minuteMs - ROUND_MS), new Date(minuteMs));
+  return searchSamples(cluster, now, Object.keys(SAMPLES) as Sample[]);
 }
 
 /** Tells the other monitors of a finding, and keeps it open after the samples have moved on. @throws StorageError */

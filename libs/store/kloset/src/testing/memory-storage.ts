@@ -200,8 +200,13 @@ export function createMemoryStorage({
       request(`put ${name}`, options, () => putVersion(name, Buffer.from(bytes))),
   };
 
-  const createLock = (days: number): ObjectLock => ({
-    requestedTerms: { mode: 'compliance', days },
+  const createLock = (): ObjectLock => ({
+    get requestedTerms() {
+      return { mode: 'compliance', days: lockDays! } as const;
+    },
+    requestTerms({ days }) {
+      lockDays = days;
+    },
     verifyEnforcement: () =>
       Promise.resolve({
         enabled: { answer: 'yes' },
@@ -247,7 +252,7 @@ export function createMemoryStorage({
     url: `memory://${storageCount++}`,
     capabilities: { durableFolders: true, exclusivePut: true, readOnlyObjects: false },
     versions: isVersioned ? versions : undefined,
-    lock: lockDays === undefined ? undefined : createLock(lockDays),
+    lock: lockDays === undefined ? undefined : createLock(),
     put(name, parts, options) {
       const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
       return request(`put ${name}`, options, () => {

@@ -71,8 +71,6 @@ export class SyntheticCluster {
       [{ kind: 'chunk', digest, size }],
     );
     await cluster.store.storage.put(snapshotRecordName(cluster.id, id), record);
-    // As in a real backup, the first snapshot of an hour is not announced.
-    if (getIdHourPrefix(id) === getIdHourPrefix(this.newestId ?? '')) await announceChange(cluster, 'stored');
     this.newestId = id;
   }
 

@@ -23,7 +23,7 @@ export interface AzblobAddress {
   /** The access tier for chunks, in Azure's spelling. */
   readonly chunkClass: string | undefined;
   /** An immutability policy to set on each new blob, in addition to any policy of the container. */
-  readonly lock: LockTerms | undefined;
+  lock: LockTerms | undefined;
 }
 
 export interface SecretFile {

@@ -21,7 +21,12 @@ import { listVersions } from './list-blobs.ts';
  */
 export function createBlobLock(azure: AzblobConnection): ObjectLock {
   return {
-    requestedTerms: azure.address.lock,
+    get requestedTerms() {
+      return azure.address.lock;
+    },
+    requestTerms(terms) {
+      azure.address.lock = terms;
+    },
 
     verifyEnforcement: ({ signal } = {}) => verifyLockEnforcement(azure, signal),
 

@@ -16,7 +16,12 @@ import { readLockConfiguration, verifyLockEnforcement } from './verify-lock.ts';
 
 export function createObjectLock(s3: S3Connection): ObjectLock {
   return {
-    requestedTerms: s3.address.lock,
+    get requestedTerms() {
+      return s3.address.lock;
+    },
+    requestTerms(terms) {
+      s3.address.lock = terms;
+    },
 
     verifyEnforcement: ({ signal } = {}) => verifyLockEnforcement(s3, signal),
 

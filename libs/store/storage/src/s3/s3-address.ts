@@ -25,7 +25,7 @@ export interface S3Address {
   /** The storage class for chunks. Any class that the server supports is allowed. */
   readonly chunkClass: string | undefined;
   /** The Object Lock to set on each new object, in addition to any default retention of the bucket. */
-  readonly lock: LockTerms | undefined;
+  lock: LockTerms | undefined;
   /** The canonical address, with all parameters in a fixed order. */
   readonly url: string;
 }

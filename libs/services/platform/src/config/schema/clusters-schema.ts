@@ -9,6 +9,7 @@ import {
 } from '../definition-schema.ts';
 import { retentionSchema } from './retention-schema.ts';
 import { choiceSchema, durationSchema, filePathSchema, textSchema, booleanSchema } from './scalars.ts';
+import { buildDurationSchemas } from './policy-settings-schema.ts';
 
 const tls = z
   .strictObject({
@@ -73,10 +74,7 @@ const clusterFileSchema = z.strictObject({
   tls: tls.optional(),
   auth: auth.optional(),
   schedule: schedule.optional(),
-  objective: durationSchema('1m', '366d').optional().meta({
-    description:
-      'The recovery point objective (RPO): the maximum age of the newest verified snapshot. An event and a metric report a miss.',
-  }),
+  ...buildDurationSchemas('cluster'),
   follow: durationSchema('1s', '1h')
     .optional()
     .meta({

@@ -2,6 +2,8 @@ import { DEFAULT_MASS_DELETION_THRESHOLDS, isPrefixPattern, PREFIX_PATTERN_RULE 
 import * as z from 'zod';
 import { labelsSchema, timeZoneSchema } from '../definition-schema.ts';
 import { durationSchema, textSchema, booleanSchema, integerSchema } from './scalars.ts';
+import { mapKeepNames, PERIOD_UNITS, PERIODS } from '@etcd-kloset/kloset/policy-settings';
+import { buildDurationSchemas } from './policy-settings-schema.ts';
 
 const keepCountSchema = (period: string) =>
   integerSchema(-1, 1_000_000)
@@ -11,15 +13,11 @@ const keepCountSchema = (period: string) =>
 /** The rules have the same names as in restic. */
 const rules = {
   keepLast: keepCountSchema('Keeps this many of the newest snapshots'),
-  keepHourly: keepCountSchema('How many hourly snapshots to keep. Hours without a snapshot are not counted'),
-  keepDaily: keepCountSchema('How many daily snapshots to keep. Days without a snapshot are not counted'),
-  keepWeekly: keepCountSchema(
-    'How many weekly snapshots to keep. Weeks begin on Monday, and weeks without a snapshot are not counted',
+  ...mapKeepNames(PERIODS, (period) =>
+    keepCountSchema(
+      `How many ${period} snapshots to keep. Only ${PERIOD_UNITS[period]} with a snapshot are counted`,
+    ),
   ),
-  keepMonthly: keepCountSchema(
-    'How many monthly snapshots to keep. Months without a snapshot are not counted',
-  ),
-  keepYearly: keepCountSchema('How many yearly snapshots to keep. Years without a snapshot are not counted'),
   keepWithin: textSchema({
     pattern: /^(?=.)(?:\d{1,5}y)?(?:\d{1,5}m)?(?:\d{1,6}d)?(?:\d{1,7}h)?$/,
     patternMessage: 'is not a time such as 2y5m7d3h: years, months, days and hours',
@@ -59,19 +57,7 @@ export const retentionForSchema = z
 
 export const maintenanceSchema = z
   .strictObject({
-    pruneEvery: durationSchema('10m', '30d').prefault('1h').meta({
-      description: 'How often retention is applied and unreferenced objects are deleted.',
-    }),
-    keepFollowed: durationSchema('0s', '366d').prefault('7d').meta({
-      description: 'How long the change log is kept for point-in-time recovery. `0s` deletes all of it.',
-    }),
-    checkWithin: durationSchema('1d', '366d').prefault('30d').meta({
-      description:
-        'How long the daily checks take to read the whole store. Each check reads a part of the objects.',
-    }),
-    drillEvery: durationSchema('1h', '366d').prefault('7d').meta({
-      description: 'How often the latest snapshot of each cluster is test-restored.',
-    }),
+    ...buildDurationSchemas('maintenance'),
     paused: booleanSchema()
       .prefault(false)
       .meta({ description: 'Pauses scheduled pruning, checks and drills.' }),

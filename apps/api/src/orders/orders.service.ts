@@ -1,0 +1,128 @@
+import { randomUUID } from 'node:crypto';
+import {
+  JOB_NAMES,
+  type OrderKind,
+  failureToError,
+  orRedisError,
+  parseJobFailure,
+} from '@etcd-kloset/jobs/internal';
+import { clusterByName, confirmIncidents } from '@etcd-kloset/kloset';
+import {
+  BOOT,
+  type Boot,
+  type Principal,
+  type RegisteredCluster,
+  planRetention,
+  signMaintenanceOrder,
+} from '@etcd-kloset/platform';
+import { pollUntil } from '@etcd-kloset/timing';
+import { planForget } from '@etcd-kloset/retention';
+import { Inject, Injectable } from '@nestjs/common';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { type InputOf } from '../contract/route.ts';
+import type * as routes from '../contract/routes/retention.ts';
+import { type OrderView, type RetentionPage } from '../contract/routes/retention.ts';
+import { type PageRequest, paginate } from '../http/pagination.ts';
+import { Queues, requireQueue } from '../queues/queues.ts';
+import { RedisMonitor } from '../redis/redis-monitor.ts';
+import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
+import { toKeepSettings } from '@etcd-kloset/kloset/policy-settings';
+
+/** Sends signed orders to pin, unpin or accept snapshots to the maintenance worker. */
+@Injectable()
+export class OrdersService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
+  @Inject(Queues) private readonly queues!: Queues;
+
+  /**
+   * Confirms incidents. The API's own key can only silence them, so the maintenance worker signs an administrator's
+   * confirmation too. If that fails, the held restore points stay listed as a problem.
+   *
+   * @param snapshot the cluster's newest one
+   * @throws StorageError
+   */
+  async confirm(
+    caller: Principal,
+    { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
+    snapshot: string | undefined,
+    incidents: readonly string[],
+  ): Promise<void> {
+    const opened = await this.boot.stores.open(store, 'read');
+    await confirmIncidents(clusterByName(opened.store, opened.ring, name), incidents, { actor: caller.name });
+    if (caller.role !== 'admin' || snapshot === undefined || this.boot.definitionKeys.signing === undefined)
+      return;
+    await this.#queue(caller, 'accept', { store, cluster: name, snapshot, incidents: [...incidents] }).catch(
+      (error: unknown) =>
+        this.boot.log.warn('A confirmation could not be passed to the maintenance worker.', {
+          store,
+          cluster: name,
+          error,
+        }),
+    );
+  }
+
+  /**
+   * Queues a signed order for the store's maintenance worker, and waits briefly for the result. The API has
+   * no maintenance key itself, so a compromised API cannot delete backups.
+   *
+   * @throws PlatformError `definitions.no-key`; the error of the worker
+   */
+  async send(caller: Principal, task: OrderKind, target: OrderTarget): Promise<OrderView> {
+    const jobId = await this.#queue(caller, task, target);
+    const queue = requireQueue(this.queues.maintenance, target.store);
+    const finishedJob = await pollUntil(
+      async () => {
+        const polledJob = await this.redisMonitor.runIfAvailable(() => orRedisError(queue.getJob(jobId)));
+        return polledJob?.finishedOn !== undefined && polledJob;
+      },
+      { intervalMs: POLL_INTERVAL_MS, timeoutMs: TIMEOUT_MS, onTimeout: () => undefined },
+    );
+    if (finishedJob === undefined) return { state: 'waiting' };
+    const failure = (await finishedJob.isFailed()) ? parseJobFailure(finishedJob) : undefined;
+    if (failure !== undefined) throw failureToError(failure);
+    return { state: 'done' };
+  }
+
+  /** @returns the job's id */
+  async #queue(
+    caller: Principal,
+    task: OrderKind,
+    { store, cluster, snapshot, until: pinExpiresAt, incidents }: OrderTarget,
+  ): Promise<string> {
+    const openedStore = await this.boot.stores.open(store, 'read');
+    const orderFields = {
+      folder: openedStore.ring.getClusterId(cluster),
+      snapshot,
+      requestedAt: new Date().toISOString(),
+      ...(pinExpiresAt === undefined ? {} : { until: pinExpiresAt }),
+      ...(incidents && { incidents }),
+    };
+    const signature = signMaintenanceOrder(this.boot.definitionKeys, {
+      ...orderFields,
+      store: openedStore.store.id,
+      task,
+    });
+    const queue = requireQueue(this.queues.maintenance, store);
+    const order = { cluster, ...orderFields, signature };
+    const jobId = `${task}-${randomUUID()}`;
+    await this.redisMonitor.runIfAvailable(() =>
+      orRedisError(
+        queue.add(JOB_NAMES.keeping, { version: 1, store, task, order, requestedBy: caller.name }, { jobId }),
+      ),
+    );
+    return jobId;
+  }
+}
+
+/** How long to wait for the maintenance worker before answering 202. */
+const TIMEOUT_MS = 10_000;
+const POLL_INTERVAL_MS = 100;
+
+interface OrderTarget {
+  readonly store: string;
+  readonly cluster: string;
+  readonly snapshot: string;
+  readonly until?: string | undefined;
+  readonly incidents?: string[];
+}

@@ -1,0 +1,55 @@
+/* `restore`, `recover` and the API record in the journal which restore point they have handed out. */
+import {
+  ACCESS_ENTRY,
+  type Cluster,
+  ignoreObjectError,
+  listJournal,
+  readJournalEntries,
+  readSummary,
+  type SnapshotSummary,
+  tolerateDeniedJournal,
+} from '@etcd-kloset/kloset';
+import { type Newcomer } from './cluster-identity.ts';
+
+const RESTORE_ACTIONS = ['restore', 'recover', 'download'];
+/** A restored file may be used this long after it was written. */
+const MAX_RECORD_AGE_MS = 7 * 86_400_000;
+/** Each comparison reads the tables of a snapshot. */
+const MAX_RESTORES_COMPARED = 8;
+
+interface RestoredData extends Pick<Newcomer, 'revision' | 'compareRows'> {
+  readonly wasBumpedAfter: (revision: number) => boolean;
+}
+
+/**
+ * Returns the snapshot of the newest recorded restore that a database continues.
+ *
+ * @param previous the last snapshot of the cluster before that restore was used
+ * @throws StorageError
+ */
+export async function findRestoredSnapshotId(
+  cluster: Cluster,
+  data: RestoredData,
+  previous: SnapshotSummary,
+): Promise<string | undefined> {
+  const since = new Date(Date.parse(previous.time) - MAX_RECORD_AGE_MS);
+  const journal = await tolerateDeniedJournal(cluster, listJournal(cluster, { since }));
+  const restores = (await readJournalEntries(cluster, ACCESS_ENTRY, journal)).entries.filter(
+    ({ body }) => RESTORE_ACTIONS.includes(body.action) && body.snapshot !== undefined,
+  );
+  const distinct = new Map(
+    restores.toReversed().map(({ body }) => [`${body.snapshot} ${body.revision}`, body]),
+  );
+  for (const { snapshot, revision } of [...distinct.values()].slice(0, MAX_RESTORES_COMPARED)) {
+    const summary = await ignoreObjectError(readSummary(cluster, snapshot!));
+    // A restore of data from after a loss does not end that loss.
+    if (summary === undefined || summary.lastUnambiguousId !== undefined) continue;
+    const restoredRevision = revision ?? summary.revision;
+    const overlap = data.revision < restoredRevision ? undefined : await data.compareRows(summary);
+    if (overlap === undefined || (overlap.divergedRevision ?? Infinity) <= restoredRevision) continue;
+    // If all restored rows have been overwritten and compacted since, only the revision bump is left.
+    if (overlap.sharedRows > 0 || (overlap.olderRows === 0 && data.wasBumpedAfter(restoredRevision)))
+      return summary.id;
+  }
+  return undefined;
+}

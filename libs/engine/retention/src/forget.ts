@@ -1,0 +1,256 @@
+/*
+ * `forget` makes the list of snapshots match the policy: it hides those that are not needed, and shows those that are needed
+ * again. It deletes nothing.
+ */
+import {
+  announceChange,
+  type Cluster,
+  ensurePruneFence,
+  keepsAtLeastAsMuch,
+  listWitnessedPolicyIds,
+  type ProtectionPolicy,
+  putPolicyWitness,
+  recordForgetting,
+  recordUndoOfForgetting,
+  type RetentionRules,
+  type RoutineDeletions,
+  type SnapshotSummary,
+  type StoredPolicy,
+  validateRetentionRules,
+  withRoutineDeletions,
+} from '@etcd-kloset/kloset';
+import { toRetentionPolicy } from './applied-policy.ts';
+import { readAwaitedSnapshots } from './awaited-copies.ts';
+import { type KeepReason } from './decide-needed.ts';
+import { hasLabels, type HistorySnapshot, type RetentionPolicy } from './history.ts';
+import { type Incident } from './incident.ts';
+import { recordOverride } from './overrides.ts';
+import { type ClusterState, readClusterState, readNeeded, withChangeLog } from './read-history.ts';
+import { findAnomaly, type RetentionAnomaly, withoutNewerEpochs } from './review.ts';
+
+export interface ForgetOptions {
+  /** Default: the rules of the policy. Without those, every snapshot is kept. */
+  readonly rules?: RetentionRules | undefined;
+  /** Takes the place of the stored policy. It must keep at least what the owner's does. */
+  readonly policy?: ProtectionPolicy | undefined;
+  /** The time between scheduled snapshots in milliseconds. Default: the policy's. */
+  readonly snapshotIntervalMs?: number | undefined;
+  /** The loss of these keys is no incident. */
+  readonly routineKeys?: RoutineDeletions | undefined;
+  /** Returns the ids of snapshots that still have to be copied to another store. Default: those that the services have recorded. */
+  readonly findAwaitedIds?:
+    | ((
+        summaries: ReadonlyMap<string, SnapshotSummary>,
+        expiringIds: readonly string[],
+      ) => Promise<ReadonlySet<string>>)
+    | undefined;
+  /** Only snapshots with these labels are considered. Default: all. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Plans as if this key had confirmed these incidents, for a preview. */
+  readonly assumeConfirmed?: readonly string[] | undefined;
+  /** See `decideNeeded`. */
+  readonly minReplayLimitBytes?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface ForgetDecision {
+  readonly snapshot: SnapshotSummary;
+  readonly keep: boolean;
+  /** Why the snapshot is kept. Empty if it is to be forgotten. */
+  readonly reasons: readonly KeepReason[];
+}
+
+export interface ForgetPlan {
+  readonly cluster: Cluster;
+  readonly stored: StoredPolicy;
+  /** Oldest first. Snapshots that are forgotten and stay so are omitted. */
+  readonly decisions: readonly ForgetDecision[];
+  /** The forgotten snapshots that the policy needs again. */
+  readonly revivedIds: readonly string[];
+  /** The snapshots that the given rules forget although the policy keeps them. */
+  readonly overruledIds: readonly string[];
+  /** The snapshots that earlier runs have forgotten. */
+  readonly expiredIds: readonly string[];
+  readonly incidents: readonly Incident[];
+  readonly anomaly: RetentionAnomaly | undefined;
+  /** Ids of unreadable records, which are kept. */
+  readonly unreadable: readonly string[];
+}
+
+/** Only a key that may weaken the policy can declare further losses to be routine. */
+export function withRoutineOption(
+  { cluster, decisions }: ClusterState,
+  policy: RetentionPolicy,
+  routineKeys: RoutineDeletions | undefined,
+): RetentionPolicy {
+  const mayWeaken = decisions.stored.signer !== 'owner' || cluster.ring.role === 'owner';
+  return mayWeaken
+    ? { ...policy, massDeletion: withRoutineDeletions(policy.massDeletion, routineKeys) }
+    : policy;
+}
+
+/**
+ * Applies the retention rules to a cluster without changing anything.
+ *
+ * @throws KlosetStoreError `retention.bad-rules`; StorageError
+ */
+export async function planForget(cluster: Cluster, options: ForgetOptions = {}): Promise<ForgetPlan> {
+  const { rules, labels, signal, minReplayLimitBytes, assumeConfirmed = [] } = options;
+  if (rules !== undefined) validateRetentionRules(rules);
+  const read = await withChangeLog(await readClusterState(cluster, { signal }), signal);
+  const confirmations = [
+    ...read.decisions.confirmations,
+    { signer: cluster.ring.role, incidents: assumeConfirmed },
+  ];
+  const state = { ...read, decisions: { ...read.decisions, confirmations } };
+  const { stored } = state.decisions;
+  const now = await cluster.store.storage.now().catch(() => new Date());
+  const policy = withRoutineOption(state, toRetentionPolicy(stored, options.policy), options.routineKeys);
+  const promised = await readNeeded(state, policy, now, minReplayLimitBytes);
+  // The owner decides about the snapshots of a violation.
+  const disputedIds = new Set(
+    promised.incidents.flatMap(({ kind, snapshots }) => (kind === 'forgotten' ? snapshots : [])),
+  );
+  const isNeededAgain = ({ id, state }: HistorySnapshot): boolean =>
+    state === 'expired' &&
+    !disputedIds.has(id) &&
+    promised.snapshots.get(id)?.some((reason) => !['held', 'policy', 'newest'].includes(reason)) === true;
+  const snapshots = state.history.snapshots.flatMap((each): HistorySnapshot[] =>
+    isNeededAgain(each) ? [{ ...each, state: 'listed' }] : each.state === 'listed' ? [each] : [],
+  );
+  // A prune may keep the change log for longer than the policy says, so all of it keeps its base snapshots.
+  const listedPolicy = {
+    ...policy,
+    retention: rules ?? policy.retention,
+    snapshotIntervalMs: options.snapshotIntervalMs ?? policy.snapshotIntervalMs,
+    recoveryWindowMs: Infinity,
+    labels,
+  };
+  const listedState = { ...state, history: { ...state.history, snapshots } };
+  let kept = (await readNeeded(listedState, listedPolicy, now, minReplayLimitBytes)).snapshots;
+  const followsPolicy =
+    rules === undefined || policy.retention === undefined || keepsAtLeastAsMuch(rules, policy.retention);
+  const getReasons = (id: string): readonly KeepReason[] => {
+    const reasons = promised.snapshots.get(id) ?? [];
+    const isPromised = reasons.includes('held') || (followsPolicy && reasons.some(isPromise));
+    return kept.get(id) ?? (isPromised ? [reasons.includes('held') ? 'held' : 'policy'] : []);
+  };
+  const expiringIds = snapshots.map(({ id }) => id).filter((id) => getReasons(id).length === 0);
+  const summaries = new Map(
+    snapshots.flatMap(({ id, summary }) => (summary === undefined ? [] : [[id, summary] as const])),
+  );
+  const awaitedIds =
+    expiringIds.length === 0
+      ? new Set<string>()
+      : await (options.findAwaitedIds?.(summaries, expiringIds) ?? readAwaitedSnapshots(state));
+  if (awaitedIds.size > 0)
+    kept = (
+      await readNeeded(
+        { ...listedState, decisions: { ...state.decisions, awaitedIds } },
+        listedPolicy,
+        now,
+        minReplayLimitBytes,
+      )
+    ).snapshots;
+
+  const decisions = snapshots
+    .filter((each) => hasLabels(each, labels))
+    .flatMap(({ id, summary }) =>
+      summary === undefined
+        ? []
+        : { snapshot: summary, keep: getReasons(id).length > 0, reasons: getReasons(id) },
+    );
+  const incidents = withoutNewerEpochs(cluster, stored, promised.incidents);
+  const listIds = (matches: (snapshot: HistorySnapshot) => boolean): string[] =>
+    state.history.snapshots.filter(matches).map(({ id }) => id);
+  const revivedIds = listIds((each) => isNeededAgain(each) && getReasons(each.id).length > 0);
+  return {
+    cluster,
+    stored,
+    decisions,
+    revivedIds,
+    overruledIds: decisions.flatMap(({ snapshot: { id }, keep }) =>
+      !keep && promised.snapshots.get(id)?.some(isPromise) === true ? id : [],
+    ),
+    expiredIds: listIds(
+      ({ id, state }) => state === 'expired' && !revivedIds.includes(id) && !disputedIds.has(id),
+    ),
+    incidents,
+    anomaly: findAnomaly(incidents),
+    unreadable: listIds(({ state, isUnreadable }) => state === 'listed' && isUnreadable === true),
+  };
+}
+
+/** A second call may choose other base snapshots, and without rules a snapshot is kept only until `forget` gets some. */
+function isPromise(reason: KeepReason): boolean {
+  return reason !== 'followed' && reason !== 'policy';
+}
+
+/**
+ * Writes the markers and entries of a plan. `unforget` undoes this until the next prune.
+ *
+ * @returns the ids of the newly forgotten snapshots
+ * @throws `key.needs-keeper`; StorageError
+ */
+export async function applyForgetPlan(
+  plan: ForgetPlan,
+  now = new Date(),
+  signal?: AbortSignal,
+): Promise<string[]> {
+  const { cluster, stored, revivedIds, overruledIds, incidents } = plan;
+  if (incidents.length > 0) await ensurePruneFence(cluster);
+  await witnessPolicyOfOlderRelease(cluster, stored);
+  for (const { id, message, snapshots } of incidents)
+    if (id.startsWith('forgotten/'))
+      await recordOverride(cluster, { kind: 'forgotten', snapshots: [...snapshots], message });
+  await recordUndoOfForgetting(cluster, revivedIds, 'retention');
+  const ids = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
+  await forgetAgainstPolicy(plan, overruledIds, now, signal);
+  await recordForgetting(
+    cluster,
+    ids.filter((id) => !overruledIds.includes(id)),
+    'retention',
+    now,
+    signal,
+  );
+  if (ids.length + revivedIds.length > 0) await announceChange(cluster, 'changed');
+  return ids;
+}
+
+/** Forgets snapshots that the policy keeps. That releases them if the key may weaken the policy, and is a violation otherwise. */
+export async function forgetAgainstPolicy(
+  { cluster, stored, expiredIds }: Pick<ForgetPlan, 'cluster' | 'stored' | 'expiredIds'>,
+  ids: readonly string[],
+  now: Date,
+  signal?: AbortSignal,
+): Promise<void> {
+  if (ids.length === 0) return;
+  const isViolation = stored.signer === 'owner' && cluster.ring.role !== 'owner';
+  if (isViolation) await recordOverride(cluster, { kind: 'forgotten', snapshots: [...ids] });
+  // The rules would choose expired snapshots in the place of the released ones, so those are released too.
+  await recordForgetting(
+    cluster,
+    isViolation ? ids : [...new Set([...ids, ...expiredIds])],
+    'operator',
+    now,
+    signal,
+  );
+}
+
+async function witnessPolicyOfOlderRelease(cluster: Cluster, { history }: StoredPolicy): Promise<void> {
+  const witnessedIds = history.length === 0 ? [] : await listWitnessedPolicyIds(cluster);
+  for (const { id } of history) if (!witnessedIds.includes(id)) await putPolicyWitness(cluster, id);
+}
+
+/**
+ * Shows the forgotten snapshots that the stored policy needs, for example after the correction of a mistaken one.
+ *
+ * @returns their ids
+ * @throws `key.needs-keeper`; StorageError
+ */
+export async function reviveNeededSnapshots(cluster: Cluster): Promise<readonly string[]> {
+  const { revivedIds } = await planForget(cluster);
+  await recordUndoOfForgetting(cluster, revivedIds, 'retention');
+  if (revivedIds.length > 0) await announceChange(cluster, 'changed');
+  return revivedIds;
+}

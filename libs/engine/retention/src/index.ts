@@ -1,0 +1,33 @@
+export { isAwaited } from './awaited-copies.ts';
+export { type KeepReason } from './decide-needed.ts';
+export { listDueCopies } from './due-copies.ts';
+export {
+  applyForgetPlan,
+  type ForgetOptions,
+  type ForgetPlan,
+  planForget,
+  reviveNeededSnapshots,
+} from './forget.ts';
+export { type Incident, type Hold } from './incident.ts';
+export { extendLocks, summarizeObjectLocks } from './locks.ts';
+export {
+  findUncopiedPins,
+  forgetSnapshot,
+  pinSnapshot,
+  requireForgettable,
+  unforget,
+} from './pin-or-forget-one.ts';
+export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './preview-policy.ts';
+export { prune } from './prune.ts';
+export {
+  findAnomaly,
+  type HistoryReview,
+  type RetentionAnomaly,
+  reviewHistory,
+  listAcceptableIncidentIds,
+} from './review.ts';
+export { applySettlement, planSettlement, type Settlement } from './settle-violations.ts';
+export { KEY_NAMES, VIOLATION_ADVICE } from './violations.ts';
+export { OVERRIDE_ENTRY } from './overrides.ts';
+export { chooseSnapshotsToKeep } from './choose-snapshots-to-keep.ts';
+export { findChangeLogStartByIds } from './base-snapshots.ts';

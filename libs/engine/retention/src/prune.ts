@@ -1,0 +1,117 @@
+import {
+  type DecidePrune,
+  formatPolicyDuration,
+  isObjectError,
+  type KeyRing,
+  KlosetStoreError,
+  type ProtectionPolicy,
+  type PruneOptions,
+  type PruneReport,
+  pruneStore,
+  type RoutineDeletions,
+  type Store,
+  type StoredPolicy,
+} from '@etcd-kloset/kloset';
+import { toRetentionPolicy, withRecentPolicies } from './applied-policy.ts';
+import { withRoutineOption } from './forget.ts';
+import { recordOverride } from './overrides.ts';
+import {
+  type ClusterState,
+  readClusterState,
+  readNeeded,
+  withChangeLog,
+  withMassDeletions,
+} from './read-history.ts';
+import { withoutNewerEpochs } from './review.ts';
+import { VIOLATION_ADVICE } from './violations.ts';
+
+export interface RetentionPruneOptions extends PruneOptions {
+  /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: the policy's, or one week. */
+  readonly keepChangeLogMs?: number | undefined;
+  /** Replaces a cluster's stored policy. It must keep at least what the owner's does. */
+  readonly choosePolicy?: ((clusterId: string, stored: StoredPolicy) => ProtectionPolicy) | undefined;
+  /** The loss of these keys is no incident. */
+  readonly routineKeys?: RoutineDeletions | undefined;
+  /** Deletes at once under a policy that was weakened within the last 48 hours, for example because a user has named the rules. */
+  readonly skipsPolicyGrace?: boolean | undefined;
+}
+
+/**
+ * Deletes the forgotten snapshots and the objects that no promised restore point needs. It is safe to run at any time,
+ * concurrently with any other operation or prune, and to interrupt.
+ *
+ * @throws KlosetStoreError `key.needs-keeper`; StorageError if the storage is unavailable; the signal's reason
+ */
+export function prune(
+  store: Store,
+  ring: KeyRing,
+  options: RetentionPruneOptions = {},
+): Promise<PruneReport> {
+  const { signal, dryRun = false } = options;
+  const decide: DecidePrune = async (cluster, { listing, history, hasChangeLog }, now) => {
+    let state: ClusterState = await readClusterState(cluster, { listing, records: history, signal });
+    const { stored } = state.decisions;
+    const chosen = options.choosePolicy?.(cluster.id, stored);
+    const current =
+      options.skipsPolicyGrace === true
+        ? toRetentionPolicy(stored, chosen)
+        : withRecentPolicies(stored, now, chosen);
+    const requestedMs = options.keepChangeLogMs ?? current.recoveryWindowMs;
+    const minimumMs = ring.role === 'owner' ? 0 : (stored.layers.owner?.recoveryWindowMs ?? 0);
+    const policy = withRoutineOption(
+      state,
+      { ...current, recoveryWindowMs: Math.max(requestedMs, minimumMs) },
+      options.routineKeys,
+    );
+    const failures: KlosetStoreError[] = [];
+    const fail = (message: string, advice: string | undefined): void =>
+      void failures.push(new KlosetStoreError('prune.not-deleted', message, { advice }));
+    let isChangeLogKnown = true;
+    try {
+      if (hasChangeLog)
+        state = await withMassDeletions(await withChangeLog(state, signal), policy, now, signal);
+    } catch (error) {
+      // Storage permissions that were set up before the change log existed may not cover its prefix.
+      if (!isObjectError(error)) throw error;
+      isChangeLogKnown = false;
+      fail(`the change log could not be listed: ${error.message.replace(/\.$/, '')}`, error.advice);
+    }
+    const needed = await readNeeded(state, policy, now);
+    const violations = withoutNewerEpochs(cluster, stored, needed.incidents).filter(
+      ({ isViolation }) => isViolation,
+    );
+    const holdsForgotten = [...state.deletableIds].some((id) => needed.snapshots.get(id)?.includes('held'));
+    if (violations.length > 0)
+      fail(
+        `the earlier restore points are held until the owner has settled a violation of the policy. ${violations[0]!.message.slice(0, -1)}`,
+        VIOLATION_ADVICE,
+      );
+    if (requestedMs < minimumMs) {
+      fail(
+        `the change log was kept for ${formatPolicyDuration(minimumMs)}, as the owner's policy requires`,
+        'Leave out --keep-change-log, or use the owner key.',
+      );
+      if (!dryRun && !violations.some(({ kind }) => kind === 'recovery-window'))
+        await recordOverride(cluster, { kind: 'recovery-window' });
+    }
+    return {
+      snapshots: needed.snapshots,
+      changeLog: isChangeLogKnown
+        ? needed.changeLog
+        : { sinceMs: -Infinity, arrivedSinceMs: -Infinity, orphanedBeforeMs: -Infinity },
+      lockDays: stored.policy?.lock?.days,
+      failures,
+      warnings: [
+        ...(stored.rejected.length > 0 && violations.length === 0
+          ? ['nothing expires, because only a key of the newest epoch can read the policy']
+          : []),
+        ...needed.incidents.flatMap(({ isViolation, isSilenced, message }) =>
+          isViolation || isSilenced || !holdsForgotten
+            ? []
+            : `the earlier restore points are held: ${message}`,
+        ),
+      ],
+    };
+  };
+  return pruneStore(store, ring, decide, options);
+}

@@ -1,0 +1,88 @@
+/* Turns the journal entries that people have caused into the lines of the audit trail. */
+import {
+  ACCESS_ENTRY,
+  AGREEMENT_ENTRY,
+  type Cluster,
+  CONFIRMATION_ENTRY,
+  DECISION_ENTRY,
+  formatPolicyChanges,
+  type JournalEntries,
+  type JournalEntry,
+  type JournalEntryType,
+  type JournalObject,
+  listPolicyChanges,
+  PIN_ENTRY,
+  readJournalEntries,
+  type StoredPolicy,
+} from '@etcd-kloset/kloset';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
+import { OVERRIDE_ENTRY } from '@etcd-kloset/retention';
+
+interface Action {
+  readonly action: string;
+  readonly detail: string;
+  readonly snapshot?: string | undefined;
+  readonly revision?: number | undefined;
+}
+
+const DECISION_VERBS = { pin: 'pinned', unpin: 'unpinned', forget: 'forgot', unforget: 'restored' };
+
+/** @throws StorageError */
+export async function readActions(
+  cluster: Cluster,
+  objects: readonly JournalObject[],
+): Promise<JournalEntries<Action>> {
+  const read = async <Body>(
+    type: JournalEntryType<Body>,
+    describe: (body: Body) => Action | undefined,
+  ): Promise<JournalEntries<Action>> => {
+    const { entries, rejected } = await readJournalEntries(cluster, type, objects);
+    return {
+      rejected,
+      entries: entries.flatMap((entry) =>
+        [describe(entry.body) ?? []].flat().map((body) => ({ ...entry, body })),
+      ),
+    };
+  };
+  const results = await Promise.all([
+    read(ACCESS_ENTRY, (body) => body),
+    read(OVERRIDE_ENTRY, ({ kind }) => ({ action: 'policy', detail: `departed from the policy: ${kind}` })),
+    read(AGREEMENT_ENTRY, () => ({ action: 'policy', detail: 'settled the violations of the policy' })),
+    read(CONFIRMATION_ENTRY, ({ incidents, rejected }) => ({
+      action: 'policy',
+      detail: `${rejected === undefined ? 'confirmed' : 'reversed'} ${incidents.join(', ')}`,
+    })),
+    ...[PIN_ENTRY, DECISION_ENTRY].map((type) =>
+      read(type, ({ action, snapshots, until, cause }) =>
+        cause === 'retention'
+          ? undefined
+          : {
+              action: 'retention',
+              detail: `${DECISION_VERBS[action]} ${formatCountWithNoun(snapshots.length, 'snapshot')}${until === undefined ? '' : ` until ${until}`}`,
+              snapshot: snapshots.length === 1 ? snapshots[0] : undefined,
+            },
+      ),
+    ),
+  ]);
+  return {
+    entries: results.flatMap(({ entries }) => entries),
+    rejected: results.flatMap(({ rejected }) => rejected),
+  };
+}
+
+/** An entry that changes neither a setting nor the signer, such as that of a key rotation, is left out. */
+export function describePolicyEntries(history: StoredPolicy['history']): JournalEntry<Action>[] {
+  return history.flatMap((entry, index) => {
+    const before = history[index - 1];
+    const changes =
+      before?.policy && entry.policy && formatPolicyChanges(listPolicyChanges(before.policy, entry.policy));
+    if (changes === '' && before!.signer === entry.signer) return [];
+    const detail =
+      changes === undefined
+        ? 'recorded the first policy'
+        : changes === ''
+          ? 'signed the policy'
+          : `changed ${changes}`;
+    return { ...entry, body: { action: 'policy', detail } };
+  });
+}
