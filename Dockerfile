@@ -43,7 +43,7 @@ COPY libs/services/client/package.json libs/services/client/
 COPY libs/engine/drill/package.json libs/engine/drill/
 COPY libs/base/errors/package.json libs/base/errors/
 COPY libs/database/etcd/package.json libs/database/etcd/
-COPY libs/control-plane/hosts/package.json libs/control-plane/hosts/
+COPY libs/database/hosts/package.json libs/database/hosts/
 COPY libs/base/http/package.json libs/base/http/
 COPY libs/engine/inspect/package.json libs/engine/inspect/
 COPY libs/services/jobs/package.json libs/services/jobs/
@@ -56,7 +56,7 @@ COPY libs/protection/notify/package.json libs/protection/notify/
 COPY libs/protection/tasks/package.json libs/protection/tasks/
 COPY libs/services/platform/package.json libs/services/platform/
 COPY libs/control-plane/recover/package.json libs/control-plane/recover/
-COPY libs/store/replication/package.json libs/store/replication/
+COPY libs/engine/replication/package.json libs/engine/replication/
 COPY libs/engine/restore/package.json libs/engine/restore/
 COPY libs/engine/restore-plan/package.json libs/engine/restore-plan/
 COPY libs/engine/retention/package.json libs/engine/retention/

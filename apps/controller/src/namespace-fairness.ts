@@ -1,3 +1,5 @@
+import { MINUTE_MS } from '@etcd-kloset/timing';
+
 /** Orders items round-robin by namespace. Items of one namespace keep their order. */
 export function interleaveByNamespace<Item>(
   items: readonly Item[],
@@ -8,8 +10,6 @@ export function interleaveByNamespace<Item>(
     .sort((a, b) => a.turn - b.turn)
     .map(({ item }) => item);
 }
-
-const MINUTE_MS = 60_000;
 
 /**
  * Limits the expensive operations of each namespace: reading all Secrets of a target, registering it, and probing it. All

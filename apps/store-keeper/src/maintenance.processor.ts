@@ -22,6 +22,7 @@ import {
 } from '@etcd-kloset/platform';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { type Executor } from '@etcd-kloset/tasks';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
 import { runScheduledCheck } from './check-store.ts';
@@ -31,7 +32,6 @@ import { applyRetentionAndPrune } from './prune-store.ts';
 import { recordJobFailure } from './record-job-failure.ts';
 
 const SCHEDULE_INTERVAL_MS = 60_000;
-const DAY_MS = 24 * 3_600_000;
 /** A failed task is retried after this time at the latest. */
 const RETRY_FAILED_AFTER_MS = 3_600_000;
 /** A full store is pruned this often, because its backups wait for the space. */

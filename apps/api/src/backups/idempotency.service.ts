@@ -1,12 +1,11 @@
 import { hash } from 'node:crypto';
 import { type RedisHandle, keys, orRedisError } from '@etcd-kloset/jobs/internal';
 import { type Principal } from '@etcd-kloset/platform';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import * as z from 'zod';
 import { ApiError } from '../api-error.ts';
 import { REDIS } from '../redis/redis-monitor.ts';
-
-const DAY_MS = 24 * 3600 * 1000;
 
 /** The claim on a key expires after this time if the replica that holds it dies. */
 const CLAIM_MS = 60_000;

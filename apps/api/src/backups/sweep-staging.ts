@@ -1,8 +1,7 @@
 import { type RedisHandle, type Staging, isUnfinished, keys, orRedisError } from '@etcd-kloset/jobs/internal';
 import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type Queues } from '../queues/queues.ts';
-
-const MINUTE_MS = 60_000;
 
 /**
  * Frees staged chunks that have expired or whose backup is no longer running. A paused worker can leave such

@@ -1,3 +1,4 @@
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { HOUR_STATES } from '../contract/routes/clusters.ts';
 import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type ClusterSnapshots } from '../store-index/store-state.ts';
@@ -6,7 +7,6 @@ import { parseIdTime } from '@etcd-kloset/kloset';
 type HourState = (typeof HOUR_STATES)[number];
 
 const HOURS = 24;
-const HOUR_MS = 3_600_000;
 
 /**
  * Summarises each of the last 24 hours, oldest first, from the store index alone. The worst result of an hour counts.

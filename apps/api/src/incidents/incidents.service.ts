@@ -8,6 +8,7 @@ import { toTextOrBase64Field } from '@etcd-kloset/inspect';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import { previewRestorePoint } from '@etcd-kloset/restore-plan';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -17,7 +18,6 @@ import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { createKeyMatcher } from './key-search.ts';
 
-const DAY_MS = 86_400_000;
 const MAX_DELETED = 10_000;
 
 /** Answers the questions of an incident: what happened when, what was deleted, and which state a restore would produce. */

@@ -1,6 +1,6 @@
 import { type EventData } from '@etcd-kloset/jobs/internal';
 import { type Boot, type Rounds, startBackgroundLoop } from '@etcd-kloset/platform';
-import { unlessAborted } from '@etcd-kloset/timing';
+import { MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { createIsReplicaCheck } from '../copies/copy-state.ts';
@@ -14,7 +14,6 @@ import { ReadingsService } from '../store-index/readings.service.ts';
 import { updateReadings } from './update-readings.ts';
 import { updateMeasures } from './update-measures.ts';
 
-const MINUTE_MS = 60_000;
 /** The retry interval for a store that could not be read. */
 const TRY_AGAIN_MS = 5 * MINUTE_MS;
 
@@ -26,7 +25,6 @@ const MEASURE_AGAIN_MS = 60 * MINUTE_MS;
 /** Keeps the store index, the clusters' readings and the cluster registry in step with the stores. */
 @Injectable()
 export class StoreScanTasks extends BackgroundService {
-  
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(EventHubService) private readonly eventHub!: EventHubService;
@@ -38,10 +36,14 @@ export class StoreScanTasks extends BackgroundService {
     const { config, log, stores } = this.boot;
     const registrySync = startClusterRegistrySync(this.boot);
     const startLoop = (name: string, runRound: (signal: AbortSignal) => Promise<void>): Rounds =>
-      startBackgroundLoop({ name, log, everyMs: config.api.storeScan }, (signal) => unlessAborted(runRound(signal), signal));
+      startBackgroundLoop({ name, log, everyMs: config.api.storeScan }, (signal) =>
+        unlessAborted(runRound(signal), signal),
+      );
     const loopsByStore = new Map(
       stores.names.map((store) => {
-        const reading = startLoop(`clusters in store ${store}`, (signal) => this.#readClusters(store, signal));
+        const reading = startLoop(`clusters in store ${store}`, (signal) =>
+          this.#readClusters(store, signal),
+        );
         const measuring = startLoop(`sizes of store ${store}`, this.#createMeasurer(store, registrySync));
         const scanning = startLoop(`store ${store}`, async (signal) => {
           await this.storeIndex.scan(store, signal);
@@ -52,9 +54,10 @@ export class StoreScanTasks extends BackgroundService {
       }),
     );
     this.storeIndex.onListed = (store) => loopsByStore.get(store)!.reading.wake();
-return [ ...[...loopsByStore.values()].flatMap((loops) => Object.values(loops)),
+    return [
+      ...[...loopsByStore.values()].flatMap((loops) => Object.values(loops)),
       registrySync,
-      
+
       this.eventHub.listen(({ event: { type, data } }) => {
         if (!['cluster.gap', 'cluster.registered', 'cluster.removed'].includes(type)) return;
         const { store, cluster } = data as { store: string; cluster: string };
@@ -69,11 +72,17 @@ return [ ...[...loopsByStore.values()].flatMap((loops) => Object.values(loops)),
     return async (signal) => {
       if (performance.now() - failedAt < MEASURE_AGAIN_MS) return;
       const before = this.storeIndex.get(store)!.measures;
-      await updateMeasures(this.boot, this.boot.redis, this.storeIndex, store, signal).catch((error: unknown) => {
-        failedAt = performance.now();
-        throw error;
-      });
-      if (before !== undefined && before.configurations !== this.storeIndex.get(store)!.measures!.configurations) registrySync.wake();
+      await updateMeasures(this.boot, this.boot.redis, this.storeIndex, store, signal).catch(
+        (error: unknown) => {
+          failedAt = performance.now();
+          throw error;
+        },
+      );
+      if (
+        before !== undefined &&
+        before.configurations !== this.storeIndex.get(store)!.measures!.configurations
+      )
+        registrySync.wake();
     };
   }
 

@@ -1,10 +1,8 @@
 /* Decides how often each cluster of a store is read. See "Requests of the API" in docs/stores/requests.md. */
 import { backsItselfUp, type Configuration, type RegisteredCluster } from '@etcd-kloset/platform';
-import { mapConcurrently } from '@etcd-kloset/timing';
+import { HOUR_MS, mapConcurrently, MINUTE_MS } from '@etcd-kloset/timing';
 import { type ClusterPlace, type ReadingsService } from '../store-index/readings.service.ts';
 
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
 /** No worker reports the changes of a cluster that backs itself up, so it is checked at least in every third round. */
 const ROUNDS_BETWEEN_CHECKS = 2.5;
 const CLUSTERS_AT_ONCE = 4;
@@ -26,8 +24,10 @@ export async function updateReadings(
   const budgetRounds = Math.ceil((active.length + others.length) / clustersPerRound) - 0.5;
   const chooseRounds = (cluster: RegisteredCluster): number => {
     // The follower reports a mass deletion, but not its end.
-const hasDeletion = readings.get(cluster).reading?.stored.operations?.massDeletions?.some(({ isRestored }) => isRestored !== true);
-if (!backsItselfUp(cluster) && hasDeletion !== true) return budgetRounds;
+    const hasDeletion = readings
+      .get(cluster)
+      .reading?.stored.operations?.massDeletions?.some(({ isRestored }) => isRestored !== true);
+    if (!backsItselfUp(cluster) && hasDeletion !== true) return budgetRounds;
     const awaitsFirstBackup = readings.get(cluster).reading?.stored.newest === undefined;
     return Math.min(budgetRounds, awaitsFirstBackup ? 0.5 : ROUNDS_BETWEEN_CHECKS);
   };

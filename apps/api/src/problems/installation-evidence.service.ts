@@ -22,6 +22,7 @@ import {
   toRedisError,
 } from '@etcd-kloset/jobs/internal';
 import { backsItselfUp, BOOT, type Boot, FullStores } from '@etcd-kloset/platform';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { CopiesService } from '../copies/copies.service.ts';
 import { listReplications } from '../copies/replication-targets.ts';
@@ -34,7 +35,6 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { DeliveryLog } from './delivery-log.ts';
 import { readReportsAndDropExpired } from './reported-problems.ts';
 
-const MINUTE_MS = 60_000;
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
 const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
 /** How far back to look for a drill that the drill worker could not run. The worker tries again after a day. */

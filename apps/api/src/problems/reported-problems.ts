@@ -1,13 +1,13 @@
 /* Problems that the API cannot observe itself: those that the controller reports, and failures that only an event shows. */
 import { type ReportedProblem } from '@etcd-kloset/health';
 import { type CloudEvent, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { HOUR_MS } from '@etcd-kloset/timing';
 
 interface Report {
   readonly expiresAt: number;
   readonly items: readonly ReportedProblem[];
 }
 
-const HOUR_MS = 3_600_000;
 /**
  * How long a component's last report is kept. The period is long, because a component that stops reporting may have
  * died in the middle of its work.

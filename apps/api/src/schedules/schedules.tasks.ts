@@ -1,7 +1,7 @@
 import { clusterByName } from '@etcd-kloset/kloset';
 import { startBackgroundLoop } from '@etcd-kloset/platform';
 import { listNextDueTimes, readUnservedSince } from '@etcd-kloset/tasks';
-import { mapConcurrently, unlessAborted } from '@etcd-kloset/timing';
+import { mapConcurrently, MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -10,7 +10,6 @@ import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from './start-due-backups.ts';
 
-const MINUTE_MS = 60_000;
 const CLUSTERS_AT_ONCE = 8;
 /** How long one round may wait for a store in all. The next round asks about the remaining clusters. */
 const STORE_TIME_MS = 20_000;

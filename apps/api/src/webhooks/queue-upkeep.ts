@@ -6,7 +6,7 @@ import {
   webhookQueue,
 } from '@etcd-kloset/jobs/internal';
 import { type Background, type Boot, startBackgroundLoop, type WebhookConfig } from '@etcd-kloset/platform';
-import { unlessAborted } from '@etcd-kloset/timing';
+import { HOUR_MS, unlessAborted } from '@etcd-kloset/timing';
 import { type WebhookJobQueue, type WebhookQueues } from '../queues/webhook-queues.ts';
 
 /**
@@ -33,7 +33,6 @@ export async function requeueDeadLetter(webhooks: WebhookQueues, id: string): Pr
   await retryDeadLetter(isFailedInOwnQueue ? queue : webhooks.shared, id);
 }
 
-const HOUR_MS = 3_600_000;
 /**
  * How long the queue of an unconfigured webhook is kept, because a replica with a newer or older configuration may
  * still use it.

@@ -113,5 +113,5 @@ function buildCommandForStore(name: string, store: string): string {
 
 /** Returns the word to print for a problem. Reports and `--json` keep the stored value. */
 export function formatProblemLabel(problemType: string): string {
-  return problemType === 'rotten' ? 'corrupt' : problemType; // wording: released
+  return problemType === 'rotten' ? 'corrupt' : problemType;
 }

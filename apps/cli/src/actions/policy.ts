@@ -28,6 +28,7 @@ import {
   type Incident,
   reviveNeededSnapshots,
 } from '@etcd-kloset/retention';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { policySetOptions, policySettleOptions, policyShowOptions } from '../commands/policy.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
@@ -38,8 +39,6 @@ import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { DURATION_ROWS } from '@etcd-kloset/kloset/policy-settings';
 import type { policyDurationOptions } from '../options/policy-options.ts';
-
-const HOUR_MS = 3_600_000;
 
 interface NamedCluster {
   readonly cluster: Cluster;

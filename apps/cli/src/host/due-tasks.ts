@@ -21,13 +21,11 @@ import {
   type TaskFailure,
   TASKS,
 } from '@etcd-kloset/tasks';
+import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 import { type CommandOutcome } from '../commands/command.ts';
 import { toErrorDocument } from '../output/failure.ts';
 import { withStore } from '../store/with-store.ts';
 import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from './unit-context.ts';
-
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 
 export interface FailedTask extends TaskFailure {
   readonly task: string;

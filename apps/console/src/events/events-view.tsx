@@ -1,4 +1,5 @@
 import { type CloudEvent } from '@etcd-kloset/client';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { Group, Stack, Text, Title } from '@mantine/core';
 import { Link } from 'wouter';
 import { ClusterLink } from '../ui/cluster-link.tsx';
@@ -46,8 +47,6 @@ interface EventListProps {
   readonly kind: Kind | undefined;
   readonly cluster: string | undefined;
 }
-
-const HOUR_MS = 3_600_000;
 
 function EventList({ kind, cluster }: EventListProps) {
   const {

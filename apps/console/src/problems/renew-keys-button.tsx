@@ -1,7 +1,6 @@
 import { Button, Group, Modal, Stack, Text } from '@mantine/core';
 import { useState } from 'react';
 import { ClusterKeyCommand, useClusterKey } from '../cluster-form/setup-command.tsx';
-import { type Problem } from '../api/types.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { type Problem } from '../api/problems.ts';

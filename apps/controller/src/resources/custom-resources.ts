@@ -21,9 +21,7 @@ export function buildBackupCrds(): object[] {
     buildCrd('BackupTarget', 'backuptargets', buildTargetSpecSchema(), TARGET_STATUS, [
       buildPrinterColumn('Store', 'string', '.spec.store'),
       buildPrinterColumn('Ready', 'string', buildConditionJsonPath('Ready', 'status')),
-      // wording: released
       buildPrinterColumn('Objective', 'string', '.status.objective'),
-      // wording: released
       buildPrinterColumn('Proven', 'date', '.status.newestProven.time', 'Age of the newest verified backup.'),
       buildPrinterColumn('Revision', 'integer', '.status.newestProven.revision'),
       buildPrinterColumn('Drill', 'string', '.status.drill.result'),

@@ -230,7 +230,7 @@ function buildProtectedCondition(
   return {
     type,
     status: 'True',
-    reason: 'Proven', // wording: released
+    reason: 'Proven',
     message: `The backup of ${backupDescription}.${warningsText}`,
   };
 }

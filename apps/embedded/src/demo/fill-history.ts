@@ -1,7 +1,7 @@
 import { cp, mkdtemp, rm, utimes } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { forEachConcurrently } from '@etcd-kloset/timing';
+import { forEachConcurrently, HOUR_MS } from '@etcd-kloset/timing';
 import {
   clusterByName,
   openStore,
@@ -20,7 +20,6 @@ import { writeChangesAndCompact } from './demo-etcd.ts';
 import { type DailySizes } from '@etcd-kloset/jobs/internal';
 import { simulateChangeLog } from './simulate-change-log.ts';
 
-const HOUR_MS = 3_600_000;
 /** The archive store received its last copies of a lagging cluster this many hours ago. */
 const LAGGING_HOURS = 100;
 /** The drills ran this many hours ago. */

@@ -1,6 +1,7 @@
 import { PendingSegment, convertWatchEventsToRows } from '@etcd-kloset/change-log';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import { type Cluster, findEndCheckpoint, putSegment, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { writeChangesAndCompact } from './demo-etcd.ts';
 import { type SimulatedKubernetes } from './simulated-kubernetes.ts';
 
@@ -16,7 +17,6 @@ interface Simulation {
   readonly openClusterAtSimulatedTime: (time: number) => Promise<Cluster>;
 }
 
-const MINUTE_MS = 60_000;
 const SEGMENT_MINUTES = 20;
 
 /** Writes to etcd for each simulated minute, and stores the real revisions as a follower would have done at that time. */

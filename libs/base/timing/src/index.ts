@@ -10,3 +10,4 @@ export { pollUntil } from './poll-until.ts';
 export { type Release, Semaphore } from './semaphore.ts';
 export { unlessAborted, withTimeout, withTimeoutOr } from './timeouts.ts';
 export { formatDuration } from './format-duration.ts';
+export { DAY_MS, HOUR_MS, MINUTE_MS } from './units.ts';

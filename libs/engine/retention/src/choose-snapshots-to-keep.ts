@@ -13,11 +13,11 @@ import {
   type RetentionRules,
   subtractDuration,
 } from '@etcd-kloset/kloset';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { type HistorySnapshot } from './history.ts';
 
 export type RuleName = 'last' | 'within' | Period;
 
-const HOUR_MS = 3_600_000;
 /** The longest normal delay between taking a snapshot and committing it: one day, plus clock skew. */
 const MAX_DELAY_MS = 25 * HOUR_MS;
 /** Snapshots that follow each other more closely than this are a burst. */

@@ -17,6 +17,7 @@ import {
   parseIdTime,
   selectSnapshotsForHostFiles,
 } from '@etcd-kloset/kloset';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { createIntervalLookup } from './applied-policy.ts';
 import { findWindowNeeds } from './base-snapshots.ts';
 import { chooseSnapshotsToKeep, isVerified, type RuleName } from './choose-snapshots-to-keep.ts';
@@ -30,8 +31,6 @@ import {
 } from './history.ts';
 import { type Incident } from './incident.ts';
 import { findIncidents } from './incidents.ts';
-
-const DAY_MS = 86_400_000;
 
 /** Why a snapshot is kept. */
 export type KeepReason =

@@ -14,12 +14,11 @@ import {
   surveyLocks,
   getPolicyLock,
 } from '@etcd-kloset/kloset';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { withRecentPolicies } from './applied-policy.ts';
 import { findWindowBase, findWindowNeeds, findChangeLogStartByIds } from './base-snapshots.ts';
 import { type History, toHistoryOfIds } from './history.ts';
 import { readClusterState, readNeeded, withChangeLog, withMassDeletions } from './read-history.ts';
-
-const DAY_MS = 86_400_000;
 
 /** @throws KlosetStoreError `store.no-locks`, StorageError */
 export function summarizeObjectLocks(

@@ -1,4 +1,5 @@
 import { UsageError } from '@etcd-kloset/errors';
+import { DAY_MS } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { JOURNAL_RETENTION_MS } from '@etcd-kloset/kloset';
 
@@ -8,7 +9,6 @@ export interface Period {
   readonly end: number;
 }
 
-const DAY_MS = 86_400_000;
 const DEFAULT_DAYS = 30;
 
 /** Converts the first and the last day (UTC) of a report to a period that ends now at the latest. @throws UsageError */

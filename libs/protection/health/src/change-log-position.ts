@@ -20,6 +20,7 @@ import {
   type SegmentOutline,
   toSegmentOutline,
 } from '@etcd-kloset/kloset';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type StoredEvidence } from './stored-evidence.ts';
 
 export interface ChangeLogPosition {
@@ -38,7 +39,6 @@ export interface ChangeLogPosition {
 
 /** Reading more new objects than this costs as much as reading the whole cluster. */
 const MAX_NEW_OBJECTS = 30;
-const MINUTE_MS = 60_000;
 /** A monitor notices at once that an object of this period is lost or overwritten. */
 const WATCHED_MS = 60 * MINUTE_MS;
 

@@ -1,6 +1,7 @@
 /* Combines what a store holds about a cluster with what is expected of it. It makes no request. */
 import { type RecordedTask, RECORDED_TASKS } from '@etcd-kloset/kloset';
 import { VIOLATION_ADVICE } from '@etcd-kloset/retention';
+import { DAY_MS } from '@etcd-kloset/timing';
 import {
   type ClusterEvidence,
   type HealthPolicy,
@@ -18,7 +19,6 @@ export interface Expectations extends HealthPolicy {
   readonly now: Date;
 }
 
-const DAY_MS = 86_400_000;
 /** A cluster without a policy counts as retired once it has had no backup for this long. */
 const ABANDONED_MS = 7 * DAY_MS;
 const MIN_TASK_OVERDUE_MS = 3 * DAY_MS;

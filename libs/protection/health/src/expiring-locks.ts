@@ -12,9 +12,9 @@ import {
   usesObjectLocks,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { type ExpiringLock } from './problems/evidence.ts';
 
-const DAY_MS = 86_400_000;
 const SAMPLED_OBJECTS = 2;
 
 export interface LockEvidence {

@@ -1,3 +1,4 @@
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
 
 /**
@@ -10,10 +11,6 @@ import { type CronExpression, CronExpressionParser } from 'cron-parser';
  */
 
 type Times = Readonly<Record<'cron' | 'timeZone', string>>;
-
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
 
 /** The next times after `from`, without jitter. */
 export function listNextDueTimes(schedule: Times, from: Date, count: number): Date[] {

@@ -12,10 +12,9 @@ import {
   readPolicy,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { findLastDueTime } from './cron-times.ts';
 import { TASKS } from './task-table.ts';
-
-const HOUR_MS = 3_600_000;
 
 /** A snapshot that has not started this long after its due time counts as missed, for example after an outage. */
 export const GRACE_MS = 5 * 60_000;

@@ -1,8 +1,6 @@
 /* The recurring tasks of a cluster. The units of `setup` and the services' workers only execute the due ones. */
 import { type KeyRole, type ProtectionPolicy } from '@etcd-kloset/kloset';
-
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
+import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 
 export type TaskName = 'snapshot' | 'locks' | 'replication' | 'retention' | 'prune' | 'check' | 'drill';
 

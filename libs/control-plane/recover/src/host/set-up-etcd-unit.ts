@@ -3,13 +3,12 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { chown, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { getCaKeyFile, type HostTls } from '@etcd-kloset/hosts';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { runSystemctl } from './host-control.ts';
 import { type RecoverableMember } from './member-folders.ts';
 import { runOnHost } from './run-on-host.ts';
-
-const DAY_MS = 86_400_000;
 
 /** Journals store this object. */
 export interface EtcdUnitSetup {

@@ -24,6 +24,7 @@ import {
   parseIdTime,
 } from '@etcd-kloset/kloset';
 import { getMinimumStorageDays } from '@etcd-kloset/storage';
+import { DAY_MS } from '@etcd-kloset/timing';
 
 /** The previous snapshot against which a backup deduplicates, and the parts of it that can be reused. */
 export interface Parent {
@@ -248,8 +249,6 @@ function findIntactObjects(
       .map(({ digest, size }) => [digest, size]),
   );
 }
-
-const DAY_MS = 86_400_000;
 
 /**
  * Returns the digests of chunks that are still within their class's minimum storage duration. They are billed

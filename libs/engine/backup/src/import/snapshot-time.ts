@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { MAX_CLOCK_SKEW_MS, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { HOUR_MS } from '@etcd-kloset/timing';
 
 /** When a snapshot file was taken, and how that was determined. */
 export interface SnapshotTime {
@@ -24,8 +25,6 @@ interface TimeClues {
   readonly modified: Date | undefined;
   readonly now: Date;
 }
-
-const HOUR_MS = 3_600_000;
 
 /** No etcd snapshot is older than this. Archives record 1970 or 1980 when they have no time. */
 const EARLIEST_SNAPSHOT_TIME = new Date('2014-01-01');

@@ -26,7 +26,6 @@ export function computeChunkMac(
   { backup: backupId, attempt: attemptId, sequence }: ChunkPlace,
   { digest, size }: ChunkObject,
 ): string {
-  // wording: released
   const macKeyDerivationInputs = { ring, cluster: id, epoch, purpose: 'etcd-kloset sealed chunk v1' };
   return computeMac(macKeyDerivationInputs, [id, epoch, backupId, attemptId, sequence, digest, size]);
 }

@@ -1,5 +1,6 @@
 import { type ThawTier, type ThawParameters } from '@etcd-kloset/storage';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import {
   countChunksAndBytes,
   type ColdChunk,
@@ -155,10 +156,6 @@ export interface UsualTime {
   readonly mostMs: number;
 }
 
-const MINUTE = 60_000;
-
-const HOUR = 60 * MINUTE;
-
 /**
  * The retrieval times that AWS documents for objects below 250 MB, which chunks always are, and Azure for
  * blobs below 10 GB. They are not guaranteed, and expedited requests may be rejected without provisioned
@@ -171,19 +168,19 @@ const USUAL_TIMES: Readonly<
   Record<string, Readonly<Partial<Record<ThawTier, UsualTime & { readonly bytesPerHour?: number }>>>>
 > = {
   GLACIER: {
-    expedited: { leastMs: MINUTE, mostMs: 5 * MINUTE },
-    standard: { leastMs: 3 * HOUR, mostMs: 5 * HOUR },
-    bulk: { leastMs: 5 * HOUR, mostMs: 12 * HOUR },
+    expedited: { leastMs: MINUTE_MS, mostMs: 5 * MINUTE_MS },
+    standard: { leastMs: 3 * HOUR_MS, mostMs: 5 * HOUR_MS },
+    bulk: { leastMs: 5 * HOUR_MS, mostMs: 12 * HOUR_MS },
   },
   DEEP_ARCHIVE: {
-    standard: { leastMs: 0, mostMs: 12 * HOUR },
-    bulk: { leastMs: 0, mostMs: 48 * HOUR },
+    standard: { leastMs: 0, mostMs: 12 * HOUR_MS },
+    bulk: { leastMs: 0, mostMs: 48 * HOUR_MS },
   },
   // Azure's archive tier.
   Archive: {
     // The rate limit applies to the whole storage account.
-    expedited: { leastMs: 0, mostMs: HOUR, bytesPerHour: 10 * 2 ** 30 },
-    standard: { leastMs: 0, mostMs: 15 * HOUR },
+    expedited: { leastMs: 0, mostMs: HOUR_MS, bytesPerHour: 10 * 2 ** 30 },
+    standard: { leastMs: 0, mostMs: 15 * HOUR_MS },
   },
 };
 
@@ -202,7 +199,7 @@ function getTypicalRetrievalTime(
   const typicalDurationRange = USUAL_TIMES[storageClass]![tier];
   if (typicalDurationRange === undefined) return 'none';
   const { leastMs, mostMs, bytesPerHour = Infinity } = typicalDurationRange;
-  return { leastMs, mostMs: Math.max(mostMs, Math.ceil(bytes / bytesPerHour) * HOUR) };
+  return { leastMs, mostMs: Math.max(mostMs, Math.ceil(bytes / bytesPerHour) * HOUR_MS) };
 }
 
 /** Returns the duration of retrievals that run in parallel, which is that of the slowest. */

@@ -1,7 +1,7 @@
 /* The rules that detect the problems of one cluster. The rules for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
 import { DEFAULT_MASS_DELETION_THRESHOLDS, OTHER_KEYS, SKEW_MS } from '@etcd-kloset/kloset';
-import { formatDuration } from '@etcd-kloset/timing';
+import { DAY_MS, formatDuration } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import {
   type ClusterEvidence,
@@ -17,7 +17,6 @@ import { findReadinessProblems } from './readiness-findings.ts';
 import { withTampering } from './tampering.ts';
 import { findHoldProblems } from './hold-findings.ts';
 
-const DAY_MS = 86_400_000;
 /** A mass deletion that no operator has acknowledged is reported for this long. */
 export const MASS_DELETION_OPEN_MS = DAY_MS;
 /**

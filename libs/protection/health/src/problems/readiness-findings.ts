@@ -1,9 +1,9 @@
 /* The rules for what a cluster's hosts have found out about their next backup. */
 import { SKEW_MS } from '@etcd-kloset/kloset';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type ClusterEvidence, type Readiness } from './evidence.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
-const MINUTE_MS = 60_000;
 /** A finding that its host has not repeated expires, because the host may have been removed. */
 export const READINESS_LIFETIME_MS = 90 * MINUTE_MS;
 

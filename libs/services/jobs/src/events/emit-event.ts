@@ -1,3 +1,4 @@
+import { DAY_MS } from '@etcd-kloset/timing';
 import { type BackupResult } from '../backup/backup-job.ts';
 import { JobsError } from '../errors.ts';
 import { type RedisHandle } from '../redis/connect-redis.ts';
@@ -17,7 +18,6 @@ import { type CloudEvent, type EventData, type EventType } from './event-types.t
  */
 export const EVENTS_KEPT = 100_000;
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 /**
  * How long an emitted event id is remembered for deduplication. It exceeds the seven days for which a
  * request's state is kept.

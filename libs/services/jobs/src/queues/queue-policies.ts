@@ -1,3 +1,4 @@
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type QueueKind } from './queue-names.ts';
 
 /** The settings of a queue. No field is optional, so the compiler rejects an incomplete policy. */
@@ -39,7 +40,6 @@ export interface Retention {
   readonly ageSeconds: number;
 }
 
-const MINUTE_MS = 60_000;
 const HOUR = 3600;
 const DAY = 24 * HOUR;
 const LOCKS = { lockDurationMs: 30_000, stalledIntervalMs: 15_000, maxStalledCount: 5 } as const;

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@etcd-kloset/timing';
 import { type Job } from 'bullmq';
 import * as z from 'zod';
 import {
@@ -19,7 +20,6 @@ import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { orRedisError, unwrapReplies } from '../redis/redis-errors.ts';
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 /** How long the state of a request is kept. */
 export const REQUEST_STATE_TTL_MS = 7 * DAY_MS;
 

@@ -1,4 +1,4 @@
-import { formatDuration } from '@etcd-kloset/timing';
+import { formatDuration, HOUR_MS } from '@etcd-kloset/timing';
 import { CronExpressionParser } from 'cron-parser';
 import { type ClusterDefinition } from './cluster-definition.ts';
 
@@ -7,7 +7,6 @@ import { type ClusterDefinition } from './cluster-definition.ts';
  * on workdays.
  */
 const RUNS_CHECKED = 130;
-const HOUR_MS = 3_600_000;
 const MIN_PERIOD_CHECKED_MS = 8 * 24 * HOUR_MS;
 
 /**

@@ -2,6 +2,7 @@
  * Decides when a follower writes a header index. Finding the content of an index takes four listings, so a follower that
  * has stored every segment of the current hour keeps their headers, and indexes them without reading the store.
  */
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { isRecentSegmentId } from '../format/change-log-names.ts';
 import { parseIdTime } from '../format/object-names.ts';
@@ -11,7 +12,6 @@ import { decodeUnrevokedHeaders } from './object-headers.ts';
 import { type WrittenSegment } from './segment.ts';
 import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
 
-const HOUR_MS = 3_600_000;
 /** A follower that has just started writes no index, because many of them may start at once. */
 const FIRST_INDEX_AFTER_MS = 5 * 60_000;
 /** The kept headers are indexed once this many are new, and at most once in this time. */

@@ -10,6 +10,7 @@
  * - `revisionBefore` precedes every counted deletion, and also the update that marked a namespace for deletion. A cluster that was
  *   restored to a later revision would delete the namespace's objects again.
  */
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
@@ -78,7 +79,6 @@ export interface MassDeletion {
 /** The kind under which a mass deletion reports the keys outside Kubernetes. */
 export const OTHER_KEYS = 'other keys';
 const MAX_NAMESPACES = 100;
-const MINUTE_MS = 60_000;
 const WINDOW_MINUTES = 5;
 /** The usual deletion rate is the median of a window's earlier minutes and this many minutes before it. */
 const BASELINE_MINUTES = 15;

@@ -1,5 +1,5 @@
 /* Decides which periods get a header index, and writes them. A writer key or a maintenance key is enough. */
-import { mapConcurrently } from '@etcd-kloset/timing';
+import { DAY_MS, HOUR_MS, mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readRecordWithoutDecrypting } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { INDEX_LENGTHS_MS, type IndexPeriod, parseIndexPeriod } from '../format/change-log-names.ts';
@@ -19,8 +19,6 @@ import { readHeadersByObject } from './segment-headers.ts';
 import { listIds } from '../store/list-ids.ts';
 
 export const SHORTEST_INDEX_MS = INDEX_LENGTHS_MS.at(-1)!;
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** Fewer headers than this are not worth an index. */
 const MIN_HEADERS = 10;
 const READS_AT_ONCE = 8;

@@ -1,3 +1,4 @@
+import { DAY_MS } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { markerName } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
@@ -37,8 +38,8 @@ const schema = z.object({
   /** The total number of problems. `found` lists the first of them. */
   problems: count,
   found: z.array(z.object({ object: z.string(), problem: z.string(), snapshots: count })),
-/** How many snapshots need a damaged object. Release 0.4 did not record it. */
-affectedSnapshots: count.optional(),
+  /** How many snapshots need a damaged object. Release 0.4 did not record it. */
+  affectedSnapshots: count.optional(),
   snapshots: count,
   /** Snapshots with a known permanent loss. They do not count as problems. */
   incomplete: count,
@@ -149,8 +150,8 @@ export async function putCheckReport(
     type: 'check',
     sound: problems.length === 0,
     problems: problems.length,
-affectedSnapshots: new Set(problems.flatMap(({ neededBy }) => neededBy)).size,
-found: problems
+    affectedSnapshots: new Set(problems.flatMap(({ neededBy }) => neededBy)).size,
+    found: problems
       .slice(0, MAX_NAMED)
       .map(({ object, problem, neededBy }) => ({ object, problem, snapshots: neededBy.length })),
     ...clusterResult,
@@ -169,8 +170,6 @@ found: problems
  */
 
 const RING = 2 ** 32;
-
-const DAY_MS = 86_400_000;
 
 /** An arc of the ring: `width` positions starting at `from`, wrapping around at the end. */
 export interface Share {

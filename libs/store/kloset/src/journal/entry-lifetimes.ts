@@ -1,7 +1,6 @@
 /* Says how long each type of journal entry is kept, and whether `copy` takes it to another store. */
+import { DAY_MS } from '@etcd-kloset/timing';
 import { type JournalObject } from './journal.ts';
-
-const DAY_MS = 86_400_000;
 
 /** How long results, incidents and access records are kept. It covers a yearly audit and the time to prepare it. */
 export const JOURNAL_RETENTION_MS = 400 * DAY_MS;

@@ -1,6 +1,6 @@
 /* Selects the objects of a change log that must stay locked. */
 import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
-import { mapConcurrently } from '@etcd-kloset/timing';
+import { DAY_MS, mapConcurrently } from '@etcd-kloset/timing';
 import { listRecentSegmentSeries, listRecentSegmentsWithoutRollUp } from '../change-log/list-change-log.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
 import { SKEW_MS } from '../change-log/segment-header-summaries.ts';
@@ -23,7 +23,6 @@ import { computeLockSchedule, type LockShare, tryReadLock } from './lock-schedul
 import { type ClusterLockPlan } from './plan-cluster-locks.ts';
 import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
 
-const DAY_MS = 86_400_000;
 const HOURS_AT_ONCE = 8;
 
 interface Segment extends VersionedObject {

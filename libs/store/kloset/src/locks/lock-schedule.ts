@@ -3,11 +3,10 @@
  * the next backup or segment can build on must stay locked for the whole period after the next extension.
  */
 import { LOCK_MARGIN_MS, type LockState } from '@etcd-kloset/storage';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
 import { STORE_FILE } from '../format/object-names.ts';
 import { type Store } from '../store/store.ts';
-
-const DAY_MS = 86_400_000;
 
 /** The guarantee holds if locks are extended at least this often. It is less than the margin of a new object's lock. */
 const MAX_EXTENSION_GAP_MS = 1.5 * DAY_MS;

@@ -1,5 +1,5 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { mapConcurrently, unlessAborted } from '@etcd-kloset/timing';
+import { DAY_MS, mapConcurrently, unlessAborted } from '@etcd-kloset/timing';
 import { isStorageError, type ObjectInfo, type Storage } from '@etcd-kloset/storage';
 import {
   clusterPrefix,
@@ -37,8 +37,6 @@ import {
 import { type Store } from '../store/store.ts';
 import { deleteUnlessLocked } from '../store/replace-object.ts';
 import { discardObjects } from '../pending-deletion/discarded-objects.ts';
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 /**
  * The copies of the root files (`kloset.json`, key files and epoch announcements) are renewed weekly. A lifecycle rule

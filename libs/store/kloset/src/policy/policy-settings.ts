@@ -3,8 +3,7 @@
  * of the commands, the configuration file and the API are derived from these rows. This file imports only the units of time,
  * so that the help of a command does not load the store's code.
  */
-const HOUR_MS = 3_600_000;
-const DAY_MS = 86_400_000;
+import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 
 export interface DurationSetting {
   /** How `policy show` and a plan name it. */

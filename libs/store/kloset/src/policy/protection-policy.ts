@@ -1,4 +1,5 @@
 /* The one definition of how a cluster is protected. See "Policy" in docs/reference/store-format.md. */
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { DEFAULT_MASS_DELETION_THRESHOLDS } from '../change-log/mass-deletions.ts';
 import {
@@ -11,10 +12,6 @@ import {
 } from './policy-settings.ts';
 import { areRetentionRulesValid } from './retention-rules.ts';
 import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
-
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
 
 const duration = (minMs = 1) =>
   z

@@ -1,7 +1,6 @@
+import { DAY_MS } from '@etcd-kloset/timing';
 import { KlosetStoreError } from '../errors.ts';
 import { COUNT_RULES, mapCountRules, type Period, type RetentionRules } from './policy-settings.ts';
-
-const DAY_MS = 86_400_000;
 
 /**
  * Whether the rules would keep no snapshot. Check user input with this: people write `0` or `0d` to mean "no

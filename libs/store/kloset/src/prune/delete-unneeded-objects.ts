@@ -1,4 +1,4 @@
-import { forEachConcurrently } from '@etcd-kloset/timing';
+import { DAY_MS, forEachConcurrently } from '@etcd-kloset/timing';
 import { getMinimumStorageDays } from '@etcd-kloset/storage';
 import { chunkName, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
@@ -8,8 +8,6 @@ import { type PruneListing, listForPrune } from './list-for-prune.ts';
 import { pruneTooSlowError } from './prune-errors.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { refreshRecordsAndLists } from './read-records.ts';
-
-const DAY_MS = 86_400_000;
 
 /** Deletes the objects whose grace period has ended and that no record needs. */
 export async function deleteDueObjects(run: PruneRun, listing: PruneListing, now: Date): Promise<void> {

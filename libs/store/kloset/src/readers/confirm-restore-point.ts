@@ -5,7 +5,7 @@
  * segment that is replayed or that holds the hashes around the restore point.
  */
 import { isStorageError } from '@etcd-kloset/storage';
-import { mapConcurrently } from '@etcd-kloset/timing';
+import { HOUR_MS, mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { changeLogObjectName, isMergedObjectId, parseIdTime } from '../format/object-names.ts';
@@ -19,7 +19,6 @@ import { readSegmentsAfterSnapshot } from '../change-log/timelines.ts';
 
 /** How long before a snapshot the change log is searched for leases that ended before the snapshot was taken. */
 export const LEASE_LOOKBACK_MS = 2 * 60 * 60_000;
-const HOUR_MS = 3_600_000;
 const READS_AT_ONCE = 32;
 /** The rows of a larger merged object are read during the replay, which saves memory. */
 const MAX_PREFETCHED_MERGED_BYTES = 256 * 1024;

@@ -1,4 +1,5 @@
 import { type Storage } from '@etcd-kloset/storage';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { type ObjectCache } from '../cache/disk-cache.ts';
 import type { ReadMemo } from './read-memo.ts';
 
@@ -60,8 +61,6 @@ export interface DeletionTimings {
   /** A prune finishes all announced deletions within this time, which must exceed twice `maxListingAgeMs`. */
   readonly deletionWindowMs: number;
 }
-
-const HOUR_MS = 3_600_000;
 
 const DEFAULT_TIMINGS: DeletionTimings = {
   graceMs: 48 * HOUR_MS,

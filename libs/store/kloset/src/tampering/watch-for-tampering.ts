@@ -3,6 +3,7 @@
  * only `check` lists them all. A monitor lists both ends of the history, and the objects that it has a reason to doubt.
  */
 import { type HistoryOptions, isHidden, type ObjectHistory } from '@etcd-kloset/storage';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { readRecordWithoutDecrypting, type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
@@ -28,7 +29,6 @@ import { confirmAny, listHistories, type TamperedObject } from './tampered-objec
 
 type ClusterFolder = Pick<Cluster, 'store' | 'id'>;
 
-const HOUR_MS = 3_600_000;
 /** A finding is examined again for this long. A monitor renews it after half of that time. */
 const FINDING_LIFETIME_MS = 24 * HOUR_MS;
 /** Monitors record only a few findings a day. This many are examined, and more are a finding themselves. */
