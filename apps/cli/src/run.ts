@@ -3,9 +3,10 @@ import { createInterface } from 'node:readline/promises';
 import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
 import { allCommands, getFailureExitCode } from './commands/all-commands.ts';
-import { type CommandDefinition, type CommandOutcome } from './commands/command.ts';
+import { type CommandDefinition } from './commands/command.ts';
 import { Interrupted } from './interrupted-error.ts';
 import { type Options, toEnvVariableName } from './options/option.ts';
+import { resolveKeyCommandAndRoles } from './options/resolve-keys.ts';
 import {
   listBooleanFlags,
   type Environment,
@@ -29,7 +30,6 @@ export interface Host {
   readonly signal: AbortSignal;
   /** Receives a function that reports the interrupt, for a process that exits before the command has ended. */
   readonly beforeForcedExit?: (reportInterrupt: () => void) => void;
-  readonly onFailure?: (error: unknown) => void;
 }
 
 /**
@@ -85,8 +85,6 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
         input: host.stdin?.isTTY === true ? undefined : host.stdin,
         environment,
         signal,
-        runCommand: (inner, innerSignal) =>
-          runInnerCommand(inner, { stdout, stderr, environment, signal: innerSignal }),
       });
     } finally {
       report.endProgress();
@@ -114,17 +112,10 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   function reportFailure(thrown: unknown): number {
     // An interrupted operation may fail with an error of its own. The interruption is reported instead.
     const error: unknown = signal.reason instanceof Interrupted ? signal.reason : thrown;
-    host.onFailure?.(error);
     stderrWriter.write(formatFailure(error, isJsonOutput, getFailureAdvice?.()));
     const errorExitCode = exitCodeForError(error);
     return errorExitCode === 1 ? getFailureExitCode(words) : errorExitCode;
   }
-}
-
-async function runInnerCommand(words: readonly string[], host: Host): Promise<CommandOutcome> {
-  let error: unknown;
-  const exitCode = await runCommandLine(words, { ...host, onFailure: (failure) => (error = failure) });
-  return { exitCode, error };
 }
 
 /** A command that needs a store and names none uses the configuration of this host, as the archive's units always do. */
@@ -139,28 +130,11 @@ async function addHostVariablesIfNoStoreGiven(
   const unitFile = environment['ETCD_KLOSET_UNIT_ENV_FILE'] || undefined;
   if (options['store']?.required !== true || (isStoreSpecified && unitFile === undefined)) return environment;
   const hostVariables = await (
-    await import('./host/host-variables.ts')
+    await import('./options/host-variables.ts')
   ).loadHostVariables(environment, unitFile, warn);
   // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
   Object.assign(process.env, hostVariables);
   return { ...environment, ...hostVariables };
-}
-
-/** The key modules are loaded only if a key is given, to keep startup fast. */
-async function resolveKeyCommandAndRoles(
-  resolved: ResolvedOptions<Options>,
-  environment: Environment,
-  signal: AbortSignal,
-): Promise<ResolvedOptions<Options>> {
-  const optionsWithKeys =
-    resolved.values['keyCommand'] === undefined
-      ? resolved
-      : await (await import('./store/key-command.ts')).addKeysFromCommand(resolved, environment, signal);
-  const isGiven = (key: string): boolean =>
-    ((optionsWithKeys.values[key] ?? []) as readonly string[]).length > 0;
-  return isGiven('keyFile') || isGiven('toKeyFile')
-    ? (await import('./store/detect-key-file-roles.ts')).assignKeyRoles(optionsWithKeys)
-    : optionsWithKeys;
 }
 
 /** Prompts go to standard error, so that they are visible when standard output is redirected. */

@@ -1,21 +1,21 @@
 import { mkdir } from 'node:fs/promises';
-import { drillSnapshot, type DrillTools } from '@etcd-kloset/drill';
-import { type DrillJob, type DrillRun, emitEvent, recordDrill, reportChangedCluster, toJobFailure } from '@etcd-kloset/jobs/internal';
+import { type DrillTools } from '@etcd-kloset/drill';
 import {
-  type Cluster,
-  clusterById,
-  isObjectError,
-  findLatestEligibleSnapshot,
-  listClusterObjects,
-  readSummary,
-} from '@etcd-kloset/kloset';
+  type DrillJob,
+  type DrillRun,
+  emitEvent,
+  recordDrill,
+  reportChangedCluster,
+  toJobFailure,
+} from '@etcd-kloset/jobs/internal';
+import { type Cluster, clusterById, isObjectError, readSummary } from '@etcd-kloset/kloset';
 import type { Boot } from '@etcd-kloset/platform';
+import { runDrillTask } from '@etcd-kloset/tasks';
 
 /**
  * Test-restores a cluster's latest snapshot, and stores the report, from which the API derives the event.
  *
- * A drill of a requested restore point stores no report, because it must not count as a drill of the latest snapshot. The
- * job itself emits the result of a drill without a report.
+ * The job itself emits the result of a drill without a report.
  *
  * @returns undefined if the cluster has no snapshot
  */
@@ -27,34 +27,29 @@ export async function drillCluster(
 ): Promise<DrillRun | undefined> {
   const { store, ring } = await stores.open(storeName, 'decrypt');
   const cluster = clusterById(store, ring, clusterId);
-  const snapshotId =
-    restorePoint?.snapshot ??
-    (await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, signal)))?.id;
-  if (snapshotId === undefined) return undefined;
-  const clusterNameInRecord = await readClusterName(cluster, snapshotId);
-  const eventFields = {
-    cluster:
-      clusterNameInRecord !== undefined && ring.getClusterId(clusterNameInRecord) === clusterId
-        ? clusterNameInRecord
-        : clusterNameInJob,
-    store: storeName,
-    ...restorePoint,
-  };
   const { probe: probeCommand } = config.workers.drill;
   const { spoolFolder } = config.limits;
   if (spoolFolder !== undefined) await mkdir(spoolFolder, { recursive: true, mode: 0o700 });
-  const result = await drillSnapshot(cluster, snapshotId, {
+  const logFields = { cluster: clusterNameInJob, store: storeName, ...restorePoint };
+  const result = await runDrillTask(cluster, restorePoint, {
     tools,
-    revision: restorePoint?.revision,
-    record: restorePoint === undefined,
     temporaryFolder: spoolFolder,
     temporaryBytes: config.limits.spoolBytes,
     signal,
     ...(probeCommand === undefined ? {} : { probe: { command: probeCommand } }),
-    warn: (sentence) => log.warn(sentence, { ...eventFields, snapshot: snapshotId }),
-    note: (sentence) => log.debug(sentence, { ...eventFields, snapshot: snapshotId }),
+    warn: (sentence) => log.warn(sentence, logFields),
+    note: (sentence) => log.debug(sentence, logFields),
   });
+  if (result === undefined) return undefined;
   const { snapshot, passed, recoveryMs } = result;
+  const clusterNameInRecord = await readClusterName(cluster, snapshot);
+  const eventFields = {
+    ...logFields,
+    cluster:
+      clusterNameInRecord !== undefined && ring.getClusterId(clusterNameInRecord) === clusterId
+        ? clusterNameInRecord
+        : clusterNameInJob,
+  };
   const error = passed ? undefined : toJobFailure(result.failure);
   const drillRunSummary: DrillRun = {
     cluster: eventFields.cluster,
@@ -64,11 +59,22 @@ export async function drillCluster(
     ...(recoveryMs === undefined ? {} : { recoveryMs }),
     ...(error === undefined ? {} : { error }),
   };
-  if (error !== undefined) log.error('A drill failed: the snapshot could not be restored.', { ...eventFields, snapshot, error: result.failure });
-if (result.report !== undefined) await reportChangedCluster(redis, storeName, eventFields.cluster);
-else if (error !== undefined) await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
-else await emitEvent(redis, 'drill.passed', { ...eventFields, snapshot, recoveryMs: recoveryMs ?? 0, afterDataLoss: result.afterDataLoss });
-if (restorePoint === undefined) await recordDrill(redis, storeName, clusterId, drillRunSummary);
+  if (error !== undefined)
+    log.error('A drill failed: the snapshot could not be restored.', {
+      ...eventFields,
+      snapshot,
+      error: result.failure,
+    });
+  if (result.report !== undefined) await reportChangedCluster(redis, storeName, eventFields.cluster);
+  else if (error !== undefined) await emitEvent(redis, 'drill.failed', { ...eventFields, snapshot, error });
+  else
+    await emitEvent(redis, 'drill.passed', {
+      ...eventFields,
+      snapshot,
+      recoveryMs: recoveryMs ?? 0,
+      afterDataLoss: result.afterDataLoss,
+    });
+  if (restorePoint === undefined) await recordDrill(redis, storeName, clusterId, drillRunSummary);
   return drillRunSummary;
 }
 

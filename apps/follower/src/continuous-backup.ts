@@ -6,7 +6,14 @@ import {
   type StoredUntil,
   type SharedMemoryBudget,
 } from '@etcd-kloset/change-log';
-import { emitOnce, isJobsError, recordFollowerPosition, reportChangedCluster, requestBackup, waitForBackup } from '@etcd-kloset/jobs/internal';
+import {
+  emitOnce,
+  isJobsError,
+  recordFollowerPosition,
+  reportChangedCluster,
+  requestBackup,
+  waitForBackup,
+} from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
   clusterByName,
@@ -122,7 +129,7 @@ export function startContinuousBackup(
   const replicateSegment = createSegmentReplicator(boot, cluster);
   const mayBeMassDeletion = createDeletionWatch(() => stores.config(store).massDeletion);
 
-return startBackgroundLoop({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
+  return startBackgroundLoop({ name: `follow ${name}`, log, everyMs: PAUSE_MS }, (signal) =>
     followCluster({
       connection: loadEtcdConnectionSettings,
       withStoredCluster: withClusterInStore,

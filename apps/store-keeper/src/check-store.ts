@@ -1,6 +1,11 @@
-import { type CheckRun, emitEvent, type MaintenanceJob, recordRun, reportChangedCluster } from '@etcd-kloset/jobs/internal';
 import {
-  checkStore,
+  type CheckRun,
+  emitEvent,
+  type MaintenanceJob,
+  recordRun,
+  reportChangedCluster,
+} from '@etcd-kloset/jobs/internal';
+import {
   type CheckResult,
   clusterById,
   listClusterIds,
@@ -8,7 +13,7 @@ import {
   listClusters,
 } from '@etcd-kloset/kloset';
 import { type Boot } from '@etcd-kloset/platform';
-import { type Executor, readTaskSchedule } from '@etcd-kloset/tasks';
+import { type Executor, readTaskSchedule, runCheckTask } from '@etcd-kloset/tasks';
 import { type Job } from 'bullmq';
 
 type Context = Pick<Boot, 'config' | 'log' | 'redis' | 'stores'>;
@@ -40,16 +45,10 @@ export async function runScheduledCheck(
   let firstReportWriteError: Error | undefined;
   for (const clusterId of clusterIds) {
     const cluster = clusterNamesById.get(clusterId) ?? clusterId;
-    const { intervals, isDue } = await readTaskSchedule(
-      clusterById(openedStore.store, openedStore.ring, clusterId),
-      executor,
-    );
+    const openedCluster = clusterById(openedStore.store, openedStore.ring, clusterId);
+    const { intervals, isDue } = await readTaskSchedule(openedCluster, executor);
     if (!(await isDue('check'))) continue;
-    const result = await checkStore(openedStore.store, {
-      ring: openedStore.ring,
-      cluster: clusterId,
-      reads: { allWithinMs: intervals.checkWithinMs },
-      report: true,
+    const result = await runCheckTask(openedCluster, intervals.checkWithinMs, {
       onReportFailure: (error) => (firstReportWriteError ??= error),
       signal,
       temporaryFolder: config.limits.spoolFolder,
@@ -64,8 +63,8 @@ export async function runScheduledCheck(
     const clusterResult = { cluster, problems: result.problems.length, snapshots: affectedSnapshotCount };
     clusterCheckResults.push({ ...clusterResult, at: new Date().toISOString() });
     if (!result.sound) logProblems(log, store, cluster, result);
-await reportChangedCluster(redis, store, cluster);
-}
+    await reportChangedCluster(redis, store, cluster);
+  }
   const problemCount = clusterCheckResults.reduce((sum, each) => sum + each.problems, 0);
   await emitEvent(redis, 'store.checked', {
     store,

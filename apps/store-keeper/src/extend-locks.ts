@@ -15,7 +15,7 @@ import {
  * @throws the first error
  */
 export async function extendDueLocks(
-  { stores }: Pick<Boot, 'stores'>,
+  { log, stores }: Pick<Boot, 'log' | 'stores'>,
   storeName: string,
   executor: Executor,
   extendedAtMs: Map<string, number>,
@@ -38,11 +38,8 @@ export async function extendDueLocks(
       const isLocked =
         storeTerms !== undefined || (policy?.lock !== undefined && (await usesObjectLocks(store)));
       if (!isLocked || !(await isDue('locks'))) continue;
-      const getDefaultDays = storeTerms && (() => Promise.resolve(storeTerms.days));
-      const { reason } = await runLockTask(
-        store,
-        { getDefaultDays, ring, cluster: cluster.id, signal },
-        warn,
+      const { reason } = await runLockTask(store, { ring, cluster: cluster.id, signal }, (sentence) =>
+        log.warn(sentence, { store: storeName }),
       );
       extendedAtMs.set(key, Date.now());
       if (reason !== undefined) warn(reason);

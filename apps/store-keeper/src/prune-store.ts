@@ -1,6 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { emitEvent, lastRuns, type PruneRun, recordForgottenSnapshots, recordRun, reportChangedCluster, toJobFailure } from '@etcd-kloset/jobs/internal';
+import {
+  emitEvent,
+  lastRuns,
+  type PruneRun,
+  recordForgottenSnapshots,
+  recordRun,
+  reportChangedCluster,
+  toJobFailure,
+} from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
   clusterById,
@@ -130,12 +138,12 @@ export async function applyRetentionAndPrune(
         reason: warningText,
       });
   for (const id of dueClusterIds) await reportChangedCluster(redis, store, clusterNamesById.get(id) ?? id);
-const { removed, freed } = pruneRunSummary;
-if (freed.objects > 0) {
-context.metrics.freedBytes.add(freed.bytes, { store });
-await emitEvent(redis, 'store.pruned', { store, snapshots: removed, ...freed });
-}
-await recordRun(redis, store, 'prune', pruneRunSummary);
+  const { removed, freed } = pruneRunSummary;
+  if (freed.objects > 0) {
+    context.metrics.freedBytes.add(freed.bytes, { store });
+    await emitEvent(redis, 'store.pruned', { store, snapshots: removed, ...freed });
+  }
+  await recordRun(redis, store, 'prune', pruneRunSummary);
   return pruneRunSummary;
 }
 
@@ -228,4 +236,3 @@ function summarizePrune(clusters: readonly PrunedCluster[]): Pick<PruneRun, 'rem
   const removedSnapshotCount = clusters.reduce((sum, cluster) => sum + cluster.removed.length, 0);
   return { removed: removedSnapshotCount, freed: freedTotals, waiting: [...waitingTotalsByReason.values()] };
 }
-

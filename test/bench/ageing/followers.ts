@@ -15,7 +15,10 @@ import {
   STORE_FILE,
 } from '@etcd-kloset/kloset';
 import { type EtcdClient } from '@etcd-kloset/testing';
-import { createReplacementProbe, readLiveFollowerDueTime } from '../../../apps/cli/src/host/standby.ts';
+import {
+  createReplacementProbe,
+  readLiveFollowerDueTime,
+} from '../../../libs/control-plane/setup/src/unit-tasks/standby.ts';
 import { HOSTS, type Installation, MINUTE_MS } from './installation.ts';
 
 export const KEY_COUNT = 200;

@@ -222,6 +222,6 @@ function findContradictingProof(
   if (indexedCluster === undefined || !hasSnapshot(indexedCluster, result.snapshot)) return 'missing';
   // For older snapshots the index holds only the id.
   const kept = indexedCluster.newest.get(result.snapshot);
-const { proof, proofReason } = kept === undefined ? result : toSnapshotView(kept, store);
+  const { proof, proofReason } = kept === undefined ? result : toSnapshotView(kept, store);
   return proof === 'proven' ? undefined : { proof, proofReason };
 }

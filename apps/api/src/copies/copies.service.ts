@@ -38,7 +38,7 @@ export class CopiesService {
     @Inject(BOOT) boot: Boot,
     @Inject(ClusterAccessService) clusterAccess: ClusterAccessService,
     @Inject(StoreIndexService) storeIndex: StoreIndexService,
-@Inject(ReadingsService) readings: ReadingsService,
+    @Inject(ReadingsService) readings: ReadingsService,
   ) {
     this.#boot = boot;
     this.#storeIndex = storeIndex;

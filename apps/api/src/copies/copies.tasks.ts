@@ -6,7 +6,7 @@ import { BACKGROUND_QUEUES, listenForFinishedJobs, type Queues } from '../queues
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { CopiesService } from './copies.service.ts';
-import {  queueDueCopies } from './reconcile-copies.ts';
+import { queueDueCopies } from './reconcile-copies.ts';
 import { recordCopyResults } from './record-copy-results.ts';
 import { listReplications } from './replication-targets.ts';
 
@@ -51,9 +51,7 @@ export class CopyTasks extends BackgroundService {
         if (state === 'failed') return;
         queue
           .getJob(copy)
-          .then(
-            (job) => job && this.indexRefresh.readReportedChanges({ store, cluster: job.data.cluster }),
-          )
+          .then((job) => job && this.indexRefresh.readReportedChanges({ store, cluster: job.data.cluster }))
           .then(() => loop.wake())
           .catch((error: unknown) => {
             log.debug('Could not index a new copy. The next scan of its store will find it.', {

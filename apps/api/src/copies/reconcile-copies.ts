@@ -133,4 +133,3 @@ async function emitCopyFailed(
 ): Promise<void> {
   if (error !== undefined) await emitOnce(redis, 'copy.failed', { cluster, store, from, snapshot, error });
 }
-

@@ -85,7 +85,10 @@ export function listMissingCopies(
     .flatMap(([folder, indexedCluster]) => {
       const target = targetContents?.get(folder);
       return indexedCluster.ids
-        .filter((id) => target === undefined || !(includesSorted(target.ids, id) || target.unreadableIds.includes(id)))
+        .filter(
+          (id) =>
+            target === undefined || !(includesSorted(target.ids, id) || target.unreadableIds.includes(id)),
+        )
         .map((id) => ({ folder, cluster: indexedCluster.cluster, snapshot: id, time: parseIdTime(id) }));
     })
     .sort((a, b) => (a.snapshot < b.snapshot ? 1 : -1));

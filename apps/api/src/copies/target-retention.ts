@@ -24,24 +24,30 @@ export function createDueCopyCheck(
   config: Pick<Configuration, 'stores'>,
   clusterAccess: Pick<ClusterAccessService, 'listLastKnown'>,
   storeIndex: Pick<StoreIndexService, 'get'>,
-readings: Pick<ReadingsService, 'get'>,
+  readings: Pick<ReadingsService, 'get'>,
 ): IsCopyDue {
   // The array of ids changes with each reading, so it works as a cache key.
   const cache = new WeakMap<readonly string[], Map<string, DueCopies>>();
   return ({ from, to }, { folder, snapshot }) => {
     const [source, target] = [from, to].map((store) => storeIndex.get(store)?.clustersByFolder.get(folder));
     if (target?.forgottenIds.includes(snapshot) === true) return false;
-if (source === undefined || snapshot === source.latest?.id) return true;
+    if (source === undefined || snapshot === source.latest?.id) return true;
     const definition = clusterAccess.listLastKnown().find(({ name }) => name === source.cluster);
     const rules = selectRetentionRules(config, to, definition);
     let due = cache.get(source.ids)?.get(to);
     if (due === undefined || due.targetIds !== target?.ids || !isDeepStrictEqual(due.rules, rules)) {
       const { changeLog, policy } = readings.get({ name: source.cluster, store: from }).reading?.stored ?? {};
-const ids = listDueCopies(source.ids, target?.ids ?? [], rules, (id) => source.newest.get(id) ?? target?.newest.get(id), {
-pinnedIds: source.pinnedIds,
-recoveryWindowMs: changeLog && (policy ?? DEFAULT_POLICY).recoveryWindowMs,
-});
-due = { targetIds: target?.ids, rules, ids };
+      const ids = listDueCopies(
+        source.ids,
+        target?.ids ?? [],
+        rules,
+        (id) => source.newest.get(id) ?? target?.newest.get(id),
+        {
+          pinnedIds: source.pinnedIds,
+          recoveryWindowMs: changeLog && (policy ?? DEFAULT_POLICY).recoveryWindowMs,
+        },
+      );
+      due = { targetIds: target?.ids, rules, ids };
       cache.set(source.ids, new Map(cache.get(source.ids)).set(to, due));
     }
     return due.ids.has(snapshot);

@@ -1,5 +1,22 @@
-import { type ClusterEvidence, type KeptSnapshot, type ProblemList, type StoreEvidence } from '@etcd-kloset/health';
-import { backupResultSchema, emitEvent, emitOnce, IDENTIFIED_TYPES, isJobsError, isUnfinished, keys, orRedisError, recentArrivals, recordMassDeletion, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import {
+  type ClusterEvidence,
+  type KeptSnapshot,
+  type ProblemList,
+  type StoreEvidence,
+} from '@etcd-kloset/health';
+import {
+  backupResultSchema,
+  emitEvent,
+  emitOnce,
+  IDENTIFIED_TYPES,
+  isJobsError,
+  isUnfinished,
+  keys,
+  orRedisError,
+  recentArrivals,
+  recordMassDeletion,
+  type RedisHandle,
+} from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { CopiesService } from '../copies/copies.service.ts';
@@ -7,7 +24,16 @@ import { createIsReplicaCheck } from '../copies/copy-state.ts';
 import { Queues } from '../queues/queues.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type DerivedEvent, describeFoundSnapshot, describeMassDeletions, describeResult, type Facts, type Place, PROBLEM_EVENTS, type Subject } from './event-table.ts';
+import {
+  type DerivedEvent,
+  describeFoundSnapshot,
+  describeMassDeletions,
+  describeResult,
+  type Facts,
+  type Place,
+  PROBLEM_EVENTS,
+  type Subject,
+} from './event-table.ts';
 import { findCurrentBackup } from '../backups/job-view.ts';
 import { REDIS } from '../redis/redis-monitor.ts';
 
@@ -91,7 +117,10 @@ export class DerivedEventsService {
       const facts = findFacts(subject);
       const row = Object.hasOwn(PROBLEM_EVENTS, name) ? PROBLEM_EVENTS[name] : undefined;
       const isUndecided = list.hasUnknownClusters === true && row?.about === 'cluster';
-      const event = isUndecided || row?.codes.some((code) => facts.store?.undecided?.includes(code)) === true ? 'later' : row?.close?.(subject, stage, facts);
+      const event =
+        isUndecided || row?.codes.some((code) => facts.store?.undecided?.includes(code)) === true
+          ? 'later'
+          : row?.close?.(subject, stage, facts);
       if (event === 'later') continue;
       if (event !== undefined && facts.store !== undefined) await this.#emit(event);
       await orRedisError(client.hdel(key, field));
@@ -106,25 +135,39 @@ export class DerivedEventsService {
     if (reading === undefined || previous?.reading === reading) return;
     const isNew = (id: string): boolean => previous?.ids.has(id) !== true;
     const ids = new Set<string>();
-    const deletions = isHome ? describeMassDeletions(place, reading, this.boot.stores.config(store).massDeletion) : [];
+    const deletions = isHome
+      ? describeMassDeletions(place, reading, this.boot.stores.config(store).massDeletion)
+      : [];
     for (const event of deletions) await this.#emit(event);
     // `lastRuns` is a published copy, which nothing in the services reads.
     if (deletions.length > 0)
-      await recordMassDeletion(this.redis, store, { ...deletions.at(-1)!.data, earlier: deletions.slice(-21, -1).map(({ data }) => data) });
+      await recordMassDeletion(this.redis, store, {
+        ...deletions.at(-1)!.data,
+        earlier: deletions.slice(-21, -1).map(({ data }) => data),
+      });
     for (const result of reading.results) {
-      if (isNew(result.id) && (result.type === 'restore' || +result.time >= sinceMs)) await this.#emit(describeResult(place, result));
+      if (isNew(result.id) && (result.type === 'restore' || +result.time >= sinceMs))
+        await this.#emit(describeResult(place, result));
       ids.add(result.id);
     }
     // S3 has timestamps in whole seconds.
-    const recent = [...reading.snapshots.newest.values()].filter(({ arrivedAt }) => +arrivedAt + (+arrivedAt % 1000 === 0 ? 999 : 0) >= sinceMs);
-    const found = await this.#selectForeignSnapshots(place, recent.filter(({ id }) => isNew(id)));
+    const recent = [...reading.snapshots.newest.values()].filter(
+      ({ arrivedAt }) => +arrivedAt + (+arrivedAt % 1000 === 0 ? 999 : 0) >= sinceMs,
+    );
+    const found = await this.#selectForeignSnapshots(
+      place,
+      recent.filter(({ id }) => isNew(id)),
+    );
     for (const snapshot of found ?? []) await this.#emit(describeFoundSnapshot(place, snapshot));
     for (const { id } of recent) if (found !== undefined || !isNew(id)) ids.add(id);
     this.#handled.set(`${store} ${cluster}`, { reading: found === undefined ? {} : reading, ids });
   }
 
   /** @returns undefined while a backup job is running, because a new snapshot may be its result */
-  async #selectForeignSnapshots({ store, cluster }: Place, snapshots: readonly KeptSnapshot[]): Promise<KeptSnapshot[] | undefined> {
+  async #selectForeignSnapshots(
+    { store, cluster }: Place,
+    snapshots: readonly KeptSnapshot[],
+  ): Promise<KeptSnapshot[] | undefined> {
     const { redis } = this;
     const queue = this.queues.backups.get(store);
     if (snapshots.length === 0 || queue === undefined) return [];
@@ -136,9 +179,12 @@ export class DerivedEventsService {
     for (const snapshot of snapshots) {
       if (reportedIds.has(snapshot.id) || (await isReplicated(store, folder, snapshot.id))) continue;
       const arrivedAtMs = +snapshot.arrivedAt;
-      const jobIds = await orRedisError(redis.client.zrangebyscore(queue.toKey('completed'), arrivedAtMs - SKEW_MS, arrivedAtMs + SKEW_MS));
+      const jobIds = await orRedisError(
+        redis.client.zrangebyscore(queue.toKey('completed'), arrivedAtMs - SKEW_MS, arrivedAtMs + SKEW_MS),
+      );
       const jobs = await Promise.all(jobIds.map((id) => queue.getJob(id)));
-      if (!jobs.some((job) => backupResultSchema.safeParse(job?.returnvalue).data?.snapshot === snapshot.id)) foreign.push(snapshot);
+      if (!jobs.some((job) => backupResultSchema.safeParse(job?.returnvalue).data?.snapshot === snapshot.id))
+        foreign.push(snapshot);
     }
     return foreign;
   }

@@ -55,10 +55,21 @@ export class InventoryService {
    * left the configuration file before its first backup has lost nothing.
    */
   async rememberLostClusters(store: string, problems: readonly Problem[]): Promise<void> {
-    for (const { code, clusters: [name], ...problem } of problems) {
-      if (problem.store !== store || name === undefined || this.listInStore(store).some((each) => each.name === name)) continue;
-      const wasConfigured = Object.hasOwn(this.boot.config.clusters, name) || this.#findDropped({ name, store }) !== undefined;
-      if (code === 'store.tampered' || (code === 'backup.missing' && !wasConfigured)) await this.storeIndex.rememberCluster({ name, store });
+    for (const {
+      code,
+      clusters: [name],
+      ...problem
+    } of problems) {
+      if (
+        problem.store !== store ||
+        name === undefined ||
+        this.listInStore(store).some((each) => each.name === name)
+      )
+        continue;
+      const wasConfigured =
+        Object.hasOwn(this.boot.config.clusters, name) || this.#findDropped({ name, store }) !== undefined;
+      if (code === 'store.tampered' || (code === 'backup.missing' && !wasConfigured))
+        await this.storeIndex.rememberCluster({ name, store });
     }
   }
 
@@ -126,7 +137,7 @@ export class InventoryService {
   }
 
   /** Records the clusters of the configuration file in a store, and learns which have left it. */
-async recordConfiguration(store: string): Promise<void> {
+  async recordConfiguration(store: string): Promise<void> {
     const configured = Object.values(this.boot.config.clusters)
       .filter((each) => each.store === store)
       .map(({ name, labels }) => ({ name, labels: { ...labels } }));
@@ -154,8 +165,11 @@ async recordConfiguration(store: string): Promise<void> {
       this.#recordedByStore.set(store, { json, rounds: rounds + 1 });
     } catch (error) {
       // A store that rejects writes must still be monitored. The next round tries again.
-      this.boot.log.warn('The clusters of the configuration file could not be recorded in the store.', { store, error });
-}
-if (!this.isKnown(store)) this.#droppedByStore.set(store, []);
-}
+      this.boot.log.warn('The clusters of the configuration file could not be recorded in the store.', {
+        store,
+        error,
+      });
+    }
+    if (!this.isKnown(store)) this.#droppedByStore.set(store, []);
+  }
 }

@@ -41,8 +41,8 @@ export class ProblemsService extends BackgroundService {
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(DerivedEventsService) private readonly derivedEvents!: DerivedEventsService;
-@Inject(InventoryService) private readonly inventory!: InventoryService;
-@Inject(ReadingsService) private readonly readings!: ReadingsService;
+  @Inject(InventoryService) private readonly inventory!: InventoryService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
   @Inject(InstallationEvidenceService) private readonly installationEvidence!: InstallationEvidenceService;
@@ -51,8 +51,8 @@ export class ProblemsService extends BackgroundService {
   #lastInstallationEvidence: Omit<Evidence, 'clusters'> | undefined;
   #lastClusterEvidence: readonly ClusterEvidence[] = [];
   /** The stores whose clusters have been compared with the problems from before this process started. */
-readonly #searchedStores = new Set<string>();
-#storingFailures: Promise<void> | undefined;
+  readonly #searchedStores = new Set<string>();
+  #storingFailures: Promise<void> | undefined;
   #wake: (() => void) | undefined;
 
   /** The open problems of some clusters, from their current evidence. Those of their stores and of the services are included. */
@@ -83,7 +83,11 @@ readonly #searchedStores = new Set<string>();
       deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
       findStore: (cluster) => this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store,
       afterRound: async (list) => {
-        await this.derivedEvents.emitAfterRound({ list, clusters: this.#lastClusterEvidence, stores: this.#lastInstallationEvidence!.stores });
+        await this.derivedEvents.emitAfterRound({
+          list,
+          clusters: this.#lastClusterEvidence,
+          stores: this.#lastInstallationEvidence!.stores,
+        });
         await this.#repeatBackupsLostToOutage(list);
         // The round does not wait, because a store that hangs must not delay the notifications.
         this.#storingFailures ??= this.clusterEvidence
@@ -98,11 +102,13 @@ readonly #searchedStores = new Set<string>();
   async #probeAndAssessAllClusters(redisEvidence: RedisEvidence, previous: ProblemList | undefined) {
     const { config, stores } = this.boot;
     const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
-    for (const store of stores.names.filter((name) => this.inventory.isKnown(name) && !this.#searchedStores.has(name))) {
-await this.inventory.rememberLostClusters(store, previous?.problems ?? []);
-this.#searchedStores.add(store);
-}
-const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
+    for (const store of stores.names.filter(
+      (name) => this.inventory.isKnown(name) && !this.#searchedStores.has(name),
+    )) {
+      await this.inventory.rememberLostClusters(store, previous?.problems ?? []);
+      this.#searchedStores.add(store);
+    }
+    const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
     const registeredClusters = clusters ?? [];
     const mapClustersToStoresIfKnown = (store: string) =>
       storesAwaitingDefinitions.includes(store)

@@ -25,7 +25,12 @@ import {
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
 import { readSnapshotView, readSummaryFlaggingRotatedKey, toSnapshotView } from './snapshot-view.ts';
-import { type ClusterSnapshots, countBefore, hasSnapshot, includesSorted } from '../store-index/store-state.ts';
+import {
+  type ClusterSnapshots,
+  countBefore,
+  hasSnapshot,
+  includesSorted,
+} from '../store-index/store-state.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 
 type Query = InputOf<typeof route>['query'];
@@ -206,7 +211,9 @@ async function loadSnapshotView(
   const readView = async (): Promise<SnapshotView | undefined> =>
     readSnapshotView(await stores.open(store, 'read'), clusterFolder, id);
   const kept = snapshots.newest.get(id);
-return kept === undefined ? withTimeout(readView(), TIMEOUT_MS, (ms) => storeTimeoutError(store, ms)) : toSnapshotView(kept, store);
+  return kept === undefined
+    ? withTimeout(readView(), TIMEOUT_MS, (ms) => storeTimeoutError(store, ms))
+    : toSnapshotView(kept, store);
 }
 
 /** One cluster's part of a store. */

@@ -14,12 +14,26 @@ const measuresSchema = z.object({
   /** A digest of the names of all stored cluster definitions. It changes when a definition is written. */
   configurations: z.string(),
   /** The lifecycle rules that would destroy the store. Undefined if they cannot be read. */
-  harmfulRules: z.array(z.object({ rule: z.string(), does: z.enum(['delete', 'freeze']), afterDays: z.number(), message: z.string(), isFatal: z.boolean() })).optional(),
+  harmfulRules: z
+    .array(
+      z.object({
+        rule: z.string(),
+        does: z.enum(['delete', 'freeze']),
+        afterDays: z.number(),
+        message: z.string(),
+        isFatal: z.boolean(),
+      }),
+    )
+    .optional(),
 });
 
 export type StoreMeasures = z.output<typeof measuresSchema>;
 
-export async function measureStore({ store, ring, storage }: OpenedStore, snapshots: number, signal: AbortSignal): Promise<StoreMeasures> {
+export async function measureStore(
+  { store, ring, storage }: OpenedStore,
+  snapshots: number,
+  signal: AbortSignal,
+): Promise<StoreMeasures> {
   const sizesByFolder = new Map<string, { objects: number; kept: number }>();
   const definitionNamesHasher = createHash('sha256');
   const listingPrefix = ring.clusterOnly === undefined ? '' : clusterPrefix(ring.clusterOnly.id);
@@ -41,11 +55,18 @@ export async function measureStore({ store, ring, storage }: OpenedStore, snapsh
   };
 }
 
-export async function saveMeasures({ client, prefix }: RedisHandle, store: string, measures: StoreMeasures): Promise<void> {
+export async function saveMeasures(
+  { client, prefix }: RedisHandle,
+  store: string,
+  measures: StoreMeasures,
+): Promise<void> {
   await orRedisError(client.set(keys.schedule(prefix, `measures/${store}`), JSON.stringify(measures)));
 }
 
-export async function loadMeasures({ client, prefix }: RedisHandle, store: string): Promise<StoreMeasures | undefined> {
+export async function loadMeasures(
+  { client, prefix }: RedisHandle,
+  store: string,
+): Promise<StoreMeasures | undefined> {
   const json = await orRedisError(client.get(keys.schedule(prefix, `measures/${store}`)));
   const measures = json === null ? undefined : measuresSchema.safeParse(JSON.parse(json)).data;
   return measures && measures.at <= new Date() ? measures : undefined;

@@ -2,23 +2,10 @@
  * Lets replicas and restarts reuse each other's readings, so that more replicas make no more requests to a store. Redis
  * is not trusted, so a reading is encrypted and authenticated with its cluster's key.
  */
-import { deserialize, serialize } from 'node:v8';
-import { type ClusterReading } from '@etcd-kloset/health';
+import { type ClusterReading, decryptReading, encryptReading } from '@etcd-kloset/health';
 import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import {
-  type Cluster,
-  decryptMetadataObject,
-  encryptMetadataObject,
-  isObjectError,
-} from '@etcd-kloset/kloset';
-import manifest from '../../package.json' with { type: 'json' };
+import { type Cluster } from '@etcd-kloset/kloset';
 
-/** Another release may have other fields, so it cannot decrypt these readings. */
-const KIND = {
-  magic: 'KLN',
-  kind: 'monitoring',
-  id: `reading ${manifest.version} ${process.versions.v8}`,
-} as const;
 const KEEP_MS = 6 * 3_600_000;
 
 export class SharedReading {
@@ -33,21 +20,12 @@ export class SharedReading {
   }
 
   async load(): Promise<ClusterReading | undefined> {
-    const { ring, id } = this.#cluster;
     const bytes = await orRedisError(this.#client.getBuffer(this.#key));
-    try {
-      return bytes === null
-        ? undefined
-        : (deserialize(decryptMetadataObject(ring, id, KIND, bytes, this.#key)) as ClusterReading);
-    } catch (error) {
-      if (!isObjectError(error)) throw error;
-      return undefined;
-    }
+    return bytes === null ? undefined : decryptReading(this.#cluster, bytes);
   }
 
   async save(reading: ClusterReading): Promise<void> {
-    const parts = encryptMetadataObject(this.#cluster.ring, this.#cluster.id, KIND, [serialize(reading)]);
-    await orRedisError(this.#client.set(this.#key, Buffer.concat(parts), 'PX', KEEP_MS));
+    await orRedisError(this.#client.set(this.#key, encryptReading(this.#cluster, reading), 'PX', KEEP_MS));
   }
 
   /** @returns false if another replica has just begun to update the reading */

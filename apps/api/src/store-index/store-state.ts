@@ -47,7 +47,7 @@ export interface StoreState {
   readonly checkedAt: Date | undefined;
   readonly error: { readonly code: string; readonly message: string; readonly advice?: string } | undefined;
   readonly measures: StoreMeasures | undefined;
-/** The object lock that the store's URL requests for new objects. */
+  /** The object lock that the store's URL requests for new objects. */
   readonly lock: LockTerms | undefined;
   /**
    * Bucket lifecycle rules that would destroy the store. Undefined if they were not checked or cannot be
@@ -61,7 +61,8 @@ export function findIndexedCluster(contents: StoreContents, name: string): Clust
   const cached = contents.get(folders.get(contents)?.get(name) ?? '');
   if (cached !== undefined) return cached;
   const [folder, found] = [...contents].find(([, { cluster }]) => cluster === name) ?? [];
-  if (folder !== undefined) folders.set(contents, (folders.get(contents) ?? new Map<string, string>()).set(name, folder));
+  if (folder !== undefined)
+    folders.set(contents, (folders.get(contents) ?? new Map<string, string>()).set(name, folder));
   return found;
 }
 
@@ -70,10 +71,7 @@ const folders = new WeakMap<StoreContents, Map<string, string>>();
 
 /** The number of snapshots in a store, without the unreadable ones. */
 export function countSnapshots(contents: StoreContents): number {
-  return [...contents.values()].reduce(
-    (sum, indexedCluster) => sum + indexedCluster.ids.length,
-    0,
-  );
+  return [...contents.values()].reduce((sum, indexedCluster) => sum + indexedCluster.ids.length, 0);
 }
 
 export interface Newest {
@@ -85,7 +83,7 @@ export interface Newest {
 /** A cluster's newest listed snapshot. Only the cluster's reading tells whether that snapshot counts. */
 export function findNewestClusterSnapshots(state: StoreState | undefined, cluster: string): Newest {
   const indexedCluster = state && findIndexedCluster(state.clustersByFolder, cluster);
-return { newest: indexedCluster?.latest, snapshots: indexedCluster?.ids.length ?? (state?.scannedAt && 0) };
+  return { newest: indexedCluster?.latest, snapshots: indexedCluster?.ids.length ?? (state?.scannedAt && 0) };
 }
 
 /**

@@ -3,11 +3,9 @@ import {
   type LockSurvey,
   type CountedNames,
   openStore,
-  requireLockSupport,
-  describeLongerLock,
+  type Store,
 } from '@etcd-kloset/kloset';
-import { type Storage } from '@etcd-kloset/storage';
-import { runLockTask } from '@etcd-kloset/tasks';
+import { readBucketLockDays, runLockTask } from '@etcd-kloset/tasks';
 import { summarizeObjectLocks } from '@etcd-kloset/retention';
 import { type Action } from '../commands/command.ts';
 import { type locksExtendOptions, type locksListOptions } from '../commands/object-locks.ts';
@@ -64,16 +62,14 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       store,
       {
         days: options.days,
-        getDefaultDays: () => readBucketLockDays(storage, signal),
-        async allowsLongerLock(days, policyDays) {
-          if (options.days === undefined && options.yes !== true) {
-            report.warn(describeLongerLock(days, policyDays));
-            return false;
-          }
-          const plan = `The policy's lock period is ${formatCountWithNoun(policyDays, 'day')}. This locks the backups for ${days} days, and nobody can shorten a compliance lock.`;
-          await requireUserConfirmation({ options, report, ask }, plan, 'policy.not-agreed');
-          return true;
-        },
+        getDefaultDays: () => requireBucketLockDays(store, signal),
+        ...((options.days !== undefined || options.yes === true) && {
+          async allowsLongerLock(days: number, policyDays: number) {
+            const plan = `The policy's lock period is ${formatCountWithNoun(policyDays, 'day')}. This locks the backups for ${days} days, and nobody can shorten a compliance lock.`;
+            await requireUserConfirmation({ options, report, ask }, plan, 'policy.not-agreed');
+            return true;
+          },
+        }),
         cluster,
         ring,
         signal,
@@ -124,9 +120,9 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       : 1;
   });
 
-async function readBucketLockDays(storage: Storage, signal: AbortSignal): Promise<number> {
-  const { byDefault } = await requireLockSupport(storage).verifyEnforcement({ signal });
-  if (byDefault !== undefined) return byDefault.days;
+async function requireBucketLockDays(store: Store, signal: AbortSignal): Promise<number> {
+  const days = await readBucketLockDays(store, signal);
+  if (days !== undefined) return days;
   throw new UsageError(
     'The lock period is missing: the store URL sets none, and the bucket has no default that these credentials can read.',
     'Give --days, or add lock=compliance:30d to the store URL.',

@@ -1,123 +1,148 @@
-/*
- * The tasks of the systemd units that `setup` installs. Every host of a cluster has the same units, which read the
- * store to see what work is still due.
- */
-import { type Evidence, recordBackupFailure } from '@etcd-kloset/health';
-import { findNewestSnapshot } from '@etcd-kloset/kloset';
-import { Channel } from '@etcd-kloset/notify';
+/* Gives the units that `setup` installs their settings from backup.env, with the meaning that each has for the commands. */
+import { clusterByName } from '@etcd-kloset/kloset';
 import {
-  type HostSettings,
-  probeStorePermissions,
+  type MaintenanceOptions,
   readHostSettings,
-  toChannelSettings,
+  type StoreAccess,
+  UNIT_TASKS,
+  type UnitContext,
 } from '@etcd-kloset/setup';
-import { redactUrl } from '@etcd-kloset/storage';
-import { type BackupRequest, findOpenBackupRequest } from '@etcd-kloset/tasks';
-import { type Action, type ExitCode } from '../commands/command.ts';
+import { checkOptions } from '../commands/check.ts';
+import { type Action, type Invocation } from '../commands/command.ts';
+import { copyOptions } from '../commands/copy.ts';
+import { drillOptions } from '../commands/drill.ts';
+import { followOptions } from '../commands/follow.ts';
+import { forgetOptions } from '../commands/forget.ts';
+import { locksExtendOptions } from '../commands/object-locks.ts';
 import { type runUnitOptions } from '../commands/setup.ts';
-import { backUpIfDue, type FailedTask, runDueMaintenance } from '../host/due-tasks.ts';
-import {
-  isReportedAsOutage,
-  runMonitoringRound,
-  notifyChannelsOfUnitOutcome,
-} from '../host/notifications.ts';
-import { takeRequestedBackup } from './requested-backup.ts';
-import { followOrStandBy } from '../host/standby.ts';
-import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from '../host/unit-context.ts';
-import { toErrorDocument } from '../output/failure.ts';
+import { delayOptimizingCompiler } from '../gc-tuning.ts';
+import { type Options, type OptionValues } from '../options/option.ts';
+import { resolveKeyCommandAndRoles } from '../options/resolve-keys.ts';
+import { type ResolvedOptions, resolveOptions } from '../options/resolve-options.ts';
+import { requireClusterName } from '../store/cluster-name.ts';
+import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
+import { parseRetentionRules } from '../store/retention-rules.ts';
+import { toRoutineDeletions } from '../store/routine-deletions.ts';
+import { toStatusPolicy } from '../store/status-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
+import { createStageTimer, reportBackupResult } from './backup-result.ts';
+import { takeSnapshot } from './backup.ts';
 
-const TASKS = new Map<string, (invocation: UnitInvocation, settings: HostSettings) => Promise<ExitCode>>([
-  ['backup', backUp],
-  ['follow', (invocation, { name }) => followOrStandBy(invocation, name)],
-  ['status', monitorAndAnswerRequests],
-  ['maintenance', maintainStore],
-  ['test-access', testAccess],
-  ['test-notification', sendTestNotifications],
-]);
+type UnitInvocation = Invocation<typeof runUnitOptions>;
 
 export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
-  const runTask = TASKS.get(invocation.arguments[0]!);
-  if (runTask === undefined) throw new UsageError(`TASK is not one of: ${[...TASKS.keys()].join(', ')}.`);
-  return runTask(invocation, await readHostSettings(invocation.environment));
+  const { options, environment, report, signal } = invocation;
+  const taskName = invocation.arguments[0]!;
+  const runTask = UNIT_TASKS.get(taskName);
+  if (runTask === undefined)
+    throw new UsageError(`TASK is not one of: ${[...UNIT_TASKS.keys()].join(', ')}.`);
+  const settings = await readHostSettings(environment);
+  // Without its state, the unit would repeat each notification every minute.
+  if (taskName === 'status' && environment['STATE_DIRECTORY'] === undefined)
+    throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
+  const withUnitStore: UnitContext['withStore'] = (access, work) =>
+    withStore(applyAccess(invocation, access), access.keyPurpose, work);
+  const hasSucceeded = await runTask({
+    settings,
+    storeAddress: options.store,
+    clusterName: options.cluster,
+    environment,
+    report: { note: report.note, warn: report.warn, print: (line) => report.answer({}, () => line) },
+    signal,
+    backupOptions: {
+      attach: options.attach,
+      attachPreset: options.attachPreset,
+      attachRoot: options.attachRoot,
+      spoolFolder: options.spoolDir,
+    },
+    readStatusOptions: (now) => toStatusPolicy(options, now),
+    readMaintenanceOptions: () => readMaintenanceOptions(invocation),
+    readEtcdConnection: () => buildEtcdConnectionSettings(invocation),
+    withStore: withUnitStore,
+    withCluster: (access, work) =>
+      withUnitStore(access, async (store, ring) => {
+        const name = await requireClusterName(access.clusterName, ring, store);
+        return work(clusterByName(store, ring, name), name);
+      }),
+    async takeSnapshot({ labels, ...extraOptions }) {
+      delayOptimizingCompiler();
+      const stageTimer = createStageTimer();
+      const label = Object.entries({ ...labels, ...Object.fromEntries(options.label) });
+      const summary = await takeSnapshot(
+        { ...invocation, options: { ...options, label } },
+        await buildEtcdConnectionSettings(invocation),
+        stageTimer,
+        { fullEveryMs: options.fullEvery, verifyChangeLog: options.verifyChangeLog, ...extraOptions },
+      );
+      reportBackupResult(summary, report, stageTimer);
+      return summary;
+    },
+    async follow(stopSignal) {
+      const { follow } = await import('./follow.ts');
+      return follow({ ...(await withOptionsOf(invocation, followOptions)), signal: stopSignal });
+    },
+    replicate: environment['ETCD_KLOSET_TO'] ? (cluster) => replicate(invocation, cluster) : undefined,
+  });
+  return hasSucceeded ? 0 : 1;
 };
 
-async function backUp(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
-  const { cluster = '', store } = invocation.options;
-  const failure = await backUpIfDue(invocation, settings);
-  const lastFailure = failure && { ...failure, at: new Date().toISOString() };
-  const evidence: Evidence = {
-    clusters: [{ name: cluster, store: redactUrl(store), policy: {}, backups: undefined, lastFailure }],
-    stores: [],
-  };
-  // The status unit reports an outage of the store and every stored failure, once for all hosts.
-  if (failure !== undefined && (await isReportedAsOutage(invocation, failure.code))) return 1;
-  const storeError =
-    lastFailure &&
-    (await withClusterInStore(invocation, (opened) => recordBackupFailure(opened, lastFailure)).then(
-      () => undefined,
-      toErrorDocument,
-    ));
-  if (storeError !== undefined && (await isReportedAsOutage(invocation, storeError.code))) return 1;
-  await notifyChannelsOfUnitOutcome(invocation, settings, storeError && evidence);
-  return failure === undefined ? 0 : 1;
-}
-
-async function maintainStore(invocation: UnitInvocation, settings: HostSettings): Promise<ExitCode> {
-  const failedTasks = await runDueMaintenance(invocation, settings);
-  // The status unit reports these failures, but only an etcd member has one.
-  const unreported: FailedTask[] = [];
-  for (const task of failedTasks)
-    if (settings.role !== 'member' || !(task.isStored || (await isReportedAsOutage(invocation, task.code))))
-      unreported.push(task);
-  const evidence = {
-    clusters: [],
-    stores: [{ name: redactUrl(invocation.options.store), failedTasks: unreported }],
-  };
-  await notifyChannelsOfUnitOutcome(invocation, settings, unreported.length === 0 ? undefined : evidence);
-  return failedTasks.length === 0 ? 0 : 1;
-}
-
-/** Requests are found during the round, which lists the journal anyway. The backup follows the notifications. */
-async function monitorAndAnswerRequests(
+function applyAccess(
   invocation: UnitInvocation,
-  settings: HostSettings,
-): Promise<ExitCode> {
-  let request: BackupRequest | undefined;
-  const exitCode = await runMonitoringRound(invocation, settings, async (cluster) => {
-    request = await findOpenBackupRequest(cluster);
-  });
-  if (request !== undefined) await takeRequestedBackup(invocation, request);
-  return exitCode;
+  { clusterName, retryTimeoutMs, signal }: StoreAccess,
+): UnitInvocation {
+  const { options } = invocation;
+  return {
+    ...invocation,
+    options: { ...options, cluster: clusterName, retryTimeout: retryTimeoutMs ?? options.retryTimeout },
+    signal,
+  };
 }
 
-/** Tests that this host reaches etcd and can use the store. It prints, as JSON, whether the host can delete. */
-async function testAccess(
+function readVariables<O extends Options>({ environment }: UnitInvocation, options: O): ResolvedOptions<O> {
+  return resolveOptions(options, { getOptionValue: () => undefined }, environment);
+}
+
+function readMaintenanceOptions(invocation: UnitInvocation): MaintenanceOptions {
+  const { identityFile, passphraseFile } = invocation.options;
+  const forget = readVariables(invocation, forgetOptions).values;
+  const { etcd, etcdutl, probe, probeTimeout, tempDir } = readVariables(invocation, drillOptions).values;
+  return {
+    rules: parseRetentionRules(forget),
+    labels: Object.fromEntries(forget.label),
+    snapshotIntervalMs: forget.backupInterval,
+    routineKeys: toRoutineDeletions(forget),
+    keepChangeLogMs: forget.keepChangeLog,
+    dryRun: forget.dryRun === true,
+    lockDays: readVariables(invocation, locksExtendOptions).values.days,
+    readData: readVariables(invocation, checkOptions).values.readData === true,
+    temporaryFolder: tempDir,
+    drill:
+      etcd === undefined || identityFile.length + passphraseFile.length === 0
+        ? undefined
+        : {
+            etcd,
+            etcdutl,
+            probe: probe === undefined ? undefined : { command: probe, timeoutMs: probeTimeout },
+          },
+  };
+}
+
+async function withOptionsOf<O extends Options>(
   invocation: UnitInvocation,
-  { role, extendsLocks }: HostSettings,
-): Promise<ExitCode> {
-  const { options, report, signal } = invocation;
-  const canDelete = await probeStorePermissions(options.store, { extendsLocks, signal });
-  if (role === 'member') {
-    await readEtcdClusterId(invocation);
-    await withClusterInStore(invocation, (cluster) => findNewestSnapshot(cluster, () => true));
-  } else await withStore(invocation, 'read', () => Promise.resolve());
-  report.answer(canDelete, () => JSON.stringify(canDelete));
-  return 0;
-}
-
-async function sendTestNotifications(
-  { report, signal }: UnitInvocation,
-  { name, channels }: HostSettings,
-): Promise<ExitCode> {
-  const results = await Promise.allSettled(
-    channels.map((channel) => new Channel(toChannelSettings(channel)).sendTest(`setup on ${name}`, signal)),
+  options: O,
+): Promise<Invocation<O>> {
+  const { environment, signal } = invocation;
+  const { values, sourceOf } = await resolveKeyCommandAndRoles(
+    readVariables<Options>(invocation, options),
+    environment,
+    signal,
   );
-  for (const [index, result] of results.entries()) {
-    if (result.status === 'fulfilled') continue;
-    const { message, advice } = toErrorDocument(result.reason);
-    report.warn(`${channels[index]!.name}: ${message} ${advice ?? ''}`);
-  }
-  return results.every(({ status }) => status === 'fulfilled') ? 0 : 1;
+  return { ...invocation, options: values as OptionValues<O>, sourceOf, arguments: [] };
+}
+
+async function replicate(invocation: UnitInvocation, cluster: string | undefined): Promise<boolean> {
+  const { copy } = await import('./copy.ts');
+  const copyInvocation = await withOptionsOf(invocation, copyOptions);
+  return (await copy({ ...copyInvocation, options: { ...copyInvocation.options, cluster } })) === 0;
 }

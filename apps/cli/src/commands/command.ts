@@ -33,14 +33,6 @@ export interface Invocation<O extends Options> {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Aborted on SIGINT, SIGTERM or SIGHUP. */
   readonly signal: AbortSignal;
-  /** Runs another command in this process, with the same environment and output. */
-  readonly runCommand: (words: readonly string[], signal: AbortSignal) => Promise<CommandOutcome>;
-}
-
-export interface CommandOutcome {
-  readonly exitCode: number;
-  /** Set if the command ended with an error, which it has printed. */
-  readonly error?: unknown;
 }
 
 export type Action<O extends Options> = (invocation: Invocation<O>) => Promise<ExitCode>;

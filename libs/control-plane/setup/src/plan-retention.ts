@@ -34,7 +34,7 @@ export function withRetentionVariables(
   }, rules);
 }
 
-function parseRetentionArguments(words: readonly string[]): RetentionRules {
+export function parseRetentionArguments(words: readonly string[]): RetentionRules {
   const find = (flag: string): string | undefined =>
     words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined;
   const counts = mapCountRules((rule) => {

@@ -4,3 +4,4 @@ export { drillSnapshot, type DrillResult, isDrillFailure } from './drill.ts';
 export { decryptProbeOutput } from './encrypt-probe-output.ts';
 export { recordTestRestore } from './save-report.ts';
 export { disableAuthAndReadRows } from './verify-restored-data.ts';
+export type { DrillOptions } from './drill.ts';

@@ -48,6 +48,9 @@ export function listDueCopies(
   if (rules === undefined || missingIds.length === 0) return new Set(missingIds);
   const history = toHistoryOfIds([...missingIds, ...targetIds], findSummary);
   const { snapshots } = decideNeeded(history, { ...DEFAULT_POLICY, retention: rules }, NO_DECISIONS, now);
-  const firstBaseMs = recoveryWindowMs === undefined ? Infinity : findChangeLogStartByIds(sourceIds, now, recoveryWindowMs);
-return new Set(missingIds.filter((id) => snapshots.has(id) || pinnedIds.includes(id) || +parseIdTime(id) >= firstBaseMs));
+  const firstBaseMs =
+    recoveryWindowMs === undefined ? Infinity : findChangeLogStartByIds(sourceIds, now, recoveryWindowMs);
+  return new Set(
+    missingIds.filter((id) => snapshots.has(id) || pinnedIds.includes(id) || +parseIdTime(id) >= firstBaseMs),
+  );
 }

@@ -25,8 +25,9 @@ import {
   putRecord,
 } from '@etcd-kloset/kloset/testing';
 import { readStoreStatus, type StoreStatus } from './cluster-state.ts';
-import { HostMonitor } from './host-monitor.ts';
+import { readStatusOnHost } from './host-monitor.ts';
 import { type ProblemList } from './problems/problem.ts';
+import { createReadingFile, type ReadingFile } from './spec-support/reading-file.ts';
 
 const MINUTE_MS = 60_000;
 const NO_ROWS = { bytes: new Uint8Array(0), lengths: new Uint32Array(0), tombstones: new Uint8Array(0) };
@@ -36,7 +37,7 @@ const SECOND_DIGEST = 'f'.repeat(64);
 let nowMs: number;
 let storage: MemoryStorage;
 let cluster: Cluster;
-let monitor: HostMonitor;
+let readingFile: ReadingFile;
 let snapshots: { id: string; digest: string }[];
 let segmentIds: string[];
 
@@ -50,7 +51,7 @@ beforeEach(async () => {
   storage = createMemoryStorage({ clock, lockDays: 30 });
   const { store, ring } = await newStore(storage);
   cluster = clusterByName({ ...store, created: new Date(nowMs).toISOString() }, ring, 'prod');
-  [monitor, snapshots, segmentIds] = [new HostMonitor(), [], []];
+  [readingFile, snapshots, segmentIds] = [createReadingFile(), [], []];
   await ensureClusterConfigObject(cluster, 'prod', [], new Date(nowMs));
   await recordPolicy(cluster, DEFAULT_SETUP_POLICY);
   for (let hour = 0; hour < 100; hour++) {
@@ -107,7 +108,7 @@ const readProblems = async (): Promise<string[]> =>
 
 async function runRound(previous?: ProblemList): Promise<string[]> {
   storage.requests.length = 0;
-  return listCodes(await monitor.readStatus(cluster, { ...getOptions(), previous }));
+  return listCodes(await readStatusOnHost(cluster, readingFile, { ...getOptions(), previous }));
 }
 
 const newestChunk = (): string => chunkName(cluster.id, snapshots.at(-1)!.digest);
@@ -191,7 +192,7 @@ describe("a host's monitor", () => {
 
   it('does not close a problem that another host has found', async () => {
     loseSecondChunk();
-    const { problemList } = await new HostMonitor().readStatus(cluster, getOptions());
+    const { problemList } = await readStatusOnHost(cluster, createReadingFile(), getOptions());
     expect(await runRound()).not.toContain('backup.incomplete');
     expect(await runRound(problemList)).toContain('backup.incomplete');
   });

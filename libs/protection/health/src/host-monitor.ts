@@ -1,7 +1,7 @@
 /* Keeps the status of a host's own cluster current, so that the requests of a round do not depend on the store's age. */
 import { type Cluster, type JournalObject } from '@etcd-kloset/kloset';
 import { assessStore, type StatusOptions, type StoreStatus } from './cluster-state.ts';
-import { type ProblemList } from './problems/problem.ts';
+import { decryptReading, encryptReading } from './encrypt-reading.ts';
 import { type ClusterReading, updateReading } from './update-reading.ts';
 
 /** A lost chunk can stay unnoticed for this long. */
@@ -12,32 +12,50 @@ export interface MonitoredStatus extends StoreStatus {
   readonly journal: readonly JournalObject[];
 }
 
-export class HostMonitor {
-  #reading: ClusterReading | undefined;
-  #problemIds = new Set<string>();
+/** Keeps the encrypted reading from one run of the status unit to the next. */
+interface ReadingFile {
+  load(): Promise<Buffer | undefined>;
+  save(bytes: Buffer): Promise<void>;
+}
 
-  /** @throws StorageError */
-  async readStatus(
-    cluster: Cluster,
-    options: StatusOptions & { readonly cluster: string },
-  ): Promise<MonitoredStatus> {
-    const { now, previous } = options;
-    let journal: readonly JournalObject[] = [];
-    this.#reading = await updateReading(cluster, this.#reading, {
-      ...options,
-      isHost: true,
-      readsAll:
-        Math.abs(+now - +(this.#reading?.readAt ?? 0)) >= READ_ALL_MS || this.#hasForeignProblem(previous),
-      onJournalListed: (listed) => (journal = listed),
-    });
-    const evidenceByCluster = new Map([[options.cluster, this.#reading.stored]]);
-    const status = await assessStore(cluster.store, evidenceByCluster, cluster, options);
-    this.#problemIds = new Set(status.problemList.problems.map(({ id }) => id));
-    return { ...status, journal };
-  }
+interface HostReading extends ClusterReading {
+  /** A copy of a store has the same keys. */
+  readonly storeUrl: string;
+  readonly problemIds: readonly string[];
+}
 
-  /** Only a complete reading may close a problem that another host has opened. */
-  #hasForeignProblem(previous: ProblemList | undefined): boolean {
-    return previous?.problems.some(({ id }) => !this.#problemIds.has(id)) === true;
-  }
+/** @throws StorageError */
+export async function readStatusOnHost(
+  cluster: Cluster,
+  file: ReadingFile,
+  options: StatusOptions & { readonly cluster: string },
+): Promise<MonitoredStatus> {
+  const { now, previous } = options;
+  const storeUrl = cluster.store.storage.url;
+  const bytes = await file.load();
+  const saved = bytes && (decryptReading(cluster, bytes) as HostReading | undefined);
+  const last = saved?.storeUrl === storeUrl ? saved : undefined;
+  // Only a complete reading may close a problem that another host has opened.
+  const hasForeignProblem =
+    previous?.problems.some(({ id }) => last?.problemIds.includes(id) !== true) === true;
+  let journal: readonly JournalObject[] = [];
+  const reading = await updateReading(cluster, last, {
+    ...options,
+    isHost: true,
+    readsAll: hasForeignProblem || Math.abs(+now - +(last?.readAt ?? 0)) >= READ_ALL_MS,
+    onJournalListed: (listed) => (journal = listed),
+  });
+  const status = await assessStore(
+    cluster.store,
+    new Map([[options.cluster, reading.stored]]),
+    cluster,
+    options,
+  );
+  const next: HostReading = {
+    ...reading,
+    storeUrl,
+    problemIds: status.problemList.problems.map(({ id }) => id),
+  };
+  await file.save(encryptReading(cluster, next));
+  return { ...status, journal };
 }

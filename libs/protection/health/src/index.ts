@@ -14,4 +14,5 @@ export { type ClusterReading, updateReading } from './update-reading.ts';
 export * from './problems/index.ts';
 export { type KeptSnapshot, type KeptSnapshots, toKeptSnapshot } from './kept-snapshots.ts';
 export { type StoredResult } from './stored-results.ts';
-export { HostMonitor } from './host-monitor.ts';
+export { decryptReading, encryptReading } from './encrypt-reading.ts';
+export { type MonitoredStatus, readStatusOnHost } from './host-monitor.ts';

@@ -27,8 +27,9 @@ import { listProblems } from './problems/list-problems.ts';
 import { type ProblemCode } from './problems/problem-kinds.ts';
 import { type Problem } from './problems/problem.ts';
 import { type HostProbe, recordReadiness } from './readiness.ts';
+import { createReadingFile, type ReadingFile } from './spec-support/reading-file.ts';
 import { type ClusterReading, updateReading } from './update-reading.ts';
-import { HostMonitor } from './host-monitor.ts';
+import { readStatusOnHost } from './host-monitor.ts';
 
 const MINUTE_MS = 60_000;
 const START_MS = Date.parse('2026-11-24T12:00:10Z');
@@ -37,7 +38,7 @@ const failure = { code: 'storage.denied', message: 'Access is denied.' };
 let storage: MemoryStorage;
 let prod: SyntheticCluster;
 let reading: ClusterReading | undefined;
-let monitor: HostMonitor;
+let readingFile: ReadingFile;
 
 async function createCluster(changes?: Parameters<SyntheticCluster['backUp']>[1]): Promise<void> {
   mock.timers.setTime(START_MS - 40 * 60 * MINUTE_MS);
@@ -51,7 +52,7 @@ async function createCluster(changes?: Parameters<SyntheticCluster['backUp']>[1]
   }
   await followFor(2);
   reading = undefined;
-  monitor = new HostMonitor();
+  readingFile = createReadingFile();
   expect(await listAgreedProblems()).toEqual([]);
 }
 
@@ -77,7 +78,8 @@ async function listAgreedProblems(): Promise<readonly Problem[]> {
   mock.timers.tick(1000);
   const { cluster } = prod;
   const status = await readStatus(cluster);
-  const unit = (await monitor.readStatus(cluster, { cluster: 'prod', now: new Date() })).problemList.problems;
+  const unit = (await readStatusOnHost(cluster, readingFile, { cluster: 'prod', now: new Date() }))
+    .problemList.problems;
   expect({ unit, api: await readAsApi() }).toEqual({ unit: status, api: status });
   return status;
 }

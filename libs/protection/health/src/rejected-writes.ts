@@ -1,5 +1,10 @@
 /* Finds out whether a store still accepts backups. A store that rejects writes cannot hold a record of that. */
-import { type Cluster, probeWriteAsMonitor } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  KlosetStoreError,
+  probeWriteAsMonitor,
+  requireNextEpochNotStarted,
+} from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { isBucketAddress } from '@etcd-kloset/storage/backends';
 import { type StoreEvidence } from './problems/evidence.ts';
@@ -15,24 +20,31 @@ export const REJECTED_WRITES: readonly string[] = [
 
 /**
  * Makes a test write if a problem suggests that backups do not arrive. A host that backs up also tests a healthy store,
- * unless it is a bucket, which charges for requests.
+ * unless it is a bucket, which charges for requests, and always tests that its key is not retired.
  *
  * @param isBackupHost whether the caller has the access to the store that the backups use
  * @returns undefined if there is no evidence that the store rejects backups
  */
 export async function findRejectedWrite(
-  { store, id }: Cluster,
+  { store, ring, id }: Cluster,
   problems: readonly Problem[],
   isBackupHost: boolean,
 ): Promise<Pick<StoreEvidence, 'error' | 'full'> | undefined> {
-  // A write through the memo would make a monitor discard its listings.
   const storage = store.memo?.mirror.source ?? store.storage;
-  if (!problems.some(suggestsRejectedWrites) && (!isBackupHost || isBucketAddress(storage.url)))
-    return undefined;
   try {
-    await probeWriteAsMonitor(storage, id);
+    if (isBackupHost) await requireNextEpochNotStarted(store, ring, () => undefined);
+    if (problems.some(suggestsRejectedWrites) || (isBackupHost && !isBucketAddress(storage.url)))
+      await probeWriteAsMonitor(storage, id);
     return undefined;
   } catch (error) {
+    if (error instanceof KlosetStoreError && error.code === 'key.ended')
+      return {
+        error: {
+          code: error.code,
+          message: `this host's key is retired: ${error.message}`,
+          advice: error.advice,
+        },
+      };
     if (!isStorageError(error)) throw error;
     const { code, message, advice } = error;
     if (code === 'storage.full') return { full: { code, message } };

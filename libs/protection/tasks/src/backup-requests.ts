@@ -19,7 +19,7 @@ import {
   DEFAULT_KEEP_FOR_MS,
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
-import { toTaskFailure } from './task-results.ts';
+import { toTaskFailure } from './run-tasks.ts';
 
 type BackupRequestErrorCode =
   /** No host of the cluster answered a backup request in the store, or the host stopped during the backup. */

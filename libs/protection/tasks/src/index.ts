@@ -16,11 +16,15 @@ export {
   readUnservedSince,
 } from './due-snapshot.ts';
 export {
+  findLockFailure,
+  readBucketLockDays,
+  runCheckTask,
+  runDrillTask,
   runLockTask,
   runPruneTask,
   runRetentionTask,
   storeTaskResult,
   type TaskFailure,
   toTaskFailure,
-} from './task-results.ts';
+} from './run-tasks.ts';
 export { TASKS } from './task-table.ts';

@@ -17,8 +17,6 @@ interface Task {
   readonly intervalMs: (intervals: TaskIntervals) => number;
   /** How long after a failure the task is due again, at most. */
   readonly retryMs: number;
-  /** The command that a unit runs. The workers call the library function behind that command. */
-  readonly command: readonly string[];
 }
 
 /** Due tasks run in this order, so that data is locked and replicated before any is removed. */
@@ -29,14 +27,12 @@ export const TASKS: Readonly<Record<TaskName, Task>> = {
     key: 'writer',
     intervalMs: ({ snapshotIntervalMs = HOUR_MS }) => snapshotIntervalMs,
     retryMs: 0,
-    command: ['backup', '--require-proof', '--scheduled'],
   },
   locks: {
     label: 'lock extension',
     key: 'writer',
     intervalMs: () => DAY_MS,
     retryMs: 6 * HOUR_MS,
-    command: ['locks', 'extend'],
   },
   // Each snapshot that a target lacks also makes replication due. See due-copies.ts.
   replication: {
@@ -44,7 +40,6 @@ export const TASKS: Readonly<Record<TaskName, Task>> = {
     key: 'writer',
     intervalMs: () => DAY_MS,
     retryMs: HOUR_MS,
-    command: ['copy'],
   },
   // Retention prunes in the same run, because a full store cannot take the markers before space is freed.
   retention: {
@@ -52,27 +47,23 @@ export const TASKS: Readonly<Record<TaskName, Task>> = {
     key: 'keeper',
     intervalMs: ({ pruneEveryMs }) => pruneEveryMs,
     retryMs: 0,
-    command: ['forget', '--prune'],
   },
   prune: {
     label: 'prune',
     key: 'keeper',
     intervalMs: ({ pruneEveryMs }) => pruneEveryMs,
     retryMs: 0,
-    command: ['prune'],
   },
   check: {
     label: 'check',
     key: 'writer',
     intervalMs: ({ checkEveryMs }) => checkEveryMs,
     retryMs: 6 * HOUR_MS,
-    command: ['check'],
   },
   drill: {
     label: 'drill',
     key: 'owner',
     intervalMs: ({ drillEveryMs = 7 * DAY_MS }) => drillEveryMs,
     retryMs: DAY_MS,
-    command: ['drill'],
   },
 };

@@ -183,6 +183,7 @@ export {
   requireCurrentEpoch,
   requireCurrentMaintenanceKey,
   requireNewestEpoch,
+  requireNextEpochNotStarted,
   recheckEpochBeforeCommit,
 } from './key-management/epoch-checks.ts';
 export { rotateKeys } from './key-management/key-rotation.ts';
@@ -350,7 +351,12 @@ export { type DeletionTimings, getDeletionTimings, type RecoveredObject, type St
 export { createDiskCache, type DiskCacheOptions, type ObjectCache } from './cache/disk-cache.ts';
 export { type CheckReport, readLastCheckReport, readCheckReport } from './check/check-reports.ts';
 export { checkStore, resolveClusterFolder } from './check/check-store.ts';
-export { type CheckProblem, type CheckReads, type CheckResult } from './check/check-types.ts';
+export {
+  type CheckOptions,
+  type CheckProblem,
+  type CheckReads,
+  type CheckResult,
+} from './check/check-types.ts';
 export {
   TAMPERING_ADVICE,
   isObjectError,

@@ -1,7 +1,16 @@
 import { describeError } from '@etcd-kloset/errors';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { isJobsError } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterById, clusterByName, listClusterIds, KlosetStoreError, readClusterDefinition, listAccessibleClusterIds, listDeletedClusters } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  clusterById,
+  clusterByName,
+  listClusterIds,
+  KlosetStoreError,
+  readClusterDefinition,
+  listAccessibleClusterIds,
+  listDeletedClusters,
+} from '@etcd-kloset/kloset';
 import { type OpenedStore } from '../stores/store-pool.ts';
 import { type RegistryProblem } from './registry-types.ts';
 import { type CachedEntry, encodeEntry, type RegistryCache, type RegistryEntry } from './registry-cache.ts';
@@ -118,7 +127,10 @@ async function readStoreDefinitions({
   store,
   ring,
 }: OpenedStore): Promise<{ entries: RegistryEntry[]; problems: RegistryProblem[] }> {
-  const clusterIds = [...(await listAccessibleClusterIds(store, ring)), ...(await listDeletedClusters(store, ring)).map(({ cluster }) => cluster.id)];
+  const clusterIds = [
+    ...(await listAccessibleClusterIds(store, ring)),
+    ...(await listDeletedClusters(store, ring)).map(({ cluster }) => cluster.id),
+  ];
   const results = await mapConcurrently(clusterIds, MAX_CONCURRENT_REQUESTS, (id) =>
     readClusterEntry(config.name, clusterById(store, ring, id)),
   );

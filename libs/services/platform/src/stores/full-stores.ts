@@ -44,7 +44,7 @@ export class FullStores {
     const error = toJobFailure(cause);
     const scriptArgs = [formatFailure(error), bytes, FULL_MARKER_TTL_MS];
     await runScript(this.#redis.client, MARK_FULL_SCRIPT, this.#buildRedisKey(store), scriptArgs);
-}
+  }
 
   /** If the store is marked as full, tries a write as large as the one that failed.  */
   async clearIfWritableAgain(store: string, open: () => Promise<Storage>): Promise<void> {
@@ -57,7 +57,7 @@ export class FullStores {
       throw error;
     }
     await orRedisError(this.#redis.client.del(this.#buildRedisKey(store)));
-}
+  }
 
   #buildRedisKey(store: string): string {
     return keys.fullStore(this.#redis.prefix, store);

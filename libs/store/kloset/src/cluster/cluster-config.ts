@@ -64,9 +64,11 @@ export async function ensureClusterConfigObject(
   const newestConfigNumber = configIds.at(-1);
   const createdAt = now.toISOString();
   if (newestConfigNumber === undefined) {
-// A new configuration would take the place of a hidden definition, which `check --undelete` can still restore.
-if ((await listHiddenConfigNumbers(cluster)).length === 0) await putClusterConfigObject(cluster, 1, { name, created: createdAt });
-return; }
+    // A new configuration would take the place of a hidden definition, which `check --undelete` can still restore.
+    if ((await listHiddenConfigNumbers(cluster)).length === 0)
+      await putClusterConfigObject(cluster, 1, { name, created: createdAt });
+    return;
+  }
   if (!(await isClusterConfigObjectCorrupt(cluster, newestConfigNumber))) return;
   // Another process may have repaired the configuration or written a new definition since `configs` was listed.
   const relistedNewestNumber = (await listClusterConfigNumbers(cluster)).at(-1) ?? newestConfigNumber;
@@ -239,8 +241,11 @@ export async function readClusterDefinition(
   const unreadableConfigNumbers: number[] = [];
   let nameOnlyDefinition: StoredDefinition | undefined;
   const visibleIds = await listClusterConfigNumbers(cluster);
-const store = visibleIds.length > 0 ? cluster.store : { ...cluster.store, onRecovered: () => undefined };
-for (const id of (visibleIds.length > 0 ? visibleIds : await listHiddenConfigNumbers(cluster)).reverse()) { const configNumber = Number(id); if (configNumber >= beforeConfigNumber) continue; const config = await tryReadClusterConfigObject({ ...cluster, store }, id);
+  const store = visibleIds.length > 0 ? cluster.store : { ...cluster.store, onRecovered: () => undefined };
+  for (const id of (visibleIds.length > 0 ? visibleIds : await listHiddenConfigNumbers(cluster)).reverse()) {
+    const configNumber = Number(id);
+    if (configNumber >= beforeConfigNumber) continue;
+    const config = await tryReadClusterConfigObject({ ...cluster, store }, id);
     if (config === undefined) {
       unreadableConfigNumbers.push(configNumber);
       continue;
@@ -288,7 +293,9 @@ export async function writeClusterDefinition(
           ),
         };
   // List before reading: a concurrent write then takes the number that we try below, and we get a conflict.
-  const newestConfigNumber = Number((await listClusterConfigNumbers(cluster)).at(-1) ?? (await listHiddenConfigNumbers(cluster)).at(-1) ?? 0);
+  const newestConfigNumber = Number(
+    (await listClusterConfigNumbers(cluster)).at(-1) ?? (await listHiddenConfigNumbers(cluster)).at(-1) ?? 0,
+  );
   if (
     expectedConfigNumber !== undefined &&
     expectedConfigNumber !== ((await readClusterDefinition(cluster))?.number ?? 0)
@@ -380,9 +387,11 @@ export async function listClusterConfigNumbers({
 }
 
 async function listHiddenConfigNumbers({ store, id }: Cluster): Promise<string[]> {
-const listing = store.storage.versions?.removed?.(`${clusterPrefix(id)}config/`);
-const names = ((listing && (await ignoreObjectError(listing))) ?? []).map(({ name }) => parseObjectName(name));
-return names.flatMap(({ kind, id }) => (kind === 'config' ? id : [])).sort();
+  const listing = store.storage.versions?.removed?.(`${clusterPrefix(id)}config/`);
+  const names = ((listing && (await ignoreObjectError(listing))) ?? []).map(({ name }) =>
+    parseObjectName(name),
+  );
+  return names.flatMap(({ kind, id }) => (kind === 'config' ? id : [])).sort();
 }
 
 /** @throws `object.missing`, and the errors of {@link decryptClusterConfigObject} */

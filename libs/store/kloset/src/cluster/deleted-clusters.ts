@@ -24,6 +24,12 @@ export async function listDeletedClusters(store: Store, ring: KeyRing): Promise<
 }
 
 async function readNameFromPolicy(cluster: Cluster): Promise<string | undefined> {
-  const { entries } = await readJournalEntries(cluster, { name: 'policy', schema: z.unknown() }, await listJournal(cluster));
-  return entries.find(({ clusterName }) => clusterName !== undefined && cluster.ring.getClusterId(clusterName) === cluster.id)?.clusterName;
+  const { entries } = await readJournalEntries(
+    cluster,
+    { name: 'policy', schema: z.unknown() },
+    await listJournal(cluster),
+  );
+  return entries.find(
+    ({ clusterName }) => clusterName !== undefined && cluster.ring.getClusterId(clusterName) === cluster.id,
+  )?.clusterName;
 }

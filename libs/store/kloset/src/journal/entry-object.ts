@@ -12,7 +12,7 @@ import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/met
 const contentSchema = z.object({
   signer: z.enum(['writer', 'keeper', 'owner']),
   actor: z.string(),
-cluster: z.string().optional(),
+  cluster: z.string().optional(),
   body: z.unknown(),
   follows: z.array(z.string()).optional(),
 });
@@ -21,7 +21,7 @@ interface EntryContent {
   readonly epoch: number;
   readonly signer: KeyRole;
   readonly actor: string;
-readonly cluster?: string | undefined;
+  readonly cluster?: string | undefined;
   readonly body?: unknown;
   /** The entries that existed before this one, although their names sort later. */
   readonly follows?: readonly string[] | undefined;

@@ -15,8 +15,8 @@ const resultSchema = z.object({
   /** Why the task stopped or left work undone. Absent after a success. */
   failure: z.object({ code: z.string(), message: z.string(), advice: z.string().optional() }).optional(),
   /** After retention: the snapshots that it has forgotten. */
-forgotten: z.array(z.string()).optional(),
-/** After a lock extension: every object that the cluster's restore points need is locked until this time. */
+  forgotten: z.array(z.string()).optional(),
+  /** After a lock extension: every object that the cluster's restore points need is locked until this time. */
   protectedUntil: z.iso.datetime().optional(),
   /** After replication by the services: a target may lack these snapshots, and all that are not older than `since`. */
   awaited: z.object({ since: z.iso.datetime(), snapshots: z.array(z.string()) }).optional(),
@@ -77,7 +77,9 @@ export async function recordTaskResult(
   const since = new Date(+(await cluster.store.storage.now()) - REPEAT_AFTER_MS);
   const previous = (await readTaskResults(cluster, await listJournal(cluster, { since }), [task]))[task];
   const isUnchanged =
-    previous !== undefined && result.forgotten === undefined && previous.body.failure?.code === result.failure?.code &&
+    previous !== undefined &&
+    result.forgotten === undefined &&
+    previous.body.failure?.code === result.failure?.code &&
     (['protectedUntil', 'awaited', 'failedCopy'] as const).every((field) =>
       isDeepStrictEqual(previous.body[field], result[field]),
     );

@@ -60,7 +60,7 @@ export async function requireCurrentMaintenanceKey(
  * @param backupTimes default: the store's current time
  * @throws `key.ended`
  */
-async function requireNextEpochNotStarted(
+export async function requireNextEpochNotStarted(
   store: Store,
   ring: KeyRing,
   warn: (sentence: string) => void,

@@ -213,7 +213,7 @@ export interface ExtendOptions extends LockOptions {
   /** Decides whether a longer period than the policy's applies. Default: it does. */
   readonly allowsLongerLock?: ((days: number, policyDays: number) => Promise<boolean>) | undefined;
   /** Provides the period if none of those is set. */
-  readonly getDefaultDays?: (() => Promise<number>) | undefined;
+  readonly getDefaultDays?: (() => Promise<number | undefined>) | undefined;
 }
 
 export interface ExtendedLocks {
@@ -249,14 +249,14 @@ export async function lockNeededObjects(
   decide: DecideLocks,
   options: ExtendOptions,
 ): Promise<ExtendedLocks> {
-  const { signal, getDefaultDays = rejectMissingPeriod } = options;
+  const { signal, getDefaultDays } = options;
   const lock = requireLockSupport(storage);
   const now = options.now?.() ?? (await readStoreClock({ storage }));
   const before = createLockSurvey();
   const failed: CountedNames = { count: 0, names: [] };
   const totals = { days: 0, extended: 0, enough: 0, hasLockedForgotten: false };
   let reason: string | undefined;
-  let defaultDays: Promise<number> | undefined;
+  let defaultDays: Promise<number | undefined> | undefined;
   const firstExpiryMsByCluster = new Map<string | undefined, number>();
   const noteExpiry = (cluster: string | undefined, untilMs: number): void =>
     void firstExpiryMsByCluster.set(
@@ -271,7 +271,7 @@ export async function lockNeededObjects(
   };
   const getDefaultDaysOrRecordFailure = async (cluster: string | undefined): Promise<number | undefined> => {
     try {
-      return await (defaultDays ??= getDefaultDays());
+      return (await (defaultDays ??= getDefaultDays?.())) ?? (await rejectMissingPeriod());
     } catch (error) {
       if (cluster === undefined || isStorageError(error) || signal?.aborted === true) throw error;
       reason ??= describeError(error);

@@ -27,9 +27,7 @@ type Given = Readonly<Record<string, unknown>>;
 /** The settings of `stores.NAME.maintenance` under their current names, in milliseconds. */
 export type MaintenanceDurations = Readonly<Record<NameIn<'maintenance'>, number>>;
 
-function listRows(
-  section: Section,
-): {
+function listRows(section: Section): {
   readonly setting: DurationName;
   readonly about: string;
   readonly defaultMs: number | undefined;

@@ -2,19 +2,16 @@ import { recordIncidentChanges } from '@etcd-kloset/audit';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type ProblemList } from '@etcd-kloset/health';
 import { type IncidentRecorder } from '@etcd-kloset/notify';
-import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
+import { type UnitContext, withClusterInStore } from './unit-context.ts';
 
 /** Writes a unit's incidents to the cluster's journal. An outage of the store is written after it has ended. */
-export function createJournalRecorder(
-  invocation: UnitInvocation,
-  { problems }: ProblemList,
-): IncidentRecorder {
-  const { warn } = invocation.report;
+export function createJournalRecorder(context: UnitContext, { problems }: ProblemList): IncidentRecorder {
+  const { warn } = context.report;
   return async (changes) => {
     if (problems.some(({ code, endedAt }) => code === 'store.unavailable' && endedAt === undefined))
       return changes;
     try {
-      return await withClusterInStore(invocation, (cluster, name) =>
+      return await withClusterInStore(context, (cluster, name) =>
         recordIncidentChanges(
           // A problem of the store or of a unit may name no cluster.
           changes.map((change) => ({ ...change, data: { ...change.data, clusters: [name] } })),

@@ -1,8 +1,7 @@
 import { probeForBackup, readAttachedFiles, requireUsableSpool } from '@etcd-kloset/backup';
 import { isKlosetError, type KlosetError } from '@etcd-kloset/errors';
 import { type HostProbe } from '@etcd-kloset/health';
-import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
-import { type UnitInvocation } from './unit-context.ts';
+import { type UnitContext } from './unit-context.ts';
 
 interface RankedHostProbe extends HostProbe {
   /**
@@ -13,15 +12,13 @@ interface RankedHostProbe extends HostProbe {
 }
 
 /** Tests what a backup needs on this host: etcd, the spool folder and the attached files. It makes no request to the store. */
-export async function probeHost(invocation: UnitInvocation, host: string): Promise<RankedHostProbe> {
-  const { probe, obstacle } = await probeForBackup(
-    () => buildEtcdConnectionSettings(invocation),
-    invocation.signal,
-  );
+export async function probeHost(context: UnitContext): Promise<RankedHostProbe> {
+  const host = context.settings.name;
+  const { probe, obstacle } = await probeForBackup(context.readEtcdConnection, context.signal);
   const { members = [], alarms } = probe ?? {};
   const position = members.findIndex(({ name }) => name === host);
   const databaseBytes = Math.max(0, ...members.map(({ status }) => status?.dbSize ?? 0));
-  const error = obstacle ?? (await findLocalObstacle(invocation, databaseBytes));
+  const error = obstacle ?? (await findLocalObstacle(context, databaseBytes));
   return {
     host,
     obstacle: error && {
@@ -35,12 +32,12 @@ export async function probeHost(invocation: UnitInvocation, host: string): Promi
 }
 
 async function findLocalObstacle(
-  { options }: UnitInvocation,
+  { backupOptions }: UnitContext,
   databaseBytes: number,
 ): Promise<KlosetError | undefined> {
   try {
-    requireUsableSpool(options.spoolDir, databaseBytes);
-    await readAttachedFiles(options, {});
+    requireUsableSpool(backupOptions.spoolFolder, databaseBytes);
+    await readAttachedFiles(backupOptions, {});
     return undefined;
   } catch (error) {
     if (!isKlosetError(error)) throw error;

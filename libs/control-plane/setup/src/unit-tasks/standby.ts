@@ -16,8 +16,7 @@ import {
   writeMonitoringRecord,
 } from '@etcd-kloset/kloset';
 import { pollUntil } from '@etcd-kloset/timing';
-import { type ExitCode } from '../commands/command.ts';
-import { readEtcdClusterId, type UnitInvocation, withClusterInStore } from './unit-context.ts';
+import { readEtcdClusterId, type UnitContext, withClusterInStore } from './unit-context.ts';
 
 /** The time for a follower that has started or restarted to store its first segment. */
 const FOLLOWER_STARTUP_MS = 90_000;
@@ -56,13 +55,14 @@ export function hasOtherHostTakenOver(
 }
 
 /** Alternates between standing by and following, until the signal is aborted or the follower fails. */
-export async function followOrStandBy(invocation: UnitInvocation, host: string): Promise<ExitCode> {
-  const { report, signal, runCommand } = invocation;
+export async function followOrStandBy(context: UnitContext): Promise<boolean> {
+  const { report, signal } = context;
+  const host = context.settings.name;
   for (;;) {
     try {
-      await waitUntilThisHostTakesOver(invocation, host);
+      await waitUntilThisHostTakesOver(context, host);
     } catch (error) {
-      if (signal.aborted) return 0;
+      if (signal.aborted) return true;
       throw error;
     }
     report.note(`${host} runs continuous backup`);
@@ -70,8 +70,8 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
     const stopSignal = AbortSignal.any([signal, stopController.signal]);
     const isReplaced = createReplacementProbe(host);
     const wasTakenOverPromise = pollUntil(
-      wrapProbeToTolerateOutages(invocation, () =>
-        withClusterInStore({ ...invocation, signal: stopSignal }, isReplaced),
+      wrapProbeToTolerateOutages(context, () =>
+        withClusterInStore({ ...context, signal: stopSignal }, isReplaced),
       ),
       { intervalMs: ACTIVE_POLL_MS, signal: stopSignal },
     )
@@ -80,15 +80,16 @@ export async function followOrStandBy(invocation: UnitInvocation, host: string):
         return false;
       })
       .finally(() => stopController.abort());
-    const { exitCode } = await runCommand(['follow'], stopSignal);
-    stopController.abort();
-    if (!(await wasTakenOverPromise)) return exitCode === 0 ? 0 : 1;
+    const following = context.follow(stopSignal).finally(() => stopController.abort());
+    const [outcome] = await Promise.allSettled([following]);
+    if (!(await wasTakenOverPromise)) return following.then(() => true);
+    if (outcome.status === 'rejected') report.warn(describeError(outcome.reason));
     report.note('another host has taken over continuous backup');
   }
 }
 
-async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: string): Promise<void> {
-  const { report, signal } = invocation;
+async function waitUntilThisHostTakesOver(context: UnitContext, host: string): Promise<void> {
+  const { report, signal } = context;
   let takeoverTimeMs = 0;
   let activeHost: string | undefined;
   const takeOverIfDue = async (cluster: Cluster): Promise<boolean> => {
@@ -109,14 +110,14 @@ async function waitUntilThisHostTakesOver(invocation: UnitInvocation, host: stri
     if (Date.now() < takeoverTimeMs) return false;
     // Check that etcd is reachable before storing a claim. A claim by a host that cannot reach etcd would only delay
     // the other hosts.
-    await readEtcdClusterId(invocation);
+    await readEtcdClusterId(context);
     await writeMonitoringRecord(cluster, 'follower', { host, atMs: Date.now() });
     return (await readFollowerClaim(cluster))?.host === host;
   };
   await pollUntil(
     wrapProbeToTolerateOutages(
-      invocation,
-      async () => Date.now() >= takeoverTimeMs && withClusterInStore(invocation, takeOverIfDue),
+      context,
+      async () => Date.now() >= takeoverTimeMs && withClusterInStore(context, takeOverIfDue),
     ),
     { intervalMs: STANDBY_POLL_MS, signal },
   );
@@ -169,7 +170,7 @@ function parseFollowerClaim(record: unknown): FollowerEvidence['claim'] {
  * Each cause is logged once.
  */
 function wrapProbeToTolerateOutages(
-  { report }: UnitInvocation,
+  { report }: UnitContext,
   probe: () => Promise<boolean>,
 ): () => Promise<boolean> {
   let lastErrorCode: string | undefined;

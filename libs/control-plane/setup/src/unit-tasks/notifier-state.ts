@@ -1,22 +1,19 @@
 /* Where a host's units remember which notifications they have sent. */
-import { rename, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { readOptionalFile } from '@etcd-kloset/hosts';
 import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
-import { UsageError } from '../usage-error.ts';
-import { type UnitInvocation } from './unit-context.ts';
+import { openStateFile } from './state-files.ts';
+import { type UnitContext } from './unit-context.ts';
 
 /**
  * Opens the notification state that the hosts share in the store. A local copy prevents repeated notifications while
  * the store rejects writes. Of the two, the state with the higher `revision` is used.
  */
 export async function openSharedNotifierState(
-  invocation: UnitInvocation,
+  context: UnitContext,
   cluster: Cluster,
 ): Promise<NotifierStateStore> {
-  const localStateStore = openLocalNotifierState(invocation, `cluster-${cluster.id}`);
+  const localStateStore = openLocalNotifierState(context, `cluster-${cluster.id}`);
   const sharedState = parseNotifierState(await readMonitoringRecord(cluster, 'notified'));
   let sharedStateVersion = sharedState?.revision ?? 0;
   return {
@@ -32,7 +29,7 @@ export async function openSharedNotifierState(
         sharedStateVersion = state.revision;
       } catch (error) {
         if (!isKlosetError(error)) throw error;
-        invocation.report.warn(`other hosts may repeat a notification: ${error.message}`);
+        context.report.warn(`other hosts may repeat a notification: ${error.message}`);
         // Stop writing the state to the store, because further attempts would only delay the notifications of this round.
         sharedStateVersion = Infinity;
       }
@@ -40,31 +37,19 @@ export async function openSharedNotifierState(
   };
 }
 
-/**
- * Read and write errors are only logged, so a full disk or a damaged state file may cause a duplicate notification, but
- * never prevents one.
- */
-export function openLocalNotifierState(
-  { environment, report }: UnitInvocation,
-  name: string,
-): NotifierStateStore {
-  const folder = environment['STATE_DIRECTORY'];
-  if (folder === undefined)
-    throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
-  const file = path.join(folder, `${name}.json`);
-  const warnOfStateFileError = (error: unknown): undefined => {
-    report.warn(`${file}: ${describeError(error)}`);
-    return undefined;
-  };
+export function openLocalNotifierState(context: UnitContext, name: string): NotifierStateStore {
+  const file = openStateFile(context, `${name}.json`);
   return {
-    load: () =>
-      readOptionalFile(file)
-        .then((text) => parseNotifierState(JSON.parse(text ?? 'null')))
-        .catch(warnOfStateFileError),
-    save: (state) =>
-      writeFile(`${file}.new`, JSON.stringify(state))
-        .then(() => rename(`${file}.new`, file))
-        .catch(warnOfStateFileError),
+    async load() {
+      const text = (await file.load())?.toString() ?? 'null';
+      try {
+        return parseNotifierState(JSON.parse(text));
+      } catch (error) {
+        context.report.warn(`${name}.json in the unit's state folder is damaged: ${describeError(error)}`);
+        return undefined;
+      }
+    },
+    save: (state) => file.save(JSON.stringify(state)),
   };
 }
 

@@ -8,26 +8,27 @@
 import {
   type Evidence,
   type HostProbe,
+  type MonitoredStatus,
   listProblems,
   listProblemsOfUnavailableStore,
   type Problem,
   PROBLEM_KINDS,
   type ProblemList,
+  readStatusOnHost,
   readStoreStatus,
   recordReadiness,
   type StatusOptions,
 } from '@etcd-kloset/health';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { DRILL_REMINDER_MS } from '@etcd-kloset/hosts';
-import { recordTampering, type Cluster } from '@etcd-kloset/kloset';
+import { type Cluster, type JournalObject } from '@etcd-kloset/kloset';
 import { Notifier, type NotifierStateStore } from '@etcd-kloset/notify';
-import { type HostChannel, type HostSettings, toChannelSettings } from '@etcd-kloset/setup';
 import { isStorageError, redactUrl, toPortableAddress } from '@etcd-kloset/storage';
-import { type ExitCode } from '../commands/command.ts';
-import { toStatusPolicy } from '../store/status-policy.ts';
+import { type HostChannel, toChannelSettings } from '../host-settings.ts';
 import { openLocalNotifierState, openSharedNotifierState } from './notifier-state.ts';
 import { probeHost } from './probe-host.ts';
-import { type UnitInvocation, withClusterInStore } from './unit-context.ts';
+import { openStateFile } from './state-files.ts';
+import { type UnitContext, withClusterInStore } from './unit-context.ts';
 import { createJournalRecorder } from './record-incidents.ts';
 
 /** For each host before it, a host waits this long before it also reports a failure of the store. Those hosts may not have the failure. */
@@ -35,16 +36,15 @@ const RANK_DELAY_MS = 3_600_000;
 
 /** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */
 export async function runMonitoringRound(
-  invocation: UnitInvocation,
-  settings: HostSettings,
-  /** Reads more from the cluster, with the listings of this round. */
-  alsoRead: (cluster: Cluster) => Promise<void>,
-): Promise<ExitCode> {
-  const { options, report, signal } = invocation;
-  const probe = await probeHost(invocation, settings.name);
+  context: UnitContext,
+  /** Reads more from the cluster, with this round's listing of the journal. */
+  alsoRead: (cluster: Cluster, journal: readonly JournalObject[]) => Promise<void>,
+): Promise<boolean> {
+  const { settings, storeAddress, report, signal } = context;
+  const probe = await probeHost(context);
   if (probe.obstacle !== undefined) report.warn(`this host cannot take a backup: ${probe.obstacle.message}`);
-  const healthPolicy = toUnitPolicy(invocation);
-  const outageState = openLocalNotifierState(invocation, 'failure');
+  const healthPolicy = toUnitPolicy(context);
+  const outageState = openLocalNotifierState(context, 'failure');
   const previousOutage = (await outageState.load())?.list;
   const notifyOfOutage = (list: ProblemList, rank: number): Promise<boolean> => {
     // An outage stays open while the backups catch up, but no further host begins to report it then.
@@ -54,17 +54,17 @@ export async function runMonitoringRound(
     const channels = settings.channels.filter(({ format }) =>
       format === 'heartbeat' ? hasOngoingOutage(list) : !isSilent,
     );
-    return sendNotifications(invocation, outageState, list, channels);
+    return sendNotifications(context, outageState, list, channels);
   };
   const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
-    const sharedState = await openSharedNotifierState(invocation, cluster);
+    const sharedState = await openSharedNotifierState(context, cluster);
     const previous = mergeLists(previousOutage, (await sharedState.load())?.list, cluster.store.storage.url);
-    const list = await assessCluster(invocation, cluster, probe, {
+    const { problemList: list, journal } = await assessCluster(context, cluster, probe, {
       ...healthPolicy,
       cluster: name,
       previous,
     });
-    await alsoRead(cluster);
+    await alsoRead(cluster, journal);
     for (const { cause } of list.problems) report.warn(cause);
     const outageIds = new Set(list.problems.filter(isOutage).map(({ id }) => id));
     const outage = list.problems.filter(({ id, causedBy }) => outageIds.has(causedBy ?? id));
@@ -75,17 +75,16 @@ export async function runMonitoringRound(
       ({ format }) => format !== 'heartbeat' || !hasOngoingOutage(list),
     );
     return (
-      (await sendNotifications(invocation, sharedState, { ...list, problems }, channels)) && isOutageDelivered
+      (await sendNotifications(context, sharedState, { ...list, problems }, channels)) && isOutageDelivered
     );
   };
   try {
-    const areChannelsUpToDate = await withClusterInStore(invocation, notifyOfProblems);
-    return areChannelsUpToDate ? 0 : 1;
+    return await withClusterInStore(context, notifyOfProblems);
   } catch (error) {
     if (!isKlosetError(error) || signal.aborted) throw error;
     const { code, message, advice } = error;
     const list = listProblemsOfUnavailableStore(
-      redactUrl(options.store),
+      redactUrl(storeAddress),
       { code, message: `${settings.name} cannot use it: ${message}`, advice },
       { ...healthPolicy, previous: previousOutage },
     );
@@ -95,9 +94,9 @@ export async function runMonitoringRound(
   }
 }
 
-function toUnitPolicy({ options }: UnitInvocation): StatusOptions {
+function toUnitPolicy({ readStatusOptions }: UnitContext): StatusOptions {
   return {
-    ...toStatusPolicy(options, new Date()),
+    ...readStatusOptions(new Date()),
     withoutPolicy: { warnDrillAgeMs: DRILL_REMINDER_MS },
     testsWritesAs: 'backup-host',
   };
@@ -105,21 +104,21 @@ function toUnitPolicy({ options }: UnitInvocation): StatusOptions {
 
 /** Lists the cluster's problems, and stores what only this host has found. */
 async function assessCluster(
-  { report }: UnitInvocation,
+  context: UnitContext,
   cluster: Cluster,
   probe: HostProbe,
-  options: StatusOptions,
-): Promise<ProblemList> {
-  const { clusters, problemList } = await readStoreStatus(cluster.store, cluster.ring, options);
+  options: StatusOptions & { readonly cluster: string },
+): Promise<MonitoredStatus> {
+  const file = openStateFile(context, `reading-${cluster.id}`);
+  const status = await readStatusOnHost(cluster, file, options);
   try {
-    await recordTampering(cluster, clusters[0]!.operations?.tampering?.object, options.now);
-    if (!(await recordReadiness(cluster, clusters[0]!, probe, options.now))) return problemList;
+    if (!(await recordReadiness(cluster, status.clusters[0]!, probe, options.now))) return status;
   } catch (error) {
     if (!isStorageError(error)) throw error;
-    report.warn(`the findings of this host are not in the store yet: ${error.message}`);
-    return problemList;
+    context.report.warn(`the findings of this host are not in the store yet: ${error.message}`);
+    return status;
   }
-  return (await readStoreStatus(cluster.store, cluster.ring, options)).problemList;
+  return readStatusOnHost(cluster, file, options);
 }
 
 /** Joins this host's outage of the store with the shared problems. @param store the address that the opened store has */
@@ -142,11 +141,11 @@ function hasOngoingOutage({ problems }: ProblemList): boolean {
 }
 
 /** Whether a task has failed because of an outage of the store that this host's status unit sees too, and reports. */
-export async function isReportedAsOutage(invocation: UnitInvocation, errorCode: string): Promise<boolean> {
+export async function isReportedAsOutage(context: UnitContext, errorCode: string): Promise<boolean> {
   if (errorCode === 'storage.unreachable') return true;
   if (!errorCode.startsWith('storage.')) return false;
-  return withClusterInStore(invocation, ({ store, ring }) =>
-    readStoreStatus(store, ring, toUnitPolicy(invocation)),
+  return withClusterInStore(context, ({ store, ring }) =>
+    readStoreStatus(store, ring, toUnitPolicy(context)),
   ).then(({ problemList }) => hasOngoingOutage(problemList), isStorageError);
 }
 
@@ -157,11 +156,10 @@ export async function isReportedAsOutage(invocation: UnitInvocation, errorCode: 
  * @returns whether every channel is up to date
  */
 export async function notifyChannelsOfUnitOutcome(
-  invocation: UnitInvocation,
-  settings: HostSettings,
+  context: UnitContext,
   failure: Evidence | undefined,
 ): Promise<boolean> {
-  const stateStore = openLocalNotifierState(invocation, 'failure');
+  const stateStore = openLocalNotifierState(context, 'failure');
   const previousProblems = failure && (await stateStore.load())?.list;
   const problemList = listProblems(failure ?? { clusters: [], stores: [] }, {
     now: new Date(),
@@ -169,9 +167,9 @@ export async function notifyChannelsOfUnitOutcome(
   });
   const isSilent =
     failure?.clusters[0]?.lastFailure?.code.startsWith('storage.') === true &&
-    defersToOtherHost((await probeHost(invocation, settings.name)).rank, problemList);
-  const channels = settings.channels.filter(({ format }) => !isSilent && format !== 'heartbeat');
-  return sendNotifications(invocation, stateStore, problemList, channels);
+    defersToOtherHost((await probeHost(context)).rank, problemList);
+  const channels = context.settings.channels.filter(({ format }) => !isSilent && format !== 'heartbeat');
+  return sendNotifications(context, stateStore, problemList, channels);
 }
 
 function defersToOtherHost(rank: number, { problems, time }: ProblemList): boolean {
@@ -181,12 +179,12 @@ function defersToOtherHost(rank: number, { problems, time }: ProblemList): boole
 }
 
 function sendNotifications(
-  invocation: UnitInvocation,
+  context: UnitContext,
   state: NotifierStateStore,
   problemList: ProblemList,
   channels: readonly HostChannel[],
 ): Promise<boolean> {
-  const { options, report, signal } = invocation;
+  const { storeAddress, clusterName, report, signal } = context;
   const notifier = new Notifier(state, {
     onAttempt: (channel, failure) => {
       if (failure !== undefined) report.warn(`${channel} was not notified: ${describeError(failure.error)}`);
@@ -194,10 +192,10 @@ function sendNotifications(
   });
   const notificationRound = {
     problemList,
-    labels: new Map(options.cluster === undefined ? [] : [[options.cluster, {}]]),
+    labels: new Map(clusterName === undefined ? [] : [[clusterName, {}]]),
     channels: channels.map(toChannelSettings),
-    recorders: { journal: createJournalRecorder(invocation, problemList) },
-    findStoreAddress: () => toPortableAddress(options.store),
+    recorders: { journal: createJournalRecorder(context, problemList) },
+    findStoreAddress: () => toPortableAddress(storeAddress),
   };
   return notifier.runDeliveryRound(notificationRound, signal);
 }

@@ -1,0 +1,83 @@
+import { type BackupOptions } from '@etcd-kloset/backup';
+import { type DrillOptions } from '@etcd-kloset/drill';
+import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
+import { type StatusOptions } from '@etcd-kloset/health';
+import { type Cluster, type KeyRing, type SnapshotSummary, type Store } from '@etcd-kloset/kloset';
+import { type ForgetOptions } from '@etcd-kloset/retention';
+import { type HostSettings } from '../host-settings.ts';
+
+export interface StoreAccess {
+  readonly keyPurpose: 'read' | 'keep' | 'decrypt';
+  readonly clusterName: string | undefined;
+  /** Default: the storage's. */
+  readonly retryTimeoutMs?: number;
+  readonly signal: AbortSignal;
+}
+
+/** The settings of backup.env that apply to maintenance. */
+export interface MaintenanceOptions extends Pick<
+  ForgetOptions,
+  'rules' | 'labels' | 'snapshotIntervalMs' | 'routineKeys'
+> {
+  readonly keepChangeLogMs: number | undefined;
+  readonly dryRun: boolean;
+  readonly lockDays: number | undefined;
+  readonly readData: boolean;
+  readonly temporaryFolder: string | undefined;
+  /** Undefined unless the machine has an owner key and an etcd. */
+  readonly drill:
+    | (Pick<DrillOptions, 'probe'> & { readonly etcd: string; readonly etcdutl?: string | undefined })
+    | undefined;
+}
+
+/** What a unit needs from the program that runs it, which reads the variables of backup.env and opens the key files. */
+export interface UnitContext {
+  readonly settings: HostSettings;
+  readonly storeAddress: string;
+  /** Undefined on a machine that maintains a whole store. */
+  readonly clusterName: string | undefined;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly report: Readonly<Record<'note' | 'warn' | 'print', (sentence: string) => void>>;
+  readonly signal: AbortSignal;
+  readonly backupOptions: Pick<BackupOptions, 'attach' | 'attachPreset' | 'attachRoot' | 'spoolFolder'>;
+  readonly readStatusOptions: (now: Date) => StatusOptions;
+  readonly readMaintenanceOptions: () => MaintenanceOptions;
+  readonly readEtcdConnection: () => Promise<EtcdConnection>;
+  readonly withStore: <Result>(
+    access: StoreAccess,
+    work: (store: Store, ring: KeyRing) => Promise<Result>,
+  ) => Promise<Result>;
+  readonly withCluster: <Result>(
+    access: StoreAccess,
+    work: (cluster: Cluster, name: string) => Promise<Result>,
+  ) => Promise<Result>;
+  /** The host's own labels take precedence over the given ones. */
+  readonly takeSnapshot: (
+    options: Pick<BackupOptions, 'labels' | 'keepForMs' | 'onGap'>,
+  ) => Promise<SnapshotSummary>;
+  /** Backs up continuously until the signal is aborted. */
+  readonly follow: (signal: AbortSignal) => Promise<unknown>;
+  /** Resolves to whether everything was copied. Undefined if backup.env names no second store. */
+  readonly replicate: ((clusterName: string | undefined) => Promise<boolean>) | undefined;
+}
+
+/**
+ * Storage errors are retried only briefly, because the unit soon tries again, and one host's monitoring round must end
+ * before the next host's round.
+ */
+const RETRY_TIMEOUT_MS = 20_000;
+
+/** Opens the cluster's part of the store for a short lookup. */
+export function withClusterInStore<Result>(
+  { withCluster, clusterName, signal }: UnitContext,
+  work: (cluster: Cluster, name: string) => Promise<Result>,
+): Promise<Result> {
+  return withCluster({ keyPurpose: 'read', clusterName, retryTimeoutMs: RETRY_TIMEOUT_MS, signal }, work);
+}
+
+/** @throws EtcdError if this host cannot reach etcd */
+export async function readEtcdClusterId({ readEtcdConnection, signal }: UnitContext): Promise<string> {
+  const client = await connectEtcd({ ...(await readEtcdConnection()), signal });
+  client.close();
+  return client.clusterId;
+}
