@@ -299,6 +299,8 @@ describe('status, the units and the API', () => {
     // No sample covers this record.
     const hidden = listNames('/snapshots/')[22]!;
     storage.hide(hidden);
+    // A monitor that has seen the record would miss it by itself.
+    [reading, readingFile] = [undefined, createReadingFile()];
     await recordTampering(prod.cluster, hidden, new Date());
     for (let index = 0; index < count; index++) {
       mock.timers.tick(1);
