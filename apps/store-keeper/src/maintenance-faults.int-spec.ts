@@ -71,7 +71,7 @@ const JOBS: Readonly<Record<MaintenanceJob['task'], Row>> = {
     snapshot: 'pinned',
     isDone: (listing) => !listing.includes('/pinned/') || listing.includes('-pin-'),
   },
-  accept: { snapshot: 'newest', isDone: (listing) => listing.includes('/accepted/') },
+  accept: { snapshot: 'newest', isDone: (listing) => listing.includes('-confirmation-') },
 };
 const TASKS = Object.keys(JOBS) as MaintenanceJob['task'][];
 
@@ -117,6 +117,20 @@ await describeWith(
           snapshotRecordName(cluster.id, id),
           encryptRecord(made.ring, cluster.id, summary, map, snapshot === 'expired' ? [need] : []),
         );
+      }
+      // The order `accept` needs an incident, which would hold the snapshots of `prod`.
+      const wiped = made.ring.getClusterId('wiped');
+      for (const [snapshot, total] of [['pinned', 1000], ['newest', 3]] as const) {
+        const summary = sampleSummary({
+          id: ids[snapshot],
+          cluster: 'wiped',
+          time: new Date(TODAY_MS - AGES[snapshot] * DAY_MS).toISOString(),
+          rows: { total, new: 0 },
+          buckets: [],
+          chunks: { new: 0, total: 0 },
+        });
+        const map = { rowChunks: [], tables: [], bucketChunks: [] };
+        await storage.put(snapshotRecordName(wiped, summary.id), encryptRecord(made.ring, wiped, summary, map, []));
       }
       await pinSnapshot(
         { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(made.bundle)) },
@@ -201,8 +215,9 @@ await describeWith(
       task: MaintenanceJob['task'],
       snapshot?: string,
     ): Promise<string> {
+      const cluster = task === 'accept' ? 'wiped' : 'prod';
       const about = {
-        folder: made.ring.getClusterId('prod'),
+        folder: made.ring.getClusterId(cluster),
         snapshot: snapshot ?? '',
         requestedAt: new Date().toISOString(),
       };
@@ -211,7 +226,7 @@ await describeWith(
         task === 'prune' || task === 'check' || task === 'locks'
           ? undefined
           : {
-              cluster: 'prod',
+              cluster,
               ...about,
               signature: signMaintenanceOrder(api, { ...about, store: made.bundle.store, task }),
             };

@@ -191,11 +191,10 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect(held('prod')).toEqual(ids.slice(-3));
     expect(prune).toMatchObject({ forgotten: 9, removed: 9, stopped: [] });
     const reported = await until(events, (all) => all.some(({ type }) => type === 'store.checked'));
-    expect(reported.find(({ type }) => type === 'snapshots.forgotten')?.data).toEqual({
-      cluster: 'prod',
-      store: 'main',
-      count: 9,
-      snapshots: ids.slice(0, 9),
+    // The API derives `snapshots.forgotten` from this result.
+    const cluster = clusterByName(made.store, made.ring, 'prod');
+    expect(await readTaskResults(cluster, await listJournal(cluster))).toMatchObject({
+      retention: { body: { forgotten: ids.slice(0, 9) } },
     });
     expect(reported.find(({ type }) => type === 'store.checked')?.data).toMatchObject({
       clusters: 1,
@@ -222,7 +221,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect(held('offsite')).toEqual([ids[3], ids[5]]);
   });
 
-  it('stops when most keys are gone, and resumes after a signed accept order', async () => {
+  it('holds the snapshots from before most keys were lost, until a signed accept order', async () => {
     const ids = await backUp('wiped', 6, (index) => ({ rows: { total: index === 5 ? 3 : 1000, new: 0 } }));
     await start({ retention: { keepLast: 1 } });
     const { prune } = await pruned();
@@ -230,7 +229,6 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
       { cluster: 'wiped', what: 'forget', error: { code: 'retention.collapse' } },
     ]);
     expect(held('wiped')).toEqual(ids);
-    expect((await events()).map(({ type }) => type)).toContain('retention.stopped');
 
     const thief = generateDefinitionKeyPair();
     const false_ = parseDefinitionKeys(thief.signingKey, thief.publicKey);
@@ -238,7 +236,10 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect(await order('pin', 'wiped', ids[0]!)).toBeUndefined();
     expect(await storage.stat(markerName(made.ring.getClusterId('wiped'), 'pinned', ids[0]!))).toBeDefined();
     expect(await order('accept', 'wiped', ids[5]!)).toBeUndefined();
-    await until(events, (all) => all.some(({ type }) => type === 'retention.resumed'));
+    await until(
+      () => lastRuns(boot.redis, 'main'),
+      (runs) => runs.prune?.stopped.length === 0,
+    );
     expect(held('wiped')).toEqual([ids[0], ids[5]]);
   });
 

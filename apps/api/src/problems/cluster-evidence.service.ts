@@ -23,7 +23,7 @@ import { type ClusterPlace, ReadingsService } from '../store-index/readings.serv
 import { listStoresExpectingDrills } from '../maintenance/drilled-stores.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
-import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
+import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';

@@ -5,13 +5,14 @@ import {
   recentArrivals,
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
-import { mapConcurrently, withTimeoutOr } from '@etcd-kloset/timing';
+import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
 import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from './store-index.service.ts';
 import { findIndexedCluster, hasSnapshot, includesSorted, type StoreState } from './store-state.ts';
 import { ReadingsService } from './readings.service.ts';
+import { waitForAllWithTimeout } from './wait-for-all.ts';
 
 /** If a store does not answer within this time, the request uses the last scan. */
 const LIMIT_MS = 5000;
@@ -179,11 +180,4 @@ export function unscannedStoreError(state: StoreState): KlosetError {
 
 export function describeStoreError({ name, error }: StoreState): NonNullable<StoreState['error']> {
   return error ?? { code: 'store.hangs', message: `The store ${name} has not been scanned yet.` };
-}
-
-/**
- * Waits for all promises to settle, but at most `ms`, so that an unresponsive store cannot block a request.
- */
-export async function waitForAllWithTimeout(works: readonly Promise<unknown>[], ms: number): Promise<void> {
-  await withTimeoutOr(Promise.allSettled(works), ms, () => undefined);
 }

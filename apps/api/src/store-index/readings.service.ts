@@ -6,7 +6,7 @@ import { type Cluster, clusterByName, type JournalObject, JOURNAL_TOLERANCE_MS }
 import { BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
-import { waitForAllWithTimeout } from '../store-index/index-refresh.service.ts';
+import { waitForAllWithTimeout } from './wait-for-all.ts';
 import { SharedReading } from './shared-readings.ts';
 import { type ClusterSnapshots, type StoreContents } from './store-state.ts';
 
