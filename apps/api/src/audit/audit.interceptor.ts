@@ -6,8 +6,8 @@ import {
   Injectable,
   type NestInterceptor,
 } from '@nestjs/common';
-import { type Request } from 'express';
-import { mergeMap, type Observable } from 'rxjs';
+import { type Request, type Response } from 'express';
+import { type Observable } from 'rxjs';
 import { getRequestContext, getRoute } from '../http/operation.ts';
 import { AccessLogService } from './access-log.service.ts';
 import { currentAccess, type RequestAccess } from './request-access.ts';
@@ -16,8 +16,8 @@ import { currentAccess, type RequestAccess } from './request-access.ts';
 const CHANGE_WAIT_MS = 3000;
 
 /**
- * Records what a route declares in `audit`, after its handler has succeeded and before the response has any content. A
- * streamed response is recorded by `streamBodyAndEnd`.
+ * Records what a route declares in `audit`, before a successful response is sent. It delays the end of the response, because
+ * some handlers write that themselves. `streamBodyAndEnd` also records before each part.
  */
 @Injectable()
 export class AuditInterceptor implements NestInterceptor {
@@ -26,7 +26,9 @@ export class AuditInterceptor implements NestInterceptor {
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
     const { audit, method } = getRoute(context);
     if (audit === undefined || 'exempt' in audit) return next.handle();
-    const { principal } = getRequestContext(context.switchToHttp().getRequest<Request>());
+    const request = context.switchToHttp().getRequest<Request>();
+    if (request.method === 'HEAD') return next.handle();
+    const { principal } = getRequestContext(request);
     const recordEntries = async (): Promise<void> => {
       const { actor = principal?.name ?? 'unknown', details, revision } = access.note;
       for (const { action, detail, isOncePerSession } of audit) {
@@ -41,22 +43,29 @@ export class AuditInterceptor implements NestInterceptor {
           );
       }
     };
-    let recording: Promise<void> | undefined;
+    // A stream may begin with key names and reveal values later, so a changed note is recorded again.
+    const recordingsByNote = new Map<string, Promise<void>>();
     const access: RequestAccess = {
       used: new Map(),
       note: {},
-      record: () => (recording ??= recordEntries()),
+      record() {
+        const note = JSON.stringify(access.note);
+        if (!recordingsByNote.has(note)) recordingsByNote.set(note, recordEntries());
+        return recordingsByNote.get(note)!;
+      },
     };
-    return currentAccess
-      .run(access, () => next.handle())
-      .pipe(
-        mergeMap(async (answer: unknown) => {
-          if (answer === undefined) return answer;
-          await (method === 'get'
-            ? access.record()
-            : withTimeoutOr(access.record(), CHANGE_WAIT_MS, () => undefined));
-          return answer;
-        }),
-      );
+    delaySuccessfulEnd(context.switchToHttp().getResponse<Response>(), () =>
+      method === 'get' ? access.record() : withTimeoutOr(access.record(), CHANGE_WAIT_MS, () => undefined),
+    );
+    return currentAccess.run(access, () => next.handle());
   }
+}
+
+function delaySuccessfulEnd(response: Response, prepare: () => Promise<void>): void {
+  const end = response.end.bind(response) as (...args: unknown[]) => Response;
+  response.end = (...args: unknown[]): Response => {
+    if (response.statusCode >= 400) return end(...args);
+    void prepare().then(() => end(...args));
+    return response;
+  };
 }

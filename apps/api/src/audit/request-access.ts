@@ -20,7 +20,7 @@ export interface RequestAccess {
   /** By cluster. */
   readonly used: Map<string, UsedBackup>;
   note: AccessNote;
-  /** Records the entries, unless that has been done. It never throws. */
+  /** Records the entries, unless that has been done for the current note. It never throws. */
   readonly record: () => Promise<void>;
 }
 
