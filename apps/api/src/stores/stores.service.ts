@@ -118,9 +118,10 @@ export class StoresService {
   }
 }
 
-function toReachability({ checkedAt, error }: StoreState): StoreView['state'] {
-  if (checkedAt === undefined) return 'unknown';
-  return error === undefined ? 'reachable' : 'unreachable';
+/** A store stays `unknown` until its clusters have been read, because it would otherwise seem to be empty. */
+function toReachability({ scannedAt, error }: StoreState): StoreView['state'] {
+  if (error !== undefined) return 'unreachable';
+  return scannedAt === undefined ? 'unknown' : 'reachable';
 }
 
 function hasOwnerKey({ stores }: Pick<Boot, 'stores'>, name: string): boolean {
