@@ -12,11 +12,12 @@ const OBJECT = `/registry/configmaps/default/${MARKUP}'"${RTL_OVERRIDE}`;
 const LARGE = '/registry/configmaps/default/large';
 const LONG_KEY = `/registry/configmaps/long/${'k'.repeat(20_000)}`;
 const MEGABYTE = 1_000_000;
-/** This many unscheduled backups make the store suspend retention. */
-const SUSPICIOUS_BACKUPS = 7;
+
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
 await describeConsole('untrusted names and values in the console', (fixture) => {
   let snapshot: string;
+  let etcdUrl: string;
 
   beforeAll(async () => {
     const api = { apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey };
@@ -24,10 +25,10 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     const { endpoints } = await bodyOf(
       client.GET('/v1/clusters/{cluster}', { params: { path: { cluster: 'tools' } } }),
     );
-    const base64 = (text: string): string => Buffer.from(text).toString('base64');
+    etcdUrl = endpoints[0]!;
     const put = async (key: string, value: string): Promise<void> => {
       const body = JSON.stringify({ key: base64(key), value: base64(value) });
-      expect((await fetch(`${endpoints[0]!}/v3/kv/put`, { method: 'POST', body })).status).toBe(200);
+      expect((await fetch(`${etcdUrl}/v3/kv/put`, { method: 'POST', body })).status).toBe(200);
     };
     const objectWith = (text: string): string =>
       JSON.stringify({
@@ -49,7 +50,7 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
         },
       }),
     );
-    for (let backups = 1; backups < SUSPICIOUS_BACKUPS; backups++) await backupThroughApi(api, NAME);
+    await backupThroughApi(api, NAME);
     await put(OBJECT, objectWith(`after ${NAME}`));
     await put(LONG_KEY, 'value');
     ({ snapshot } = await backupThroughApi(api, NAME));
@@ -114,16 +115,16 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     await page.getByText('This key is too long').waitFor();
   });
 
-  it('do not prevent pausing and resuming a schedule, or resuming retention', async () => {
+  it('do not prevent pausing and resuming a schedule, or accepting a loss of keys', async () => {
     const page = await fixture.open('adminKey');
     await goTo(page, `clusters/${encodeURIComponent(NAME)}`);
     await page.getByRole('button', { name: 'Pause schedule' }).click();
     await page.getByText('Schedule paused').waitFor();
     await page.getByRole('button', { name: 'Resume:' }).click();
     await page.getByText('Schedule paused').waitFor({ state: 'detached' });
-    const prune = { params: { path: { store: 'main', task: 'prune' as const } } };
-    const api = clientOf({ apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey });
-    await bodyOf(api.POST('/v1/stores/{store}/maintenance/{task}', prune));
+    const body = JSON.stringify({ key: base64('/registry/'), range_end: base64('/registry0') });
+    expect((await fetch(`${etcdUrl}/v3/kv/deleterange`, { method: 'POST', body })).status).toBe(200);
+    await backupThroughApi({ apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey }, NAME);
     const accept = page.getByRole('button', { name: 'Accept snapshots' });
     await accept.click();
     await accept.waitFor({ state: 'detached' });

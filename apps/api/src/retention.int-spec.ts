@@ -152,9 +152,10 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
       clusters: 1,
       damaged: [{ cluster: 'prod', problems: 1, snapshots: 5 }],
     });
+    const failure = { code: 'object.missing', message: 'A table is missing.' };
     await store.asOwner('prod', async (cluster) => {
       await putReport(cluster, { type: 'check', sound: false }, new Date());
-      await recordTaskResult(cluster, 'prune', { failure: error });
+      await recordTaskResult(cluster, 'prune', { failure });
     });
     const metricsText = await until(
       () => api.boot.telemetry.renderPrometheusMetrics(),
@@ -163,7 +164,7 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     expect(metricsText).toContain('kloset_check_sound{cluster="prod",store="main"} 0');
     // Only the store has this failure.
     expect((await call(api, 'readMaintenance', 200, { params: STORE })).body.prune.failed).toMatchObject(
-      error,
+      failure,
     );
   });
 

@@ -8,9 +8,10 @@ import {
   drillsQueue,
   keys,
   lastRuns,
+  listChangedClusters,
   openQueue,
 } from '@etcd-kloset/jobs/internal';
-import { generateIdentity, type SnapshotSummary, writeIdentityFile } from '@etcd-kloset/kloset';
+import { clusterByName, listClusterObjects, readValidMarkers, generateIdentity, type SnapshotSummary, writeIdentityFile } from '@etcd-kloset/kloset';
 import { newStore, type NewStore } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
@@ -20,6 +21,7 @@ import {
 } from '@etcd-kloset/platform';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { DrillProcessor } from './drill.processor.ts';
 import { queueNextDrill } from './schedule-drills.ts';
 
@@ -91,16 +93,20 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     }
   }
 
+  /** Waits for the result of a drill, and returns the stored reports, from which the API derives the events. */
+  async function awaitReports(passed: boolean): Promise<unknown[]> {
+    const cluster = clusterByName(made.store, made.ring, 'prod');
+    await pollUntil(async () => (await lastRuns(boot.redis, 'main')).drills.get(cluster.id)?.passed === passed);
+    const ids = (await listClusterObjects(cluster)).markers.report.toSorted();
+    const reports = await readValidMarkers(cluster, 'report', ids);
+    return ids.map((id) => reports.get(id));
+  }
+
   it('restores the latest snapshot on its own, and reports the recovery time', async () => {
-    expect(await reported('drill.passed')).toEqual({
-      cluster: 'prod',
-      store: 'main',
-      snapshot: backup.id,
-      recoveryMs: expect.any(Number) as number,
-    });
-    expect(
-      readdirSync(path.join(at('store'), 'clusters', made.ring.getClusterId('prod'), 'reports')),
-    ).toHaveLength(1);
+    expect(await awaitReports(true)).toMatchObject([
+      { type: 'drill', passed: true, snapshot: backup.id, recoveryMs: expect.any(Number) as number },
+    ]);
+    expect([...(await listChangedClusters(boot.redis, 'main')).keys()]).toEqual(['prod']);
   });
 
   it('does not repeat a stored drill after Redis loses its result', async () => {
@@ -148,12 +154,11 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     await queue.close();
-    expect(await reported('drill.failed')).toMatchObject({
+    expect((await awaitReports(false)).at(-1)).toMatchObject({
+      passed: false,
       snapshot: backup.id,
-      error: { code: 'object.missing' },
+      code: 'object.missing',
     });
-    // The result is recorded shortly after the event.
-    await Promise.all(drilling.workers.map((worker) => worker.close()));
     expect((await lastRuns(boot.redis, 'main')).drills.get(id)).toMatchObject({
       cluster: 'prod',
       passed: false,

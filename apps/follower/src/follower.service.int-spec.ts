@@ -10,6 +10,7 @@ import {
   type FollowedCluster,
   keys,
   lastRuns,
+  listChangedClusters,
   openWorker,
   REQUESTS_QUEUE,
   writeRequestState,
@@ -219,7 +220,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     ]);
   });
 
-  it('reports a mass deletion once, and does not report the routine churn of Kubernetes', async () => {
+  it('asks the API to read a cluster after a mass deletion, but not after the routine churn of Kubernetes', async () => {
     follow(0.2);
     start();
     await reached(await writer.put('a', 'before the load'));
@@ -230,15 +231,16 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     const activity = (await readSegmentOutlines(cluster, new Date(0))).flatMap((each) => each.activity ?? []);
     expect(activity.reduce((sum, { deleted }) => sum + deleted, 0)).toBeGreaterThan(20);
     expect(await readMassDeletions(cluster, { minKeys: 20, minPercent: 0 }, new Date(0))).toEqual([]);
+    expect((await listChangedClusters(boot.redis, 'main')).size).toBe(0);
 
     const secrets = Array.from({ length: 200 }, (_, index) => `/registry/secrets/doomed/s-${index}`);
     let revisionBefore = 0n;
     for (const key of secrets) revisionBefore = await writer.put(key, 'x');
     for (const key of secrets) await writer.delete(key);
     await reached(await writer.put('a', 'after the deletion'));
-    await until(async () => (await events('cluster.mass-deletion')).length > 0);
-    expect(await events('cluster.mass-deletion')).toMatchObject([
-      { cluster: 'prod', store: 'main', revisionBefore: Number(revisionBefore) },
+    await until(async () => (await listChangedClusters(boot.redis, 'main')).has('prod'));
+    expect(await readMassDeletions(cluster, boot.stores.config('main').massDeletion, new Date(0))).toMatchObject([
+      { revisionBefore: Number(revisionBefore) },
     ]);
   });
 

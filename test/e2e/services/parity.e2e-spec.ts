@@ -60,7 +60,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     for (const cluster of CLUSTERS) {
       for (const store of ['main', 'offsite'])
         await site.until(`the lists of ${cluster} in ${store} agree`, async () => {
-          const listed = await runJson<{ id: string }[]>(
+          const listed = await runJson<{ snapshot: string }[]>(
             'snapshots',
             '--store',
             findFolder(store),
@@ -74,7 +74,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
             items.length > 0 &&
             items.map(({ id }) => id).join() ===
               listed
-                .map(({ id }) => id)
+                .map(({ snapshot }) => snapshot)
                 .reverse()
                 .join()
           );
@@ -122,10 +122,10 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     await site.client.delete('/k/', '/k0');
     await backUpBoth();
     for (const cluster of CLUSTERS) {
-      const [oldest] = await runJson<{ id: string }[]>('snapshots', '--cluster', cluster);
+      const [oldest] = await runJson<{ snapshot: string }[]>('snapshots', '--cluster', cluster);
       await site.command([
         'restore',
-        oldest!.id,
+        oldest!.snapshot,
         '--cluster',
         cluster,
         '--output',

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { type z } from 'zod';
 import { pollUntil } from '@etcd-kloset/timing';
 import { type Problem } from '../contract/problems.ts';
@@ -59,16 +60,20 @@ function stringifyQuery(query: Readonly<Record<string, string | number>>): Recor
   return Object.fromEntries(Object.entries(query).map(([name, value]) => [name, String(value)]));
 }
 
-/** Polls until the condition holds. */
+/** Far above the normal duration of any wait, and below the limit of a test. */
+const WAIT_MS = 75_000;
+
+/** Polls until the condition holds. The error of a timeout shows the last result. */
 export async function until<Result>(
   look: () => Promise<Result> | Result,
   holds: (result: Result) => boolean,
 ): Promise<Result> {
-  const probe = async (): Promise<{ result: Result } | false> => {
-    const result = await look();
-    return holds(result) && { result };
+  let result!: Result;
+  const onTimeout = (): never => {
+    throw new Error(`Timed out. The last result was ${inspect(result, { depth: 6 })}`);
   };
-  return (await pollUntil(probe, { intervalMs: 25 })).result;
+  await pollUntil(async () => holds((result = await look())), { intervalMs: 25, timeoutMs: WAIT_MS, onTimeout });
+  return result;
 }
 
 /** Waits for the first scan of these stores. */

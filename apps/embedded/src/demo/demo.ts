@@ -201,7 +201,7 @@ async function startBackupsAndFormatWelcome(
     [ADMIN, READER].map(async (name) => (await readFile(state.resolvePath(name), 'utf8')).trim()),
   );
   for (const [name, { paused }] of Object.entries(CLUSTERS)) {
-    // Later starts leave backups to the schedule, because many unscheduled backups would suspend retention.
+    // Later starts leave backups to the schedule.
     if (paused === true || !isNew) continue;
     const url = `${address}/v1/clusters/${name}/backups`;
     await fetch(url, { method: 'POST', headers: { authorization: `Bearer ${adminKey!}` } });

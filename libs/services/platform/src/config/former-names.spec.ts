@@ -50,3 +50,29 @@ describe('the settings of the maintenance worker', () => {
     );
   });
 });
+
+describe('the settings of the policy', () => {
+  const withCluster = (settings: object): ConfigurationInput => ({
+    clusters: { prod: { store: 'a', ...settings } },
+  });
+  const withMaintenance = (maintenance: object): ConfigurationInput => ({
+    stores: { a: { ...stores.a, maintenance } },
+  });
+
+  it.each(['rpo', 'objective'])('take the RPO from %s', (name) => {
+    expect(load(withCluster({ [name]: '2h' })).clusters['prod']!.objectiveSeconds).toBe(7200);
+  });
+
+  it.each(['recoveryWindow', 'keepFollowed'])('take the recovery window from %s', (name) => {
+    expect(load(withMaintenance({ [name]: '2d' })).stores['a']!.maintenance.recoveryWindow).toBe(172_800_000);
+  });
+
+  it('are refused under both their name and their former name', () => {
+    expect(() => load(withCluster({ rpo: '2h', objective: '2h' }))).toThrow(
+      'clusters.prod.objective is the former name of rpo',
+    );
+    expect(() => load(withMaintenance({ recoveryWindow: '2d', keepFollowed: '2d' }))).toThrow(
+      'stores.a.maintenance.keepFollowed is the former name of recoveryWindow',
+    );
+  });
+});
