@@ -204,6 +204,14 @@ describe('missing evidence', () => {
     expect(derive(3, [cluster('a', 3)])).toEqual([]);
   });
 
+  it('leaves a problem of etcd open if all snapshots are gone', () => {
+    const { backups } = cluster('a', 0);
+    const latest = { ...backups!.latest!, alarms: ['NOSPACE'] };
+    expect(derive(1, [cluster('a', 0, { backups: { ...backups!, latest } })])).toEqual(['etcd.alarm a']);
+    expect(derive(2, [cluster('a', undefined)]).sort()).toEqual(['backup.missing a', 'etcd.alarm a']);
+    expect(derive(3, [cluster('a', 3)])).toEqual([]);
+  });
+
   it('makes a cluster unknown, with the reason', () => {
     derive(0, [cluster('a', 0, { backups: undefined })]);
     expect(health('a')).toMatchObject({

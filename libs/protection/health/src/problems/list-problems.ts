@@ -219,6 +219,8 @@ function lacksEvidenceToClose(
   if (cluster === undefined) return store?.hasUnknownClusters === true;
   if (cluster.isRetired === true) return false;
   if (cluster.backups === undefined || cluster.undecided?.includes(code) === true) return true;
+  // Only a snapshot shows the state of etcd, so the deletion of all snapshots ends none of its problems.
+  if (code.startsWith('etcd.') && cluster.backups.latest === undefined) return true;
   // The record of a failure can be lost, so only a newer snapshot shows that it is over.
   return code === 'backup.failed' && (cluster.backups.latest?.time ?? '') < since;
 }
