@@ -75,7 +75,7 @@ export class ClusterEvidenceService {
     const evidence = toClusterEvidence(name, store, stored, {
       now: checkedAt,
       rpoMs: rpoSeconds && rpoSeconds * 1000,
-      registeredAt: stored.firstBackupAt ?? now.toISOString(),
+      registeredAt: this.#hasLostFolder(cluster) ? undefined : (stored.firstBackupAt ?? now.toISOString()),
     });
     const isEmpty = findNewestClusterSnapshots(this.storeIndex.get(store), name).snapshots === 0;
     const isStale =
@@ -96,6 +96,12 @@ export class ClusterEvidenceService {
         error ??
         (isStale ? `The cluster's backups were last read at ${checkedAt.toISOString()}.` : undefined),
     };
+  }
+
+  /** A cluster is discovered by its folder, and a policy has objects there too. Such a cluster is not new if the folder is empty. */
+  #hasLostFolder(cluster: RegisteredCluster): boolean {
+    const stored = this.readings.get(cluster).reading?.stored;
+    return stored?.bytes === 0 && (cluster.origin === 'discovered' || stored.policy !== undefined);
   }
 
   /** Returns the configured RPO, unless the owner has signed a tighter one. */
@@ -145,7 +151,7 @@ export class ClusterEvidenceService {
             computeRpoDeadlines(cluster, rpoSeconds, takenAtMs, indexedCluster).atRiskFrom - takenAtMs,
         }),
         warnDrillAgeMs: newest && (evidence.policy.warnDrillAgeMs ?? drillLimitMs),
-        registeredAt: record?.registeredAt ?? now.toISOString(),
+        registeredAt: this.#hasLostFolder(cluster) ? undefined : (record?.registeredAt ?? now.toISOString()),
         inheritedSnapshot: [record?.inheritedSnapshot, foreignSnapshot?.id]
           .filter((id) => id !== undefined)
           .sort()
