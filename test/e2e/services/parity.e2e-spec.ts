@@ -17,7 +17,7 @@ interface Access {
   readonly detail: string;
 }
 
-await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and the API', () => {
+await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and the API', ([tools]) => {
   let site: Installation;
 
   const runJson = async <Result>(...words: string[]): Promise<Result> =>
@@ -131,7 +131,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
         '--output',
         path.join(site.folder, `${cluster}.db`),
       ]);
-      await site.command(['drill', '--cluster', cluster]);
+      await site.command(['drill', '--cluster', cluster, '--etcd', tools.etcd, '--etcdutl', tools.etcdutl]);
       await site.command([
         'forget',
         '--cluster',

@@ -2,7 +2,7 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type components } from '@etcd-kloset/client';
-import { requestBackup } from '@etcd-kloset/jobs';
+import { requestBackup, waitForBackup } from '@etcd-kloset/jobs';
 import { clusterByName, readSummary } from '@etcd-kloset/kloset';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { DAY_MS } from '@etcd-kloset/timing';
@@ -31,7 +31,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
 
   async function backUpThroughQueue(keepForSeconds: number): Promise<string> {
     const { request } = await requestBackup(site.system.redis, { cluster: 'prod', keepForSeconds });
-    return (await committed(site.system, request)).snapshot;
+    return (await waitForBackup(site.system.redis, request)).snapshot;
   }
 
   async function listIds(store = 'main'): Promise<string[]> {
@@ -86,6 +86,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
     expect(await findProblems(/^(retention|policy)\./)).toEqual([]);
     const { store, ring } = await openAsOwner(site.store);
     const summaries = await Promise.all(keptIds.map((id) => readSummary(clusterByName(store, ring, 'prod'), id)));
+    await store.storage.close();
     expect(summaries.map(({ keepForMs }) => keepForMs)).toEqual([7 * DAY_MS, 3_600_000, 30 * DAY_MS]);
   });
 

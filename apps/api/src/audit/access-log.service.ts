@@ -61,15 +61,8 @@ export class AccessLogService {
   ): Promise<boolean> {
     const { cluster, store, snapshot, revision } = backup;
     this.log(actor, { ...backup, action, detail });
-    const warn = (error: unknown): undefined => {
-      this.boot.log.warn('An access could not be written to the journal.', {
-        caller: actor,
-        ...backup,
-        action,
-        error,
-      });
-      return undefined;
-    };
+    let error: unknown;
+    const warn = (cause: unknown): undefined => void (error = cause);
     const home = this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store ?? store;
     const record = {
       action,
@@ -86,6 +79,7 @@ export class AccessLogService {
         .catch(warn);
       if (entryId !== undefined) return true;
     }
+    this.boot.log.warn('An access could not be written to the journal.', { caller: actor, ...backup, action, error });
     return false;
   }
 }
