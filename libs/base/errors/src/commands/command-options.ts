@@ -61,12 +61,12 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':
-    & Flags<'classic' | 'json' | 'quiet'>
+    & Flags<'classic' | 'allowRetiredKeys' | 'json' | 'quiet'>
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'backup':
-    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'newCluster' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'newCluster' | 'scheduled' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'keepFor' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'follow':
     & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'cache' | 'quiet'>
@@ -77,11 +77,11 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'restore':
-    & Flags<'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'recover':
-    & Flags<'rehearse' | 'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'restoreManifests' | 'undo' | 'yes' | 'otherCluster' | 'acceptDataLoss' | 'dropOtherMembers' | 'keepLeases' | 'cache' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'rehearse' | 'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'restoreManifests' | 'undo' | 'yes' | 'otherCluster' | 'acceptDataLoss' | 'dropOtherMembers' | 'keepLeases' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
   'write-back':
@@ -89,55 +89,55 @@ export interface CommandOptions {
     & Values<'resume' | 'targetCluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
   'drill':
-    & Flags<'record' | 'cache' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'record' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'snapshots':
-    & Flags<'forgotten' | 'sizes' | 'cache' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'forgotten' | 'sizes' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'keyFile' | 'passphraseFile'>;
   'show':
-    & Flags<'cache' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'ls':
-    & Flags<'recursive' | 'long' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Flags<'recursive' | 'long' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'get':
-    & Flags<'manifest' | 'allVersions' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Flags<'manifest' | 'allVersions' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
     & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'find':
-    & Flags<'values' | 'ignoreCase' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Flags<'values' | 'ignoreCase' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'export':
-    & Flags<'all' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Flags<'all' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
     & Values<'output' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'diff':
-    & Flags<'summary' | 'includeNoise' | 'showSecrets' | 'prefix' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Flags<'summary' | 'includeNoise' | 'showSecrets' | 'prefix' | 'allowRetiredKeys' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
     & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
   'log':
-    & Flags<'includeNoise' | 'showSecrets' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Flags<'includeNoise' | 'showSecrets' | 'allowRetiredKeys' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
     & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'restore-points':
-    & Flags<'prefix' | 'cache' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'prefix' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'status':
     & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'requireDrill' | 'warnDrill' | 'maxLag' | 'acknowledgeDeletion' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'acknowledgeDeletion' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'audit':
     & Flags<'csv' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'to' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'check':
-    & Flags<'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'repair':
@@ -145,7 +145,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'copy':
-    & Flags<'dryRun' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'dryRun' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
     & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'asOf' | 'latest' | 'since' | 'until' | 'keyCommand' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
     & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
   'forget':
@@ -166,7 +166,7 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'policy set':
     & Flags<'cache' | 'json' | 'quiet' | 'yes' | 'reset' | 'replica' | 'delegate'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'keepChangeLog' | 'backupInterval' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'maxAge' | 'backupInterval' | 'keepChangeLog' | 'maxKeepFor' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill'>
     & Lists<'keyFile' | 'passphraseFile' | 'ignoreNamespace' | 'ignorePrefix'>;
   'policy agree':
     & Flags<'cache' | 'json' | 'quiet' | 'yes'>
@@ -208,7 +208,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'locks extend':
-    & Flags<'json' | 'quiet'>
+    & Flags<'yes' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'services check':
