@@ -1,11 +1,13 @@
 import { type LockTerms } from '@etcd-kloset/storage';
 import { ignoreObjectError } from '../errors.ts';
-import { clusterConfigObjectName } from '../format/object-names.ts';
+import { clusterConfigObjectName, pruneFenceName } from '../format/object-names.ts';
+import { FENCE } from '../journal/prune-fence.ts';
 import { type Cluster } from './cluster-folder.ts';
 
 /**
  * Finds out how a cluster is locked if the store's address has no `lock=`. It reads the lock of the cluster's first
- * configuration, which every extension renews. The policy would not do, because a copy has the policy of its source.
+ * configuration, which every extension renews, and that of its prune fence, because a policy can precede the first backup.
+ * The policy itself would not do, because a copy has the policy of its source.
  *
  * @returns undefined if the address has `lock=`, the cluster is not locked, or the credentials may not read locks
  * @throws StorageError
@@ -16,8 +18,12 @@ export async function readInheritedLock(
 ): Promise<{ readonly mode: LockTerms['mode']; readonly until: Date } | undefined> {
   const { lock } = storage;
   if (lock === undefined || lock.requestedTerms !== undefined) return undefined;
-  const { mode, until } =
-    (await ignoreObjectError(lock.getLock(clusterConfigObjectName(id, 1), { signal }), signal)) ?? {};
+  const [configLock, fenceLock] = await Promise.all(
+    [clusterConfigObjectName(id, 1), pruneFenceName(id, FENCE)].map((name) =>
+      ignoreObjectError(lock.getLock(name, { signal }), signal),
+    ),
+  );
+  const { mode, until } = configLock ?? fenceLock ?? {};
   return until !== undefined && (mode === 'compliance' || mode === 'governance')
     ? { mode, until }
     : undefined;

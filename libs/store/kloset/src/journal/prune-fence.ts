@@ -9,7 +9,7 @@ import { listIds } from '../store/list-ids.ts';
 
 type Folder = Pick<Cluster, 'store' | 'id'>;
 
-const FENCE = 'retention-2';
+export const FENCE = 'retention-2';
 const POLICY_WITNESSES = 'policies/';
 const CONTENT = Buffer.from('Prune this cluster with a release after 0.4.\n');
 
