@@ -42,7 +42,7 @@ export const initOptions = {
     store: valueOption('STORE', 'an alternative to the STORE argument', undefined, { completes: 'folder' }),
     retryTimeout,
   }),
-  ...asOfOption,
+  asOf: asOfOption.asOf,
   ...outputOptions,
 } as const;
 

@@ -8,6 +8,7 @@ import {
   type SnapshotSummary,
   type Timeline,
 } from '@etcd-kloset/kloset';
+import { listChangeLogDamage } from './change-log-damage.ts';
 import { sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { findAmbiguousLatestWarning, requireUnambiguousLatest } from '@etcd-kloset/restore';
@@ -122,6 +123,16 @@ export async function resolveRestorePointAtRevision(
     return toResolvedPoint(importedFileMatch.base, [
       `revision ${revision} is taken from the imported file ${importedFileMatch.base.id}. Nothing links that file to the latest snapshot`,
     ]);
+
+  const ignoredPart = listChangeLogDamage(history, currentTimeline, true, new Set()).find(
+    ({ kind, after, to = Infinity }) => kind === 'revoked-key' && after < revision && revision <= to,
+  );
+  if (currentTimelineMatch === undefined && ignoredPart !== undefined)
+    throw new SnapshotOperationError(
+      'moment.ahead',
+      `revision ${revision} cannot be restored, because ${ignoredPart.message}`,
+      { context: { revision } },
+    );
 
   const warnings: string[] = [];
   if (earlierTimelineMatches.length > 0)

@@ -61,7 +61,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':
-    & Flags<'classic' | 'allowRetiredKeys' | 'json' | 'quiet'>
+    & Flags<'classic' | 'json' | 'quiet'>
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'backup':
