@@ -79,6 +79,24 @@ await describeWith(requireEtcd(), "a store with the owner's policy", () => {
     expect(await run(0, 'status', ...host)).not.toContain('violation');
   });
 
+  it('deletes nothing at first under a mistaken policy, and lists the snapshots again after its correction', async () => {
+    expect(await run(0, 'policy', 'set', ...owner, '--keep-last', '1', '--yes')).toContain(
+      `THIS REMOVES 1 of 2 snapshots when retention runs next:\n    ${oldestId}`,
+    );
+    expect(await run(0, 'forget', '--prune', ...host)).toContain(
+      `${oldestId} is forgotten but not deleted: kept by a policy that applied within the last 48 hours`,
+    );
+    expect(await run(0, 'snapshots', ...host)).not.toContain(oldestId);
+
+    expect(await run(0, 'policy', 'set', ...owner, '--keep-last', '10', '--yes')).toContain(
+      'this restores 1 forgotten snapshot',
+    );
+    expect(await run(0, 'snapshots', ...host)).toContain(oldestId);
+    expect(await run(0, 'forget', '--prune', ...host)).toContain('kept 2 snapshots, forgot 0');
+    await run(0, 'restore', oldestId, ...owner, '--output', `${store}.db`);
+    await run(0, 'status', ...host);
+  });
+
   it('announces a violation in a dry run', async () => {
     for (const selection of [oldestId, '--keep-last=1']) {
       expect(await run(0, 'forget', selection, '--dry-run', ...host)).toContain('would violate');

@@ -15,7 +15,6 @@ import { runRetentionTask } from '@etcd-kloset/tasks';
 import {
   forgetSnapshot,
   type ForgetPlan,
-  type KeepReason,
   planForget,
   unforget,
   requireForgettable,
@@ -28,6 +27,7 @@ import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { forgetOptions } from '../commands/forget.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
+import { KEEP_REASONS } from '../output/keep-reasons.ts';
 import { formatTable } from '../output/table.ts';
 import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
@@ -36,7 +36,6 @@ import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { type PruneDocument, runPrune } from './prune.ts';
 import { formatLabels } from './snapshots.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
-import { mapCountRules } from '@etcd-kloset/kloset/policy-settings';
 
 type ForgetInvocation = Invocation<typeof forgetOptions>;
 
@@ -274,23 +273,6 @@ function toForgetPlanDocument(plan: ForgetPlan, forgotten: readonly string[]) {
   };
 }
 
-const REASONS: Readonly<Record<KeepReason, string>> = {
-  ...mapCountRules((rule) => rule),
-  within: 'within --keep-within',
-  requested: 'requested',
-  held: 'held by an incident',
-  future: 'dated in the future',
-  newest: 'newest',
-  'newest-proven': 'newest verified',
-  pinned: 'pinned',
-  'not-copied': 'not copied yet',
-  followed: 'base of the change log',
-  'host-files': 'newest host files',
-  'ended-keys': 'made with a replaced key',
-  policy: 'the policy',
-  unreadable: 'unreadable',
-};
-
 function formatDecisions(plans: readonly ForgetPlan[]): string {
   const rows = plans.flatMap(({ decisions }) =>
     decisions.map(({ snapshot: { id, cluster, time, proof }, keep, reasons }) => [
@@ -299,7 +281,7 @@ function formatDecisions(plans: readonly ForgetPlan[]): string {
       formatTime(time),
       PROOF_LABELS[proof],
       keep ? 'keep' : 'forget',
-      keep ? reasons.map((reason) => REASONS[reason]).join(', ') : 'no rule keeps it',
+      keep ? reasons.map((reason) => KEEP_REASONS[reason]).join(', ') : 'no rule keeps it',
     ]),
   );
   if (rows.length === 0) return 'there are no snapshots';

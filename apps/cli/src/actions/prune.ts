@@ -10,6 +10,7 @@ import { runPruneTask } from '@etcd-kloset/tasks';
 import type { Action, ExitCode } from '../commands/command.ts';
 import type { pruneOptions } from '../commands/forget.ts';
 import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
+import { formatPruneReasons } from '../output/keep-reasons.ts';
 import { type Report } from '../output/report.ts';
 import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
@@ -137,7 +138,7 @@ function formatClusterPruneResult(
         (deletableFrom === undefined ? '' : `; deletable from ${formatTime(deletableFrom.toISOString())}`),
     ),
     ...Array.from(
-      Map.groupBy(keptForgottenSnapshots, ({ reasons }) => reasons.join(', ')),
+      Map.groupBy(keptForgottenSnapshots, ({ reasons }) => formatPruneReasons(reasons)),
       ([reasons, kept]) =>
         `  ${kept.length === 1 ? `${kept[0]!.snapshot} is` : `${kept.length} snapshots are`} forgotten but not deleted: ${reasons}`,
     ),
