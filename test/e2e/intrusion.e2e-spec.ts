@@ -128,7 +128,7 @@ await describeWith(
       }).finally(() => follower.process.kill());
       await follower.result;
       expectOnPage(LOCKS_PAGE, 'extend', await succeed('locks extend --key-file maintenance.key', host));
-      for (const line of ['forget --prune', 'locks extend --days 60', 'check', 'status'])
+      for (const line of ['forget --prune', 'locks extend --days 60 --yes', 'check', 'status'])
         await succeed(`${line} --key-file maintenance.key`, host);
       before = new Date().toISOString();
     });

@@ -135,10 +135,10 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
   });
 
   it('set a policy', async () => {
-    await expectOnPage('retention', 'preview', 'forget --keep-last 2 --dry-run');
+    await expectOnPage('retention', 'preview', 'forget --keep-last 1 --dry-run');
     await runLine('policy set --keep-last 5 --keep-change-log 30d --yes');
     await expectOnPage('policy', 'show', 'policy show');
-    await expectOnPage('policy', 'set', 'policy set --keep-last 2 --yes');
+    await expectOnPage('policy', 'set', 'policy set --keep-last 1 --yes');
     await expectOnPage('retention', 'prune', 'forget --prune');
   });
 
