@@ -8,6 +8,7 @@ import {
   clusterByName,
   clusterPrefix,
   createCredentialRing,
+  DEFAULT_POLICY,
   issueMaintenanceCredential,
   listClusterObjects,
   listSegments,
@@ -17,6 +18,7 @@ import {
   putMarkerUnlessValidExists,
   putSegment,
   readDamagedDigests,
+  recordPolicy,
   removeKeyFiles,
   repair,
   rotateKeys,
@@ -150,6 +152,34 @@ describe('the lock period', () => {
     pass(20 * DAY);
     await extendLocks(test.store, { ring: host.ring });
     expect(lockEnd(segment)).toBeGreaterThanOrEqual(+now() + 30 * DAY);
+  });
+
+  it('of the policy lets later objects go, although earlier ones were once locked for ten years', async () => {
+    await createStore(30);
+    await recordPolicy(owner, {
+      ...DEFAULT_POLICY,
+      retention: { last: 1 },
+      lock: { mode: 'compliance', days: 30 },
+    });
+    await backUp();
+    const early = changeLogObjectName(owner.id, await follow());
+    await extendLocks(test.store, {
+      ring: owner.ring,
+      days: 3650,
+      allowsLongerLock: () => Promise.resolve(true),
+    });
+    expect(lockEnd(early)).toBeGreaterThanOrEqual(+now() + 3650 * DAY);
+    pass(DAY);
+    const later = [...listNeeds(await backUp()), changeLogObjectName(owner.id, await follow())];
+    for (let round = 0; round < 8; round++) {
+      pass(15 * DAY);
+      await backUp();
+      await follow();
+      await extendLocks(test.store, { ring: host.ring });
+      await applyForgetPlan(await planForget(host), now());
+      expect((await runPrune()).stopped).toBeUndefined();
+    }
+    expect([early, ...later].filter((name) => test.storage.objects.has(name))).toEqual([early]);
   });
 
   it('costs no request for each segment, and no deletion of a locked object is attempted', async () => {
