@@ -13,15 +13,13 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, requireEtcd, requireMinio, run, MinioServer } from '@etcd-kloset/testing';
-import { buildEarlierRelease } from '../compat/support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from '../compat/support/earlier-release.ts';
 import { runCommand } from '../e2e/support/command.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 
 /** A round takes about two seconds. */
 const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 250);
 const WORKS = ['backup', 'copy', 'copy', 'tidy', 'tidy', 'check'] as const;
-/** The commit of the first release, which has no `forget` or `prune`. */
-const FIRST = '724c6f4';
 /** The maximum duration of a backup: half of the prune grace period that the workers use. */
 const BACKUP_MS = 10_000;
 
@@ -39,7 +37,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
   let server: MinioServer;
   let addresses: [string, string];
   let env: NodeJS.ProcessEnv;
-  let first: string | undefined;
+  let release: string | undefined;
   /** The ids of the acknowledged snapshots in each store. */
   const acknowledged = [new Set<string>(), new Set<string>()] as const;
   const running = new Set<ChildProcess>();
@@ -48,7 +46,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
   let freed = 0;
 
   beforeAll(async () => {
-    first = await buildEarlierRelease(FIRST);
+    release = await buildEarlierRelease(PREVIOUS_RELEASE);
     // Build inside the repository, so that the bundle can resolve its native dependency.
     programs = await mkdtemp(path.resolve('.cache/life-'));
     await run(process.execPath, ['apps/cli/build.ts', programs, 'life=test/chaos/support/life-main.ts']);
@@ -107,12 +105,19 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
   }
 
   /**
-   * Runs a backup with the first release. That release does not know the shortened grace period, so it is
+   * Runs a backup with the previous release. That release does not know the shortened grace period, so it is
    * killed at the time limit.
    */
-  async function backUpWithFirstRelease(): Promise<void> {
+  async function backUpWithPreviousRelease(): Promise<void> {
     const words = [
-      ...[path.join(first!, 'apps/cli/src/main.ts'), 'backup', '--store', addresses[0], '--cluster', 'prod'],
+      ...[
+        path.join(release!, 'apps/cli/src/main.ts'),
+        'backup',
+        '--store',
+        addresses[0],
+        '--cluster',
+        'prod',
+      ],
       ...['--endpoints', etcd.endpoints[0]!, '--json'],
     ];
     const child = start(words, (line) => {
@@ -163,7 +168,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
             `${round} ${String(chance.next()).repeat(50)}`,
           );
         }
-        if (first !== undefined && round % 20 === 0) before = before.then(backUpWithFirstRelease);
+        if (release !== undefined && round % 20 === 0) before = before.then(backUpWithPreviousRelease);
         await sleep(chance.between(300, 4000));
         const victim = chance.pick(workers);
         if (chance.chance(0.1)) {

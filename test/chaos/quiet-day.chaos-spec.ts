@@ -1,11 +1,11 @@
 import { type ServiceName } from '@etcd-kloset/platform';
 import { describeWith, needs, requireEtcd, requireRedis } from '@etcd-kloset/testing';
-import { buildEarlierRelease } from '../compat/support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from '../compat/support/earlier-release.ts';
 import { HOUR_MS, Installation, MINUTE_MS, WORKERS } from '../e2e/support/monitoring/installation.ts';
 import { CHANNELS } from '../e2e/support/monitoring/receivers.ts';
 
 /** Version 0.2.0. */
-const release = await buildEarlierRelease('0aeb6931');
+const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const SERVICES: readonly ServiceName[] = ['api', ...WORKERS, 'follower', 'store-keeper', 'drill-worker'];
 const INTERVAL_HOURS = 2;
 
@@ -80,7 +80,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a day of norma
         followSeconds: 10,
       });
       await site.awaitFollower();
-      // The heartbeat of version 0.2.0 fails for a cluster that was just added.
+      // Only the heartbeats after the upgrade count.
       let earlierPings = 0;
 
       for (let hour = INTERVAL_HOURS; hour <= 24; hour += INTERVAL_HOURS) {

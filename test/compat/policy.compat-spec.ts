@@ -1,9 +1,9 @@
 import path from 'node:path';
 import { EtcdCluster, MinioServer, needs, requireMinio, run, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson } from '../e2e/support/command.ts';
-import { buildEarlierRelease } from './support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
 
-const release = await buildEarlierRelease('060f36d95');
+const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const suite = needs({ description: 'the full Git history', isMet: release !== undefined }).describe;
 const folder = temporaryFolder();
 
@@ -62,7 +62,7 @@ for (const kind of ['folder', 'locked bucket'])
       expect((await command('policy', 'show', writer)).stdout).toMatch(/retention +--keep-last 5/);
     });
 
-    it('survives the forget and prune of 0.3.0, which still backs up and checks', async () => {
+    it('survives the forget and prune of 0.4.0, which still backs up and checks', async () => {
       await older('backup', writer, '--endpoints', etcds[0]!.endpoints.join());
       ids.push((await listIds()).at(-1)!);
       await older('check', writer);

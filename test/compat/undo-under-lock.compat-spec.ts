@@ -1,9 +1,9 @@
 import path from 'node:path';
 import { EtcdCluster, MinioServer, needs, requireMinio, run, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson } from '../e2e/support/command.ts';
-import { buildEarlierRelease } from './support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
 
-const release = await buildEarlierRelease('060f36d95');
+const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const suite = needs({ description: 'the full Git history', isMet: release !== undefined }).describe;
 const keyFile = path.join(temporaryFolder(), 'owner.key');
 
@@ -16,7 +16,7 @@ suite('a snapshot whose `forgotten` marker is locked for longer than its record'
   });
   afterAll(() => Promise.all([etcd.stop(), minio.stop()]));
 
-  it('survives the prune of 0.3.0 after an undo, and is protected again by the next extension', async () => {
+  it('survives the prune of 0.4.0 after an undo, and is protected again by the next extension', async () => {
     const store = minio.url('locked');
     const withLock = `--store=${store}&lock=compliance:30d`;
     const env = {
@@ -35,11 +35,9 @@ suite('a snapshot whose `forgotten` marker is locked for longer than its record'
     await backUp();
     await runJson(['forget', snapshot, withLock], env);
     await runJson(['forget', snapshot, '--undo', withLock], env);
-    await expect(
-      run(process.execPath, [path.join(release!, 'apps/cli/src/main.ts'), 'prune'], {
-        env: { ...process.env, ...env },
-      }),
-    ).rejects.toThrow(/does not recognize/);
+    await run(process.execPath, [path.join(release!, 'apps/cli/src/main.ts'), 'prune'], {
+      env: { ...process.env, ...env },
+    });
     await runJson(['prune'], env);
     expect((await runCommand(['snapshots'], env)).stdout).toContain(snapshot);
 

@@ -8,16 +8,14 @@ import { runJson } from '../e2e/support/command.ts';
 import { callApi, committed } from '../e2e/support/services/api-calls.ts';
 import { type ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { buildEarlierRelease } from './support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
 
-/** The first release with services. */
-const FIRST = '724c6f4';
 const WORKERS = ['snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
 
-const first = await buildEarlierRelease(FIRST);
-const suite = needs({ description: 'the full Git history', isMet: first !== undefined }).describe;
+const release = await buildEarlierRelease(PREVIOUS_RELEASE);
+const suite = needs({ description: 'the full Git history', isMet: release !== undefined }).describe;
 
-suite(`the services of ${FIRST} and of this version, with queued jobs`, () => {
+suite('the services of 0.4.0 and of this version, with queued jobs', () => {
   let cluster: EtcdCluster;
   let system: TestSystem;
 
@@ -34,7 +32,7 @@ suite(`the services of ${FIRST} and of this version, with queued jobs`, () => {
     await cluster.stop();
   });
 
-  const then = (service: ServiceName): Promise<ServiceProcess> => system.run(service, {}, first);
+  const then = (service: ServiceName): Promise<ServiceProcess> => system.run(service, {}, release);
   const now = (service: ServiceName): Promise<ServiceProcess> => system.run(service);
   const stopAll = async (services: readonly ServiceProcess[]): Promise<void> => {
     for (const service of services) expect(await service.stop()).toBe(0);

@@ -4,6 +4,9 @@ import { run } from '@etcd-kloset/testing';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
+/** The commit of release 0.4.0, the only one that may run beside this version. */
+export const PREVIOUS_RELEASE = 'b50e8edfe';
+
 /**
  * Builds the services of an earlier commit with that commit's build scripts and the currently installed
  * packages.
