@@ -24,10 +24,17 @@ let cachedSchema: JsonSchema | undefined;
 /** The JSON Schema (2020-12) of the configuration file, for editors; published as docs/etcd-kloset.schema.json. */
 export function configurationJsonSchema(): JsonSchema {
   return (cachedSchema ??= {
-    ...z.toJSONSchema(fileSchema, { io: 'input' }),
+    ...z.toJSONSchema(fileSchema, { io: 'input', override: publishDocumentedDefault }),
     title: 'etcd-kloset.yaml',
     description: 'The configuration of the services of etcd-kloset.',
   } as JsonSchema);
+}
+
+/** Zod omits the `default` of a transformed value, so a default that is applied after parsing has another name until here. */
+function publishDocumentedDefault({ jsonSchema }: { readonly jsonSchema: Record<string, unknown> }): void {
+  if (!('documentedDefault' in jsonSchema)) return;
+  jsonSchema['default'] = jsonSchema['documentedDefault'];
+  delete jsonSchema['documentedDefault'];
 }
 
 /** The path to a value in the configuration, as a sequence of object keys and list indexes. */

@@ -44,7 +44,7 @@ export function buildDurationSchemas<In extends Section>(
 ): Record<NameIn<In> | FormerNameIn<In>, z.ZodOptional<ReturnType<typeof durationSchema>>> {
   const schemas = listRows(section).flatMap(({ about, defaultMs, yaml: { name, formerName, min, max } }) => {
     const schema = durationSchema(min, max).optional();
-    const defaults = defaultMs === undefined ? {} : { default: formatPolicyDuration(defaultMs) };
+    const defaults = defaultMs === undefined ? {} : { documentedDefault: formatPolicyDuration(defaultMs) };
     const current = [
       name,
       schema.meta({ description: `${about[0]!.toUpperCase()}${about.slice(1)}.`, ...defaults }),
@@ -53,7 +53,7 @@ export function buildDurationSchemas<In extends Section>(
       ? [current]
       : [
           current,
-          [formerName, schema.meta({ description: `The former name of \`${name}\`.`, deprecated: true })],
+          [formerName, schema.meta({ description: `The former name of \`${name}\`.`, deprecated: true, ...defaults })],
         ];
   });
   return Object.fromEntries(schemas) as ReturnType<typeof buildDurationSchemas<In>>;
