@@ -149,3 +149,23 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a host with a 
     }
   });
 });
+
+await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a host whose key was retired', () => {
+  it('is not healthy, and says how to renew the key', async () => {
+    const site = new Installation();
+    try {
+      await site.start({});
+      const units = await HostUnits.start(site);
+      await site.backUp();
+      expect([await units.monitor(), units.lastPing]).toEqual([[], 'success']);
+      await site.command(['keys', 'rotate']);
+      expect([await units.monitor(), units.lastPing]).toEqual([['[CRITICAL] Store unavailable'], 'fail']);
+      expect(await units.run(units.names[0]!, ['status'])).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/this host's key is retired.*keys writer/s) as string,
+      });
+    } finally {
+      await site.stop();
+    }
+  });
+});
