@@ -124,6 +124,10 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
   });
 
   it('are active again after their next backup', async () => {
+    // The other installation has withdrawn the mark, and the backup must follow the next one. A start sets it at once.
+    await api.close();
+    await start();
+    await expectListed('daily healthy, file cluster.left-out');
     for (const name of ['file', 'hourly'])
       await store.asOwner(name, (opened) =>
         new SyntheticCluster(opened, name).backUp(Date.now(), { revision: 101 }),
