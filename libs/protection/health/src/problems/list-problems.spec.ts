@@ -321,6 +321,15 @@ describe('a mass deletion', () => {
     expect(derive(1, [cluster('a', 1, { massDeletions, acknowledged })])).toEqual([]);
   });
 
+  it('closes when a snapshot that shows it is accepted, unless it has continued since', () => {
+    const acknowledged = ['key-loss/20260501t000200000z-00000000'];
+    const deriveWith = (more: object): string[] =>
+      derive(9, [cluster('a', 9, { massDeletions: [{ ...deletion, ...more }], acknowledged })]);
+    expect(deriveWith({ since: at(3) })).toEqual(['etcd.mass-deletion a']);
+    expect(deriveWith({ until: at(4) })).toEqual(['etcd.mass-deletion a']);
+    expect(deriveWith({ until: at(1) })).toEqual([]);
+  });
+
   it('closes after a day', () => {
     expect(derive(1441, [cluster('a', 1441, { massDeletions: [deletion] })])).toEqual([]);
   });
