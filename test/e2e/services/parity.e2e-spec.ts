@@ -97,7 +97,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     await site.start({
       places: (folder) => ({ offsite: { url: path.join(folder, 'offsite'), like: 'main' } }),
     });
-    site.configureStore({ replicateTo: ['offsite'] });
+    site.configureStore({ replicateTo: ['offsite'], retention: { keepLast: 1 } });
     await site.configureSigningKey();
     await backUpEdge();
     await site.command([
@@ -108,11 +108,16 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
       '--max-age',
       '2h',
       '--keep-last',
-      '9',
+      '1',
       '--delegate',
       '--yes',
     ]);
     await site.run(['api', ...WORKERS, 'store-keeper']);
+    // A first prune that comes late would forget snapshots before the tests expect it.
+    await site.until('the first prune', async () => {
+      const { prune } = await site.call<{ prune: { last?: object } }>('GET', '/v1/stores/main/maintenance');
+      return prune.last !== undefined;
+    });
     for (let count = 0; count < 2; count++) await backUpBoth();
   });
   afterAll(() => site.stop());
@@ -122,32 +127,28 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     await site.client.delete('/k/', '/k0');
     await backUpBoth();
     for (const cluster of CLUSTERS) {
-      const [oldest] = await runJson<{ snapshot: string }[]>('snapshots', '--cluster', cluster);
+      const snapshots = await runJson<{ snapshot: string }[]>('snapshots', '--cluster', cluster);
       await site.command([
         'restore',
-        oldest!.snapshot,
+        snapshots[0]!.snapshot,
         '--cluster',
         cluster,
         '--output',
         path.join(site.folder, `${cluster}.db`),
       ]);
       await site.command(['drill', '--cluster', cluster, '--etcd', tools.etcd, '--etcdutl', tools.etcdutl]);
-      await site.command([
-        'forget',
-        '--cluster',
-        cluster,
-        '--keep-last',
-        '1',
-        '--backup-interval',
-        '1s',
-        '--accept',
-      ]);
+      await site.until(`the mass deletion in ${cluster} and its copy`, async () => {
+        const { items } = await site.call<{ items: { id: string }[] }>('GET', `/v1/snapshots?cluster=${cluster}&store=offsite`);
+        return items[0]?.id === snapshots.at(-1)!.snapshot && (await listDerivedEvents(cluster)).includes('cluster.mass-deletion');
+      });
+      await site.call('POST', `/v1/clusters/${cluster}/retention/accept`, { snapshot: snapshots.at(-1)!.snapshot });
     }
     for (const cluster of CLUSTERS)
       await site.until(
         `the events of ${cluster}`,
         async () => (await listDerivedEvents(cluster)).join() === DERIVED_TYPES.toSorted().join(),
       );
+    expect(await site.listProblems()).toEqual([]);
     await expectSameListsAndPolicies();
   });
 
