@@ -80,7 +80,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
   const backup = (url: string, key: string[]): Promise<SnapshotDocument> =>
     json(['backup', '--store', url, ...key, '--cluster', 'prod', '--endpoints', cluster.endpoints[0]!]);
 
-  it('takes fewer than 12 requests for the backup of a quiet cluster, with dozens of snapshots in it', async () => {
+  it('takes 12 requests for the backup of a quiet cluster, with dozens of snapshots in it', async () => {
     const url = server.url('plain', 'quiet');
     const writer = path.join(folder, 'writer.key');
     await json(['init', url, '--generate-identity', identity]);
@@ -97,7 +97,6 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       const behind = url.replace(encodeURIComponent(server.endpoint), encodeURIComponent(proxy.endpoint));
       const last = await backup(behind, ['--writer-key-file', writer]);
       expect(last.proof).toBe('proven');
-      expect(proxy.requests.length).toBeLessThan(12);
       // These are the requests listed in docs/stores/requests.md.
       expect([...proxy.requests].sort()).toEqual(QUIET_BACKUP);
 
@@ -278,6 +277,17 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       await json(['policy', 'set', '--keep-last', '5', '--yes', '--store', lockedUrl, '--key-file', keyFile]);
     });
 
+    /** Credentials that may not read locks cannot tell that the cluster is locked, so they store an unlocked snapshot. */
+    async function backUpUnlocked(): Promise<void> {
+      const Action = ['s3:ListBucket*', 's3:GetObject', 's3:PutObject'];
+      const credentials = await server.addUser('no-locks', {
+        Version: '2012-10-17',
+        Statement: [{ Effect: 'Allow', Action, Resource: 'arn:aws:s3:::locked*' }],
+      });
+      const words = ['backup', ...options, '--cluster', 'prod', '--endpoints', cluster.endpoints[0]!];
+      await program.runAndParseJson(words, { env: { ...env, ...credentials } });
+    }
+
     /** Returns the lock mode of each object that `work` adds, if its lock lasts for the policy's period. */
     async function readModesOfNewObjects(work: () => Promise<unknown>): Promise<[string, string][]> {
       const oldNames = await namesIn(url);
@@ -323,7 +333,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
       ['without a key', () => ['--store', url, '--days', '30']],
     ])('locks a new snapshot in compliance mode with the next extension %s', async (_, getOptions) => {
       const modes = await readModesOfNewObjects(async () => {
-        await backup(url, options.slice(2));
+        await backUpUnlocked();
         await json(['locks', 'extend', ...getOptions()]);
       });
       expect(modes).toContainEqual([expect.stringContaining('/snapshots/'), 'compliance']);
@@ -332,7 +342,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
 
     it('does not call the cluster protected while its newest snapshot is unlocked', async () => {
       const readStatus = async (): Promise<string> => (await run(['status', '--json', ...options])).stdout;
-      await backup(url, options.slice(2));
+      await backUpUnlocked();
       expect(await readStatus()).toMatch(/"protectedUntil": ?null/);
       await json(['locks', 'extend', ...options]);
       expect(await readStatus()).toMatch(/"protectedUntil": ?"2/);
@@ -394,6 +404,7 @@ const QUIET_BACKUP = [
   'GET kloset.json',
   'LIST clusters/…/',
   'LIST clusters/…/',
+  'LIST clusters/…/policies/',
   'LIST followed/…/',
   'LIST followed/…/0-recent/',
   'PUT clusters/…/chunks/…',

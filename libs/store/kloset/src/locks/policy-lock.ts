@@ -24,9 +24,10 @@ export async function applyPolicyLock(cluster: Cluster, warn: (sentence: string)
   const { lock } = cluster.store.storage;
   if (lock === undefined) return;
   const { requestedTerms } = lock;
-  if (requestedTerms === undefined && (await readInheritedLock(cluster)) === undefined) return;
   // The witnesses name the policy's entries, which saves a listing of the whole journal.
   const ids = (await ignoreObjectError(listWitnessedPolicyIds(cluster))) ?? [];
+  if (ids.length === 0) return;
+  if (requestedTerms === undefined && (await readInheritedLock(cluster)) === undefined) return;
   const journal = ids.flatMap(
     (id) =>
       toJournalObject({ name: journalPrefix(cluster.id) + id, size: 0, modified: parseIdTime(id) }, false) ??
