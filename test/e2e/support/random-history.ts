@@ -201,7 +201,8 @@ export class RandomHistory {
     this.#states.push({ ...state, fromMs: Date.now(), untilMs: Infinity });
     await sleep(60);
     if (this.#random.chance(0.7)) await this.#write();
-    await this.#cluster.backUp();
+    // No restore was recorded, so the rollback needs a confirmation.
+    await this.#cluster.json('backup', '--new-cluster', '--endpoints', this.#cluster.etcd.endpoints.join());
     this.#rollbacks.push({ fromMs, untilMs: Date.now(), earlierValues });
     await this.#cluster.startFollower();
   }

@@ -1,5 +1,5 @@
 import { findDataLoss } from '@etcd-kloset/change-log';
-import { createOwnerRing } from '@etcd-kloset/kloset';
+import { createOwnerRing, recordAccess } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { bindStorageMethods, makeTestStore, type TestStore } from '@etcd-kloset/snapshot-io/testing';
 import { type Storage } from '@etcd-kloset/storage';
@@ -110,15 +110,22 @@ await describeWith(requireEtcd(), 'a data loss', () => {
   });
 
   it.each([
-    ['a data loss if the first write differs', 'of a new installation', true],
-    ['a restore if the first write is the same', 'the first', false],
-  ])('after a compaction is decided by an older snapshot, which shows %s', async (_, value, isLoss) => {
+    ['is reported if the first write differs from a recorded restore', 'of a new installation', true, true],
+    ['is reported if the first write is the same, but no restore was recorded', 'the first', false, true],
+    ['is not reported if the data continues a recorded restore', 'the first', true, false],
+  ])('after a compaction %s', async (_, value, isRecorded, isLoss) => {
     const writer = await etcd.createClient();
     await writer.put('a', 'the first');
-    await backUp();
+    const { id: snapshot, revision } = await backUp();
     await writer.put('a', 'the second');
     await writer.compact(await writer.put('a', 'the third'), true);
     const compacted = await backUp();
+    if (isRecorded)
+      await recordAccess(
+        test.cluster,
+        { action: 'restore', detail: '', snapshot, revision },
+        { warn: () => undefined },
+      );
     await loseData();
     await writer.put('a', value);
     await writer.put('a', 'a later one');
