@@ -83,8 +83,11 @@ for (const kind of ['folder', 'locked bucket'])
       const { code, stdout } = await command('status', host, '--acknowledge', '--json');
       expect([code, stdout]).toEqual([
         1,
-        expect.stringMatching(/policy.violated[^]*a writer key.*new cluster.*a maintenance key.*forgot/),
+        expect.stringMatching(/policy.violated[^]*a maintenance key.*forgot/),
       ]);
+      expect((await command('policy', 'show', writer)).stdout).toMatch(
+        /HOLD: .* does not continue the cluster/,
+      );
       expect((await command('policy', 'agree', host, '--yes')).code).not.toBe(0);
       await runJson(['policy', 'reverse', owner, '--yes'], env);
       expect(await listIds()).toEqual(ids);

@@ -35,9 +35,11 @@ suite('a snapshot whose `forgotten` marker is locked for longer than its record'
     await backUp();
     await runJson(['forget', snapshot, withLock], env);
     await runJson(['forget', snapshot, '--undo', withLock], env);
-    await run(process.execPath, [path.join(release!, 'apps/cli/src/main.ts'), 'prune'], {
-      env: { ...process.env, ...env },
-    });
+    await expect(
+      run(process.execPath, [path.join(release!, 'apps/cli/src/main.ts'), 'prune'], {
+        env: { ...process.env, ...env },
+      }),
+    ).rejects.toThrow(/does not recognize/);
     await runJson(['prune'], env);
     expect((await runCommand(['snapshots'], env)).stdout).toContain(snapshot);
 

@@ -21,13 +21,15 @@ export async function buildEarlierRelease(commit: string): Promise<string | unde
     () => false,
   );
   if (!isKnown) return undefined;
-  const making = `${folder}.making`;
+  // Several test files may build the same release at the same time.
+  const making = `${folder}.making-${process.pid}`;
   rmSync(making, { recursive: true, force: true });
   mkdirSync(making, { recursive: true });
   await run('/bin/sh', ['-c', `git archive ${commit} | tar -x -C "$0"`, making], { cwd: ROOT });
   linkPackages(making);
   await run(process.execPath, ['tools/build-services.ts'], { cwd: making });
-  renameSync(making, folder);
+  if (existsSync(folder)) rmSync(making, { recursive: true });
+  else renameSync(making, folder);
   return folder;
 }
 
