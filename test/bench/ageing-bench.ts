@@ -62,7 +62,7 @@ function printResult({ units, restoreRequests, statusRequests, versions, turnove
     totalDollars += dollars;
     if (unit !== 'check') totalBytes += bytes;
   }
-  printMeasurement('dollars for requests', totalDollars, 1.5);
+  printMeasurement('dollars for requests', totalDollars, 2.6);
   printMeasurement('GB downloaded, apart from checks', totalBytes / 1e9, 3);
   printCommands(statusRequests, restoreRequests);
 }

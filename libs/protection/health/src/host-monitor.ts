@@ -1,11 +1,17 @@
 /* Keeps the status of a host's own cluster current, so that the requests of a round do not depend on the store's age. */
 import { type Cluster, type JournalObject } from '@etcd-kloset/kloset';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { assessStore, type StatusOptions, type StoreStatus } from './cluster-state.ts';
 import { decryptReading, encryptReading } from './encrypt-reading.ts';
 import { type ClusterReading, updateReading } from './update-reading.ts';
 
-/** A lost chunk can stay unnoticed for this long. */
-const READ_ALL_MS = 3_600_000;
+/**
+ * A lost chunk can stay unnoticed for this long. One host has its round in each minute, so a prime number of minutes passes
+ * the complete readings from host to host.
+ */
+const READ_ALL_MS = 59 * MINUTE_MS;
+/** After a longer pause, a host does not assume that the others have had their rounds. */
+const MAX_TURN_MS = 10 * MINUTE_MS;
 
 export interface MonitoredStatus extends StoreStatus {
   /** At least the entries since the previous round. */
@@ -38,11 +44,15 @@ export async function readStatusOnHost(
   // Only a complete reading may close a problem that another host has opened.
   const hasForeignProblem =
     previous?.problems.some(({ id }) => last?.problemIds.includes(id) !== true) === true;
+  const pauseMs = Math.abs(+now - +(last?.checkedAt ?? 0));
+  const previousRound = new Date(+now - (pauseMs > MAX_TURN_MS ? pauseMs : Math.min(pauseMs, MINUTE_MS)));
   let journal: readonly JournalObject[] = [];
   const reading = await updateReading(cluster, last, {
     ...options,
     isHost: true,
-    readsAll: hasForeignProblem || Math.abs(+now - +(last?.readAt ?? 0)) >= READ_ALL_MS,
+    previousRound,
+    readsAll:
+      hasForeignProblem || Math.floor(+now / READ_ALL_MS) !== Math.floor(+previousRound / READ_ALL_MS),
     onJournalListed: (listed) => (journal = listed),
   });
   const status = await assessStore(

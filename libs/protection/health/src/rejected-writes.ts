@@ -1,6 +1,7 @@
 /* Finds out whether a store still accepts backups. A store that rejects writes cannot hold a record of that. */
 import {
   type Cluster,
+  epochAnnouncementName,
   KlosetStoreError,
   probeWriteAsMonitor,
   requireNextEpochNotStarted,
@@ -32,7 +33,9 @@ export async function findRejectedWrite(
 ): Promise<Pick<StoreEvidence, 'error' | 'full'> | undefined> {
   const storage = store.memo?.mirror.source ?? store.storage;
   try {
-    if (isBackupHost) await requireNextEpochNotStarted(store, ring, () => undefined);
+    // Reading a missing announcement would also list its versions, which costs as much as twelve reads.
+    if (isBackupHost && (await storage.stat(epochAnnouncementName(ring.epoch + 1))) !== undefined)
+      await requireNextEpochNotStarted(store, ring, () => undefined);
     if (problems.some(suggestsRejectedWrites) || (isBackupHost && !isBucketAddress(storage.url)))
       await probeWriteAsMonitor(storage, id);
     return undefined;

@@ -85,6 +85,8 @@ interface UpdateOptions extends ReadOptions {
   readonly readsAll?: boolean | undefined;
   /** Set on the cluster's own hosts. */
   readonly isHost?: boolean | undefined;
+  /** When this or another host last had a round. Default: the time of the previous reading. */
+  readonly previousRound?: Date | undefined;
   /** A complete reading includes the results that were stored from this time on. */
   readonly resultsSince?: Date | undefined;
   /** Receives the journal, or at least its entries since the previous reading, so that the caller need not list it too. */
@@ -237,7 +239,7 @@ async function advance(
 async function hasUnannouncedChange(
   cluster: Cluster,
   previous: ClusterReading,
-  { now, isHost }: UpdateOptions,
+  { now, isHost, previousRound = previous.checkedAt }: UpdateOptions,
 ): Promise<boolean> {
   const { checkedAt, stored, snapshots, sentinels } = previous;
   const isSweepDue = Math.floor(+now / SWEEP_MS) !== Math.floor(+checkedAt / SWEEP_MS);
@@ -245,7 +247,7 @@ async function hasUnannouncedChange(
   // The hosts of `setup` look for tampering themselves, and record a finding in the journal.
   if (stored.policy?.managedBy === 'setup' && isHost !== true) return false;
   return (
-    (await sampleForTampering(cluster, checkedAt, now)) !== undefined ||
+    (await sampleForTampering(cluster, previousRound, now)) !== undefined ||
     (isHost === true &&
       ((await hasLostSentinel(cluster, sentinels)) ||
         (isSweepDue && (await listLostRecords(cluster, snapshots)).length > 0)))
