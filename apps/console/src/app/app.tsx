@@ -6,13 +6,13 @@ import { SignIn } from '../sign-in/sign-in.tsx';
 import { useHashLocation } from '../ui/hash-location.ts';
 import { QueryResult, Loading, NotFound } from '../ui/query-result.tsx';
 import { Layout } from './layout.tsx';
+import StoresView from '../stores/stores-view.tsx';
+import SnapshotsView from '../snapshots/snapshots-view.tsx';
 
 const AddClusterView = lazy(() => import('../cluster-form/add-cluster-view.tsx'));
 const ClusterView = lazy(() => import('../cluster/cluster-view.tsx'));
 const JobView = lazy(() => import('../jobs/job-view.tsx'));
-const SnapshotsView = lazy(() => import('../snapshots/snapshots-view.tsx'));
 const SnapshotView = lazy(() => import('../snapshot/snapshot-view.tsx'));
-const StoresView = lazy(() => import('../stores/stores-view.tsx'));
 const StoreView = lazy(() => import('../stores/store-view.tsx'));
 const EventsView = lazy(() => import('../events/events-view.tsx'));
 const AuditView = lazy(() => import('../audit/audit-view.tsx'));
