@@ -173,7 +173,7 @@ spec:
                   type: integer
                   minimum: 60
                   maximum: 31622400
-                  description: 'The recovery point objective (RPO): the maximum age of the newest verified snapshot. An event and a metric report a miss.'
+                  description: 'The recovery point objective (RPO): the greatest age of the newest verified backup.'
                 followSeconds:
                   type: integer
                   minimum: 1

@@ -196,9 +196,10 @@ function buildConditionJsonPath(type: string, field: string): string {
 
 /**
  * Returns the schema of a cluster in the configuration file, which supplies the field descriptions. Its
- * duration fields have no unit suffix: `objective` there is `objectiveSeconds` in the CRD.
+ * duration fields have no unit suffix: `follow` there is `followSeconds` in the CRD. The CRD's name for `rpo` is `objective`.
  */
 function getConfiguredClusterSchema(): Schema {
   const { clusters } = configurationJsonSchema().properties!;
-  return clusters!.additionalProperties as Schema;
+  const schema = clusters!.additionalProperties as Schema;
+  return { ...schema, properties: { ...schema.properties, objective: schema.properties!['rpo']! } };
 }
