@@ -99,6 +99,8 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     });
     site.configureStore({ replicateTo: ['offsite'], retention: { keepLast: 1 } });
     await site.configureSigningKey();
+    // The first prune records the policy of `prod` only if that has a folder.
+    await site.backUp();
     await backUpEdge();
     await site.command([
       'policy',

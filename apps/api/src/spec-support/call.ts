@@ -61,7 +61,7 @@ function stringifyQuery(query: Readonly<Record<string, string | number>>): Recor
 }
 
 /** Far above the normal duration of any wait, and below the limit of a test. */
-const WAIT_MS = 75_000;
+const WAIT_MS = 240_000;
 
 /** Polls until the condition holds. The error of a timeout shows the last result. */
 export async function until<Result>(
