@@ -117,7 +117,7 @@ spec:
                   description: Labels that are stored with each snapshot. An API key can be limited to clusters with certain labels.
                   type: object
                 objectiveSeconds:
-                  description: 'The recovery point objective (RPO): the maximum age of the newest verified snapshot. An event and a metric report a miss.'
+                  description: 'The recovery point objective (RPO): the greatest age of the newest verified backup.'
                   maximum: 31622400
                   minimum: 60
                   type: integer

@@ -168,10 +168,10 @@ spec:
             runbook: docs/runbook.md#klosethostfilesmissing
 
         - alert: KlosetExpiring
-          expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"certificate.expiring|lock.expiring"})
+          expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"certificate.expiring|key.expiring|lock.expiring"})
           labels: *severity
           annotations:
-            summary: 'A client certificate or an object lock expires: {{ or $labels.cluster $labels.store }}'
+            summary: 'A client certificate, a key or an object lock expires: {{ or $labels.cluster $labels.store }}'
             description: *details
             runbook: docs/runbook.md#klosetexpiring
 
