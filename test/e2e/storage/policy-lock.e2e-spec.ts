@@ -15,7 +15,7 @@ const folder = temporaryFolder();
 
 await describeWith(
   Promise.all([requireEtcd(), requireMinio()]),
-  "a bucket whose cluster has a policy with a lock of 30 days",
+  'a bucket whose cluster has a policy with a lock of 30 days',
   ([, minioProgram]) => {
     const owner = `--key-file=${path.join(folder, 'owner.key')}`;
     const writer = `--key-file=${path.join(folder, 'writer.key')}`;
@@ -38,9 +38,10 @@ await describeWith(
         s3Credentials: () => Promise.resolve({ accessKeyId, secretAccessKey }),
       });
       try {
-        const objects = await Array.fromAsync(storage.list('clusters/'));
-        const { name } = objects.find((each) => each.name.endsWith(`/snapshots/${id}`))!;
-        const { until } = (await storage.lock!.getLock(name)) ?? {};
+        const names: string[] = [];
+        for await (const { name } of storage.list('clusters/')) names.push(name);
+        const record = names.find((name) => name.endsWith(`/snapshots/${id}`))!;
+        const { until } = (await storage.lock!.getLock(record)) ?? {};
         return until === undefined ? 0 : Math.round((+until - Date.now()) / DAY_MS);
       } finally {
         await storage.close();

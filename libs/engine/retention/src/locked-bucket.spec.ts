@@ -35,7 +35,6 @@ import {
   encodeRawRows,
   makeTestStore,
   type MemoryStorage,
-  pruneFenceName,
   putSnapshot,
   sampleRows,
   type SnapshotParts,

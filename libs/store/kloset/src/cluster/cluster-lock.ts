@@ -1,7 +1,6 @@
 import { type LockTerms } from '@etcd-kloset/storage';
 import { ignoreObjectError } from '../errors.ts';
-import { clusterConfigObjectName, pruneFenceName } from '../format/object-names.ts';
-import { FENCE } from '../journal/prune-fence.ts';
+import { clusterConfigObjectName, pruneFenceName, RETENTION_FENCE } from '../format/object-names.ts';
 import { type Cluster } from './cluster-folder.ts';
 
 /**
@@ -19,7 +18,7 @@ export async function readInheritedLock(
   const { lock } = storage;
   if (lock === undefined || lock.requestedTerms !== undefined) return undefined;
   const [configLock, fenceLock] = await Promise.all(
-    [clusterConfigObjectName(id, 1), pruneFenceName(id, FENCE)].map((name) =>
+    [clusterConfigObjectName(id, 1), pruneFenceName(id, RETENTION_FENCE)].map((name) =>
       ignoreObjectError(lock.getLock(name, { signal }), signal),
     ),
   );

@@ -113,6 +113,9 @@ export function pruneFenceName(cluster: string, id: string): string {
   return clusterPrefix(cluster) + id;
 }
 
+/** The id of the fence that stops the prune of release 0.4. */
+export const RETENTION_FENCE = 'retention-2';
+
 export function changeLogPrefix(cluster: string): string {
   return `${CHANGE_LOG_PREFIX}${cluster}/`;
 }

@@ -4,19 +4,18 @@
  */
 import { isStorageError } from '@etcd-kloset/storage';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { pruneFenceName } from '../format/object-names.ts';
+import { pruneFenceName, RETENTION_FENCE } from '../format/object-names.ts';
 import { listIds } from '../store/list-ids.ts';
 
 type Folder = Pick<Cluster, 'store' | 'id'>;
 
-export const FENCE = 'retention-2';
 const POLICY_WITNESSES = 'policies/';
 const CONTENT = Buffer.from('Prune this cluster with a release after 0.4.\n');
 
 /** Call this before storing anything that promises to keep data. @throws StorageError */
 export async function ensurePruneFence(folder: Folder): Promise<void> {
-  if (!(await hasFence(folder, FENCE)))
-    await folder.store.storage.put(pruneFenceName(folder.id, FENCE), CONTENT);
+  if (!(await hasFence(folder, RETENTION_FENCE)))
+    await folder.store.storage.put(pruneFenceName(folder.id, RETENTION_FENCE), CONTENT);
 }
 
 async function hasFence({ store, id }: Folder, fence: string): Promise<boolean> {
@@ -52,7 +51,7 @@ export async function tolerateDeniedJournal<Item>(
     return await pendingListing;
   } catch (error) {
     if (!isStorageError(error) || error.code !== 'storage.denied') throw error;
-    if ((await hasFence(cluster, FENCE)) || (await hasFence(cluster, 'uses-journal'))) throw error;
+    if ((await hasFence(cluster, RETENTION_FENCE)) || (await hasFence(cluster, 'uses-journal'))) throw error;
     return [];
   }
 }
