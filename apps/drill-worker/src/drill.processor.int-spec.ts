@@ -11,7 +11,14 @@ import {
   listChangedClusters,
   openQueue,
 } from '@etcd-kloset/jobs/internal';
-import { clusterByName, listClusterObjects, readValidMarkers, generateIdentity, type SnapshotSummary, writeIdentityFile } from '@etcd-kloset/kloset';
+import {
+  clusterByName,
+  listClusterObjects,
+  readValidMarkers,
+  generateIdentity,
+  type SnapshotSummary,
+  writeIdentityFile,
+} from '@etcd-kloset/kloset';
 import { newStore, type NewStore } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
@@ -96,7 +103,9 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
   /** Waits for the result of a drill, and returns the stored reports, from which the API derives the events. */
   async function awaitReports(passed: boolean): Promise<unknown[]> {
     const cluster = clusterByName(made.store, made.ring, 'prod');
-    await pollUntil(async () => (await lastRuns(boot.redis, 'main')).drills.get(cluster.id)?.passed === passed);
+    await pollUntil(
+      async () => (await lastRuns(boot.redis, 'main')).drills.get(cluster.id)?.passed === passed,
+    );
     const ids = (await listClusterObjects(cluster)).markers.report.toSorted();
     const reports = await readValidMarkers(cluster, 'report', ids);
     return ids.map((id) => reports.get(id));

@@ -239,9 +239,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     for (const key of secrets) await writer.delete(key);
     await reached(await writer.put('a', 'after the deletion'));
     await until(async () => (await listChangedClusters(boot.redis, 'main')).has('prod'));
-    expect(await readMassDeletions(cluster, boot.stores.config('main').massDeletion, new Date(0))).toMatchObject([
-      { revisionBefore: Number(revisionBefore) },
-    ]);
+    expect(
+      await readMassDeletions(cluster, boot.stores.config('main').massDeletion, new Date(0)),
+    ).toMatchObject([{ revisionBefore: Number(revisionBefore) }]);
   });
 
   it('requests an extra base snapshot when the change log has grown', async () => {

@@ -120,7 +120,10 @@ await describeWith(
       }
       // The order `accept` needs an incident, which would hold the snapshots of `prod`.
       const wiped = made.ring.getClusterId('wiped');
-      for (const [snapshot, total] of [['pinned', 1000], ['newest', 3]] as const) {
+      for (const [snapshot, total] of [
+        ['pinned', 1000],
+        ['newest', 3],
+      ] as const) {
         const summary = sampleSummary({
           id: ids[snapshot],
           cluster: 'wiped',
@@ -130,7 +133,10 @@ await describeWith(
           chunks: { new: 0, total: 0 },
         });
         const map = { rowChunks: [], tables: [], bucketChunks: [] };
-        await storage.put(snapshotRecordName(wiped, summary.id), encryptRecord(made.ring, wiped, summary, map, []));
+        await storage.put(
+          snapshotRecordName(wiped, summary.id),
+          encryptRecord(made.ring, wiped, summary, map, []),
+        );
       }
       await pinSnapshot(
         { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(made.bundle)) },

@@ -140,10 +140,18 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
       ]);
       await site.command(['drill', '--cluster', cluster, '--etcd', tools.etcd, '--etcdutl', tools.etcdutl]);
       await site.until(`the mass deletion in ${cluster} and its copy`, async () => {
-        const { items } = await site.call<{ items: { id: string }[] }>('GET', `/v1/snapshots?cluster=${cluster}&store=offsite`);
-        return items[0]?.id === snapshots.at(-1)!.snapshot && (await listDerivedEvents(cluster)).includes('cluster.mass-deletion');
+        const { items } = await site.call<{ items: { id: string }[] }>(
+          'GET',
+          `/v1/snapshots?cluster=${cluster}&store=offsite`,
+        );
+        return (
+          items[0]?.id === snapshots.at(-1)!.snapshot &&
+          (await listDerivedEvents(cluster)).includes('cluster.mass-deletion')
+        );
       });
-      await site.call('POST', `/v1/clusters/${cluster}/retention/accept`, { snapshot: snapshots.at(-1)!.snapshot });
+      await site.call('POST', `/v1/clusters/${cluster}/retention/accept`, {
+        snapshot: snapshots.at(-1)!.snapshot,
+      });
     }
     for (const cluster of CLUSTERS)
       await site.until(

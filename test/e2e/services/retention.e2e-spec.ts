@@ -85,7 +85,9 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
     expect(await listIds()).toEqual([...keptIds, newest]);
     expect(await findProblems(/^(retention|policy)\./)).toEqual([]);
     const { store, ring } = await openAsOwner(site.store);
-    const summaries = await Promise.all(keptIds.map((id) => readSummary(clusterByName(store, ring, 'prod'), id)));
+    const summaries = await Promise.all(
+      keptIds.map((id) => readSummary(clusterByName(store, ring, 'prod'), id)),
+    );
     await store.storage.close();
     expect(summaries.map(({ keepForMs }) => keepForMs)).toEqual([7 * DAY_MS, 3_600_000, 30 * DAY_MS]);
   });
@@ -113,7 +115,8 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
     await site.until(
       'the confirmation in the replica',
       async () =>
-        (await site.startCommand(['forget', ...inReplica, '--keep-last', '9', '--dry-run']).result).code === 0,
+        (await site.startCommand(['forget', ...inReplica, '--keep-last', '9', '--dry-run']).result).code ===
+        0,
     );
   });
 

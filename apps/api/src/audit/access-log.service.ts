@@ -79,7 +79,12 @@ export class AccessLogService {
         .catch(warn);
       if (entryId !== undefined) return true;
     }
-    this.boot.log.warn('An access could not be written to the journal.', { caller: actor, ...backup, action, error });
+    this.boot.log.warn('An access could not be written to the journal.', {
+      caller: actor,
+      ...backup,
+      action,
+      error,
+    });
     return false;
   }
 }

@@ -72,7 +72,11 @@ export async function until<Result>(
   const onTimeout = (): never => {
     throw new Error(`Timed out. The last result was ${inspect(result, { depth: 6 })}`);
   };
-  await pollUntil(async () => holds((result = await look())), { intervalMs: 25, timeoutMs: WAIT_MS, onTimeout });
+  await pollUntil(async () => holds((result = await look())), {
+    intervalMs: 25,
+    timeoutMs: WAIT_MS,
+    onTimeout,
+  });
   return result;
 }
 

@@ -7,7 +7,12 @@
  * - A problem keeps its id and its start time for as long as it is open.
  * - The function is pure. Without the previous list, it derives what the evidence alone shows.
  */
-import { findClusterProblems, isAcceptedAsKeyLoss, isAcknowledged, MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
+import {
+  findClusterProblems,
+  isAcceptedAsKeyLoss,
+  isAcknowledged,
+  MASS_DELETION_OPEN_MS,
+} from './cluster-findings.ts';
 import { type ClusterEvidence, type Evidence } from './evidence.ts';
 import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
 import { type Candidate, linkProblemsToCauses } from './link-causes.ts';

@@ -53,7 +53,10 @@ export function buildDurationSchemas<In extends Section>(
       ? [current]
       : [
           current,
-          [formerName, schema.meta({ description: `The former name of \`${name}\`.`, deprecated: true, ...defaults })],
+          [
+            formerName,
+            schema.meta({ description: `The former name of \`${name}\`.`, deprecated: true, ...defaults }),
+          ],
         ];
   });
   return Object.fromEntries(schemas) as ReturnType<typeof buildDurationSchemas<In>>;
