@@ -231,4 +231,16 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     await site.call('DELETE', '/v1/clusters/edge');
     await site.until('the end of the alarm', async () => (await findProblem()) === undefined);
   });
+
+  it('do not take a cluster whose snapshots were deleted for a new one', async () => {
+    const { ring } = await openAsOwner(site.store);
+    rmSync(path.join(findFolder('main'), 'clusters', ring.getClusterId('prod'), 'snapshots'), {
+      recursive: true,
+    });
+    await site.until('the alarm', async () =>
+      (await site.listProblems()).some(
+        ({ code, clusters }) => code === 'backup.missing' && clusters.includes('prod'),
+      ),
+    );
+  });
 });

@@ -1,5 +1,12 @@
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Principal, type RegisteredCluster, hasRole } from '@etcd-kloset/platform';
+import {
+  type Boot,
+  BOOT,
+  findConfiguredPolicy,
+  hasRole,
+  type Principal,
+  type RegisteredCluster,
+} from '@etcd-kloset/platform';
 import { describePolicy, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { Inject, Injectable } from '@nestjs/common';
 import { findCurrentBackup, describeJob } from '../backups/job-view.ts';
@@ -32,6 +39,7 @@ const MASS_DELETION_SHOWN_MS = 24 * 3_600_000;
 /** Builds the view of a cluster that the API returns: its definition and the status of its backups. */
 @Injectable()
 export class ClusterViewService {
+  @Inject(BOOT) private readonly boot!: Boot;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
@@ -89,8 +97,15 @@ export class ClusterViewService {
   ): Promise<ClusterView['status']> {
     const storeState = this.storeIndex.get(cluster.store);
     const { reading } = this.readings.get(cluster);
-    const { newest, newestVerified, verifiedUpTo, protectedUntil, lastDrill, lastLoggedDeletion, policy } =
+    const { newest, newestVerified, verifiedUpTo, protectedUntil, lastDrill, lastLoggedDeletion } =
       reading?.stored ?? {};
+    const policy =
+      reading?.stored.policy &&
+      (findConfiguredPolicy(this.boot.config, cluster.store, cluster, {
+        policy: reading.stored.policy,
+        owner: reading.stored.ownerPolicy,
+      }) ??
+        reading.stored.policy);
     const { rpoMs } = evidence.policy;
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newest);

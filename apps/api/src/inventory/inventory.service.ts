@@ -41,6 +41,8 @@ export class InventoryService {
   readonly #droppedByStore = new Map<string, readonly ConfiguredCluster[]>();
   /** The clusters of the configuration file as they were last recorded in each store, as JSON, and for how many rounds. */
   readonly #recordedByStore = new Map<string, { json: string; rounds: number }>();
+  /** Called when the clusters of a store have become known. */
+  onKnown: ((store: string) => Promise<void>) | undefined;
 
   isKnown(store: string): boolean {
     return this.#droppedByStore.has(store);
@@ -141,6 +143,7 @@ export class InventoryService {
     const configured = Object.values(this.boot.config.clusters)
       .filter((each) => each.store === store)
       .map(({ name, labels }) => ({ name, labels: { ...labels } }));
+    const wasKnown = this.isKnown(store);
     const json = JSON.stringify(configured);
     const recorded = this.#recordedByStore.get(store);
     const rounds = recorded?.json === json ? recorded.rounds : 0;
@@ -171,5 +174,6 @@ export class InventoryService {
       });
     }
     if (!this.isKnown(store)) this.#droppedByStore.set(store, []);
+    if (!wasKnown) await this.onKnown?.(store);
   }
 }

@@ -16,6 +16,7 @@ import {
   haveDifferentBackupTargets,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
 import { InventoryService } from '../inventory/inventory.service.ts';
@@ -75,7 +76,9 @@ export class ClusterEvidenceService {
     const evidence = toClusterEvidence(name, store, stored, {
       now: checkedAt,
       rpoMs: rpoSeconds && rpoSeconds * 1000,
-      registeredAt: this.#hasLostFolder(cluster) ? undefined : (stored.firstBackupAt ?? now.toISOString()),
+      registeredAt: this.#hasLostBackups(cluster, now)
+        ? undefined
+        : (stored.firstBackupAt ?? now.toISOString()),
     });
     const isEmpty = findNewestClusterSnapshots(this.storeIndex.get(store), name).snapshots === 0;
     const isStale =
@@ -98,16 +101,17 @@ export class ClusterEvidenceService {
     };
   }
 
-  /** A cluster is discovered by its folder, and a policy has objects there too. Such a cluster is not new if the folder is empty. */
-  #hasLostFolder(cluster: RegisteredCluster): boolean {
+  /** A cluster is not new if its snapshots were deleted, or its folder. It is discovered by that, and a policy has objects there too. */
+  #hasLostBackups(cluster: RegisteredCluster, now: Date): boolean {
     const stored = this.readings.get(cluster).reading?.stored;
+    if (stored?.orphanedSince !== undefined) return +now - Date.parse(stored.orphanedSince) > MINUTE_MS;
     return stored?.bytes === 0 && (cluster.origin === 'discovered' || stored.policy !== undefined);
   }
 
   /** Returns the configured RPO, unless the owner has signed a tighter one. */
   #chooseRpoSeconds(cluster: RegisteredCluster): number | undefined {
     const configuredSeconds = getEffectiveRpoSeconds(cluster);
-    const ownerRpoMs = this.readings.get(cluster).reading?.stored.ownerRpoMs ?? Infinity;
+    const ownerRpoMs = this.readings.get(cluster).reading?.stored.ownerPolicy?.rpoMs ?? Infinity;
     return configuredSeconds && Math.min(configuredSeconds, ownerRpoMs / 1000);
   }
 
@@ -117,7 +121,7 @@ export class ClusterEvidenceService {
     now: Date,
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
-    const { newest, restorable, policy, ownerRpoMs } = this.readings.get(cluster).reading?.stored ?? {};
+    const { newest, restorable, policy, ownerPolicy } = this.readings.get(cluster).reading?.stored ?? {};
     const [lastRuns, record] = await Promise.all([
       this.runHistory.readCached(store),
       this.#readRegistrationRecord(name, now),
@@ -143,7 +147,7 @@ export class ClusterEvidenceService {
       ...evidence,
       policy: {
         ...evidence.policy,
-        ...(((isOwnPolicy && ownerRpoMs === undefined) || rpoSeconds !== undefined) && {
+        ...(((isOwnPolicy && ownerPolicy?.rpoMs === undefined) || rpoSeconds !== undefined) && {
           rpoMs: rpoSeconds && rpoSeconds * 1000,
           warnAgeMs:
             rpoSeconds &&
@@ -151,7 +155,9 @@ export class ClusterEvidenceService {
             computeRpoDeadlines(cluster, rpoSeconds, takenAtMs, indexedCluster).atRiskFrom - takenAtMs,
         }),
         warnDrillAgeMs: newest && (evidence.policy.warnDrillAgeMs ?? drillLimitMs),
-        registeredAt: this.#hasLostFolder(cluster) ? undefined : (record?.registeredAt ?? now.toISOString()),
+        registeredAt: this.#hasLostBackups(cluster, now)
+          ? undefined
+          : (record?.registeredAt ?? now.toISOString()),
         inheritedSnapshot: [record?.inheritedSnapshot, foreignSnapshot?.id]
           .filter((id) => id !== undefined)
           .sort()

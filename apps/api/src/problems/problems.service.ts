@@ -97,6 +97,12 @@ export class ProblemsService extends BackgroundService {
       },
     });
     this.#wake = () => monitorLoop.wake();
+    // A request before the next round must not take a lost cluster's replica for its own store.
+    this.inventory.onKnown = (store) =>
+      this.inventory.rememberLostClusters(
+        store,
+        ProblemMonitor.getOrCreate(this.boot).state.current?.list?.problems ?? [],
+      );
     return [monitorLoop];
   }
 

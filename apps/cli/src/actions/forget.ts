@@ -250,7 +250,7 @@ function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): vo
     const advice = needsOwner
       ? 'run `etcd-kloset policy agree` with the owner key'
       : 'run this command again with --accept';
-    const sentence = `the earlier restore points of ${name} are held: ${message}. If that was intended, ${advice}`;
+    const sentence = `the earlier restore points of ${name} are held: ${message}. If you need nothing more from them, ${advice}`;
     if (isSilenced) report.note(sentence);
     else report.warn(sentence);
   }

@@ -81,8 +81,8 @@ export const forget = defineCommand({
 listings, and --undo restores them until the next \`prune\`. The newest snapshot of a cluster, the newest
 verified one and pinned snapshots are always kept.
 
-As a safety check, nothing is forgotten for a cluster that has lost most of its keys or has more snapshots
-than its schedule explains. The exit code is then 1. Needs a maintenance key or the owner key.`,
+After an incident, such as the loss of most keys, the earlier snapshots are held until it is confirmed. The exit
+code is then 1. Needs a maintenance key or the owner key.`,
   arguments: [
     {
       name: '[SNAPSHOT...]',

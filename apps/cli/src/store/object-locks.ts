@@ -96,7 +96,7 @@ export function formatLocks(locks: LocksDocument): string {
   const effectiveLockTerms = requestedLock ?? bucketDefaultLock;
   const lockText =
     effectiveLockTerms === null
-      ? 'nothing is locked unless the store URL requests it (lock=compliance:30d)'
+      ? "nothing is locked unless a cluster's policy or the store URL requests it (lock=compliance:30d)"
       : `new objects are locked for ${formatCountWithNoun(effectiveLockTerms.days, 'day')} in ${effectiveLockTerms.mode} mode, as set by the ${requestedLock === null ? 'bucket' : 'store URL'}`;
   return `${enforced === true ? 'enforced (tested)' : 'enabled, but could not be tested'}; ${lockText}; ${versioningText}`;
 }

@@ -12,27 +12,28 @@ import {
   type Cluster,
   type ClusterListing,
   DEFAULT_POLICY,
-  listJournal,
-  type MassDeletionPolicy,
-  type ProtectionPolicy,
-  readPolicy,
-  readTaskResults,
-  type TaskResults,
   findKeyLosses,
   hasHostFiles,
+  ignoreObjectError,
   isExtraBaseSnapshot,
   listClusterObjects,
+  listJournal,
+  listMissingObjects,
   type Marker,
+  type MassDeletionPolicy,
+  type ProtectionPolicy,
   readDamagedDigests,
   readMassDeletions,
+  readPolicy,
+  readRetirementTime,
+  readSummaryAndEpoch,
+  readTaskResults,
   type RoutineDeletions,
   type SnapshotSummary,
+  tableName,
+  type TaskResults,
   type UnreadableSnapshot,
-  listMissingObjects,
   withReadMemo,
-  readRetirementTime,
-  ignoreObjectError,
-  readSummaryAndEpoch,
 } from '@etcd-kloset/kloset';
 import { planForget, reviewHistory } from '@etcd-kloset/retention';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
@@ -76,6 +77,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly unreadable: readonly Pick<UnreadableSnapshot, 'id' | 'error'>[];
   /** When the cluster was first backed up, even if retention has removed that snapshot. */
   readonly firstBackupAt?: string | undefined;
+  /** Set if the folder has tables but no snapshot: when one of them was written. A commit writes its record seconds later. */
+  readonly orphanedSince?: string | undefined;
   readonly lastDrill: (DrillReport & Marker) | undefined;
   readonly lastCheck: { readonly time: string; readonly sound: boolean } | undefined;
   /** Undefined for a cluster without continuous backup. */
@@ -92,8 +95,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly followerExpectedSince?: string | undefined;
   /** When an administrator retired the cluster, unless it has been backed up since. */
   readonly retiredAt?: string | undefined;
-  /** The RPO that the owner has signed. The configuration of the services cannot loosen it. */
-  readonly ownerRpoMs?: number | undefined;
+  /** The policy that the owner has signed. The configuration of the services cannot loosen it. */
+  readonly ownerPolicy?: ProtectionPolicy | undefined;
   readonly taskResults?: TaskResults | undefined;
   readonly lastFailure?: BackupFailure | undefined;
   readonly readiness?: Readiness | undefined;
@@ -181,6 +184,7 @@ export async function readStoredEvidence(
     retiredKeySnapshotIds: revoked,
     unreadable: unreadable.map(({ id, error }) => ({ id, error })),
     firstBackupAt: listing.createdAt?.toISOString() ?? intactSnapshots[0]?.time,
+    orphanedSince: findOrphanedTableTime(cluster, listing),
     lastDrill: drillReport !== undefined && isDrillReport(drillReport) ? drillReport : undefined,
     lastCheck: checkReport && { time: checkReport.time, sound: checkReport['sound'] === true },
     ...(await readChangeLogEvidence(
@@ -191,7 +195,7 @@ export async function readStoredEvidence(
     )),
     bytes: listing.bytes,
     policy,
-    ownerRpoMs: layers.owner?.rpoMs,
+    ownerPolicy: layers.owner,
     followerExpectedSince:
       history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
     retiredAt: await readRetirementTime(cluster, history.length > 0, newestSnapshot?.time),
@@ -304,4 +308,12 @@ async function findNewestRestorable(
       return { newestVerified: summary, restorable: restorableSnapshot, incomplete: incompleteSnapshots };
   }
   return { newestVerified: undefined, restorable: restorableSnapshot, incomplete: incompleteSnapshots };
+}
+
+function findOrphanedTableTime(
+  { store, id }: Cluster,
+  { snapshots, tables }: ClusterListing,
+): string | undefined {
+  const [digest] = snapshots.length === 0 ? tables.keys() : [];
+  return digest && store.memo!.mirror.find(tableName(id, digest))?.modified.toISOString();
 }

@@ -71,6 +71,7 @@ export { mergeCredentials } from './registry/merge-credentials.ts';
 export { toEditableDefinition, parseDefinitionFromRequest } from './registry/parse-definition.ts';
 export {
   recordConfiguredPolicy,
+  findConfiguredPolicy,
   selectAppliedPolicy,
   selectRetentionRules,
 } from './retention/configured-policy.ts';

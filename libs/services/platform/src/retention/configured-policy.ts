@@ -55,11 +55,23 @@ function isOnlyLabelled(definition: ClusterDefinition): boolean {
   return definition.origin === 'store' && backsItselfUp(definition);
 }
 
+/** Returns the policy of a cluster that the configuration governs. It applies before the maintenance worker has recorded it. */
+export function findConfiguredPolicy(
+  config: Stores,
+  store: string,
+  definition: ClusterDefinition | undefined,
+  { policy, owner }: Readonly<Record<'policy' | 'owner', ProtectionPolicy | undefined>>,
+): ProtectionPolicy | undefined {
+  if (!isConfigured(store, definition, { policy })) return undefined;
+  const configured = buildConfiguredPolicy(config, store, definition);
+  return owner ? strengthenPolicy(owner, configured) : configured;
+}
+
 /** Whether the configuration is the source of a cluster's policy in this store. Otherwise its hosts or a user record it. */
 function isConfigured(
   store: string,
   definition: ClusterDefinition | undefined,
-  { policy }: StoredPolicy,
+  { policy }: Pick<StoredPolicy, 'policy'>,
 ): boolean {
   if (definition === undefined || definition.origin === 'discovered') return false;
   if (policy === undefined && isOnlyLabelled(definition)) return false;
@@ -93,10 +105,12 @@ export function selectAppliedPolicy(
   definition: ClusterDefinition | undefined,
   stored: StoredPolicy,
 ): ProtectionPolicy {
+  const governing = findConfiguredPolicy(config, store, definition, {
+    policy: stored.policy,
+    owner: stored.layers.owner,
+  });
+  if (governing !== undefined) return governing;
   const configured = buildConfiguredPolicy(config, store, definition);
-  const { owner } = stored.layers;
-  if (isConfigured(store, definition, stored))
-    return owner ? strengthenPolicy(owner, configured) : configured;
   const recorded = resolveLayers(foldLayers(stored.history));
   const applied = withStoreRules(recorded, selectStoreRules(config, store, definition, stored));
   if (applied !== undefined) return applied;
