@@ -103,7 +103,12 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
   it('accept a backup request, unless they have left the configuration file', async () => {
     const { body } = await call(api, 'requestBackup', 404, { params: { cluster: 'file' } });
     expect(JSON.stringify(body)).toContain('has disappeared from the configuration file');
-    await call(api, 'requestBackup', 202, { params: { cluster: 'daily' } });
+    const { job } = (await call(api, 'requestBackup', 202, { params: { cluster: 'daily' } })).body;
+    // No worker runs here, and a waiting job would open `worker.stopped` in the later tests.
+    await fetch(`${api.url}/v1/jobs/${job.id}/cancel`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${api.tokens.admin}` },
+    });
   });
 
   it('are not left out while another installation has them in its file', async () => {
