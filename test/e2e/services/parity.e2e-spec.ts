@@ -138,7 +138,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
         '--output',
         path.join(site.folder, `${cluster}.db`),
       ]);
-      await site.command(['drill', '--cluster', cluster, '--etcd', tools.etcd, '--etcdutl', tools.etcdutl]);
+      await site.command(['drill', '--cluster', cluster, '--etcd', tools.etcd, '--etcdutl', tools.etcdutl!]);
       await site.until(`the mass deletion in ${cluster} and its copy`, async () => {
         const { items } = await site.call<{ items: { id: string }[] }>(
           'GET',

@@ -75,8 +75,11 @@ const UNANNOUNCED_ENDS: readonly ProblemCode[] = [
   'etcd.mass-deletion',
   'store.tampered',
 ];
-/** How often the reports, the damage notes and the older records are listed. A worker can die before it announces a report. */
-const SWEEP_MS = 20 * 60_000;
+/**
+ * How often the reports, the damage notes and the older records are listed. A worker can die before it announces a report.
+ * A prime number of minutes passes the sweeps from host to host.
+ */
+const SWEEP_MS = 19 * 60_000;
 /** A snapshot that follows its parent sooner than this was probably taken by hand, to fix something. */
 const MIN_SCHEDULED_GAP_MS = 4 * 60_000;
 
@@ -241,8 +244,8 @@ async function hasUnannouncedChange(
   previous: ClusterReading,
   { now, isHost, previousRound = previous.checkedAt }: UpdateOptions,
 ): Promise<boolean> {
-  const { checkedAt, stored, snapshots, sentinels } = previous;
-  const isSweepDue = Math.floor(+now / SWEEP_MS) !== Math.floor(+checkedAt / SWEEP_MS);
+  const { stored, snapshots, sentinels } = previous;
+  const isSweepDue = Math.floor(+now / SWEEP_MS) !== Math.floor(+previousRound / SWEEP_MS);
   if (isSweepDue && (await digestReports(cluster)) !== previous.reportsDigest) return true;
   // The hosts of `setup` look for tampering themselves, and record a finding in the journal.
   if (stored.policy?.managedBy === 'setup' && isHost !== true) return false;

@@ -43,11 +43,11 @@ export type StoreErrorCode =
   | 'store.endangered'
   /** The retention rules are not valid. */
   | 'retention.bad-rules'
-  /** Retention stopped, because a snapshot suggests that the cluster lost its data. */
+  /** Retention holds earlier restore points, because a snapshot suggests that the cluster lost its data. */
   | 'retention.collapse'
-  /** Retention stopped, because snapshots arrived much faster than the backup interval. */
+  /** Releases up to 0.4 stopped retention, because snapshots arrived much faster than the backup interval. */
   | 'retention.too-many'
-  /** Retention stopped, because the time of a snapshot is not plausible. */
+  /** Retention holds earlier restore points, because the time of a snapshot is not plausible. */
   | 'retention.wrong-time'
   /** Prune stopped, because the store has objects that this release does not recognize. */
   | 'prune.unknown-names'
