@@ -254,7 +254,7 @@ groups:
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="retention.stopped"})
         labels: *severity
         annotations:
-          summary: 'Retention has stopped for {{ $labels.cluster }} in {{ $labels.store }}'
+          summary: 'An incident holds the restore points of {{ $labels.cluster }} in {{ $labels.store }}'
           description: *details
           runbook: docs/runbook.md#klosetforgettingstopped
 

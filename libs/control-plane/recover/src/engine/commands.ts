@@ -36,10 +36,7 @@ export function suggestRecoverForSameHosts(
   return suggestCommand('recover', [], { ssh, apiServers, ...options, sshProgram, hostRoot });
 }
 
-/**
- * Returns instructions for resuming retention. A snapshot of an etcd that has lost its data stops retention until an
- * operator accepts it.
- */
+/** A recovery ends the hold after a data loss, unless it has restored fewer than half of the keys. */
 export function describeHowToResumeRetention({ repeatedOptions }: Session, cluster: string): string {
   const { store, storeId, keyFile, passphraseFile } = repeatedOptions;
   const storeAccessOptions = { store, storeId, cluster, keyFile, passphraseFile };
@@ -48,5 +45,5 @@ export function describeHowToResumeRetention({ repeatedOptions }: Session, clust
     accept: true,
     ...storeAccessOptions,
   });
-  return `If etcd was backed up without its data, retention has stopped. When you have checked the recovered data, resume it. This removes no snapshot: ${forgetAcceptCommand}`;
+  return `If etcd was backed up without its data, \`status\` may still report held restore points. When you have checked the recovered data, release them: ${forgetAcceptCommand}`;
 }

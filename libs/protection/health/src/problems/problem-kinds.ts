@@ -146,7 +146,7 @@ export const PROBLEM_KINDS = {
   'key.expiring': defineProblemKind('warning', 'Clusters still use the old key', ['store.endangered']),
   'host-files.missing': defineProblemKind('warning', 'Host files are not backed up', []),
   'schedule.too-slow': defineProblemKind('warning', 'Schedule cannot meet the RPO', ['cluster.due']),
-  'retention.stopped': defineProblemKind('warning', 'Restore points held', ['retention.stopped']),
+  'retention.stopped': defineProblemKind('warning', 'Incident holds restore points', ['retention.stopped']),
   'change-log.gap': defineProblemKind('warning', 'Gap in the change log', ['cluster.gap'], { settles: true }),
   'drill.overdue': defineProblemKind('warning', 'Drill overdue', ['drill.failed']),
   'copy.failed': defineProblemKind('warning', 'Replication failed', ['copy.failed']),

@@ -63,8 +63,9 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
   'snapshots.forgotten': (d) =>
     `Retention removed ${formatCount(d.count, 'snapshot')} of ${formatCluster(d)} from ${formatStore(d)}.`,
   'retention.stopped': (d) =>
-    `Retention has stopped for ${formatCluster(d)} in ${formatStore(d)} ${formatErrorCode(d)}.`,
-  'retention.resumed': (d) => `Retention has resumed for ${formatCluster(d)} in ${formatStore(d)}.`,
+    `An incident holds the restore points of ${formatCluster(d)} in ${formatStore(d)} ${formatErrorCode(d)}.`,
+  'retention.resumed': (d) =>
+    `The incident that held the restore points of ${formatCluster(d)} in ${formatStore(d)} is over.`,
   'drill.passed': (d) =>
     `The test restore of ${formatCluster(d)} passed in ${formatRoughDuration(d.recoveryMs)}${formatDataLoss(d)}.`,
   'drill.failed': (d) => `The test restore of ${formatCluster(d)} failed ${formatErrorCode(d)}.`,
