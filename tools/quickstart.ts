@@ -14,9 +14,10 @@ import {
   type EtcdClient,
   EtcdCluster,
   fillEtcdWithKubeObjects,
-  requireEtcd,
+  requireAnyEtcd,
   RestoredEtcd,
   startReaper,
+  ToolUnavailableError,
 } from '@etcd-kloset/testing';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
@@ -25,7 +26,11 @@ const NEW_KEYS = 100;
 const FOLLOWER_TIMEOUT_MS = 120_000;
 
 console.log('Getting etcd and building etcd-kloset…');
-const tools = await requireEtcd('3.5', console.log);
+const tools = await requireAnyEtcd(console.log).catch((error: unknown) => {
+  if (!(error instanceof ToolUnavailableError)) throw error;
+  console.error(`The quickstart needs etcd 3.4 to 3.7 with its tools on PATH, because ${error.reason}.`);
+  process.exit(1);
+});
 runNode([path.join(ROOT, 'apps/cli/build.ts')], { cwd: ROOT });
 
 const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-quickstart-'));
@@ -43,7 +48,7 @@ let cluster: EtcdCluster | undefined;
 let follower: ChildProcess | undefined;
 try {
   printHeading(`1. Start etcd ${tools.version} with the data of a small Kubernetes cluster`);
-  cluster = await EtcdCluster.start();
+  cluster = await EtcdCluster.start({ version: tools.minor });
   const client = await cluster.createClient();
   await fillEtcdWithKubeObjects(client, { targetBytes: 8_000_000 });
   console.log(`etcd has ${await countKeys(client)} keys.`);

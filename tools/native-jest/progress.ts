@@ -27,10 +27,17 @@ export default class Progress {
 
   /** Jest only counts skipped tests, and shows a file whose tests were all skipped as passed. */
   onRunComplete(_contexts: unknown, { testResults: files }: AggregatedResult): void {
+    const filesByNeed = new Map<string, Set<string>>();
     for (const { testFilePath, testResults } of files)
-      for (const { status, title } of testResults)
-        if (status === 'pending' && title.includes(SKIP_MARKER))
-          console.log(`test: SKIPPED in ${path.relative('.', testFilePath)}: ${title}`);
+      for (const { status, title } of testResults) {
+        if (status !== 'pending' || !title.includes(SKIP_MARKER)) continue;
+        const need = title.slice(title.indexOf(SKIP_MARKER) + SKIP_MARKER.length, -1);
+        filesByNeed.set(need, (filesByNeed.get(need) ?? new Set()).add(path.relative('.', testFilePath)));
+      }
+    for (const [need, names] of filesByNeed)
+      console.log(
+        [`test: SKIPPED the tests in these files that need ${need}`, ...[...names].sort()].join('\n  '),
+      );
   }
 
   getLastError(): undefined {

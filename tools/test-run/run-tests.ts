@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { requireEtcd, requireRedis, ToolUnavailableError } from '@etcd-kloset/testing';
+import { provideTool, ToolUnavailableError } from '@etcd-kloset/testing';
 import { runCommand } from '../run-command.ts';
 import { CAMPAIGNS } from './campaigns.ts';
 import { recordDurations, type TimedFile } from './durations.ts';
@@ -63,17 +63,15 @@ export async function runProjects(projects: readonly string[], args: readonly st
 /** Returns whether the run may continue. Outside CI it may even without etcd or Redis, whose suites are then skipped. */
 async function fetchServers(): Promise<boolean> {
   const log = (line: string): void => console.log(`test: ${line}`);
-  try {
-    const { version } = await requireEtcd('3.5', log);
-    log(`etcd ${version} is ready`);
-    await requireRedis(log);
-    log('redis-server is ready');
-    return true;
-  } catch (error) {
-    if (!(error instanceof ToolUnavailableError)) throw error;
-    console.error(`test: ${error.message}`);
-    return process.env['CI'] !== 'true';
+  let hasAllServers = true;
+  for (const name of ['etcd-3.5', 'redis'] as const) {
+    await provideTool(name, log).catch((error: unknown) => {
+      if (!(error instanceof ToolUnavailableError)) throw error;
+      console.error(`test: ${error.message}`);
+      hasAllServers = false;
+    });
   }
+  return hasAllServers || process.env['CI'] !== 'true';
 }
 
 export function buildServices(): boolean {

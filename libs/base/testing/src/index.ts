@@ -62,6 +62,7 @@ export {
   type EtcdTools,
   type EtcdVersion,
   requireAge,
+  requireAnyEtcd,
   requireAzurite,
   requireCeph,
   requireChromium,

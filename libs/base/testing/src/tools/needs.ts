@@ -40,7 +40,7 @@ export function defineUnrunnableTest(title: string, missing: string): void {
 }
 
 /** Returns the path of a program on PATH, or undefined. */
-function findProgram(name: string): string | undefined {
+export function findProgram(name: string): string | undefined {
   return (process.env['PATH'] ?? '')
     .split(path.delimiter)
     .map((folder) => path.join(folder, name))

@@ -2,6 +2,7 @@ import { access, constants } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../run.ts';
 import { buildIntoCacheIfMissing } from './cache-folder.ts';
+import { findProgram } from './needs.ts';
 import { createRecipe } from './recipes.ts';
 import { type ToolName, type ToolRow, type ToolSource, TOOLS } from './tool-table.ts';
 import { ToolUnavailableError } from './tool-unavailable.ts';
@@ -23,8 +24,8 @@ export type ProgressLogger = (line: string) => void;
 export async function provideTool(
   name: ToolName,
   log: ProgressLogger = () => undefined,
+  toolDefinition: ToolRow = TOOLS[name],
 ): Promise<ProvidedTool> {
-  const toolDefinition: ToolRow = TOOLS[name];
   const failures: unknown[] = [];
   for (const source of toolDefinition.sources) {
     try {
@@ -36,11 +37,20 @@ export async function provideTool(
       failures.push(error);
     }
   }
-  const failureMessages = failures.map((error) => (error instanceof Error ? error.message : String(error)));
+  // The last source has the fewest prerequisites, so its failure is the one that a user can act on.
+  const lastFailure = failures.at(-1);
   throw new ToolUnavailableError(
-    `${name} is not available on this machine. ${toolDefinition.howToGetIt}${failureMessages.map((reason) => `\n  ${reason}`).join('')}`,
+    lastFailure instanceof Error ? lastFailure.message.split('\n')[0]! : 'no suitable version is on PATH',
+    { name, advice: toolDefinition.howToGetIt },
     new AggregateError(failures),
   );
+}
+
+/** Whether a tool is on PATH in the required version. Nothing is fetched. */
+export async function isToolOnPath(name: ToolName): Promise<boolean> {
+  const row: ToolRow = TOOLS[name];
+  const source = row.sources.find((each) => each.kind === 'path');
+  return source !== undefined && (await findToolOnPath(row, source.version)) !== undefined;
 }
 
 async function provideToolFromSource(
@@ -51,6 +61,7 @@ async function provideToolFromSource(
 ): Promise<ProvidedTool | undefined> {
   if (source.kind === 'path') return findToolOnPath(toolDefinition, source.version);
   const {
+    needs: installer,
     key: versionCacheKey,
     progress: progressMessage,
     origin: originDescription,
@@ -58,6 +69,7 @@ async function provideToolFromSource(
     installInto,
   } = await createRecipe(toolDefinition, source);
   const installFolder = await buildIntoCacheIfMissing(`${name}-${versionCacheKey}`, async (unfinished) => {
+    if (findProgram(installer) === undefined) throw new ToolUnavailableError(`${installer} is not installed`);
     log(`${name}: ${progressMessage}`);
     await installInto(unfinished);
   });
@@ -70,6 +82,8 @@ async function provideToolFromSource(
   if (source.kind === 'debian' && source.libraries !== undefined)
     for (const programPath of Object.values(providedTool.programs))
       await run(programPath, [source.versionFlag ?? '--version']);
+  if (source.kind === 'download' && source.isDynamicallyLinked === true)
+    for (const programPath of Object.values(providedTool.programs)) await run(programPath, ['--version']);
   return providedTool;
 }
 
@@ -87,7 +101,8 @@ async function findToolOnPath(
     if (providedTool === undefined) continue;
     if (version === undefined) return providedTool;
     const mainProgram = providedTool.programs[toolDefinition.programs[0]!]!;
-    const { stdout } = await run(mainProgram, version.args);
+    // A program that does not start must not hide a working one later on PATH.
+    const { stdout } = await run(mainProgram, version.args).catch(() => ({ stdout: '' }));
     if (version.pattern.test(stdout)) return providedTool;
   }
   return undefined;

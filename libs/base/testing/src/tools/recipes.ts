@@ -3,11 +3,14 @@ import { copyFile, mkdir, readFile, writeFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../run.ts';
 import { unpackDebianPackages } from './debian-packages.ts';
+import { downloadAndUnpack } from './download-file.ts';
 import { type ToolRow, type ToolSource } from './tool-table.ts';
 import { ToolUnavailableError } from './tool-unavailable.ts';
 
 /** How to fetch or build a tool that is not installed. */
 export interface Recipe {
+  /** The program without which `installInto` cannot work. */
+  readonly needs: string;
   /** Part of the cache folder's name. It changes whenever the pinned version does. */
   readonly key: string;
   /** The progress message. */
@@ -37,7 +40,26 @@ export async function createRecipe(
       return createMavenRecipe(source);
     case 'npm':
       return createNpmRecipe(source);
+    case 'download':
+      return createDownloadRecipe(source);
   }
+}
+
+function createDownloadRecipe({ files: filesByPlatform, bin }: Source<'download'>): Recipe {
+  const platform = `${process.platform}-${process.arch}`;
+  const files = filesByPlatform[platform];
+  if (files === undefined) throw new ToolUnavailableError(`no download is pinned for ${platform}`);
+  const { url } = files[0]!;
+  return {
+    needs: 'tar',
+    key: `download-${files.map(({ sha256 }) => sha256.slice(0, 12)).join('-')}`,
+    progress: `downloading ${url}`,
+    origin: `downloaded from ${new URL(url).host}`,
+    bin,
+    async installInto(folder) {
+      for (const file of files) await downloadAndUnpack(file, folder);
+    },
+  };
 }
 
 function createDebianRecipe(
@@ -45,6 +67,7 @@ function createDebianRecipe(
   { suite, packages, libraries: libraryPackages = [] }: Source<'debian'>,
 ): Recipe {
   return {
+    needs: 'apt-get',
     key: `debian-${suite}-${process.arch}`,
     progress: `downloading ${packages.join(' and ')} of Debian ${suite}`,
     origin: `Debian ${suite}`,
@@ -89,6 +112,7 @@ async function createGoRecipe({
   packages: goPackageByProgram,
 }: Source<'go'>): Promise<Recipe> {
   return {
+    needs: 'go',
     key: `go-${await hashFiles(goModuleFolder, 'go.mod', 'go.sum')}-${process.arch}`,
     progress: 'building with Go, which can take several minutes',
     origin: 'built with Go',
@@ -120,6 +144,7 @@ async function createPipRecipe({
   if (Number(major) !== MIN_PYTHON.major || Number(minor) < MIN_PYTHON.minor)
     throw new ToolUnavailableError(`the installed Python is too old: ${stdout.trim()}`);
   return {
+    needs: 'python3',
     key: `pip-${await hashFiles('', requirementsPath)}-python-${major}.${minor}-${process.arch}`,
     progress: 'installing Python packages',
     origin: 'installed with pip',
@@ -143,6 +168,7 @@ async function createPipRecipe({
 async function createNpmRecipe({ folder: lockFileFolder }: Source<'npm'>): Promise<Recipe> {
   const manifestFileNames = ['package.json', 'package-lock.json'];
   return {
+    needs: 'npm',
     key: `npm-${await hashFiles(lockFileFolder, ...manifestFileNames)}`,
     progress: 'installing npm packages',
     origin: 'installed with npm',
@@ -159,6 +185,7 @@ async function createNpmRecipe({ folder: lockFileFolder }: Source<'npm'>): Promi
 function createMavenRecipe({ artifact: mavenCoordinates, sha256 }: Source<'maven'>): Recipe {
   const [, name, version] = mavenCoordinates.split(':');
   return {
+    needs: 'mvn',
     key: `maven-${sha256.slice(0, 12)}`,
     progress: `downloading ${mavenCoordinates} from Maven Central`,
     origin: 'Maven Central',
@@ -188,6 +215,7 @@ async function hashFiles(folder: string, ...files: readonly string[]): Promise<s
 /** Copies the programs out of a temporary conda environment. This suits programs that need no libraries, such as those written in Go. */
 function createCondaRecipe({ programs }: ToolRow, { package: name }: Source<'conda'>): Recipe {
   return {
+    needs: 'micromamba',
     key: `conda-${name.replace('=', '-')}-${process.arch}`,
     progress: `downloading ${name} from conda-forge`,
     origin: 'conda-forge',

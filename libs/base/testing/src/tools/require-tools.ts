@@ -1,5 +1,5 @@
 import { run } from '../run.ts';
-import { provideTool, type ProgressLogger } from './provide-tool.ts';
+import { isToolOnPath, provideTool, type ProgressLogger } from './provide-tool.ts';
 import { type ToolName } from './tool-table.ts';
 
 /** The minor versions that the project is tested against. */
@@ -38,6 +38,13 @@ export function requireEtcd(minor: EtcdVersion = '3.5', log?: ProgressLogger): P
   const etcdToolsPromise = asked.get(minor) ?? provideEtcdTools(minor, log);
   asked.set(minor, etcdToolsPromise);
   return etcdToolsPromise;
+}
+
+/** Returns any supported etcd that is on PATH, and otherwise fetches the default version. Rejects like {@link requireEtcd}. */
+export async function requireAnyEtcd(log?: ProgressLogger): Promise<EtcdTools> {
+  for (const minor of ETCD_VERSIONS.toReversed())
+    if (await isToolOnPath(`etcd-${minor}`)) return requireEtcd(minor, log);
+  return requireEtcd('3.5', log);
 }
 
 /**

@@ -1,4 +1,13 @@
 import path from 'node:path';
+import {
+  type DownloadSource,
+  ETCD_3_5_RELEASE,
+  ETCD_3_6_RELEASE,
+  HELM_RELEASE,
+  KUBECTL_RELEASE,
+  MINIO_PACKAGE,
+  REDIS_PACKAGES,
+} from './pinned-downloads.ts';
 
 /** A way to get a tool. The sources of a tool are tried in order. */
 export type ToolSource =
@@ -25,6 +34,8 @@ export type ToolSource =
     }
   /** A `.tar.gz` distribution from Maven Central, as `GROUP:ARTIFACT:VERSION`. Its programs need its other files and Java. */
   | { readonly kind: 'maven'; readonly artifact: string; readonly sha256: string }
+  /** Files with pinned checksums, which need no package manager. */
+  | DownloadSource
   /** `folder` contains a package.json that depends on the tool, and a lock file. */
   | { readonly kind: 'npm'; readonly folder: string };
 
@@ -50,13 +61,13 @@ export const TOOLS = {
   },
   'etcd-3.5': {
     programs: ['etcd', 'etcdctl', 'etcdutl'],
-    sources: [etcdOnPath('3.5'), etcdFromDebian('trixie'), etcdFromGo('3.5')],
-    howToGetIt: 'Put etcd, etcdctl and etcdutl 3.5 on PATH, or install Go.',
+    sources: [etcdOnPath('3.5'), etcdFromDebian('trixie'), etcdFromGo('3.5'), ETCD_3_5_RELEASE],
+    howToGetIt: 'Put etcd, etcdctl and etcdutl 3.5 on PATH.',
   },
   'etcd-3.6': {
     programs: ['etcd', 'etcdctl', 'etcdutl'],
-    sources: [etcdOnPath('3.6'), etcdFromGo('3.6')],
-    howToGetIt: 'Put etcd, etcdctl and etcdutl 3.6 on PATH, or install Go.',
+    sources: [etcdOnPath('3.6'), etcdFromGo('3.6'), ETCD_3_6_RELEASE],
+    howToGetIt: 'Put etcd, etcdctl and etcdutl 3.6 on PATH.',
   },
   'etcd-3.7': {
     programs: ['etcd', 'etcdctl', 'etcdutl'],
@@ -125,6 +136,7 @@ export const TOOLS = {
       { kind: 'path', version: { args: ['--version'], pattern: /\bv=([7-9]|\d\d)\./ } },
       redisFromDebian('bookworm', ['libatomic1', 'libjemalloc2', 'liblzf1', 'libssl3']),
       redisFromDebian('trixie', ['libatomic1', 'libjemalloc2', 'liblzf1', 'libssl3t64']),
+      REDIS_PACKAGES,
     ],
     howToGetIt: 'Put redis-server 7 or later on PATH (Debian and Ubuntu: apt-get install redis-server).',
   },
@@ -134,6 +146,7 @@ export const TOOLS = {
     sources: [
       { kind: 'path', version: { args: ['version', '--client'], pattern: /Kustomize Version: v5\./ } },
       { kind: 'debian', suite: 'trixie', packages: ['kubectl'] },
+      KUBECTL_RELEASE,
     ],
     howToGetIt: 'Put kubectl 1.27 or later on PATH.',
   },
@@ -144,6 +157,7 @@ export const TOOLS = {
       { kind: 'path', version: { args: ['version', '--short'], pattern: /^v3\.(1[4-9]|[2-9]\d)\./ } },
       { kind: 'conda', package: 'kubernetes-helm=3.19.0' },
       { kind: 'go', folder: getVersionPinFolder('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
+      HELM_RELEASE,
     ],
     howToGetIt: 'Put helm 3.14 or a later 3 on PATH, or install micromamba or Go.',
   },
@@ -258,6 +272,7 @@ export const TOOLS = {
       { kind: 'path', version: { args: ['--version'], pattern: /RELEASE\.20(2[5-9]|[3-9]\d)-/ } },
       { kind: 'conda', package: 'minio-server=2025.01.20.14.49.07' },
       { kind: 'go', folder: getVersionPinFolder('minio'), packages: { minio: 'github.com/minio/minio' } },
+      MINIO_PACKAGE,
     ],
     howToGetIt: 'Put minio of 2025 or later on PATH, or install micromamba or Go.',
   },
