@@ -44,7 +44,9 @@ describe('the page of a distribution', () => {
       ? ['getting-started.md#protect-a-cluster', 'docs/getting-started.md']
       : ['reference/manual-setup.md#1-create-the-store', 'docs/reference/manual-setup.md'];
     expect(text(page)).toContain(`](../${link})`);
-    const step = text(first).split('\n## ')[1]!;
+    const step = text(first)
+      .split('\n## ')
+      .find((section) => /^(Protect a cluster|1\. Create the store)\n/.test(section))!;
     const commands = findCommands(step + text(page));
     const stores = commands.flatMap((line) => [...line.matchAll(/(?:--store|^init) '?([^\s']+)/g)]);
     expect(stores.length).toBeGreaterThan(2);

@@ -135,6 +135,9 @@ function listNextSteps({ options }: Session, plan: Plan, recoverySheetFile: stri
   const isOwner = plan.survey.keys?.ring.role === 'owner';
   return [
     hostS3Policy && `${policyAdvice}\n${formatPolicy(hostS3Policy)}`,
+    hostS3Policy &&
+      newOwnerKeyFile &&
+      'This policy is narrower than one that was printed before the store existed, so use it instead.',
     retentionCommand &&
       `The hosts delete nothing, so the store grows unless the services maintain it. To install retention on a machine outside the cluster, run:\n  ${retentionCommand}`,
     recoverySheetFile && !isOwner

@@ -276,6 +276,12 @@ export const TOOLS = {
     ],
     howToGetIt: 'Put minio of 2025 or later on PATH, or install micromamba or Go.',
   },
+  // MinIO's client. PATH is not searched, because Midnight Commander has the same name.
+  mc: {
+    programs: ['mc'],
+    sources: [{ kind: 'conda', package: 'minio-client=2025.08.13.08.35.41' }],
+    howToGetIt: 'Install micromamba.',
+  },
   // A second, independent S3 implementation.
   versitygw: {
     programs: ['versitygw'],

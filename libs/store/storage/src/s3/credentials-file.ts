@@ -102,11 +102,12 @@ function parseProfiles(lines: readonly string[]): Map<string, Profile> {
   return profiles;
 }
 
-/** A spreadsheet may have saved the file with semicolons or tabs. */
-function parseCsv([header, ...rows]: readonly string[]): Map<string, Profile> | undefined {
-  const separator = /[,;\t]/.exec(header!)?.[0];
-  const columns = separator === undefined ? [] : header!.split(separator).map(normalizeName);
-  if (!columns.includes('accesskeyid') || /[=#]/.test(header!)) return undefined;
+/** A spreadsheet may have saved the file with semicolons or tabs, and with rows of empty cells. */
+function parseCsv(lines: readonly string[]): Map<string, Profile> | undefined {
+  const [header = '', ...rows] = lines.filter((line) => /[^,;\s"]/.test(line));
+  const separator = /[,;\t]/.exec(header)?.[0];
+  const columns = separator === undefined ? [] : header.split(separator).map(normalizeName);
+  if (!columns.includes('accesskeyid') || /[=#]/.test(header)) return undefined;
   return new Map(
     rows.map((row, index) => [
       `row ${index + 1}`,

@@ -26,6 +26,8 @@ describe('a credentials file', () => {
     ['no-break spaces', 'aws_access_key_id\u00a0=\u00a0id\u200b\naws_secret_access_key = a/b+c=\u00a0'],
     ["the console's CSV", '\ufeffAccess key ID,Secret access key\r\nid,a/b+c=\r\n'],
     ["a spreadsheet's CSV", 'User name;Password;Access key ID;Secret access key\nhosts;;"id";"a/b+c="'],
+    ['a CSV with empty rows', ',\r\nAccess key ID,Secret access key\r\n,\r\nid,a/b+c=\r\n,\r\n"",""\r\n'],
+    ['a CSV with empty rows and columns', 'Access key ID;Secret access key;;\nid;a/b+c=;;\n; ;;\n'],
     ['variables', `export AWS_ACCESS_KEY_ID="id"\r\nexport AWS_SECRET_ACCESS_KEY='a/b+c='`],
     ['variables in one line', 'export AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=a/b+c='],
     ["MinIO's JSON", '{"url":"x","accessKey":"id","secretKey":"a/b+c="}'],
@@ -37,6 +39,8 @@ describe('a credentials file', () => {
   it.each([
     ['# nothing yet', 'names neither'],
     ['Access key ID,Secret access key\n', 'names neither'],
+    [',\n,\n', 'names neither'],
+    ['Access key ID,Secret access key\nid,\n,\n', 'secret access key is empty'],
     ['[default]\naws_access_key_id = id', 'secret access key is missing'],
     ['AWS_ACCESS_KEY_ID=\nAWS_SECRET_ACCESS_KEY=x', 'access key ID is empty'],
     ['AWS_ACCESS_KEY_ID=“id”\nAWS_SECRET_ACCESS_KEY=x', 'typographic quote'],
