@@ -156,6 +156,10 @@ export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
         report.warn('this policy has no --keep rules, so any `forget` with a maintenance key violates it');
       if ((policy.snapshotIntervalMs ?? 0) > (policy.rpoMs ?? Infinity))
         report.warn('the backups will miss the RPO, because --backup-interval is longer than --max-age');
+      if ((policy.lock?.days ?? 0) > (stored.policy?.lock?.days ?? Infinity))
+        report.warn(
+          "on AWS, the hosts' IAM policy limits the length of locks, so first replace it with the one that `etcd-kloset setup --print-policy` prints for this address",
+        );
       // If an entry is unreadable, the readable policy may be outdated, so a comparison with it would hide removals.
       const before = stored.rejected.length > 0 ? undefined : stored.policy;
       const preview = await previewPolicy(cluster, before, policy);

@@ -9,7 +9,7 @@ import { Command } from '../ui/command.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { chooseDefaultStore } from './form-values.ts';
 
-/** Hands out the key, the bucket policy and the command for a cluster whose etcd the services cannot reach. */
+/** Hands out the key, the IAM policy and the command for a cluster whose etcd the services cannot reach. */
 export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) {
   const [cluster, setCluster] = useState('');
   const [store, setStore] = useState(() => chooseDefaultStore(stores));
@@ -54,12 +54,12 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
             <Text size="sm">The cluster appears in the overview after its first backup.</Text>
             {data.policy !== undefined && (
               <>
-                <Title order={2}>Bucket policy</Title>
+                <Title order={2}>IAM policy</Title>
                 <Text size="sm">
                   First create an access key with this policy, which cannot change another cluster's backups.
                   ACCESS_KEY_FILE is its credentials file. Your workstation can use the same access key.
                 </Text>
-                <Command text={data.policy} label="Bucket policy" />
+                <Command text={data.policy} label="IAM policy" />
               </>
             )}
           </>

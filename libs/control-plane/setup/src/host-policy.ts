@@ -1,10 +1,12 @@
 /* The IAM policy of the hosts' credentials, for an operator who has yet to create them. */
 import { isKlosetError, UsageError } from '@etcd-kloset/errors';
+import { DEFAULT_LOCK } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, readBucketFacts, type S3Policy } from '@etcd-kloset/storage/s3-access';
 import { listClusterPrefixes } from '@etcd-kloset/kloset';
 import { type Session } from './session.ts';
 import { type SetupKeys } from './setup-keys.ts';
+import { findParameter } from './store-address.ts';
 
 const CREDENTIAL_ERRORS = ['setup.no-credentials', 'storage.denied', 'storage.bad-credentials'];
 
@@ -67,14 +69,19 @@ async function proposePolicy(
   const deletes =
     keys?.ring.role !== 'writer' && (locks || options.allowDelete === true || options.retentionOnly === true);
   const scope = findPolicyScope(keys, options.cluster);
+  const policy = buildS3Policy(address, { locks, deletes, scope }, bucket);
+  const limitsLocks = policy.Statement.some(({ Effect }) => Effect === 'Deny');
   return {
-    policy: buildS3Policy(address, { locks, deletes, scope }, bucket),
+    policy,
     assumptions: [
       scope === undefined &&
         (options.cluster ?? keys) !== undefined &&
         'the policy covers the whole store; for one cluster of an existing store, give both --cluster and --key-file',
       hasObjectLock.answer === 'unknown' &&
-        `the policy assumes that the bucket has Object Lock; otherwise remove its two Delete actions (${hasObjectLock.reason})`,
+        `the policy assumes that the bucket has Object Lock; otherwise remove its Delete actions (${hasObjectLock.reason})`,
+      limitsLocks &&
+        (findParameter(address, 'lock') ?? bucket.defaultLock) === undefined &&
+        `the policy assumes a lock period of ${DEFAULT_LOCK.days} days; for a longer one, add it to the address, such as &lock=compliance:90d`,
       usesCustomerKey.answer === 'unknown' &&
         `the policy assumes that the bucket has no default KMS key; otherwise add &sse=aws:kms&kms-key=ARN to the address (${usesCustomerKey.reason})`,
     ].filter((each) => each !== false),

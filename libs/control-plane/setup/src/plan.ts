@@ -88,7 +88,7 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
     });
     requireDeletePermissionForRetention(role, canHostsDelete);
   } catch (error) {
-    return rethrowWithPolicy(session, givenAddress, error);
+    return rethrowWithPolicy(session, addressWithLockTerms, error);
   }
   const channels = await planNotificationChannels(session, installedSettings?.channels);
   const installation: Omit<Plan, 'policies' | 'retention'> = {

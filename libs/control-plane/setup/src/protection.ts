@@ -1,13 +1,7 @@
 /* Decides what protects the backups from an intruder on a host, and what the hosts may therefore do. It has no side effects. */
 import { formatCountWithNoun, type Probe } from '@etcd-kloset/errors';
-import { type LockReport, type LockTerms } from '@etcd-kloset/storage';
+import { DEFAULT_LOCK, type LockReport, type LockTerms } from '@etcd-kloset/storage';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
-
-/**
- * The default lock uses compliance mode, because an administrator of the storage can lift a lock in governance mode,
- * but not one in compliance mode.
- */
-const DEFAULT_LOCK: LockTerms = { mode: 'compliance', days: 30 };
 
 export interface Protection {
   /** The terms with which new objects are locked. */

@@ -50,4 +50,4 @@ export {
 export { type CountingStorage, withRequestCounts } from './counting-storage.ts';
 export { isHidden, toNewestVersionInfo } from './object-history.ts';
 export { viewAsOf } from './view-as-of.ts';
-export { computeFirstLockEnd, LOCK_MARGIN_MS } from './lock-period.ts';
+export { computeFirstLockEnd, DEFAULT_LOCK, LOCK_MARGIN_MS } from './lock-period.ts';

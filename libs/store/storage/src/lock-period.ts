@@ -1,6 +1,12 @@
 import { type LockTerms } from './storage.ts';
 
 /**
+ * The default lock uses compliance mode, because an administrator of the storage can lift a lock in governance mode,
+ * but not one in compliance mode.
+ */
+export const DEFAULT_LOCK: LockTerms = { mode: 'compliance', days: 30 };
+
+/**
  * New objects are locked this much longer than the address asks. Later backups reuse an object until the next daily
  * lock extension, and each of them must get the whole period.
  */

@@ -121,12 +121,13 @@ export function changeLogPrefix(cluster: string): string {
 }
 
 /** The prefixes that only one cluster writes to, and those of the root files, which all clusters need. */
-export function listClusterPrefixes(cluster: string): { own: string[]; shared: string[] } {
+export function listClusterPrefixes(cluster: string): { own: string[]; shared: string[]; forgotten: string } {
   return {
     own: [clusterPrefix, changeLogPrefix, journalPrefix, monitoringPrefix].map((toPrefix) =>
       toPrefix(cluster),
     ),
     shared: [STORE_FILE, ...ROOT_PREFIXES],
+    forgotten: markerName(cluster, 'forgotten', ''),
   };
 }
 

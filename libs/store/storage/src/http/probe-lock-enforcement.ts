@@ -67,7 +67,7 @@ export async function probeLockEnforcement(
     const testResult = await probeLockWithDuration(lockDurationSeconds, clock, probe, signal);
     if (testResult !== undefined) return testResult;
   }
-  return { enforced: undefined, reason: 'the server is too slow for the test', isLockable: true };
+  return { enforced: undefined, reason: 'the server is too slow for the test' };
 }
 
 /** Returns undefined if the lock expired too early for a conclusive result. */
@@ -78,6 +78,8 @@ async function probeLockWithDuration(
   signal: AbortSignal,
 ): Promise<LockTestResult | undefined> {
   const lockedUntil = new Date(Math.ceil(clock.now() / 1000 + lockDurationSeconds) * 1000);
+  // Allow a margin of one second, because the server's clock may be up to a second ahead of its `Date` headers.
+  const isBeforeExpiry = (): boolean => clock.now() + 1000 < lockedUntil.getTime();
   let firstVersionId: string | undefined;
   let secondVersionId: string | undefined;
   try {
@@ -86,14 +88,16 @@ async function probeLockWithDuration(
   } catch (error) {
     const resultFromPutError = probe.interpretPutError(error);
     if (resultFromPutError === undefined) throw error;
-    return resultFromPutError;
+    if (resultFromPutError.isLockable !== false || isBeforeExpiry()) return resultFromPutError;
+    // Servers also refuse a lock that has ended when the upload arrives.
+    if (firstVersionId !== undefined) await tryRemoveAfterLockExpiry(probe, firstVersionId, signal);
+    return undefined;
   }
   if (firstVersionId === undefined || secondVersionId === undefined)
     return { enforced: false, reason: 'the server keeps no versions', isLockable: false };
   const survivedOverwrite = await probe.exists(firstVersionId);
   const wasDeletionRefused = !(await probe.tryDeleteVersion(firstVersionId));
-  // Allow a margin of one second, because the server's clock may be up to a second ahead of its `Date` headers.
-  const wasTriedBeforeExpiry = clock.now() + 1000 < lockedUntil.getTime();
+  const wasTriedBeforeExpiry = isBeforeExpiry();
   await sleep(Math.max(0, lockedUntil.getTime() - clock.now()), undefined, { signal });
   const wasRemovedAfterExpiry =
     (await tryRemoveAfterLockExpiry(probe, secondVersionId, signal)) &&

@@ -41,9 +41,11 @@ it("a policy names the bucket's default KMS key, in the partition of the environ
     { locks: true, deletes: true },
     { ...facts, endpoint: undefined },
   );
-  expect(policy.Statement.map(({ Resource }) => Resource)).toEqual([
+  expect([...new Set(policy.Statement.flatMap(({ Resource }) => Resource))]).toEqual([
     'arn:aws-us-gov:s3:::backups',
     'arn:aws-us-gov:s3:::backups/prod/*',
+    'arn:aws-us-gov:s3:::backups/prod/.lock-probe-*',
+    'arn:aws-us-gov:s3:::backups/prod/clusters/*/forgotten/*',
     KEY,
   ]);
 });

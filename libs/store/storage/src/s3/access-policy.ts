@@ -1,6 +1,8 @@
 /* Generates the IAM policy for a store from its address and the settings of its bucket. */
 import { GetBucketEncryptionCommand } from '@aws-sdk/client-s3';
 import { type Probe } from '@etcd-kloset/errors';
+import { DEFAULT_LOCK } from '../lock-period.ts';
+import { type LockTerms } from '../storage.ts';
 import { isStorageError } from '../storage-error.ts';
 import { readAwsProfile } from './aws-profile.ts';
 import { parseS3Address } from './s3-address.ts';
@@ -19,6 +21,7 @@ export interface BucketFacts {
   readonly region: string | undefined;
   readonly endpoint: string | undefined;
   readonly hasObjectLock: Probe;
+  readonly defaultLock?: LockTerms | undefined;
   /** Whether new objects are encrypted with a customer's KMS key, which `kmsKey` then names. */
   readonly usesCustomerKey: Probe;
   readonly kmsKey: string | undefined;
@@ -44,17 +47,26 @@ export async function readBucketFacts(url: string, signal: AbortSignal): Promise
   };
   try {
     let kmsKey = address.encryption?.kmsKey;
-    const hasObjectLock = await probe(
-      'read the lock configuration',
-      async (abortSignal) => (await readLockConfiguration(s3, abortSignal)).enabled,
-    );
+    let defaultLock: LockTerms | undefined;
+    const hasObjectLock = await probe('read the lock configuration', async (abortSignal) => {
+      const { enabled, byDefault } = await readLockConfiguration(s3, abortSignal);
+      defaultLock = byDefault;
+      return enabled;
+    });
     const usesCustomerKey = await probe('read the default encryption', async (abortSignal) => {
       if (address.encryption === undefined) kmsKey = await readDefaultKmsKey(s3, abortSignal);
       return kmsKey !== undefined;
     });
     // The probes have reported a missing region.
     const region = await s3.client.config.region().catch(() => undefined);
-    return { region, endpoint: address.endpoint ?? profile.endpoint, hasObjectLock, usesCustomerKey, kmsKey };
+    return {
+      region,
+      endpoint: address.endpoint ?? profile.endpoint,
+      hasObjectLock,
+      defaultLock,
+      usesCustomerKey,
+      kmsKey,
+    };
   } finally {
     s3.close();
   }
@@ -79,11 +91,14 @@ async function readDefaultKmsKey(s3: S3Connection, abortSignal: AbortSignal): Pr
 
 export interface S3Policy {
   readonly Version: string;
-  readonly Statement: readonly {
-    readonly Effect: string;
-    readonly Action: readonly string[];
-    readonly Resource: string | readonly string[];
-  }[];
+  readonly Statement: readonly Statement[];
+}
+
+interface Statement {
+  readonly Effect: string;
+  readonly Action: readonly string[];
+  readonly Resource: string | readonly string[];
+  readonly Condition?: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
 interface S3Permissions {
@@ -96,11 +111,25 @@ interface S3Permissions {
         readonly own: readonly string[];
         /** The prefixes of further objects whose locks may be extended. */
         readonly shared: readonly string[];
+        /** The prefix of the markers of forgotten snapshots. */
+        readonly forgotten: string;
       }
     | undefined;
 }
 
-/** The IAM policy for backups, monitoring and checks. It never allows bypassing a lock or changing the bucket. */
+/**
+ * The longest lock that the policy allows on AWS. Lock extension needs up to nine days more than the period, and the
+ * owner can double the period without a new policy.
+ */
+function computeMaxLockDays(periodDays: number): number {
+  return 2 * periodDays + 10;
+}
+
+/**
+ * The IAM policy for backups, monitoring and checks. It never allows bypassing a lock or changing the bucket. On AWS it
+ * also prevents overwriting, hiding a locked object, overlong locks, and the use of a KMS key outside S3. Other servers
+ * reject or ignore these conditions.
+ */
 export function buildS3Policy(
   url: string,
   { locks, deletes, scope }: S3Permissions,
@@ -114,56 +143,71 @@ export function buildS3Policy(
   const bucketArn = `arn:${isAws ? findPartition(region) : 'aws'}:s3:::${bucket}`;
   const kmsKey = encryption?.kmsKey ?? facts?.kmsKey;
   const usesKms = isAws && (kmsKey !== undefined || encryption?.algorithm.startsWith('aws:kms') === true);
-  const buildAllowStatement = (
-    resource: string | readonly string[],
-    actions: readonly string[],
-  ): S3Policy['Statement'][number] => ({
-    Effect: 'Allow',
-    Action: actions,
-    Resource: resource,
-  });
   const toResource = (namePrefix: string): string => `${bucketArn}/${prefix}${namePrefix}*`;
-  const readActions = ['s3:GetObject', 's3:GetObjectVersion'];
-  const readLockActions = locks ? ['s3:GetObjectRetention', 's3:GetObjectLegalHold'] : [];
-  const maintenanceActions = [
-    ...(locks ? ['s3:PutObjectRetention'] : []),
-    ...(deletes ? ['s3:DeleteObject', 's3:DeleteObjectVersion'] : []),
+  const wholeStore = toResource('');
+  const ownObjects = scope ? [...scope.own, '.lock-probe-', '.setup-probe/'].map(toResource) : wholeStore;
+  const readActions = [
+    's3:GetObject',
+    's3:GetObjectVersion',
+    ...when(locks, 's3:GetObjectRetention', 's3:GetObjectLegalHold'),
   ];
-  const objectStatements =
-    scope === undefined
-      ? [
-          buildAllowStatement(toResource(''), [
-            ...readActions,
-            's3:PutObject',
-            ...readLockActions,
-            ...maintenanceActions,
-          ]),
-        ]
-      : [
-          buildAllowStatement(toResource(''), [...readActions, ...readLockActions]),
-          buildAllowStatement([...scope.own, '.lock-probe-', '.setup-probe/'].map(toResource), [
-            's3:PutObject',
-            ...maintenanceActions,
-          ]),
-          ...(locks ? [buildAllowStatement(scope.shared.map(toResource), ['s3:PutObjectRetention'])] : []),
-        ];
+  const changeActions = [
+    ...when(!isAws, 's3:PutObject'),
+    ...when(locks, 's3:PutObjectRetention'),
+    // In a bucket with versions, AWS needs s3:DeleteObject only to hide an object behind a delete marker.
+    ...when(deletes && !(isAws && locks), 's3:DeleteObject'),
+    ...when(deletes, 's3:DeleteObjectVersion'),
+  ];
+  // The lock test overwrites its own object. After a key rotation, retention signs a locked marker again.
+  const replaceablePrefixes = ['.lock-probe-', ...when(deletes, scope?.forgotten ?? 'clusters/*/forgotten/')];
+  const denyLocks = (Condition: Statement['Condition']): Statement => ({
+    Effect: 'Deny',
+    Action: ['s3:PutObject', 's3:PutObjectRetention'],
+    Resource: wholeStore,
+    Condition,
+  });
+  const maxLockDays = computeMaxLockDays((address.lock ?? facts?.defaultLock ?? DEFAULT_LOCK).days);
   return {
     Version: '2012-10-17',
     Statement: [
-      buildAllowStatement(bucketArn, [
+      allow(bucketArn, [
         's3:ListBucket',
         's3:ListBucketVersions',
         's3:GetBucketVersioning',
         's3:GetBucketObjectLockConfiguration',
         's3:GetLifecycleConfiguration',
-        ...(isAws ? ['s3:GetEncryptionConfiguration'] : []),
+        ...when(isAws, 's3:GetEncryptionConfiguration'),
       ]),
-      ...objectStatements,
-      ...(usesKms
-        ? [buildAllowStatement(formatKmsResource(kmsKey, region), ['kms:GenerateDataKey', 'kms:Decrypt'])]
-        : []),
+      allow(wholeStore, readActions),
+      ...when(changeActions.length > 0, allow(ownObjects, changeActions)),
+      ...(scope && locks ? [allow(scope.shared.map(toResource), ['s3:PutObjectRetention'])] : []),
+      ...when(isAws, allow(ownObjects, ['s3:PutObject'], { Null: { 's3:if-none-match': 'false' } })),
+      ...when(
+        isAws && locks,
+        allow(replaceablePrefixes.map(toResource), ['s3:PutObject']),
+        denyLocks({ NumericGreaterThan: { 's3:object-lock-remaining-retention-days': String(maxLockDays) } }),
+        denyLocks({ StringEquals: { 's3:object-lock-event-hold': 'ON' } }),
+      ),
+      ...when(
+        usesKms,
+        allow(formatKmsResource(kmsKey, region), ['kms:GenerateDataKey', 'kms:Decrypt'], {
+          StringLike: { 'kms:ViaService': `s3.${region ?? '*'}.amazonaws.com` },
+        }),
+      ),
     ],
   };
+}
+
+function allow(
+  Resource: Statement['Resource'],
+  Action: readonly string[],
+  Condition?: Statement['Condition'],
+): Statement {
+  return { Effect: 'Allow', Action, Resource, ...(Condition && { Condition }) };
+}
+
+function when<Item>(condition: boolean, ...items: Item[]): Item[] {
+  return condition ? items : [];
 }
 
 function findPartition(region = ''): string {

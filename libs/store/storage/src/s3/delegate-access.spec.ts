@@ -56,14 +56,22 @@ describe('a credentials file', () => {
   });
 });
 
-it("a policy covers only the store's prefix, and allows deleting only on request", () => {
-  const findObjectStatement = (deletes: boolean) =>
-    buildS3Policy('s3://backups/prod', { locks: true, deletes }).Statement[1]!;
-  expect(findObjectStatement(true).Resource).toBe('arn:aws:s3:::backups/prod/*');
-  expect(
-    findObjectStatement(true).Action.filter((action) => !findObjectStatement(false).Action.includes(action)),
-  ).toEqual(['s3:DeleteObject', 's3:DeleteObjectVersion']);
-});
+it.each([
+  ['region=eu-west-1', true, ['s3:DeleteObjectVersion']],
+  ['region=eu-west-1', false, ['s3:DeleteObject', 's3:DeleteObjectVersion']],
+  ['endpoint=https://minio.example.net', true, ['s3:DeleteObject', 's3:DeleteObjectVersion']],
+])(
+  "the policy for %s with locks: %s covers only the store's prefix, and allows deleting only on request",
+  (query, locks, actions) => {
+    const listStatements = (deletes: boolean) =>
+      buildS3Policy(`s3://backups/prod?${query}`, { locks, deletes }).Statement.slice(1);
+    const listDeleteActions = (deletes: boolean) =>
+      listStatements(deletes).flatMap(({ Action }) => Action.filter((action) => action.includes('Delete')));
+    for (const resource of listStatements(true).flatMap(({ Resource }) => Resource))
+      expect(resource).toMatch(/^arn:aws:s3:::backups\/prod\//);
+    expect([listDeleteActions(true), listDeleteActions(false)]).toEqual([actions, []]);
+  },
+);
 
 it.each([
   ['region=eu-west-1', 'aws', undefined],
@@ -73,7 +81,8 @@ it.each([
   ['region=cn-north-1&endpoint=https://minio.example.net', 'aws', undefined],
 ])('the policy for %s has the partition %s and the KMS key %s', (query, partition, key) => {
   const { Statement } = buildS3Policy(`s3://backups/prod?${query}`, { locks: true, deletes: true });
-  expect([Statement[0]!.Resource, Statement[2]?.Resource]).toEqual([`arn:${partition}:s3:::backups`, key]);
+  const kms = Statement.find(({ Action }) => Action.includes('kms:Decrypt'));
+  expect([Statement[0]!.Resource, kms?.Resource]).toEqual([`arn:${partition}:s3:::backups`, key]);
 });
 
 it("the manual's policy is the generated one", () => {

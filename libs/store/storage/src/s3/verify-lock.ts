@@ -7,6 +7,7 @@ import {
 } from '@aws-sdk/client-s3';
 import {
   type LockProbe,
+  type LockTestResult,
   buildLockReport,
   newProbeObjectName,
   type ReportedLockSettings,
@@ -18,6 +19,12 @@ import { retryTestPutWhenThrottled } from './put-object.ts';
 import { parseLockMode } from './s3-address.ts';
 import { type S3Connection } from './s3-connection.ts';
 import { getHttpStatus } from './s3-error.ts';
+
+const LOCK_REFUSED: LockTestResult = {
+  enforced: false,
+  reason: 'the server refuses to lock an object',
+  isLockable: false,
+};
 
 /** Reads the bucket's lock configuration, and tests whether a locked object really cannot be deleted. */
 export async function verifyLockEnforcement(
@@ -43,11 +50,14 @@ export async function verifyLockEnforcement(
     const untestableReason = `the bucket locks in compliance mode by default, so a test object might have to stay for ${defaultRetentionDays} days`;
     return buildLockReport(reportedSettings, { enforced: undefined, reason: untestableReason });
   }
-  return s3.request('test the lock', signal, 0, async (abortSignal) =>
-    buildLockReport(
-      reportedSettings,
-      await probeLockEnforcement(s3.clock, createLockProbe(s3, abortSignal), abortSignal),
-    ),
+  const result = await s3.request('test the lock', signal, 0, (abortSignal) =>
+    probeLockEnforcement(s3.clock, createLockProbe(s3, abortSignal), abortSignal),
+  );
+  // An upload can be refused for other reasons, so a refusal does not overrule the bucket's own configuration.
+  const isInconclusive = result === LOCK_REFUSED && reportedSettings.enabled === true;
+  return buildLockReport(
+    reportedSettings,
+    isInconclusive ? { enforced: undefined, reason: result.reason } : result,
   );
 }
 
@@ -91,8 +101,7 @@ function createLockProbe(s3: S3Connection, abortSignal: AbortSignal): LockProbe 
           enforced: undefined,
           reason: 'these credentials may not lock objects (s3:PutObjectRetention)',
         };
-      if (status === 400 || status === 501)
-        return { enforced: false, reason: 'the server refuses to lock an object', isLockable: false };
+      if (status === 400 || status === 501) return LOCK_REFUSED;
       return undefined;
     },
   };
