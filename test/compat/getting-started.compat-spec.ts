@@ -52,8 +52,23 @@ await describeWith(
       );
     });
 
+    it('remembers the cluster, so that its name is enough for a recovery in any folder', async () => {
+      await runScript('cd /; etcd-kloset setup --cluster trial --check --host-root .');
+      const plan = await runScript('cd /; etcd-kloset recover latest --cluster trial --json --host-root .');
+      expect(JSON.parse(plan)).toMatchObject({ dryRun: true, hosts: [{ member: 'cp1' }] });
+    });
+
+    it('has a line on the recovery sheet that makes another machine remember the same', async () => {
+      const sheet = readFileSync(path.join(folder, 'recovery-sheet-trial.txt'), 'utf8');
+      const list = 'etcd-kloset clusters list --json';
+      const line = /etcd-kloset clusters add .*/.exec(sheet)![0].replace(' --ssh', ' --quiet --ssh');
+      expect(await runScript(`export XDG_STATE_HOME=${folder}/other; ${line}; ${list}`)).toBe(
+        await runScript(list),
+      );
+    });
+
     it('ends the trial, and deletes its bucket at once', async () => {
-      await runScript(/End the trial with `([^`]*)`/.exec(PAGE)![1]!);
+      await runScript(/End the trial with `([^`]*)` and `([^`]*)`/.exec(PAGE)!.slice(1).join('\n'));
       await runBlock('mc rb');
       expect(await minio.request('GET', '/')).toContain('<Buckets></Buckets>');
     });

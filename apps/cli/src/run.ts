@@ -10,6 +10,7 @@ import { resolveKeyCommandAndRoles } from './options/resolve-keys.ts';
 import {
   listBooleanFlags,
   type Environment,
+  readGivenOption,
   type ResolvedOptions,
   resolveOptions,
   normalizeBooleanFlags,
@@ -18,6 +19,7 @@ import { exitCodeForError, formatFailure } from './output/failure.ts';
 import { createEscapingWriter } from './output/escaping-writer.ts';
 import { createReporter } from './output/report.ts';
 import { buildProgram, CommanderError, isHelpOrVersion } from './program.ts';
+import type { RememberedOptions } from './remembered/remembered-options.ts';
 import { UsageError } from './usage-error.ts';
 import { PROGRAM } from './version.ts';
 
@@ -62,7 +64,13 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       host.environment,
       (warning) => settingWarnings.push(warning),
     );
-    const resolvedOptions = resolveOptions(definition.options, parsedCommand, environment);
+    const remembered = await recallClusterIfNoStoreGiven(definition, parsedCommand, environment);
+    const resolvedOptions = resolveOptions(
+      definition.options,
+      parsedCommand,
+      environment,
+      remembered?.values,
+    );
     isJsonOutput = resolvedOptions.values['json'] === true;
     const { values, sourceOf } = await resolveKeyCommandAndRoles(resolvedOptions, environment, signal);
     const report = await createReporter({
@@ -73,6 +81,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       adviseOnFailure: (advise) => (getFailureAdvice = advise),
     });
     settingWarnings.forEach(report.warn);
+    if (remembered !== undefined) report.note(remembered.note);
     try {
       const action = await definition.load();
       exitCode = await action({
@@ -135,6 +144,20 @@ async function addHostVariablesIfNoStoreGiven(
   // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
   Object.assign(process.env, hostVariables);
   return { ...environment, ...hostVariables };
+}
+
+/** Nothing that was remembered applies to a given store, so that one cluster's hosts never get another's backup. */
+async function recallClusterIfNoStoreGiven(
+  definition: CommandDefinition,
+  parsedCommand: Command,
+  environment: Environment,
+): Promise<RememberedOptions | undefined> {
+  const { options } = definition;
+  const given = (name: string): unknown =>
+    options[name] && readGivenOption(name, options[name], parsedCommand, environment)?.value;
+  if (!('store' in options && 'cluster' in options) || given('store') !== undefined) return undefined;
+  const { findRememberedOptions } = await import('./remembered/remembered-options.ts');
+  return findRememberedOptions(definition, given, environment);
 }
 
 /** Prompts go to standard error, so that they are visible when standard output is redirected. */

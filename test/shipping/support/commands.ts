@@ -43,6 +43,6 @@ export function parseSubcommand(line: string): string[] {
   const words = line.split(/\s+/);
   return words.slice(
     0,
-    ['config', 'definitions', 'keys', 'locks', 'policy', 'services'].includes(words[0]!) ? 2 : 1,
+    ['clusters', 'config', 'definitions', 'keys', 'locks', 'policy', 'services'].includes(words[0]!) ? 2 : 1,
   );
 }

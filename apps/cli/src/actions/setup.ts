@@ -4,9 +4,10 @@ import { retentionOptions, type setupOptions } from '../commands/setup.ts';
 import { findIgnoredSettings } from '../options/host-variables.ts';
 import { toFlagName } from '../options/option.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
+import { rememberCluster } from '../remembered/cluster-files.ts';
 import { BACKUP_UNIT, LAUNCHER } from '../setup/archive-files.ts';
 import { buildConnection, parseStatusPolicy, parsePolicyVariables } from '../setup/host-options.ts';
-import { openGivenKeys, surveyStore } from '../setup/owner-store.ts';
+import { listUsedKeyFiles, openGivenKeys, surveyStore } from '../setup/owner-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
 
@@ -20,6 +21,16 @@ export const setup: Action<typeof setupOptions> = (invocation) => {
     archive: { launcher: LAUNCHER, backupUnit: BACKUP_UNIT },
     surveyStore: (address, { mayCreate }) => surveyStore(invocation, address, mayCreate),
     openGivenKeys: (address) => openGivenKeys(invocation, address),
+    rememberCluster: (cluster) =>
+      rememberCluster(
+        {
+          ...cluster,
+          member: options.member,
+          sshProgram: options.sshProgram,
+          ...listUsedKeyFiles(invocation),
+        },
+        environment,
+      ),
     parsePolicyVariables,
     parseStatusPolicy,
     findIgnoredSettings,

@@ -2,6 +2,7 @@ import { apiKey } from './api-key.ts';
 import { audit } from './audit.ts';
 import { backup } from './backup.ts';
 import { check } from './check.ts';
+import { clustersAdd, clustersList, clustersRemove } from './clusters.ts';
 import { type CommandDefinition } from './command.ts';
 import { completion } from './completion.ts';
 import { configCheck, testWebhook } from './config.ts';
@@ -43,6 +44,7 @@ export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>
     ...[policyShow, policySet, policyAgree, policyReverse],
     ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysMaintenance],
     ...[locksList, locksExtend],
+    ...[clustersAdd, clustersList, clustersRemove],
   ],
   Services: [configCheck, testWebhook, apiKey, definitionsKey, definitionsSign],
 };
@@ -80,6 +82,7 @@ export const commandGroups: Readonly<Record<string, string>> = {
   keys: 'manage the owner, writer and maintenance keys of a store',
   policy: 'show and change how a cluster is protected, and settle what was done against that',
   locks: 'show and extend the object locks that protect snapshots from deletion',
+  clusters: 'manage the clusters that this machine remembers',
   services: 'set up the services: check their configuration, create API keys, sign cluster definitions',
 };
 

@@ -167,6 +167,7 @@ After an interruption the same command resumes. For k3s, RKE2, OpenShift and Tal
       what: 'all hosts, from your workstation',
       line: 'recover latest --ssh cp1,cp2,cp3 --store s3://backups/etcd --cluster prod --key-file identity.txt',
     },
+    { what: 'the same, for a cluster that this machine remembers', line: 'recover --cluster prod' },
     {
       what: 'a rehearsal, while production runs',
       line: 'recover --rehearse --ssh spare --store s3://backups/etcd --cluster prod --key-file identity.txt',

@@ -24,18 +24,21 @@ export interface ResolvedOptions<O extends Options> {
  * Resolves the value of each option: the command line takes precedence over the environment, and the
  * environment over the default. As in etcdctl, an empty variable counts as unset.
  *
+ * @param remembered the values of a remembered cluster, which apply after the environment and count as part of it
  * @throws UsageError
  */
 export function resolveOptions<O extends Options>(
   options: O,
   parsedCommand: Pick<Command, 'getOptionValue'>,
   environment: Environment,
+  remembered: Readonly<Record<string, unknown>> = {},
 ): ResolvedOptions<O> {
   const values: Record<string, unknown> = {};
   const sourceByOptionName = new Map<string, Source>();
   for (const [name, option] of Object.entries(options)) {
-    const commandLineValue = readFromCommandLine(name, option, parsedCommand.getOptionValue(name));
-    const resolvedValue = commandLineValue ?? readFromEnvironment(name, option, environment);
+    const resolvedValue: SourcedValue =
+      readGivenOption(name, option, parsedCommand, environment) ??
+      (remembered[name] === undefined ? undefined : { value: remembered[name], source: 'environment' });
     if (resolvedValue === undefined && option.required) throw missingOptionError(name, option);
     values[name] = resolvedValue === undefined ? option.fallback : resolvedValue.value;
     sourceByOptionName.set(name, resolvedValue?.source ?? 'default');
@@ -44,6 +47,19 @@ export function resolveOptions<O extends Options>(
 }
 
 type SourcedValue = { readonly value: unknown; readonly source: Source } | undefined;
+
+/** Reads one option from the command line or the environment. @throws UsageError */
+export function readGivenOption(
+  name: string,
+  option: Option<unknown>,
+  parsedCommand: Pick<Command, 'getOptionValue'>,
+  environment: Environment,
+): SourcedValue {
+  return (
+    readFromCommandLine(name, option, parsedCommand.getOptionValue(name)) ??
+    readFromEnvironment(name, option, environment)
+  );
+}
 
 function readFromCommandLine(name: string, option: Option<unknown>, raw: unknown): SourcedValue {
   if (raw === undefined) return undefined;

@@ -24,8 +24,9 @@ import { isBucketAddress } from '@etcd-kloset/storage/backends';
 import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type setupOptions } from '../commands/setup.ts';
+import { listKeyFiles } from '../remembered/cluster-files.ts';
 import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
-import { isKeyCommandPseudoFile } from '../store/key-command.ts';
+import { isKeyCommandPseudoFile, isReusableKeyPath } from '../store/key-command.ts';
 import { labelFromFileName, type NewOwner, parseAndValidateNewOwners } from '../store/new-owners.ts';
 import {
   chooseKeyRole,
@@ -121,13 +122,25 @@ function listOwnerKeyFiles({ options }: SetupInvocation): GivenOwnerKeys {
   return { ...options, identityFile: hasKeyOption ? options.identityFile : [DEFAULT_KEY_FILE] };
 }
 
+/** The key files with which this run opens the store. */
+export function listUsedKeyFiles(invocation: SetupInvocation): ReturnType<typeof listKeyFiles> {
+  return listKeyFiles(
+    usesIssuedKeys(invocation)
+      ? { ...invocation.options, identityFile: [], passphraseFile: [] }
+      : {
+          ...invocation.options,
+          ...listOwnerKeyFiles(invocation),
+          writerKeyFile: undefined,
+          keeperKeyFile: undefined,
+        },
+  );
+}
+
 /** A key command is not repeated, because its text may contain a secret. */
 function findKeyOption(invocation: SetupInvocation): StoreSurvey['keyOption'] {
   const { identityFile, passphraseFile } = listOwnerKeyFiles(invocation);
   const findName = (files: readonly string[]): string | undefined =>
-    files
-      .filter((file) => !isKeyCommandPseudoFile(file) && !/^(-$|\/dev\/(fd|stdin)|\/proc\/)/.test(file))
-      .map((file) => path.basename(file))[0];
+    files.filter(isReusableKeyPath).map((file) => path.basename(file))[0];
   const [keyName, passphraseName] = [findName(identityFile), findName(passphraseFile)];
   if (keyName !== undefined) return { keyFile: keyName };
   return passphraseName === undefined ? undefined : { passphraseFile: passphraseName };

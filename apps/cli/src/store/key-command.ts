@@ -9,11 +9,16 @@ import { type Environment, type ResolvedOptions } from '../options/resolve-optio
 /** Messages use this in place of a file name. They do not repeat the command, which may contain a token. */
 const PSEUDO_FILE_NAME = '<(--key-command)';
 
-const KEY_OPTIONS = ['keyFile', 'identityFile', 'passphraseFile', 'writerKeyFile', 'keeperKeyFile'];
+export const KEY_OPTIONS = ['keyFile', 'identityFile', 'passphraseFile', 'writerKeyFile', 'keeperKeyFile'];
 const WRITER_OR_MAINTENANCE_KEY = /^[ \t]*ETCD-KLOSET-.*$/gm;
 
 export function isKeyCommandPseudoFile(file: string): boolean {
   return file.startsWith(PSEUDO_FILE_NAME);
+}
+
+/** Whether a later command can read the key from the same path, which it cannot from a command or a pipe. */
+export function isReusableKeyPath(file: string): boolean {
+  return !isKeyCommandPseudoFile(file) && !/^(-$|\/dev\/(fd|stdin)|\/proc\/)/.test(file);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { describeError } from '@etcd-kloset/errors';
 import { findReachableAddress } from '@etcd-kloset/hosts';
 import { type Cluster, findNewestSnapshot } from '@etcd-kloset/kloset';
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
@@ -8,12 +9,12 @@ import { listApiServerNames, listMembersNotAmongHosts, type Plan } from './plan.
 import { type Session } from './session.ts';
 
 /**
- * Writes the recovery sheet into the current folder. It names all members, including those that this run leaves out.
+ * Writes the recovery sheet into the current folder, and makes this machine remember the same facts. They name all members, including those that this run leaves out.
  *
  * @returns the path of the file
  */
 export async function writeRecoverySheet(
-  { options }: Session,
+  { options, report, rememberCluster }: Session,
   { hosts, cluster, survey, retention, protection }: Plan,
   clusterInStore: Cluster,
 ): Promise<string> {
@@ -30,11 +31,14 @@ export async function writeRecoverySheet(
   const { kind } = etcdMembers[0] ?? members[0]!;
   const unitDistribution = latest && (isKubernetesSnapshot(latest) ? 'kubeadm' : 'etcd');
   const { interval } = hosts[0]!;
-  const sheet = formatRecoverySheet(await describeStore(clusterInStore.store), cluster!, {
-    hosts: [...etcdMembers.map(({ name }) => name), ...listMembersNotAmongHosts(members)].map(
-      findDestination,
-    ),
-    apiServers: listApiServerNames(hosts).map(findDestination),
+  const { store } = clusterInStore;
+  const ssh = [...etcdMembers.map(({ name }) => name), ...listMembersNotAmongHosts(members)].map(
+    findDestination,
+  );
+  const apiServers = listApiServerNames(hosts).map(findDestination);
+  const sheet = formatRecoverySheet(await describeStore(store), cluster!, {
+    hosts: ssh,
+    apiServers,
     distribution: kind === 'systemd' ? unitDistribution : kind,
     isEtcdUnderSystemd: kind === 'systemd',
     keyOption: survey.keyOption,
@@ -48,5 +52,18 @@ export async function writeRecoverySheet(
   const name = `recovery-sheet-${cluster!.toLowerCase().replace(/[^a-z0-9._-]+/g, '-')}`;
   const file = path.resolve(`${name.slice(0, 63)}.txt`);
   await writeFile(file, `${sheet}\n`);
+  // Without `--ssh`, this machine is one of the hosts, whose commands use its installation.
+  if (options.ssh.length > 0)
+    await rememberCluster({
+      cluster: cluster!,
+      store: store.storage.url,
+      storeId: store.id,
+      ssh,
+      apiServers,
+    }).catch((error: unknown) =>
+      report.warn(
+        `this machine could not remember the cluster, so use the commands of the recovery sheet: ${describeError(error)}`,
+      ),
+    );
   return file;
 }

@@ -75,6 +75,14 @@ export interface SetupRequest {
   readonly surveyStore: (address: string, options: { readonly mayCreate: boolean }) => Promise<StoreSurvey>;
   /** Opens the keys that the command line names, if any. Only an owner key needs access to the store for that. */
   readonly openGivenKeys: (address: string) => Promise<SetupKeys | undefined>;
+  /** Saves what later commands on this machine need to find the cluster by its name. */
+  readonly rememberCluster: (cluster: {
+    readonly cluster: string;
+    readonly store: string;
+    readonly storeId: string;
+    readonly ssh: readonly string[];
+    readonly apiServers: readonly string[];
+  }) => Promise<void>;
   /** Returns the limits that `status` applies on a host with these variables. */
   readonly parseStatusPolicy: (variables: Variables) => StatusOptions;
   /** Returns the settings that `forget`, `prune` and `follow` take from these variables. */

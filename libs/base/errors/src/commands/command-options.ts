@@ -46,6 +46,9 @@ export interface CommandArguments {
   'keys maintenance': readonly [];
   'locks list': readonly [];
   'locks extend': readonly [];
+  'clusters add': readonly [];
+  'clusters list': readonly [];
+  'clusters remove': readonly [];
   'services check': readonly [string?];
   'services notify': readonly [string?];
   'services api-key': readonly [];
@@ -211,6 +214,15 @@ export interface CommandOptions {
     & Flags<'yes' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
+  'clusters add':
+    & Flags<'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'member' | 'sshProgram' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'ssh' | 'apiServers' | 'keyFile' | 'passphraseFile'>;
+  'clusters list':
+    & Flags<'json' | 'quiet'>;
+  'clusters remove':
+    & Flags<'json' | 'quiet'>
+    & Values<'cluster' | 'storeId'>;
   'services check':
     & Flags<'connect' | 'json' | 'quiet'>
     & Values<'config'>;

@@ -96,6 +96,11 @@ export function formatRecoverySheet(
           ]),
         ]),
     '',
+    'After step 1, this makes a workstation remember the cluster, so that later commands need only --cluster:',
+    ...indent([
+      suggestCommand('clusters add', [], { ...(detection && targetOptions), ...storeAccessOptions }),
+    ]),
+    '',
     `Test this page and the owner key every 90 days. This does not touch the cluster. After step 1, run${ownRestore === undefined ? ' with a spare host' : ''}:`,
     ...indent([
       ownRestore === undefined
