@@ -1,4 +1,4 @@
-# Runs all services on one machine, with a three-member demo etcd. docs/services/compose.md shows how to back up your own.
+# Runs all services on one machine, with a three-member demo etcd. docs/reference/compose.md shows how to back up your own.
 #
 #   docker compose build
 #   docker compose up --wait

@@ -119,7 +119,7 @@ config:
     port: 9464
 
 # The names of Secrets, each with the keys that it holds. `setup` creates those for writerKey, maintenanceKey, apiKeys,
-# definitions and the chart's Redis. Without `setup`, create them as docs/services/kustomize.md describes.
+# definitions and the chart's Redis. Without `setup`, create them as docs/reference/kustomize.md describes.
 writerKey:
   # writer.key, from `etcd-kloset keys writer`.
   existingSecret: etcd-kloset-writer-key

@@ -13,7 +13,7 @@ stores:
     identityFile: /etc/etcd-kloset/owner/identity.txt
     # Without a retention policy, all snapshots are kept.
     # retention: { keepHourly: 48, keepDaily: 30, keepMonthly: 12 }
-    # Uncomment the following lines after creating the stores of the profiles s3 and sftp. See docs/services/compose.md
+    # Uncomment the following lines after creating the stores of the profiles s3 and sftp. See docs/reference/compose.md
     # replicateTo: [s3, sftp]
   # s3:
   #   url: s3://etcd/store?endpoint=http://s3:7070

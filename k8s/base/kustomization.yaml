@@ -3,7 +3,7 @@
 #
 # tools/render-manifests.ts generates the other files here, except the namespace, from charts/etcd-kloset.
 #
-# Create these Secrets as docs/services/kustomize.md describes:
+# Create these Secrets as docs/reference/kustomize.md describes:
 #   etcd-kloset-redis          url: redis://user:password@host:6379
 #   etcd-kloset-api-keys       admin-hash, from `etcd-kloset services api-key`
 #   etcd-kloset-writer-key     writer.key, from `etcd-kloset keys writer`

@@ -1,5 +1,5 @@
 # A template for your installation. Copy it (cp -r k8s/example k8s/mine), edit the copy and apply it.
-# See docs/services/kustomize.md.
+# See docs/reference/kustomize.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: etcd-kloset

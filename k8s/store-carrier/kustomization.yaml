@@ -1,5 +1,5 @@
 # A pod that mounts the store volume for an hour, for copying a new store into it or for inspecting it. The namespace and the
-# claim must exist. k8s/example/carrier applies it with your image. See docs/services/kustomize.md.
+# claim must exist. k8s/example/carrier applies it with your image. See docs/reference/kustomize.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: etcd-kloset

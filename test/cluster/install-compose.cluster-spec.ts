@@ -14,7 +14,7 @@ import {
   startWorkstationServers,
 } from './support/workstation.ts';
 
-const PAGE = 'docs/services/compose.md';
+const PAGE = 'docs/reference/compose.md';
 const VERIFIED = /^ok +Backup of prod: snapshot \S+, revision \d+, proof: proven$/m;
 const findImage = (name: string): string =>
   new RegExp(`image: (\\S*${name}:\\S+)`).exec(text('docker-compose.yml'))![1]!;

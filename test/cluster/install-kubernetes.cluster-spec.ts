@@ -106,7 +106,9 @@ describe('the commands of the Kubernetes installation page', () => {
 
   it('back up with the CronJob', async () => {
     await sh('helm uninstall etcd-kloset --namespace etcd-kloset');
-    const output = await sh(readCommands(PAGE, 'Back up one cluster with a CronJob')[0]!);
+    const output = await sh(
+      readCommands('docs/reference/kustomize.md', 'Back up one cluster with a CronJob')[0]!,
+    );
     expect(output).toMatch(/"proof": ?"proven"/);
   });
 });

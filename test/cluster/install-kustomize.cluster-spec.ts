@@ -2,7 +2,7 @@ import { expectTranscript } from '../e2e/support/transcript.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { prepareForChart, readCommands, runInRepository } from './support/workstation.ts';
 
-const PAGE = 'docs/services/kustomize.md';
+const PAGE = 'docs/reference/kustomize.md';
 const [createStore, createSecrets] = readCommands(PAGE, 'Create the store and the Secrets');
 const [copyExample] = readCommands(PAGE, 'Edit the example');
 const [, createClaim, copyStore, keepVolume] = readCommands(PAGE, 'Copy the store to a volume');

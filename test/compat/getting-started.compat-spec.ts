@@ -31,7 +31,8 @@ await describeWith(
         .replaceAll('region=eu-central-1', 'endpoint=https://minio.example.com')
         .replaceAll('https://minio.example.com', minio.endpoint)
         .replaceAll(/etcd-backups|etcd-hosts/g, 'etcd-trial')
-        .replaceAll('--ssh cp1,cp2,cp3', '--ssh cp1 --host-root . --yes');
+        .replaceAll('--ssh cp1,cp2,cp3', '--ssh cp1 --host-root . --yes')
+        .replace('--remove', '--remove --host-root . --yes');
       const programs = `etcd-kloset() { ${process.execPath} ${PROGRAM} "$@"; }; mc() { ${mc.programs['mc']!} "$@"; }`;
       const env = { ...ssh, ...minio.credentials, HOME: folder, AWS_EC2_METADATA_DISABLED: 'true' };
       return (await run('bash', ['-ec', `${programs}\n${script}`], { cwd: folder, env })).stdout;
@@ -56,6 +57,10 @@ await describeWith(
       await runScript('cd /; etcd-kloset setup --cluster trial --check --host-root .');
       const plan = await runScript('cd /; etcd-kloset recover latest --cluster trial --json --host-root .');
       expect(JSON.parse(plan)).toMatchObject({ dryRun: true, hosts: [{ member: 'cp1' }] });
+    });
+
+    it('shows when its locks expire', async () => {
+      expect(await runScript('etcd-kloset locks list --cluster trial')).toContain('the first lock expires');
     });
 
     it('has a line on the recovery sheet that makes another machine remember the same', async () => {

@@ -40,7 +40,7 @@ await describeWith(requireVersitygw(), 'make-credentials.mjs', (versitygw) => {
       `http://${address}/health`,
     );
     // The URL comes from the manual.
-    const [, place] = /S3='(s3:[^']+)'/.exec(text('docs/services/compose.md'))!;
+    const [, place] = /S3='(s3:[^']+)'/.exec(text('docs/reference/compose.md'))!;
     const { stdout } = await run(
       process.execPath,
       [

@@ -6,9 +6,9 @@ import { type KubeObject } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
 import { inRepository, text } from './support/repository.ts';
 
-const kustomize = text('docs/services/kustomize.md');
+const kustomize = text('docs/reference/kustomize.md');
 const kubernetes = text('docs/services/kubernetes.md') + kustomize;
-const operations = text('docs/services/compose.md') + text('docs/services/operations.md') + kubernetes;
+const operations = text('docs/reference/compose.md') + text('docs/services/operations.md') + kubernetes;
 const runbook = text('docs/runbook.md');
 const headings = [...runbook.matchAll(/^#+ (.+)$/gm)].map(([, heading]) => heading!);
 
@@ -82,7 +82,7 @@ describe('the pages on the services', () => {
   });
 
   it('recommend a writer key that works for every cluster', () => {
-    const [, section] = text('docs/services/compose.md').split('## Install with systemd\n');
+    const [, section] = text('docs/reference/compose.md').split('## Install with systemd\n');
     expect(section).toMatch(/omit `--cluster`, so that the key works for every cluster/);
   });
 

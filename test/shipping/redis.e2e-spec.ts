@@ -10,7 +10,7 @@ const folder = temporaryFolder();
 
 const PASSWORD = 'correct horse';
 
-/** The ACL that docs/services/kustomize.md creates. */
+/** The ACL that docs/reference/kustomize.md creates. */
 const USERS = `user default on #${createHash('sha256').update(PASSWORD).digest('hex')} ~* &* +@all\n`;
 
 await describeWith(requireRedis(), 'the Redis of k8s/overlays/redis', (program) => {

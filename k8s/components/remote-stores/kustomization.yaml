@@ -1,6 +1,6 @@
 # For stores on S3, Azure and SFTP: opens their ports and mounts their credentials in the services that connect to stores.
 #
-# Create the Secret etcd-kloset-remote-stores (docs/services/kustomize.md). Its keys become files in /etc/etcd-kloset/stores.
+# Create the Secret etcd-kloset-remote-stores (docs/reference/kustomize.md). Its keys become files in /etc/etcd-kloset/stores.
 # List ../store-keeper, ../drill-worker and ../follower before this component.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

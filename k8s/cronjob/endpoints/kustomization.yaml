@@ -1,6 +1,6 @@
 # The CronJob connects to etcd over the network, with a client certificate from a Secret. It needs no privileges.
 #
-# Create this Secret as docs/services/kustomize.md describes, and renew it before the certificate expires:
+# Create this Secret as docs/reference/kustomize.md describes, and renew it before the certificate expires:
 #   etcd-kloset-etcd-client   ca.crt, client.crt, client.key
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

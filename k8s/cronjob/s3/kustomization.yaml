@@ -1,6 +1,6 @@
 # Moves the store of ../endpoints or ../control-plane to S3, and removes the volume.
 #
-# Unless the pod has a cloud identity, create this Secret as docs/services/kustomize.md describes:
+# Unless the pod has a cloud identity, create this Secret as docs/reference/kustomize.md describes:
 #   etcd-kloset-s3   access-key-id, secret-access-key
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

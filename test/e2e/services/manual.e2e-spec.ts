@@ -27,7 +27,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the guides for
     const { apiUrl, apiKey, configFile } = site.system;
     const words = [inRepository('apps/installer/dist/main.js'), 'smoke-test', '--cluster', 'prod'];
     const { stdout } = await run(process.execPath, words, { env: { API_URL: apiUrl, API_KEY: apiKey } });
-    expectTranscript('docs/services/compose.md', 'smoke-test', stdout);
+    expectTranscript('docs/reference/compose.md', 'smoke-test', stdout);
     const notification = await site.command(['services', 'notify', 'slack', '--config', configFile]);
     expectTranscript('docs/services/notifications.md', 'test', notification.stdout);
   });

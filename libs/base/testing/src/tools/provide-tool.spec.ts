@@ -102,7 +102,7 @@ describe('a machine without a package manager', () => {
     expect((await run(programs['tool']!, [])).stdout).toBe('started\n');
     expect(lines).toEqual([
       `helm: downloading https://releases.example/${name}`,
-      expect.stringContaining('helm: downloaded from releases.example'),
+      expect.stringContaining('helm: a verified download'),
     ]);
     served.clear();
     expect((await provide(name, bytes, bin)).programs).toEqual(programs);

@@ -54,7 +54,7 @@ function createDownloadRecipe({ files: filesByPlatform, bin }: Source<'download'
     needs: 'tar',
     key: `download-${files.map(({ sha256 }) => sha256.slice(0, 12)).join('-')}`,
     progress: `downloading ${url}`,
-    origin: `downloaded from ${new URL(url).host}`,
+    origin: 'a verified download',
     bin,
     async installInto(folder) {
       for (const file of files) await downloadAndUnpack(file, folder);
