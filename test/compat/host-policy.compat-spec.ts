@@ -123,8 +123,7 @@ await describeWith(
       for (const unit of ['etcd-backup', 'etcd-kloset-status', 'etcd-kloset-maintenance'])
         await cp1.systemctl('start', `${unit}.service`);
       // These commands do the work for which a new store gives the units no reason.
-      for (const line of ['backup', 'backup', 'forget --prune', 'check'])
-        await succeed(line, onHost);
+      for (const line of ['backup', 'backup', 'forget --prune', 'check']) await succeed(line, onHost);
       await succeed(
         `locks extend --yes --store ${store}&lock=compliance:40d --key-file cp1/etc/etcd-kloset/keeper.key`,
         hostKeys,

@@ -63,15 +63,15 @@ export async function runProjects(projects: readonly string[], args: readonly st
 /** Returns whether the run may continue. Outside CI it may even without etcd or Redis, whose suites are then skipped. */
 async function fetchServers(): Promise<boolean> {
   const log = (line: string): void => console.log(`test: ${line}`);
-  let hasAllServers = true;
+  const missing: string[] = [];
   for (const name of ['etcd-3.5', 'redis'] as const) {
     await provideTool(name, log).catch((error: unknown) => {
       if (!(error instanceof ToolUnavailableError)) throw error;
       console.error(`test: ${error.message}`);
-      hasAllServers = false;
+      missing.push(name);
     });
   }
-  return hasAllServers || process.env['CI'] !== 'true';
+  return missing.length === 0 || process.env['CI'] !== 'true';
 }
 
 export function buildServices(): boolean {

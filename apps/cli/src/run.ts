@@ -5,13 +5,12 @@ import { type Command } from 'commander';
 import { allCommands, getFailureExitCode } from './commands/all-commands.ts';
 import { type CommandDefinition } from './commands/command.ts';
 import { Interrupted } from './interrupted-error.ts';
-import { type Options, toEnvVariableName } from './options/option.ts';
+import { toEnvVariableName } from './options/option.ts';
 import { resolveKeyCommandAndRoles } from './options/resolve-keys.ts';
 import {
   listBooleanFlags,
   type Environment,
   readGivenOption,
-  type ResolvedOptions,
   resolveOptions,
   normalizeBooleanFlags,
 } from './options/resolve-options.ts';

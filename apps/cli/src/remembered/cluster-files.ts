@@ -28,9 +28,9 @@ type Identity = Pick<RememberedCluster, 'cluster' | 'storeId'>;
 export async function listRememberedClusters(environment: Environment): Promise<RememberedCluster[]> {
   const folder = findFolder(environment);
   if (folder === undefined) return [];
-  const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
+  const names = await readdir(folder).catch((error: unknown) => {
     // A service user may have no home folder, or one that it cannot enter.
-    if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(error.code ?? '')) return [];
+    if (['ENOENT', 'ENOTDIR', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
     throw error;
   });
   const files = names.filter((name) => name.endsWith('.json')).sort();

@@ -21,9 +21,10 @@ const MAX_REDIRECTS = 5;
 export async function downloadAndUnpack({ url, sha256 }: PinnedFile, folder: string): Promise<void> {
   const mirror = process.env['ETCD_KLOSET_DEV_MIRROR'];
   const source = mirror ? `${mirror.replace(/\/+$/, '')}/${url.replace(/^https:\/\//, '')}` : url;
-  const bytes = await download(new URL(source), MAX_REDIRECTS).catch((error: NodeJS.ErrnoException) => {
+  const bytes = await download(new URL(source), MAX_REDIRECTS).catch((error: unknown) => {
+    const { message, code } = error as NodeJS.ErrnoException;
     // The error for a host with several addresses has no message.
-    throw new Error(`${source} could not be downloaded (${error.message || error.code})`, { cause: error });
+    throw new Error(`${source} could not be downloaded (${message || code})`, { cause: error });
   });
   if (createHash('sha256').update(bytes).digest('hex') !== sha256)
     throw new Error(`${source} does not have the pinned checksum`);

@@ -43,7 +43,8 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
-  for (const name of Object.keys(process.env)) if (!(name in originalEnv)) delete process.env[name];
+  for (const name of Object.keys(process.env))
+    if (!(name in originalEnv)) Reflect.deleteProperty(process.env, name);
   Object.assign(process.env, originalEnv);
   served.clear();
   server.close();
