@@ -61,7 +61,7 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
 
   /** Runs a command of a message with the words that a shell makes of it. */
   async function runPrinted(remedy: string, index: number, ...more: string[]): Promise<CommandResult> {
-    const line = [...remedy.matchAll(/^ {2}etcd-kloset (.*?)(?: && .*)?$/gm)][index]![1]!;
+    const line = [...remedy.matchAll(/^ {2}etcd-kloset (.*)$/gm)][index]![1]!;
     const words = execFileSync('sh', ['-c', `printf '%s\\n' ${line}`], { encoding: 'utf8' }).split('\n');
     return runCommand([...words.slice(0, -1), ...more], environment, at.folder);
   }
@@ -122,7 +122,7 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     const { remedy } = (await listDeletions())[0]!;
     expect((await run('status')).stderr).toContain(remedy.replace(/\n */g, '\n  '));
     expect(await runPrinted(remedy, 0)).toMatchObject({ code: 0 });
-    const folder = path.join(at.folder, /&& kubectl apply -R -f (\S+)/.exec(remedy)![1]!);
+    const folder = path.join(at.folder, /--output (\S+)/.exec(remedy)![1]!);
     const manifests = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith('.yaml'));
     expect(manifests).toEqual([expect.stringContaining('shop'), expect.stringContaining('shop')]);
     expect(await runPrinted(remedy, 1)).toMatchObject({ code: 0 });

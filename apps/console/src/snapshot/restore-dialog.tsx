@@ -214,10 +214,6 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
               ' The first command creates the custom resource definitions, and reports their objects as unknown kinds.'}
           </Text>
           <Command text={commands.apply.join('\n')} label="Apply" />
-          <Text size="sm" mb={-10}>
-            To overwrite objects that still exist, including fields that were added since:
-          </Text>
-          <Command text={`kubectl replace -f ${downloadFileName}`} label="Replace" />
           <TextViewer text={yaml} />
         </>
       )}

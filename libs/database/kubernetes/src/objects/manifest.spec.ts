@@ -56,7 +56,7 @@ status: { replicas: 3 }`),
     removed: ['metadata.ownerReferences'],
     remarks: [
       'The object was already being deleted.',
-      'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately. If the object still exists, `kubectl apply` keeps its current owner, but `kubectl replace` does not.',
+      'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately.',
     ],
   });
 });

@@ -143,7 +143,7 @@ function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], rema
     delete metadata['ownerReferences'];
     removedFieldPaths.push('metadata.ownerReferences');
     remarks.push(
-      'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately. If the object still exists, `kubectl apply` keeps its current owner, but `kubectl replace` does not.',
+      'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately.',
     );
   }
   deleteNestedFields(metadata, 'annotations', INTERNAL_ANNOTATIONS);

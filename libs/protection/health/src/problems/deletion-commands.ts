@@ -1,5 +1,5 @@
 /* The commands that a message about a mass deletion offers, with the smallest remedy first. */
-import { formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
+import { suggestCommand } from '@etcd-kloset/errors';
 import { type Problem } from './problem.ts';
 
 /** Beyond this number, one export of all namespaces is easier than a command for each. */
@@ -22,14 +22,13 @@ export function formatDeletionCommands(
   const source = { revision: String(restorePoint.revision), store, cluster };
   const restoreNamespace = (namespace: string): string => {
     const output = `${namespace}-${source.revision}`;
-    const apply = formatShellCommand(['kubectl', 'apply', '-R', '-f', output]);
-    return `To restore only the namespace ${namespace}:\n  ${suggestCommand('export', ['latest'], { namespace, output, ...source })} && ${apply}`;
+    return `To export the namespace ${namespace}, so that you can review and create the deleted objects:\n  ${suggestCommand('export', ['latest'], { namespace, output, ...source })}`;
   };
   return [
     ...(namespaces.length <= MAX_NAMESPACES
       ? namespaces.map(restoreNamespace)
       : [
-          'To export all objects, so that you can apply the deleted ones:',
+          'To export all objects, so that you can review and create the deleted ones:',
           `  ${suggestCommand('export', ['latest'], { output: `objects-${source.revision}`, ...source })}`,
         ]),
     ...(prefix === undefined
